@@ -276,7 +276,7 @@ norn_rung(engine/script engine_session absl::flat_hash_map ${NORN_LUA})
 target_link_options(engine_script PUBLIC LINKER:--wrap=luaH_set,--wrap=luaH_setnum,--wrap=lua_setmetatable
                     LINKER:--wrap=luaY_parser,--wrap=luaU_undump,--wrap=luaO_str2d)
 norn_rung(engine/pubsub engine_script)
-norn_rung(engine/persist engine_pubsub)
+norn_rung(engine/persist engine_pubsub lz4 zstd)
 norn_rung(engine/command engine_persist)
 find_library(NORN_STEMMER stemmer REQUIRED)
 norn_rung(engine/search engine_base absl::flat_hash_map absl::flat_hash_set absl::btree absl::civil_time ${NORN_STEMMER})

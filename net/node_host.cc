@@ -536,7 +536,7 @@ void NodeHost::Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, P
 
 std::optional<ClientId> NodeHost::TakeClientId(ExecutorState& state, env::Stream& stream,
                                                bool tls) {
-  const std::optional<ClientId> id = node_.clients().Admit();
+  const std::optional<ClientId> id = node_.clients().Admit(stream);
   if (id) return id;
   ++state.stats.connections_rejected;
   if (!tls) SendLastWords(stream, kTooManyClients);

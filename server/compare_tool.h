@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "engine/base/status.h"
+#include "engine/base/words.h"
 #include "net/tools/compare/compare.h"
 #include "server/signals.h"
 #include "server/tool_node.h"
@@ -48,6 +50,12 @@ inline int RunCompareTool(const net::compare::Request& request, const config::Co
     if (!options.requirepass.empty())
       dialer.credentials.push_back({.password = options.requirepass});
     if (!options.primaryauth.empty()) dialer.credentials.push_back(net::NodeCredentials(options));
+    if (const char* const password = std::getenv("REDISCLI_AUTH")) {
+      dialer.credentials.push_back({.password = password});
+    }
+    for (const config::Directive& rename : config.renames) {
+      if (!rename.words[2].empty()) dialer.renames[Lower(rename.words[1])] = rename.words[2];
+    }
     return net::compare::CompareServers(node.env(), dialer, request, PrintLine);
   };
   return RunWithIdleNode(config, [&](Node& node) {

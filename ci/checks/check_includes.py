@@ -86,6 +86,7 @@ WRAPPED = [
     (re.compile(r"^toml"), ("scenarios",)),
     (re.compile(r"^lua"), ("engine/script",)),
     (re.compile(r"^libstemmer"), ("engine/search",)),
+    (re.compile(r"^(lz4|zstd)"), ("engine/persist",)),
     (re.compile(r"^rapidjson/"), ("engine/families", "scenarios")),
     (re.compile(r"^jemalloc/"), ("server",)),
     (re.compile(r"^openssl/(sha|hmac)"), ("engine/base",)),

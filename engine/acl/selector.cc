@@ -51,11 +51,31 @@ std::string_view TextOf(RuleError error) {
       return "Allowing first-arg of a subcommand is not supported";
     case RuleError::kDatabaseOutOfRange:
       return "The provided database ID is out of range";
+    case RuleError::kNoSuchRole:
+      return "The role does not exist";
   }
   return "";
 }
 
 // ---- rules ----
+
+RuleError ApplyToSelectors(std::vector<Selector>* selectors, std::string_view rule,
+                           const Rulebook& book) {
+  if (config::Lower(rule) == "clearselectors") {
+    selectors->erase(selectors->begin() + 1, selectors->end());
+    return RuleError::kNone;
+  }
+  if (!rule.starts_with('(') || !rule.ends_with(')')) return selectors->front().Apply(rule, book);
+  // Valkey: an open quote empties the set silently.
+  const auto words = config::SplitWords(rule.substr(1, rule.size() - 2));
+  if (!words) return RuleError::kSyntax;
+  Selector selector(book);
+  for (const std::string& word : *words) {
+    if (const RuleError error = selector.Apply(word, book); error != RuleError::kNone) return error;
+  }
+  selectors->push_back(std::move(selector));
+  return RuleError::kNone;
+}
 
 RuleError Selector::Apply(std::string_view rule, const Rulebook& book) {
   const std::string lower = config::Lower(rule);

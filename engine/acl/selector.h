@@ -5,6 +5,7 @@
 #include <bitset>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,13 +28,20 @@ enum class RuleError : uint8_t {
   kBadRate,
   kFirstArgumentOfSubcommand,
   kDatabaseOutOfRange,
+  kNoSuchRole,
 };
 std::string_view TextOf(RuleError error);
+
+class Role;
+using RoleRef = std::shared_ptr<const Role>;
+using Roles = std::map<std::string, RoleRef, std::less<>>;  // by name
 
 // What rules are read by.
 struct Rulebook {
   const Catalog& catalog;
   bool all_channels = false;  // acl-pubsub-default: new sets of rules allow all channels
+  // Those that a user may be given. Null: any name is taken, and grants nothing before User::Bind.
+  const Roles* roles = nullptr;
 };
 
 class Selector {
@@ -99,5 +107,9 @@ class Selector {
   std::vector<Pattern> channels_;
   std::vector<uint32_t> databases_;  // ascending
 };
+
+// The rules that users and roles share. The first selector takes those that are not in parentheses. Requires one.
+RuleError ApplyToSelectors(std::vector<Selector>* selectors, std::string_view rule,
+                           const Rulebook& book);
 
 }  // namespace norn::acl

@@ -1,7 +1,12 @@
 #include "engine/acl/user.h"
 
-#include <algorithm>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <algorithm>
+#include <functional>
+
+#include "absl/strings/str_split.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/sha256.h"
@@ -12,6 +17,7 @@ namespace {
 
 constexpr size_t kHashChars = 64;
 constexpr std::string_view kRateRule = "rate=";
+constexpr std::string_view kRoleRule = "role=";
 constexpr uint64_t kRateMax = 1'000'000'000'000;
 
 bool IsHash(std::string_view text) {
@@ -36,10 +42,9 @@ RuleError User::Apply(std::string_view rule, const Rulebook& book) {
   if (rule.empty() || ApplyWord(config::Lower(rule), book)) return RuleError::kNone;
   if (std::string_view("><#!").find(rule[0]) != std::string_view::npos) return ChangePassword(rule);
   if (config::Lower(rule).starts_with(kRateRule)) return SetRate(rule.substr(kRateRule.size()));
-  if (rule.starts_with('(') && rule.ends_with(')')) {
-    return AddSelector(rule.substr(1, rule.size() - 2), book);
-  }
-  return selectors_.front().Apply(rule, book);
+  if (config::Lower(rule).starts_with(kRoleRule))
+    return SetRoles(rule.substr(kRoleRule.size()), book);
+  return ApplyToSelectors(&selectors_, rule, book);
 }
 
 bool User::ApplyWord(std::string_view lower, const Rulebook& book) {
@@ -50,8 +55,9 @@ bool User::ApplyWord(std::string_view lower, const Rulebook& book) {
   } else if (lower == "nopass" || lower == "resetpass") {
     no_password_ = lower == "nopass";
     passwords_.clear();
-  } else if (lower == "clearselectors") {
-    selectors_.erase(selectors_.begin() + 1, selectors_.end());
+  } else if (lower == "resetroles") {
+    role_names_.clear();
+    roles_.clear();
   } else if (lower == "reset") {
     *this = User(std::move(name_), book);
   } else {
@@ -89,16 +95,26 @@ RuleError User::SetRate(std::string_view number) {
   return RuleError::kNone;
 }
 
-RuleError User::AddSelector(std::string_view rules, const Rulebook& book) {
-  // Valkey: an open quote empties the set silently.
-  const std::optional<std::vector<std::string>> words = config::SplitWords(rules);
-  if (!words) return RuleError::kSyntax;
-  Selector selector(book);
-  for (const std::string& word : *words) {
-    if (const RuleError error = selector.Apply(word, book); error != RuleError::kNone) return error;
+// The list takes the place of the one before.
+RuleError User::SetRoles(std::string_view list, const Rulebook& book) {
+  std::vector<std::string> names = absl::StrSplit(std::string(list), ',');
+  for (const std::string& name : names) {
+    if (!WhyNoRoleName(name).empty()) return RuleError::kSyntax;
+    if (book.roles != nullptr && !book.roles->contains(name)) return RuleError::kNoSuchRole;
   }
-  selectors_.push_back(std::move(selector));
+  std::ranges::sort(names);
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  role_names_ = std::move(names);
+  roles_.clear();
+  if (book.roles != nullptr) Bind(*book.roles);
   return RuleError::kNone;
+}
+
+void User::Bind(const Roles& roles) {
+  roles_.clear();
+  for (const std::string& name : role_names_) {
+    if (const auto found = roles.find(name); found != roles.end()) roles_.push_back(found->second);
+  }
 }
 
 // ---- decisions ----
@@ -112,42 +128,43 @@ bool User::Accepts(std::string_view password) const {
   return known;
 }
 
+bool User::allows_all() const {
+  return root().allows_all() || std::ranges::any_of(roles_, [](const RoleRef& role) {
+           return role->selectors().front().allows_all();
+         });
+}
+
 Verdict User::Check(const Access& access) const {
   Verdict told;
-  for (const Selector& selector : selectors_) {
+  AnySelector([&](const Selector& selector) {
     const Verdict verdict = selector.Check(access);
-    if (verdict.allowed() || NORN_PLANTED("first-selector")) return verdict;
-    if (verdict.denial > told.denial ||
+    const bool decides = verdict.allowed() || NORN_PLANTED("first-selector");
+    if (decides || verdict.denial > told.denial ||
         (verdict.denial == told.denial && verdict.word > told.word)) {
       told = verdict;
     }
-  }
+    return decides;
+  });
   return told;
 }
 
 bool User::MayReadKey(std::string_view key) const {
-  return std::ranges::any_of(
-      selectors_, [&](const Selector& rules) { return rules.AllowsKey(key, true, false); });
+  return AnySelector([&](const Selector& rules) { return rules.AllowsKey(key, true, false); });
 }
 
 bool User::AllowsChannel(std::string_view name, bool is_pattern) const {
-  return std::ranges::any_of(
-      selectors_, [&](const Selector& one) { return one.AllowsChannel(name, is_pattern); });
+  return AnySelector([&](const Selector& one) { return one.AllowsChannel(name, is_pattern); });
 }
 
 bool User::AllowsWithEveryKey(const Access& access) const {
-  return std::ranges::any_of(selectors_, [&](const Selector& selector) {
+  return AnySelector([&](const Selector& selector) {
     return selector.ReadsEveryKey() && selector.Check(access).allowed();
   });
 }
 
-bool User::asks_keys() const { return !std::ranges::all_of(selectors_, &Selector::all_keys); }
-bool User::asks_channels() const {
-  return !std::ranges::all_of(selectors_, &Selector::all_channels);
-}
-bool User::asks_databases() const {
-  return !std::ranges::all_of(selectors_, &Selector::all_databases);
-}
+bool User::asks_keys() const { return AnySelector(std::not_fn(&Selector::all_keys)); }
+bool User::asks_channels() const { return AnySelector(std::not_fn(&Selector::all_channels)); }
+bool User::asks_databases() const { return AnySelector(std::not_fn(&Selector::all_databases)); }
 
 // ---- normal form ----
 
@@ -165,6 +182,7 @@ std::string User::Line() const {
   if (rate_ != 0) line.append(" ").append(kRateRule).append(std::to_string(rate_));
   line += ' ' + root().Rules();
   for (const Selector& selector : extra_selectors()) line += " (" + selector.Rules() + ')';
+  if (!role_names_.empty()) line += fmt::format(" {}{}", kRoleRule, fmt::join(role_names_, ","));
   return line;
 }
 

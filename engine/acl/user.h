@@ -1,6 +1,7 @@
 #pragma once
 // One user: whether and with which passwords it may log in, and what it may do then.
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -8,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/acl/role.h"
 #include "engine/acl/selector.h"
 #include "engine/env/executor.h"
 
@@ -24,12 +26,19 @@ class User {
 
   // One rule, all or nothing.
   RuleError Apply(std::string_view rule, const Rulebook& book);
+  // Takes the present rules of its roles. A role that is missing grants nothing.
+  void Bind(const Roles& roles);
 
   const std::string& name() const { return name_; }
   bool on() const { return on_; }
   bool needs_no_password() const { return no_password_; }
   // Nothing is refused to this user, whatever it is.
-  bool allows_all() const { return selectors_.front().allows_all(); }
+  bool allows_all() const;
+  // Sorted.
+  const std::vector<std::string>& role_names() const { return role_names_; }
+  bool HasRole(std::string_view name) const {
+    return std::ranges::binary_search(role_names_, name);
+  }
 
   // Units a second (engine/meter); 0: no limit.
   uint64_t rate() const { return rate_; }
@@ -50,6 +59,13 @@ class User {
   bool MayReadKey(std::string_view key) const;
   // The access is allowed by a set of rules that may read all keys as well: what SORT's BY and GET need.
   bool AllowsWithEveryKey(const Access& access) const;
+  // Tells whether `holds` is true of one of its own selectors, or of one of its roles'.
+  template <typename Predicate>
+  bool AnySelector(Predicate holds) const {
+    if (std::ranges::any_of(selectors_, holds)) return true;
+    return std::ranges::any_of(
+        roles_, [&](const RoleRef& role) { return std::ranges::any_of(role->selectors(), holds); });
+  }
   // Whether keys, channels and databases of an access matter for Check.
   bool asks_keys() const;
   bool asks_channels() const;
@@ -67,7 +83,7 @@ class User {
   bool ApplyWord(std::string_view lower, const Rulebook& book);
   RuleError ChangePassword(std::string_view rule);
   RuleError SetRate(std::string_view number);
-  RuleError AddSelector(std::string_view rules, const Rulebook& book);
+  RuleError SetRoles(std::string_view list, const Rulebook& book);
   void Reset(const Rulebook& book);
 
   std::string name_;
@@ -79,6 +95,8 @@ class User {
   std::shared_ptr<env::SharedWord> due_time_;
   std::shared_ptr<env::SharedWord> reserved_time_;
   std::vector<Selector> selectors_;  // never empty
+  std::vector<std::string> role_names_;
+  std::vector<RoleRef> roles_;  // by Bind
 };
 
 }  // namespace norn::acl

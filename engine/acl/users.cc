@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "engine/base/status.h"
 #include "engine/config/words.h"
 
 namespace norn::acl {
@@ -36,16 +38,51 @@ void AddPasswords(User& user, std::string_view requirepass, std::string_view pre
   if (!previous.empty()) user.Apply(">" + std::string(previous), book);
 }
 
-// Reads the lines of an aclfile and gathers what is wrong with them.
+template <typename Visit>
+void ForEachLine(std::string_view text, Visit visit) {
+  for (int number = 1; !text.empty(); ++number) {
+    const size_t end = text.find('\n');
+    const std::string_view line = config::Trim(text.substr(0, end));
+    if (!line.empty()) visit(config::SplitAtBlanks(line), number);
+    text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
+  }
+}
+
+absl::Status FileError(const std::string& errors) {
+  return absl::InvalidArgumentError(
+      errors +
+      "WARNING: ACL errors detected, no change to the previously active ACL rules was performed");
+}
+
+// `target`: a user or a role. `command`: the subcommand of ACL that an error names.
+template <typename Target>
+absl::Status ApplyRules(Target& target, std::span<const std::string> rules, const Rulebook& book,
+                        std::string_view command) {
+  size_t open_at = 0;
+  const auto joined = JoinSelectors(rules, &open_at);
+  if (!joined) {
+    return absl::InvalidArgumentError(
+        fmt::format("Unmatched parenthesis in acl selector starting at '{}'.", rules[open_at]));
+  }
+  for (const std::string& rule : *joined) {
+    const RuleError error = target.Apply(rule, book);
+    if (error == RuleError::kNone) continue;
+    // Only a user takes a password; one that was given to a role by mistake must not reach a log.
+    const bool hides = std::is_same_v<Target, Role> && rule.find_first_of("><#!") == 0;
+    return absl::InvalidArgumentError(fmt::format("Error in ACL {} modifier '{}': {}", command,
+                                                  hides ? "(redacted)" : rule, TextOf(error)));
+  }
+  return absl::OkStatus();
+}
+
+// Reads the user lines of an aclfile and gathers what is wrong with them.
 class FileReader {
  public:
   FileReader(std::string_view path, const Rulebook& book) : path_(path), book_(book) {}
 
-  void Line(std::string_view line, int number) {
-    line = config::Trim(line);
-    if (line.empty()) return;
+  void Line(const std::vector<std::string>& words, int number) {
+    if (words[0] == "role") return;
     const std::string place = fmt::format("{}:{}", path_, number);
-    const std::vector<std::string> words = config::SplitAtBlanks(line);
     if (words[0] != "user" || words.size() < 2) {
       errors_ += place + " should start with user keyword followed by the username. ";
     } else if (!IsUserName(words[1])) {
@@ -58,12 +95,7 @@ class FileReader {
   }
 
   absl::StatusOr<Users> Take(std::string_view requirepass, std::string_view previous) {
-    if (!errors_.empty()) {
-      return absl::InvalidArgumentError(
-          errors_ +
-          "WARNING: ACL errors detected, no change to the previously active ACL rules was "
-          "performed");
-    }
+    if (!errors_.empty()) return FileError(errors_);
     // Valkey: without a line of its own the default user needs no password, whatever requirepass says.
     if (!users_.contains(kDefaultUser)) {
       users_.emplace(kDefaultUser,
@@ -86,7 +118,7 @@ class FileReader {
     for (const std::string& rule : *rules) {
       const RuleError error = user.Apply(config::Trim(rule), book_);
       if (error == RuleError::kNone) continue;
-      if (error == RuleError::kUnknownName) {
+      if (error == RuleError::kUnknownName || error == RuleError::kNoSuchRole) {
         errors_ +=
             fmt::format("{}: Error in applying operation '{}': {}. ", place, rule, TextOf(error));
       } else if (!std::exchange(told, true)) {
@@ -132,40 +164,79 @@ void SetDefaultPassword(Users* users, std::string_view requirepass, const Rulebo
 
 absl::Status ChangeUser(Users* users, std::string_view name, std::span<const std::string> rules,
                         const Rulebook& book) {
-  size_t open_at = 0;
-  const auto joined = JoinSelectors(rules, &open_at);
-  if (!joined) {
-    return absl::InvalidArgumentError(
-        fmt::format("Unmatched parenthesis in acl selector starting at '{}'.", rules[open_at]));
-  }
   const UserRef known = Find(*users, name);
   User user = known != nullptr ? *known : User(std::string(name), book);
-  for (const std::string& rule : *joined) {
-    const RuleError error = user.Apply(rule, book);
-    if (error == RuleError::kNone) continue;
-    return absl::InvalidArgumentError(
-        fmt::format("Error in ACL SETUSER modifier '{}': {}", rule, TextOf(error)));
-  }
+  if (absl::Status status = ApplyRules(user, rules, book, "SETUSER"); !status.ok()) return status;
   users->insert_or_assign(std::string(name), std::make_shared<const User>(std::move(user)));
   return absl::OkStatus();
+}
+
+absl::Status ChangeRole(Roles* roles, std::string_view name, std::span<const std::string> rules,
+                        const Rulebook& book) {
+  if (const std::string_view why = WhyNoRoleName(name); !why.empty()) {
+    return absl::InvalidArgumentError(std::string(why));
+  }
+  const auto known = roles->find(name);
+  Role role = known != roles->end() ? *known->second : Role(std::string(name), book);
+  if (absl::Status status = ApplyRules(role, rules, book, "SETROLE"); !status.ok()) return status;
+  roles->insert_or_assign(std::string(name), std::make_shared<const Role>(std::move(role)));
+  return absl::OkStatus();
+}
+
+std::vector<std::string_view> UsersOfRole(const Users& users, std::string_view role) {
+  std::vector<std::string_view> names;
+  for (const auto& [name, user] : users) {
+    if (user->HasRole(role)) names.push_back(name);
+  }
+  return names;
+}
+
+absl::Status CheckRoleUnused(const Users& users, std::string_view role) {
+  if (UsersOfRole(users, role).empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("Role '{}' is assigned to one or more users", role));
+}
+
+absl::StatusOr<Roles> ParseRoles(std::string_view text, std::string_view path,
+                                 const Rulebook& book) {
+  Roles roles;
+  std::string errors;
+  ForEachLine(text, [&](const std::vector<std::string>& words, int number) {
+    if (words[0] != "role") return;
+    std::string error;
+    if (words.size() < 2) {
+      error = "a role line requires a role name";
+    } else if (const std::string_view why = WhyNoRoleName(words[1]); !why.empty()) {
+      error = fmt::format("invalid role name: {}", why);
+    } else if (roles.contains(words[1])) {
+      error = fmt::format("Duplicate role '{}'", words[1]);
+    } else {
+      error = MessageOf(ChangeRole(&roles, words[1], std::span(words).subspan(2), book));
+    }
+    if (!error.empty()) errors += fmt::format("{}:{}: {}. ", path, number, error);
+  });
+  if (!errors.empty()) return FileError(errors);
+  return roles;
 }
 
 absl::StatusOr<Users> ParseUsers(std::string_view text, std::string_view path,
                                  std::string_view requirepass, const Rulebook& book,
                                  std::string_view previous) {
   FileReader reader(path, book);
-  int number = 0;
-  while (!text.empty()) {
-    const size_t end = text.find('\n');
-    reader.Line(text.substr(0, end), ++number);
-    text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
-  }
+  ForEachLine(
+      text, [&](const std::vector<std::string>& words, int number) { reader.Line(words, number); });
   return reader.Take(requirepass, previous);
 }
 
 std::string UsersText(const Users& users) {
   std::string text;
   for (const auto& [name, user] : users) text += user->Line() + '\n';
+  return text;
+}
+
+std::string RolesText(const Roles& roles) {
+  std::string text;
+  for (const auto& [name, role] : roles) text += role->Line() + '\n';
   return text;
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// All users of a server, as a value of immutable users: changing one makes a new entry and leaves the others shared.
+// All users and roles of a server, as values of immutable entries: changing one makes a new entry and leaves the others shared.
 
 #include <functional>
 #include <map>
@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "engine/acl/user.h"
@@ -38,13 +39,27 @@ void SetDefaultPassword(Users* users, std::string_view requirepass, const Rulebo
 absl::Status ChangeUser(Users* users, std::string_view name, std::span<const std::string> rules,
                         const Rulebook& book);
 
-// The users of an aclfile, whose name is used in messages. `text` is plain (engine/base/plain_text.h). InvalidArgument: all that is
+// Likewise for a role, with the messages of ACL SETROLE. Its users see the change after User::Bind.
+absl::Status ChangeRole(Roles* roles, std::string_view name, std::span<const std::string> rules,
+                        const Rulebook& book);
+// Returns the names of the users that have the role.
+std::vector<std::string_view> UsersOfRole(const Users& users, std::string_view role);
+// FailedPrecondition, with the message of ACL DELROLE: a user has the role.
+absl::Status CheckRoleUnused(const Users& users, std::string_view role);
+
+// The roles of an aclfile; arguments and errors as for ParseUsers.
+absl::StatusOr<Roles> ParseRoles(std::string_view text, std::string_view path,
+                                 const Rulebook& book);
+
+// The users of an aclfile, whose name is used in messages. Its roles belong in `book`.
+// `text` is plain (engine/base/plain_text.h). InvalidArgument: all that is
 // wrong with it, in one line.
 absl::StatusOr<Users> ParseUsers(std::string_view text, std::string_view path,
                                  std::string_view requirepass, const Rulebook& book,
                                  std::string_view previous = {});
 
-// Its lines, as ParseUsers reads them.
+// Their lines, as ParseUsers and ParseRoles read them.
 std::string UsersText(const Users& users);
+std::string RolesText(const Roles& roles);
 
 }  // namespace norn::acl

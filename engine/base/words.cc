@@ -84,8 +84,6 @@ bool SplitWords(std::string_view line, std::vector<std::string>* words) {
       }
       const bool closed = c == '"' ? ReadDouble(line, &i, &word) : ReadSingle(line, &i, &word);
       if (!closed) return false;
-      if (i < line.size() && !IsBlank(line[i]) && line[i] != '\0') return false;
-      break;
     }
     words->push_back(std::move(word));
   }

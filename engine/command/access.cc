@@ -15,8 +15,11 @@ namespace norn {
 namespace {
 
 // Valkey has them, and configurations name them: a rule about one of these changes nothing here.
-constexpr std::string_view kCommandsOfOthers[] = {"client|tracking", "module|load", "module|loadex",
-                                                  "module|unload", "monitor"};
+constexpr std::string_view kCommandsOfOthers[] = {
+    "acl|digest",    "client|tracking", "config|info", "module|load", "module|loadex",
+    "module|unload", "monitor",         "phdel",       "phget",       "phgetall",
+    "phmget",        "phmset",          "phpathcount", "phpathdel",   "phpathexists",
+    "phpathscan",    "phprefixes",      "phscan",      "phset"};
 
 constexpr uint32_t kKeyspaceBits =
     AclCategoryBit("keyspace") | AclCategoryBit("read") | AclCategoryBit("write");
@@ -50,9 +53,11 @@ class Touched {
   const acl::Access& access() const { return access_; }
 
  private:
+  bool HasConditions() const { return line_.spec.Has(kRunsMulti) && line_.words.size() > 1; }
+
   void FindKeyUses() {
     const CommandSpec& spec = line_.spec;
-    if (spec.key_spec_count == 0) return;
+    if (spec.key_spec_count == 0 && !HasConditions()) return;
     // Keys of one specification are used alike; COPY reads the first and writes the second.
     const KeySpec& keys = spec.key_specs[0];
     if (!spec.simple_keys || spec.key_spec_count > 1 || (keys.flags & kKeyNotKey) != 0) {
@@ -88,7 +93,8 @@ class Touched {
       access_.every_database = line_.databases;
       return;
     }
-    const bool in_present_db = NamesKeys(spec) || (spec.acl_bits & kKeyspaceBits) != 0;
+    const bool in_present_db =
+        NamesKeys(spec) || HasConditions() || (spec.acl_bits & kKeyspaceBits) != 0;
     if (in_present_db && !spec.Has(kSwapsDbs)) databases_.push_back({0, line_.db});
     if (spec.Has(kSelectsDb) || spec.Has(kSwapsDbs)) AddDatabase(1);
     if (spec.Has(kLeavesDb) || spec.Has(kSwapsDbs)) AddDatabase(2);
@@ -144,8 +150,9 @@ const acl::Catalog& AclCatalog() {
   return catalog;
 }
 
-acl::Rulebook RulebookOf(const config::Options& options) {
-  return {AclCatalog(), options.acl_pubsub_default == config::AclPubsubDefault::kAllChannels};
+acl::Rulebook RulebookOf(const config::Options& options, const acl::Roles* roles) {
+  return {AclCatalog(), options.acl_pubsub_default == config::AclPubsubDefault::kAllChannels,
+          roles};
 }
 
 bool AllowedAtOnce(const acl::User& user, const CommandSpec& spec,

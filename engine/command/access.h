@@ -19,7 +19,7 @@ namespace norn {
 
 // The table as rules see it. Commands of Valkey that norn does not have are known by name, so that files which mention them load.
 const acl::Catalog& AclCatalog();
-acl::Rulebook RulebookOf(const config::Options& options);
+acl::Rulebook RulebookOf(const config::Options& options, const acl::Roles* roles = nullptr);
 
 using KeyPositions = absl::InlinedVector<KeyPosition, 8>;
 // As FindKeys, but where the words break one specification the keys of the others are found all the same: a command that will

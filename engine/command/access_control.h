@@ -27,6 +27,7 @@ class AccessControl {
 
   // As the current executor knows them; never parks.
   virtual const acl::Users& users() = 0;
+  virtual const acl::Roles& roles() = 0;
 
   // ---- require: the caller holds every token. Park ----
   // Clients whose user is gone are cut off, and so are those that listen to a channel which they may not hear any more; `self`, who
@@ -34,6 +35,8 @@ class AccessControl {
   virtual absl::Status SetUser(std::string_view name, std::span<const std::string> rules,
                                ClientId self) = 0;
   virtual size_t DeleteUsers(std::span<const std::string> names, ClientId self) = 0;
+  // Puts these roles in the place of those with their names; null deletes one.
+  virtual void ChangeRoles(const acl::Roles& changed, ClientId self) = 0;
   virtual absl::Status LoadFile(ClientId self) = 0;
 
   virtual absl::Status SaveFile() = 0;  // parks

@@ -9,11 +9,11 @@
 namespace norn {
 
 // clang-format off
-inline constexpr std::array<std::string_view, 30> kAclCategoryNames = {
+inline constexpr std::array<std::string_view, 31> kAclCategoryNames = {
     "keyspace", "read", "write", "set", "sortedset", "list", "hash", "string", "bitmap", "hyperloglog", "geo", "stream",
     "pubsub", "admin", "fast", "slow", "blocking", "dangerous", "connection", "transaction", "scripting",
     "bloom", "json", "cms", "cuckoo", "topk", "tdigest", "search", "timeseries",
-    "array"};  // of Redis 8.8, whose ACL files name it; it has no commands
+    "array", "pathhash"};  // of Redis 8.8 and Valkey 9.2, whose ACL files name them; they have no commands
 // clang-format on
 
 // The bit of a lower-case name without its @; 0 when there is no such category.

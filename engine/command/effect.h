@@ -30,6 +30,11 @@ class Effect {
   void Instead(std::initializer_list<std::string_view> words) {
     Instead(std::span<const std::string_view>(words.begin(), words.size()));
   }
+  // The same in another database than the command's.
+  void InsteadIn(DbIndex db, std::initializer_list<std::string_view> words) {
+    if (wanted()) scratch_->Add(db, std::span<const std::string_view>(words.begin(), words.size()));
+    own_words_ = false;
+  }
   // Repeat nothing, though something changed.
   void Nothing() { own_words_ = false; }
   // Repeat the command's own words, though nothing changed.

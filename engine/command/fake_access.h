@@ -18,9 +18,11 @@ class FakeAccess final : public AccessControl {
   }
 
   const acl::Users& users() override { return table; }
+  const acl::Roles& roles() override { return role_table; }
   absl::Status SetUser(std::string_view name, std::span<const std::string> rules,
                        ClientId) override {
-    const absl::Status status = acl::ChangeUser(&table, name, rules, {AclCatalog()});
+    const absl::Status status =
+        acl::ChangeUser(&table, name, rules, {AclCatalog(), false, &role_table});
     if (session != nullptr && session->user != nullptr) {
       session->LogIn(acl::Find(table, session->user->name()));
     }
@@ -30,6 +32,17 @@ class FakeAccess final : public AccessControl {
     size_t deleted = 0;
     for (const std::string& name : names) deleted += table.erase(name);
     return deleted;
+  }
+  void ChangeRoles(const acl::Roles& changed, ClientId) override {
+    for (const auto& [name, role] : changed) {
+      role_table.erase(name);
+      if (role != nullptr) role_table[name] = role;
+    }
+    for (auto& [name, user] : table) {
+      acl::User bound = *user;
+      bound.Bind(role_table);
+      user = std::make_shared<const acl::User>(std::move(bound));
+    }
   }
   absl::Status LoadFile(ClientId) override { return file_status; }
   absl::Status SaveFile() override { return file_status; }
@@ -45,6 +58,7 @@ class FakeAccess final : public AccessControl {
   void ClearDenials() override { log.Clear(); }
 
   acl::Users table;
+  acl::Roles role_table;
   Session* session = nullptr;
   acl::DenialLog log;
   absl::Status file_status;

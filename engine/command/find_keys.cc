@@ -5,6 +5,7 @@
 
 #include "engine/base/number.h"
 #include "engine/command/access.h"
+#include "engine/command/exec_conditions.h"
 #include "engine/command/table.h"
 
 namespace norn {
@@ -116,6 +117,12 @@ bool IsPlaceholder(const CommandSpec& command, const KeySpec& spec,
 template <typename Keys>
 bool CollectKeys(const CommandSpec& command, std::span<const std::string_view> words, bool channels,
                  Keys* keys) {
+  if (command.Has(kRunsMulti)) {
+    const std::optional<std::vector<ExecCondition>> conditions = ParseExecConditions(words);
+    if (!conditions) return false;
+    for (const ExecCondition& one : *conditions) keys->push_back({one.key_at, kKeyRo | kKeyAccess});
+    return true;
+  }
   bool followed = true;
   for (uint8_t i = 0; i < command.key_spec_count; ++i) {
     const KeySpec& spec = command.key_specs[i];

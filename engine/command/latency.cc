@@ -113,6 +113,8 @@ void LatencyMonitor::Add(std::string_view name, Duration took, WallTime now) {
   }
   LatencyEvent& event = at->second;
   event.max_ms = std::max(event.max_ms, took.millis());
+  event.sum_ms += took.millis();
+  ++event.count;
   if (!event.samples.empty() && event.samples.back().unix_s == now.unix_s()) {
     event.samples.back().ms = std::max(event.samples.back().ms, took.millis());
     return;

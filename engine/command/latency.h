@@ -39,7 +39,9 @@ struct LatencySample {
 struct LatencyEvent {
   std::string name;                         // "command", "aof-fsync-always", ...
   std::vector<LatencySample> samples = {};  // oldest first; never empty
-  int64_t max_ms = 0;                       // of all there ever were
+  int64_t max_ms = 0;                       // of all there ever were, as the next two
+  int64_t sum_ms = 0;
+  int64_t count = 0;
 };
 
 // What took longer than latency-monitor-threshold: of each event the last kSamples seconds in which it happened, each with the

@@ -22,12 +22,14 @@
 #include "engine/base/time.h"
 #include "engine/command/client_control.h"
 #include "engine/command/cluster_control.h"
+#include "engine/command/hot_keys.h"
 #include "engine/command/migration_control.h"
 #include "engine/command/performance_log.h"
 #include "engine/command/persistence_control.h"
 #include "engine/command/replication_control.h"
 #include "engine/command/script_control.h"
 #include "engine/command/stats.h"
+#include "engine/command/table.h"
 #include "engine/config/config.h"
 #include "engine/env/env.h"
 #include "engine/keyspace/keyspace.h"
@@ -83,6 +85,7 @@ struct NodeStats {
   SumsByType named;                              // values of types that name themselves
   meter::UsageByUser usage;                      // on this node, since its start
   std::optional<meter::UsageByUser> usage_sums;  // UsageControl::KnownSums
+  HotKeyReport hot_keys;                         // only with StatsRequest::details
   uint64_t active_threads = 0;                   // whose clients send requests
   uint64_t connected_clients = 0;
   uint64_t endpoint_clients = 0;
@@ -102,7 +105,8 @@ struct NodeStats {
   uint64_t tracked_keys = 0;
   uint64_t unfreed_objects = 0;  // deleted, and not freed yet
   uint64_t lazily_freed_objects = 0;
-  uint64_t tracked_items = 0;  // readers of all keys
+  uint64_t replica_local_expires = 0;  // keys with a TTL that clients wrote on this replica
+  uint64_t tracked_items = 0;          // readers of all keys
   uint64_t tracked_prefixes = 0;
   std::array<uint64_t, acl::kDenialCount> denials = {};  // by acl::Denial
   uint64_t migrate_cached_sockets = 0;
@@ -160,7 +164,7 @@ struct ChannelMessage {
 
 // What a caller of NodeControl::GatherSomeStats needs, and holds.
 struct StatsRequest {
-  bool details = true;  // the counters of each command, and the usage of each user
+  bool details = true;  // the counters of each command, the usage of each user, and hot keys
   // The caller holds the guard of the node's summary alone, and has refreshed that (engine/shard/summary). Else it holds every token.
   bool from_summary = false;
 };
@@ -199,6 +203,13 @@ class NodeControl {
   virtual NodeStats GatherSomeStats(const StatsRequest&) { return GatherStats(); }
   virtual void ResetStats() = 0;                                            // CONFIG RESETSTAT
   virtual void ResetLatency(const std::vector<uint32_t>& command_ids) = 0;  // parks; empty: all
+
+  // Empty while hotkeys-top-k is 0. Both park.
+  virtual HotKeyReport GatherHotKeys() { return {}; }
+  virtual void ResetHotKeys() {}
+
+  // Returns the command that clients reach by that name, after rename-command; null: none. Never parks.
+  virtual const CommandSpec* CommandCalled(std::string_view name) { return FindCommand(name); }
 
   // Runs `work` on each shard, one after the other. Requires: the caller holds every token. Never parks.
   virtual void OnEveryShard(const std::function<void(uint32_t shard, Keyspace&)>& work) = 0;

@@ -57,7 +57,8 @@ inline bool Spreads(const CommandSpec& spec) {
   if (spec.parent == nullptr) return false;
   const std::string_view name = spec.full_name;
   return name == "acl|setuser" || name == "acl|deluser" || name == "acl|load" ||
-         name == "config|set" || name == "script|load" || name == "script|flush" ||
+         name == "acl|setrole" || name == "acl|delrole" || name == "config|set" ||
+         name == "script|load" || name == "script|flush" ||
          (spec.parent->name == "function" && spec.Has(kWrite));
 }
 

@@ -34,7 +34,7 @@ struct Config {
   std::string file;         // absolute path that CONFIG REWRITE writes; "": started without one
   std::string working_dir;  // where the file's relative paths begin (FileAccess::working_dir)
   std::vector<Directive> renames;    // rename-command OLD NEW; NEW "" removes the command
-  std::vector<Directive> users;      // user NAME [rule ...]
+  std::vector<Directive> users;      // user NAME [rule ...], and role NAME [rule ...]
   std::vector<Directive> modules;    // loadmodule PATH [arg ...]
   std::vector<std::string> remarks;  // on what was read; lines for the log at the start
   std::vector<std::string> notices;  // likewise, but no warnings

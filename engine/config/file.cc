@@ -26,7 +26,7 @@ std::string FatalHeader() {
 }
 
 std::string_view ClosestDirective(std::string_view word, bool is_flag) {
-  std::vector<std::string_view> names = {"include", "loadmodule", "rename-command", "user"};
+  std::vector<std::string_view> names = {"include", "loadmodule", "rename-command", "role", "user"};
   if (is_flag) {
     names.insert(names.end(), {"backup", "check", "check-system", "compare", "help", "partial",
                                "print-config", "repair", "restore", "version"});
@@ -180,7 +180,7 @@ class Loader {
       of_modules_.push_back(std::move(where));
     } else if (name == "rename-command" && count == 3) {
       config_.renames.push_back(std::move(where));
-    } else if (name == "user" && count >= 2) {
+    } else if ((name == "user" || name == "role") && count >= 2) {
       config_.users.push_back(std::move(where));
     } else if (name == "loadmodule" && count >= 2) {
       Remark(where, IsTimeSeriesModule(where.words[1])

@@ -21,6 +21,8 @@ constexpr ForeignRow kForeign[] = {
     {.name = "list-max-ziplist-value", .silent = true},
     {.name = "lua-replicate-commands", .silent = true},
     {.name = "gopher-enabled"},
+    // Release candidates of Valkey 9.2
+    {.name = "bgsave-default-method"},
     // Redis 8
     {.name = "preload-file", .promise = "norn loads no data but that of dbfilename and the append-only log"},
     {.name = "replica-full-sync-buffer-limit", .promise = "norn limits that buffer by the hard limit of client-output-buffer-limit replica; set that, and 0 here", .harmless = "0"},

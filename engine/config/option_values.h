@@ -49,6 +49,9 @@ enum class ElasticProvider : uint8_t { kNone, kLocal, kKubernetes };
 enum class LogFormat : uint8_t { kLegacy, kLogfmt, kJson };
 enum class ModuleReplies : uint8_t { kAuto, kRedis, kValkey };
 enum class LogTimestamp : uint8_t { kLegacy, kIso8601, kMilliseconds };
+enum class Compression : uint8_t { kNo, kYes, kLzf, kLz4, kZstd };
+enum class ForklessPolicy : uint8_t { kRequireFork, kPreferForkless };
+enum class NoFailover : uint8_t { kNo, kYes, kIfEmpty };
 
 // Bits of shutdown-on-sigint and shutdown-on-sigterm; 0: as the save points say.
 inline constexpr uint32_t kShutdownSave = 1;

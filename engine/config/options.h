@@ -64,6 +64,9 @@ struct Options {
   std::string tls_cert_file;
   std::string tls_key_file;
   std::string tls_key_file_pass;
+  std::string tls_alt_cert_file;
+  std::string tls_alt_key_file;
+  std::string tls_alt_key_file_pass;
   std::string tls_client_cert_file;
   std::string tls_client_key_file;
   std::string tls_client_key_file_pass;
@@ -85,6 +88,8 @@ struct Options {
 
   // Clients
   int64_t maxclients = 0;
+  int64_t maxclients_reserved = 0;
+  std::string priority_subnets;
   int64_t client_query_buffer_limit = 0;
   int64_t proto_max_bulk_len = 0;
   std::array<OutputLimit, kClientClassCount>
@@ -152,6 +157,7 @@ struct Options {
   int64_t fiber_stack_size = 0;
   int64_t prefetch_batch_max_size = 0;
   int64_t events_per_io_thread = 0;
+  int64_t priority_preemptive_poll_interval_us = 0;
   bool io_threads_always_active = false;
   int64_t min_io_threads_avoid_copy_reply = 0;
   int64_t min_string_size_avoid_copy_reply = 0;
@@ -163,6 +169,7 @@ struct Options {
   uint64_t usable_memory_bytes = 0;  // of the cgroup or machine; no option, the node sets it
   uint64_t memory_limit = 0;         // bytes; 0: usable_memory_bytes
   int64_t maxmemory_request = 0;     // bytes
+  int64_t maxmemory_scripts = 0;     // negative: a percentage of maxmemory
   MaxmemoryPolicy maxmemory_policy{};
   int64_t maxmemory_samples = 0;
   int64_t maxmemory_eviction_tenacity = 0;
@@ -221,12 +228,17 @@ struct Options {
   std::vector<double> latency_tracking_info_percentiles;
   int64_t latency_monitor_threshold = 0;  // ms
   int64_t busy_reply_threshold = 0;       // ms
+  int64_t hotkeys_top_k = 0;              // 0: off
+  int64_t hotkeys_sampling_percentage = 0;
+  int64_t hotkeys_window_seconds = 0;
 
   // Snapshots
   std::vector<SavePoint> save;
   std::string dbfilename;
   bool stop_writes_on_bgsave_error = false;
-  bool rdbcompression = false;
+  Compression rdbcompression{};
+  bool forkless_infrastructure_enabled = false;
+  ForklessPolicy forkless_policy{};
   bool rdbchecksum = false;
   int64_t rdb_write_version = 0;
   RdbVersionCheck rdb_version_check{};
@@ -267,6 +279,8 @@ struct Options {
   int64_t repl_ping_replica_period = 0;  // seconds
   bool repl_disable_tcp_nodelay = false;
   bool repl_mptcp = false;
+  Compression repl_compression{};
+  bool repl_throttling_enabled = false;
   bool repl_diskless_sync = false;
   int64_t repl_diskless_sync_delay = 0;
   int64_t repl_diskless_sync_max_replicas = 0;
@@ -316,7 +330,8 @@ struct Options {
   bool cluster_require_full_coverage = false;
   bool cluster_allow_reads_when_down = false;
   bool cluster_allow_pubsubshard_when_down = false;
-  bool cluster_replica_no_failover = false;
+  NoFailover cluster_replica_no_failover{};
+  int64_t cluster_replica_priority = 0;
   bool cluster_witness = false;
   bool endpoint_only = false;
   bool cluster_single_shard = false;
@@ -389,6 +404,12 @@ struct Options {
 // Tells whether keys are kept by slot, and a command must keep to one: in a cluster that may have several shards.
 inline bool HasSlotRules(const Options& options) {
   return options.cluster_enabled && !options.cluster_single_shard;
+}
+
+// Returns maxmemory-scripts in bytes; 0: no limit.
+inline uint64_t ScriptBytesMax(const Options& options) {
+  if (options.maxmemory_scripts >= 0) return static_cast<uint64_t>(options.maxmemory_scripts);
+  return options.maxmemory / 100 * static_cast<uint64_t>(-options.maxmemory_scripts);
 }
 
 inline const std::vector<std::string>& EndpointBind(const Options& options) {

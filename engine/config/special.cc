@@ -255,6 +255,7 @@ Reason SetEvents(Options& options, Words words, bool) {
   if (words.size() != 1) return kWrongCount;
   uint32_t events = 0;
   for (const char letter : words[0]) {
+    if (letter == 'p') continue;  // Valkey 9.2: path hashes, which never exist here
     const std::optional<uint32_t> bits = EventBits(letter);
     if (!bits) return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
     events |= *bits;

@@ -147,6 +147,20 @@ constexpr EnumName kOomScores[] = {
     Name("no", OomScoreAdj::kNo), Name("yes", OomScoreAdj::kRelative),
     Name("relative", OomScoreAdj::kRelative), Name("absolute", OomScoreAdj::kAbsolute)};
 
+constexpr EnumName kCompressions[] = {
+    Name("no", Compression::kNo), Name("yes", Compression::kYes), Name("lzf", Compression::kLzf),
+    Name("lz4", Compression::kLz4), Name("zstd", Compression::kZstd)};
+
+constexpr EnumName kStreamCompressions[] = {
+    Name("no", Compression::kNo), Name("yes", Compression::kYes), Name("lz4", Compression::kLz4),
+    Name("zstd", Compression::kZstd)};
+
+constexpr EnumName kForklessPolicies[] = {Name("require-fork", ForklessPolicy::kRequireFork),
+                                          Name("prefer-forkless", ForklessPolicy::kPreferForkless)};
+
+constexpr EnumName kNoFailovers[] = {Name("no", NoFailover::kNo), Name("yes", NoFailover::kYes),
+                                     Name("if-empty", NoFailover::kIfEmpty)};
+
 constexpr EnumName kClusterSaves[] = {Name("sync", ClusterSave::kSync),
                                       Name("best-effort", ClusterSave::kBestEffort)};
 
@@ -230,6 +244,9 @@ constexpr Row kTable[] = {
     {"tls-cert-file", "", kVolatile, Unset(&O::tls_cert_file), E::kTls, G::kTls, "Certificate (PEM) of this server."},
     {"tls-key-file", "", kVolatile, Unset(&O::tls_key_file), E::kTls, G::kTls, "Private key (PEM) of this server."},
     {"tls-key-file-pass", "", kSensitive, Unset(&O::tls_key_file_pass), E::kTls, G::kTls, "Passphrase of tls-key-file."},
+    {"tls-alt-cert-file", "", kVolatile, Unset(&O::tls_alt_cert_file), E::kTls, G::kTls, "Second certificate (PEM) of this server, with another key algorithm; a client gets one that it supports."},
+    {"tls-alt-key-file", "", kVolatile, Unset(&O::tls_alt_key_file), E::kTls, G::kTls, "Private key (PEM) of tls-alt-cert-file."},
+    {"tls-alt-key-file-pass", "", kSensitive, Unset(&O::tls_alt_key_file_pass), E::kTls, G::kTls, "Passphrase of tls-alt-key-file."},
     {"tls-client-cert-file", "", kVolatile, Unset(&O::tls_client_cert_file), E::kTls, G::kTls, "Certificate for outgoing connections, where it differs from tls-cert-file."},
     {"tls-client-key-file", "", kVolatile, Unset(&O::tls_client_key_file), E::kTls, G::kTls, "Private key for outgoing connections, where it differs from tls-key-file."},
     {"tls-client-key-file-pass", "", kSensitive, Unset(&O::tls_client_key_file_pass), E::kTls, G::kTls, "Passphrase of tls-client-key-file."},
@@ -250,6 +267,8 @@ constexpr Row kTable[] = {
     {"tls-auto-reload-interval", "", kMutable, Int(&O::tls_auto_reload_interval, 60, 0, kIntMax), E::kNone, G::kTls, "Seconds within which changed certificate and key files are reloaded; 0: only by CONFIG SET or a restart."},
 
     {"maxclients", "", kMutable, Int(&O::maxclients, 10000, 1, kUintMax), E::kMaxClients, G::kClients, "Clients connected at once; one more gets an error and is closed."},
+    {"maxclients-reserved", "", kMutable, Int(&O::maxclients_reserved, 0, 0, kUintMax), E::kNone, G::kClients, "The last so many of maxclients are only for clients from priority-subnets; without those, nothing is reserved."},
+    {"priority-subnets", "", kMutable, Unset(&O::priority_subnets, CheckSubnets), E::kNone, G::kClients, "Addresses and CIDR ranges, separated by spaces or commas, whose clients may use maxclients-reserved."},
     {"client-query-buffer-limit", "", kShared, Bytes(&O::client_query_buffer_limit, kGb, kMb, kLongMax), E::kNone, G::kClients, "Bytes of an unfinished request that one client may send before it is closed."},
     {"proto-max-bulk-len", "", kShared, Bytes(&O::proto_max_bulk_len, 512 * kMb, kMb, kLongMax), E::kNone, G::kClients, "Largest single argument of a request, and so the largest string."},
     {"client-output-buffer-limit", "", kMulti | kShared, Special(kOutputLimitForm, "normal 0 0 0 replica 256mb 64mb 60 pubsub 32mb 8mb 60"), E::kNone, G::kClients, "Unsent replies at which a client is closed, by class (normal, replica, pubsub): hard bytes, soft bytes, seconds above soft; 0: no limit."},
@@ -312,6 +331,7 @@ constexpr Row kTable[] = {
     {"fiber-stack-size", "", kFixed, Bytes(&O::fiber_stack_size, 64 * kKb, 32 * kKb, kGb), E::kNone, G::kThreads, "Stack of one connection's fiber (norn's own)."},
     {"prefetch-batch-max-size", "", kUnused, Int(&O::prefetch_batch_max_size, 16, 0, 128), E::kNone, G::kThreads, "Commands whose keys are prefetched together."},
     {"events-per-io-thread", "", kHidden | kUnused, Int(&O::events_per_io_thread, 2, 0, kIntMax), E::kNone, G::kThreads, "Ready clients per I/O thread before another thread is used."},
+    {"priority-preemptive-poll-interval-us", "", kUnused, Int(&O::priority_preemptive_poll_interval_us, 2000, 0, kIntMax), E::kNone, G::kThreads, "Microseconds after which the cluster bus and replication interrupt a batch of commands."},
     {"io-threads-always-active", "", kMutable, Bool(&O::io_threads_always_active, false), E::kNone, G::kThreads, "Keep connections spread over all threads at any load, instead of gathering them on as few as keep up."},
     {"min-io-threads-avoid-copy-reply", "", kHidden | kUnused, Int(&O::min_io_threads_avoid_copy_reply, 7, 0, kIntMax), E::kNone, G::kThreads, "I/O threads from which values are sent without a copy."},
     {"min-string-size-avoid-copy-reply", "", kHidden | kUnused, Int(&O::min_string_size_avoid_copy_reply, 16384, 0, kIntMax), E::kNone, G::kThreads, "Bytes from which a value is sent without a copy, with few I/O threads."},
@@ -320,6 +340,7 @@ constexpr Row kTable[] = {
     {"maxmemory", "", kShared, BytesOrShare(&O::maxmemory, &O::maxmemory_percent), E::kMemory, G::kMemory, "Memory above which keys are evicted, or writes refused, as maxmemory-policy says: a size (512mb, 512Mi), or a percentage of the cgroup's or machine's memory (75%); 0: no limit."},
     {"memory-limit", "", kMutable, Uint(&O::memory_limit, 0, Unit::kBytes), E::kNone, G::kMemory, "Memory that the process may use; the room above maxmemory is the budget of all buffers. 0: the limit of the cgroup, or the machine's memory (norn's own)."},
     {"maxmemory-request", "", kShared, Bytes(&O::maxmemory_request, 512 * kMb, kMb, kLongMax), E::kNone, G::kMemory, "Memory that one query, script or Prometheus request may build while it runs; above it the request ends with an error."},
+    {"maxmemory-scripts", "", kShared, Int(&O::maxmemory_scripts, 0, -100, kLongMax, Unit::kBytesOrPercent), E::kNone, G::kMemory, "Text of the scripts that EVAL has cached, as bytes or as a percentage of maxmemory, above which the least recently used are evicted; 0: no limit. The newest stays."},
     {"maxmemory-policy", "", kShared, Enum<&O::maxmemory_policy>(kPolicies, MaxmemoryPolicy::kNoEviction), E::kNone, G::kMemory, "Which keys are evicted: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, noeviction, or norn's own volatile-adaptive and allkeys-adaptive, which weigh recency against frequency by themselves."},
     {"maxmemory-samples", "", kShared, Int(&O::maxmemory_samples, 5, 1, 64), E::kNone, G::kMemory, "Keys looked at to find one to evict; more is closer to true LRU or LFU, and slower. The adaptive policies look at twice as many."},
     {"maxmemory-eviction-tenacity", "", kShared, Int(&O::maxmemory_eviction_tenacity, 10, 0, 100), E::kNone, G::kMemory, "How long eviction may delay commands, from 0 (least) to 100 (until it is done)."},
@@ -390,20 +411,25 @@ constexpr Row kTable[] = {
 
     {"commandlog-execution-slower-than", "slowlog-log-slower-than", kOldName | kShared, Int(&O::commandlog_execution_slower_than, 10000, -1, kLongMax), E::kNone, G::kLatency, "Microseconds from which a command is logged as slow; 0: all, -1: none."},
     {"commandlog-slow-execution-max-len", "slowlog-max-len", kOldName | kShared, Int(&O::commandlog_slow_execution_max_len, 128, 0, kLongMax), E::kNone, G::kLatency, "Slow commands kept."},
-    {"commandlog-request-larger-than", "", kShared, Int(&O::commandlog_request_larger_than, kMb, -1, kLongMax), E::kNone, G::kLatency, "Bytes from which a request is logged as large; 0: all, -1: none."},
+    {"commandlog-request-larger-than", "", kShared, Bytes(&O::commandlog_request_larger_than, kMb, -1, kLongMax), E::kNone, G::kLatency, "Bytes from which a request is logged as large; 0: all, -1: none."},
     {"commandlog-large-request-max-len", "", kShared, Int(&O::commandlog_large_request_max_len, 128, 0, kLongMax), E::kNone, G::kLatency, "Large requests kept."},
-    {"commandlog-reply-larger-than", "", kShared, Int(&O::commandlog_reply_larger_than, kMb, -1, kLongMax), E::kNone, G::kLatency, "Bytes from which a reply is logged as large; 0: all, -1: none."},
+    {"commandlog-reply-larger-than", "", kShared, Bytes(&O::commandlog_reply_larger_than, kMb, -1, kLongMax), E::kNone, G::kLatency, "Bytes from which a reply is logged as large; 0: all, -1: none."},
     {"commandlog-large-reply-max-len", "", kShared, Int(&O::commandlog_large_reply_max_len, 128, 0, kLongMax), E::kNone, G::kLatency, "Large replies kept."},
     {"latency-tracking", "", kShared, Bool(&O::latency_tracking, true), E::kNone, G::kLatency, "Keep a latency histogram of every command."},
     {"latency-tracking-info-percentiles", "", kMulti | kShared, Special(kPercentilesForm, "50 99 99.9"), E::kNone, G::kLatency, "Percentiles that INFO latencystats shows."},
     {"latency-monitor-threshold", "", kShared, Int(&O::latency_monitor_threshold, 0, 0, kLongMax), E::kNone, G::kLatency, "Milliseconds from which LATENCY records an event; 0: none."},
     {"busy-reply-threshold", "lua-time-limit", kShared, Int(&O::busy_reply_threshold, 5000, 0, kLongMax), E::kNone, G::kLatency, "Milliseconds a script may run before clients that wait for it get BUSY; 0: no limit."},
+    {"hotkeys-top-k", "", kShared, Int(&O::hotkeys_top_k, 0, 0, 1000), E::kNone, G::kLatency, "Keys that HOTKEYS GET reports; 0: accesses are not sampled."},
+    {"hotkeys-sampling-percentage", "", kShared, Int(&O::hotkeys_sampling_percentage, 1, 1, 100), E::kNone, G::kLatency, "Percentage of commands whose keys are counted for HOTKEYS."},
+    {"hotkeys-window-seconds", "", kShared, Int(&O::hotkeys_window_seconds, 1, 1, 300), E::kNone, G::kLatency, "Seconds over which HOTKEYS counts accesses."},
     {"lua-enable-insecure-api", "lua-enable-deprecated-api", kMutable | kHidden, Bool(&O::lua_enable_insecure_api, false), E::kNone, G::kLatency, "Let scripts use getfenv, setfenv and newproxy, which can run code with the rights of other users."},
 
     {"save", "", kMulti, Special(kSaveForm, "3600 1 300 100 60 10000"), E::kNone, G::kSnapshots, "When to take a snapshot: pairs of seconds and changes; empty: never."},
     {"dbfilename", "", kProtected, Text(&O::dbfilename, "dump.rdb", CheckDbFilename), E::kNone, G::kSnapshots, "Name of the snapshot, in dir."},
     {"stop-writes-on-bgsave-error", "", kMutable, Bool(&O::stop_writes_on_bgsave_error, true), E::kNone, G::kSnapshots, "Refuse writes after a failed snapshot, until one succeeds."},
-    {"rdbcompression", "", kMutable, Bool(&O::rdbcompression, true), E::kNone, G::kSnapshots, "Compress strings in snapshots and DUMP payloads."},
+    {"rdbcompression", "", kMutable, Enum<&O::rdbcompression>(kCompressions, Compression::kYes), E::kNone, G::kSnapshots, "Compress strings in snapshots and DUMP payloads. norn writes LZF for every value but no; it reads files of lz4 and zstd too."},
+    {"forkless-infrastructure-enabled", "", kFixed | kUnused, Bool(&O::forkless_infrastructure_enabled, false), E::kNone, G::kSnapshots, "Allow snapshots without a fork; norn never forks."},
+    {"forkless-policy", "", kUnused, Enum<&O::forkless_policy>(kForklessPolicies, ForklessPolicy::kRequireFork), E::kNone, G::kSnapshots, "Whether snapshots fork; norn never forks."},
     {"rdbchecksum", "", kFixed, Bool(&O::rdbchecksum, true), E::kNone, G::kSnapshots, "Put a checksum at the end of snapshots, and check it."},
     {"rdb-write-version", "", kMutable, Int(&O::rdb_write_version, 11, 9, 12), E::kNone, G::kSnapshots, "Version of the snapshots and DUMP payloads that are written: 12 (Redis 7.4 and 8), 11 (Redis 7.2, Valkey 7.2 and later), 10 (Redis 7.0) or 9 (Redis 5 and 6; replicas and logs then get only commands that those know)."},
     {"rdb-version-check", "", kMutable, Enum<&O::rdb_version_check>(kVersionChecks, RdbVersionCheck::kStrict), E::kNone, G::kSnapshots, "Refuse snapshots and DUMP payloads of versions that norn does not know (strict), or try to read them (relaxed)."},
@@ -441,6 +467,8 @@ constexpr Row kTable[] = {
     {"repl-ping-replica-period", "repl-ping-slave-period", kMutable, Int(&O::repl_ping_replica_period, 10, 1, kIntMax), E::kCluster, G::kReplication, "Seconds between a primary's pings to its replicas."},
     {"repl-disable-tcp-nodelay", "", kUnused, Bool(&O::repl_disable_tcp_nodelay, false), E::kNone, G::kReplication, "Save bandwidth at the cost of delay."},
     {"repl-mptcp", "", kUnused, Bool(&O::repl_mptcp, false), E::kNone, G::kReplication, "Connect to the primary by Multipath TCP."},
+    {"repl-compression", "", kUnused, Enum<&O::repl_compression>(kStreamCompressions, Compression::kNo), E::kNone, G::kReplication, "Compress the replication stream."},
+    {"repl-throttling-enabled", "", kUnused, Bool(&O::repl_throttling_enabled, false), E::kNone, G::kReplication, "Slow writers down when a replica nears its output buffer limit."},
     {"repl-diskless-sync", "", kMutable, Bool(&O::repl_diskless_sync, true), E::kNone, G::kReplication, "Send full copies without a file in between."},
     {"repl-diskless-sync-delay", "", kMutable, Int(&O::repl_diskless_sync_delay, 5, 0, kIntMax), E::kNone, G::kReplication, "Seconds to wait for more replicas before a full copy starts."},
     {"repl-diskless-sync-max-replicas", "", kMutable, Int(&O::repl_diskless_sync_max_replicas, 0, 0, kIntMax), E::kNone, G::kReplication, "Start at once when this many replicas wait; 0: wait for the delay."},
@@ -489,7 +517,8 @@ constexpr Row kTable[] = {
     {"cluster-require-full-coverage", "", kShared, Bool(&O::cluster_require_full_coverage, true), E::kCluster, G::kCluster, "Serve nothing while a slot has no owner."},
     {"cluster-allow-reads-when-down", "", kShared, Bool(&O::cluster_allow_reads_when_down, false), E::kNone, G::kCluster, "Serve reads while the cluster is down."},
     {"cluster-allow-pubsubshard-when-down", "", kShared, Bool(&O::cluster_allow_pubsubshard_when_down, true), E::kNone, G::kCluster, "Serve shard channels while the cluster is down."},
-    {"cluster-replica-no-failover", "cluster-slave-no-failover", kMutable, Bool(&O::cluster_replica_no_failover, false), E::kCluster, G::kCluster, "This replica never starts an automatic failover."},
+    {"cluster-replica-no-failover", "cluster-slave-no-failover", kMutable, Enum<&O::cluster_replica_no_failover>(kNoFailovers, NoFailover::kNo), E::kCluster, G::kCluster, "This replica never starts an automatic failover. if-empty is the same as no: a replica without data never starts one."},
+    {"cluster-replica-priority", "", kUnused, Int(&O::cluster_replica_priority, 0, 0, kUintMax), E::kNone, G::kCluster, "Rank of this replica in an election."},
     {"cluster-witness", "", kFixed, Bool(&O::cluster_witness, false), E::kNone, G::kCluster, "This node votes although it has no slots, so that a primary with one replica can fail over."},
     {"endpoint-only", "", kFixed, Bool(&O::endpoint_only, false), E::kNone, G::kCluster, "This node only forwards for the clients of its endpoint: it holds no data, takes no role and does not vote."},
     {"cluster-single-shard", "", kFixed, Bool(&O::cluster_single_shard, false), E::kNone, G::kCluster, "The cluster has one shard, which clients use like a single server: no slot rules, and `databases` databases."},

@@ -1,6 +1,7 @@
 #include "engine/config/validate.h"
 
 #include "engine/base/number.h"
+#include "engine/config/subnets.h"
 #include "engine/config/words.h"
 
 #include <fmt/format.h>
@@ -16,58 +17,11 @@ constexpr size_t kHostnameCharsMax = 255;
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 bool IsAlnum(char c) { return IsDigit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
-bool IsHex(char c) { return IsDigit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F'); }
 
 std::string CheckBaseName(std::string_view text, std::string_view option, std::string_view what) {
   if (text.empty()) return fmt::format("{} can't be empty", option);
   if (text.find_first_of("/\\") == std::string_view::npos) return {};
   return fmt::format("{} can't be a path, just a {}", option, what);
-}
-
-// 0..255 without leading zeros.
-bool IsOctet(std::string_view text) {
-  if (text.empty() || text.size() > 3 || !std::all_of(text.begin(), text.end(), IsDigit)) {
-    return false;
-  }
-  if (text.size() > 1 && text[0] == '0') return false;
-  int value = 0;
-  for (const char c : text) value = value * 10 + (c - '0');
-  return value <= 255;
-}
-
-bool IsIpv4(std::string_view text) {
-  for (int octet = 0; octet < 3; ++octet) {
-    const size_t dot = text.find('.');
-    if (dot == std::string_view::npos || !IsOctet(text.substr(0, dot))) return false;
-    text.remove_prefix(dot + 1);
-  }
-  return IsOctet(text);
-}
-
-// The number of 16-bit groups in colon-separated `text`, of which the last may be an IPv4 address;
-// nullopt where it is malformed. Empty text has none.
-std::optional<int> CountGroups(std::string_view text, bool ipv4_may_end) {
-  if (text.empty()) return 0;
-  int groups = 0;
-  while (true) {
-    const size_t colon = text.find(':');
-    const std::string_view group = text.substr(0, colon);
-    const bool last = colon == std::string_view::npos;
-    if (last && ipv4_may_end && IsIpv4(group)) return groups + 2;
-    if (group.empty() || group.size() > 4) return std::nullopt;
-    if (!std::all_of(group.begin(), group.end(), IsHex)) return std::nullopt;
-    ++groups;
-    if (last) return groups;
-    text.remove_prefix(colon + 1);
-  }
-}
-
-bool IsIpv6(std::string_view text) {
-  const size_t gap = text.find("::");
-  if (gap == std::string_view::npos) return CountGroups(text, true) == 8;
-  const std::optional<int> head = CountGroups(text.substr(0, gap), false);
-  const std::optional<int> tail = CountGroups(text.substr(gap + 2), true);
-  return head && tail && *head + *tail <= 7;
 }
 
 // What a template variable shows, good enough to tell empty from not empty; nullopt: unknown.
@@ -149,11 +103,15 @@ std::string CheckClusterSecret(const Options&, std::string_view text) {
 }
 
 std::string CheckIpv4(const Options&, std::string_view text) {
-  return text.empty() || IsIpv4(text) ? "" : "Invalid IPv4 address";
+  return text.empty() || ParseIpv4(text) ? "" : "Invalid IPv4 address";
 }
 
 std::string CheckIpv6(const Options&, std::string_view text) {
-  return text.empty() || IsIpv6(text) ? "" : "Invalid IPv6 address";
+  return text.empty() || ParseIpv6(text) ? "" : "Invalid IPv6 address";
+}
+
+std::string CheckSubnets(const Options&, std::string_view text) {
+  return ParseSubnets(text) ? "" : "Invalid IP address or CIDR subnet";
 }
 
 std::string CheckHostname(const Options&, std::string_view text) {

@@ -19,6 +19,7 @@ std::string CheckClusterFile(const Options& options, std::string_view text);
 std::string CheckClusterSecret(const Options& options, std::string_view text);
 std::string CheckIpv4(const Options& options, std::string_view text);
 std::string CheckIpv6(const Options& options, std::string_view text);
+std::string CheckSubnets(const Options& options, std::string_view text);
 std::string CheckHostname(const Options& options, std::string_view text);
 std::string CheckNodename(const Options& options, std::string_view text);
 std::string CheckErrorRate(const Options& options, std::string_view text);

@@ -79,7 +79,8 @@ Reason ParseBytesOrPercent(const IntKind& kind, std::string_view word, int64_t& 
 Reason ParseInt(const IntKind& kind, const std::string& word, int64_t& value) {
   if (kind.unit == Unit::kBytesOrPercent) return ParseBytesOrPercent(kind, word, value);
   int64_t parsed = 0;
-  if (kind.unit == Unit::kBytes) {
+  const bool is_negative = kind.min < 0 && word.starts_with('-');
+  if (kind.unit == Unit::kBytes && !is_negative) {
     uint64_t bytes = 0;
     if (Reason reason = ParseBytes(word, bytes); !reason.empty()) return reason;
     parsed = bytes > INT64_MAX ? -1 : static_cast<int64_t>(bytes);

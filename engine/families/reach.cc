@@ -24,7 +24,7 @@ constexpr ReachRow kReachRows[] = {
     {Reach::kAnywhere, "command command|count command|docs command|getkeys command|getkeysandflags command|info command|list"},
     {Reach::kAnywhere, "cluster|elastic"},
     {Reach::kAnywhere, "module|list pfselftest ping script|exists script|show time timeseries.refreshcluster"},
-    {Reach::kAnywhere, "acl|usage"},
+    {Reach::kAnywhere, "acl|getrole acl|roles acl|usage"},
     {Reach::kConnection, "auth hello client|caching client|capa client|durability client|getname client|getredir client|id client|info"},
     {Reach::kConnection, "client|no-evict client|no-touch client|reply client|setinfo client|setname client|trackinginfo snapshot"},
     {Reach::kPrimary, "function|dump function|list ts.mget ts.mrange ts.mrevrange ts.queryindex ts.querylabels"},
@@ -34,7 +34,7 @@ constexpr ReachRow kReachRows[] = {
     {Reach::kNodes, "acl|log acl|save bgrewriteaof bgsave client|kill client|list client|pause client|unblock client|unpause"},
     {Reach::kNodes, "cluster|countkeysinslot cluster|getkeysinslot commandlog|get commandlog|len commandlog|reset config|resetstat"},
     {Reach::kNodes, "config|rewrite ft.config ft.cursor function|kill function|stats lastsave latency|reset memory|purge save"},
-    {Reach::kNodes, "script|kill slowlog|get slowlog|len slowlog|reset"},
+    {Reach::kNodes, "hotkeys|get hotkeys|reset script|kill slowlog|get slowlog|len slowlog|reset"},
     {Reach::kVirtual, "asking readonly readwrite role cluster|info cluster|myid cluster|myshardid cluster|nodes cluster|replicas"},
     {Reach::kVirtual, "cluster|shards cluster|slaves cluster|slots"},
     {Reach::kOneShard, "swapdb", "the shards cannot swap at one moment"},
@@ -54,7 +54,7 @@ constexpr ReachRow kReachRows[] = {
     {Reach::kListening, "client|tracking psubscribe punsubscribe ssubscribe subscribe sunsubscribe unsubscribe"},
     {Reach::kListening, "pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub"},
     {Reach::kSpread, "acl|deluser acl|load acl|setuser config|set function|delete function|flush function|load function|restore"},
-    {Reach::kSpread, "script|flush script|load"},
+    {Reach::kSpread, "acl|delrole acl|setrole script|flush script|load"},
 };
 // clang-format on
 

@@ -119,6 +119,14 @@ TEST(Table, EveryRowAgreesWithTheFacts) {
                                             "nodeshare",
                                             "nodeusage",
                                             "acl|usage",
+                                            "acl|delrole",
+                                            "acl|getrole",
+                                            "acl|roles",
+                                            "acl|setrole",
+                                            "hotkeys",
+                                            "hotkeys|get",
+                                            "hotkeys|help",
+                                            "hotkeys|reset",
                                             "snapshot"};
   size_t of_the_core = 0;  // the names of others have a dot
   for (uint32_t id = 0; id < CommandIdCount(); ++id) {

@@ -37,9 +37,13 @@ struct Moment {
   bool expires = true;
   // False: a key past its deadline is not found, but stays until its primary says that it goes: reads on a replica.
   bool deletes_expired = true;
+  // import-mode: a key or field that is given a time in the past is stored with it, since its source may still change that.
+  bool keeps_past = false;
 
   // Keys with a deadline up to this are gone.
   int64_t expired_up_to_ms() const { return expires ? now_ms : INT64_MIN; }
+  // A command that sets a deadline up to this deletes the key or field instead.
+  int64_t deleted_up_to_ms() const { return keeps_past ? INT64_MIN : expired_up_to_ms(); }
 };
 
 // A found entry. Falsy when there is none. Two words: pass it by value.

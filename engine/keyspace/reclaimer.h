@@ -30,8 +30,9 @@ class Reclaimer {
 
   bool empty() const { return databases_.empty() && objects_.size() == 0; }
   uint64_t UsedBytes() const { return empty() ? 0 : PendingBytes(); }
-  size_t PendingCount() const;                            // keys and objects
-  uint64_t ReclaimedCount() const { return reclaimed_; }  // since the start
+  size_t PendingCount() const;  // keys and objects
+  uint64_t ReclaimedCount() const { return reclaimed_; }
+  void ResetReclaimedCount() { reclaimed_ = 0; }
 
  private:
   // Objects that are freed one after the other.

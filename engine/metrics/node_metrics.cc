@@ -306,6 +306,18 @@ void AddUsage(const NodeStats& stats, Exposition& out) {
   }
 }
 
+// By rank: the port asks for no password, and names of keys may be secrets. The first rank is always there.
+void AddHotKeys(const HotKeyReport& report, Exposition& out) {
+  constexpr size_t kRanksMax = 10;
+  out.Family(
+      "norn_hot_key_accesses_per_second", kGauge,
+      "Estimated rate of the hottest keys, which HOTKEYS GET names; 0 without hotkeys-top-k.");
+  for (size_t i = 0; i < std::clamp<size_t>(report.keys.size(), 1, kRanksMax); ++i) {
+    const uint64_t rate = i < report.keys.size() ? report.keys[i].per_second : 0;
+    out.Sample(static_cast<double>(rate), {{"rank", std::to_string(i + 1)}});
+  }
+}
+
 template <typename Visit>
 void ForEachUsedCommand(const InfoFacts& facts, Visit visit) {
   const std::vector<CommandStats>& commands = facts.stats.totals.commands;
@@ -416,6 +428,7 @@ std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, Metr
   AddReplicas(nodes, out);
   AddErrors(facts, out);
   AddUsage(facts.stats, out);
+  AddHotKeys(facts.stats.hot_keys, out);
   AddCommands(facts, out);
   return out.Take();
 }

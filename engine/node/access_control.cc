@@ -94,19 +94,26 @@ NodeAccess::NodeAccess(Node& node) : node_(node), save_turn_(node.env().executor
   configured_ = *users;
   current_ = std::make_shared<acl::Users>(*users);
   users_with_rates_ = CountRates(*current_);
-  for (uint32_t i = 0; i < node.executor_count(); ++i) node.state(i).users = current_;
+  configured_roles_ = *ConfiguredRoles(node.state(0).config);
+  roles_ = std::make_shared<const acl::Roles>(configured_roles_);
+  for (uint32_t i = 0; i < node.executor_count(); ++i) {
+    node.state(i).users = current_;
+    node.state(i).roles = roles_;
+  }
 }
 
 absl::Status NodeAccess::Start() {
   ExecutorState& state = node_.state(0);
   if (!state.options().aclfile.empty()) {
-    absl::StatusOr<acl::Users> users = ReadFile();
-    if (!users.ok()) {
+    absl::StatusOr<FileContents> file = ReadFile();
+    if (!file.ok()) {
       return absl::InvalidArgumentError(
-          fmt::format("Aborting startup because of ACL errors: {}", MessageOf(users.status())));
+          fmt::format("Aborting startup because of ACL errors: {}", MessageOf(file.status())));
     }
-    configured_ = *users;
-    Publish(*std::move(users), {});
+    configured_ = file->users;
+    configured_roles_ = file->roles;
+    OverlayRoles(file->roles);
+    Publish(std::move(file->users), {});
   }
   for (const auto& [name, user] : *state.users) {
     if (user->on() || name == acl::kDefaultUser) continue;
@@ -129,14 +136,56 @@ const acl::Users& NodeAccess::users() {
   return *node_.state(static_cast<uint32_t>(node_.env().executor().Current())).users;
 }
 
+const acl::Roles& NodeAccess::roles() {
+  return *node_.state(static_cast<uint32_t>(node_.env().executor().Current())).roles;
+}
+
 // ---- changes ----
+
+void NodeAccess::OverlayRoles(const acl::Roles& changed) {
+  acl::Roles roles = *roles_;
+  for (const auto& [name, role] : changed) {
+    roles.erase(name);
+    if (role != nullptr) roles.emplace(name, role);
+  }
+  roles_ = std::make_shared<const acl::Roles>(std::move(roles));
+}
+
+void NodeAccess::BindToRoles(acl::Users* users) {
+  for (auto& [name, user] : *users) {
+    if (user == nullptr || user->role_names().empty()) continue;
+    for (const std::string& role : user->role_names()) {
+      if (roles_->contains(role)) continue;
+      OverlayRoles({{role, std::make_shared<const acl::Role>(role, acl::Rulebook{AclCatalog()})}});
+    }
+    acl::User bound = *user;
+    bound.Bind(*roles_);
+    user = std::make_shared<const acl::User>(std::move(bound));
+  }
+}
+
+void NodeAccess::ChangeRoles(const acl::Roles& changed, ClientId self) {
+  OverlayRoles(changed);
+  acl::Users members;
+  for (const auto& [role, rules] : changed) {
+    for (const std::string_view name : acl::UsersOfRole(*current_, role)) {
+      members.emplace(name, acl::Find(*current_, name));
+    }
+  }
+  PublishChanges(std::move(members), self);
+}
+
+void NodeAccess::AdoptSharedRoles(const acl::Roles& changed, ClientId self) {
+  for (const auto& [name, role] : changed) shared_roles_.insert_or_assign(name, role);
+  ChangeRoles(changed, self);
+}
 
 absl::Status NodeAccess::SetUser(std::string_view name, std::span<const std::string> rules,
                                  ClientId self) {
   acl::Users changed;
   if (acl::UserRef known = acl::Find(users(), name)) changed.emplace(name, std::move(known));
   const absl::Status status =
-      acl::ChangeUser(&changed, name, rules, RulebookOf(node_.config().options));
+      acl::ChangeUser(&changed, name, rules, RulebookOf(node_.config().options, &roles()));
   if (status.ok()) PublishChanges(changed, self);
   return status;
 }
@@ -168,17 +217,24 @@ void NodeAccess::ForgetShared() {
   for (const auto& [name, user] : std::exchange(shared_, {})) {
     if (user != nullptr && !configured_.contains(name)) left.erase(name);
   }
+  acl::Roles gone;
+  for (const auto& [name, role] : std::exchange(shared_roles_, {})) {
+    if (role != nullptr && !configured_roles_.contains(name)) gone.emplace(name, nullptr);
+  }
+  OverlayRoles(gone);
   Publish(std::move(left), {});
 }
 
 void NodeAccess::Publish(acl::Users users, ClientId self, Logins logins) {
+  BindToRoles(&users);
   current_ = std::make_shared<acl::Users>(std::move(users));
   spare_.reset();
   users_with_rates_ = CountRates(*current_);
   HandOver(self, logins, /*affects_clients=*/true);
 }
 
-void NodeAccess::PublishChanges(const acl::Users& changed, ClientId self, Logins logins) {
+void NodeAccess::PublishChanges(acl::Users changed, ClientId self, Logins logins) {
+  BindToRoles(&changed);
   if (spare_ == nullptr) spare_ = std::make_shared<acl::Users>(*current_);
   Overlay(changed, spare_.get());
   bool affects_clients = logins == Logins::kRecheck;
@@ -202,6 +258,7 @@ void NodeAccess::HandOver(ClientId self, Logins logins, bool affects_clients) {
   OnEveryExecutor(executor, node_.executor_count(), [&](uint32_t i) {
     ExecutorState& state = node_.state(i);
     const std::shared_ptr<const acl::Users> before = std::exchange(state.users, current_);
+    state.roles = roles_;
     state.meter.NoteUsers(state.users, users_with_rates_ != 0);
     if (affects_clients) ended[i] = Adopt(i, *before, self, logins);
   });
@@ -261,7 +318,7 @@ std::string NodeAccess::FilePath() {
   return config::PathFrom(options.dir, options.aclfile);
 }
 
-absl::StatusOr<acl::Users> NodeAccess::ReadFile() {
+absl::StatusOr<NodeAccess::FileContents> NodeAccess::ReadFile() {
   const std::string path = FilePath();
   const absl::StatusOr<std::string> bytes = persist::ReadWhole(node_.env().disk(), path);
   if (!bytes.ok()) {
@@ -273,17 +330,24 @@ absl::StatusOr<acl::Users> NodeAccess::ReadFile() {
     return absl::InvalidArgumentError(fmt::format("{}: {}", path, MessageOf(text.status())));
   }
   const config::Options& options = node_.config().options;
-  return acl::ParseUsers(*text, path, options.requirepass, RulebookOf(options),
-                         options.requirepass_previous);
+  absl::StatusOr<acl::Roles> roles = acl::ParseRoles(*text, path, RulebookOf(options));
+  if (!roles.ok()) return roles.status();
+  absl::StatusOr<acl::Users> users = acl::ParseUsers(
+      *text, path, options.requirepass, RulebookOf(options, &*roles), options.requirepass_previous);
+  if (!users.ok()) return users.status();
+  return FileContents{*std::move(users), *std::move(roles)};
 }
 
 absl::Status NodeAccess::LoadFile(ClientId self) {
-  absl::StatusOr<acl::Users> users;
-  OnExecutorFiber(node_.env().executor(), 0, [&] { users = ReadFile(); });
-  if (!users.ok()) return users.status();
-  configured_ = *users;
-  Overlay(shared_, &*users);
-  Publish(*std::move(users), self);
+  absl::StatusOr<FileContents> file;
+  OnExecutorFiber(node_.env().executor(), 0, [&] { file = ReadFile(); });
+  if (!file.ok()) return file.status();
+  configured_ = file->users;
+  configured_roles_ = file->roles;
+  roles_ = std::make_shared<const acl::Roles>(std::move(file->roles));
+  OverlayRoles(shared_roles_);
+  Overlay(shared_, &file->users);
+  Publish(std::move(file->users), self);
   return absl::OkStatus();
 }
 
@@ -293,7 +357,7 @@ absl::Status NodeAccess::SaveFile() {
   OnExecutorFiber(node_.env().executor(), 0, [&] {
     while (saving_) save_turn_.Wait(Instant::Never());
     saving_ = true;
-    const std::string text = acl::UsersText(users());
+    const std::string text = acl::RolesText(roles()) + acl::UsersText(users());
     status = node_.env().disk().Replace(FilePath(), text);
     if (!status.ok()) {
       node_.state(0).log.Warning("Error writing the ACL file for ACL SAVE: {}", MessageOf(status));

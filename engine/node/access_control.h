@@ -2,6 +2,9 @@
 // The users of a node. All executors hold the same immutable table; a change makes a new one and hands it to each of them, together
 // with the new rights of its clients, while the one who changes holds every token (A1 in engine/command/access_control.h).
 // A change of a few users copies no table: it is made to the table that was in use before the last change, and later to the other one.
+//
+// Every user that is handed out is bound to the present roles. A role that has gone while a user names it (ACL LOAD, or a deletion at
+// an endpoint that this node has missed) stays as one that grants nothing, so that ACL SAVE and CONFIG REWRITE write files that load.
 
 #include <memory>
 #include <optional>
@@ -35,9 +38,11 @@ class NodeAccess final : public AccessControl {
   };
   // Puts these users in the place of the node's own, also after ACL LOAD. Null deletes a user, but never the default one. Parks.
   void AdoptShared(const acl::Users& changed, ClientId self, Logins logins);
-  // ACL LOAD decides about this user again.
+  void AdoptSharedRoles(const acl::Roles& changed, ClientId self);
+  // ACL LOAD decides about this user or role again.
   void Unshare(const std::string& name) { shared_.erase(name); }
-  // Deletes the shared users that this node's own files do not define, and unshares all. Parks.
+  void UnshareRole(const std::string& name) { shared_roles_.erase(name); }
+  // Deletes the shared users and roles that this node's own files do not define, and unshares all. Parks.
   void ForgetShared();
 
   // Executor 0's.
@@ -45,6 +50,8 @@ class NodeAccess final : public AccessControl {
 
   // ---- AccessControl ----
   const acl::Users& users() override;
+  const acl::Roles& roles() override;
+  void ChangeRoles(const acl::Roles& changed, ClientId self) override;
   absl::Status SetUser(std::string_view name, std::span<const std::string> rules,
                        ClientId self) override;
   size_t DeleteUsers(std::span<const std::string> names, ClientId self) override;
@@ -56,13 +63,20 @@ class NodeAccess final : public AccessControl {
 
  private:
   std::string FilePath();
-  absl::StatusOr<acl::Users> ReadFile();
+  struct FileContents {
+    acl::Users users;
+    acl::Roles roles;
+  };
+  absl::StatusOr<FileContents> ReadFile();
+  // Changes roles_ alone; Publish must follow.
+  void OverlayRoles(const acl::Roles& changed);
+  void BindToRoles(acl::Users* users);
   // At the client's home.
   bool MayKeepListening(const acl::Users& users, const Session& session);
   // Hands `users` to every executor and its clients.
   void Publish(acl::Users users, ClientId self, Logins logins = Logins::kKeep);
   // The same for the present users with these changes. Null deletes a user, but never the default one.
-  void PublishChanges(const acl::Users& changed, ClientId self, Logins logins = Logins::kKeep);
+  void PublishChanges(acl::Users changed, ClientId self, Logins logins = Logins::kKeep);
   // Hands over current_. `affects_clients`: false where no client can have logged in as a user that has changed.
   void HandOver(ClientId self, Logins logins, bool affects_clients);
   // Returns what clients that were cut off listened to.
@@ -76,8 +90,11 @@ class NodeAccess final : public AccessControl {
   std::shared_ptr<acl::Users> current_;  // which the executors have
   std::shared_ptr<acl::Users> spare_;    // an equal table that nobody has, or null
   size_t users_with_rates_ = 0;
-  acl::Users configured_;  // as the files were read last
-  acl::Users shared_;      // null: deleted
+  acl::Users configured_;                    // as the files were read last
+  acl::Users shared_;                        // null: deleted
+  std::shared_ptr<const acl::Roles> roles_;  // likewise for roles
+  acl::Roles configured_roles_;
+  acl::Roles shared_roles_;
 
   // ---- executor 0's own ----
   acl::DenialLog log_;

@@ -12,6 +12,7 @@
 #include "engine/node/staged_dataset.h"
 #include "engine/persist/aof_repair.h"
 #include "engine/persist/file_source.h"
+#include "engine/persist/rdb_format.h"
 #include "engine/persist/rdb_repair.h"
 
 namespace norn {
@@ -170,7 +171,7 @@ FileCheck::Result FileCheck::CheckFile(const std::string& file, bool repair) {
   const auto read = (*opened)->Read(0, magic);
   if (!read.ok()) return Fail(read.status());
   const std::string_view head(magic, *read);
-  const bool begins_as_snapshot = head.starts_with("REDIS") || head.starts_with("VALKEY");
+  const bool begins_as_snapshot = persist::BeginsAsSnapshot(head);
   // A log may begin with a snapshot, and is told by its name.
   if (begins_as_snapshot && !name.ends_with(".aof")) return CheckSnapshot(file, repair);
   persist::AofManifest one;

@@ -276,6 +276,8 @@ void Node::ApplyToEngine(PerExecutor& here) {
   here.adopted_policy = options.maxmemory_policy;
   here.state.key_events.set_wanted(options.notify_keyspace_events);
   here.state.scripts->SetInsecureApi(options.lua_enable_insecure_api);
+  here.state.scripts->SetEvictableBytesMax(config::ScriptBytesMax(options));
+  HotKeySampler::Configure(&here.state.hot_keys, options, here.state.index, env_.clock());
   const bool counts =
       HasSlotRules(options) && (options.cluster_slot_stats_enabled || options.elastic_shards.on());
   if (counts != (here.state.slot_counters != nullptr)) {

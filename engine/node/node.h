@@ -142,6 +142,11 @@ class Node : public NodeControl {
   void ResetLatency(const std::vector<uint32_t>& command_ids) override {
     statistics_->ResetLatency(command_ids);
   }
+  HotKeyReport GatherHotKeys() override { return statistics_->GatherHotKeys(); }
+  void ResetHotKeys() override { statistics_->ResetHotKeys(); }
+  const CommandSpec* CommandCalled(std::string_view name) override {
+    return Here().state.names.Resolve({&name, 1}).spec;
+  }
   void OnEveryShard(const std::function<void(uint32_t shard, Keyspace&)>& work) override;
   absl::Status Shutdown(const ShutdownRequest& request) override;
   void SetActiveExpire(bool on) override;

@@ -1,5 +1,7 @@
 #include "engine/node/node_clients.h"
 
+#include "engine/config/subnets.h"
+
 #include <algorithm>
 #include <exception>
 #include <memory>
@@ -104,9 +106,15 @@ void NodeClients::OnClients(std::span<const uint64_t> ids,
   OnExecutors(executor_, executors, look);
 }
 
-std::optional<ClientId> NodeClients::Admit() {
-  const auto limit = static_cast<uint64_t>(Here().options().maxclients);
-  if (admitted_.Add(executor_, 1) <= limit) return NewId();
+std::optional<ClientId> NodeClients::Admit(env::Stream& stream) {
+  const config::Options& options = Here().options();
+  const int64_t reserved = options.priority_subnets.empty() ? 0 : options.maxclients_reserved;
+  const auto count = static_cast<int64_t>(admitted_.Add(executor_, 1));
+  if (count <= options.maxclients - reserved) return NewId();
+  if (count <= options.maxclients &&
+      config::IsPeerInSubnets(stream.PeerAddress(), options.priority_subnets)) {
+    return NewId();
+  }
   Release();
   return std::nullopt;
 }

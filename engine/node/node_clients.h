@@ -42,8 +42,8 @@ class NodeClients final : public ClientControl {
   // Of one executor; its own only.
   ClientRegistry& registry(uint32_t executor) { return *registries_[executor]; }
 
-  // The next client id, or nullopt when maxclients are connected. Never parks.
-  std::optional<ClientId> Admit();
+  // The next client id, or nullopt when the places of maxclients that are open to this peer are taken. Never parks.
+  std::optional<ClientId> Admit(env::Stream& stream);
   // An id for a session that takes no place among them. Never parks.
   ClientId NewId() { return ClientId{ids_.Add(executor_, 1)}; }
   // The client that Admit let in is gone. Never parks.

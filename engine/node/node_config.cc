@@ -132,7 +132,7 @@ absl::Status NodeConfig::RewriteAtZero() {
   if (!plain.ok()) return plain.status();
   const config::FileAccess files = ConfigFiles(env_.disk(), config.working_dir);
   config.users = config::UsersOfNextStart(*plain, config, files);
-  const auto user_lines = UserLinesToWrite(config, *states_[0]->users);
+  const auto user_lines = UserLinesToWrite(config, *states_[0]->users, *states_[0]->roles);
   if (!user_lines.ok()) return user_lines.status();
   return env_.disk().Replace(config.file, config::Rewrite(*plain, config, *user_lines, &files));
 }

@@ -299,6 +299,7 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
     sum.cluster_links = links.count;
     sum.cluster_link_bytes = links.buffer_bytes;
   }
+  if (details) sum.hot_keys = GatherHotKeys();
   sum.process = env_.Stats();
   sum.used_memory_bytes += sum.script_cache_bytes + sum.snapshot_buffer_bytes;
   sum.startup_memory_bytes = startup_memory_bytes_;
@@ -309,12 +310,31 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
   return sum;
 }
 
+HotKeyReport NodeStatistics::GatherHotKeys() {
+  const std::unique_ptr<HotKeySampler>& own = states_[env_.executor().Current()]->hot_keys;
+  if (own == nullptr) return {};
+  const Instant now = env_.clock().Now();
+  std::vector<HotKeySampler::Window> windows(executor_count());
+  OnEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
+    if (states_[i]->hot_keys != nullptr) windows[i] = states_[i]->hot_keys->LastWindow(now);
+  });
+  return own != nullptr ? own->Report(windows) : HotKeyReport();
+}
+
+void NodeStatistics::ResetHotKeys() {
+  const Instant now = env_.clock().Now();
+  OnEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
+    if (states_[i]->hot_keys != nullptr) states_[i]->hot_keys->Reset(now);
+  });
+}
+
 void NodeStatistics::Reset() {
   OnEveryExecutor(env_.executor(), executor_count(), [this](uint32_t i) {
     ExecutorStats& stats = states_[i]->stats;
     const size_t commands = stats.commands.size();
     stats = ExecutorStats();
     stats.commands.resize(commands);
+    states_[i]->scripts->ResetStats();
     executors_[i].used_memory_peak_bytes = executors_[i].peak_with_requests_bytes = 0;
   });
   if (replication_ != nullptr) replication_->ResetStats();
@@ -323,6 +343,7 @@ void NodeStatistics::Reset() {
     const uint64_t changes = keyspace.stats().changes;
     keyspace.stats() = KeyspaceStats();
     keyspace.stats().changes = changes;
+    keyspace.reclaimer().ResetReclaimedCount();
   });
 }
 

@@ -50,7 +50,9 @@ class NodeStatistics {
   // `details`: as StatsRequest says. Parks.
   enum class Looks : uint8_t { kUnderTokens, kInPassing, kInSummary };
   NodeStats Gather(Looks looks, bool details = true);
-  // As NodeControl::ResetStats and ResetLatency.
+  // As in NodeControl.
+  HotKeyReport GatherHotKeys();
+  void ResetHotKeys();
   void Reset();
   void ResetLatency(const std::vector<uint32_t>& command_ids);
 

@@ -96,6 +96,7 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
   with_functions.executor = &state_->env.executor();
   IndexRecordLoader loader(pointers_, with_functions, *indexes_);
   persist::RdbReadOptions options = read;
+  options.decompress = true;
   options.rules.hash_seed = pointers_[0]->hash_seed();
   persist::RdbReader reader(yielding, options);
   reader.set_pace({persist::kDecodePieceBytes.value(), [this] { state_->env.executor().Yield(); }});

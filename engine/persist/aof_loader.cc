@@ -18,6 +18,7 @@
 #include "engine/persist/file_source.h"
 #include "engine/persist/load/base_fingerprint.h"
 #include "engine/persist/load/position_finder.h"
+#include "engine/persist/rdb_format.h"
 #include "engine/persist/rdb_repair.h"
 
 namespace norn::persist {
@@ -239,7 +240,7 @@ absl::StatusOr<uint64_t> Loader::LoadSnapshot(env::File& file, const LogFile& lo
     have += *read;
   }
   const std::string_view head(magic, have);
-  if (!head.starts_with("REDIS") && !head.starts_with("VALKEY")) {
+  if (!BeginsAsSnapshot(head)) {
     if (!log_file.path.ends_with(".rdb")) return 0;
     const absl::Status damage = Damage(log_file, 0, "not a snapshot");
     if (!surveys()) return damage;

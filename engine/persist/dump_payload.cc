@@ -68,6 +68,10 @@ std::string WhyUnsupported(std::string_view payload) {
   RdbInput in(payload, "payload");
   const uint8_t rdb_type = in.Byte();
   if (rdb_type == kRdbTypeArray) return UnsupportedText(kArrayType);
+  if (rdb_type == kRdbTypePathHash && payload.size() > kDumpFooterBytes) {
+    RdbInput footer(payload.substr(payload.size() - kDumpFooterBytes), "footer");
+    if (footer.LittleEndian(2) > kRdbVersionValkeyMin) return UnsupportedText(kPathHashType);
+  }
   const bool is_vector_set =
       rdb_type == kRdbTypeModule2 && ModuleName(in.Length()) == kVectorSetType.name;
   return is_vector_set ? UnsupportedText(kVectorSetType) : "";

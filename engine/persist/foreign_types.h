@@ -1,5 +1,5 @@
 #pragma once
-// The types of Redis 8 that norn does not have, as they appear in files, streams of writes and replies: so that each refusal names them.
+// The types of Redis 8 and Valkey 9.2 that norn does not have, as they appear in files, streams of writes and replies: so that each refusal names them.
 
 #include <fmt/format.h>
 
@@ -17,6 +17,7 @@ struct ForeignType {
   std::string_view name;      // as TYPE replies it, and as a module's type calls itself
   std::string_view in_words;  // "an array"
   std::array<std::string_view, 7> writes;
+  std::string_view origin = "Redis 8";
 };
 
 inline constexpr ForeignType kArrayType = {
@@ -25,6 +26,11 @@ inline constexpr ForeignType kArrayType = {
     {"ardel", "ardelrange", "arinsert", "armset", "arring", "arseek", "arset"}};
 inline constexpr ForeignType kVectorSetType = {
     "vectorset", "a vector set", {"vadd", "vrem", "vsetattr"}};
+inline constexpr ForeignType kPathHashType = {
+    "pathhash",
+    "a path hash",
+    {"phdel", "phdelprefix", "phmset", "phpathdel", "phset"},
+    "Valkey 9.2"};
 
 // Returns a key or a name for a message: quoted, and cut if it is long.
 inline std::string ShownKey(std::string_view key) {
@@ -33,13 +39,13 @@ inline std::string ShownKey(std::string_view key) {
 }
 
 inline std::string UnsupportedText(const ForeignType& type) {
-  return fmt::format("{} of Redis 8, which norn does not support", type.in_words);
+  return fmt::format("{} of {}, which norn does not support", type.in_words, type.origin);
 }
 
 // Returns why a command that norn lacks cannot run, if it writes such a type; else nothing.
 inline std::string WhyForeignWrite(std::span<const std::string_view> args) {
   const std::string name = Lower(args[0].substr(0, 16));
-  for (const ForeignType* type : {&kArrayType, &kVectorSetType}) {
+  for (const ForeignType* type : {&kArrayType, &kVectorSetType, &kPathHashType}) {
     if (args.size() < 2 || name.empty()) break;
     if (std::ranges::find(type->writes, name) == type->writes.end()) continue;
     return fmt::format("the key {} is {}", ShownKey(args[1]), UnsupportedText(*type));

@@ -30,7 +30,7 @@ RdbEncodeOptions::Access AccessWrittenFor(config::MaxmemoryPolicy policy) {
 
 RdbEncodeOptions RdbEncodeOptionsOf(const config::Options& options, int64_t now_ms) {
   return {.version = static_cast<int>(options.rdb_write_version),
-          .compress = options.rdbcompression,
+          .compress = options.rdbcompression != config::Compression::kNo,
           .access = AccessWrittenFor(options.maxmemory_policy),
           .policy = AccessPolicyOf(options),
           .now_ms = now_ms};

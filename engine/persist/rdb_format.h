@@ -26,7 +26,7 @@ inline constexpr int kRdbVersionRedisMax = 12;  // of those that are written: Re
 // Redis 8.8. From 12 on, Redis and Valkey mean different things by the same types and opcodes.
 inline constexpr int kRdbVersionRedisReadMax = 14;
 inline constexpr int kRdbVersionValkeyMin = 80;  // Valkey 9.0; magic VALKEY
-inline constexpr int kRdbVersionValkeyMax = 80;
+inline constexpr int kRdbVersionValkeyMax = 81;  // Valkey 9.2; only read
 
 // Whether files and DUMP payloads of that version are read.
 constexpr bool ReadsRdbVersion(int version) {
@@ -35,6 +35,7 @@ constexpr bool ReadsRdbVersion(int version) {
 }
 
 enum RdbOpcode : uint8_t {
+  kRdbUpdate = 242,  // Valkey 9.2: a command inside a forkless full sync; refused
   kRdbSlotImport =
       243,  // Valkey 9: slots whose import had not finished: a name, then ranges of slots
   kRdbSlotInfo = 244,  // Redis 7.4: sizes, for speed only
@@ -74,6 +75,7 @@ enum RdbType : uint8_t {
   kRdbTypeSetListpack = 20,
   kRdbTypeStreamListpacks3 = 21,  // and when consumers were active
   kRdbTypeHash2 = 22,             // fields with deadlines, Valkey 9 (version 80)
+  kRdbTypePathHash = 23,          // of Valkey 9.2 (version 81); refused
   kRdbTypeHashRedis = 24,         // the same, Redis 7.4 (version 12)
   kRdbTypeHashListpackRedis = 25,
   kRdbTypeStreamProducers = 26,  // as 21, and what producers sent: Redis 8.6 (version 13)
@@ -97,6 +99,15 @@ inline constexpr uint8_t kRdbLength32 = 0x80;
 inline constexpr uint8_t kRdbLength64 = 0x81;
 
 inline constexpr size_t kRdbMagicBytes = 9;
+
+// Valkey 9.2 puts this before a snapshot that is compressed as a whole (load/decompressing_source.h).
+inline constexpr std::string_view kCompressedMagic = "VCS";
+
+// `head`: at least the first 6 bytes of a file, if it has that many.
+constexpr bool BeginsAsSnapshot(std::string_view head) {
+  return head.starts_with("REDIS") || head.starts_with("VALKEY") ||
+         head.starts_with(kCompressedMagic);
+}
 
 // What the format calls values of that type byte, for messages; empty: no type that was ever written.
 std::string_view RdbTypeName(uint8_t type);

@@ -13,7 +13,7 @@ namespace norn::persist {
 namespace {
 
 constexpr std::string_view kNewerValkey =
-    "of a Valkey newer than 9.1. A replica of that server gets a copy that norn reads (replicaof)";
+    "of a Valkey newer than 9.2. A replica of that server gets a copy that norn reads (replicaof)";
 constexpr std::string_view kOtherRedis =
     "of a Redis newer than 8.8, whose formats norn does not read";
 
@@ -58,7 +58,7 @@ absl::Status RdbVisitor::OnSlotImport(SlotId, SlotId) { return absl::OkStatus();
 absl::Status RdbVisitor::OnModuleAux(std::string_view) { return absl::OkStatus(); }
 
 RdbReader::RdbReader(ByteSource& source, const RdbReadOptions& options)
-    : options_(options), in_(source, options.name) {
+    : options_(options), source_(source, options.name), in_(source_, options.name) {
   if (!options.verify_checksum) in_.DisableChecksum();
 }
 
@@ -81,6 +81,10 @@ absl::Status RdbReader::Read(RdbVisitor& visitor) {
 
 void RdbReader::ReadHeader() {
   const std::string_view magic = in_.Small(kRdbMagicBytes);
+  if (is_compressed() && !options_.decompress) {
+    return in_.Unsupported(0, "a compressed snapshot of Valkey 9.2, which only a server loads,");
+  }
+  if (is_compressed()) in_.DisableChecksum();
   const bool redis = magic.starts_with("REDIS");
   const bool valkey = magic.starts_with("VALKEY");
   if (!redis && !valkey) return in_.FailAt(0, "no snapshot: wrong signature");
@@ -101,6 +105,8 @@ void RdbReader::CheckVersion(bool valkey_magic) {
 }
 
 absl::Status RdbReader::ReadTrailer() {
+  // Valkey: the frame has the checksums, and that of the snapshot means nothing.
+  if (is_compressed()) return source_.Finish();
   if (version_ < kRdbVersionChecksum) return absl::OkStatus();
   const uint64_t at = in_.offset();
   const uint64_t computed = in_.Checksum();
@@ -148,6 +154,11 @@ absl::Status RdbReader::ReadPart(uint8_t opcode, RdbVisitor& visitor) {
       return in_.status();
     case kRdbSlotImport:
       return ReadSlotImport(visitor);
+    case kRdbUpdate:
+      if (version_ <= kRdbVersionValkeyMin) return ReadEntry(opcode, visitor);
+      in_.Unsupported(opcode_offset_,
+                      "opcode 242 (a command in a forkless full sync of Valkey 9.2)");
+      return in_.status();
     default:
       return ReadEntry(opcode, visitor);
   }
@@ -161,6 +172,9 @@ absl::Status RdbReader::ReadEntry(uint8_t rdb_type, RdbVisitor& visitor) {
   const bool known = !RdbTypeName(rdb_type).empty();
   if (known) first_.assign(in_.String());
   if (!in_.ok()) return in_.status();
+  if (rdb_type == kRdbTypePathHash && version_ > kRdbVersionValkeyMin) {
+    in_.Unsupported(opcode_offset_, UnsupportedText(kPathHashType) + ",");
+  }
   std::optional<DetachedValue> value = DecodeValue(rdb_type, opcode_offset_, in_, options_.rules);
   if (value && !note_.empty()) ApplyValueNote(note_, *value, in_);
   note_.clear();

@@ -15,6 +15,7 @@
 #include "engine/base/ids.h"
 #include "engine/base/key_slot.h"
 #include "engine/keyspace/db.h"
+#include "engine/persist/load/decompressing_source.h"
 #include "engine/persist/rdb_input.h"
 #include "engine/types/type_rules.h"
 
@@ -64,6 +65,8 @@ struct RdbReadOptions {
   bool verify_checksum = true;    // when the file has one
   bool relaxed_version = false;   // try versions that this build does not know
   TypeRules rules;                // for the forms of what is read
+  // Also read a snapshot that is compressed as a whole. Offsets of its entries are not those of the source.
+  bool decompress = false;
 };
 
 class RdbReader {
@@ -77,11 +80,14 @@ class RdbReader {
   void set_pace(WorkPace pace) { in_.pace() = std::move(pace); }
 
   // Progress; also during Read.
-  uint64_t consumed_bytes() const { return in_.offset(); }
+  uint64_t consumed_bytes() const {
+    return is_compressed() ? source_.consumed_bytes() : in_.offset();
+  }
+  bool is_compressed() const { return source_.is_compressed(); }
   // 0 before the header was read.
   int version() const { return version_; }
   // What was taken from the source beyond the end of the snapshot: the commands behind the preamble of an append log.
-  std::string_view unread() const { return in_.unread(); }
+  std::string_view unread() const { return is_compressed() ? source_.unread() : in_.unread(); }
 
  private:
   void ReadHeader();
@@ -97,6 +103,7 @@ class RdbReader {
   absl::Status ReadTrailer();
 
   RdbReadOptions options_;
+  DecompressingSource source_;
   RdbInput in_;
   int version_ = 0;
   uint64_t opcode_offset_ = 0;

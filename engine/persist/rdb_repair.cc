@@ -80,6 +80,8 @@ bool HasWrongChecksum(env::File& file) {
   const uint64_t size = file.Size().value_or(0);
   if (size < kTrailerBytes) return false;
   std::vector<char> piece(kPieceBytes);
+  const size_t head = file.Read(0, std::span(piece.data(), kTrailerBytes)).value_or(0);
+  if (std::string_view(piece.data(), head).starts_with(kCompressedMagic)) return false;
   const std::span<char> trailer(piece.data(), kTrailerBytes);
   if (file.Read(size - kTrailerBytes, trailer).value_or(0) != kTrailerBytes) return false;
   const bool has_end = trailer[0] == kEndOpcode[0];
@@ -122,11 +124,19 @@ absl::StatusOr<RdbSurvey> SurveyUpTo(env::File& file, const RdbReadOptions& opti
   if (!size.ok()) return size.status();
   survey.size = *size;
   FileSource source(file);
-  RdbReader reader(source, options);
+  RdbReadOptions any_form = options;
+  any_form.decompress = true;
+  RdbReader reader(source, any_form);
   Surveyor surveyor(reader, databases, end_max, survey);
   const absl::Status status = reader.Read(surveyor);
   if (status.ok()) return survey;
   if (!IsRdbDamage(status, file)) return status;
+  if (reader.is_compressed()) {
+    return absl::FailedPreconditionError(fmt::format(
+        "{}. A compressed snapshot cannot be cut: decompress it (tail -c +8 FILE | lz4 -d, or "
+        "zstd -d), and repair the result",
+        MessageOf(status)));
+  }
   survey.damage = MessageOf(status);
   return survey;
 }

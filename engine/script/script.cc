@@ -45,7 +45,8 @@ absl::Status ReadShebang(std::string_view line, ScriptFlags* flags) {
     return absl::InvalidArgumentError("Invalid engine in script shebang");
   }
   if (words[0] != "#!lua") {
-    return absl::InvalidArgumentError("Unexpected engine in script shebang: " + words[0]);
+    return absl::InvalidArgumentError("Could not find scripting engine '" + words[0].substr(2) +
+                                      "'");
   }
   for (size_t i = 1; i < words.size(); ++i) {
     constexpr std::string_view kOption = "flags=";

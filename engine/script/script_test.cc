@@ -22,7 +22,7 @@ TEST(Script, RefusesOtherFirstLines) {
   constexpr std::pair<const char*, const char*> kErrors[] = {
       {"#!lua", "Invalid script shebang"},
       {"#!lua \"\n", "Invalid engine in script shebang"},
-      {"#!js\n", "Unexpected engine in script shebang: #!js"},
+      {"#!js\n", "Could not find scripting engine 'js'"},
       {"#!lua name=x\n", "Unknown lua shebang option: name=x"},
       {"#!lua flags=what\n", "Unexpected flag in script shebang: what"},
       {"#!lua flags=No-Writes\n", "Unexpected flag in script shebang: No-Writes"},

@@ -209,6 +209,7 @@ struct Session {
 
   // For CLIENT LIST, kept by the connection.
   uint64_t commands_processed = 0;
+  uint64_t commands_in_scripts = 0;
   uint64_t net_input_bytes = 0;
   uint64_t net_output_bytes = 0;
   size_t query_buffer_bytes = 0;

@@ -26,7 +26,9 @@ uint32_t DbOf(const Session& session) {
 
 CommandLineOf LineOf(const CommandRef& command, const Session& session,
                      const ExecutorState& state) {
-  const bool asks = !session.transaction.queue.empty() && session.user->asks_databases();
+  // The conditions of EXEC are checked before the queue runs.
+  const bool asks = !session.transaction.queue.empty() && !command.spec->Has(kRunsMulti) &&
+                    session.user->asks_databases();
   return {*command.spec, command.Words(), asks ? DbOf(session) : session.db.value,
           static_cast<uint32_t>(state.options().databases)};
 }

@@ -194,7 +194,9 @@ size_t Dispatcher::RunSome(std::span<const RawCommand> commands, Session& sessio
   if (resolved.spec == nullptr && session.from_primary) resolved = ResolveCommand(words);
   if (resolved.spec == nullptr || resolved.unknown_subcommand) {
     out->refused = true;
-    out->refusal = Refusal(UnknownCommandText(words, resolved.unknown_subcommand));
+    out->refusal =
+        Refusal(session.authenticated ? UnknownCommandText(words, resolved.unknown_subcommand)
+                                      : std::string(kNotLoggedIn));
     return nullptr;
   }
   const CommandSpec* const spec = resolved.spec;

@@ -141,6 +141,7 @@ struct ExecutorState {
   const CommandNames names;
   std::shared_ptr<const acl::Users>
       users;  // the same on every executor; by post, under every token
+  std::shared_ptr<const acl::Roles> roles;  // likewise
   const std::unique_ptr<ScriptHome> scripts;
   ShardSummary* summary = nullptr;  // the node's; null: commands visit every shard themselves
   ExecutorStats stats;
@@ -163,6 +164,7 @@ struct ExecutorState {
   EffectLog effect_scratch;
   KeyEvents key_events;  // of the command that runs here, as its handler tells them
   std::unique_ptr<SlotCounters> slot_counters;  // null: nobody counts (cluster-slot-stats-enabled)
+  std::unique_ptr<HotKeySampler> hot_keys;      // null: hotkeys-top-k is 0
   Pause pause;                                  // by CLIENT PAUSE
   uint8_t write_holds = 0;                      // bits of WriteHold
   WaitQueue paused_fibers;                      // wait for the end of either, or of the next

@@ -61,6 +61,7 @@ bool IsHttp(std::string_view name) { return WordIs(name, "post") || WordIs(name,
 
 std::string RefusalText(const CommandSpec& spec, std::span<const std::string_view> words,
                         const Session& session, const ExecutorState& state) {
+  if (!session.authenticated && !spec.Has(kNoAuth)) return std::string(kNotLoggedIn);
   const int count = static_cast<int>(words.size());
   if ((spec.arity > 0 && spec.arity != count) || count < -spec.arity) {
     return fmt::format("ERR wrong number of arguments for '{}' command", spec.full_name);
@@ -70,7 +71,6 @@ std::string RefusalText(const CommandSpec& spec, std::span<const std::string_vie
            "you can run it from a local connection, otherwise you need to set this option in the "
            "configuration file, and then restart the server.";
   }
-  if (!session.authenticated && !spec.Has(kNoAuth)) return "NOAUTH Authentication required.";
   if (session.transaction.open && spec.Has(kNoMulti)) return NotInTransaction(spec);
   return {};
 }

@@ -14,6 +14,9 @@
 
 namespace norn {
 
+// Comes before every other refusal, so that a stranger does not learn which commands there are.
+inline constexpr std::string_view kNotLoggedIn = "NOAUTH Authentication required.";
+
 inline constexpr std::string_view kReadOnlyReplica =
     "READONLY You can't write against a read only replica.";
 

@@ -90,7 +90,7 @@ bool HasCursor(const CommandSpec& spec) {
 
 void AddKeys(const CommandSpec& spec, std::span<const std::string_view> words, DbIndex db,
              KeySurvey& survey) {
-  if (spec.key_spec_count == 0) return;
+  if (spec.key_spec_count == 0 && !spec.Has(kRunsMulti)) return;
   if (HasCursor(spec) && words[1] == "0") return;  // begins anywhere
   const auto keys = FindKeys(spec, words, /*channels=*/true);
   if (!keys) return;  // Valkey: the handler says what is wrong with the words
@@ -127,6 +127,9 @@ std::optional<Surveyed> Survey(const CommandRef& command, const Session& session
   bool scripted = IsWritingScript(*command.spec);
   bool channels = command.spec->Has(kPubSub);
   DbIndex db = session.db;
+  if (exec && session.transaction.open && command.word_count > 1) {
+    AddKeys(*command.spec, command.Words(), db, survey);
+  }
   for (const QueuedCommand& queued : session.transaction.queue) {
     const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
     db = DbAfter(*queued.spec, words, db);
@@ -311,10 +314,11 @@ struct DataUse {
   }
 };
 
-DataUse DataUseOf(const CommandSpec& spec, const Session& session) {
+DataUse DataUseOf(const CommandRef& command, const Session& session) {
   DataUse use;
-  use.Add(spec);
-  if (!spec.Has(kRunsMulti)) return use;
+  use.Add(*command.spec);
+  if (!command.spec->Has(kRunsMulti)) return use;
+  use.any = use.keys = command.word_count > 1;  // its conditions
   for (const QueuedCommand& queued : session.transaction.queue) use.Add(*queued.spec);
   return use;
 }
@@ -359,7 +363,7 @@ std::string TextWithoutLease(bool write, const Session& session, const ExecutorS
 
 Refusal RefusalBeforeTokensOfOneShard(CommandRef& command, const Session& session,
                                       const ExecutorState& state) {
-  const DataUse use = DataUseOf(*command.spec, session);
+  const DataUse use = DataUseOf(command, session);
   if (!use.any) return {};
   // As in any cluster, an operator may count and flush the keys of a node that serves none.
   if (!use.keys && !session.endpoint.routed) {
@@ -387,7 +391,7 @@ std::string ReasonToWait(const CommandRef& command, const Session& session,
   if (session.endpoint.routed || !state.routes.is_primary) return {};
   const Instant now = state.env.clock().Now();
   if (ServesAtAGlance(command, state, now)) return {};
-  const DataUse use = DataUseOf(*command.spec, session);
+  const DataUse use = DataUseOf(command, session);
   if (!RefusalByRole(use, SlotId{command.slot}, session, state.routes).empty()) return {};
   const bool script_writes =
       use.scripted && (FlagsWithScripts(command, session, state) & (kWrite | kMayReplicate)) != 0;
@@ -646,7 +650,7 @@ struct SlotRefusal {
 Refusal RefusalUnderTokensOfOneShard(const CommandRef& command, const Session& session,
                                      ExecutorState& state, Moment moment, Instant now) {
   const SlotId slot{command.slot};
-  DataUse use = DataUseOf(*command.spec, session);
+  DataUse use = DataUseOf(command, session);
   Refusal refusal = RefusalByRole(use, slot, session, state.routes);
   if (!refusal.empty()) return refusal;
   const bool minds_expiry =
@@ -663,7 +667,7 @@ Refusal RefusalUnderTokensOfOneShard(const CommandRef& command, const Session& s
 // What a script has begun is done to its end.
 std::string TextInScriptOfOneShard(const CommandRef& command, const Session& session,
                                    const ExecutorState& state, Instant now, ScriptSlots* slots) {
-  const DataUse use = DataUseOf(*command.spec, session);
+  const DataUse use = DataUseOf(command, session);
   if (slots->wrote || !use.any) return {};
   const Refusal by_role = RefusalByRole(use, SlotId{0}, session, state.routes);
   if (by_role.redirect) return std::string(kReadOnlyReplica);

@@ -306,7 +306,8 @@ Moment Runner::MomentOf(const CommandRef& command, const Session& session) const
           .touch = !session.no_touch,
           .count = true,
           .expires = !shows_expired,
-          .deletes_expired = deletes};
+          .deletes_expired = deletes,
+          .keeps_past = importing && !state_.condition.replica};
 }
 
 uint64_t Runner::Changes(const CommandRef& command) const {
@@ -495,6 +496,10 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
       cost->output_bytes += reply_bytes;
     }
   }
+  if (__builtin_expect(state_.hot_keys != nullptr, 0) && !session.from_primary) {
+    state_.hot_keys->OnCommand(*command.spec, command.Words(), session.db, instant());
+  }
+  if (__builtin_expect(in_script_, 0)) ++session.commands_in_scripts;
   const size_t bytes = command.request_bytes + reply_bytes;
   if (!BillOneUnit(state_, session, *command.spec, bytes, took)) {
     Bill(state_, session, *command.spec, bytes, TimeToBill(command, session, took));

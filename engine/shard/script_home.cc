@@ -111,20 +111,41 @@ void ScriptHome::Add(const ScriptPtr& script, bool evictable) {
     by_text_.emplace(script->body, script->sha);
     known.declared_keys_only = NamesDeclaredKeysOnly(script->body);
     script_bytes_ += script->body.size();
-    if (evictable) known.evictable = by_use_.insert(by_use_.end(), script->sha);
+    if (evictable) {
+      known.evictable = by_use_.insert(by_use_.end(), script->sha);
+      evictable_bytes_ += script->body.size();
+    }
   } else if (known.evictable && !evictable) {
     by_use_.erase(*std::exchange(known.evictable, std::nullopt));
+    evictable_bytes_ -= script->body.size();
   }
-  if (by_use_.size() <= kEvictableScriptsMax) return;
-  Forget(ScriptSha(by_use_.front()));
-  ++evicted_;
+  EvictExcess();
+}
+
+void ScriptHome::SetEvictableBytesMax(size_t bytes) {
+  evictable_bytes_max_ = bytes;
+  EvictExcess();
+}
+
+// The newest stays, since its EVAL is about to run.
+void ScriptHome::EvictExcess() {
+  const auto too_large = [this] {
+    return evictable_bytes_max_ != 0 && evictable_bytes_ > evictable_bytes_max_;
+  };
+  while (by_use_.size() > kEvictableScriptsMax || (by_use_.size() > 1 && too_large())) {
+    Forget(ScriptSha(by_use_.front()));
+    ++evicted_;
+  }
 }
 
 void ScriptHome::Forget(const ScriptSha& sha) {
   const auto found = scripts_.find(sha);
   by_text_.erase(found->second.script->body);
   script_bytes_ -= found->second.script->body.size();
-  if (found->second.evictable) by_use_.erase(*found->second.evictable);
+  if (found->second.evictable) {
+    by_use_.erase(*found->second.evictable);
+    evictable_bytes_ -= found->second.script->body.size();
+  }
   scripts_.erase(found);
 }
 
@@ -133,7 +154,7 @@ void ScriptHome::FlushScripts() {
     home.by_text_.clear();
     home.scripts_.clear();
     home.by_use_.clear();
-    home.script_bytes_ = 0;
+    home.script_bytes_ = home.evictable_bytes_ = 0;
     if (home.interpreter_ != nullptr) home.interpreter_->ResetScripts();
   });
 }

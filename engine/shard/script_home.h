@@ -65,6 +65,8 @@ class ScriptHome final : public ScriptControl {
   Interpreter& interpreter();
   // lua-enable-insecure-api. Scripts under way go on as they began.
   void SetInsecureApi(bool on);
+  // maxmemory-scripts; 0: no limit.
+  void SetEvictableBytesMax(size_t bytes);
   // Of commands that scripts call.
   NameCache& names() { return names_; }
 
@@ -72,6 +74,7 @@ class ScriptHome final : public ScriptControl {
   void Leave(ScriptProgress& run) { std::erase(runs_, &run); }
 
   ScriptStats stats() const;
+  void ResetStats() { evicted_ = 0; }
 
   // ---- ScriptControl ----
   absl::StatusOr<ScriptPtr> LoadScript(std::string_view body) override;
@@ -99,6 +102,7 @@ class ScriptHome final : public ScriptControl {
   absl::StatusOr<ScriptPtr> Keep(std::string_view body, bool evictable);
   void Add(const ScriptPtr& script, bool evictable);
   void Forget(const ScriptSha& sha);
+  void EvictExcess();
   ScriptProgress* LongestRun() const;
   // Where the run that has lasted longest is, and since when.
   struct Seen {
@@ -117,6 +121,8 @@ class ScriptHome final : public ScriptControl {
   // Scripts of EVAL, the longest unused first. Valkey: by any client's use; here each executor sees its own, and executor 0 decides.
   std::list<ScriptSha> by_use_;
   size_t script_bytes_ = 0;
+  size_t evictable_bytes_ = 0;  // of those in by_use_
+  size_t evictable_bytes_max_ = 0;
   uint64_t evicted_ = 0;
   LibrarySet libraries_;
   std::set<std::string, std::less<>> keeps_to_keys_;  // names of libraries

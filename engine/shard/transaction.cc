@@ -7,10 +7,14 @@
 #include <span>
 #include <utility>
 
+#include "engine/command/access.h"
 #include "engine/command/errors.h"
+#include "engine/command/exec_conditions.h"
+#include "engine/command/table.h"
 #include "engine/families/linked_keys.h"
 #include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
+#include "engine/shard/access_gate.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/collect_or_refuse.h"
 #include "engine/shard/command_group.h"
@@ -90,6 +94,37 @@ bool WatchesHold(const Session& session, ExecutorState& state, const Moment& mom
     if (IsWrittenElsewhere(watched, state, moment)) return false;
   }
   return true;
+}
+
+// Requires the tokens of their keys. Sets `*refusal` for one that compares with another type than a string.
+bool ConditionsHold(const CommandRef& command, std::span<const ExecCondition> conditions,
+                    const Session& session, ExecutorState& state, const Moment& moment,
+                    std::string* refusal) {
+  using Kind = ExecCondition::Kind;
+  for (const ExecCondition& condition : conditions) {
+    const Key key = state.view().MakeKey(command.words[condition.key_at]);
+    const EntryRef found = state.view().DbFor(key, session.db).Find(key, moment);
+    bool matches = static_cast<bool>(found);
+    if (found && condition.compares()) {
+      if (!found->IsString()) {
+        *refusal = kWrongType;
+        return false;
+      }
+      StringScratch scratch;
+      matches = found->String(scratch) == command.words[condition.key_at + 1];
+    }
+    if (matches != (condition.kind == Kind::kEquals || condition.kind == Kind::kExists))
+      return false;
+  }
+  return true;
+}
+
+// Conditions are reads: they are refused where GET would be, and by rights that changed while EXEC waited for its tokens.
+std::string RefusalOfConditions(const CommandRef& command, const Session& session,
+                                ExecutorState& state) {
+  std::string text = ConditionText(*FindCommand("get"), session, state.condition);
+  if (!text.empty() || command.rights == session.rights || session.unrestricted) return text;
+  return LateAccessText(command, session, state);
 }
 
 void CloseTransaction(Session& session) { session.transaction = Transaction(); }
@@ -176,7 +211,7 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& shar
   }
 }
 
-// Collects the tokens of the watched keys and of the queue, as CollectForExec does. RENAME needs every shard only for a value that
+// Collects the tokens of the watched keys, the conditions and the queue, as CollectForExec does. RENAME needs every shard only for a value that
 // names other keys, so it keeps to its own unless they may hold one, or the queue may restore one.
 bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& queue,
                      std::vector<uint32_t>* shards, TokenSet& tokens, Session& session,
@@ -187,6 +222,9 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
   };
   ShardSet wanted(state.shard_count);
   wanted.Add(ShardsOfWatches(session, state));
+  for (const KeyPosition& key : FindKeysForAccess(*command.spec, command.Words())) {
+    wanted.Add(state.view().ShardOf(state.view().MakeKey(command.words[key.word])));
+  }
   bool renames = false;
   for (const QueuedWords& queued : queue) {
     const CommandRef ref = queued.Ref();
@@ -232,8 +270,18 @@ void PrefetchQueue(const std::vector<QueuedWords>& queue, std::span<const uint32
   PrefetchKeys(first.data(), first.size(), state, db);
 }
 
+void RefuseMalformedExec(const CommandRef& command, Session& session, ExecutorState& state,
+                         Runner& runner, ReplyWriter& reply) {
+  AbandonTransaction(session, state);
+  const std::string_view reason =
+      command.word_count == 2 ? "wrong number of arguments for 'exec' command" : "syntax error";
+  runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, reason), reply);
+}
+
 void Exec(const CommandRef& command, Session& session, ExecutorState& state, Runner& runner,
           ReplyWriter& reply) {
+  const auto conditions = ParseExecConditions(command.Words());
+  if (!conditions) return RefuseMalformedExec(command, session, state, runner, reply);
   Transaction& transaction = session.transaction;
   if (!transaction.open) return runner.Fail(*command.spec, "ERR EXEC without MULTI", reply);
   const size_t reply_begin = reply.out().size();
@@ -252,7 +300,9 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   if (redirect.empty())
     redirect.text = RedirectToPrimaryText(*command.spec, session, state.condition);
   std::string refusal = ConditionText(*command.spec, session, state.condition);
-  const bool hold = WatchesHold(session, state, Moment{.now_ms = runner.wall().unix_ms()});
+  if (refusal.empty() && !conditions->empty())
+    refusal = RefusalOfConditions(command, session, state);
+  bool hold = WatchesHold(session, state, Moment{.now_ms = runner.wall().unix_ms()});
   const bool broken = transaction.broken;
   const std::vector<QueuedCommand> words_owner = std::move(transaction.queue);
   Unwatch(session, state);
@@ -264,6 +314,15 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   }
   if (hold && refusal.empty() && !FitsMemory(queue, shards, session, state, runner)) {
     refusal = kOutOfMemory;
+  }
+  // After making room, which may have evicted their keys.
+  if (hold && refusal.empty() && !conditions->empty()) {
+    const Moment moment = runner.MomentOf(command, session);
+    hold =
+        ConditionsHold(command, *conditions, session, state, moment, &refusal) || !refusal.empty();
+    runner.RecordDeletions(shards);
+    runner.Settle();
+    runner.TellTrackers(shards, ClientId{});
   }
   if (hold && !refusal.empty()) {
     return runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, refusal), reply);

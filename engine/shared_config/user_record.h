@@ -1,6 +1,10 @@
 #pragma once
 // A user as the value of a record: its rules in normal form, which has passwords only as hashes.
+//
+// A role is a record of Kind::kOption, named "role NAME". So the format of states is that of 0.4.0, which refuses a change of an option
+// that it does not know, and keeps and passes on such a record without applying it.
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -13,6 +17,14 @@ namespace norn::shared_config {
 absl::StatusOr<std::string> RulesOfUser(const acl::User& user, const acl::Rulebook& book);
 // InvalidArgument: this node does not understand a rule.
 absl::StatusOr<acl::UserRef> UserOfRules(std::string_view name, std::string_view rules,
+                                         const acl::Rulebook& book);
+
+std::string RecordNameOfRole(std::string_view role);
+// nullopt: the record is that of an option.
+std::optional<std::string_view> RoleOfRecordName(std::string_view name);
+// Errors as for users.
+absl::StatusOr<std::string> RulesOfRole(const acl::Role& role, const acl::Rulebook& book);
+absl::StatusOr<acl::RoleRef> RoleOfRules(std::string_view name, std::string_view rules,
                                          const acl::Rulebook& book);
 
 }  // namespace norn::shared_config

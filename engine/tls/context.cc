@@ -182,6 +182,26 @@ absl::Status UseKey(SSL_CTX* context, std::string_view option, const std::string
   return absl::OkStatus();
 }
 
+// OpenSSL keeps one certificate for each key algorithm, so one of the same algorithm would replace the first.
+absl::Status UseAltCertificate(SSL_CTX* context, const config::Options& options,
+                               const Materials& materials, Certificate* facts) {
+  constexpr std::string_view kOption = "tls-alt-cert-file";
+  const std::string& path = options.tls_alt_cert_file;
+  if (path.empty()) return absl::OkStatus();
+  const auto algorithm = [context] {
+    return std::string(
+        EVP_PKEY_get0_type_name(X509_get0_pubkey(SSL_CTX_get0_certificate(context))));
+  };
+  const std::string first = algorithm();
+  absl::Status used = UseCertificate(context, kOption, path, materials.alt_certificate, facts);
+  if (!used.ok()) return used;
+  if (algorithm() == first) {
+    return Refuse(kOption, path, "its key has the same algorithm as that of tls-cert-file");
+  }
+  return UseKey(context, "tls-alt-key-file", options.tls_alt_key_file, materials.alt_key,
+                options.tls_alt_key_file_pass);
+}
+
 absl::Status Trust(SSL_CTX* context, std::string_view option, const std::string& path,
                    const std::string& text, Certificate* first_to_expire) {
   const std::vector<Owned<X509>> all = CertificatesIn(text);
@@ -276,8 +296,8 @@ absl::StatusOr<Context::Handle> Context::MakeSide(const config::Options& options
 }
 
 absl::Status Context::CheckDates(const config::Options& options, int64_t now_unix_s) const {
-  const absl::Status server =
-      CheckDatesOf(server_, "tls-cert-file", options.tls_cert_file, now_unix_s);
+  absl::Status server = CheckDatesOf(server_, "tls-cert-file", options.tls_cert_file, now_unix_s);
+  server.Update(CheckDatesOf(alt_, "tls-alt-cert-file", options.tls_alt_cert_file, now_unix_s));
   if (!server.ok()) return server;
   return CheckDatesOf(client_, "tls-client-cert-file", options.tls_client_cert_file, now_unix_s);
 }
@@ -306,6 +326,8 @@ absl::StatusOr<std::shared_ptr<const Context>> Context::Make(const config::Optio
                     .facts = &context->client_};
   auto accepted = MakeSide(options, server, materials, context.get());
   if (!accepted.ok()) return accepted.status();
+  const absl::Status alt = UseAltCertificate(accepted->get(), options, materials, &context->alt_);
+  if (!alt.ok()) return alt;
   const absl::Status dh =
       SetDhParams(accepted->get(), options.tls_dh_params_file, materials.dh_params);
   if (!dh.ok()) return dh;

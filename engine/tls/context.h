@@ -47,6 +47,7 @@ class Context {
   }  // that they ask for (SNI); may be empty
 
   const Certificate& server() const { return server_; }
+  const Certificate& alt() const { return alt_; }
   const Certificate& client() const { return client_; }
   const Certificate& ca() const { return ca_; }  // the first of them to expire
 
@@ -65,6 +66,7 @@ class Context {
   Handle made_;
   std::string server_name_;
   Certificate server_;
+  Certificate alt_;
   Certificate client_;
   Certificate ca_;
 };

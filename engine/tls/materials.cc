@@ -72,6 +72,10 @@ absl::Status CheckOptions(const config::Options& o) {
     return absl::InvalidArgumentError(
         "tls-client-cert-file and tls-client-key-file must be configured together");
   }
+  if (o.tls_alt_cert_file.empty() != o.tls_alt_key_file.empty()) {
+    return absl::InvalidArgumentError(
+        "tls-alt-cert-file and tls-alt-key-file must be configured together");
+  }
   const bool checks_peers =
       o.tls_auth_clients != config::TlsAuthClients::kNo || o.tls_cluster || o.tls_replication;
   if (checks_peers && o.tls_ca_cert_file.empty() && o.tls_ca_cert_dir.empty()) {
@@ -95,6 +99,8 @@ absl::StatusOr<Materials> ReadMaterials(env::Disk& disk, const config::Options& 
   const Wanted all[] = {
       {"tls-cert-file", options.tls_cert_file, &found.certificate},
       {"tls-key-file", options.tls_key_file, &found.key},
+      {"tls-alt-cert-file", options.tls_alt_cert_file, &found.alt_certificate},
+      {"tls-alt-key-file", options.tls_alt_key_file, &found.alt_key},
       {"tls-client-cert-file", options.tls_client_cert_file, &found.client_certificate},
       {"tls-client-key-file", options.tls_client_key_file, &found.client_key},
       {"tls-dh-params-file", options.tls_dh_params_file, &found.dh_params},

@@ -14,6 +14,8 @@ namespace norn::tls {
 struct Materials {
   std::string certificate = {};
   std::string key = {};
+  std::string alt_certificate = {};  // empty, with its key: there is no second one
+  std::string alt_key = {};
   std::string client_certificate =
       {};  // empty, with its key: the two above serve for connections made here too
   std::string client_key = {};

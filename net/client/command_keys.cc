@@ -11,7 +11,7 @@ namespace norn::net {
 
 void KeySlots::Add(const CommandSpec& spec, std::span<const std::string_view> args,
                    bool slot_rules) {
-  if (spec.key_spec_count == 0) return;
+  if (spec.key_spec_count == 0 && !spec.Has(kRunsMulti)) return;
   const auto add = [&](size_t at) { Add(slot_rules ? KeySlot(args[at]) : SlotId{}); };
   if (spec.simple_keys && spec.first_key > 0 && spec.first_key == spec.last_key &&
       static_cast<size_t>(spec.first_key) < args.size()) {

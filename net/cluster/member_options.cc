@@ -33,7 +33,7 @@ cluster::MemberOptions MemberOptionsFrom(const config::Options& o, uint16_t bus_
   result.election.manual_timeout = Duration::Millis(o.cluster_manual_failover_timeout);
   result.election.validity_factor = o.cluster_replica_validity_factor;
   result.election.replica_ping_period = Duration::Seconds(o.repl_ping_replica_period);
-  result.no_failover = o.cluster_replica_no_failover;
+  result.no_failover = o.cluster_replica_no_failover == config::NoFailover::kYes;
   result.election.sync = {.target = o.target_sync_replicas, .minimum = o.min_sync_replicas};
   if (!upstream.host.empty()) result.election.sync = {};  // that server acknowledges the writes
   result.single_shard = o.cluster_single_shard;

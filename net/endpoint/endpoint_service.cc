@@ -205,9 +205,10 @@ EndpointService::Way EndpointService::WayOfUnclaimed(const KeySlots& slots) cons
   const CommandSpec& spec = *spec_;
   const bool in_multi = session_->transaction.open;
   if (spec.placement == Placement::kChannels) return in_multi ? Way::kQueue : Way::kHere;
+  if (spec.Has(kRunsMulti)) return in_multi ? Way::kExec : Way::kHere;
   if (slots.several) return Way::kCrossSlot;
   if (in_multi && !spec.Has(kNotQueued)) return Way::kQueue;
-  if (in_multi) return spec.Has(kRunsMulti) ? Way::kExec : Way::kHere;
+  if (in_multi) return Way::kHere;
   if (!slots.first) {
     if (spec.Has(kBlocking) && spec.placement == Placement::kHome) return Way::kWait;
     return NeedsData(spec) ? Way::kForward : Way::kHere;

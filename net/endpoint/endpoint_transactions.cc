@@ -123,6 +123,9 @@ void EndpointService::Exec() {
   std::optional<Client::Watch>& watch = client_->watch();
   KeySlots slots;
   if (watch) slots.Add(watch->slot);
+  const auto condition_keys = FindKeys(*spec_, args());
+  if (!condition_keys) return RunHere();  // for its error
+  slots.Add(*spec_, args(), state_.slot_rules);
   bool needs_data = false;
   bool reads_only = true;
   for (const QueuedCommand& queued : transaction.queue) {
@@ -141,7 +144,9 @@ void EndpointService::Exec() {
   if (watch->asking && !watch->broken && ReachesWatch()) {
     // WATCH covers only the database of the connection.
     watch->broken = std::ranges::any_of(transaction.queue, SelectsDb);
-    if (!watch->broken) WatchQueue(transaction.queue, {});
+    std::set<std::string> more;
+    for (const KeyPosition& key : *condition_keys) more.emplace(args()[key.word]);
+    if (!watch->broken) WatchQueue(transaction.queue, std::move(more));
   }
   if (ReachesWatch()) {
     if (!watch->broken) return ExecAt(Target::Node(watch->node), /*repeatable=*/false);

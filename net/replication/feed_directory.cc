@@ -175,6 +175,7 @@ size_t FeedDirectory::PullStream(ClientId id, Entry& entry, std::span<char> out)
   const size_t bytes = stream_.ReadFeed(id, out);
   const Replica* replica = stream_.replicas().Find(id);
   if (bytes == 0 || replica == nullptr || ReadsFieldDeadlines(replica->facts)) return bytes;
+  if (!replica->facts.acknowledges) return bytes;  // a tool that sent SYNC, and applies nothing
   const std::optional<std::string> key = entry.watch.Look({out.data(), bytes});
   if (!key) return bytes;
   state().log.Warning("Disconnecting replica {}: {}", Describe(id), WhyUnreadable(*key));

@@ -15,6 +15,7 @@ namespace {
 
 constexpr int64_t kWordsUnauthenticatedMax = 10;
 constexpr int64_t kBulkBytesUnauthenticatedMax = 16384;
+constexpr std::string_view kBadLineEnd = "invalid CRLF in request";
 
 // A length as the protocol writes it. Most have one or two digits.
 bool ParseLength(std::string_view digits, int64_t* out) {
@@ -46,11 +47,13 @@ size_t FindReturn(std::string_view input, size_t from) {
   return at == std::string_view::npos || input[at] == '\0' ? std::string_view::npos : at;
 }
 
+bool IsLineEnd(const char* at) { return std::memcmp(at, "\r\n", 2) == 0; }
+
 // The common case in one straight loop: a whole command of up to nine words, each of up to 99 bytes. Returns the bytes
 // behind it, or null when the careful path must look (then `words` is as before).
 const char* ParseShortCommand(const char* at, const char* end, std::vector<std::string_view>& words,
                               uint32_t* count) {
-  if (end - at < 4 || at[0] != '*' || at[2] != '\r') return nullptr;
+  if (end - at < 4 || at[0] != '*' || !IsLineEnd(at + 2)) return nullptr;
   const unsigned wanted = static_cast<unsigned char>(at[1]) - '0';
   if (wanted - 1 > 8) return nullptr;
   at += 4;
@@ -60,16 +63,16 @@ const char* ParseShortCommand(const char* at, const char* end, std::vector<std::
     if (end - at < 5 || at[0] != '$') break;
     const unsigned first = static_cast<unsigned char>(at[1]) - '0';
     const unsigned second = static_cast<unsigned char>(at[2]) - '0';
-    if (first <= 9 && at[2] == '\r') {
+    if (first <= 9 && IsLineEnd(at + 2)) {
       bytes = first;
       at += 4;
-    } else if (first - 1 <= 8 && second <= 9 && at[3] == '\r') {
+    } else if (first - 1 <= 8 && second <= 9 && IsLineEnd(at + 3)) {
       bytes = first * 10 + second;
       at += 5;
     } else {
       break;
     }
-    if (static_cast<size_t>(end - at) < bytes + 2) break;
+    if (static_cast<size_t>(end - at) < bytes + 2 || !IsLineEnd(at + bytes)) break;
     words.emplace_back(at, bytes);
     at += bytes + 2;
   }
@@ -157,6 +160,7 @@ RespParser::Step RespParser::ParseArrayHeader(std::string_view input, const Pars
     }
     return Step::kNeedMore;
   }
+  if (!IsLineEnd(&input[line_end])) return Fail(kBadLineEnd, kBadLineEnd);
   int64_t count = 0;
   if (!ParseLength(input.substr(1, line_end - 1), &count) || count > INT_MAX) {
     return Fail("invalid multibulk length", "invalid mbulk count");
@@ -181,6 +185,7 @@ RespParser::Step RespParser::ParseBulkHeader(std::string_view input, const Parse
   if (input[at_] != '$') {
     return FailExpected('$', input[at_]);
   }
+  if (!IsLineEnd(&input[line_end])) return Fail(kBadLineEnd, kBadLineEnd);
   int64_t bytes = 0;
   if (!ParseLength(input.substr(at_ + 1, line_end - at_ - 1), &bytes) || bytes < 0 ||
       bytes > limits.bulk_bytes_max) {
@@ -202,6 +207,8 @@ RespParser::Step RespParser::ParseWords(std::string_view input, const ParseLimit
     if (bulk_bytes_ < 0) step = ParseBulkHeader(input, limits);
     const size_t bytes = static_cast<size_t>(bulk_bytes_);
     if (step == Step::kDone && input.size() - at_ < bytes + 2) step = Step::kNeedMore;
+    if (step == Step::kDone && !IsLineEnd(&input[at_ + bytes]))
+      step = Fail(kBadLineEnd, kBadLineEnd);
     if (step != Step::kDone) break;
     batch.words.push_back(input.substr(at_, bytes));
     at_ += bytes + 2;

@@ -92,7 +92,8 @@ void TlsEndpoint::Publish(const ConfigApplier& in_force) {
                      .ca = FactsOf(context->ca()),
                      .in_use = true});
   const int64_t now_s = node_.env().clock().Wall().unix_s();
-  for (const tls::Certificate* used : {&context->server(), &context->client(), &context->ca()}) {
+  for (const tls::Certificate* used :
+       {&context->server(), &context->alt(), &context->client(), &context->ca()}) {
     if (used->serial.empty() || used->expires_unix_s > now_s) continue;
     node_.state(0).log.Warning("The TLS certificate with serial number {} has expired",
                                used->serial);

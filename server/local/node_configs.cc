@@ -62,8 +62,9 @@ void JoinLocalCluster(const Wiring& wiring, PortPair ports, config::Options* opt
 void MakePathsAbsolute(config::Options* options) {
   for (std::string* path :
        {&options->aclfile, &options->tls_cert_file, &options->tls_key_file,
-        &options->tls_client_cert_file, &options->tls_client_key_file, &options->tls_dh_params_file,
-        &options->tls_ca_cert_file, &options->tls_ca_cert_dir}) {
+        &options->tls_alt_cert_file, &options->tls_alt_key_file, &options->tls_client_cert_file,
+        &options->tls_client_key_file, &options->tls_dh_params_file, &options->tls_ca_cert_file,
+        &options->tls_ca_cert_dir}) {
     if (!path->empty()) *path = config::PathFrom(options->dir, *path);
   }
 }

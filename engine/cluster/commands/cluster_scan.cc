@@ -18,6 +18,7 @@
 #include "engine/cluster/commands/slot_tags.h"
 #include "engine/command/errors.h"
 #include "engine/command/replies.h"
+#include "engine/families/sort/sort_pattern.h"
 #include "engine/types/named_object.h"
 
 namespace norn::cluster::cluster_command {
@@ -42,7 +43,8 @@ std::string FingerprintOf(const ClusterCall& call) {
 }
 
 std::string CursorText(const ClusterCall& call, ScanPoint at) {
-  return fmt::format("{}-{{{}}}-{}", FingerprintOf(call), TagOfSlot(at.slot), at.position);
+  const std::string fingerprint = at.position == 0 ? "0" : FingerprintOf(call);
+  return fmt::format("{}-{{{}}}-{}", fingerprint, TagOfSlot(at.slot), at.position);
 }
 
 // nullopt: no cursor of ours.
@@ -100,7 +102,7 @@ std::optional<ScanWords> ReadWords(const ClusterCall& call) {
                                             ? ScanPoint{words.only.value_or(SlotId{0}), 0}
                                             : ParseCursor(call, call.words[1]);
   if (!from || (words.only && from->slot != *words.only)) {
-    call.reply.Error("ERR invalid cursor");
+    call.reply.Error("ERR Invalid cursor");
     return std::nullopt;
   }
   words.from = *from;
@@ -121,6 +123,15 @@ bool ServesHere(const ClusterCall& call, SlotId slot) {
 void ClusterScan(const ClusterCall& call) {
   const std::optional<ScanWords> words = ReadWords(call);
   if (!words) return;
+  // A pattern with a hash tag matches keys of one slot only.
+  const std::optional<SlotId> matched = SlotOfPattern(words->pattern);
+  if (matched && (words->from_start || words->from.slot != *matched)) {
+    const bool is_ahead =
+        words->only ? *words->only == *matched : words->from.slot.value <= matched->value;
+    call.reply.Array(2);
+    call.reply.Bulk(is_ahead ? CursorText(call, {*matched}) : "0");
+    return call.reply.Array(0);
+  }
   // S9 of sync_keeper.h: it erases nothing, so it may hide nothing.
   const int64_t now_ms =
       call.member->options().election.sync.on() ? INT64_MIN : call.wall.unix_ms();
@@ -137,7 +148,7 @@ void ClusterScan(const ClusterCall& call) {
           if (!entry.ExpiredAt(now_ms)) keys.emplace_back(entry.key());
         });
     if (at.position != 0) continue;
-    done = words->only.has_value() || at.slot.value + 1u == kSlotCount;
+    done = words->only || matched || at.slot.value + 1u == kSlotCount;
     if (!done) ++at.slot.value;
   }
   call.reply.Array(2);

@@ -1,4 +1,4 @@
-// ACL: users and their rules, and what was refused.
+// ACL: users, roles and their rules, and what was refused.
 
 #include <fmt/format.h>
 
@@ -33,11 +33,7 @@ void ReplyStatus(CommandContext& c, const absl::Status& status) {
   c.reply.Error(fmt::format("ERR {}", MessageOf(status)));
 }
 
-// Valkey 8.1 has no rules about databases, and clients compare the whole reply: they are told only where there are some.
-bool HasDatabaseRules(const acl::Selector& selector) {
-  return selector.DatabaseRules() != "alldbs";
-}
-size_t SelectorFields(const acl::Selector& selector) { return HasDatabaseRules(selector) ? 4 : 3; }
+constexpr size_t kSelectorFields = 4;
 
 void ReplySelector(CommandContext& c, const acl::Selector& selector) {
   c.reply.Bulk("commands");
@@ -46,9 +42,20 @@ void ReplySelector(CommandContext& c, const acl::Selector& selector) {
   c.reply.Bulk(selector.KeyRules());
   c.reply.Bulk("channels");
   c.reply.Bulk(selector.ChannelRules());
-  if (!HasDatabaseRules(selector)) return;
   c.reply.Bulk("databases");
   c.reply.Bulk(selector.DatabaseRules());
+}
+
+// Writes kSelectorFields + 1 fields.
+void ReplySelectors(CommandContext& c, const acl::Selector& root,
+                    std::span<const acl::Selector> extra) {
+  ReplySelector(c, root);
+  c.reply.Bulk("selectors");
+  c.reply.Array(extra.size());
+  for (const acl::Selector& selector : extra) {
+    c.reply.Map(kSelectorFields);
+    ReplySelector(c, selector);
+  }
 }
 
 void ReplyDenials(CommandContext& c, size_t count) {
@@ -156,7 +163,9 @@ void AclGenPass(CommandContext& c) {
 void AclGetUser(CommandContext& c) {
   const acl::UserRef user = acl::Find(c.node.access().users(), c.word(2));
   if (user == nullptr) return c.reply.Null();
-  c.reply.Map(3 + SelectorFields(user->root()) + (user->rate() != 0 ? 1 : 0));
+  // Clients compare the whole reply with that of Valkey 9.1, so what that lacks is told only where it is used.
+  const bool has_roles = !user->role_names().empty();
+  c.reply.Map(3 + kSelectorFields + (has_roles ? 1 : 0) + (user->rate() != 0 ? 1 : 0));
   c.reply.Bulk("flags");
   const std::vector<std::string_view> flags = user->Flags();
   c.reply.Set(flags.size());
@@ -164,12 +173,11 @@ void AclGetUser(CommandContext& c) {
   c.reply.Bulk("passwords");
   c.reply.Array(user->passwords().size());
   for (const std::string& hash : user->passwords()) c.reply.Bulk(hash);
-  ReplySelector(c, user->root());
-  c.reply.Bulk("selectors");
-  c.reply.Array(user->extra_selectors().size());
-  for (const acl::Selector& selector : user->extra_selectors()) {
-    c.reply.Map(SelectorFields(selector));
-    ReplySelector(c, selector);
+  ReplySelectors(c, user->root(), user->extra_selectors());
+  if (has_roles) {
+    c.reply.Bulk("roles");
+    c.reply.Array(user->role_names().size());
+    for (const std::string& name : user->role_names()) c.reply.Bulk(name);
   }
   if (user->rate() == 0) return;
   c.reply.Bulk("rate");
@@ -178,8 +186,51 @@ void AclGetUser(CommandContext& c) {
 
 void AclList(CommandContext& c) {
   const acl::Users& users = c.node.access().users();
-  c.reply.Array(users.size());
+  const acl::Roles& roles = c.node.access().roles();
+  c.reply.Array(roles.size() + users.size());
+  for (const auto& [name, role] : roles) c.reply.Bulk(role->Line());
   for (const auto& [name, user] : users) c.reply.Bulk(user->Line());
+}
+
+void AclSetRole(CommandContext& c) {
+  const acl::Roles& roles = c.node.access().roles();
+  acl::Roles changed;
+  if (const auto known = roles.find(c.word(2)); known != roles.end()) changed.insert(*known);
+  const absl::Status status =
+      acl::ChangeRole(&changed, c.word(2), WordsFrom(c, 3), RulebookOf(c.options));
+  if (status.ok()) c.node.access().ChangeRoles(changed, c.session.id);
+  ReplyStatus(c, status);
+}
+
+void AclDelRole(CommandContext& c) {
+  AccessControl& access = c.node.access();
+  acl::Roles deleted;
+  for (const std::string_view name : c.words.subspan(2)) {
+    const absl::Status unused = acl::CheckRoleUnused(access.users(), name);
+    if (!unused.ok()) return ReplyStatus(c, unused);
+    if (access.roles().contains(name)) deleted.emplace(name, nullptr);
+  }
+  if (!deleted.empty()) access.ChangeRoles(deleted, c.session.id);
+  c.reply.Integer(static_cast<int64_t>(deleted.size()));
+}
+
+void AclGetRole(CommandContext& c) {
+  const acl::Roles& roles = c.node.access().roles();
+  const auto found = roles.find(c.word(2));
+  if (found == roles.end()) return c.reply.Null();
+  const std::span<const acl::Selector> selectors = found->second->selectors();
+  c.reply.Map(kSelectorFields + 2);
+  ReplySelectors(c, selectors.front(), selectors.subspan(1));
+  const std::vector<std::string_view> users = acl::UsersOfRole(c.node.access().users(), c.word(2));
+  c.reply.Bulk("users");
+  c.reply.Array(users.size());
+  for (const std::string_view name : users) c.reply.Bulk(name);
+}
+
+void AclRoles(CommandContext& c) {
+  const acl::Roles& roles = c.node.access().roles();
+  c.reply.Array(roles.size());
+  for (const auto& [name, role] : roles) c.reply.Bulk(name);
 }
 
 void AclUsage(CommandContext& c) {
@@ -252,22 +303,30 @@ void AclHelp(CommandContext& c) {
             {
                 "CAT [<category>]",
                 "    The categories of commands, or the commands of one category.",
+                "DELROLE <rolename> [<rolename> ...]",
+                "    Delete roles that no user has.",
                 "DELUSER <username> [<username> ...]",
                 "    Delete users and close their connections.",
                 "DRYRUN <username> <command> [<arg> ...]",
                 "    Whether the user may run the command, which is not run.",
                 "GENPASS [<bits>]",
                 "    A random password in hexadecimal digits, of 256 bits or as many as given.",
+                "GETROLE <rolename>",
+                "    The rules and the users of a role.",
                 "GETUSER <username>",
                 "    The rules of a user.",
                 "LIST",
-                "    All users in the form of an ACL file.",
+                "    All roles and users in the form of an ACL file.",
                 "LOAD",
                 "    Read the users from the ACL file: all of them, or none if there is a mistake.",
                 "LOG [<count> | RESET]",
                 "    What clients were refused lately; RESET forgets it.",
+                "ROLES",
+                "    The names of all roles.",
                 "SAVE",
                 "    Write the users to the ACL file.",
+                "SETROLE <rolename> [<rule> ...]",
+                "    Create a role, or change its rules.",
                 "SETUSER <username> [<rule> ...]",
                 "    Create a user, or change its rules.",
                 "USAGE [<username> ...]",

@@ -6,15 +6,19 @@
 namespace norn::handlers {
 
 void AclCat(CommandContext& c);
+void AclDelRole(CommandContext& c);
 void AclDelUser(CommandContext& c);
 void AclDryRun(CommandContext& c);
 void AclGenPass(CommandContext& c);
+void AclGetRole(CommandContext& c);
 void AclGetUser(CommandContext& c);
 void AclHelp(CommandContext& c);
 void AclList(CommandContext& c);
 void AclLoad(CommandContext& c);
 void AclLog(CommandContext& c);
+void AclRoles(CommandContext& c);
 void AclSave(CommandContext& c);
+void AclSetRole(CommandContext& c);
 void AclSetUser(CommandContext& c);
 void AclUsage(CommandContext& c);
 void AclUsers(CommandContext& c);

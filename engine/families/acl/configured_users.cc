@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <set>
 
 #include "engine/base/status.h"
 #include "engine/command/access.h"
@@ -19,17 +20,47 @@ absl::Status Fail(const config::Directive& where, std::string_view reason) {
   return absl::InvalidArgumentError(config::FatalFileError(where, reason));
 }
 
-std::string LineOf(const acl::Users& users, std::string_view name) {
-  const acl::UserRef user = acl::Find(users, name);
-  return user == nullptr ? "" : user->Line();
+// By "user NAME" or "role NAME", so roles come first.
+using AclLines = std::map<std::string, std::string>;
+
+AclLines LinesOf(const acl::Users& users, const acl::Roles& roles) {
+  AclLines lines;
+  for (const auto& [name, role] : roles) lines["role " + name] = role->Line();
+  for (const auto& [name, user] : users) lines["user " + name] = user->Line();
+  return lines;
+}
+
+std::string LineOf(const AclLines& lines, const std::string& key) {
+  const auto found = lines.find(key);
+  return found == lines.end() ? "" : found->second;
 }
 
 }  // namespace
 
+absl::StatusOr<acl::Roles> ConfiguredRoles(const config::Config& config) {
+  acl::Roles roles;
+  for (const config::Directive& line : config.users) {
+    if (line.words[0] != "role") continue;
+    if (!config.options.aclfile.empty()) return Fail(line, kTwoPlaces);
+    if (roles.contains(line.words[1])) {
+      return Fail(line, "Duplicate role found. A role can only be defined once in config files");
+    }
+    const absl::Status changed = acl::ChangeRole(
+        &roles, line.words[1], std::span(line.words).subspan(2), RulebookOf(config.options));
+    if (!changed.ok()) {
+      return Fail(line, fmt::format("Error in role declaration: {}", MessageOf(changed)));
+    }
+  }
+  return roles;
+}
+
 absl::StatusOr<acl::Users> ConfiguredUsers(const config::Config& config) {
-  const acl::Rulebook book = RulebookOf(config.options);
+  const absl::StatusOr<acl::Roles> roles = ConfiguredRoles(config);
+  if (!roles.ok()) return roles.status();
+  const acl::Rulebook book = RulebookOf(config.options, &*roles);
   acl::Users users;
   for (const config::Directive& line : config.users) {
+    if (line.words[0] == "role") continue;
     const std::string& name = line.words[1];
     if (!config.options.aclfile.empty()) return Fail(line, kTwoPlaces);
     if (!acl::IsUserName(name)) return Fail(line, "Spaces not allowed in ACL usernames");
@@ -49,29 +80,31 @@ absl::StatusOr<acl::Users> ConfiguredUsers(const config::Config& config) {
 }
 
 absl::StatusOr<std::optional<std::vector<std::string>>> UserLinesToWrite(
-    const config::Config& config, const acl::Users& users) {
+    const config::Config& config, const acl::Users& users, const acl::Roles& roles) {
   if (!config.options.aclfile.empty()) return std::nullopt;
-  const absl::StatusOr<acl::Users> written = ConfiguredUsers(config);
-  if (written.ok() && acl::UsersText(*written) == acl::UsersText(users)) return std::nullopt;
-  std::map<std::string, std::string, std::less<>> elsewhere;  // name -> file
+  const absl::StatusOr<acl::Users> configured = ConfiguredUsers(config);
+  const AclLines written =
+      configured.ok() ? LinesOf(*configured, *ConfiguredRoles(config)) : AclLines();
+  const AclLines wanted = LinesOf(users, roles);
+  if (written == wanted) return std::nullopt;
+  std::set<std::string> elsewhere;
   for (const config::Directive& line : config.users) {
-    if (line.file != config.file) elsewhere.emplace(line.words[1], line.file);
-  }
-  for (const auto& [name, file] : elsewhere) {
-    if (written.ok() && LineOf(*written, name) == LineOf(users, name)) continue;
+    if (line.file == config.file) continue;
+    const std::string key = line.words[0] + ' ' + line.words[1];
+    elsewhere.insert(key);
+    if (configured.ok() && LineOf(written, key) == LineOf(wanted, key)) continue;
     return absl::FailedPreconditionError(
-        fmt::format("the user '{}' is defined in {} and was changed: change it there, too, or "
+        fmt::format("the {} '{}' is defined in {} and was changed: change it there, too, or "
                     "move its line to {}",
-                    name, file, config.file));
+                    line.words[0], line.words[1], line.file, config.file));
   }
   const std::string open =
       acl::OpenDefaultUser(RulebookOf(config.options), config.options.requirepass,
                            config.options.requirepass_previous)
           .Line();
   std::vector<std::string> lines;
-  for (const auto& [name, user] : users) {
-    std::string line = user->Line();
-    if (!elsewhere.contains(name) && line != open) lines.push_back(std::move(line));
+  for (const auto& [key, line] : wanted) {
+    if (!elsewhere.contains(key) && line != open) lines.push_back(line);
   }
   return lines;
 }

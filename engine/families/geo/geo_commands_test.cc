@@ -70,7 +70,7 @@ TEST_F(GeoCommands, Search) {
            {"GEOSEARCH Sicily FROMMEMBER none BYRADIUS 1 m", "-ERR member none does not exist"},
            {"GEOSEARCH Sicily FROMLONLAT 15 37 BYRADIUS -1 m", "-ERR radius cannot be negative"},
            {"GEOSEARCH Sicily FROMLONLAT 15 37 ASC DESC ANY",
-            "-ERR exactly one of BYRADIUS and BYBOX can be specified for GEOSEARCH"},
+            "-ERR exactly one of BYRADIUS, BYBOX and BYPOLYGON can be specified for GEOSEARCH"},
            {"GEOSEARCH Sicily FROMLONLAT 1 1 FROMMEMBER a BYRADIUS 1 m", "-ERR syntax error"},
            {"GEOSEARCH Sicily BYRADIUS 1 m ASC ASC ASC",
             "-ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for GEOSEARCH"},

@@ -202,8 +202,8 @@ class QueryReader {
           fmt::format("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for {}", name));
     }
     if (by_options && !has_radius_ && !has_box_) {
-      return Fail(
-          fmt::format("ERR exactly one of BYRADIUS and BYBOX can be specified for {}", name));
+      return Fail(fmt::format(
+          "ERR exactly one of BYRADIUS, BYBOX and BYPOLYGON can be specified for {}", name));
     }
     if (query_.any && query_.count == 0) {
       return Fail("ERR the ANY argument requires COUNT argument");

@@ -68,7 +68,7 @@ std::optional<int64_t> ReadFieldDeadline(CommandContext& c, std::string_view wor
 }
 
 bool HasPassed(const CommandContext& c, int64_t deadline_ms) {
-  const bool has_passed = deadline_ms <= c.moment.expired_up_to_ms();
+  const bool has_passed = deadline_ms <= c.moment.deleted_up_to_ms();
   if (has_passed) NORN_COVER("past_fields");
   return has_passed;
 }

@@ -44,9 +44,9 @@ TEST_F(DumpCommands, FieldsWithDeadlinesAreThoseOfRedisWhereItIsTheReader) {
 // Compressed, they need not be the same bytes, only the same value.
 TEST_F(DumpCommands, LongStringsAreCompressedWhereConfigured) {
   Run("SET k " + std::string(1000, 'a'));
-  options().rdbcompression = false;
+  options().rdbcompression = config::Compression::kNo;
   EXPECT_GT(Run("DUMP k").text.size(), 1000u);
-  options().rdbcompression = true;
+  options().rdbcompression = config::Compression::kYes;
   const std::string payload = Run("DUMP k").text;
   EXPECT_LT(payload.size(), 50u);
   EXPECT_THAT(Restore("copy", "0", payload), IsOk());

@@ -39,12 +39,13 @@ void SetExpiry(CommandContext& c, TimeForm form) {
   if (!found) return c.reply.Integer(0);
   const auto now_has = found->has_deadline() ? std::optional(found->deadline_ms()) : std::nullopt;
   if (!conditions->Allow(now_has, *deadline_ms)) return c.reply.Integer(0);
-  if (*deadline_ms <= c.moment.expired_up_to_ms()) {
+  if (*deadline_ms <= c.moment.deleted_up_to_ms()) {
     ExpireNow(c, db, key, found);
   } else {
-    db.SetDeadline(key, found, *deadline_ms);
+    const int64_t stored_ms = std::max<int64_t>(*deadline_ms, 0);  // -1 would mean none
+    db.SetDeadline(key, found, stored_ms);
     c.Notify(config::kNotifyGeneric, "expire", key.bytes);
-    c.effect.Instead({"PEXPIREAT", key.bytes, Int64Text(*deadline_ms).view()});
+    c.effect.Instead({"PEXPIREAT", key.bytes, Int64Text(stored_ms).view()});
   }
   c.reply.Integer(1);
 }

@@ -244,6 +244,9 @@ void Rename(CommandContext& c) { RenameKey(c, false); }
 void RenameNx(CommandContext& c) { RenameKey(c, true); }
 
 void Move(CommandContext& c) {
+  if (c.count() > 4) return ReplyWrongArity(c);
+  const bool may_replace = c.count() == 4;
+  if (may_replace && !WordIs(c.word(3), "replace")) return c.reply.Error(kSyntaxError);
   const std::optional<DbIndex> to = DbAt(c, 2);
   if (!to) return;
   if (*to == c.session.db) return c.reply.Error(kSameObject);
@@ -252,7 +255,13 @@ void Move(CommandContext& c) {
   Db& destination = c.keys.DbFor(key, *to);
   const EntryRef found = source.FindForWrite(key, c.moment);
   if (!found) return c.reply.Integer(0);
-  if (destination.FindForWrite(key, c.moment)) return c.reply.Integer(0);
+  if (const EntryRef old = destination.FindForWrite(key, c.moment)) {
+    if (!may_replace) return c.reply.Integer(0);
+    destination.Erase(key, old);
+    c.effect.InsteadIn(*to, {DeletionWord(c.options.lazyfree_lazy_server_del), key.bytes});
+  }
+  // Replicas and logs of servers before Valkey 9.2 do not know REPLACE.
+  if (may_replace) c.effect.Instead({"MOVE", key.bytes, c.word(2)});
   const int64_t deadline_ms = found->deadline_ms();
   destination.Put(key, source.Take(key, found), deadline_ms, c.moment);
   c.Notify(config::kNotifyGeneric, "move_from", key.bytes);
@@ -311,7 +320,7 @@ void Restore(CommandContext& c) {
                                 : decoded_now.emplace(c.word(3), c.rules(), WorkPace(),
                                                       c.session.from_primary, GrowthCheckOf(c));
   if (!restored.error().empty()) return c.reply.Error(restored.error());
-  if (*deadline_ms != kNoDeadline && *deadline_ms <= c.moment.expired_up_to_ms()) {
+  if (*deadline_ms != kNoDeadline && *deadline_ms <= c.moment.deleted_up_to_ms()) {
     NORN_COVER("past_restore");
     if (db.Erase(key, c.moment)) {
       c.effect.Instead({DeletionWord(c.options.lazyfree_lazy_server_del), key.bytes});

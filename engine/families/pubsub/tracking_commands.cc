@@ -196,8 +196,10 @@ void ClientTrackingInfo(CommandContext& c) {
   c.reply.Bulk("redirect");
   ClientGetRedir(c);
   c.reply.Bulk("prefixes");
-  c.reply.Array(tracking != nullptr ? tracking->prefixes.size() : 0);
-  if (tracking == nullptr) return;
+  if (tracking == nullptr) return c.reply.Array(0);
+  const bool of_all_keys = tracking->broadcast && tracking->prefixes.empty();
+  c.reply.Array(of_all_keys ? 1 : tracking->prefixes.size());
+  if (of_all_keys) c.reply.Bulk("");
   for (const std::string& prefix : tracking->prefixes) c.reply.Bulk(prefix);
 }
 

@@ -99,8 +99,7 @@ bool HasRight(const CommandContext& c, const Definition& definition, KeyRight ri
   const auto covers = [&](const acl::Selector& selector) {
     return SelectorCovers(c, selector, definition, right);
   };
-  const std::span<const acl::Selector> extra = c.session.user->extra_selectors();
-  return covers(c.session.user->root()) || std::any_of(extra.begin(), extra.end(), covers);
+  return c.session.user->AnySelector(covers);
 }
 
 bool NeedRight(CommandContext& c, const Definition& definition, KeyRight right) {

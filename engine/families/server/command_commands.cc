@@ -12,6 +12,7 @@
 #include "engine/base/glob.h"
 #include "engine/command/acl_category.h"
 #include "engine/command/docs.h"
+#include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/command/table.h"
 #include "engine/families/server/modules.h"
@@ -177,9 +178,27 @@ void ReplyInfo(ReplyWriter& reply, const CommandSpec& spec) {
   for (const CommandSpec& subcommand : spec.subcommands) ReplyInfo(reply, subcommand);
 }
 
-void ReplyInfoOfAll(ReplyWriter& reply) {
-  reply.Array(AllCommands().size());
-  for (const CommandSpec& spec : AllCommands()) ReplyInfo(reply, spec);
+// Without those that rename-command has renamed or removed.
+std::vector<const CommandSpec*> ListedCommands(CommandContext& c) {
+  std::vector<const CommandSpec*> specs;
+  for (const CommandSpec& spec : AllCommands()) {
+    if (c.node.CommandCalled(spec.name) == &spec) specs.push_back(&spec);
+  }
+  return specs;
+}
+
+// As FindByFullName, after rename-command.
+const CommandSpec* FindAsCalled(CommandContext& c, std::string_view name) {
+  const size_t bar = name.find('|');
+  const CommandSpec* const spec = c.node.CommandCalled(name.substr(0, bar));
+  if (spec == nullptr || bar == std::string_view::npos) return spec;
+  return FindByFullName(std::string(spec->name).append(name.substr(bar)));
+}
+
+void ReplyInfoOfAll(CommandContext& c) {
+  const std::vector<const CommandSpec*> specs = ListedCommands(c);
+  c.reply.Array(specs.size());
+  for (const CommandSpec* spec : specs) ReplyInfo(c.reply, *spec);
 }
 
 void ReplyText(ReplyWriter& reply, std::string_view key, std::string_view value) {
@@ -291,7 +310,9 @@ void GetKeys(CommandContext& c, bool with_flags) {
     return c.reply.Error("ERR Invalid command specified");
   }
   const CommandSpec& spec = *resolved.spec;
-  if (!HasKeys(spec)) return c.reply.Error("ERR The command has no key arguments");
+  const bool has_conditions = spec.Has(kRunsMulti) && words.size() > 1;
+  if (!HasKeys(spec) && !has_conditions)
+    return c.reply.Error("ERR The command has no key arguments");
   if (!ArityFits(spec, words.size())) {
     return c.reply.Error("ERR Invalid number of arguments specified for command");
   }
@@ -310,28 +331,26 @@ void GetKeys(CommandContext& c, bool with_flags) {
 
 }  // namespace
 
-void Command(CommandContext& c) { ReplyInfoOfAll(c.reply); }
+void Command(CommandContext& c) { ReplyInfoOfAll(c); }
 
 void CommandCount(CommandContext& c) {
-  c.reply.Integer(static_cast<int64_t>(AllCommands().size()));
+  c.reply.Integer(static_cast<int64_t>(ListedCommands(c).size()));
 }
 
 void CommandInfo(CommandContext& c) {
-  if (c.count() == 2) return ReplyInfoOfAll(c.reply);
+  if (c.count() == 2) return ReplyInfoOfAll(c);
   c.reply.Array(c.count() - 2);
   for (std::string_view name : c.words.subspan(2)) {
-    const CommandSpec* spec = FindByFullName(name);
+    const CommandSpec* spec = FindAsCalled(c, name);
     spec == nullptr ? c.reply.Null() : ReplyInfo(c.reply, *spec);
   }
 }
 
 void CommandDocs(CommandContext& c) {
   std::vector<const CommandSpec*> specs;
-  if (c.count() == 2) {
-    for (const CommandSpec& spec : AllCommands()) specs.push_back(&spec);
-  }
+  if (c.count() == 2) specs = ListedCommands(c);
   for (std::string_view name : c.words.subspan(2)) {
-    const CommandSpec* spec = FindByFullName(name);
+    const CommandSpec* spec = FindAsCalled(c, name);
     if (spec != nullptr) specs.push_back(spec);
   }
   c.reply.Map(specs.size());
@@ -345,7 +364,10 @@ void CommandList(CommandContext& c) {
   const std::optional<ListFilter> filter = ParseListFilter(c);
   if (!filter) return c.reply.Error(kSyntaxError);
   const ReplyWriter::Deferred begun = c.reply.BeginDeferred();
-  c.reply.EndArray(begun, ListNames(c.reply, AllCommands(), *filter));
+  size_t listed = 0;
+  for (const CommandSpec* spec : ListedCommands(c))
+    listed += ListNames(c.reply, {spec, 1}, *filter);
+  c.reply.EndArray(begun, listed);
 }
 
 void CommandGetKeys(CommandContext& c) { GetKeys(c, false); }

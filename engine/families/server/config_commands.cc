@@ -2,6 +2,7 @@
 
 #include <absl/status/status.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,7 +16,8 @@
 namespace norn::handlers {
 
 void ConfigGet(CommandContext& c) {
-  const auto found = config::Get(c.node.config(), c.words.subspan(2));
+  auto found = config::Get(c.node.config(), c.words.subspan(2));
+  std::ranges::sort(found);
   c.reply.Map(found.size());
   for (const auto& [name, value] : found) {
     c.reply.Bulk(name);

@@ -34,6 +34,7 @@ constexpr std::array<Section, kInfoSections> kSections = {{
     {InfoSection::kClusterInfo, "cluster_info", false, InfoClusterState},
     {InfoSection::kKeyspace, "keyspace", true, InfoKeyspace},
     {InfoSection::kTls, "tls", true, InfoTls},
+    {InfoSection::kHotKeys, "hotkeys", false, InfoHotKeys},
 }};
 
 constexpr InfoSections kAllSections = (1u << kInfoSections) - 1;

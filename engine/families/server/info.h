@@ -34,8 +34,9 @@ enum class InfoSection : uint8_t {
   kClusterInfo,
   kKeyspace,
   kTls,
+  kHotKeys,
 };
-inline constexpr size_t kInfoSections = 16;
+inline constexpr size_t kInfoSections = 17;
 
 // A set of sections, one bit each.
 using InfoSections = uint32_t;
@@ -85,7 +86,8 @@ std::string InfoUsage(const InfoFacts& facts);
 std::string InfoCluster(const InfoFacts& facts);
 std::string InfoClusterState(const InfoFacts& facts);  // empty outside a cluster
 std::string InfoKeyspace(const InfoFacts& facts);
-std::string InfoTls(const InfoFacts& facts);  // empty without TLS
+std::string InfoTls(const InfoFacts& facts);      // empty without TLS
+std::string InfoHotKeys(const InfoFacts& facts);  // empty while hotkeys-top-k is 0
 
 // 512 as "512B", 1536 as "1.50K", and so on to P.
 std::string HumanBytes(uint64_t bytes);

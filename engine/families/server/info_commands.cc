@@ -39,8 +39,9 @@ void Info(CommandContext& c) {
   const auto is_usage = [](std::string_view word) { return WordIs(word, "usage"); };
   if (c.node.usage() != nullptr && std::ranges::any_of(c.words, is_usage)) c.node.usage()->Share();
   const std::string search = SearchInfo(c);
-  constexpr InfoSections kDetails =
-      Bit(InfoSection::kCommandStats) | Bit(InfoSection::kLatencyStats) | Bit(InfoSection::kUsage);
+  constexpr InfoSections kDetails = Bit(InfoSection::kCommandStats) |
+                                    Bit(InfoSection::kLatencyStats) | Bit(InfoSection::kUsage) |
+                                    Bit(InfoSection::kHotKeys);
   const auto words = c.words.subspan(1);
   const InfoSections sections = SectionsByName(words);
   const NodeStats stats = c.node.GatherSomeStats(

@@ -84,6 +84,7 @@ void AddKeys(InfoLines& lines, const NodeStats& stats) {
       .Add("pubsubshard_channels", stats.pubsub_shard_channels)
       .Add("latest_fork_usec", 0)
       .Add("migrate_cached_sockets", stats.migrate_cached_sockets)
+      .Add("slave_expires_tracked_keys", stats.replica_local_expires)
       .Add("active_defrag_hits", stats.totals.defrag.hits)
       .Add("active_defrag_misses", stats.totals.defrag.misses)
       .Add("active_defrag_key_hits", stats.totals.defrag.key_hits)
@@ -158,6 +159,14 @@ std::string InfoCommandStats(const InfoFacts& facts) {
 }
 
 // A name is a value, in the form of a URL: it may hold any of the separators.
+std::string InfoHotKeys(const InfoFacts& facts) {
+  if (facts.options.hotkeys_top_k == 0) return {};
+  return InfoLines("Hotkeys")
+      .Add("hotkeys_last_window_samples", facts.stats.hot_keys.samples)
+      .Add("hotkeys_last_window_duration_ms", facts.stats.hot_keys.window_ms)
+      .Take();
+}
+
 std::string InfoUsage(const InfoFacts& facts) {
   InfoLines lines("Usage");
   const NodeStats& stats = facts.stats;

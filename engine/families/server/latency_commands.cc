@@ -75,11 +75,13 @@ void LatencyLatest(CommandContext& c) {
   const std::vector<LatencyEvent> events = c.node.performance_log().LatencyEvents();
   c.reply.Array(events.size());
   for (const LatencyEvent& event : events) {
-    c.reply.Array(4);
+    c.reply.Array(6);
     c.reply.Bulk(event.name);
     c.reply.Integer(event.samples.back().unix_s);
     c.reply.Integer(event.samples.back().ms);
     c.reply.Integer(event.max_ms);
+    c.reply.Integer(event.sum_ms);
+    c.reply.Integer(event.count);
   }
 }
 

@@ -142,7 +142,10 @@ void Lolwut(CommandContext& c) {
   const int64_t rows =
       numbers.empty() ? kRowsDefault : std::clamp<int64_t>(numbers[0], 0, kRowsMax);
   if (numbers.size() > 1) seed ^= static_cast<uint64_t>(numbers[1]);
-  c.reply.Verbatim("txt", fmt::format("{}norn ver. {}\n", Weave(seed, rows), kVersion));
+  const bool as_redis = c.options.extended_redis_compatibility;
+  c.reply.Verbatim(
+      "txt", fmt::format("{}norn ver. {}, as {} ver. {}\n", Weave(seed, rows), kVersion,
+                         as_redis ? "Redis" : "Valkey", as_redis ? kRedisVersion : kValkeyVersion));
 }
 
 void ModuleList(CommandContext& c) { ReplyModules(c.reply); }

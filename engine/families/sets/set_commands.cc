@@ -173,8 +173,13 @@ void SMove(CommandContext& c) {
 }
 
 void SIsMember(CommandContext& c) {
+  if (c.count() > 4) return ReplyWrongArity(c);
+  const bool tells_missing = c.count() == 4;
+  if (tells_missing && !WordIs(c.word(3), "xx")) return c.reply.Error(kSyntaxError);
   const std::optional<EntryRef> found = FindOfType(c, c.KeyAt(1), kType);
-  if (found) c.reply.Integer(*found && SetReader(**found).Contains(c.word(2)) ? 1 : 0);
+  if (!found) return;
+  if (!*found) return c.reply.Integer(tells_missing ? -1 : 0);
+  c.reply.Integer(SetReader(**found).Contains(c.word(2)) ? 1 : 0);
 }
 
 void SMIsMember(CommandContext& c) {

@@ -95,7 +95,7 @@ void RepeatStore(CommandContext& c, std::string_view key, bool existed, std::str
                  const SetStringOptions& options) {
   if (!c.effect.wanted()) return;
   const bool timed = options.deadline_ms != kNoDeadline && !options.keep_deadline;
-  if (timed && options.deadline_ms <= c.moment.expired_up_to_ms()) {
+  if (timed && options.deadline_ms <= c.moment.deleted_up_to_ms()) {
     if (existed && !NORN_PLANTED("past-deadline")) RepeatExpiry(c, key);
   } else if (timed) {
     c.effect.Instead({"SET", key, value, "PXAT", Int64Text(options.deadline_ms).view()});
@@ -111,7 +111,7 @@ void StoreAndTell(CommandContext& c, Db& db, const Key& key, EntryRef found, std
                   const SetStringOptions& options) {
   const bool existed = static_cast<bool>(found);
   const bool timed = options.deadline_ms != kNoDeadline && !options.keep_deadline;
-  const bool past = timed && options.deadline_ms <= c.moment.expired_up_to_ms();
+  const bool past = timed && options.deadline_ms <= c.moment.deleted_up_to_ms();
   if (!past) StoreArg(c, db, key, found, value, options);
   if (past && existed) db.Erase(key, found);
   RepeatStore(c, key.bytes, existed, value, options);
@@ -267,13 +267,13 @@ void GetEx(CommandContext& c) {
   if (!ParseStringOptions(c.words.subspan(2), OptionsOf::kGetEx, &options)) {
     return c.reply.Error(kSyntaxError);
   }
+  const std::optional<int64_t> deadline = DeadlineOrReply(c, options.expiry);
+  if (!deadline) return;
   const Key key = c.KeyAt(1);
   Db& db = c.DbFor(key);
   const EntryRef found = db.Find(key, c.moment);
   if (!found) return c.reply.Null();
   if (!found->IsString()) return c.reply.Error(kWrongType);
-  const std::optional<int64_t> deadline = DeadlineOrReply(c, options.expiry);
-  if (!deadline) return;
   ReplyString(c, *found);
   if (options.persist && found->has_deadline()) {
     db.SetDeadline(key, found, kNoDeadline);
@@ -281,7 +281,7 @@ void GetEx(CommandContext& c) {
     c.effect.Instead({"PERSIST", key.bytes});
   }
   if (!options.expiry.given) return;
-  if (*deadline <= c.moment.expired_up_to_ms()) {
+  if (*deadline <= c.moment.deleted_up_to_ms()) {
     return ExpireNow(c, db, key, found);
   }
   db.SetDeadline(key, found, *deadline);

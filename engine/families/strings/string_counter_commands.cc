@@ -19,6 +19,7 @@ namespace {
 
 struct CounterArgs {
   std::optional<std::string_view> by, lower, upper;
+  Condition condition = Condition::kNone;  // NX or XX
   bool of_floats = false;
   bool saturates = false;
   bool persists = false;
@@ -51,6 +52,10 @@ struct FloatCounter {
 bool TakeCounterArg(const CommandContext& c, size_t* at, CounterArgs* args) {
   const std::string_view arg = c.word(*at);
   const bool is_timed = args->expiry.given || args->persists;
+  if (WordIs(arg, "nx") || WordIs(arg, "xx")) {
+    const Condition condition = WordIs(arg, "nx") ? Condition::kNx : Condition::kXx;
+    return std::exchange(args->condition, condition) == Condition::kNone;
+  }
   if (WordIs(arg, "saturate")) return !std::exchange(args->saturates, true);
   if (WordIs(arg, "enx")) return !args->persists && !std::exchange(args->keeps_deadline, true);
   if (WordIs(arg, "persist")) return args->persists = !is_timed && !args->keeps_deadline;
@@ -74,7 +79,7 @@ void StoreCounter(CommandContext& c, EntryRef found, const CounterArgs& args, in
   Db& db = c.DbFor(key);
   const bool had_deadline = found && found->has_deadline();
   const bool times = args.expiry.given && !(args.keeps_deadline && had_deadline);
-  if (times && deadline_ms <= c.moment.expired_up_to_ms()) {
+  if (times && deadline_ms <= c.moment.deleted_up_to_ms()) {
     if (found) ExpireNow(c, db, key, found);
     return;
   }
@@ -113,6 +118,7 @@ class BoundedIncrement {
     StringScratch scratch;
     if (found && !Read(found->String(scratch), "value", &old)) return;
     if (!Fits(old)) return c_.reply.Error("ERR value cannot be Infinity");
+    if (args_.condition == (found ? Condition::kNx : Condition::kXx)) return ReplyPair(old, 0);
     const Wide sum = Wide{old} + by_;
     const Wide bounded = std::clamp<Wide>(sum, lower_, upper_);
     if (bounded != sum && !args_.saturates) return ReplyPair(old, 0);

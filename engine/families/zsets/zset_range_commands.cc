@@ -26,6 +26,7 @@ struct RangeQuery {
   By by = By::kRank;
   Direction direction = Direction::kUp;
   bool with_scores = false;
+  bool null_if_missing = false;  // XX
   bool has_limit = false;
   int64_t offset = 0;
   int64_t count = -1;
@@ -38,7 +39,7 @@ struct RangeQuery {
 // Which options a command takes besides.
 struct RangeSyntax {
   bool any_order = false;  // ZRANGE: BYSCORE, BYLEX, REV
-  bool scores = true;      // WITHSCORES
+  bool scores = true;      // WITHSCORES, XX
 };
 
 // One option at *at, which it moves on. False: the error is replied.
@@ -46,6 +47,8 @@ bool ReadRangeOption(CommandContext& c, const RangeSyntax& syntax, size_t* at, R
   const std::string_view word = c.word(*at);
   if (syntax.scores && WordIs(word, "withscores")) {
     query->with_scores = true;
+  } else if (syntax.scores && WordIs(word, "xx")) {
+    query->null_if_missing = true;
   } else if (WordIs(word, "limit") && *at + 2 < c.count()) {
     const std::optional<int64_t> offset = IntegerAt(c, *at + 1);
     if (!offset) return false;
@@ -141,7 +144,7 @@ RankRange Limited(const RankRange& range, const RangeQuery& query) {
 void ReplyRange(CommandContext& c, const RangeQuery& query) {
   const std::optional<EntryRef> found = FindOfType(c, c.KeyAt(1), kType);
   if (!found) return;
-  if (!*found) return c.reply.Array(0);
+  if (!*found) return query.null_if_missing ? c.reply.NullArray() : c.reply.Array(0);
   const ZsetReader reader(**found);
   const RankRange range = Limited(RanksOf(reader, query), query);
   MemberReply reply(c, query.with_scores);

@@ -27,6 +27,7 @@ struct Session;
 class LocalKeys {
  public:
   bool empty() const { return keys_.empty(); }
+  size_t size() const { return keys_.size(); }
   uint64_t UsedBytes() const { return used_bytes_; }
 
   void Add(DbIndex db, std::string_view key);

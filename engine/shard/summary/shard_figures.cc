@@ -27,6 +27,7 @@ constexpr ShardCounter kShardCounters[] = {
     {&NodeStats::tracked_items, [](const FigureSource& of) -> uint64_t { return of.keyspace.tracking().readers(); }},
     {&NodeStats::unfreed_objects, [](const FigureSource& of) -> uint64_t { return of.keyspace.reclaimer().PendingCount(); }},
     {&NodeStats::lazily_freed_objects, [](const FigureSource& of) -> uint64_t { return of.keyspace.reclaimer().ReclaimedCount(); }},
+    {&NodeStats::replica_local_expires, [](const FigureSource& of) -> uint64_t { return of.local_keys.size(); }},
     {&NodeStats::blocking_keys, [](const FigureSource& of) -> uint64_t { return of.keyspace.waits().KeyCount(); }},
     {&NodeStats::blocking_keys_nokey, [](const FigureSource& of) -> uint64_t { return of.keyspace.waits().OnAnyChangeCount(); }},
     {&NodeStats::shard_waits, [](const FigureSource& of) -> uint64_t { return of.token.waits().count; }},

@@ -14,6 +14,7 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/command/errors.h"
+#include "engine/command/hot_keys.h"
 #include "engine/session/endpoint_ids.h"
 #include "net/endpoint/hub.h"
 #include "net/endpoint/whole/raw_replies.h"
@@ -176,6 +177,47 @@ void MergeDenialLogs(Request& request) {
   });
 }
 
+// ---- hot keys ----
+
+// Older nodes lack the command.
+NodeCalls AskAboutHotKeys(Request& request) {
+  NodeCalls calls = AskLivingNodes(request, ArgsOfRequest(request));
+  const auto is_older = [](const Call& call) {
+    return call.reply.starts_with("-ERR unknown command");
+  };
+  calls.erase(std::remove_if(calls.begin() + 1, calls.end(), is_older), calls.end());
+  return calls;
+}
+
+std::optional<HotKey> HotKeyOfReply(std::string_view entry) {
+  const auto key = StringOfReply(FieldOfReply(entry, "key").value_or(""));
+  const auto db = IntegerOfReply(FieldOfReply(entry, "db").value_or(""));
+  const auto rate = IntegerOfReply(FieldOfReply(entry, "qps").value_or(""));
+  if (!key || !db || !rate) return std::nullopt;
+  return HotKey{std::string(*key), static_cast<uint32_t>(*db), static_cast<uint64_t>(*rate)};
+}
+
+// A key's reads at replicas add to the accesses at its primary.
+void MergeHotKeys(Request& request) {
+  const NodeCalls calls = AskAboutHotKeys(request);
+  if (ReplyErrorOfNode(request, calls)) return;
+  auto count = static_cast<size_t>(request.hub().state().options().hotkeys_top_k);
+  std::vector<HotKey> keys;
+  for (const Call& call : calls) {
+    const auto entries = ElementsOfReply(call.reply);
+    if (!entries) return request.reply().Error(kUnexpectedReply);
+    count = std::max(count, entries->size());
+    for (const std::string_view entry : *entries) {
+      std::optional<HotKey> hot = HotKeyOfReply(entry);
+      if (!hot) return request.reply().Error(kUnexpectedReply);
+      keys.push_back(*std::move(hot));
+    }
+  }
+  ReplyHotKeys(HottestKeys(std::move(keys), count), request.reply());
+}
+
+void ResetHotKeys(Request& request) { ReplyIfAllSucceeded(request, AskAboutHotKeys(request)); }
+
 // ---- clients ----
 
 // `args` end with a filter. Older nodes have no endpoint, and refuse the option that says so.
@@ -277,6 +319,8 @@ constexpr NodeCommand kNodeCommands[] = {
     {"ft.cursor", UseCursor},
     {"function|kill", KillScripts},
     {"function|stats", StatsOfFunctions},
+    {"hotkeys|get", MergeHotKeys},
+    {"hotkeys|reset", ResetHotKeys},
     {"lastsave", OldestSave},
     {"latency|reset", SumOverNodes},
     {"memory|purge", ChangeEveryNode},

@@ -101,7 +101,7 @@ SlotScale::Weighing SlotScale::Weigh(std::vector<SlotRange> ranges, bool timed) 
       return std::ranges::max_element(weighing.weights, {}, by)->slot;
     };
     weighing.largest_keys = TopKeys(top(&planning::SlotWeight::bytes), Rank::kBySize);
-    if (timed) weighing.busiest_keys = TopKeys(top(&planning::SlotWeight::cost), Rank::kByUse);
+    if (timed) weighing.busiest_keys = BusiestKeys(top(&planning::SlotWeight::cost));
   }
   weighing.at = context_.Now();
   return weighing;
@@ -159,6 +159,15 @@ void SlotScale::EstimateShard(uint32_t shard, const std::vector<SlotId>& slots,
     }
     if (seen >= keys || std::abs(estimate - truth) <= kEstimateTolerance * truth) return;
   }
+}
+
+std::vector<std::string> SlotScale::BusiestKeys(SlotId slot) {
+  std::vector<std::string> keys;
+  for (const HotKey& hot : context_.node.GatherHotKeys().keys) {
+    if (keys.size() == kTopKeys || KeySlot(hot.key) != slot) continue;
+    keys.push_back(hot.key.substr(0, kTopKeyBytesMax));
+  }
+  return keys.empty() ? TopKeys(slot, Rank::kByUse) : keys;
 }
 
 std::vector<std::string> SlotScale::TopKeys(SlotId slot, Rank rank) {

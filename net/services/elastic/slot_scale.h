@@ -38,6 +38,8 @@ class SlotScale {
   void EstimateShard(uint32_t shard, const std::vector<SlotId>& slots,
                      std::vector<uint64_t>& bytes);
   std::vector<std::string> TopKeys(SlotId slot, Rank rank);
+  // By HOTKEYS if that knows keys of the slot, and else by the traces that eviction keeps.
+  std::vector<std::string> BusiestKeys(SlotId slot);
 
   Context& context_;
   std::optional<Weighing> last_;

@@ -144,7 +144,7 @@ bool SentinelPort::IsProtectedFrom(std::string_view peer) {
 void SentinelPort::Welcome(std::unique_ptr<env::Stream> stream, bool tls) {
   const bool denied = IsProtectedFrom(stream->PeerAddress());
   const bool recheck = node_.shared_config()->MayLackUsers();
-  const std::optional<ClientId> id = denied ? std::nullopt : node_.clients().Admit();
+  const std::optional<ClientId> id = denied ? std::nullopt : node_.clients().Admit(*stream);
   if (!id) {
     ++node_.state(0).stats.connections_rejected;
     const std::string_view error =

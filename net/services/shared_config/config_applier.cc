@@ -25,10 +25,22 @@ absl::Status CheckSharedOption(std::string_view name) {
 }
 
 // Tells whether another node could log in as this user with this node's credentials.
-bool AdmitsNodes(const acl::User* user, const Credentials& credentials) {
-  if (user == nullptr || !user->on() || !user->allows_all()) return false;
-  return credentials.password.empty() ? user->needs_no_password()
-                                      : user->Accepts(credentials.password);
+bool AdmitsNodes(const acl::User& user, const Credentials& credentials) {
+  if (!user.on() || !user.allows_all()) return false;
+  return credentials.password.empty() ? user.needs_no_password()
+                                      : user.Accepts(credentials.password);
+}
+
+std::string_view UserOfNodes(const Credentials& credentials) {
+  const bool is_default = credentials.user.empty() || credentials.password.empty();
+  return is_default ? acl::kDefaultUser : std::string_view(credentials.user);
+}
+
+absl::Status LockOutError() {
+  return absl::InvalidArgumentError(
+      "nodes log in to each other as this user, and the change would lock them out: first set "
+      "cluster-secret on every node, or a primaryuser and primaryauth that are valid both before "
+      "and after the change");
 }
 
 }  // namespace
@@ -46,6 +58,11 @@ absl::Status ConfigApplier::Check(const shared_config::State& delta, bool secret
   for (const auto& [name, record] : news.table(shared_config::Kind::kUser).records) {
     if (absl::Status status = CheckUser(name, record, secret); !status.ok()) return status;
   }
+  for (const auto& [name, record] : news.table(shared_config::Kind::kOption).records) {
+    const std::optional<std::string_view> role = shared_config::RoleOfRecordName(name);
+    if (!role) continue;
+    if (absl::Status status = CheckRole(*role, record, secret); !status.ok()) return status;
+  }
   const absl::Status options = CheckOptions(news.table(shared_config::Kind::kOption));
   return options.ok() ? CheckLibraries(news.table(shared_config::Kind::kLibrary)) : options;
 }
@@ -57,19 +74,40 @@ absl::Status ConfigApplier::CheckUser(const std::string& name, const shared_conf
     user = shared_config::UserOfRules(name, *record.value, RulebookOf(here().options()));
   if (!user.ok()) return user.status();
   const Credentials credentials = NodeCredentials(here().options());
-  const bool is_default = credentials.user.empty() || credentials.password.empty();
-  if (secret || name != (is_default ? acl::kDefaultUser : credentials.user))
-    return absl::OkStatus();
-  if (AdmitsNodes(user->get(), credentials)) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      "nodes log in to each other as this user, and the change would lock them out: first set "
-      "cluster-secret on every node, or a primaryuser and primaryauth that are valid both before "
-      "and after the change");
+  std::optional<acl::User> bound;
+  if (*user != nullptr) {
+    for (const std::string& role : (*user)->role_names()) {
+      const shared_config::Record* const shared =
+          state_.Find(shared_config::Kind::kOption, shared_config::RecordNameOfRole(role));
+      if (here().roles->contains(role) || (shared != nullptr && shared->value)) continue;
+      return absl::InvalidArgumentError(
+          fmt::format("the role '{}' does not exist here: set it at an endpoint", role));
+    }
+    bound.emplace(**user).Bind(*here().roles);
+  }
+  if (secret || name != UserOfNodes(credentials)) return absl::OkStatus();
+  return bound && AdmitsNodes(*bound, credentials) ? absl::OkStatus() : LockOutError();
+}
+
+absl::Status ConfigApplier::CheckRole(std::string_view name, const shared_config::Record& record,
+                                      bool secret) {
+  if (!record.value) return acl::CheckRoleUnused(*here().users, name);
+  const auto role = shared_config::RoleOfRules(name, *record.value, RulebookOf(here().options()));
+  if (!role.ok()) return role.status();
+  const Credentials credentials = NodeCredentials(here().options());
+  const acl::UserRef user = acl::Find(*here().users, UserOfNodes(credentials));
+  if (secret || user == nullptr || !AdmitsNodes(*user, credentials)) return absl::OkStatus();
+  acl::Roles roles = *here().roles;
+  roles[std::string(name)] = *role;
+  acl::User after = *user;
+  after.Bind(roles);
+  return AdmitsNodes(after, credentials) ? absl::OkStatus() : LockOutError();
 }
 
 absl::Status ConfigApplier::CheckOptions(const shared_config::Table& options) {
   std::vector<std::string_view> pairs;
   for (const auto& [name, record] : options.records) {
+    if (shared_config::RoleOfRecordName(name)) continue;
     if (absl::Status shared = CheckSharedOption(name); !shared.ok()) return shared;
     if (record.value) pairs.insert(pairs.end(), {name, *record.value});
   }
@@ -145,10 +183,33 @@ void ConfigApplier::ApplySettings(ClientId self) {
   if (!DueOf(shared_config::Kind::kUser).empty() || !DueOf(shared_config::Kind::kOption).empty()) {
     TokenSet tokens(node_.env().executor(), here().shards);
     tokens.Collect(EveryShard(here().shard_count));
+    Due options = DueOf(shared_config::Kind::kOption);
+    ApplyRoles(&options, self);
     ApplyUsers(DueOf(shared_config::Kind::kUser), self);
-    ApplyOptions(DueOf(shared_config::Kind::kOption));
+    ApplyOptions(options);
   }
   ApplyScripts();
+}
+
+void ConfigApplier::ApplyRoles(Due* options, ClientId self) {
+  acl::Roles changed;
+  std::vector<std::string> unshared;
+  std::erase_if(*options, [&](const auto& entry) {
+    const auto& [key, record] = entry;
+    const std::optional<std::string_view> name = shared_config::RoleOfRecordName(key);
+    if (!name) return false;
+    absl::StatusOr<acl::RoleRef> role = acl::RoleRef();
+    if (record.value) {
+      role = shared_config::RoleOfRules(*name, *record.value, RulebookOf(here().options()));
+    }
+    changed.emplace(*name, role.value_or(nullptr));  // F3
+    if (record.version == 0) unshared.emplace_back(*name);
+    NoteApplied(shared_config::Kind::kOption, key, record, role.status());
+    return true;
+  });
+  if (changed.empty()) return;
+  node_.access().AdoptSharedRoles(changed, self);
+  for (const std::string& name : unshared) node_.access().UnshareRole(name);
 }
 
 void ConfigApplier::ApplyUsers(const Due& due, ClientId self) {

@@ -1,11 +1,11 @@
 #pragma once
-// ConfigApplier: applies the records of a State to this node's users, options, scripts and libraries.
+// ConfigApplier: applies the records of a State to this node's users, roles, options, scripts and libraries.
 //
 //   F1  A record is applied once per process. So a later command on the normal port stays in effect there, until the record changes or
 //       the node restarts.
 //   F2  Libraries are data. A primary loads them as a client would, so they reach its log and its replicas. A replica loads none, and
 //       applies all records when it is promoted.
-//   F3  A user whose rules this node cannot parse is disabled.
+//   F3  A user whose rules this node cannot parse is disabled, and such a role grants nothing.
 //   F4  A change of a user that this node has missed may be older than its clients' logins, so those are checked again. After a change
 //       that it took part in, clients stay logged in, as on one server.
 //
@@ -69,8 +69,11 @@ class ConfigApplier {
                    const shared_config::Record& record, const absl::Status& outcome);
   void NoteOutcome(shared_config::Kind kind, const std::string& name, const absl::Status& outcome);
   absl::Status CheckUser(const std::string& name, const shared_config::Record& record, bool secret);
+  absl::Status CheckRole(std::string_view name, const shared_config::Record& record, bool secret);
   absl::Status CheckOptions(const shared_config::Table& options);
   absl::Status CheckLibraries(const shared_config::Table& libraries);
+  // Takes the records of roles out of `options`.
+  void ApplyRoles(Due* options, ClientId self);
   void ApplyUsers(const Due& due, ClientId self);
   void ApplyOptions(const Due& due);
   void ApplyScripts();

@@ -30,7 +30,21 @@ Draft FailedDraft(const absl::Status& status) {
   return FailedDraft(fmt::format("ERR {}", MessageOf(status)));
 }
 
-// ---- users and options ----
+// ---- users, roles and options ----
+
+// Returns this node's roles with the cluster's changes, which it may not have applied yet.
+acl::Roles RolesOfCluster(const ExecutorState& here, const shared_config::State& state) {
+  acl::Roles roles = *here.roles;
+  for (const auto& [key, record] : state.table(shared_config::Kind::kOption).records) {
+    const std::optional<std::string_view> name = shared_config::RoleOfRecordName(key);
+    if (!name) continue;
+    roles.erase(std::string(*name));
+    if (!record.value) continue;
+    const auto role = shared_config::RoleOfRules(*name, *record.value, RulebookOf(here.options()));
+    if (role.ok()) roles.emplace(*name, *role);
+  }
+  return roles;
+}
 
 // Returns the user as the cluster has it, or else as this node has it; null if there is none.
 absl::StatusOr<acl::UserRef> UserToChange(std::string_view name, const ExecutorState& here,
@@ -58,7 +72,9 @@ Draft DraftRules(std::string_view name, std::span<const std::string> rules,
   acl::Users users;
   if (*before != nullptr) users.emplace(name, *before);
   const acl::Rulebook book = RulebookOf(here.options());
-  const absl::Status changed = acl::ChangeUser(&users, name, rules, book);
+  const acl::Roles roles = RolesOfCluster(here, state);
+  const absl::Status changed =
+      acl::ChangeUser(&users, name, rules, RulebookOf(here.options(), &roles));
   if (!changed.ok()) return FailedDraft(changed);
   const absl::StatusOr<std::string> after = shared_config::RulesOfUser(
       shared_config::WithPasswordStamp(*acl::Find(users, name), here.options(), book), book);
@@ -76,6 +92,36 @@ Draft DraftDelUser(std::span<const std::string_view> names, const ExecutorState&
     if (name == acl::kDefaultUser) return FailedDraft("ERR The 'default' user cannot be removed");
     const bool is_new = draft.change.values.emplace(name, std::nullopt).second;
     if (is_new && here.users->contains(name)) ++deleted;
+  }
+  draft.reply = fmt::format(":{}\r\n", deleted);
+  return draft;
+}
+
+Draft DraftSetRole(std::span<const std::string_view> args, const ExecutorState& here,
+                   const shared_config::State& state) {
+  const acl::Rulebook book = RulebookOf(here.options());
+  acl::Roles roles = RolesOfCluster(here, state);
+  const std::vector<std::string> rules(args.begin() + 1, args.end());
+  const absl::Status changed = acl::ChangeRole(&roles, args[0], rules, book);
+  if (!changed.ok()) return FailedDraft(changed);
+  const auto after = shared_config::RulesOfRole(*roles.find(args[0])->second, book);
+  if (!after.ok()) return FailedDraft(after.status());
+  Draft draft = EmptyDraft(shared_config::Kind::kOption);
+  draft.change.values[shared_config::RecordNameOfRole(args[0])] = *after;
+  return draft;
+}
+
+// The other nodes check their own users.
+Draft DraftDelRole(std::span<const std::string_view> names, const ExecutorState& here,
+                   const shared_config::State& state) {
+  Draft draft = EmptyDraft(shared_config::Kind::kOption);
+  acl::Roles roles = RolesOfCluster(here, state);
+  size_t deleted = 0;
+  for (const std::string_view name : names) {
+    const absl::Status unused = acl::CheckRoleUnused(*here.users, name);
+    if (!unused.ok()) return FailedDraft(unused);
+    draft.change.values[shared_config::RecordNameOfRole(name)] = std::nullopt;
+    deleted += roles.erase(std::string(name));
   }
   draft.reply = fmt::format(":{}\r\n", deleted);
   return draft;
@@ -206,6 +252,8 @@ Draft DraftWithoutLimits(const SharedCommand& command, Node& node,
     return DraftRules(rest[0], std::vector<std::string>(rest.begin() + 1, rest.end()), here, state);
   }
   if (name == "acl|deluser") return DraftDelUser(rest, here);
+  if (name == "acl|setrole") return DraftSetRole(rest, here, state);
+  if (name == "acl|delrole") return DraftDelRole(rest, here, state);
   if (name == "acl|load") {
     return FailedDraft("ERR Each node has its own ACL file: send ACL LOAD to its normal port");
   }

@@ -68,6 +68,15 @@ std::string ServerTitle(const ServerFacts& facts, const std::string& address) {
   return "the server at " + address;
 }
 
+absl::Status CheckInfoAllowed(ServerLink& link) {
+  const Reply reply = link.Ask({"INFO", "server"});
+  if (!link.status().ok() || !reply.IsError()) return link.status();
+  return absl::PermissionDeniedError(fmt::format(
+      "{} refuses INFO to the user {}: {}. Give --masteruser and --masterauth of a user "
+      "who may run INFO, CONFIG GET and ACL LIST",
+      link.address(), QuoteWord(link.user()), QuoteWord(reply.text.substr(0, 100))));
+}
+
 class Comparer {
  public:
   Comparer(env::Env& env, const Dialer& dialer, const Tell& tell)
@@ -81,9 +90,8 @@ class Comparer {
     const absl::StatusOr<bool> new_is_norn = IsNorn(request.new_address);
     if (!new_is_norn.ok()) return new_is_norn.status();
     if (!*new_is_norn) {
-      return absl::InvalidArgumentError(
-          fmt::format("{} does not say that it is norn: name the old server first, and allow INFO",
-                      request.new_address));
+      return absl::InvalidArgumentError(fmt::format(
+          "{} does not say that it is norn: name the old server first", request.new_address));
     }
     const Fields cluster = ReadInfo(*old, "cluster");
     if (!cluster.contains("cluster_enabled") || cluster.at("cluster_enabled") != "1")
@@ -124,6 +132,7 @@ class Comparer {
   absl::StatusOr<bool> IsNorn(const std::string& address) {
     absl::StatusOr<ServerLink> link = ServerLink::Open(env_, dialer_, address);
     if (!link.ok()) return link.status();
+    if (absl::Status status = CheckInfoAllowed(*link); !status.ok()) return status;
     const bool is_norn = ReadInfo(*link, "server").contains("norn_version");
     if (!link->status().ok()) return link->status();
     return is_norn;

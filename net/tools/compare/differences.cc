@@ -30,12 +30,15 @@ constexpr std::string_view kComparedSettings[] = {"appendfsync",
                                                   "cluster-require-full-coverage",
                                                   "databases",
                                                   "maxclients",
+                                                  "maxclients-reserved",
                                                   "maxmemory",
                                                   "maxmemory-clients",
                                                   "maxmemory-policy",
+                                                  "maxmemory-scripts",
                                                   "min-replicas-max-lag",
                                                   "min-replicas-to-write",
                                                   "notify-keyspace-events",
+                                                  "priority-subnets",
                                                   "proto-max-bulk-len",
                                                   "protected-mode",
                                                   "save",
@@ -106,15 +109,20 @@ struct UserRules {
   explicit UserRules(const std::string& line) {
     constexpr std::string_view kImplied[] = {"alldbs", "resetchannels", "sanitize-payload",
                                              "skip-sanitize-payload"};
+    std::string roles;
     for (std::string& rule : SplitAtBlanks(line)) {
       if (rule == "nopass") {
         has_no_password = true;
       } else if (rule.starts_with('#')) {
         hashes.insert(std::move(rule));
+      } else if (rule.starts_with("role=")) {
+        const std::set<std::string> sorted = absl::StrSplit(rule.substr(5), ',');
+        roles = fmt::format("role={}", fmt::join(sorted, ","));
       } else if (std::ranges::find(kImplied, rule) == std::end(kImplied)) {
         rights.push_back(std::move(rule));
       }
     }
+    if (!roles.empty()) rights.push_back(std::move(roles));
   }
   std::string ShownRights() const { return QuoteWord(fmt::format("{}", fmt::join(rights, " "))); }
 
@@ -132,7 +140,10 @@ class Comparison {
     CompareData();
     CompareMemory();
     CompareCommands();
-    if (old_.users && coming_.users) CompareUsers();
+    if (old_.users && coming_.users) {
+      CompareUsers();
+      CompareRoles();
+    }
     if (old_.settings && coming_.settings) CompareSettings();
     for (const std::string& why : old_.refusals)
       Differ("not compared: the old server refuses {}", why);
@@ -195,7 +206,8 @@ class Comparison {
 
   void CompareCommands() {
     for (const auto& [name, calls] : old_.calls) {
-      if (!coming_.lacked_commands.contains(name)) continue;
+      // A renamed command counts under its old name, which then neither server knows.
+      if (!coming_.lacked_commands.contains(name) || old_.lacked_commands.contains(name)) continue;
       Differ("command {}: the new server lacks it. Calls: {}", ShownKey(name), calls);
     }
     for (const std::string_view guarded : kGuardedCommands) {
@@ -235,6 +247,23 @@ class Comparison {
     for (const auto& [name, rules] : *coming_.users) {
       if (!old_.users->contains(name))
         Differ("user {}: only the new server has it", ShownKey(name));
+    }
+  }
+
+  void CompareRoles() {
+    for (const auto& [name, rules] : old_.roles) {
+      const auto there = coming_.roles.find(name);
+      if (there == coming_.roles.end()) {
+        Differ("role {}: only the old server has it", ShownKey(name));
+        continue;
+      }
+      const UserRules before(rules), after(there->second);
+      if (before.rights == after.rights) continue;
+      Differ("role {}: {} on the old server, {} on the new one", ShownKey(name),
+             before.ShownRights(), after.ShownRights());
+    }
+    for (const auto& [name, rules] : coming_.roles) {
+      if (!old_.roles.contains(name)) Differ("role {}: only the new server has it", ShownKey(name));
     }
   }
 

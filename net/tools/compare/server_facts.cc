@@ -51,7 +51,7 @@ void ReadCalls(ServerLink& link, ServerFacts* facts) {
   }
 }
 
-// "user NAME rule ..."
+// "user NAME rule ..." and "role NAME rule ..."
 void ReadUsers(ServerLink& link, ServerFacts* facts) {
   const Reply reply = link.Ask({"ACL", "LIST"});
   const bool predates_users = facts->Info("redis_version").starts_with("5.");
@@ -59,7 +59,7 @@ void ReadUsers(ServerLink& link, ServerFacts* facts) {
   facts->users.emplace();
   for (const Reply& line : reply.elements) {
     const std::vector<std::string> parts = absl::StrSplit(line.text, absl::MaxSplits(' ', 2));
-    if (parts.size() == 3) (*facts->users)[parts[1]] = parts[2];
+    if (parts.size() == 3) (parts[0] == "role" ? facts->roles : *facts->users)[parts[1]] = parts[2];
   }
 }
 

@@ -31,6 +31,7 @@ struct ServerFacts {
   // nullopt: the server refuses the query, and `refusals` says why.
   std::optional<Fields> settings;
   std::optional<Fields> users;  // with their rules
+  Fields roles;                 // likewise; known if the users are
   std::optional<std::set<std::string>> indexes;
   std::map<std::string, uint64_t> calls;           // by the names of commands, in lower case
   std::set<std::string> lacked_commands;           // of those that it was asked about

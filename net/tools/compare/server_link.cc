@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/base/words.h"
 #include "engine/keyspace/effect_log.h"
 
 namespace norn::net::compare {
@@ -18,13 +19,8 @@ absl::StatusOr<ServerLink> ServerLink::Open(env::Env& env, const Dialer& dialer,
                                             std::string address) {
   auto stream = dialer.connect(address, env.clock().Now() + kServerRepliesWithin);
   if (!stream.ok()) return stream.status();
-  ServerLink link(env, std::move(address), *std::move(stream));
-  // The replies to AUTH are not shown: a server without that command echoes its arguments.
-  for (const Credentials& login : dialer.credentials) {
-    const Command auth = login.user.empty() ? Command{"AUTH", login.password}
-                                            : Command{"AUTH", login.user, login.password};
-    if (!link.Ask(auth).IsError()) break;
-  }
+  ServerLink link(env, dialer, std::move(address), *std::move(stream));
+  link.LogIn();
   const Reply pong = link.Ask({"PING"});
   if (!link.status().ok()) {
     return absl::UnavailableError(
@@ -34,6 +30,31 @@ absl::StatusOr<ServerLink> ServerLink::Open(env::Env& env, const Dialer& dialer,
   return absl::UnauthenticatedError(fmt::format(
       "{} {}. Give a file with requirepass, or with masterauth and masteruser", link.address(),
       dialer.credentials.empty() ? "wants a password" : "refuses the password"));
+}
+
+// A user for replication may lack the right to INFO, so the default user comes last: it takes any password if it has none.
+// The replies to AUTH are not shown: a server without that command echoes its arguments.
+void ServerLink::LogIn() {
+  for (const Credentials& login : dialer_->credentials) {
+    const Command auth = login.user.empty() ? Command{"AUTH", login.password}
+                                            : Command{"AUTH", login.user, login.password};
+    if (Ask(auth).IsError()) continue;
+    user_ = login.user.empty() ? "default" : login.user;
+    if (!Ask({"INFO", "server"}).text.starts_with("NOPERM")) return;
+  }
+  if (user_ != "default" && !Ask({"AUTH", "default", ""}).IsError()) user_ = "default";
+}
+
+Reply ServerLink::Ask(const Command& command) {
+  Reply reply = std::move(AskAll({command})[0]);
+  const auto renamed = dialer_->renames.find(Lower(command[0]));
+  const bool is_unknown = reply.IsError() && reply.text.starts_with("ERR unknown command");
+  if (!is_unknown || renamed == dialer_->renames.end()) return reply;
+  Command again = command;
+  again[0] = renamed->second;
+  Reply second = std::move(AskAll({again})[0]);
+  // The new name is a secret, which that error would repeat.
+  return second.IsError() && second.text.starts_with("ERR unknown command") ? reply : second;
 }
 
 std::vector<Reply> ServerLink::AskAll(const std::vector<Command>& commands) {

@@ -2,6 +2,7 @@
 // The tool's connection to one server. One fiber; every call parks.
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -17,32 +18,41 @@ namespace norn::net::compare {
 struct Dialer {
   std::function<absl::StatusOr<std::unique_ptr<env::Stream>>(std::string_view address, Instant)>
       connect;
-  // Tried in this order. The two servers may want different ones, or none: that is one of the things to report.
+  // Tried in this order, until one may run INFO. The two servers may want different ones, or none: that is one of the things to report.
   std::vector<Credentials> credentials;
+  // By rename-command: the new names by the old ones in lower case. Ask uses one where a server does not know the old one.
+  std::map<std::string, std::string> renames = {};
 };
 
 class ServerLink {
  public:
   using Command = std::vector<std::string_view>;
 
-  // Errors name the address, and never a password.
+  // The dialer must outlive the link. Errors name the address, and never a password.
   static absl::StatusOr<ServerLink> Open(env::Env& env, const Dialer& dialer, std::string address);
 
   const std::string& address() const { return address_; }
+  // The user that it is logged in as.
+  const std::string& user() const { return user_; }
   // Why replies are missing: the first command without a reply closes the link.
   const absl::Status& status() const { return status_; }
 
   // Without a reply, returns an error reply and sets status().
-  Reply Ask(const Command& command) { return std::move(AskAll({command})[0]); }
+  Reply Ask(const Command& command);
   // As one pipeline.
   std::vector<Reply> AskAll(const std::vector<Command>& commands);
 
  private:
-  ServerLink(env::Env& env, std::string address, std::unique_ptr<env::Stream> stream)
-      : env_(&env), address_(std::move(address)), client_(std::move(stream)) {}
+  ServerLink(env::Env& env, const Dialer& dialer, std::string address,
+             std::unique_ptr<env::Stream> stream)
+      : env_(&env), dialer_(&dialer), address_(std::move(address)), client_(std::move(stream)) {}
+
+  void LogIn();
 
   env::Env* env_;
+  const Dialer* dialer_;
   std::string address_;
+  std::string user_ = "default";
   RespClient client_;
   absl::Status status_;
 };
