@@ -29,6 +29,10 @@
 namespace norn::net {
 namespace {
 
+const std::vector<std::string>& EndpointBind(const config::Options& options) {
+  return options.endpoint_bind.empty() ? options.bind : options.endpoint_bind;
+}
+
 constexpr std::string_view kTooManyClients = "ERR max number of clients reached";
 // How long the first clients wait for a start that takes its time, before they are told that it does.
 constexpr Duration kAcceptDelayMax = Duration::Seconds(2);
@@ -78,7 +82,7 @@ std::string CannotListen(std::string_view address) {
 std::vector<BindAddress> PlacesOf(const config::Options& options) {
   std::vector<BindAddress> places;
   const auto add = [&](int64_t port, bool tls, std::string_view prefix) {
-    for (const std::string& word : prefix.empty() ? options.bind : config::EndpointBind(options)) {
+    for (const std::string& word : prefix.empty() ? options.bind : EndpointBind(options)) {
       if (port == 0) return;
       BindAddress place = ParseBind(word, port);
       place.address = fmt::format("{}{}{}", tls ? kTlsPrefix : "", prefix, place.address);
@@ -241,7 +245,7 @@ void NodeHost::WarnIfOpenToAll() {
       (!options.endpoint_tls || options.tls_auth_clients != config::TlsAuthClients::kYes);
   const bool is_open =
       ((options.port != 0 || by_tls) && std::ranges::any_of(options.bind, reaches_others)) ||
-      (by_endpoint && std::ranges::any_of(config::EndpointBind(options), reaches_others));
+      (by_endpoint && std::ranges::any_of(EndpointBind(options), reaches_others));
   if (options.protected_mode || !is_open) return;
   if (!acl::Find(*state.users, acl::kDefaultUser)->needs_no_password()) return;
   node_.state(0).log.Warning(

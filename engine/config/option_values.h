@@ -114,4 +114,11 @@ struct ReplicaOf {
   bool operator==(const ReplicaOf&) const = default;
 };
 
+// What an option was last given because the operator has not set it. It is unset while it still has this value.
+struct DerivedValue {
+  int64_t value = 0;
+  // Options with equal values are equal, however they got them.
+  bool operator==(const DerivedValue& /*other*/) const { return true; }
+};
+
 }  // namespace norn::config

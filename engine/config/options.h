@@ -15,13 +15,6 @@
 
 namespace norn::config {
 
-// What an option was last given because the operator has not set it. It is unset while it still has this value.
-struct DerivedValue {
-  int64_t value = 0;
-  // Options with equal values are equal, however they got them.
-  bool operator==(const DerivedValue& /*other*/) const { return true; }
-};
-
 struct Options {
   // All at the defaults of table.cc.
   Options();
@@ -92,8 +85,7 @@ struct Options {
   std::string priority_subnets;
   int64_t client_query_buffer_limit = 0;
   int64_t proto_max_bulk_len = 0;
-  std::array<OutputLimit, kClientClassCount>
-      client_output_buffer_limit{};  // indexed by ClientClass
+  std::array<OutputLimit, kClientClassCount> client_output_buffer_limit{};  // by ClientClass
   int64_t client_output_buffer_ceiling = 0;
   int64_t maxmemory_clients = 0;  // negative: a percentage of maxmemory
   int64_t tracking_table_max_keys = 0;
@@ -388,7 +380,6 @@ struct Options {
   int64_t search_max_vector_knn = 0;
   int64_t search_max_results = 0;
   int64_t search_query_string_bytes = 0;
-
   ModuleReplies module_replies{};
 
   // Defaults of time series, as text for engine/families/timeseries/series_defaults.h; empty: not set.
@@ -404,16 +395,6 @@ struct Options {
 // Tells whether keys are kept by slot, and a command must keep to one: in a cluster that may have several shards.
 inline bool HasSlotRules(const Options& options) {
   return options.cluster_enabled && !options.cluster_single_shard;
-}
-
-// Returns maxmemory-scripts in bytes; 0: no limit.
-inline uint64_t ScriptBytesMax(const Options& options) {
-  if (options.maxmemory_scripts >= 0) return static_cast<uint64_t>(options.maxmemory_scripts);
-  return options.maxmemory / 100 * static_cast<uint64_t>(-options.maxmemory_scripts);
-}
-
-inline const std::vector<std::string>& EndpointBind(const Options& options) {
-  return options.endpoint_bind.empty() ? options.bind : options.endpoint_bind;
 }
 
 }  // namespace norn::config

@@ -27,6 +27,12 @@
 namespace norn {
 namespace {
 
+// Returns maxmemory-scripts in bytes; 0: no limit.
+uint64_t ScriptBytesMax(const config::Options& options) {
+  if (options.maxmemory_scripts >= 0) return static_cast<uint64_t>(options.maxmemory_scripts);
+  return options.maxmemory / 100 * static_cast<uint64_t>(-options.maxmemory_scripts);
+}
+
 // What a node holds before it has data counts up to here, which is what Valkey holds. More threads hold more, and that does not count:
 // a limit of 2 MB has room for the same keys with any number of threads.
 constexpr uint64_t kStartupBytesMax = 1 << 20;
@@ -276,7 +282,7 @@ void Node::ApplyToEngine(PerExecutor& here) {
   here.adopted_policy = options.maxmemory_policy;
   here.state.key_events.set_wanted(options.notify_keyspace_events);
   here.state.scripts->SetInsecureApi(options.lua_enable_insecure_api);
-  here.state.scripts->SetEvictableBytesMax(config::ScriptBytesMax(options));
+  here.state.scripts->SetEvictableBytesMax(ScriptBytesMax(options));
   HotKeySampler::Configure(&here.state.hot_keys, options, here.state.index, env_.clock());
   const bool counts =
       HasSlotRules(options) && (options.cluster_slot_stats_enabled || options.elastic_shards.on());
