@@ -30,7 +30,7 @@ PROTOCOL_ERRORS = [
     (b"*1\r\n$" + b"1" * (64 * 1024 + 16), "too big bulk count string"),
     (b"SET k \"open\r\n", "unbalanced quotes in request"),
     (b"SET k 'open\r\n", "unbalanced quotes in request"),
-    (b"SET k \"a\"b\r\n", "unbalanced quotes in request"),
+    (b"*1\r\n$4\r\nPINGxx", "invalid CRLF in request"),
 ]
 # A peer that closes with unread bytes in its buffer makes the kernel reset the connection, and the error may be lost; these
 # inputs are read by the server to their end.

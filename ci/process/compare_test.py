@@ -54,6 +54,26 @@ class Compare(PeerCase):
                       "note: the new server is not a replica"):
             self.assertIn(words, said)
 
+    def test_commands_that_both_have_renamed_are_no_difference(self):
+        renames = 'rename-command FLUSHALL ""\nrename-command CONFIG hidden\n'
+        old, new = self.other(config=renames), self.serve(config=renames)
+        self.attach(new, old.port)
+        code, said = compare(old.port, new.port, new.argv[1])
+        self.assertEqual(code, 0, said)
+        self.assertNotIn("hidden", said)
+
+    def test_a_user_who_may_only_replicate(self):
+        users = "user copier on >word +psync +replconf +ping\n"
+        login = ["--masteruser", "copier", "--masterauth", "word"]
+        old, new = self.other(config=users), self.serve({"masteruser": "copier", "masterauth": "word"}, config=users)
+        self.attach(new, old.port)
+        code, said = compare(old.port, new.port, *login)
+        self.assertEqual(code, 0, said)
+        new.ask("CONFIG", "SET", "requirepass", "unknown")
+        code, said = compare(old.port, new.port, *login)
+        self.assertEqual(code, 1, said)
+        self.assertIn('refuses INFO to the user "copier"', said)
+
     def test_an_index_that_only_the_old_server_has_is_named(self):
         old = self.serve()
         old.ask("FT.CREATE", "books", "SCHEMA", "title", "TAG")

@@ -126,10 +126,14 @@ class SlotMigration(ClusterCase):
     def test_what_is_refused(self):
         other = me(self.target).id
         cases = [
-            (("SLOTSRANGE", "0", "1", "NODE", "nosuch"), "Unknown node nosuch"),
+            (("SLOTSRANGE", "0", "1", "NODE", "nosuch"), "Invalid node name: nosuch"),
+            (("SLOTSRANGE", "0", "1", "NODE", "f" * 40), "Unknown node name"),
+            (("SLOTSRANGE", "0"), "No end slot for final slot range"),
+            (("SLOTSRANGE", "NODE", other), "No slot ranges specified"),
             (("SLOTSRANGE", "0", "1", "NODE", me(self.source).id), "Target node can not be this node itself"),
             (("SLOTSRANGE", "16000", "16001", "NODE", other), "Slots are not served by this node."),
-            (("SLOTSRANGE", "5", "1", "NODE", other), "Invalid or out of range slot"),
+            (("SLOTSRANGE", "5", "1", "NODE", other), "Start slot number 5 is greater than end slot number 1"),
+            (("SLOTSRANGE", "5", "16384", "NODE", other), "Invalid or out of range slot"),
             (("SLOTSRANGE", "1", "1", "NODE", other, "SLOTSRANGE", "1", "1", "NODE", other), "Slot ranges in migrations overlap"),
         ]
         for words, text in cases:

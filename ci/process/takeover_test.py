@@ -137,13 +137,34 @@ class Takeover(PeerCase):
         self.assertEqual(shell.wait(30), 0, self.said())
         self.assertNotIn("sesame", self.said())
 
+    def test_a_password_in_an_included_file(self):
+        with open(self.path("secret.conf"), "w", encoding="utf-8") as file:
+            file.write("requirepass sesame\n")
+        self.write_config(f"include {self.path('secret.conf')}")
+        self.old.ask("CONFIG", "SET", "requirepass", "sesame")
+        self.run_lines(manual_lines()[0], free_port(), REDISCLI_AUTH="sesame")
+        self.assertEqual(self.old.wait_exit(), 0)
+        with Wire((HOST, self.old.port)) as wire:
+            self.assertEqual((wire.run("AUTH", "sesame"), wire.run("GET", "counted")), ("OK", b"1"))
+
+    def test_the_old_server_goes_on_if_a_later_step_would_fail(self):
+        for command in ("CONFIG", "REPLICAOF"):
+            with self.subTest(command):
+                self.write_config(f'rename-command {command} ""')
+                steps = [line for line in manual_lines()[0] if "--compare" not in line]
+                shell = self.run_lines(steps, free_port())
+                self.assertIn("not switched", self.said())
+                self.end(shell)
+                self.assertEqual(self.old.ask("CLIENT", "UNPAUSE"), "OK")
+                self.assertEqual(self.old.ask("SET", "goes", "on"), "OK")
+
     def test_the_way_with_a_way_back(self):
         new_port = free_port()
         counter = self.counting(self.old.port, new_port)
         steps, other = manual_lines()
         if self.version < (7, 0):
             other = ["redis-cli -p 6380 CONFIG SET rdb-write-version 9", *other]
-        shell = self.run_lines(steps[:next(at for at, line in enumerate(steps) if "CLIENT PAUSE" in line)] + other, new_port)
+        shell = self.run_lines(steps[:next(at for at, line in enumerate(steps) if line.startswith("ok()"))] + other, new_port)
         wait_for(lambda: self.old.info("replication")["role"] == "slave", "the old server is a replica")
         promised = counter.promised
         wait_for(lambda: counter.promised > promised + 100, "the client counts on at the new port")

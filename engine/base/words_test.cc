@@ -39,11 +39,14 @@ TEST(SplitWords, QuoteMayOpenInsideAWord) {
   EXPECT_THAT(Split(R"(pre"a b" x'y z')"), Optional(ElementsAre("prea b", "xy z")));
 }
 
-TEST(SplitWords, RefusesWhatIsNotClosedOrNotFollowedByABlank) {
-  for (const char* line :
-       {"\"abc", "'abc", "\"abc\"d", "'abc'd", "\"abc\\", "\"", "a\"\"b", "\"\\"}) {
+TEST(SplitWords, RefusesWhatIsNotClosed) {
+  for (const char* line : {"\"abc", "'abc", "\"abc\\", "\"", "\"\\"}) {
     EXPECT_EQ(Split(line), std::nullopt) << line;
   }
+}
+
+TEST(SplitWords, QuotedAndPlainPartsMakeOneWord) {
+  EXPECT_THAT(Split("\"a b\"c 'd'e a\"\"b"), Optional(ElementsAre("a bc", "de", "ab")));
 }
 
 TEST(SplitWords, AZeroByteEndsTheLine) {

@@ -335,6 +335,7 @@ void NodeStatistics::Reset() {
     stats = ExecutorStats();
     stats.commands.resize(commands);
     states_[i]->scripts->ResetStats();
+    if (states_[i]->slot_counters != nullptr) *states_[i]->slot_counters = SlotCounters();
     executors_[i].used_memory_peak_bytes = executors_[i].peak_with_requests_bytes = 0;
   });
   if (replication_ != nullptr) replication_->ResetStats();

@@ -266,7 +266,7 @@ TEST_F(RdbReading, ReadsTheVersionsOfItsHouse) {
 }
 
 TEST_F(RdbReading, RefusesForeignVersionsUnlessRelaxed) {
-  for (const std::string_view magic : {"REDIS0015", "REDIS0079", "VALKEY081"}) {
+  for (const std::string_view magic : {"REDIS0015", "REDIS0079", "VALKEY082"}) {
     EXPECT_THAT(LoadError(File("fe00 00016b0161", magic)),
                 HasSubstr("Can't handle RDB format version"))
         << magic;
@@ -275,8 +275,27 @@ TEST_F(RdbReading, RefusesForeignVersionsUnlessRelaxed) {
   EXPECT_TRUE(Load(File("fe00 00016b0161", "REDIS0015")).ok());
 }
 
+TEST_F(RdbReading, ReadsCompressedFramesInPiecesOfAnySize) {
+  read_.decompress = true;
+  const std::string plain = File("fe00 00016b0161", "VALKEY081");
+  ASSERT_EQ(plain.size(), 0x19u);
+  const std::string lz4 = "VCS" + FromHex("01010001 04224d18604082 19000080") + plain;
+  const std::string zstd = "VCS" + FromHex("01020001 28b52ffd2019 c90000") + plain;
+  for (const std::string& file : {plain, lz4 + FromHex("00000000"), zstd}) {
+    for (size_t piece_bytes = 1; piece_bytes <= file.size(); ++piece_bytes) {
+      for (Keyspace* shard : pointers_) shard->Flush(Db::Free::kNow);
+      ASSERT_TRUE(Load(file, piece_bytes).ok()) << piece_bytes;
+      EXPECT_EQ(Get("k"), "a");
+    }
+    for (size_t bytes = 0; bytes < file.size(); ++bytes) {
+      for (Keyspace* shard : pointers_) shard->Flush(Db::Free::kNow);
+      EXPECT_FALSE(Load(file.substr(0, bytes)).ok()) << bytes;
+    }
+  }
+}
+
 TEST_F(RdbReading, SaysWhoseVersionItIsThatItCannotRead) {
-  EXPECT_THAT(LoadError(File("fe00", "VALKEY081")), HasSubstr("newer than 9.1"));
+  EXPECT_THAT(LoadError(File("fe00", "VALKEY082")), HasSubstr("newer than 9.2"));
   EXPECT_THAT(LoadError(File("fe00", "VALKEY082")), HasSubstr("replicaof"));
   EXPECT_THAT(LoadError(File("fe00", "REDIS0015")), HasSubstr("Redis newer than 8.8"));
 }

@@ -132,7 +132,7 @@ Debugger::Next Debugger::Obey(lua_State* lua) {
              (Is(verb, 'r', "redis") || Is(verb, 'v', "valkey") || WordIs(verb, "server"))) {
     Protected(lua, &Debugger::CallServer);
   } else {
-    Say("<error> Unknown Lua debugger command or wrong number of arguments.");
+    Say("<error> Unknown debugger command or wrong number of arguments.");
   }
   return Next::kAsk;
 }

@@ -17,7 +17,7 @@ void ReplyWriter::Simple(std::string_view text) {
 
 void ReplyWriter::Error(std::string_view text) {
   ++errors_;
-  const size_t code = std::min({text.find(' '), text.size(), sizeof(last_error_)});
+  const size_t code = std::min({text.find_first_of(" \r\n"), text.size(), sizeof(last_error_)});
   std::memcpy(last_error_, text.data(), code);
   last_error_bytes_ = static_cast<uint8_t>(code);
   out_->Append('-');

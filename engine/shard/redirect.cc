@@ -67,11 +67,11 @@ class KeySurvey {
 };
 
 // MOVE and COPY ... DB take a key to another database.
-bool LeavesItsDb(const CommandSpec& spec, std::span<const std::string_view> words) {
-  if (spec.Has(kLeavesDb)) return true;
-  if (!spec.Has(kMayLeaveDb)) return false;
-  return std::any_of(words.begin(), words.end(),
-                     [](std::string_view word) { return WordIs(word, "db"); });
+bool LeavesItsDb(const CommandSpec& spec, std::span<const std::string_view> words, DbIndex db) {
+  for (size_t at = 3; spec.Has(kMayLeaveDb) && at + 1 < words.size(); ++at) {
+    if (WordIs(words[at], "db") && ParseInt64(words[at + 1]) != int64_t{db.value}) return true;
+  }
+  return spec.Has(kLeavesDb);
 }
 
 // Where the commands behind a queued SELECT will run.
@@ -100,7 +100,7 @@ void AddKeys(const CommandSpec& spec, std::span<const std::string_view> words, D
     const std::string_view name = words[key.word];
     names_keys ? survey.Add({name, db, follows_links}) : survey.AddSlotOf(name);
   }
-  if (LeavesItsDb(spec, words)) survey.MarkSeveralDbs();
+  if (LeavesItsDb(spec, words, db)) survey.MarkSeveralDbs();
   if (spec.PlacementOf(words) != spec.placement) survey.MarkByPattern();
 }
 
@@ -415,8 +415,11 @@ Refusal RedirectBeforeTokens(CommandRef& command, const Session& session,
     if (state.stable_slots.Contains(slot) || state.routes.held.Contains(slot)) return {};
   }
   if (command.spec->key_spec_count == 0 && !command.spec->Has(kRunsMulti)) return {};
-  const std::optional<Surveyed> surveyed = Survey(command, session);
+  std::optional<Surveyed> surveyed = Survey(command, session);
   if (!surveyed) return {};
+  if (surveyed->query.scripted && !state.routes.is_primary) {
+    surveyed->query.write |= (FlagsWithScripts(command, session, state) & kWrite) != 0;
+  }
   if (state.routes.held.Contains(surveyed->query.slot)) {
     command.slot = surveyed->query.slot.value;
     return {};

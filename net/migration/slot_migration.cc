@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/cover.h"
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
@@ -21,6 +22,27 @@ using cluster::ClusterCall;
 using cluster::MigrationRow;
 using cluster::NodeId;
 using cluster::SlotSet;
+
+namespace {
+
+// Reads pairs of numbers from words[at] on, up to a word that is no number. Returns what is wrong with them; else empty.
+std::string ReadRanges(std::span<const std::string_view> words, size_t& at, SlotSet& slots) {
+  for (; at < words.size() && ParseInt64(words[at]); at += 2) {
+    if (at + 1 == words.size()) return "No end slot for final slot range";
+    const int64_t first = *ParseInt64(words[at]);
+    const int64_t last = ParseInt64(words[at + 1]).value_or(-1);
+    if (std::min(first, last) < 0 || std::cmp_greater_equal(std::max(first, last), kSlotCount)) {
+      return "Invalid or out of range slot";
+    }
+    if (first > last) {
+      return fmt::format("Start slot number {} is greater than end slot number {}", first, last);
+    }
+    CHECK(cluster::AddRange(fmt::format("{}-{}", first, last), slots));
+  }
+  return slots.empty() ? "No slot ranges specified" : "";
+}
+
+}  // namespace
 
 SlotMigrations::SlotMigrations(Node& node, Replication& replication, TlsEndpoint& tls,
                                PeerDirectory& peers, SlotMigrationHost& host)
@@ -84,14 +106,12 @@ bool SlotMigrations::ParseRequests(const ClusterCall& call, std::vector<Migratio
     // valkey-cli 9.1 sends this word with a zero byte behind it.
     if (!WordIs(UpToNul(words[at++]), "slotsrange")) return wrong("syntax error");
     MigrationRow row{.exports = true};
-    for (; at + 1 < words.size() && !WordIs(words[at], "node"); at += 2) {
-      const std::string range = fmt::format("{}-{}", words[at], words[at + 1]);
-      if (!cluster::AddRange(range, row.slots)) return wrong("Invalid or out of range slot");
-    }
-    if (at + 1 >= words.size() || row.slots.empty()) return wrong("syntax error");
+    const std::string fault = ReadRanges(words, at, row.slots);
+    if (!fault.empty()) return wrong(fault);
+    if (at + 1 >= words.size() || !WordIs(words[at], "node")) return wrong("syntax error");
     const std::optional<NodeId> id = NodeId::Parse(words[at + 1]);
     if (!id || context_.member()->view().Find(*id) == nullptr) {
-      return wrong(fmt::format("Unknown node {}", words[at + 1]));
+      return wrong(fmt::format("{} node name: {}", id ? "Unknown" : "Invalid", words[at + 1]));
     }
     if (all.Intersects(row.slots)) return wrong("Slot ranges in migrations overlap");
     all |= row.slots;
@@ -105,7 +125,7 @@ bool SlotMigrations::ParseRequests(const ClusterCall& call, std::vector<Migratio
 // Empty: it may begin.
 std::string SlotMigrations::WhyNot(const MigrationRow& row) {
   const cluster::Topology& view = context_.member()->view();
-  if (!view.self().is_primary()) return "Slot migrations can only be used on primary nodes.";
+  if (!view.self().is_primary()) return "Slot migration can only be used on primary nodes.";
   const cluster::ClusterNode* target = view.Find(row.target);
   if (target == &view.self()) return "Target node can not be this node itself";
   if (!target->is_primary()) return "Target node is not a primary";

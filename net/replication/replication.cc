@@ -202,6 +202,7 @@ void Replication::Tick(Instant now) {
   if (!state().options().appendonly) waits_.EndThoseForLog();
   link_.ReportRebuilt();
   StepFailover(now);
+  RefreshGates();
   if (now < next_second_) return;
   next_second_ = now + Duration::Seconds(1);
   EverySecond(now);
@@ -216,7 +217,6 @@ void Replication::EverySecond(Instant now) {
                        !finishing_ && failover_ == FailoverState::kNone &&
                        !stream_.replicas().empty();
   if (pinging && seconds_ % options.repl_ping_replica_period == 0) stream_.AppendPing();
-  RefreshGates();
   const Duration ttl = Duration::Seconds(options.repl_backlog_ttl);
   // A backlog that was restored from a snapshot has been without replicas only since the start.
   if (std::cmp_less_equal(seconds_, options.repl_backlog_ttl)) return;

@@ -508,7 +508,7 @@ TEST_F(ClusterCommands, SlotStatsOfWhatIsCounted) {
 // The table's row of CLUSTERSCAN arrives as a subcommand.
 TEST_F(ClusterCommands, ScanGoesFromSlotToSlotAndNamesTheNext) {
   Start({Line(1, 1, {Range(0, 1)}), Line(2, 2, {Range(2, 16383)})});
-  const std::string next = "abcdef01-{" + std::string(TagOfSlot(SlotId{2})) + "}-0";
+  const std::string next = "0-{" + std::string(TagOfSlot(SlotId{2})) + "}-0";
   EXPECT_EQ(Run("clusterscan 0"), "[$" + next + ", []]");
   EXPECT_THAT(host_.scanned, ::testing::ElementsAre(std::pair(0, 0), std::pair(0, 7),
                                                     std::pair(1, 0), std::pair(1, 7)));
@@ -530,8 +530,8 @@ TEST_F(ClusterCommands, ScanTrustsOnlyPositionsOfItsOwn) {
 TEST_F(ClusterCommands, ScanOfOneSlotEndsBehindIt) {
   Start({Line(1, 1, {Range(0, 16383)})});
   Session({{"clusterscan 0 SLOT 12", "[$0, []]"},
-           {"clusterscan 7", "-ERR invalid cursor"},
-           {"clusterscan x-{0}-y", "-ERR invalid cursor"},
+           {"clusterscan 7", "-ERR Invalid cursor"},
+           {"clusterscan x-{0}-y", "-ERR Invalid cursor"},
            {"clusterscan 0 SLOT x", "-ERR Invalid or out of range slot"},
            {"clusterscan 0 COUNT 0", "-ERR syntax error"},
            {"clusterscan 0 COUNT x", "-ERR value is not an integer or out of range"},

@@ -54,7 +54,9 @@ std::optional<ScanPoint> ParseCursor(const ClusterCall& call, std::string_view c
   if (open == std::string_view::npos || close == std::string_view::npos || close < open + 2) {
     return std::nullopt;
   }
-  const std::optional<uint64_t> position = ParseUint64(cursor.substr(close + 2));
+  std::string_view digits = cursor.substr(close + 2);
+  while (digits.size() > 1 && digits.front() == '0') digits.remove_prefix(1);
+  const std::optional<uint64_t> position = ParseUint64(digits);
   if (!position) return std::nullopt;
   const bool mine = cursor.substr(0, open) == FingerprintOf(call);
   return ScanPoint{norn::KeySlot(cursor), mine ? *position : 0};
@@ -69,6 +71,10 @@ bool ReadOption(const ClusterCall& call, size_t at, ScanWords* words) {
     return true;
   }
   if (WordIs(name, "slot")) {
+    if (words->only) {
+      call.reply.Error("ERR SLOT option can only be specified once");
+      return false;
+    }
     words->only = SlotAt(call, at + 1);
     return words->only.has_value();
   }
@@ -102,7 +108,7 @@ std::optional<ScanWords> ReadWords(const ClusterCall& call) {
                                             ? ScanPoint{words.only.value_or(SlotId{0}), 0}
                                             : ParseCursor(call, call.words[1]);
   if (!from || (words.only && from->slot != *words.only)) {
-    call.reply.Error("ERR Invalid cursor");
+    call.reply.Error(from ? "ERR Cursor slot mismatch with SLOT argument" : "ERR Invalid cursor");
     return std::nullopt;
   }
   words.from = *from;

@@ -170,6 +170,10 @@ bool MayOpen(const ClusterCall& call, SetSlotWords& words) {
     return false;
   }
   words.node = TargetAt(call, "I don't know about node", /*opens=*/true);
+  if (words.node == view.self().id && !call.session.from_primary) {
+    call.reply.Error("ERR Target node is myself");
+    return false;
+  }
   return !words.node.empty();
 }
 

@@ -29,7 +29,7 @@ TEST_F(AclCommands, UsersComeAndGo) {
         "[$flags, [$on, $sanitize-payload], $passwords, "
         "[$30c952fab122c3f9759f02a6d95c3758b246b4fee239957b2d4fee46e26170c4], $commands, $-@all "
         "+@read -get, "
-        "$keys, $~a* %R~b*, $channels, $&c, $selectors, "
+        "$keys, $~a* %R~b*, $channels, $&c, $databases, $alldbs, $selectors, "
         "[[$commands, $-@all +set, $keys, $~d, $channels, $, $databases, $db=1]]]"},
        {"ACL USERS", "[$bob, $default]"},
        {"AUTH bob wrong", "-WRONGPASS invalid username-password pair or user is disabled."},

@@ -88,9 +88,10 @@ TEST_F(LatencyCommands, Events) {
   monitor.Add("command", Duration::Millis(5), WallTime{10'900'000});
   monitor.Add("command", Duration::Millis(3), WallTime{11'000'000});
   monitor.Add("aof-write", Duration::Micros(2900), WallTime{12'000'000});
-  EXPECT_THAT(Run("LATENCY LATEST"),
-              IsArray(IsArray(IsBulk("aof-write"), IsInt(12), IsInt(2), IsInt(2)),
-                      IsArray(IsBulk("command"), IsInt(11), IsInt(3), IsInt(7))));
+  EXPECT_THAT(
+      Run("LATENCY LATEST"),
+      IsArray(IsArray(IsBulk("aof-write"), IsInt(12), IsInt(2), IsInt(2), IsInt(2), IsInt(1)),
+              IsArray(IsBulk("command"), IsInt(11), IsInt(3), IsInt(7), IsInt(15), IsInt(3))));
   EXPECT_THAT(Run("LATENCY HISTORY command"),
               IsArray(IsArray(IsInt(10), IsInt(7)), IsArray(IsInt(11), IsInt(3))));
   EXPECT_THAT(

@@ -143,7 +143,7 @@ TEST_F(StringCommands, TimesThatAreNone) {
       {"SET k v", "+OK"},
       {"GETEX k EX 0", "-ERR invalid expire time in 'getex' command"},
       {"GETEX k EX x", "-ERR value is not an integer or out of range"},
-      {"GETEX none EX x", "nil"},
+      {"GETEX none EX x", "-ERR value is not an integer or out of range"},
   });
 }
 

@@ -1,4 +1,4 @@
-// Users, options, libraries and a script change through any endpoint, while one node is cut off or down, all lose power, or a node joins.
+// Users, a role, options, libraries and a script change through any endpoint, while one node is cut off or down, all lose power, or a node joins.
 //
 // Each item has one writer, so the drill knows its value: that of the last acknowledged change, or of a later one whose outcome is
 // unknown. All writers also add key patterns to one common user, which must lose none that was acknowledged.
@@ -19,7 +19,7 @@ constexpr std::string_view kSharedScript = "return 1";
 constexpr std::string_view kSharedScriptSha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
 
 struct SharedItem {
-  enum class Kind : uint8_t { kUser, kOption, kLibrary, kScript };
+  enum class Kind : uint8_t { kUser, kRole, kOption, kLibrary, kScript };
 
   // An empty value deletes the item.
   Words Write(const std::string& value) const {
@@ -32,6 +32,10 @@ struct SharedItem {
       return value.empty() ? Args("ACL DELUSER {}", name)
                            : Args("ACL SETUSER {} reset on >pw +get ~<{}>", name, value);
     }
+    if (kind == Kind::kRole) {
+      return value.empty() ? Args("ACL DELROLE {}", name)
+                           : Args("ACL SETROLE {} resetkeys +get ~<{}>", name, value);
+    }
     if (value.empty()) return Args("FUNCTION DELETE {}", name);
     return {
         "FUNCTION", "LOAD", "REPLACE",
@@ -43,6 +47,7 @@ struct SharedItem {
     if (kind == Kind::kOption) return Args("CONFIG GET {}", name);
     if (kind == Kind::kScript) return Args("SCRIPT EXISTS {}", kSharedScriptSha);
     if (kind == Kind::kUser) return Args("ACL GETUSER {}", name);
+    if (kind == Kind::kRole) return Args("ACL GETROLE {}", name);
     return Args("FUNCTION LIST LIBRARYNAME {} WITHCODE", name);
   }
 
@@ -71,6 +76,7 @@ class SharedStateDrill {
     items_.push_back({Kind::kScript, "script"});
     items_.push_back({Kind::kOption, "acllog-max-len", {"128"}});
     items_.push_back({Kind::kOption, "lfu-log-factor", {"10"}});
+    items_.push_back({Kind::kRole, "role"});
     AwaitRest();
   }
 

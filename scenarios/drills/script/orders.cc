@@ -83,7 +83,9 @@ constexpr auto kOrderCosts = std::to_array<OrderCost>({
 constexpr auto kChatterForms = std::to_array<std::string_view>({
     "ACL|CLIENT|CLUSTER|COMMAND|COMMANDLOG|CONFIG|FUNCTION|LATENCY|MEMORY|MODULE HELP",
     "OBJECT|PUBSUB|SCRIPT|SLOWLOG|XGROUP|XINFO|JSON.DEBUG HELP",
-    "ACL CAT|GENPASS|LIST|LOAD|LOG|SAVE|USERS|WHOAMI",
+    "ACL CAT|GENPASS|LIST|LOAD|LOG|ROLES|SAVE|USERS|WHOAMI",
+    "ACL SETROLE|GETROLE|DELROLE reader",
+    "HOTKEYS GET|RESET|HELP",
     "ACL SETUSER guest on nopass +@read|-@all allkeys|resetkeys",
     "ACL USAGE",
     "ACL SETUSER guest rate=0|rate=20|rate=5000",

@@ -31,7 +31,7 @@ CLUSTER SETSLOT <slot0> STABLE TIMEOUT -1 => -ERR timeout is negative
 CLUSTER SETSLOT <slot0> BOGUS => -ERR Invalid CLUSTER SETSLOT action...
 CLUSTER GETKEYSINSLOT <slot0> -1 => -ERR Invalid slot or number of keys
 CLUSTER MIGRATESLOTS SLOTSRANGE <slot1> <slot1> NODE <id2> => -ERR Slots are not served by this node.
-CLUSTER MIGRATESLOTS SLOTSRANGE 1 2 NODE nosuch => -ERR Unknown node...
+CLUSTER MIGRATESLOTS SLOTSRANGE 1 2 NODE nosuch => -ERR Invalid node name...
 CLUSTER MIGRATESLOTS SLOTSRANGE 1 2 NODE <id1> SLOTSRANGE 2 3 NODE <id2> => -ERR Slot ranges in migrations overlap...
 CLUSTER CANCELSLOTMIGRATIONS => -ERR No migrations ongoing
 CLUSTER CANCELSLOTMIGRATIONS ALL => +OK
@@ -108,7 +108,7 @@ GET <tag1>k ~> -MOVED <slot1> <ip1>:6379
 2: CLUSTERSCAN 0 SLOT <slot2> MATCH *a => [0 [<tag2>a]]
 2: CLUSTERSCAN 0 TYPE nosuch => -ERR unknown type name 'nosuch'
 2: CLUSTERSCAN 0 COUNT 0 => -ERR syntax error
-2: CLUSTERSCAN 0-<tag2>-x => -ERR invalid cursor
+2: CLUSTERSCAN 0-<tag2>-x => -ERR Invalid cursor
 2: CLUSTER SLOT-STATS ORDERBY key-count LIMIT 1 DESC => [[:<slot2> [key-count :2 cpu-usec ...]]]
 2: CLUSTER SLOT-STATS ORDERBY network-bytes-in LIMIT 2 => ...[:<slot2> [key-count :2 cpu-usec ...
 2: CLUSTER SLOT-STATS ORDERBY network-bytes-out LIMIT 1 => [[:... [key-count :... network-bytes-out :...]]]

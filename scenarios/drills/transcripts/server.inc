@@ -183,6 +183,36 @@ CONFIG SET requirepass <password> => +OK
 0d: RESET => +RESET
 0d: GET k => -NOAUTH ...
 CONFIG SET requirepass "" => +OK
+== roles
+ACL SETROLE reader ~a* +get => +OK
+ACL SETUSER member on >one role=nosuch => -ERR ...
+ACL SETUSER member on >one role=reader => +OK
+ACL ROLES => [reader]
+0b: AUTH member one => +OK
+0b: GET a => nil
+0b: GET b => -NOPERM ...
+ACL SETROLE reader ~b* => +OK
+0b: GET b => nil
+ACL DELROLE reader => -ERR ...
+ACL SETUSER member resetroles => +OK
+0b: GET a => -NOPERM ...
+ACL DELROLE reader nosuch => :1
+ACL GETROLE reader => nil
+ACL DELUSER member => :1
+== conditions of EXEC, and MOVE with REPLACE
+SET a 1 => +OK
+MULTI => +OK
+INCR n => +QUEUED
+EXEC IFEQ a 1 IFNE b 1 NX c XX a => [:1]
+MULTI => +OK
+INCR n => +QUEUED
+EXEC IFEQ a 2 => nil
+MULTI => +OK
+EXEC IFEQ a => -EXECABORT ...
+MOVE a 1 => :1
+SET a 2 => +OK
+MOVE a 1 => :0
+MOVE a 1 REPLACE => :1
 == rules for subcommands, first args, databases and patterns
 ACL CAT => [...keyspace...]
 ACL CAT hyperloglog => [...pfadd...]
