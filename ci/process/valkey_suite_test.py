@@ -4,7 +4,7 @@ import unittest
 
 from cluster import me, slot_of
 from endpoints import HIGH, LOW, EndpointCase, pipeline
-from harness import FolderCase, wait_for
+from harness import HOST, FolderCase, Server, free_port, wait_for
 from valkey92_test import fields
 from wire import encode
 
@@ -49,6 +49,20 @@ class OneServer(FolderCase):
             wait_for(lambda: server.info("clients")["blocked_clients"] == "1", "it waits")
             self.assertRegex(server.ask("CLIENT", "LIST", "ID", client), rb"tot-cmds=1\b")
 
+    def test_a_transaction_with_a_writing_script_is_discarded_at_a_replica(self) -> None:
+        server = self.start()
+        with server.wire() as wire:
+            pipeline(wire, ("MULTI",), ("EVAL", "#!lua\nreturn 1", 0))
+            server.ask("REPLICAOF", HOST, free_port())
+            self.assertRegex(str(wire.run("EXEC")), "^EXECABORT.*READONLY")
+
+    def test_migrate_closes_its_idle_connection(self) -> None:
+        source = self.start()
+        with Server({"save": ""}) as target:
+            source.ask("SET", "k", "v")
+            self.assertEqual(source.ask("MIGRATE", HOST, target.port, "k", 0, 20_000), "OK")
+            wait_for(lambda: source.info("stats")["migrate_cached_sockets"] == "0", "the connection is closed")
+
     def test_import_mode_keeps_what_has_expired(self) -> None:
         with self.start({"import-mode": "yes"}).wire() as wire:
             pipeline(wire, ("SET", "a", "v", "PXAT", 1), ("SET", "b", "v"), ("EXPIRE", "b", -1))
@@ -88,6 +102,15 @@ class InACluster(EndpointCase):
         self.low.ask("CLUSTER", "SETSLOT", slot, "MIGRATING", me(self.high).id)
         self.assertEqual(self.low.ask("COPY", LOW + "a", LOW + "b", "DB", 0, "REPLACE"), 1)
         self.assertRegex(str(self.low.ask("COPY", LOW + "a", LOW + "b", "DB", 1)), "^TRYAGAIN")
+
+    def test_a_reader_of_replicas_waits_on_through_a_failover(self) -> None:
+        with self.low.wire() as wire:
+            wire.run("READONLY")
+            wire.send(encode(("XREAD", "BLOCK", 0, "STREAMS", LOW, 0)))
+            wait_for(lambda: self.low.info("clients")["blocked_clients"] == "1", "it waits")
+            self.assertEqual(self.replica.ask("CLUSTER", "FAILOVER"), "OK")
+            wait_for(lambda: self.replica.ask("XADD", LOW, "1-1", "f", "v") == b"1-1", "the new primary writes")
+            self.assertIn(b"1-1", wire.read_raw())
 
 
 if __name__ == "__main__":

@@ -300,6 +300,10 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   if (redirect.empty())
     redirect.text = RedirectToPrimaryText(*command.spec, session, state.condition);
   std::string refusal = ConditionText(*command.spec, session, state.condition);
+  if (refusal.empty() && state.condition.replica &&
+      (FlagsWithScripts(command, session, state) & kWrite) != 0) {
+    refusal = ConditionText(*FindCommand("set"), session, state.condition);
+  }
   if (refusal.empty() && !conditions->empty())
     refusal = RefusalOfConditions(command, session, state);
   bool hold = WatchesHold(session, state, Moment{.now_ms = runner.wall().unix_ms()});

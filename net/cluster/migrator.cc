@@ -8,6 +8,7 @@
 #include "engine/base/byte_buffer.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/fiber/spawn.h"
 #include "engine/keyspace/effect_log.h"
 #include "net/cluster/cluster_view.h"
 #include "net/migration/slot_migration.h"
@@ -104,6 +105,7 @@ std::optional<ExpectedNode> Migrator::ExpectedAt(const MigrationRequest& request
 void Migrator::Carry(Transfer& transfer) {
   // One at a time to a target: while another command's keys are under way this one goes over a connection of its own.
   Connection own;
+  if (connections_.empty()) SpawnFiber(state_.env.executor(), [this] { CloseIdleConnections(); });
   Connection& kept = connections_[Target(transfer.request.host, transfer.request.port)];
   Connection& connection = kept.busy ? own : kept;
   connection.busy = true;
@@ -197,11 +199,13 @@ Migrator::Outcome Migrator::SendKeys(Transfer& transfer, RespClient& client) {
   return Outcome::kReadFailed;
 }
 
-void Migrator::Tick() {
-  const Instant now = Now();
-  std::erase_if(connections_, [now](const auto& entry) {
-    return !entry.second.busy && now - entry.second.used_at > kKeepIdle;
-  });
+void Migrator::CloseIdleConnections() {
+  do {
+    state_.env.executor().Park(Now() + Duration::Seconds(1));
+    std::erase_if(connections_, [now = Now()](const auto& entry) {
+      return !entry.second.busy && now - entry.second.used_at > kKeepIdle;
+    });
+  } while (!connections_.empty());
 }
 
 }  // namespace norn::net

@@ -32,8 +32,6 @@ class Migrator : public MigrationControl {
   bool IsInDoubt(SlotId slot, std::string_view key) override;
   bool AdmitKey(SlotId slot, ClientId client) override;
   void NoteWritten(SlotId slot, DbIndex db, std::string_view key) override;
-  // Closes what nobody used for long. Never parks.
-  void Tick();
 
  private:
   struct Connection {
@@ -58,6 +56,8 @@ class Migrator : public MigrationControl {
   std::optional<ExpectedNode> ExpectedAt(const MigrationRequest& request,
                                          const std::string& slot_target);
   void Carry(Transfer& transfer);
+  // Runs in a fiber of its own for as long as there are connections.
+  void CloseIdleConnections();
   Outcome Attempt(Transfer& transfer, Connection& connection);
   absl::Status Introduce(const Transfer& transfer, Connection& connection);
   Outcome SendKeys(Transfer& transfer, RespClient& client);
