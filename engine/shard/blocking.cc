@@ -301,9 +301,9 @@ void BlockedCommand::LeaveQueues() {
 void BlockedCommand::Unblock(End end) {
   if (ended_ || served_here_) return;
   // A replica serves this client too. An endpoint's client is routed anew.
-  const bool reads_replicas =
-      session_.readonly && (state_.cluster_mode || session_.follows_redirects) &&
-      !session_.endpoint.routed && session_.endpoint.client == nullptr;
+  const bool reads_replicas = session_.readonly &&
+                              (state_.cluster_mode || session_.follows_redirects) &&
+                              !session_.endpoint.routed && session_.endpoint.client == nullptr;
   if (end == End::kRoleChange && reads_replicas && !command_.spec->Has(kWrite)) return;
   ended_ = true;
   end_ = end;
