@@ -35,7 +35,7 @@ OPTIONS = """# Options
 
 Write an option as `name value` in the configuration file, or as `--name value` on the command line. `CONFIG SET` changes it at run time,
 unless it is marked *start only*. Sizes take a unit: `1k` is 1,000 bytes and `1kb` is 1,024, and likewise `m` and `g`. An empty default means
-that the option is not set. The file also takes the directives `include`, `user` and `rename-command`, as in Valkey.
+that the option is not set. The file also takes the directives `include`, `user`, `role` and `rename-command`, as in Valkey.
 """
 
 WITHOUT_EFFECT = "Options without effect"

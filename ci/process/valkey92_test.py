@@ -123,7 +123,7 @@ class Snapshots(FolderCase):
         for data in (snapshot(), in_lz4(snapshot()), in_zstd(snapshot())):
             with self.subTest(data[:7]):
                 self.store(data)
-                self.assertEqual(subprocess.run([NORN, "--check-rdb", self.path("dump.rdb")], capture_output=True, check=False).returncode, 0)
+                self.assertEqual(subprocess.run([NORN, "--check", self.path("dump.rdb")], capture_output=True, check=False).returncode, 0)
                 with Server({"save": ""}, folder=self.folder) as server:
                     self.assertEqual(server.ask("GET", "k"), b"v")
 
