@@ -73,7 +73,7 @@ class ConfigSet(unittest.TestCase):
                     reply = wire.run("CONFIG", "SET", "timeout", 77, *pairs, "hz", 33)
                     self.assertIsInstance(reply, ErrorReply)
                     self.assertIn(f"'{pairs[0]}'", str(reply))
-                    self.assertEqual(wire.run("CONFIG", "GET", "timeout", "hz"), [b"timeout", b"0", b"hz", b"10"])
+                    self.assertEqual(wire.run("CONFIG", "GET", "timeout", "hz"), [b"hz", b"10", b"timeout", b"0"])
                     self.assertEqual(wire.run("CONFIG", "GET", pairs[0]), before)
             self.assertEqual(server.ask("PING"), "PONG", "the old port still serves")
 

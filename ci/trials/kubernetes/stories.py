@@ -250,6 +250,6 @@ def server(site: Site, install: Install) -> Steps:
          "securityContext": {**spec["containers"][0]["securityContext"], "readOnlyRootFilesystem": False}}]}})
     plain = until(lambda: site.kubelet.pods.get("plain"), "the pod is bound")
     client = Client(lambda timeout_s: Wire((until(lambda: plain.address, "it has an address"), 6379), timeout_s))
-    assert client.insist("CONFIG", "GET", "maxmemory", "hz") == [b"maxmemory", b"1048576", b"hz", b"20"]
+    assert client.insist("CONFIG", "GET", "maxmemory", "hz") == [b"hz", b"20", b"maxmemory", b"1048576"]
     site.plane.output("kubectl", "delete", "pod", "plain")
     site.plane.output("kubectl", "delete", "service", "norn")
