@@ -49,6 +49,9 @@ enum class ElasticProvider : uint8_t { kNone, kLocal, kKubernetes };
 enum class LogFormat : uint8_t { kLegacy, kLogfmt, kJson };
 enum class ModuleReplies : uint8_t { kAuto, kRedis, kValkey };
 enum class LogTimestamp : uint8_t { kLegacy, kIso8601, kMilliseconds };
+enum class Compression : uint8_t { kNo, kYes, kLzf, kLz4, kZstd };
+enum class ForklessPolicy : uint8_t { kRequireFork, kPreferForkless };
+enum class NoFailover : uint8_t { kNo, kYes, kIfEmpty };
 
 // Bits of shutdown-on-sigint and shutdown-on-sigterm; 0: as the save points say.
 inline constexpr uint32_t kShutdownSave = 1;
@@ -109,6 +112,13 @@ struct ReplicaOf {
   std::string host;
   int64_t port = 0;
   bool operator==(const ReplicaOf&) const = default;
+};
+
+// What an option was last given because the operator has not set it. It is unset while it still has this value.
+struct DerivedValue {
+  int64_t value = 0;
+  // Options with equal values are equal, however they got them.
+  bool operator==(const DerivedValue& /*other*/) const { return true; }
 };
 
 }  // namespace norn::config
