@@ -34,6 +34,18 @@ std::string KindOfCommand(const std::vector<std::string>& words) {
   return kind;
 }
 
+// Returns the kinds of the CLUSTER commands in a piece of a replication stream.
+std::vector<std::string> ReplicatedOrders(std::string_view bytes) {
+  constexpr std::string_view kOrder = "\r\n$7\r\nCLUSTER\r\n";
+  std::vector<std::string> kinds;
+  for (size_t at = bytes.find(kOrder); at != bytes.npos; at = bytes.find(kOrder, at + 1)) {
+    const size_t begin = bytes.rfind('*', at);
+    const CommandHead head = begin == bytes.npos ? CommandHead() : HeadOf(bytes.substr(begin));
+    if (!head.words.empty()) kinds.push_back(KindOfCommand(head.words));
+  }
+  return kinds;
+}
+
 }  // namespace
 
 void MessageTap::Sent(const sim::Connection& connection, sim::End end, std::string_view bytes) {
@@ -51,6 +63,11 @@ void MessageTap::Sent(const sim::Connection& connection, sim::End end, std::stri
   if (server.address.port != kServerPort) return;
   Stream& stream = streams_[connection.id()];
   if (end == sim::End::kClient) return CutCommands(stream, sender, bytes);
+  if (connection.party(sim::End::kClient).host.value < servers_) {
+    for (const std::string& kind : ReplicatedOrders(bytes)) {
+      messages_.push_back({sender, "replicates " + kind});
+    }
+  }
   if (stream.unanswered.empty()) return;
   messages_.push_back({sender, "replies to " + std::exchange(stream.unanswered, "")});
 }

@@ -66,6 +66,7 @@ class SubscriptionChecker {
   struct Message {
     size_t topic;
     Instant sent;
+    bool is_due = true;
     bool refused = false;
     bool delivered = false;
   };
@@ -103,12 +104,21 @@ class SubscriptionChecker {
     return true;
   }
 
+  // secret.md: a change of the secret closes the bus links, on which the messages of PUBLISH travel.
+  bool MayMeetClosedLink(const Topic& topic) {
+    const bool has_secret = !site_.Option("cluster-secret", "").empty() && stage_.fleet == nullptr;
+    if (has_secret && stage_.secret.empty()) rekeyed_at_ = site_.Now();
+    const bool on_bus = topic.kind == Kind::kChannel || topic.kind == Kind::kPattern;
+    return on_bus && rekeyed_at_ >= site_.Now() - site_.settings().node_timeout;
+  }
+
   // Returns the number of receivers that the reply tells; 1 for a notification.
   std::string Publish(PortClient& publisher, size_t index) {
     const size_t number = messages_.size();
     messages_.push_back({index, site_.Now()});
     Topic& topic = topics_[index];
-    topic.due.push_back(number);
+    messages_.back().is_due = !MayMeetClosedLink(topic);
+    if (messages_.back().is_due) topic.due.push_back(number);
     const std::string text = std::to_string(number);
     // A notification has no text of its own, so the key carries the number.
     const Commands commands =
@@ -158,7 +168,7 @@ class SubscriptionChecker {
     if (std::exchange(message.delivered, true)) return "twice";
     const bool is_next = !topic.due.empty() && topic.due.front() == number;
     std::erase(topic.due, number);
-    return is_next || !stage_.only_planned ? "" : "out of turn";
+    return is_next || !message.is_due || !stage_.only_planned ? "" : "out of turn";
   }
 
   void CheckDelays() {
@@ -218,6 +228,7 @@ class SubscriptionChecker {
   const Door door_;
   PortClient subscriber_;
   uint64_t connections_ = 0;
+  Instant rekeyed_at_ = Instant::Past();
   std::vector<Topic> topics_;
   std::vector<Message> messages_;  // by the number that is their text
 };

@@ -196,7 +196,9 @@ class Explorer {
       for (Counts* const counts : {&outcome.counts.steps, &outcome.counts.idle_steps}) {
         if (counts->contains("kill") && --counts->at("kill") == 0) counts->erase("kill");
       }
-      if (outcome.check.empty()) traces.push_back({cases[number], steps});
+      if (outcome.check.empty() || FindKnown(clean[number].ToScenario(command_.release), outcome)) {
+        traces.push_back({cases[number], steps});
+      }
     };
     std::string failed = PlayRuns(clean, "without faults", plan);
     if (!failed.empty() || Stops()) return failed;
@@ -241,15 +243,20 @@ class Explorer {
     }
   }
 
+  const KnownFinding* FindKnown(const Scenario& story, const StoryOutcome& outcome) const {
+    const auto explains = [&](const KnownFinding& known) { return known.Explains(story, outcome); };
+    const auto found = std::ranges::find_if(known_, explains);
+    return found == known_.end() ? nullptr : &*found;
+  }
+
   bool Take(Scenario story, const StoryOutcome& outcome) {
     ++stories_;
     for (const auto& [name, count] : outcome.counts.excuses) ++excuses_[name];
     for (const auto& [verb, count] : outcome.counts.steps) steps_[verb] += count;
     for (const auto& [verb, count] : outcome.counts.idle_steps) idle_steps_[verb] += count;
     if (outcome.check.empty()) return true;
-    for (const KnownFinding& known : known_) {
-      if (!known.Explains(story, outcome)) continue;
-      ++met_again_[known.name];
+    if (const KnownFinding* const known = FindKnown(story, outcome)) {
+      ++met_again_[known->name];
       return true;
     }
     story.description = outcome.Kind();

@@ -131,7 +131,7 @@ void ApplySetup(const SweepOperation& operation, Scenario& scenario) {
       AddSweepOption(scenario, "elastic-provider", "none");
       [[fallthrough]];
     case kController:
-      scenario.fleet.machines = 12;
+      scenario.fleet.machines = 7;
       scenario.fleet.arrival_ns = {Duration::Millis(100).ns, Duration::Millis(100).ns};
       scenario.fleet.value_bytes = 1024;
       AddSweepOption(scenario, "maxmemory", "16mb");
