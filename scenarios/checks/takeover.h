@@ -45,6 +45,13 @@ class SlotMembers {
   bool WasNot(NodeNumber node, SlotId slot, Instant since) const {
     return Any(node, slot, since, false);
   }
+  bool WasNotBetween(NodeNumber node, SlotId slot, Instant from, Instant to) const {
+    for (const Period& period : periods_[node]) {
+      if (period.until > from && !period.slots.Contains(slot)) return true;
+      if (period.until > to) break;
+    }
+    return false;
+  }
 
  private:
   struct Period {

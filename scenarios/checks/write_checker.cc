@@ -272,7 +272,7 @@ std::string_view WriteChecker::WhyLostAt(const Takeover& takeover, WriteId id) c
   if (write.imported && write.node != takeover.node &&
       std::ranges::count(takeover.members, write.node) == 0 &&
       !members_.WasNot(write.node, SlotOf(id), SentAt(id)) &&
-      !members_.WasNot(takeover.node, SlotOf(id), SentAt(id))) {
+      !members_.WasNotBetween(takeover.node, SlotOf(id), SentAt(id), takeover.ended)) {
     return "";
   }
   if (!forced && BetterReplicaHad(takeover, id)) return "";
@@ -313,7 +313,9 @@ std::string_view WriteChecker::WhyLacking(const Takeover& takeover, WriteId id) 
   const Instant held =
       std::max(HeldAt(id, node), takeover.is_restart() ? SentAt(id) : Instant::Past());
   if (held >= takeover.began) return "";
-  if (held == Instant::Past() || members_.WasNot(node, SlotOf(id), held)) return "unreplicated";
+  if (held == Instant::Past() || members_.WasNotBetween(node, SlotOf(id), held, takeover.ended)) {
+    return "unreplicated";
+  }
   for (const Disruption& disruption : disruptions_) {
     if (disruption.node != node ||
         !disruption.Overlaps(cost::kCopy | cost::kOlderCopy, held, takeover.began)) {

@@ -24,6 +24,8 @@ namespace {
 constexpr int64_t kWorkerWaitMsMax = 400;
 constexpr Duration kSessionPause = Duration::Millis(15);
 constexpr Duration kUnblockTakes = Duration::Millis(100);
+// An orderly stop or a manual failover does its work within this.
+constexpr Duration kStepLasts = Duration::Millis(15);
 constexpr Duration kQueueLook = Duration::Millis(20);
 constexpr Duration kPushAgainAfter = Duration::Millis(500);
 // A wait of 60 s is not over before this, also by a clock that drifts and jumps.
@@ -41,6 +43,7 @@ class QueueRound {
   QueueRound(Stage& stage, const Door& door, size_t tag, const std::string& name)
       : stage_(stage),
         site_(stage.site),
+        tag_(tag),
         key_(stage.tags[tag] + name),
         window_(stage, tag),
         node_(door.nodes[site_.prng().Below(door.nodes.size())]),
@@ -94,15 +97,24 @@ class QueueRound {
     return false;
   }
 
-  // Often so that the job is on its way when the next step begins.
-  Duration DrawWait() {
-    if (stage_.calm) return Duration::Millis(5);
-    const std::optional<Duration> step = stage_.NextStepWithin(Duration::Millis(kWorkerWaitMsMax));
-    if (!step || site_.prng().OneIn(3))
-      return Duration::Millis(site_.prng().Between(0, kWorkerWaitMsMax));
-    // A connection, a greeting, and the way to the owner.
-    const int64_t trips_ns = 8 * site_.world().fabric().options().link.latency.ns;
-    return *step - Duration::Nanos(site_.prng().Between(0, trips_ns));
+  Seeker& ConnectedToOwner() {
+    // The first attempt learns the owner, and the second connects to it.
+    for (int i = 0; i < 2; ++i) direct_.Try(tag_, {{"LLEN", key_}});
+    return direct_;
+  }
+
+  // Pushes the first job so that it is on its way when the step begins. It goes to the owner, since the step may stop an endpoint.
+  void PushAtStep(Instant step) {
+    Seeker& seeker = ConnectedToOwner();
+    const Duration latency = site_.world().fabric().options().link.latency;
+    site_.Sleep(step - site_.Now() +
+                Duration::Nanos(site_.prng().Between(-2 * latency.ns, kStepLasts.ns)));
+    NotePush(seeker.Try(tag_, {{"RPUSH", key_, "0"}}), 0);
+  }
+
+  void NotePush(const Answer& answer, uint64_t job) {
+    if (answer.ok()) pushed_.push_back(std::to_string(job));
+    all_known_ &= FateOf(answer) != ListRecorder::Fate::kUnknown;
   }
 
   // Tells whether nothing has happened but an orderly stop of the worker's endpoint, which then passes on what it has popped.
@@ -120,14 +132,18 @@ class QueueRound {
     const auto wait_until = [this](Instant until) {
       while (!returned_ && site_.Now() < until) site_.Sleep(kQueueLook);
     };
-    site_.Sleep(DrawWait());
+    const std::optional<Duration> step = stage_.NextStepWithin(Duration::Millis(kWorkerWaitMsMax));
+    const bool aims = step && !after_healing && !site_.prng().OneIn(4);
+    if (aims) {
+      PushAtStep(site_.Now() + *step);
+      wait_until(site_.Now() + kPushAgainAfter);
+    } else {
+      site_.Sleep(Duration::Millis(stage_.calm ? 5 : site_.prng().Between(0, kWorkerWaitMsMax)));
+    }
     while (after_healing && !stage_.ended && !returned_) site_.Sleep(kQueueLook * 5);
-    for (uint64_t job = 0; !returned_; ++job) {
+    for (uint64_t job = aims ? 1 : 0; !returned_; ++job) {
       if (job == 0 || AskUndisturbed(stage_, producer_, {{"LLEN", key_}}).text() == "0") {
-        const Answer answer =
-            AskUndisturbed(stage_, producer_, {{"RPUSH", key_, std::to_string(job)}});
-        if (answer.ok()) pushed_.push_back(std::to_string(job));
-        all_known_ &= FateOf(answer) != ListRecorder::Fate::kUnknown;
+        NotePush(AskUndisturbed(stage_, producer_, {{"RPUSH", key_, std::to_string(job)}}), job);
       }
       wait_until(site_.Now() + kPushAgainAfter);
     }
@@ -135,13 +151,9 @@ class QueueRound {
 
   // A pop whose outcome is unknown may have taken one job.
   void CheckList(const Answer& taken) {
-    Commands read = {{"LRANGE", key_, "0", "-1"}};
-    // The producer's endpoint may be the one that stops.
-    while (OnlyEndpointStopped() && !stage_.ended && !producer_.Ask(read).ok()) {
-      site_.Sleep(kQueueLook);
-    }
-    read.push_back({"DEL", key_});
-    const Answer left = producer_.Ask(read);
+    const Commands read = {{"LRANGE", key_, "0", "-1"}, {"DEL", key_}};
+    const Answer left =
+        OnlyEndpointStopped() ? ConnectedToOwner().Try(tag_, read) : producer_.Ask(read);
     if (!left.answered() || left.replies[0].IsError()) return;
     if (!all_known_ || window_.MayHaveLostWrites()) return;
     std::vector<std::string> jobs;
@@ -166,6 +178,7 @@ class QueueRound {
 
   Stage& stage_;
   Site& site_;
+  const size_t tag_;
   const std::string key_;
   const LossWindow window_;
   const Instant began_ = site_.Now();
@@ -173,6 +186,7 @@ class QueueRound {
   const uint32_t life_;  // of that node
   PortClient worker_;
   PortClient producer_;
+  Seeker direct_{site_, kPatientTimeout};
   std::vector<std::string> pushed_;  // acknowledged
   bool all_known_ = true;            // each push was acknowledged or refused
   bool returned_ = false;
