@@ -183,7 +183,7 @@ NIGHT_STORIES = {"scenarios/throughput.toml", "scenarios/elastic/capacity.toml",
                      "asymmetric_partition", "clock_steps", "disk_loss", "flapping_link", "k_of_n", "manual_timeout", "old_nodes_k_of_n",
                      "old_nodes_replicas_lost", "primary_and_replica", "regions", "rolling_restarts", "service_level"))}
 SIMULATE_S = 200
-EXPLORE_SEEDS = "3..80"  # seed 2 draws TLS, and takes as long as fifteen others
+EXPLORE_SEEDS = "1..80"
 SWEEP_SAMPLE = 100  # each fault once in each operation
 
 

@@ -155,9 +155,12 @@ class DrillRun final : private WorldRun {
       options.emplace_back("replicaof", fmt::format("{} {}", hosts_[0]->node()->ip(), kServerPort));
     }
     if (cluster && node >= DataNodes() && node + Neighbours() <= drawn_.replicas) {
-      options.emplace_back(kReleaseOption, kThisRelease);
       options.emplace_back("endpoint-only", "yes");
-      if (!HasOption("endpoint-port")) options.emplace_back("endpoint-port", drills::kProxyPort);
+      // The release of the other nodes may then have no endpoints.
+      if (!HasOption("endpoint-port")) {
+        options.emplace_back(kReleaseOption, kThisRelease);
+        options.emplace_back("endpoint-port", drills::kProxyPort);
+      }
     }
     if (users_) {
       // Without a secret, only a user with all rights may speak for others.

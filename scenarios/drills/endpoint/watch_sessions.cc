@@ -40,13 +40,13 @@ Answer AskUndisturbed(Stage& stage, PortClient& client, const Commands& commands
 // A worker waits at a new list, and a producer pushes a job. It pushes another only while the list is empty.
 class QueueRound {
  public:
-  QueueRound(Stage& stage, const Door& door, size_t tag, const std::string& name)
+  QueueRound(Stage& stage, const Door& door, size_t node, size_t tag, const std::string& name)
       : stage_(stage),
         site_(stage.site),
         tag_(tag),
         key_(stage.tags[tag] + name),
         window_(stage, tag),
-        node_(door.nodes[site_.prng().Below(door.nodes.size())]),
+        node_(node),
         life_(site_.host(node_).deaths()),
         worker_(site_, door.At(node_), kPatientTimeout),
         producer_(site_, door, kPatientTimeout) {}
@@ -193,12 +193,26 @@ class QueueRound {
   Instant healed_at_ = Instant::Never();
 };
 
+std::vector<size_t> EndpointsThatStop(const Site& site, const Door& door) {
+  std::vector<size_t> nodes;
+  for (const std::string& line : site.scenario().drill.steps) {
+    const ScriptStep step = ParseStep(line).value();
+    const size_t node = step.node % site.nodes();
+    if (step.act == Act::kTerm && std::ranges::count(door.nodes, node) > 0) nodes.push_back(node);
+  }
+  return nodes;
+}
+
 void KeepWaitingForJobs(Stage& stage, const Door& door, size_t tag, bool until_healed) {
   Site& site = stage.site;
   uint64_t rounds = 0;
+  const std::vector<size_t> stopping = EndpointsThatStop(site, door);
   const auto round = [&] {
+    const bool aims = !stopping.empty() && !stage.calm && !site.prng().OneIn(4);
+    const std::vector<size_t>& nodes = aims ? stopping : door.nodes;
+    const size_t node = nodes[site.prng().Below(nodes.size())];
     const std::string name = fmt::format("queue{}:{}", until_healed ? "-long" : "", rounds++);
-    return QueueRound(stage, door, tag, name).Run(until_healed);
+    return QueueRound(stage, door, node, tag, name).Run(until_healed);
   };
   while (until_healed ? !stage.ended && !stage.Happened(cost::kRuin) : !stage.calm) round();
   if (until_healed || !AwaitHealing(stage)) return;

@@ -43,6 +43,15 @@ sim::CrashOptions CrashOfStep(const ScriptStep& step) {
           .unsynced = power ? sim::UnsyncedFate::kNone : sim::UnsyncedFate::kAll};
 }
 
+// Requires: the node is stopped.
+bool IsLastEndpoint(const Stage& stage, size_t node) {
+  const Site& site = stage.site;
+  if (!site.is_proxy(node) || !site.Option("endpoint-port", "").empty()) return false;
+  return std::ranges::none_of(site.PresentNodes(), [&](size_t other) {
+    return site.is_proxy(other) && !stage.stopped.contains(other);
+  });
+}
+
 }  // namespace
 
 bool ScriptSteps::Perform(ScriptStep step, const std::optional<faults::PlannedFault>& planned) {
@@ -286,7 +295,8 @@ bool ScriptSteps::StaysDown(Disruption& disruption) {
     site_.Sleep(kServiceLook);
   }
   // A provider destroys the disk, and no later step can bring it back.
-  if (!is_served() || (stage_.fleet != nullptr && stage_.stopped.size() > 1)) {
+  const bool fleet_needs_it = stage_.fleet != nullptr && stage_.stopped.size() > 1;
+  if (!is_served() || fleet_needs_it || IsLastEndpoint(stage_, disruption.node)) {
     stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", disruption.node));
     return false;
   }

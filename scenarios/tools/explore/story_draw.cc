@@ -287,8 +287,8 @@ class StoryDrawer {
 
   void DrawAccess() {
     story_.drill.users_percent = prng_.OneIn(6) ? 100 : 0;
-    // Its handshakes make a story cost as much as thirty others.
-    tls_ = layout_.shards > 0 && prng_.OneIn(150) && own_engine_ && !fleet_;
+    // Its handshakes make a story cost as much as thirty others, which is too much for a short exploration.
+    tls_ = layout_.shards > 0 && prng_.OneIn(150) && own_engine_ && !fleet_ && story_.seed > 100;
     if (!tls_) return;
     for (const auto& [name, value] : kTlsOptions) SetOption(name, value);
   }

@@ -39,13 +39,19 @@ TEST(DrawStory, DrawsFaultsThatOutlastTheRecoveryAndFaultsThatNeverEnd) {
 }
 
 TEST(DrawStory, CutsMegabytesIntoPiecesOfAKilobyteAtLeast) {
-  for (const uint64_t seed : {900'151U, 7'000'311U}) {
-    const KnobSettings knobs = ParseKnobs(DrawStory(seed).drill.knobs).value();
+  size_t checked = 0;
+  const auto fills = [](const std::string& line) { return ParseStep(line)->act == Act::kFill; };
+  for (uint64_t seed = 1; seed <= 400; ++seed) {
+    const Scenario story = DrawStory(seed);
+    if (std::ranges::none_of(story.drill.steps, fills)) continue;
+    const KnobSettings knobs = ParseKnobs(story.drill.knobs).value();
     for (size_t row = 0; row < kKnobs.size(); ++row) {
       if (knobs[row] == 0 || !kKnobs[row].id.ends_with("-bytes")) continue;
       EXPECT_GE(knobs[row], 1024U) << kKnobs[row].id;
+      ++checked;
     }
   }
+  EXPECT_GT(checked, 0U);
 }
 
 TEST(DrawStory, DrawsEveryWatcherAndNothingNewForEarlierReleases) {

@@ -244,7 +244,8 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   scenario.drill.watchers = {"initial"};
   AddSweepOption(scenario, "repl-diskless-sync-delay", "0");
   if (!release.empty()) AddSweepOption(scenario, std::string(kReleaseOption), std::string(release));
-  ApplyVariant(*variant, operation->setup == kEndpoints || operation->setup == kSharedConfig,
+  const SweepSetup setup = operation->setup;
+  ApplyVariant(*variant, setup == kEndpoints || setup == kSharedConfig || setup == kProxy,
                scenario);
   ApplySetup(*operation, scenario);
   // As the reader of a file has them, so that a failure replays from its file.
