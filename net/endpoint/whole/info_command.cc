@@ -79,8 +79,9 @@ size_t AddClientFigures(Request& request, const InfoPage& own, const ClusterMap&
   return missing;
 }
 
-// Replaces the sums of keys by a count in which a moving key counts once. They stay if the count fails, as with an older primary.
-void CountKeysOnce(Request& request, Instant deadline, InfoPage::Section* keyspace) {
+// Replaces the sums of keys by a count in which a moving key counts once. They stay if a primary refuses it, as an older one does.
+// Fails while a shard is away: a primary that has restarted without its data answers INFO, but does not count its slots.
+absl::Status CountKeysOnce(Request& request, Instant deadline, InfoPage::Section* keyspace) {
   const std::string_view args[] = {"INFO"};
   KeyTally tally;
   const absl::Status status = GatherParts(request, {.args = args, .deadline = deadline},
@@ -88,7 +89,11 @@ void CountKeysOnce(Request& request, Instant deadline, InfoPage::Section* keyspa
                                             tally.Add(slots, answer.report);
                                             return absl::OkStatus();
                                           });
-  if (!status.ok()) return;
+  if (!status.ok()) {
+    const std::string_view error = MessageOf(status);
+    if (error.starts_with("ERR") || error.starts_with("NOPERM")) return absl::OkStatus();
+    return absl::AbortedError("CLUSTERDOWN A shard did not count its keys");
+  }
   std::vector<InfoPage::Field> fields;
   for (const auto& [db, count] : tally.counts()) {
     if (count.keys == 0) continue;
@@ -101,6 +106,7 @@ void CountKeysOnce(Request& request, Instant deadline, InfoPage::Section* keyspa
                                                      : summed->substr(rest))});
   }
   keyspace->fields = std::move(fields);
+  return absl::OkStatus();
 }
 
 absl::Status TakeTotals(Request& request, InfoPage* page) {
@@ -120,7 +126,7 @@ absl::Status TakeTotals(Request& request, InfoPage* page) {
     std::ranges::sort(keyspace->fields, {}, [](const InfoPage::Field& field) {
       return std::pair(field.name.size(), field.name);
     });
-    if (map->shards().size() > 1) CountKeysOnce(request, deadline, keyspace);
+    if (map->shards().size() > 1) return CountKeysOnce(request, deadline, keyspace);
   }
   return absl::OkStatus();
 }
