@@ -74,8 +74,8 @@ void ReadInitialKeys(Stage& stage, std::string_view label) {
 void ReadInitialLibrary(Stage& stage) {
   Site& site = stage.site;
   // No replica takes over from a wiped primary without slots, and a move key by key copies no library.
-  const bool may_lack = site.script_counts().steps.contains("move") &&
-                        stage.Happened(cost::kCopy | cost::kOlderCopy);
+  const bool may_lack =
+      site.script_counts().steps.contains("move") && stage.Happened(cost::kCopy | cost::kOlderCopy);
   if (MayFlushLibraries(site) || may_lack) return;
   Caller caller(site, kOrderTimeout);
   for (const size_t node : SlotOwners(site)) {
