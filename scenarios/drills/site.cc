@@ -12,6 +12,9 @@
 #include "engine/fiber/spawn.h"
 #include "engine/node/node.h"
 #include "net/module/simulated_options.h"
+#include "scenarios/checks/observer.h"
+#include "scenarios/clients/router.h"
+#include "scenarios/nodes/norn_server.h"
 #include "scenarios/spec/steps.h"
 #include "scenarios/trace/message_tap.h"
 
@@ -65,6 +68,18 @@ std::string Site::Option(std::string_view name, std::string_view otherwise) cons
   return std::string(otherwise);
 }
 
+std::string Site::AddressOf(size_t node) const {
+  return fmt::format("{}:{}", host(node).node()->ip(), kServerPort);
+}
+
+RouterSettings Site::RouterSettingsWith(Duration timeout) {
+  return {.nodes = {},
+          .timeout = timeout,
+          .patience = timeout * 4,
+          .draw_node = [this] { return AddressOf(DrawNode()); },
+          .login = settings_.users ? Words{"AUTH", "admin", "admin-password"} : Words()};
+}
+
 std::string Site::TagOf(size_t shard) const {
   if (!is_cluster()) return "{t}";
   const cluster::SlotRange slots = settings_.layout.SlotsOf(shard);
@@ -115,6 +130,10 @@ bool Site::AwaitStep(Instant deadline, const std::function<bool()>& has_come) {
 }
 
 void Site::Look() {
+  if (observer_ != nullptr) {
+    observer_->NoticeDeaths();
+    observer_->Look();
+  }
   for (StepWaiter* const waiter : step_waiters_) {
     if (waiter->came || !waiter->has_come()) continue;
     waiter->came = true;
@@ -159,6 +178,21 @@ void Site::Start(size_t node) {
   Outside([&] { host(node).Start(); });
   Await(CheckId::kConnection, kStartWithin,
         [&] { return host(node).serving() ? "" : fmt::format("node{} does not start", node); });
+}
+
+ServerHost& Site::StartSpareServer(const ServerOptions& options) {
+  static const ServerFactory kFactory = NornServerFactory();
+  ServerHost* spare = nullptr;
+  Outside([&] {
+    sim::Node* const machine =
+        world_.AddNode({.name = fmt::format("spare{}", spare_hosts_.size())});
+    spare_hosts_.push_back(std::make_unique<ServerHost>(world_, machine, kFactory, options));
+    spare = spare_hosts_.back().get();
+    spare->Start();
+  });
+  Await(CheckId::kConnection, kStartWithin,
+        [spare] { return spare->serving() ? "" : "a spare server does not start"; });
+  return *spare;
 }
 
 void Site::WriteFile(size_t node, const std::string& path, const std::string& text) {

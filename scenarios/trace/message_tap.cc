@@ -15,7 +15,8 @@ constexpr auto kPeriodicKinds = std::to_array<std::string_view>(
      "auth", "nodeusage", "pubsub.", "cluster elastic peer"});
 constexpr auto kOperatorKinds = std::to_array<std::string_view>(
     {"cluster setslot", "cluster getkeysinslot", "cluster migrateslots", "cluster failover",
-     "cluster meet", "cluster replicate", "cluster forget", "config set", "migrate", "snapshot"});
+     "cluster meet", "cluster replicate", "cluster forget", "config set", "migrate", "snapshot",
+     "restore", "ft.create"});
 // Commands whose next words name a step.
 constexpr auto kContainerKinds = std::to_array<std::string_view>(
     {"cluster", "cluster syncslots", "cluster elastic", "config", "snapshot"});
@@ -31,6 +32,18 @@ std::string KindOfCommand(const std::vector<std::string>& words) {
     kind += " " + words[i];
   }
   return kind;
+}
+
+// Returns the kinds of the CLUSTER commands in a piece of a replication stream.
+std::vector<std::string> ReplicatedOrders(std::string_view bytes) {
+  constexpr std::string_view kOrder = "\r\n$7\r\nCLUSTER\r\n";
+  std::vector<std::string> kinds;
+  for (size_t at = bytes.find(kOrder); at != bytes.npos; at = bytes.find(kOrder, at + 1)) {
+    const size_t begin = bytes.rfind('*', at);
+    const CommandHead head = begin == bytes.npos ? CommandHead() : HeadOf(bytes.substr(begin));
+    if (!head.words.empty()) kinds.push_back(KindOfCommand(head.words));
+  }
+  return kinds;
 }
 
 }  // namespace
@@ -50,6 +63,11 @@ void MessageTap::Sent(const sim::Connection& connection, sim::End end, std::stri
   if (server.address.port != kServerPort) return;
   Stream& stream = streams_[connection.id()];
   if (end == sim::End::kClient) return CutCommands(stream, sender, bytes);
+  if (connection.party(sim::End::kClient).host.value < servers_) {
+    for (const std::string& kind : ReplicatedOrders(bytes)) {
+      messages_.push_back({sender, "replicates " + kind});
+    }
+  }
   if (stream.unanswered.empty()) return;
   messages_.push_back({sender, "replies to " + std::exchange(stream.unanswered, "")});
 }

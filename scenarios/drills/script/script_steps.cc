@@ -12,6 +12,7 @@
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/protocol_steps.h"
 #include "scenarios/drills/script/slot_mover.h"
+#include "scenarios/drills/script/step_targets.h"
 
 namespace norn::scenarios::drills {
 namespace {
@@ -23,9 +24,8 @@ constexpr Duration kRestoreTakes = Duration::Millis(50);
 constexpr Duration kServiceLook = Duration::Millis(100);
 constexpr Duration kServiceAwaitedMax = Duration::Seconds(60);
 constexpr Duration kMomentsWithin = Duration::Seconds(4);
-// A slow disk or link delays each operation by this part of the step's length.
-constexpr int64_t kDiskDelayShare = 40;
-constexpr int64_t kLinkDelayShare = 10;
+// A step that chooses its node is not left out then, so it need not wait as long.
+constexpr Duration kLiveMomentsWithin = Duration::Millis(1500);
 
 std::string StepOutcome(const Words& command, const Answer& answer) {
   const std::string reply =
@@ -43,21 +43,36 @@ sim::CrashOptions CrashOfStep(const ScriptStep& step) {
           .unsynced = power ? sim::UnsyncedFate::kNone : sim::UnsyncedFate::kAll};
 }
 
+// Requires: the node is stopped.
+bool IsLastEndpoint(const Stage& stage, size_t node) {
+  const Site& site = stage.site;
+  if (!site.is_proxy(node) || !site.Option("endpoint-port", "").empty()) return false;
+  return std::ranges::none_of(site.PresentNodes(), [&](size_t other) {
+    return site.is_proxy(other) && !stage.stopped.contains(other);
+  });
+}
+
 }  // namespace
 
-bool ScriptSteps::Perform(ScriptStep step) {
+bool ScriptSteps::Perform(ScriptStep step, const std::optional<faults::PlannedFault>& planned) {
   if (IsOfFleet(step.act)) return stage_.fleet->Perform(step);
   step.node %= site_.nodes();
   const bool may_be_absent = step.act == Act::kSplit || step.act == Act::kJoin;
   if (!site_.is_present(step.node) && !may_be_absent && !step.at_protocol_step) {
     step.node = site_.DrawNode();
   }
-  const std::optional<size_t> hit = AwaitMoments(step);
+  std::optional<size_t> hit = AwaitMoments(step);
+  if (step.live) {
+    step.node = hit.value_or(step.node);
+    const bool fits = ChooseLiveTarget(stage_, hit && step.moments > 0, &step);
+    if (!fits) return stage_.Idle("left out, as it fits no node: " + StepText(step));
+    hit = step.node;
+  }
   if (!hit) return stage_.Idle("left out, as its moment did not come: " + StepText(step));
   stage_.Tell(fmt::format("at node{}: {}", *hit, StepText(step)));
   step.node = *hit;
   if (step.at_protocol_step) stage_.only_planned &= IsPlanned(step);
-  return Dispatch(step);
+  return FaultKindOf(step) ? Inject(step, planned) : Dispatch(step);
 }
 
 bool ScriptSteps::Dispatch(const ScriptStep& step) {
@@ -79,19 +94,6 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
     case Act::kReaddress:
     case Act::kSwap:
       return Readdress(step);
-    case Act::kSlowDisk:
-      SlowDisk(step);
-      return true;
-    case Act::kPause:
-      return Pause(step);
-    case Act::kFault:
-      return Inject(step);
-    case Act::kLag:
-    case Act::kIsolate:
-    case Act::kCut:
-    case Act::kBlock:
-    case Act::kSplit:
-      return ChangeLinks(step);
     case Act::kSend:
       return Send(step.node, step.words);
     case Act::kSet:
@@ -122,8 +124,9 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
 // Returns the node that the step is for; nullopt: the moment did not come.
 std::optional<size_t> ScriptSteps::AwaitMoments(const ScriptStep& step) {
   if (step.moments == 0) return step.node;
+  const Instant until = step.live ? site_.Now() + kLiveMomentsWithin : Instant::Never();
   if (step.at_protocol_step) {
-    const std::optional<size_t> actor = AwaitProtocolStep(stage_, step.moments);
+    const std::optional<size_t> actor = AwaitProtocolStep(stage_, step.moments, until);
     return actor ? std::optional((*actor + step.node) % site_.nodes()) : std::nullopt;
   }
   const auto changes_of = [this](size_t node) {
@@ -154,7 +157,8 @@ std::optional<size_t> ScriptSteps::AwaitMoments(const ScriptStep& step) {
     hits = CoverHits();
     return passed.count() > before && --left == 0;
   };
-  if (!site_.AwaitStep(site_.Now() + kMomentsWithin, has_come)) return std::nullopt;
+  if (!site_.AwaitStep(std::min(until, site_.Now() + kMomentsWithin), has_come))
+    return std::nullopt;
   return step.at_marks ? (hit + step.node) % site_.nodes() : hit;
 }
 
@@ -178,15 +182,14 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
   } else if (has_log && !in_order && stage_.was_replica[step.node]) {
     costs |= cost::kOlderCopy;  // its log may not hold its last full copy yet
   }
-  if (step.act == Act::kPower && has_log && !synced) costs |= cost::kUnsynced | cost::kOlderCopy;
+  if (step.act == Act::kPower && has_log && !synced && (costs & cost::kOlderCopy) == 0) {
+    costs |= cost::kUnsynced | cost::kOlderCopy;
+  }
   const bool loses = (costs & (cost::kCopy | cost::kOlderCopy)) != 0;
   if (!site_.is_cluster()) {
     if (stage_.Happened(cost::kRoles)) return costs | cost::kKeys | cost::kMending;
     return costs | (loses && step.node == 0 ? cost::kKeys : cost::kNothing);
   }
-  // A primary passes over replicas that are silent at its start, and an edited log may tell no offset.
-  const bool unguarded = !stage_.promised || stage_.Happened(cost::kPromise);
-  if (edited && has_log && unguarded) costs |= cost::kEdited;
   // A shard whose members have all lost their data ids waits for an operator.
   const bool keeps_id = !loses && (in_order || synced);
   const bool has_set = stage_.promised || stage_.Happened(cost::kPromise);
@@ -229,41 +232,42 @@ bool ScriptSteps::EndProcess(const ScriptStep& step) {
 }
 
 // Kills a node that is still ending on SIGTERM, and waits until the step `term` has given it up. Null: it is in no such state.
-Deed* ScriptSteps::InterruptStop(const ScriptStep& step) {
+Disruption* ScriptSteps::InterruptStop(const ScriptStep& step) {
   ServerHost& host = site_.host(step.node);
-  Deed* deed = nullptr;
-  Deed* term = nullptr;
+  Disruption* disruption = nullptr;
+  Disruption* term = nullptr;
   if (!terminating_.contains(step.node)) return nullptr;
   site_.Outside([&] {
     if (!host.serving() || !terminating_.contains(step.node)) return;
     term = terminating_.at(step.node);
-    deed = &stage_.Begin(step.node, CostOfStop(step));
+    disruption = &stage_.Begin(step.node, CostOfStop(step));
     host.Crash(CrashOfStep(step));
   });
-  if (deed == nullptr) return nullptr;
+  if (disruption == nullptr) return nullptr;
   while (terminating_.contains(step.node)) site_.Sleep(kStopLook);
   term->costs = cost::kHandOver;
-  return deed;
+  return disruption;
 }
 
 bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& while_down,
                        Costs more) {
   ServerHost& host = site_.host(step.node);
   const bool in_order = step.act == Act::kTerm || step.act == Act::kShutdown;
-  Deed* const interruption = step.at_protocol_step && !in_order ? InterruptStop(step) : nullptr;
+  Disruption* const interruption =
+      step.at_protocol_step && !in_order ? InterruptStop(step) : nullptr;
   if ((in_order && !host.serving()) || !site_.is_present(step.node) ||
       !stage_.stopped.insert(step.node).second) {
     return stage_.Idle(fmt::format("node{} is down already", step.node));
   }
-  Deed& deed =
+  Disruption& disruption =
       interruption != nullptr ? *interruption : stage_.Begin(step.node, CostOfStop(step) | more);
-  if (step.act == Act::kTerm) terminating_[step.node] = &deed;
+  if (step.act == Act::kTerm) terminating_[step.node] = &disruption;
   const bool ended = interruption != nullptr || EndProcess(step);
   terminating_.erase(step.node);
   if (ended) {
-    deed.costs |= CostOfStop(step);
+    disruption.costs |= CostOfStop(step);
     if (step.lasts != kForever) site_.Sleep(step.lasts);
-    if (step.lasts == kForever && StaysDown(deed)) return true;
+    if (step.lasts == kForever && StaysDown(disruption)) return true;
     if (while_down) while_down();
     if (site_.is_present(step.node)) {
       site_.Outside([&host] { host.Start(); });
@@ -271,51 +275,53 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
       while (host.prepares()) site_.Sleep(kStopLook);
     }
   } else {
-    deed.costs = cost::kOutage;
+    disruption.costs = cost::kOutage;
   }
-  const bool undoes_roles = !site_.is_cluster() && (deed.costs & cost::kMending) != 0;
-  if (!undoes_roles) deed.ended = site_.Now();
+  const bool undoes_roles = !site_.is_cluster() && (disruption.costs & cost::kMending) != 0;
+  if (!undoes_roles) disruption.ended = site_.Now();
   stage_.stopped.erase(step.node);
   return ended;
 }
 
 // Waits until all tags take writes without the node. False: the cluster cannot do without it, so an operator starts it again.
-bool ScriptSteps::StaysDown(Deed& deed) {
+bool ScriptSteps::StaysDown(Disruption& disruption) {
   // By then the others have noticed the failure.
   const Instant noticed = site_.Now() + site_.settings().node_timeout * 2;
   const auto is_served = [&] {
-    return std::min(std::ranges::min(stage_.served_at), stage_.able_at) >= noticed;
+    return std::min(std::ranges::min(stage_.served_at), stage_.outages.able_at()) >= noticed;
   };
   while (!is_served() && site_.Now() < noticed + kServiceAwaitedMax &&
          (site_.Now() < noticed + kServiceLook * 3 || stage_.WasAbleRecently())) {
     site_.Sleep(kServiceLook);
   }
   // A provider destroys the disk, and no later step can bring it back.
-  if (!is_served() || (stage_.fleet != nullptr && stage_.stopped.size() > 1)) {
-    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", deed.node));
+  const bool fleet_needs_it = stage_.fleet != nullptr && stage_.stopped.size() > 1;
+  if (!is_served() || fleet_needs_it || IsLastEndpoint(stage_, disruption.node)) {
+    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", disruption.node));
     return false;
   }
-  deed.costs |= cost::kCopy;
+  disruption.costs |= cost::kCopy;
   if (stage_.fleet == nullptr) {
-    site_.SetPresent(deed.node, false);
-    endless_.push_back(&deed);
+    site_.SetPresent(disruption.node, false);
+    endless_.push_back(&disruption);
     return true;
   }
-  stage_.fleet->ReplaceMachine(deed.node);
-  stage_.stopped.erase(deed.node);
-  deed.ended = site_.Now();
+  stage_.fleet->ReplaceMachine(disruption.node);
+  stage_.stopped.erase(disruption.node);
+  disruption.ended = site_.Now();
   return true;
 }
 
 void ScriptSteps::RestartNeededNodes() {
   // The manual's recipes that Mender follows begin with "start the lost nodes if you can".
   if (!stage_.Happened(cost::kMending) && stage_.WasAbleRecently()) return;
-  for (Deed* const deed : std::exchange(endless_, {})) {
-    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", deed->node));
-    site_.SetPresent(deed->node, true);
-    site_.Outside([&] { site_.host(deed->node).Start(); });
-    stage_.stopped.erase(deed->node);
-    if (site_.is_cluster() || (deed->costs & cost::kMending) == 0) deed->ended = site_.Now();
+  for (Disruption* const disruption : std::exchange(endless_, {})) {
+    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", disruption->node));
+    site_.SetPresent(disruption->node, true);
+    site_.Outside([&] { site_.host(disruption->node).Start(); });
+    stage_.stopped.erase(disruption->node);
+    if (site_.is_cluster() || (disruption->costs & cost::kMending) == 0)
+      disruption->ended = site_.Now();
   }
 }
 
@@ -372,90 +378,12 @@ bool ScriptSteps::Readdress(const ScriptStep& step) {
   return swapped;
 }
 
-bool ScriptSteps::Pause(const ScriptStep& step) {
-  sim::Node* const node = site_.host(step.node).node();
-  Deed& deed = stage_.Begin(step.node, cost::kAbsence);
-  bool ran = false;
-  site_.Outside([&] {
-    ran = node->state() == sim::NodeState::kRunning;
-    if (ran) site_.world().Pause(node);
-  });
-  site_.Sleep(step.lasts);
-  site_.Outside([&] {
-    if (node->state() == sim::NodeState::kPaused) site_.world().Resume(node);
-  });
-  deed.ended = site_.Now();
-  return ran;
-}
-
-void ScriptSteps::SlowDisk(const ScriptStep& step) {
-  sim::SimDisk& disk = site_.host(step.node).disk();
-  Deed& deed = stage_.Begin(step.node, cost::kLate);
-  site_.Outside([&] { disk.SlowDown(step.lasts / kDiskDelayShare); });
-  site_.Sleep(step.lasts);
-  site_.Outside([&] { disk.SlowDown({}); });
-  deed.ended = site_.Now();
-}
-
-bool ScriptSteps::Inject(const ScriptStep& step) {
+bool ScriptSteps::Inject(const ScriptStep& step,
+                         const std::optional<faults::PlannedFault>& planned) {
   const auto overlaps = [&step](const InjectedFault& fault) { return fault.Overlaps(step); };
   if (std::ranges::any_of(injected_, overlaps))
     return stage_.Idle("the node has that fault already");
-  return injected_.emplace_back(stage_, *this, step).Play();
-}
-
-// ---- links ----
-
-bool ScriptSteps::ChangeLinks(const ScriptStep& step) {
-  if (stage_.injects_link_fault) return stage_.Idle("a step `fault` changes links");
-  ++stage_.link_steps;
-  const bool changed = step.act == Act::kLag ? Lag(step) : Separate(step);
-  --stage_.link_steps;
-  return changed;
-}
-
-bool ScriptSteps::Lag(const ScriptStep& step) {
-  const size_t other = step.other % site_.nodes();
-  if (other == step.node) return stage_.Idle("a node has no link to itself");
-  const Duration delay = step.lasts / kLinkDelayShare;
-  Deed& sender = stage_.Begin(step.node, cost::kLate);
-  Deed& receiver = stage_.Begin(other, cost::kLate);
-  site_.ChangeLink(step.node, other, [&](auto& link) { link.latency = link.latency + delay; });
-  site_.Sleep(step.lasts);
-  site_.ChangeLink(step.node, other, [&](auto& link) { link.latency = link.latency - delay; });
-  sender.ended = receiver.ended = site_.Now() + delay;
-  return true;
-}
-
-bool ScriptSteps::Separate(const ScriptStep& step) {
-  const size_t other = step.other % site_.nodes();
-  const bool one_link = step.act == Act::kCut || step.act == Act::kBlock;
-  const auto inside = [&](size_t node) {
-    return step.act == Act::kSplit ? node % kScriptZones == step.node % kScriptZones
-                                   : node == step.node;
-  };
-  std::vector<std::pair<size_t, size_t>> links;
-  std::set<size_t> hit;
-  for (size_t from = 0; from < site_.nodes(); ++from) {
-    for (size_t to = 0; inside(from) && to < site_.nodes(); ++to) {
-      if (inside(to) || (one_link && to != other)) continue;
-      links.emplace_back(from, to);
-      if (step.act != Act::kBlock) links.emplace_back(to, from);
-      hit.insert({from, one_link ? to : from});
-    }
-  }
-  std::vector<Deed*> deeds;
-  deeds.reserve(hit.size());
-  for (const size_t node : hit) deeds.push_back(&stage_.Begin(node, cost::kAbsence));
-  for (const auto& link : links) {
-    if (blocked_[link]++ == 0) site_.Block(link.first, link.second, true);
-  }
-  site_.Sleep(step.lasts);
-  for (const auto& link : links) {
-    if (--blocked_[link] == 0) site_.Block(link.first, link.second, false);
-  }
-  for (Deed* const deed : deeds) deed->ended = site_.Now();
-  return !links.empty();
+  return injected_.emplace_back(stage_, *this, step, planned).Play();
 }
 
 // ---- orders ----
@@ -470,29 +398,29 @@ bool ScriptSteps::Send(size_t node, const Words& command) {
     if (listed.empty() || (listed[0].primary && !listed[0].slots.empty())) costs |= cost::kRuin;
   }
   // It may take effect before the reply is here.
-  Deed& deed = stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
-  NoteWholeMove(stage_, words);
+  Disruption& disruption =
+      stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
   const Answer answer = caller.Ask(node, Commands{words});
   stage_.Tell(StepOutcome(words, answer));
   const bool may_run = answer.sent && answer.error().empty();
-  if (!may_run) deed.costs = cost::kNothing;
+  if (!may_run) disruption.costs = cost::kNothing;
   if (answer.ok() && answer.text().find("may lack") == std::string::npos) {
-    deed.costs &= ~cost::kWarned;
+    disruption.costs &= ~cost::kWarned;
   }
   // Without a reply it may run when the node goes on.
-  deed.ended = site_.Now() + (answer.answered() ? Duration() : stage_.recovery);
+  disruption.ended = site_.Now() + (answer.answered() ? Duration() : stage_.recovery);
   // An empty primary does not wait for a member that it has forgotten.
   const auto forgotten = std::ranges::find(stage_.ids, words.back());
-  if (deed.costs != cost::kNothing && words.size() == 3 && WordIs(words[1], "forget") &&
+  if (disruption.costs != cost::kNothing && words.size() == 3 && WordIs(words[1], "forget") &&
       forgotten != stage_.ids.end()) {
     const auto other = static_cast<size_t>(forgotten - stage_.ids.begin());
     stage_.Begin(other, cost::kCopy).ended = site_.Now() + kStopWithin;
   }
   // Outside a cluster two primaries take writes until the roles are mended.
-  if ((deed.costs & cost::kKeys) != 0 && (deed.costs & cost::kMending) != 0) {
-    deed.ended = Instant::Never();
+  if ((disruption.costs & cost::kKeys) != 0 && (disruption.costs & cost::kMending) != 0) {
+    disruption.ended = Instant::Never();
   }
-  if ((deed.costs & cost::kCopy) != 0) stage_.LearnId(caller, node);
+  if ((disruption.costs & cost::kCopy) != 0) stage_.LearnId(caller, node);
   return may_run;
 }
 
@@ -528,7 +456,7 @@ bool ScriptSteps::Undo(const NodeOption& option) {
       !Caller(site_, kOrderTimeout).Ask(option.first, undo).ok()) {
     return false;
   }
-  changed.deed->ended = site_.Now();
+  changed.disruption->ended = site_.Now();
   changed_.erase(option);
   return true;
 }

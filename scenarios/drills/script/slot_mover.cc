@@ -27,16 +27,6 @@ size_t MemberInPlaceOf(const Stage& stage, size_t node) {
   return node;
 }
 
-// Of CLUSTER MIGRATESLOTS SLOTSRANGE FIRST LAST ... NODE ID.
-bool NamesSlot(const Words& words, uint16_t slot) {
-  for (size_t i = 3; i + 1 < words.size(); i += 2) {
-    const std::optional<uint64_t> first = ParseUint64(words[i]);
-    const std::optional<uint64_t> last = ParseUint64(words[i + 1]);
-    if (first && last && *first <= slot && slot <= *last) return true;
-  }
-  return false;
-}
-
 class SlotMover {
  public:
   SlotMover(Stage& stage, size_t tag)
@@ -100,6 +90,15 @@ class SlotMover {
   }
 
   bool MoveKeys(size_t from, size_t to, Duration pause) {
+    if (stage_.site.Option("cluster-databases", "1") == "1") return MoveKeys(from, to, "0", &pause);
+    // The source makes no new key of the slot, so the list stays complete.
+    const Answer info = caller_.Ask(from, "INFO keyspace");
+    return info.ok() && std::ranges::all_of(DatabasesInInfo(info.text()), [&](const auto& db) {
+             return caller_.Ask(from, "SELECT " + db).ok() && MoveKeys(from, to, db, &pause);
+           });
+  }
+
+  bool MoveKeys(size_t from, size_t to, const std::string& database, Duration* pause) {
     for (int batch = 0; batch < kBatchesMax; ++batch) {
       const Answer keys = caller_.Ask(from, fmt::format("CLUSTER GETKEYSINSLOT {} 5", slot_));
       if (!keys.ok()) return false;
@@ -108,7 +107,7 @@ class SlotMover {
                        stage_.site.host(to).node()->ip(),
                        std::to_string(kServerPort),
                        "",
-                       "0",
+                       database,
                        "1000",
                        "REPLACE"};
       if (stage_.site.settings().users) {
@@ -117,7 +116,7 @@ class SlotMover {
       migrate.emplace_back("KEYS");
       for (const Reply& key : keys.replies[0].elements) migrate.push_back(key.text);
       if (!caller_.Ask(from, Commands{migrate}).ok()) return false;
-      stage_.site.Sleep(std::exchange(pause, Duration()));
+      stage_.site.Sleep(std::exchange(*pause, Duration()));
     }
     return false;
   }
@@ -148,20 +147,8 @@ void ContinueMove(Stage& stage, size_t tag, Duration pause) {
   const std::optional<size_t> to =
       importer ? importer : mover.PrimaryOf(MemberInPlaceOf(stage, stage.open_moves.at(tag)));
   if (!from || !to) return;
-  stage.book.NoteOpen(tag, *to, stage.site.Now());
-  if (!mover.Move(*from, *to, pause)) return;
-  stage.book.NoteClosed(tag, stage.site.Now());
-  stage.open_moves.erase(tag);
-}
-
-void NoteWholeMove(Stage& stage, const Words& words) {
-  if (words.size() < 2 || !WordIs(words[1], "migrateslots")) return;
-  const auto target = std::ranges::find(stage.ids, words.back());
-  if (target == stage.ids.end()) return;
-  for (size_t tag = 0; tag < kScriptTags; ++tag) {
-    if (!NamesSlot(words, stage.SlotOf(tag))) continue;
-    stage.book.NoteMove(tag, static_cast<size_t>(target - stage.ids.begin()), stage.site.Now());
-  }
+  stage.observer.MoveBegins(SlotId{stage.SlotOf(tag)}, true);
+  if (mover.Move(*from, *to, pause)) stage.open_moves.erase(tag);
 }
 
 }  // namespace norn::scenarios::drills
