@@ -50,7 +50,8 @@ std::string Router::AnyNode() {
 void Router::Refresh(env::Env& env) {
   Wire* const wire = Reach(env, {AnyNode()});
   if (wire == nullptr) return;
-  const auto replies = wire->Call(env, {{"CLUSTER", "SLOTS"}}, kRefreshTimeout);
+  const Duration timeout = std::max(kRefreshTimeout, world_.fabric().options().link.latency * 3);
+  const auto replies = wire->Call(env, {{"CLUSTER", "SLOTS"}}, timeout);
   if (!replies) {
     ++counts_.connections_lost;
     return;

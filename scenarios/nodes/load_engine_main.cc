@@ -11,6 +11,7 @@
 #include "scenarios/nodes/load_engine.h"
 #include "scenarios/nodes/norn_server.h"
 #include "scenarios/nodes/releases.h"
+#include "scenarios/nodes/server_model.h"
 
 namespace norn::scenarios {
 namespace {
@@ -60,9 +61,12 @@ absl::StatusOr<const abi::Engine*> Load(const std::string& release) {
 
 }  // namespace
 
-ServerFactory ServersOfAllReleases() { return ReleasesFactory(NornServerFactory(), Load); }
+ServerFactory ServersOfAllReleases() {
+  return WithModels(ReleasesFactory(NornServerFactory(), Load));
+}
 
 absl::Status CheckNodeOption(const std::string& name, const std::string& value) {
+  if (IsModelOption(name)) return CheckModelOption(name, value);
   return name == kReleaseOption ? CheckReleases(value, Load) : CheckServerOption(name, value);
 }
 

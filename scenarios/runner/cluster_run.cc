@@ -494,7 +494,11 @@ class ClusterRun final : private WorldRun {
   }
 
   bool ClosingDone(bool (Closing::*part)() const) {
-    if (RunTended([&] { return (closing_.get()->*part)(); }, world_.now() + kClosingMax))
+    // Keys are read one after another, each in a round trip or two.
+    const Duration reading =
+        Duration::Nanos(scenario_.network.latency_ns.high * 5) * std::ssize(record_.history.keys);
+    const Duration limit = std::max(kClosingMax, Duration::Nanos(scenario_.ending.serve_within_ns));
+    if (RunTended([&] { return (closing_.get()->*part)(); }, world_.now() + limit + reading))
       return true;
     if (result_.passed()) Fail("finish", "the last reading hangs");
     return false;

@@ -36,19 +36,26 @@ std::optional<std::array<int64_t, 2>> FiguresAt(const rapidjson::Value& row,
 
 }  // namespace
 
-absl::StatusOr<Baseline> ReadBaseline(std::string_view bytes) {
+absl::StatusOr<Baseline> ReadBaseline(std::string_view bytes, std::string_view server) {
   const absl::StatusOr<std::string> text = PlainText(bytes);
   if (!text.ok()) return text.status();
   const absl::Status wrong =
       absl::InvalidArgumentError("is not what `norn-sim whatif --json` prints");
-  rapidjson::Document json;
-  if (json.Parse<rapidjson::kParseIterativeFlag>(text->data(), text->size()).HasParseError())
+  rapidjson::Document whole;
+  if (whole.Parse<rapidjson::kParseIterativeFlag>(text->data(), text->size()).HasParseError())
     return wrong;
+  const std::string part = "/servers/" + std::string(server);
+  const rapidjson::Value* const of_both = rapidjson::Pointer(part.c_str()).Get(whole);
+  const rapidjson::Value& json = of_both != nullptr ? *of_both : whole;
   const auto first = FigureAt(json, "/first_seed", 1), last = FigureAt(json, "/last_seed", 1);
   const auto rate = FigureAt(json, "/writes_per_second", 1);
   const rapidjson::Value* const rows = rapidjson::Pointer("/faults").Get(json);
   if (!first || !last || !rate || rows == nullptr || !rows->IsArray()) return wrong;
   Baseline baseline{static_cast<uint64_t>(*first), static_cast<uint64_t>(*last), *rate, {}};
+  const rapidjson::Value* const played = rapidjson::Pointer("/server").Get(json);
+  baseline.knows_return = played != nullptr;
+  if (server != (played != nullptr && played->IsString() ? played->GetString() : "norn"))
+    return absl::InvalidArgumentError("has no figures of --server " + std::string(server));
   for (const rapidjson::Value& row : rows->GetArray()) {
     const rapidjson::Value* const name = rapidjson::Pointer("/name").Get(row);
     if (name == nullptr || !name->IsString()) return wrong;

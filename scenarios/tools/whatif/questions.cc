@@ -30,12 +30,39 @@ Duration NodeTimeoutOf(const Setting& setting) {
       ParseInt64(setting.options.ValueOf(std::string(kNodeTimeoutOption))).value());
 }
 
+// What the size of the data adds to one restart at most: a snapshot, a load and a full sync.
+Duration DataTimeOf(const Setting& setting) {
+  return setting.data.load_time() * 2 + setting.data.full_sync_time();
+}
+
+void AddModelOptions(const Setting& setting, std::vector<OptionChoice>& options) {
+  const auto add = [&options](std::string_view name, const auto& value) {
+    options.push_back({std::string(name), {fmt::to_string(value)}});
+  };
+  if (setting.valkey) add(kServerOption, setting.server());
+  if (setting.data.bytes == 0) return;
+  add(kDataSizeOption, setting.data.bytes);
+  add(kBandwidthOption, setting.data.link_bytes_per_second);
+  add(kLoadSpeedOption, setting.data.load_bytes_per_second);
+}
+
+// Each waits for its reply, so it takes more of them where that comes from afar.
+int64_t ClientsOf(const Setting& setting) {
+  constexpr int64_t kClientsMax = 1000;
+  const int64_t waiting =
+      setting.writes_per_second * 3 * setting.latency_ns / Duration::Seconds(1).ns;
+  return std::clamp<int64_t>(std::max(setting.writes_per_second / kWritesOfClient, waiting), 1,
+                             kClientsMax);
+}
+
 Scenario CalmStory(const Setting& setting) {
   Scenario story;
   // What holds under any options; outages and losses are measured, not judged.
   story.checks = {"one_claimant", "one_writer", "one_order", "slots_served"};
+  if (setting.valkey) story.checks = {"slots_served"};  // the others are promises of norn
   for (const auto& [name, value] : setting.options.simulated)
     story.node.options.push_back({name, {value}});
+  AddModelOptions(setting, story.node.options);
   ShardZones zones;
   for (const Site::Shard& shard : setting.site.shards) {
     zones.emplace_back();
@@ -46,7 +73,7 @@ Scenario CalmStory(const Setting& setting) {
   story.cluster.seed_config = true;
   story.network.latency_ns = {setting.latency_ns, setting.latency_ns};
   story.network.jitter_ns = {setting.latency_ns / 5, setting.latency_ns / 5};
-  const int64_t clients = std::max<int64_t>(setting.writes_per_second / kWritesOfClient, 1);
+  const int64_t clients = ClientsOf(setting);
   const int64_t pause_ns = std::max<int64_t>(
       Duration::Seconds(clients).ns / setting.writes_per_second - 2 * setting.latency_ns, 0);
   story.clients.count = {clients, clients};
@@ -56,7 +83,8 @@ Scenario CalmStory(const Setting& setting) {
       std::min<int64_t>(16 * std::ssize(zones), 1000);  // so that each shard has some
   story.clients.groups = {groups, groups};
   story.weights[static_cast<size_t>(Family::kWrite)] = 1;
-  story.ending.serve_within_ns = (NodeTimeoutOf(setting) * 4 + kRestartMax).ns;
+  story.ending.serve_within_ns =
+      (NodeTimeoutOf(setting) * 4 + kRestartMax + DataTimeOf(setting) * 2).ns;
   story.ending.converge_within_ns = story.ending.serve_within_ns;
   return story;
 }
@@ -76,7 +104,7 @@ faults::FaultPlan PlanOf(const Site& site, Question question, uint64_t seed,
                          faults::PlannedFault fault) {
   const std::vector<SiteNode> nodes = site.Nodes();
   fault.target = VictimOf(site, seed);
-  if (question == Question::kHost) {
+  if (question == Question::kHost || question == Question::kReturn) {
     faults::FaultPlan plan;
     const std::string& host = nodes[fault.target].host;
     fault.kind = FaultKind::kHostDead;
@@ -110,15 +138,26 @@ Scenario StoryOf(const Setting& setting, Question question, uint64_t seed) {
   story.seed = static_cast<int64_t>(seed);
   const Duration timeouts = NodeTimeoutOf(setting) * 2;
   if (question == Question::kRestart || question == Question::kUpgrade) {
-    story.upgrade.from = question == Question::kUpgrade ? kLastRelease : kThisRelease;
-    story.upgrade.hands_over = question == Question::kUpgrade;
+    const bool upgrades = question == Question::kUpgrade;
+    const bool fails_over =
+        setting.valkey &&
+        setting.options.ValueOf("shutdown-on-sigterm").find("failover") != std::string::npos;
+    story.upgrade.from = upgrades && !setting.valkey ? kLastRelease : kThisRelease;
+    story.upgrade.hands_over = upgrades || fails_over;
     story.upgrade.every_ns = {Duration::Seconds(1).ns, Duration::Seconds(2).ns};
     story.upgrade.ends_story = true;
-    story.duration_ns = (timeouts + kRestartMax).ns * std::ssize(setting.site.Nodes());
+    story.duration_ns =
+        (timeouts + kRestartMax + DataTimeOf(setting)).ns * std::ssize(setting.site.Nodes());
     return story;
   }
   const Duration at = kBeforeFault + Duration::Millis(Prng(seed).Between(0, 999));
   const Duration lasts = timeouts + kBeyondTimeouts;
+  if (question == Question::kReturn) {
+    const Duration away = NodeTimeoutOf(setting) / 2;
+    story.duration_ns = (at + away + lasts + DataTimeOf(setting)).ns;
+    story.plan = PlanOf(setting.site, question, seed, {.at = at, .lasts = away});
+    return story;
+  }
   story.duration_ns = (at + lasts).ns;
   // The story's end heals it.
   story.plan = PlanOf(setting.site, question, seed, {.at = at, .lasts = lasts + kBeforeFault});

@@ -1,17 +1,18 @@
 #pragma once
-// The six things that `whatif` lets happen to a site, each as a story that `norn-sim run` can play too.
+// The faults that `whatif` lets happen to a site, each as a scenario that `norn-sim run` can play too.
 
 #include <array>
 #include <cstdint>
 #include <string_view>
 
+#include "scenarios/nodes/server_model.h"
 #include "scenarios/spec/scenario.h"
 #include "scenarios/tools/whatif/site.h"
 #include "scenarios/tools/whatif/site_options.h"
 
 namespace norn::scenarios {
 
-enum class Question : uint8_t { kKill, kHost, kZone, kPartition, kRestart, kUpgrade };
+enum class Question : uint8_t { kKill, kHost, kReturn, kZone, kPartition, kRestart, kUpgrade };
 
 struct QuestionRow {
   Question question;
@@ -20,11 +21,13 @@ struct QuestionRow {
   std::string_view doc;
 };
 
-inline constexpr std::array<QuestionRow, 6> kQuestions = {{
+inline constexpr std::array<QuestionRow, 7> kQuestions = {{
     {Question::kKill, "kill", "killed process",
      "a primary's process dies and stays away; its host refuses connections"},
     {Question::kHost, "host", "silent host",
      "a primary's host dies with all its nodes, and nothing answers"},
+    {Question::kReturn, "return", "returning host",
+     "a primary's host dies, and its nodes start again after half a node timeout"},
     {Question::kZone, "zone", "lost zone", "all hosts of one zone fall silent"},
     {Question::kPartition, "partition", "partition",
      "a primary is cut off from all other nodes; clients still reach it"},
@@ -44,6 +47,10 @@ struct Setting {
   SiteOptions options;
   int64_t writes_per_second = 200;  // of all clients together
   int64_t latency_ns = 500'000;     // one way, between any two hosts
+  DataModel data = {};
+  bool valkey = false;  // the nodes follow Valkey's rules (server_model.h)
+
+  std::string_view server() const { return valkey ? "valkey" : "norn"; }
 };
 
 // The seed chooses the victim, the most exposed first, and the moment.

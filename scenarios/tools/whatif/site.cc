@@ -127,6 +127,14 @@ absl::StatusOr<Site> SiteOfLines(const std::vector<NodeLine>& lines,
                                                     kSiteReplicasMax));
     }
   }
+  const auto failing = std::ranges::count_if(primaries, [](const auto& primary) {
+    return (primary.second->flags & (kFailed | kPossiblyFailed)) != 0;
+  });
+  if (failing > 0) {
+    site.notes.push_back(fmt::format(
+        "The listing marks {} of its primaries as failing; they are simulated as healthy.",
+        failing));
+  }
   if (const size_t others = lines.size() - site.Nodes().size(); others > 0) {
     site.notes.push_back(
         fmt::format("{} nodes are left out: failed replicas, and nodes without slots or a primary "
@@ -235,7 +243,7 @@ absl::StatusOr<Site> ListedSite(std::string_view bytes, const std::vector<ZoneRu
   return site;
 }
 
-std::vector<std::string> SiteWarnings(const Site& site) {
+std::vector<std::string> SiteWarnings(const Site& site, bool all_vote) {
   std::vector<std::string> warnings;
   const auto warn = [&warnings](std::string_view what, const std::string& shards) {
     if (!shards.empty()) warnings.push_back(fmt::format("{}: {}.", what, shards));
@@ -246,6 +254,7 @@ std::vector<std::string> SiteWarnings(const Site& site) {
        ShardsWhere(site, [](const auto& shard) { return LiesWithinOne(shard, &SiteNode::host); }));
   warn("A whole shard lies within one zone, and falls with it",
        ShardsWhere(site, [](const auto& shard) { return LiesWithinOne(shard, &SiteNode::zone); }));
+  if (!all_vote) return warnings;
   const std::vector<SiteNode> nodes = site.Nodes();
   if (nodes.size() == 2) warnings.emplace_back("One of two nodes is no majority: add a third.");
   const std::vector<std::string> zones = site.Zones();
@@ -255,6 +264,28 @@ std::vector<std::string> SiteWarnings(const Site& site) {
     warnings.push_back(fmt::format("Zone {} has {} of the {} nodes: the others may be no majority.",
                                    zone, there, nodes.size()));
   }
+  return warnings;
+}
+
+std::vector<std::string> ValkeyWarnings(const Site& site) {
+  constexpr std::string_view kRule = "In Valkey and Redis only primaries vote";
+  const size_t voters = site.shards.size();
+  if (voters < 3) {
+    return {fmt::format("{}: with fewer than three, no majority is left when one fails.", kRule)};
+  }
+  std::vector<std::string> warnings;
+  const auto warn = [&](std::string_view kind, std::string SiteNode::*place) {
+    std::map<std::string, size_t> primaries;
+    for (const Site::Shard& shard : site.shards) ++primaries[shard[0].*place];
+    for (const auto& [name, there] : primaries) {
+      if (2 * there < voters) continue;
+      warnings.push_back(fmt::format(
+          "{}: {} {} has {} of the {} primaries, and without it the others are no majority.", kRule,
+          kind, name, there, voters));
+    }
+  };
+  warn("host", &SiteNode::host);
+  if (site.Zones().size() > 1) warn("zone", &SiteNode::zone);
   return warnings;
 }
 

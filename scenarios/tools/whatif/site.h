@@ -47,7 +47,9 @@ struct ZoneRule {
 absl::StatusOr<Site> ListedSite(std::string_view bytes, const std::vector<ZoneRule>& rules,
                                 size_t zones);
 
-// What the site cannot survive, whatever its options are; a sentence each.
-std::vector<std::string> SiteWarnings(const Site& site);
+// What the site cannot survive, whatever its options are; a sentence each. `all_vote`: replicas vote too, as in norn.
+std::vector<std::string> SiteWarnings(const Site& site, bool all_vote = true);
+// Likewise, the failures after which Valkey and Redis cannot elect a primary.
+std::vector<std::string> ValkeyWarnings(const Site& site);
 
 }  // namespace norn::scenarios

@@ -21,7 +21,7 @@ constexpr int64_t kTimeoutMsMax = 60'000;
 
 constexpr std::string_view kOfAccess = "passwords, users and TLS";
 constexpr std::string_view kOfPlaces = "addresses and files";
-constexpr std::string_view kOfSize = "the simulated data is small";
+constexpr std::string_view kOfSize = "the simulated keys are few";
 constexpr std::string_view kOfRoles = "all nodes are simulated alike";
 constexpr std::string_view kOfNoBearing = "no bearing on failovers";
 constexpr std::string_view kOfNoUse = "no effect in norn";
@@ -192,6 +192,15 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
   }
   NoteDirectives(*config, site);
   return site;
+}
+
+SiteOptions OptionsOfValkey(SiteOptions options) {
+  for (const char* const name : {"cluster-single-shard", "durability-max-lag", "min-sync-replicas",
+                                 "rdb-write-version", "sync-eligible", "target-sync-replicas"}) {
+    if (options.simulated.erase(name) > 0)
+      options.left_out["only norn has them"].emplace_back(name);
+  }
+  return options;
 }
 
 }  // namespace norn::scenarios

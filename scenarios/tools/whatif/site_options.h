@@ -27,4 +27,7 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
                                             const std::vector<std::string>& settings,
                                             const config::FileAccess& files);
 
+// Leaves out the options that only norn has.
+SiteOptions OptionsOfValkey(SiteOptions options);
+
 }  // namespace norn::scenarios

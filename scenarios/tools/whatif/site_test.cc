@@ -95,6 +95,16 @@ TEST(SiteWarnings, NameWhatCannotSurvive) {
               ElementsAre(HasSubstr("shard 3 (node3), and 2 more")));
 }
 
+TEST(ValkeyWarnings, NameWhatHoldsHalfOfThePrimaries) {
+  Site site = SpreadSite(4, 1, 3).value();
+  site.shards[2][0].host = site.shards[1][0].host;
+  EXPECT_THAT(ValkeyWarnings(site), ElementsAre(HasSubstr("host node1 has 2 of the 4 primaries"),
+                                                HasSubstr("zone a has 2 of the 4 primaries")));
+  EXPECT_THAT(ValkeyWarnings(SpreadSite(2, 2, 3).value()),
+              ElementsAre(HasSubstr("fewer than three")));
+  EXPECT_THAT(ValkeyWarnings(SpreadSite(5, 1, 3).value()), IsEmpty());
+}
+
 TEST(SpreadSite, PutsNoTwoNodesOfAShardIntoOneZone) {
   for (size_t shards = 1; shards <= 12; ++shards) {
     const Site site = SpreadSite(shards, 2, 3).value();
@@ -132,7 +142,7 @@ TEST(SiteOptions, AreThoseThatBearOnFailovers) {
               ElementsAre(Pair("addresses and files", ElementsAre("port")),
                           Pair("passwords, users and TLS",
                                ElementsAre("requirepass", "primaryauth", "user")),
-                          Pair("the simulated data is small", ElementsAre("maxmemory"))));
+                          Pair("the simulated keys are few", ElementsAre("maxmemory"))));
   EXPECT_THAT(options.notes, IsEmpty());
   EXPECT_THAT(MessageOf(OptionsOfFile("").status()), HasSubstr("changes no option"));
   EXPECT_EQ(OptionsOfFile("port 1").value().simulated.at("save"), "3600 1 300 100 60 10000");

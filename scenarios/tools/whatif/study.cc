@@ -18,6 +18,9 @@ namespace {
 constexpr size_t kSeedsOfRemedy = 3;
 // An outage this much above its baseline is no change, however short that was: the tick of the cluster's timers.
 constexpr int64_t kNoiseMs = 100;
+// A shorter node timeout is not advised, though it may be named as the cause of an outage.
+constexpr int64_t kAdvisedTimeoutMsMin = 2000;
+constexpr int64_t kTriedTimeoutMsMin = 500;
 
 struct Remedy {
   std::vector<std::pair<std::string, std::string>> options;
@@ -26,11 +29,12 @@ struct Remedy {
 };
 
 // Those that would change something.
-std::vector<Remedy> RemediesOf(const SiteOptions& options) {
+std::vector<Remedy> RemediesOf(const Setting& setting, int64_t timeout_ms_min) {
+  const SiteOptions& options = setting.options;
   const std::string timeout(kNodeTimeoutOption);
   const int64_t timeout_ms = ParseInt64(options.ValueOf(timeout)).value();
   const int64_t shorter_ms =
-      std::min<int64_t>(timeout_ms, std::max<int64_t>(timeout_ms / 3000 * 1000, 2000));
+      std::min<int64_t>(timeout_ms, std::max<int64_t>(timeout_ms / 3000 * 1000, timeout_ms_min));
   std::vector<Remedy> remedies = {
       {{{timeout, std::to_string(shorter_ms)}},
        Measure::kOutage,
@@ -49,7 +53,13 @@ std::vector<Remedy> RemediesOf(const SiteOptions& options) {
        Measure::kLost,
        "each write waits for the disk"},
   };
-  if (options.ValueOf("target-sync-replicas") == "0") {
+  if (setting.valkey) {
+    remedies.push_back(
+        {{{"shutdown-on-sigterm", "failover"}}, Measure::kOutage, "it needs Valkey 9.0"});
+    remedies.push_back(
+        {{{"shutdown-on-sigterm", "failover"}}, Measure::kLost, "it needs Valkey 9.0"});
+    remedies.push_back({remedies[0].options, Measure::kLost, remedies[0].price});
+  } else if (options.ValueOf("target-sync-replicas") == "0") {
     remedies.insert(
         remedies.begin(),
         {{{"target-sync-replicas", "1"}}, Measure::kLost, "each write waits for a replica"});
@@ -114,6 +124,28 @@ int64_t GainOf(const Advice& advice) {
   return after < before && after <= before - before / 5 && !ends_service ? before - after : 0;
 }
 
+// Says which of the remedies took most off the figure; `after` has a trial for each.
+std::string CauseText(const Setting& setting, const std::vector<Remedy>& remedies,
+                      const Trial& before, const std::vector<Trial>& after, Measure measure) {
+  std::string text = "no setting that was tried changes it, so look at the layout";
+  int64_t most = 0;
+  for (size_t i = 0; i < remedies.size(); ++i) {
+    const int64_t gain = GainOf({"", "", {}, measure, before, after[i]});
+    if (gain <= most || after[i].problem[0] != 0) continue;
+    most = gain;
+    std::vector<std::string> now, then;
+    for (const auto& [name, value] : remedies[i].options) {
+      const std::string present = setting.options.ValueOf(name);
+      if (present == value) continue;
+      now.push_back(name + " " + present);
+      then.push_back(value);
+    }
+    text = fmt::format("the cause is {}: with {} it is {}", fmt::join(now, ", "),
+                       fmt::join(then, ", "), ValueText(ValueOf(after[i], measure), measure));
+  }
+  return text;
+}
+
 void JudgeAgainst(const Baseline::Row& row, int64_t tolerance_percent, Finding& finding) {
   for (const Measure measure : kMeasures) {
     const auto at = static_cast<size_t>(measure);
@@ -137,10 +169,12 @@ void JudgeFigures(const Bounds& bounds, Finding& finding) {
     const std::optional<int64_t> bound = bounds.worst[static_cast<size_t>(measure)];
     const Trial worst = finding.At(100, measure);
     if (!bound || ValueOf(worst, measure) <= *bound) continue;
-    finding.fails.push_back(fmt::format("worst {}: {} with seed {}, and the bound is {}",
+    const std::string& cause = finding.causes[static_cast<size_t>(measure)];
+    finding.fails.push_back(fmt::format("worst {}: {} with seed {}, and the bound is {}{}{}",
                                         measure == Measure::kOutage ? "outage" : "loss",
                                         ValueText(ValueOf(worst, measure), measure), worst.seed,
-                                        ValueText(*bound, measure)));
+                                        ValueText(*bound, measure), cause.empty() ? "" : "; ",
+                                        cause));
   }
   const Trial longest = finding.At(100, Measure::kOutage);
   if (longest.unended && bounds.any() && !bounds.worst[static_cast<size_t>(Measure::kOutage)]) {
@@ -151,6 +185,7 @@ void JudgeFigures(const Bounds& bounds, Finding& finding) {
   const auto& rows = bounds.baseline->rows;
   const auto row = std::ranges::find(rows, RowOf(finding.question).name, &Baseline::Row::name);
   if (row != rows.end()) return JudgeAgainst(*row, bounds.tolerance_percent, finding);
+  if (finding.question == Question::kReturn && !bounds.baseline->knows_return) return;
   finding.fails.emplace_back(
       "the baseline has no figures for it; make a new one, or choose with --faults");
 }
@@ -220,7 +255,7 @@ bool FindFigures(Study& study, const PlayTrials& play) {
 bool FindAdvice(Study& study, const PlayTrials& play) {
   std::vector<Advice> tried;
   std::vector<Scenario> stories;
-  for (const Remedy& remedy : RemediesOf(study.setting.options)) {
+  for (const Remedy& remedy : RemediesOf(study.setting, kAdvisedTimeoutMsMin)) {
     for (const Finding* finding : WorstFindings(study, remedy.helps)) {
       tried.push_back(Propose(study, remedy, *finding, stories));
     }
@@ -244,6 +279,27 @@ bool FindAdvice(Study& study, const PlayTrials& play) {
     };
     const Advice& best = *std::ranges::max_element(tried, {}, gain);
     if (gain(best) > 0) study.advice.push_back(best);
+  }
+  return true;
+}
+
+bool FindCauses(Study& study, const Bounds& bounds, const PlayTrials& play) {
+  for (const Measure measure : kMeasures) {
+    const std::optional<int64_t> bound = bounds.worst[static_cast<size_t>(measure)];
+    std::vector<Remedy> remedies = RemediesOf(study.setting, kTriedTimeoutMsMin);
+    std::erase_if(remedies, [measure](const Remedy& remedy) { return remedy.helps != measure; });
+    for (Finding& finding : study.findings) {
+      if (!bound || !finding.has_figures()) continue;
+      const Trial worst = finding.At(100, measure);
+      if (ValueOf(worst, measure) <= *bound) continue;
+      std::vector<Scenario> stories;
+      for (const Remedy& remedy : remedies)
+        Propose(study, remedy, {.question = finding.question, .trials = {worst}}, stories);
+      const std::optional<std::vector<Trial>> trials = play(stories);
+      if (!trials) return false;
+      finding.causes[static_cast<size_t>(measure)] =
+          CauseText(study.setting, remedies, worst, *trials, measure);
+    }
   }
   return true;
 }

@@ -43,6 +43,9 @@ struct Finding {
   std::vector<Trial> trials = {};       // by seed
   std::vector<std::string> fails = {};  // why the exit code is 1
 
+  // By Measure: the setting to which a figure above its bound is due, as a sentence; "": none was looked for.
+  std::array<std::string, 2> causes = {};
+
   // The first problem of a trial, with its seed; "": none.
   std::string Problem() const;
   bool has_figures() const { return !trials.empty() && Problem().empty(); }
@@ -88,10 +91,11 @@ struct Baseline {
   uint64_t first_seed = 0;
   uint64_t last_seed = 0;
   int64_t writes_per_second = 0;
-  std::vector<Row> rows;  // of the questions that had figures
+  std::vector<Row> rows;     // of the questions that had figures
+  bool knows_return = true;  // false: it is of a release that lacks the fault `return`
 };
-// InvalidArgument: it is not that.
-absl::StatusOr<Baseline> ReadBaseline(std::string_view bytes);
+// InvalidArgument: it is not that, or has no figures of that server.
+absl::StatusOr<Baseline> ReadBaseline(std::string_view bytes, std::string_view server = "norn");
 
 struct Bounds {
   std::array<std::optional<int64_t>, 2> worst;  // by Measure
@@ -100,6 +104,8 @@ struct Bounds {
 
   bool any() const { return worst[0] || worst[1] || baseline; }
 };
+// Fills `causes`: plays the worst run of each finding that is above a bound again, with one setting changed at a time. False: `play` failed.
+bool FindCauses(Study& study, const Bounds& bounds, const PlayTrials& play);
 // Fills `fails`. A problem always fails; with any bound, so do an outage without end and a question that could not be asked.
 void JudgeStudy(Study& study, const Bounds& bounds);
 

@@ -29,19 +29,56 @@ std::vector<Rank> RanksOf(const Study& study) {
   return {{50, "p50"}, {99, "p99"}, {100, "worst"}};
 }
 
-std::string TitleOf(Question question) {
+std::string TitleOf(const Study& study, Question question) {
   const std::string title(RowOf(question).title);
-  return question == Question::kUpgrade ? fmt::format("{} from {}", title, kLastRelease) : title;
+  const bool from_release = question == Question::kUpgrade && !study.setting.valkey;
+  return from_release ? fmt::format("{} from {}", title, kLastRelease) : title;
+}
+
+std::string ServerTitle(const Study& study) {
+  return study.setting.valkey ? "a model of Valkey" : fmt::format("norn {}", kVersion);
+}
+
+constexpr std::string_view kModelNote = "norn's engine follows Valkey's failover rules";
+
+std::string ConditionsText(const Study& study) {
+  const Setting& setting = study.setting;
+  const std::string data =
+      setting.data.bytes == 0
+          ? ""
+          : fmt::format(" Each node loads or saves its data in {}, and a full sync takes {}.",
+                        FormatDuration(setting.data.load_time().ns),
+                        FormatDuration(setting.data.full_sync_time().ns));
+  return fmt::format(
+      "{} nodes in {} shards and {} zones, seeds {}..{}, {} writes a second, {} between hosts.{}",
+      setting.site.Nodes().size(), setting.site.shards.size(), setting.site.Zones().size(),
+      study.first_seed, study.last_seed, setting.writes_per_second,
+      FormatDuration(setting.latency_ns), data);
 }
 
 std::string StudyHeadline(const Study& study) {
-  const Site& site = study.setting.site;
-  return fmt::format(
-      "This simulates norn {}, not Valkey or Redis: {} nodes in {} shards and {} zones, seeds "
-      "{}..{}, {} "
-      "writes a second, {} between hosts.",
-      kVersion, site.Nodes().size(), site.shards.size(), site.Zones().size(), study.first_seed,
-      study.last_seed, study.setting.writes_per_second, FormatDuration(study.setting.latency_ns));
+  if (study.setting.valkey)
+    return fmt::format("This is a model of Valkey, in which {}: {}", kModelNote,
+                       ConditionsText(study));
+  return fmt::format("This simulates norn {}, not Valkey or Redis: {}", kVersion,
+                     ConditionsText(study));
+}
+
+std::string ComparisonHeadline(const Study& study) {
+  return fmt::format("The Valkey columns are a model, in which {}: {}", kModelNote,
+                     ConditionsText(study));
+}
+
+// For norn they tell of Valkey too, which most users' files are from.
+Texts WarningsOf(const Setting& setting) {
+  Texts warnings = SiteWarnings(setting.site, !setting.valkey);
+  for (std::string& one : ValkeyWarnings(setting.site)) warnings.push_back(std::move(one));
+  const SiteOptions& options = setting.options;
+  if (setting.valkey && options.ValueOf("appendonly") == "no" && options.ValueOf("save").empty()) {
+    warnings.emplace_back(
+        "Without persistence, a primary that restarts before it is replaced empties its replicas.");
+  }
+  return warnings;
 }
 
 // The first row is the head. A question without figures has two cells.
@@ -54,7 +91,7 @@ std::vector<Texts> TableOf(const Study& study) {
     }
   }
   for (const Finding& finding : study.findings) {
-    Texts& row = rows.emplace_back(1, TitleOf(finding.question));
+    Texts& row = rows.emplace_back(1, TitleOf(study, finding.question));
     if (!finding.has_figures()) {
       row.push_back(finding.trials.empty() ? "not asked: " + finding.not_asked
                                            : "no figures: see below");
@@ -71,21 +108,23 @@ std::vector<Texts> TableOf(const Study& study) {
   return rows;
 }
 
-std::string AdviceText(const Advice& advice) {
+std::string AdviceText(const Study& study, const Advice& advice) {
   const auto change = [&advice](Measure measure) {
     return fmt::format("{} -> {}", ValueText(ValueOf(advice.before, measure), measure),
                        ValueText(ValueOf(advice.after, measure), measure));
   };
   return fmt::format("{}: {}, outage {}, lost writes {}. Its price: {}.", advice.setting,
-                     TitleOf(advice.question), change(Measure::kOutage), change(Measure::kLost),
-                     advice.price);
+                     TitleOf(study, advice.question), change(Measure::kOutage),
+                     change(Measure::kLost), advice.price);
 }
 
 // What stands under the table, by heading; some have no lines.
-std::vector<std::pair<std::string_view, Texts>> RemarksOf(const Study& study) {
+using Remarks = std::vector<std::pair<std::string, Texts>>;
+
+Remarks RemarksOf(const Study& study) {
   const SiteOptions& options = study.setting.options;
   Texts advice, simulated, left_out, notes = study.setting.site.notes, fails;
-  for (const Advice& one : study.advice) advice.push_back(AdviceText(one));
+  for (const Advice& one : study.advice) advice.push_back(AdviceText(study, one));
   for (const auto& [name, value] : options.simulated) {
     simulated.push_back(fmt::format("{} {}", name, value.empty() ? "\"\"" : value));
   }
@@ -95,15 +134,53 @@ std::vector<std::pair<std::string_view, Texts>> RemarksOf(const Study& study) {
   notes.insert(notes.end(), options.notes.begin(), options.notes.end());
   for (const Finding& finding : study.findings) {
     for (const std::string& why : finding.fails)
-      fails.push_back(TitleOf(finding.question) + ": " + why);
+      fails.push_back(TitleOf(study, finding.question) + ": " + why);
   }
   return {
-      {"Warnings", SiteWarnings(study.setting.site)},
+      {"Warnings", WarningsOf(study.setting)},
       {"What would help most, in the worst runs", advice},
       {"Simulated options, beside the defaults", {fmt::format("{}", fmt::join(simulated, ", "))}},
       {"Options left out", left_out},
       {"Notes", notes},
       {"FAILED", fails}};
+}
+
+// Lines that both servers have come first under each heading.
+Remarks RemarksOf(const Study& valkey, const Study& norn) {
+  Remarks of_valkey = RemarksOf(valkey), of_norn = RemarksOf(norn), all;
+  for (size_t i = 0; i < of_norn.size(); ++i) {
+    auto& [heading, lines] = of_valkey[i];
+    Texts common;
+    for (const std::string& line : Texts(lines)) {
+      if (heading == "FAILED" || std::erase(of_norn[i].second, line) == 0) continue;
+      std::erase(lines, line);
+      common.push_back(line);
+    }
+    all.emplace_back(heading, common);
+    all.emplace_back(heading + " (Valkey)", lines);
+    all.emplace_back(heading + " (norn)", of_norn[i].second);
+  }
+  return all;
+}
+
+// A cell has the median and the worst. The first row is the head.
+std::vector<Texts> TableOf(const Study& valkey, const Study& norn) {
+  std::vector<Texts> rows = {
+      {"p50 / worst", "Valkey model: outage", "lost", "norn: outage", "lost"}};
+  for (size_t i = 0; i < norn.findings.size(); ++i) {
+    Texts& row = rows.emplace_back(1, std::string(RowOf(norn.findings[i].question).title));
+    for (const Finding* const finding : {&valkey.findings[i], &norn.findings[i]}) {
+      for (const Measure measure : kMeasures) {
+        const auto at = [&](int percent) {
+          return ValueText(ValueOf(finding->At(percent, measure), measure), measure);
+        };
+        row.push_back(finding->has_figures()    ? at(50) + " / " + at(100)
+                      : finding->trials.empty() ? "not asked"
+                                                : "no figures");
+      }
+    }
+  }
+  return rows;
 }
 
 constexpr std::string_view kLegend =
@@ -160,20 +237,28 @@ std::string DistributionSvg(const Study& study, Measure measure) {
       if (ValueOf(trial, measure) != kUnended) most = std::max(most, ValueOf(trial, measure));
     }
   }
+  // Ticks at 1, 2 or 5 times a power of ten.
+  int64_t step = 1;
+  for (int i = 0; step * 5 < most; ++i) step = i % 3 == 1 ? step * 5 / 2 : step * 2;
+  most = (most + step - 1) / step * step;
   const int height = kRow * static_cast<int>(study.findings.size());
   std::string svg =
       fmt::format(R"(<svg viewBox="0 0 {} {}" role="img">)", kNoEndAt + 40, height + 24);
   const auto tick = [&](int64_t x, int64_t value) {
     svg += fmt::format(
         R"(<line x1="{0}" x2="{0}" y2="{1}"/><text x="{0}" y="{2}" text-anchor="middle">{3}</text>)",
-        x, height, height + 16, ValueText(value, measure));
+        x, height, height + 16,
+        measure == Measure::kLost || value == kUnended
+            ? ValueText(value, measure)
+            : fmt::format("{} s", static_cast<double>(value) / 1000));
   };
-  for (int64_t i = 0; i <= 4; ++i) tick(kLeft + kWide * (most * i / 4) / most, most * i / 4);
+  for (int64_t value = 0; value <= most; value += step) tick(kLeft + kWide * value / most, value);
   if (measure == Measure::kOutage) tick(kNoEndAt, kUnended);
   int y = 0;
   for (const Finding& finding : study.findings) {
     y += kRow;
-    svg += fmt::format(R"(<text y="{}">{}</text>)", y - 12, HtmlText(TitleOf(finding.question)));
+    svg += fmt::format(R"(<text y="{}">{}</text>)", y - 12,
+                       HtmlText(TitleOf(study, finding.question)));
     if (!finding.has_figures()) continue;
     std::map<int64_t, int64_t> stacked;
     for (const Trial& trial : finding.trials) {
@@ -193,7 +278,7 @@ std::string RunLinks(const Study& study, bool run_pages) {
     if (finding.trials.empty()) continue;
     const std::string name =
         fmt::format("{}-{}", RowOf(finding.question).name, ShownTrial(finding).seed);
-    const std::string title = HtmlText(TitleOf(finding.question));
+    const std::string title = HtmlText(TitleOf(study, finding.question));
     html += fmt::format(
         "<li>{0}: {1}. <code>norn-sim run <a href=\"{2}.toml\">{2}.toml</a></code></li>\n",
         run_pages ? fmt::format("<a href=\"{}.html\">{}</a>", name, title) : title,
@@ -211,17 +296,16 @@ std::string RunLinks(const Study& study, bool run_pages) {
                             RowOf(worst.question).name, ShownTrial(worst).seed);
 }
 
-}  // namespace
-
-std::string StudyText(const Study& study) {
-  std::string text = StudyHeadline(study) + "\n\n";
-  for (const Texts& row : TableOf(study)) {
+std::string ReportText(const std::string& headline, const std::vector<Texts>& table,
+                       const Remarks& remarks, size_t cell_width) {
+  std::string text = headline + "\n\n";
+  for (const Texts& row : table) {
     text += fmt::format("{:<20}", row[0]);
-    for (size_t i = 1; i < row.size(); ++i) text += fmt::format("  {:>19}", row[i]);
+    for (size_t i = 1; i < row.size(); ++i) text += fmt::format("  {:>{}}", row[i], cell_width);
     text += "\n";
   }
   text += fmt::format("\n{}\n", kLegend);
-  for (const auto& [heading, lines] : RemarksOf(study)) {
+  for (const auto& [heading, lines] : remarks) {
     if (!lines.empty()) text += fmt::format("\n{}:\n  {}\n", heading, fmt::join(lines, "\n  "));
   }
   // Names come from the user's files.
@@ -230,7 +314,48 @@ std::string StudyText(const Study& study) {
   return text;
 }
 
-std::string StudyJson(const Study& study) {
+// What has failed stands above `plots`, and the other remarks below them.
+std::string ReportPage(const std::string& headline, const std::vector<Texts>& table,
+                       const Remarks& remarks, const std::string& plots, const std::string& links) {
+  std::string html =
+      "<!DOCTYPE html>\n<html lang=\"en\"><meta charset=\"utf-8\"><title>norn-sim "
+      "whatif</title>\n<style>"
+      "body{font:15px system-ui,sans-serif;margin:2em;color:#1d2733}h2{font-size:17px}"
+      "td,th{padding:4px 14px;text-align:right;border-bottom:1px solid "
+      "#d5dae0}td:first-child{text-align:left}"
+      "table{border-collapse:collapse}svg{max-width:900px;font-size:12px}line{stroke:#d5dae0}"
+      "circle{fill:#3b6fb6;fill-opacity:.6}iframe{width:100%;height:1000px;border:1px solid "
+      "#d5dae0}</style>\n";
+  html += fmt::format("<h1>What if</h1>\n<p>{}</p>\n<table>", HtmlText(headline));
+  std::string_view tag = "th";
+  for (const Texts& row : table) {
+    html += "<tr>";
+    for (const std::string& cell : row) {
+      html += fmt::format("<{0}{1}>{2}</{0}>", tag,
+                          row.size() == 2 && &cell == &row[1] ? " colspan=6" : "", HtmlText(cell));
+    }
+    html += "</tr>\n";
+    tag = "td";
+  }
+  html += fmt::format("</table>\n<p>{}</p>\n", HtmlText(kLegend));
+  std::string below;
+  for (const auto& [heading, lines] : remarks) {
+    if (lines.empty()) continue;
+    std::string& part = heading.starts_with("FAILED") ? html : below;
+    part += fmt::format("<h2>{}</h2>\n<ul>", heading);
+    for (const std::string& line : lines) part += fmt::format("<li>{}</li>\n", HtmlText(line));
+    part += "</ul>\n";
+  }
+  return html + plots + below + links + "</html>\n";
+}
+
+std::string PlotsOf(const Study& study, std::string_view suffix) {
+  return fmt::format(
+      "<h2>The outage of each seed{0}</h2>\n{1}<h2>The lost writes of each seed{0}</h2>\n{2}",
+      suffix, DistributionSvg(study, Measure::kOutage), DistributionSvg(study, Measure::kLost));
+}
+
+JsonText StudyObject(const Study& study) {
   const Setting& setting = study.setting;
   const auto finding_json = [&study](const Finding& one) { return FindingJson(study, one); };
   const JsonMembers simulated(setting.options.simulated.begin(), setting.options.simulated.end());
@@ -238,31 +363,33 @@ std::string StudyJson(const Study& study) {
   for (const auto& [why, names] : setting.options.left_out)
     left_out.insert(left_out.end(), names.begin(), names.end());
   notes.insert(notes.end(), setting.options.notes.begin(), setting.options.notes.end());
-  const JsonText json = JsonObject({{"format", 1},
-                                    {"simulates", fmt::format("norn {}", kVersion)},
-                                    {"passed", study.passed()},
-                                    {"first_seed", study.first_seed},
-                                    {"last_seed", study.last_seed},
-                                    {"writes_per_second", setting.writes_per_second},
-                                    {"nodes", setting.site.Nodes().size()},
-                                    {"shards", setting.site.shards.size()},
-                                    {"zones", JsonArray(setting.site.Zones())},
-                                    {"faults", JsonArray(study.findings, finding_json)},
-                                    {"warnings", JsonArray(SiteWarnings(setting.site))},
-                                    {"advice", JsonArray(study.advice, AdviceJson)},
-                                    {"options", JsonObject(simulated)},
-                                    {"options_left_out", JsonArray(left_out)},
-                                    {"notes", JsonArray(notes)}});
-  return json.text() + "\n";
+  return JsonObject({{"format", 1},
+                     {"server", setting.server()},
+                     {"simulates", ServerTitle(study)},
+                     {"passed", study.passed()},
+                     {"first_seed", study.first_seed},
+                     {"last_seed", study.last_seed},
+                     {"writes_per_second", setting.writes_per_second},
+                     {"data_bytes", setting.data.bytes},
+                     {"nodes", setting.site.Nodes().size()},
+                     {"shards", setting.site.shards.size()},
+                     {"zones", JsonArray(setting.site.Zones())},
+                     {"faults", JsonArray(study.findings, finding_json)},
+                     {"warnings", JsonArray(WarningsOf(setting))},
+                     {"advice", JsonArray(study.advice, AdviceJson)},
+                     {"options", JsonObject(simulated)},
+                     {"options_left_out", JsonArray(left_out)},
+                     {"notes", JsonArray(notes)}});
 }
 
-std::string StudyJunit(const Study& study) {
+std::string JunitSuite(const Study& study) {
+  const std::string_view name = study.setting.valkey ? "whatif.valkey" : "whatif";
   const std::vector<Texts> table = TableOf(study);
   std::string cases;
   size_t failed = 0, skipped = 0;
   for (size_t i = 0; i < study.findings.size(); ++i) {
     const Finding& finding = study.findings[i];
-    cases += fmt::format("    <testcase classname=\"whatif\" name=\"{}\">",
+    cases += fmt::format("    <testcase classname=\"{}\" name=\"{}\">", name,
                          RowOf(finding.question).title);
     if (!finding.fails.empty()) {
       ++failed;
@@ -279,11 +406,42 @@ std::string StudyJunit(const Study& study) {
     cases += "</system-out></testcase>\n";
   }
   return fmt::format(
+      "  <testsuite name=\"{}\" tests=\"{}\" failures=\"{}\" skipped=\"{}\">\n{}"
+      "    <system-out>{}</system-out>\n  </testsuite>\n",
+      name, study.findings.size(), failed, skipped, cases, XmlText(StudyText(study)));
+}
+
+}  // namespace
+
+std::string StudyText(const Study& study) {
+  return ReportText(StudyHeadline(study), TableOf(study), RemarksOf(study), 19);
+}
+
+std::string ComparisonText(const Study& valkey, const Study& norn) {
+  return ReportText(ComparisonHeadline(norn), TableOf(valkey, norn), RemarksOf(valkey, norn), 20);
+}
+
+std::string StudyJson(const Study& study) { return StudyObject(study).text() + "\n"; }
+
+std::string ComparisonJson(const Study& valkey, const Study& norn) {
+  const JsonText servers =
+      JsonObject({{"valkey", StudyObject(valkey)}, {"norn", StudyObject(norn)}});
+  const bool passed = valkey.passed() && norn.passed();
+  return JsonObject({{"format", 1}, {"passed", passed}, {"servers", servers}}).text() + "\n";
+}
+
+std::string StudyJunit(std::span<const Study> studies) {
+  std::string suites;
+  size_t tests = 0, failed = 0;
+  for (const Study& study : studies) {
+    suites += JunitSuite(study);
+    tests += study.findings.size();
+    for (const Finding& finding : study.findings) failed += finding.fails.empty() ? 0 : 1;
+  }
+  return fmt::format(
       "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"norn-sim whatif\" "
-      "tests=\"{0}\" failures=\"{1}\">\n"
-      "  <testsuite name=\"whatif\" tests=\"{0}\" failures=\"{1}\" skipped=\"{2}\">\n{3}"
-      "    <system-out>{4}</system-out>\n  </testsuite>\n</testsuites>\n",
-      study.findings.size(), failed, skipped, cases, XmlText(StudyText(study)));
+      "tests=\"{}\" failures=\"{}\">\n{}</testsuites>\n",
+      tests, failed, suites);
 }
 
 Trial ShownTrial(const Finding& finding) {
@@ -293,36 +451,15 @@ Trial ShownTrial(const Finding& finding) {
 }
 
 std::string StudyPage(const Study& study, bool run_pages) {
-  std::string html =
-      "<!DOCTYPE html>\n<html lang=\"en\"><meta charset=\"utf-8\"><title>norn-sim "
-      "whatif</title>\n<style>"
-      "body{font:15px system-ui,sans-serif;margin:2em;color:#1d2733}h2{font-size:17px}"
-      "td,th{padding:4px 14px;text-align:right;border-bottom:1px solid "
-      "#d5dae0}td:first-child{text-align:left}"
-      "table{border-collapse:collapse}svg{max-width:900px;font-size:12px}line{stroke:#d5dae0}"
-      "circle{fill:#3b6fb6;fill-opacity:.6}iframe{width:100%;height:1000px;border:1px solid "
-      "#d5dae0}</style>\n";
-  html += fmt::format("<h1>What if</h1>\n<p>{}</p>\n<table>", HtmlText(StudyHeadline(study)));
-  std::string_view tag = "th";
-  for (const Texts& row : TableOf(study)) {
-    html += "<tr>";
-    for (const std::string& cell : row) {
-      html += fmt::format("<{0}{1}>{2}</{0}>", tag,
-                          row.size() == 2 && &cell == &row[1] ? " colspan=6" : "", HtmlText(cell));
-    }
-    html += "</tr>\n";
-    tag = "td";
-  }
-  html += fmt::format("</table>\n<p>{}</p>\n", HtmlText(kLegend));
-  for (const auto& [heading, lines] : RemarksOf(study)) {
-    if (lines.empty()) continue;
-    html += fmt::format("<h2>{}</h2>\n<ul>", heading);
-    for (const std::string& line : lines) html += fmt::format("<li>{}</li>\n", HtmlText(line));
-    html += "</ul>\n";
-  }
-  html += "<h2>The outage of each seed</h2>\n" + DistributionSvg(study, Measure::kOutage);
-  html += "<h2>The lost writes of each seed</h2>\n" + DistributionSvg(study, Measure::kLost);
-  return html + RunLinks(study, run_pages) + "</html>\n";
+  return ReportPage(StudyHeadline(study), TableOf(study), RemarksOf(study), PlotsOf(study, ""),
+                    RunLinks(study, run_pages));
+}
+
+std::string ComparisonPage(const Study& valkey, const Study& norn) {
+  return ReportPage(ComparisonHeadline(norn), TableOf(valkey, norn), RemarksOf(valkey, norn),
+                    PlotsOf(valkey, " (Valkey)") + PlotsOf(norn, " (norn)"),
+                    "<p>The worst runs: <a href=\"valkey/index.html\">Valkey</a>, "
+                    "<a href=\"norn/index.html\">norn</a></p>\n");
 }
 
 }  // namespace norn::scenarios

@@ -91,6 +91,49 @@ TEST(Study, ABoundDecides) {
               HasSubstr("<failure message=\"worst outage: 5.100 s with seed 10"));
 }
 
+TEST(Study, AFailedBoundNamesTheSettingThatCausedIt) {
+  Study study = StudyByFormula("15000");
+  const Bounds bounds{{6000, 0}, std::nullopt};
+  ASSERT_TRUE(FindCauses(study, bounds, PlayByFormula));
+  JudgeStudy(study, bounds);
+  EXPECT_THAT(
+      study.findings[1].fails,
+      ElementsAre(HasSubstr("the cause is cluster-node-timeout 15000: with 5000 it is 5.100 s"),
+                  HasSubstr("the cause is target-sync-replicas 0: with 1 it is 0")));
+}
+
+TEST(Study, ValkeyGetsNoOptionAndNoAdviceOfNorn) {
+  Study valkey = StudyByFormula("15000");
+  valkey.setting.valkey = true;
+  valkey.setting.options.simulated["min-sync-replicas"] = "1";
+  valkey.setting.options = OptionsOfValkey(valkey.setting.options);
+  ASSERT_TRUE(FindAdvice(valkey, PlayByFormula));
+  ASSERT_EQ(valkey.advice.size(), 1u);
+  EXPECT_EQ(valkey.advice[0].setting, "cluster-node-timeout 5000");
+  EXPECT_THAT(StudyText(valkey), HasSubstr("only norn has them: min-sync-replicas"));
+}
+
+TEST(Study, ABaselineIsOfOneServerOrOfBoth) {
+  Study valkey = StudyByFormula("7000");
+  valkey.setting.valkey = true;
+  const std::string both = ComparisonJson(valkey, StudyByFormula("5000"));
+  EXPECT_EQ(ReadBaseline(both, "valkey").value().rows[0].worst[0], 7100);
+  EXPECT_EQ(ReadBaseline(both, "norn").value().rows[0].worst[0], 5100);
+  EXPECT_FALSE(ReadBaseline(StudyJson(valkey), "norn").ok());
+}
+
+TEST(Study, ABaselineOfAnEarlierReleaseNeedNotHaveTheReturningHost) {
+  Study study = StudyByFormula("5000");
+  std::string json = StudyJson(study);
+  study.findings[0].question = Question::kReturn;
+  Study earlier = study;
+  JudgeStudy(study, {{}, ReadBaseline(json).value()});
+  EXPECT_FALSE(study.passed());
+  json.replace(json.find("\"server\""), 8, "\"other\"");
+  JudgeStudy(earlier, {{}, ReadBaseline(json).value()});
+  EXPECT_TRUE(earlier.passed());
+}
+
 TEST(Study, ItsJsonIsTheNextBaseline) {
   const Bounds bounds{{}, ReadBaseline(StudyJson(StudyByFormula("5000"))).value()};
   for (const auto& [timeout_ms, passes] :
@@ -162,6 +205,49 @@ TEST(PlayTrial, APartitionCostsTheNodeTimeoutAndWrites) {
   EXPECT_LT(trial.outage_ms, 1000);
   EXPECT_FALSE(trial.unended);
   EXPECT_GT(trial.lost, 0);
+}
+
+Trial PlayModel(Setting setting, Question question, bool valkey) {
+  setting.valkey = valkey;
+  setting.writes_per_second = 25;
+  const Trial trial = PlayTrial(StoryOf(setting, question, 1), WithModels(NornServerFactory()));
+  EXPECT_STREQ(trial.problem.data(), "");
+  return trial;
+}
+
+TEST(ValkeyModel, WaitsForTheNodeTimeoutAndAMajorityOfPrimaries) {
+  Setting setting = SmallSetting(3, "1000");
+  EXPECT_THAT(PlayModel(setting, Question::kKill, true).outage_ms,
+              testing::AllOf(testing::Gt(1000), testing::Lt(2000)));
+  setting.site = SpreadSite(2, 1, 3).value();
+  EXPECT_TRUE(PlayModel(setting, Question::kKill, true).unended);
+}
+
+TEST(ValkeyModel, APrimaryThatReturnsEmptyKeepsItsRole) {
+  Setting setting = SmallSetting(3, "1000");
+  setting.options.simulated["save"] = "";
+  EXPECT_GT(PlayModel(setting, Question::kReturn, true).lost, 0);
+  EXPECT_EQ(PlayModel(setting, Question::kReturn, false).lost, 0);
+}
+
+TEST(ValkeyModel, APrimaryThatLoadsIsNotReplaced) {
+  Setting setting = SmallSetting(3, "1000");
+  setting.options.simulated["appendonly"] = "yes";
+  setting.data.bytes = 3 * setting.data.load_bytes_per_second;
+  EXPECT_NEAR(static_cast<double>(PlayModel(setting, Question::kReturn, true).outage_ms),
+              500 + 3000 + 2000, 200);
+}
+
+TEST(DataModel, AFullSyncTakesItsTimeAndOutlastsTheReplicationTimeout) {
+  Setting setting = SmallSetting(3, "1000");
+  setting.options.simulated.insert({{"save", ""},
+                                    {"min-replicas-to-write", "1"},
+                                    {"repl-timeout", "3"},
+                                    {"repl-ping-replica-period", "1"}});
+  setting.data = {.bytes = 500, .link_bytes_per_second = 100};
+  const Trial trial = PlayModel(setting, Question::kReturn, false);
+  EXPECT_FALSE(trial.unended);
+  EXPECT_GT(trial.outage_ms, 5000);
 }
 
 TEST(PlayTrial, TheOnlyZoneHasNoEnd) {

@@ -20,13 +20,19 @@ class WhatIfCommand {
   int Run(uint64_t first_seed, uint64_t last_seed) const;
 
  private:
+  void AddConditions(CLI::App& verb);
   absl::StatusOr<Site> ReadSite() const;
-  absl::StatusOr<Study> Prepare(uint64_t first_seed, uint64_t last_seed) const;
+  absl::StatusOr<Setting> ReadSetting() const;
+  absl::StatusOr<DataModel> ReadData() const;
+  // One for each server; Valkey's comes first.
+  absl::StatusOr<std::vector<Study>> Prepare(uint64_t first_seed, uint64_t last_seed) const;
   absl::StatusOr<Bounds> ReadBounds(const Study& study) const;
-  absl::Status WriteReport(const Study& study) const;
+  bool WriteRuns(const Study& study, const std::string& folder) const;
+  absl::Status WriteFiles(const std::vector<Study>& studies) const;
 
   std::string config_, nodes_, baseline_, junit_, report_, max_outage_;
-  std::string latency_ = "500us";
+  std::string server_ = "norn", latency_ = "500us";
+  std::string data_size_, bandwidth_, load_speed_;
   std::vector<std::string> settings_, zone_rules_, faults_;
   size_t shards_ = 3, replicas_ = 1, zones_ = 3;
   std::optional<int64_t> max_lost_;

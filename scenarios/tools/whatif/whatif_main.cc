@@ -7,8 +7,10 @@
 #include <cstring>
 #include <filesystem>
 #include <thread>
+#include <tuple>
 #include <utility>
 
+#include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "scenarios/nodes/load_engine.h"
 #include "scenarios/page/run_page.h"
@@ -27,6 +29,8 @@ namespace {
 constexpr uint64_t kStudySeedsMax = 10'000;
 constexpr uint64_t kStudySeedMax = 1'000'000'000;
 constexpr size_t kInputBytesMax = 16 << 20;
+// Clients write all that time, so a run takes as much longer.
+constexpr Duration kFullSyncMax = Duration::Seconds(600);
 
 // "-" is standard input. Reads pipes too, as `--nodes <(redis-cli cluster nodes)` gives one.
 absl::StatusOr<std::string> ReadInput(const std::string& path) {
@@ -99,8 +103,8 @@ PlayTrials InProcesses(uint64_t jobs, std::string what) {
     };
     if (PlaySeeds<Trial>(JobsFor(stories, jobs), play, take)) return trials;
     const Scenario& story = stories[trials.size()];
-    fmt::print(stderr, "norn-sim whatif: that was --faults {0} --seeds {1}..{1}\n", story.name,
-               story.seed);
+    fmt::print(stderr, "norn-sim whatif: that was one of the {2}: --faults {0} --seeds {1}..{1}\n",
+               story.name, story.seed, what);
     return std::nullopt;
   };
 }
@@ -114,8 +118,7 @@ int Refused(const absl::Status& status) {
 
 CLI::App* WhatIfCommand::AddTo(CLI::App& app, std::string& seeds) {
   CLI::App* verb = app.add_subcommand(
-      "whatif",
-      "what six common faults cost your cluster, from its valkey.conf: outage and lost writes");
+      "whatif", "what common faults cost your Valkey or norn cluster: outage and lost writes");
   std::vector<std::string> names;
   std::string footer = "The faults:\n";
   for (const QuestionRow& row : kQuestions) {
@@ -124,6 +127,9 @@ CLI::App* WhatIfCommand::AddTo(CLI::App& app, std::string& seeds) {
   }
   verb->footer(footer +
                "Exit code 1: a bound or the baseline is exceeded, or a run gave no figures.");
+  verb->add_option("--server", server_,
+                   "norn (default); valkey: a model of its failover rules; both: side by side")
+      ->check(CLI::IsMember({"norn", "valkey", "both"}));
   verb->add_option("--config", config_, "a valkey.conf or redis.conf, for all nodes");
   verb->add_option("--set", settings_, "an option on top of it: --set cluster-node-timeout=2000")
       ->allow_extra_args(false);
@@ -148,10 +154,7 @@ CLI::App* WhatIfCommand::AddTo(CLI::App& app, std::string& seeds) {
       ->delimiter(',')
       ->check(CLI::IsMember(names));
   verb->add_option("--seeds", seeds, "FIRST..LAST (default 1..10); 100 or more add p99");
-  verb->add_option("--writes-per-second", writes_per_second_,
-                   "of all clients together (default 200)")
-      ->check(CLI::Range(10, 25'000));
-  verb->add_option("--latency", latency_, "between two hosts, one way (default 500us)");
+  AddConditions(*verb);
   verb->add_option("--max-outage", max_outage_, "fail if the worst outage is longer: 6s, 500ms");
   verb->add_option("--max-lost", max_lost_, "fail if a run loses more acknowledged writes")
       ->check(CLI::Range(0, 1'000'000'000));
@@ -165,10 +168,26 @@ CLI::App* WhatIfCommand::AddTo(CLI::App& app, std::string& seeds) {
   verb->add_option(
       "--report", report_,
       "write index.html into this folder, and each fault's worst run as a page and a scenario");
-  verb->add_flag("--no-advice", no_advice_, "do not try other settings");
+  verb->add_flag("--no-advice", no_advice_, "do not look for better settings");
   verb->add_option("--jobs", jobs_, "worker processes (default: one for each core)")
       ->check(CLI::Range(uint64_t{1}, uint64_t{1024}));
   return verb;
+}
+
+void WhatIfCommand::AddConditions(CLI::App& verb) {
+  verb.add_option("--writes-per-second", writes_per_second_,
+                  "of all clients together (default 200)")
+      ->check(CLI::Range(10, 25'000));
+  verb.add_option("--latency", latency_,
+                  "between two hosts, one way (default 500us, at most 200ms)");
+  CLI::Option* size = verb.add_option(
+      "--data-size", data_size_, "of each shard, as 2gb: restarts and full syncs take that long");
+  verb.add_option("--bandwidth", bandwidth_,
+                  "bytes a second of a full sync (default 125m, which is 1 Gbit/s)")
+      ->needs(size);
+  verb.add_option("--load-speed", load_speed_,
+                  "bytes a second at which a node loads and saves its data (default 100m)")
+      ->needs(size);
 }
 
 absl::StatusOr<Site> WhatIfCommand::ReadSite() const {
@@ -187,11 +206,22 @@ absl::StatusOr<Site> WhatIfCommand::ReadSite() const {
   return site.ok() ? site : InFile(nodes_, site.status());
 }
 
-absl::StatusOr<Study> WhatIfCommand::Prepare(uint64_t first_seed, uint64_t last_seed) const {
-  if (last_seed - first_seed >= kStudySeedsMax || last_seed > kStudySeedMax) {
-    return absl::InvalidArgumentError(
-        fmt::format("--seeds: at most {}, and none above {}", kStudySeedsMax, kStudySeedMax));
+absl::StatusOr<DataModel> WhatIfCommand::ReadData() const {
+  DataModel data;
+  for (const auto& [flag, text, figure] :
+       {std::tuple("--data-size", &data_size_, &data.bytes),
+        std::tuple("--bandwidth", &bandwidth_, &data.link_bytes_per_second),
+        std::tuple("--load-speed", &load_speed_, &data.load_bytes_per_second)}) {
+    if (text->empty() || (*figure = ParseMemory(*text).value_or(0)) > 0) continue;
+    return absl::InvalidArgumentError(fmt::format("{} takes bytes, more than 0, as 500mb", flag));
   }
+  if (data.full_sync_time() <= kFullSyncMax) return data;
+  return absl::InvalidArgumentError(
+      fmt::format("--data-size: a full sync would take {:.0f} s; at most {:.0f} s are simulated",
+                  data.full_sync_time().seconds(), kFullSyncMax.seconds()));
+}
+
+absl::StatusOr<Setting> WhatIfCommand::ReadSetting() const {
   absl::StatusOr<Site> site = ReadSite();
   if (!site.ok()) return site.status();
   std::vector<std::string> notes;
@@ -199,23 +229,43 @@ absl::StatusOr<Study> WhatIfCommand::Prepare(uint64_t first_seed, uint64_t last_
       ReadSiteOptions(config_, settings_, FilesBeside(config_, notes));
   if (!options.ok()) return options.status();
   options->notes.insert(options->notes.end(), notes.begin(), notes.end());
-  Study study{
-      {*std::move(site), *std::move(options), writes_per_second_}, first_seed, last_seed, {}, {}};
-  if (!ParseDuration(latency_, &study.setting.latency_ns) ||
-      study.setting.latency_ns > Duration::Millis(200).ns) {
+  const absl::StatusOr<DataModel> data = ReadData();
+  if (!data.ok()) return data.status();
+  Setting setting{*std::move(site), *std::move(options), writes_per_second_};
+  setting.data = *data;
+  if (!ParseDuration(latency_, &setting.latency_ns) ||
+      setting.latency_ns > Duration::Millis(200).ns) {
     return absl::InvalidArgumentError("--latency takes a time up to 200ms, as 500us or 2ms");
   }
-  for (const QuestionRow& row : kQuestions) {
-    if (!faults_.empty() && std::ranges::find(faults_, row.name) == faults_.end()) continue;
-    Finding& finding = study.findings.emplace_back(Finding{.question = row.question});
-    if (row.question != Question::kUpgrade) continue;
-    finding.not_asked =
-        MessageOf(CheckNodeOption(std::string(kReleaseOption), std::string(kLastRelease)));
-    // What was asked for by name is not passed over.
-    if (!faults_.empty() && !finding.not_asked.empty())
-      return absl::NotFoundError(finding.not_asked);
+  return setting;
+}
+
+absl::StatusOr<std::vector<Study>> WhatIfCommand::Prepare(uint64_t first_seed,
+                                                          uint64_t last_seed) const {
+  if (last_seed - first_seed >= kStudySeedsMax || last_seed > kStudySeedMax) {
+    return absl::InvalidArgumentError(
+        fmt::format("--seeds: at most {}, and none above {}", kStudySeedsMax, kStudySeedMax));
   }
-  return study;
+  const absl::StatusOr<Setting> setting = ReadSetting();
+  if (!setting.ok()) return setting.status();
+  std::vector<Study> studies;
+  for (const bool valkey : {true, false}) {
+    if (server_ == (valkey ? "norn" : "valkey")) continue;
+    Study& study = studies.emplace_back(Study{*setting, first_seed, last_seed, {}, {}});
+    study.setting.valkey = valkey;
+    if (valkey) study.setting.options = OptionsOfValkey(setting->options);
+    for (const QuestionRow& row : kQuestions) {
+      if (!faults_.empty() && std::ranges::find(faults_, row.name) == faults_.end()) continue;
+      Finding& finding = study.findings.emplace_back(Finding{.question = row.question});
+      if (row.question != Question::kUpgrade || valkey) continue;
+      finding.not_asked =
+          MessageOf(CheckNodeOption(std::string(kReleaseOption), std::string(kLastRelease)));
+      // What was asked for by name is not passed over.
+      if (!faults_.empty() && !finding.not_asked.empty())
+        return absl::NotFoundError(finding.not_asked);
+    }
+  }
+  return studies;
 }
 
 absl::StatusOr<Bounds> WhatIfCommand::ReadBounds(const Study& study) const {
@@ -228,7 +278,8 @@ absl::StatusOr<Bounds> WhatIfCommand::ReadBounds(const Study& study) const {
   }
   if (baseline_.empty()) return bounds;
   const absl::StatusOr<std::string> bytes = ReadInput(baseline_);
-  const absl::StatusOr<Baseline> read = bytes.ok() ? ReadBaseline(*bytes) : bytes.status();
+  const absl::StatusOr<Baseline> read =
+      bytes.ok() ? ReadBaseline(*bytes, study.setting.server()) : bytes.status();
   if (!read.ok()) return InFile(baseline_, read.status());
   if (read->first_seed != study.first_seed || read->last_seed != study.last_seed ||
       read->writes_per_second != writes_per_second_) {
@@ -240,10 +291,12 @@ absl::StatusOr<Bounds> WhatIfCommand::ReadBounds(const Study& study) const {
   return bounds;
 }
 
-absl::Status WhatIfCommand::WriteReport(const Study& study) const {
-  const auto write = [this](const std::string& name, const std::string& text) {
-    return WriteWhole((std::filesystem::path(report_) / name).string(), text);
+bool WhatIfCommand::WriteRuns(const Study& study, const std::string& folder) const {
+  const auto write = [&folder](const std::string& name, const std::string& text) {
+    return WriteWhole((std::filesystem::path(folder) / name).string(), text);
   };
+  std::error_code ignored;
+  std::filesystem::create_directories(folder, ignored);
   std::vector<Scenario> stories;
   for (const Finding& finding : study.findings) {
     if (!finding.trials.empty())
@@ -255,39 +308,59 @@ absl::Status WhatIfCommand::WriteReport(const Study& study) const {
     const auto seed = static_cast<uint64_t>(story.seed);
     return write(file, ScenarioText(story, study.setting.site.Nodes().size())) &&
            (!HasPages() ||
-            !WritePage(story, report_, "norn-sim run " + file, seed, std::nullopt).empty());
+            !WritePage(story, folder, "norn-sim run " + file, seed, std::nullopt).empty());
   };
   bool written = write("index.html", StudyPage(study, HasPages()));
   const auto take = [&written](uint64_t, bool done) { return written = done; };
   if (written && !stories.empty() && !PlaySeeds<bool>(JobsFor(stories, jobs_), write_run, take))
     written = false;
+  return written;
+}
+
+absl::Status WhatIfCommand::WriteFiles(const std::vector<Study>& studies) const {
+  if (!junit_.empty() && !WriteWhole(junit_, StudyJunit(studies)))
+    return absl::UnavailableError(junit_ + ": cannot be written");
+  if (report_.empty()) return absl::OkStatus();
+  const std::filesystem::path folder = report_;
+  const std::string index = (folder / "index.html").string();
+  const bool written = studies.size() == 1
+                           ? WriteRuns(studies[0], report_)
+                           : WriteRuns(studies[0], (folder / "valkey").string()) &&
+                                 WriteRuns(studies[1], (folder / "norn").string()) &&
+                                 WriteWhole(index, ComparisonPage(studies[0], studies[1]));
   if (!written) return absl::UnavailableError(report_ + ": cannot be written");
-  fmt::print(stderr, "  all: {}\n", (std::filesystem::path(report_) / "index.html").string());
+  fmt::print(stderr, "  all: {}\n", index);
   return absl::OkStatus();
 }
 
 int WhatIfCommand::Run(uint64_t first_seed, uint64_t last_seed) const {
-  absl::StatusOr<Study> study = Prepare(first_seed, last_seed);
-  if (!study.ok()) return Refused(study.status());
-  const absl::StatusOr<Bounds> bounds = ReadBounds(*study);
-  if (!bounds.ok()) return Refused(bounds.status());
+  absl::StatusOr<std::vector<Study>> studies = Prepare(first_seed, last_seed);
+  if (!studies.ok()) return Refused(studies.status());
+  std::vector<Bounds> bounds;
+  for (const Study& study : *studies) {
+    const absl::StatusOr<Bounds> read = ReadBounds(study);
+    if (!read.ok()) return Refused(read.status());
+    bounds.push_back(*read);
+  }
   std::error_code error;
   if (!report_.empty()) std::filesystem::create_directories(report_, error);
   if (error) return Refused(absl::UnavailableError(report_ + ": " + error.message()));
-  if (!FindFigures(*study, InProcesses(jobs_, "runs"))) return 1;
-  if (!no_advice_ && !FindAdvice(*study, InProcesses(jobs_, "runs with other settings"))) return 1;
-  JudgeStudy(*study, *bounds);
-  fmt::print(json_ ? stderr : stdout, "{}", StudyText(*study));
-  if (json_) fmt::print("{}", StudyJson(*study));
+  for (size_t i = 0; i < studies->size(); ++i) {
+    Study& study = (*studies)[i];
+    const std::string runs = study.setting.valkey ? "runs of Valkey" : "runs";
+    const PlayTrials again = InProcesses(jobs_, runs + " with other settings");
+    if (!FindFigures(study, InProcesses(jobs_, runs))) return 1;
+    if ((!no_advice_ && !FindAdvice(study, again)) || !FindCauses(study, bounds[i], again))
+      return 1;
+    JudgeStudy(study, bounds[i]);
+  }
+  const Study &first = studies->front(), &last = studies->back();
+  const bool both = studies->size() == 2;
+  fmt::print(json_ ? stderr : stdout, "{}", both ? ComparisonText(first, last) : StudyText(first));
+  if (json_) fmt::print("{}", both ? ComparisonJson(first, last) : StudyJson(first));
   std::fflush(stdout);
-  if (!junit_.empty() && !WriteWhole(junit_, StudyJunit(*study))) {
-    return Refused(absl::UnavailableError(junit_ + ": cannot be written"));
-  }
-  if (const absl::Status status = report_.empty() ? absl::OkStatus() : WriteReport(*study);
-      !status.ok()) {
-    return Refused(status);
-  }
-  return study->passed() ? 0 : 1;
+  if (const absl::Status status = WriteFiles(*studies); !status.ok()) return Refused(status);
+  return first.passed() && last.passed() ? 0 : 1;
 }
 
 }  // namespace norn::scenarios
