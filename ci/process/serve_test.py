@@ -4,6 +4,8 @@
 import json
 import logging
 import os
+import re
+import shlex
 import signal
 import socket
 import subprocess
@@ -161,9 +163,35 @@ class Serve(unittest.TestCase):
                                 PYTHONPATH=PLUGIN, PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
 
     def test_example_for_pytest_catches_the_double_charge_and_no_more(self) -> None:
-        said = self.run_pytest("--runxfail", code=1)
+        said = self.run_pytest("--runxfail", "test_checkout.py", "test_payment.py", code=1)
         self.assertIn("AssertionError: ran 2 times: DECRBY {7}:balance 300", said)
         self.assertIn("1 failed, 4 passed", said)
+
+    def test_the_sweep_finds_the_bugs_of_the_lock_and_of_rq_and_its_lines_repeat_them(self) -> None:
+        said = self.run_pytest("--norn-sweep", "test_lock.py", "test_queue.py", code=1)
+        lock = re.search(r"FAILS at command 1, the reply is dropped: SET invoice:7 .* NX.*\n.*assert False\n  repeat: pytest (.*)", said)
+        queue = re.search(r"the reply is dropped: LPOP rq:queue:default\n.*the job is in no queue\n  repeat: pytest (.*)", said)
+        assert lock and queue, said
+        self.assertNotIn("the request is dropped: SET", said)
+        self.assertIn("1 failed", self.run_pytest(*shlex.split(lock[1]), code=1))
+        self.assertIn("the job is in no queue", self.run_pytest(*shlex.split(queue[1]), code=1))
+
+    def test_serve_sweeps_any_program(self) -> None:
+        def sweep(command: str, code: int) -> str:
+            program = f'cli() {{ redis-cli -e -p $NORN_PORT "$@" || redis-cli -e -p $NORN_PORT "$@"; }}; cli {command}; test "$(cli get n)" = 1'
+            return self.run_example(NORN_SIM, "serve", "--port", "0", "--as", "single", "--sweep", "--run", program, code=code)
+
+        self.assertIn("2 commands, 8 runs with a fault: 0 failed", sweep("set n 1", 0))
+        said = sweep("incr n", 1)
+        self.assertEqual(re.findall("FAILS at (.*)", said),
+                         ["command 1, the reply is dropped: incr n", "command 1, the primary fails just after: incr n"])
+        self.assertIn("2", self.run_example(NORN_SIM, *shlex.split(re.findall("repeat: norn-sim (.*)", said)[0]), code=1).split())
+
+    def test_in_stepped_time_a_blocked_client_waits_in_real_time(self) -> None:
+        with Wire((HOST, self.start("--stepped", "--as", "single")["ports"][0]), LIMIT_S) as wire:
+            begun = time.monotonic()
+            self.assertIsNone(wire.run("BLPOP", "jobs", "0.5"))
+            self.assertGreater(time.monotonic() - begun, 0.4)
 
     def test_plugin_gives_each_kind_and_fails_a_test_whose_trap_never_fired(self) -> None:
         with tempfile.TemporaryDirectory() as folder:

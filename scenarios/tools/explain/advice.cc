@@ -6,6 +6,7 @@
 #include <cctype>
 
 #include "scenarios/tools/explain/sentences.h"
+#include "scenarios/tools/processes/shell_word.h"
 
 namespace norn::scenarios {
 namespace {
@@ -163,16 +164,6 @@ class Adviser {
 };
 
 }  // namespace
-
-std::string ShellWord(std::string_view text) {
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 || std::string_view(".-_:").find(c) != std::string_view::npos;
-  };
-  if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
-  std::string word = "'";
-  for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
-  return word + "'";
-}
 
 std::string CommandFor(const Incident& incident, size_t node, std::string_view command) {
   const std::string address = node == Incident::kNoNode ? "" : incident.nodes[node].address;

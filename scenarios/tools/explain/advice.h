@@ -14,8 +14,6 @@ namespace norn::scenarios {
 
 // Returns "redis-cli -h 192.0.2.1 -p 6379 CLUSTER NODES", with as much of the node's address as is known.
 std::string CommandFor(const Incident& incident, size_t node, std::string_view command);
-// Returns text of a log as one argument for a shell.
-std::string ShellWord(std::string_view text);
 
 // For a failover that has not ended.
 std::vector<Step> AdviceOf(const Incident& incident, const Failover& failover);

@@ -19,6 +19,7 @@
 #include "scenarios/tools/explain/advice.h"
 #include "scenarios/tools/explain/episodes.h"
 #include "scenarios/tools/explain/sentences.h"
+#include "scenarios/tools/processes/shell_word.h"
 
 namespace norn::scenarios {
 namespace {

@@ -16,6 +16,7 @@
 #include "scenarios/nodes/logged_in.h"
 #include "scenarios/page/json_text.h"
 #include "scenarios/spec/scenario_file.h"
+#include "scenarios/tools/serve/command_faults.h"
 
 namespace norn::scenarios {
 
@@ -52,13 +53,17 @@ const OrderRow* Find(std::string_view verb) {
 }
 
 // Why a test has failed, or has shown nothing.
-OrderWords FailuresOfTest(const WriteBook::Fates& fates, uint64_t unknown_max, const Relay& relay) {
+OrderWords FailuresOfTest(const WriteBook::Fates& fates, uint64_t unknown_max, bool strict,
+                          const Relay& relay) {
   constexpr size_t kListedMax = 10;
   OrderWords wrong;
   for (const WriteBook::Entry& write : fates.lost)
     wrong.push_back("acknowledged, and lost: " + write.command);
   for (const WriteBook::Entry& write : fates.twice)
     wrong.push_back(fmt::format("ran {} times: {}", write.times, write.command));
+  for (const WriteBook::Entry& write : fates.unanswered) {
+    if (strict) wrong.push_back("took effect without a reply: " + write.command);
+  }
   if (const size_t count = wrong.size(); count > kListedMax) {
     wrong.resize(kListedMax);
     wrong.push_back(fmt::format("{} more, which `writes` lists", count - kListedMax));
@@ -96,9 +101,11 @@ std::span<const OrderRow> OrderRow::All() {
       {"speed", "FACTOR", "time passes that much faster than outside", &Orders::Speed},
       {"wait", "settled [SPAN]", "until all slots are served, all nodes agree and replicas have the data (30s)", &Orders::Wait, true},
       {"on", "COMMAND [KEYS] ACTION [ORDER] [then ORDER]...", "a trap for the next command of that name (or: write, any) with a key that matches", &Orders::SetTrap},
+      {"commands", "", "those that clients have sent, as JSON; a sweep numbers them from 1", &Orders::ListCommands, true},
+      {"fault", "NUMBER:KIND", "a trap for the command of that number: drop-reply, drop-request, kill-before, kill-after", &Orders::SetFault},
       {"traps", "", "those that still wait, and their orders that failed, as JSON", &Orders::ListTraps, true},
-      {"writes", "", "acknowledged writes that are lost, and writes that ran twice, as JSON", &Orders::ListWrites, true},
-      {"check", "[unknown COUNT]", "heals, waits, and is an error if a write is lost, ran twice or has an unknown fate, if none was acknowledged, or a trap never fired", &Orders::CheckWrites},
+      {"writes", "", "acknowledged writes that are lost, writes that ran twice or had no reply, as JSON", &Orders::ListWrites, true},
+      {"check", "[strict] [unknown COUNT]", "heals, waits, and is an error if a write is lost, ran twice or has an unknown fate, if none was acknowledged, or a trap never fired; strict: also if one took effect without a reply", &Orders::CheckWrites},
       {"forget", "", "all traps and writes so far", &Orders::Forget},
       {"report", "", "what happened, and when", &Orders::Report, true},
       {"page", "", "the same drawn, in HTML", &Orders::Page, true},
@@ -471,6 +478,18 @@ OrderPending Orders::SetTrap(const Call& call) {
   return Done();
 }
 
+OrderPending Orders::SetFault(const Call& call) {
+  absl::StatusOr<Trap> trap =
+      TrapAt(call.all.size() == 1 ? call.all[0] : "", cluster_.has_replicas());
+  error_ = MessageOf(trap.status());
+  if (trap.ok()) cluster_.relay().Set(*std::move(trap));
+  return Done();
+}
+
+OrderPending Orders::ListCommands(const Call& /*call*/) {
+  return Now({true, JsonArray(cluster_.relay().commands()).text()});
+}
+
 OrderPending Orders::ListTraps(const Call& /*call*/) {
   const JsonText json = JsonObject({{"waiting", JsonArray(cluster_.relay().traps(), &Trap::said)},
                                     {"failed", JsonArray(cluster_.relay().failed_orders())}});
@@ -483,7 +502,8 @@ OrderPending Orders::ListWrites(const Call& /*call*/) {
         {{"command", entry.command}, {"at_s", JsonFixed(entry.at_s, 3)}, {"times", entry.times}});
   };
   const WriteBook::Fates fates = cluster_.writes().Judge();
-  const JsonText json = JsonObject({{"acknowledged", fates.acknowledged},
+  const JsonText json = JsonObject({{"unanswered", JsonArray(fates.unanswered, entry_json)},
+                                    {"acknowledged", fates.acknowledged},
                                     {"unknown", fates.unknown},
                                     {"lost", JsonArray(fates.lost, entry_json)},
                                     {"twice", JsonArray(fates.twice, entry_json)}});
@@ -492,17 +512,20 @@ OrderPending Orders::ListWrites(const Call& /*call*/) {
 
 OrderPending Orders::CheckWrites(const Call& call) {
   std::optional<uint64_t> unknown_max = 0;
-  if (!call.all.empty()) {
-    const bool named = call.all.size() == 2 && Lower(call.all[0]) == "unknown";
-    unknown_max = named ? ParseUint64(call.all[1]) : std::nullopt;
+  Words words = call.all;
+  const bool strict =
+      std::erase_if(words, [](const auto& word) { return WordIs(word, "strict"); }) > 0;
+  if (!words.empty()) {
+    const bool named = words.size() == 2 && Lower(words[0]) == "unknown";
+    unknown_max = named ? ParseUint64(words[1]) : std::nullopt;
   }
-  if (!unknown_max) return Fail("write: check, or check unknown 3");
+  if (!unknown_max) return Fail("write: check, check strict, or check unknown 3");
   Heal({});
   const OrderPending settled = Wait({{"settled"}, std::nullopt, {}});
-  return [this, settled, most = *unknown_max]() -> std::optional<OrderAnswer> {
+  return [this, settled, strict, most = *unknown_max]() -> std::optional<OrderAnswer> {
     std::optional<OrderAnswer> answer = settled();
     if (!answer || !answer->ok) return answer;
-    const Words wrong = FailuresOfTest(cluster_.writes().Judge(), most, cluster_.relay());
+    const Words wrong = FailuresOfTest(cluster_.writes().Judge(), most, strict, cluster_.relay());
     if (wrong.empty()) return answer;
     return OrderAnswer{false, fmt::format("{}", fmt::join(wrong, "; "))};
   };

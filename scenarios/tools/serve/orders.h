@@ -55,6 +55,8 @@ class Orders {
   OrderPending Speed(const Call& call);
   OrderPending Wait(const Call& call);
   OrderPending SetTrap(const Call& call);
+  OrderPending SetFault(const Call& call);
+  OrderPending ListCommands(const Call& call);
   OrderPending ListTraps(const Call& call);
   OrderPending ListWrites(const Call& call);
   OrderPending CheckWrites(const Call& call);

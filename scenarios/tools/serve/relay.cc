@@ -86,8 +86,8 @@ void Relay::Pump() {
   pumping_ = false;
 }
 
-bool Relay::Admit() {
-  bool waits = world_.now() < rest_until_;
+Relay::Wait Relay::Admit() {
+  Wait wait = world_.now() < rest_until_ ? Wait::kNodes : Wait::kNothing;
   for (const auto& [tag, line] : lines_) {
     const auto is_idle = [&line = *line] { return line.asked_.empty() && !line.sprung_; };
     while (is_idle() && MoveRequest(*line)) {
@@ -95,9 +95,12 @@ bool Relay::Admit() {
     // The node hears of it when time moves again.
     if (is_idle() && line->ended_ && line->far_ == Tunnel::Far::kOpen) Cut(*line);
     const bool expects = !line->asked_.empty() || line->unpaired_;
-    waits |= line->sprung_ || (expects && world_.now() < line->patient_until_);
+    if (!line->sprung_ && !(expects && world_.now() < line->patient_until_)) continue;
+    const bool blocked =
+        !line->sprung_ && !line->asked_.empty() && line->asked_.front().request.blocks;
+    wait = std::max(wait, blocked ? Wait::kOtherClients : Wait::kNodes);
   }
-  return waits;
+  return wait;
 }
 
 void Relay::Move(Line& line) {
@@ -148,7 +151,12 @@ bool Relay::MoveRequest(Line& line) {
   line.wants_more_ = batch.commands.empty();
   if (line.wants_more_) return false;
   Request request = line.reader_.Read(batch.words);
-  std::optional<Trap> trap = TakeTrap(line, request, false);
+  if (!request.queued && !request.sets_up && !request.ends_pairing &&
+      commands_.size() < kCommandsMax) {
+    commands_.push_back(request.shown);
+    request.number = commands_.size();
+  }
+  std::optional<Trap> trap = TakeTrap(line, request, "");
   if (!trap) {
     Ask(line, std::move(request), bytes);
     return true;
@@ -192,8 +200,7 @@ bool Relay::MoveReply(Line& line) {
   }
   const Line::Asked asked = std::move(line.asked_.front());
   line.asked_.pop_front();
-  std::optional<Trap> trap =
-      reply.starts_with('-') ? std::nullopt : TakeTrap(line, asked.request, true);
+  std::optional<Trap> trap = TakeTrap(line, asked.request, reply);
   const size_t bytes =
       trap && trap->cuts() ? std::min(trap->bytes, reply.size() - 1) : reply.size();
   Answer(line, asked, reply, bytes);
@@ -215,7 +222,11 @@ void Relay::Answer(Line& line, const Line::Asked& asked, std::string_view reply,
   const std::string_view code = CodeOfReply(reply);
   const bool heard = bytes == reply.size() && !line.gone_ && !line.ended_;
   const End of_error = code == "UNCOMMITTED" ? End::kUnanswered : End::kRefused;
-  book_.Ended(asked.write, !code.empty() ? of_error : heard ? End::kAcknowledged : End::kReplyLost);
+  book_.Ended(asked.write,
+              !code.empty() ? of_error
+              : heard       ? End::kAcknowledged
+                            : End::kReplyLost,
+              reply);
   if (asked.request.empties) book_.LookAtAll();
   if (IsRefusalCode(code) || code == "UNCOMMITTED") rest_until_ = world_.now() + kRefusalCosts;
 }
@@ -247,9 +258,11 @@ void Relay::MoveEnds(Line& line) {
 
 // ---- traps ----
 
-std::optional<Trap> Relay::TakeTrap(const Line& line, const Request& request, bool of_reply) {
+std::optional<Trap> Relay::TakeTrap(const Line& line, const Request& request,
+                                    std::string_view reply) {
   const auto found = std::ranges::find_if(traps_, [&](const Trap& one) {
-    return one.waits_for_reply() == of_reply && one.Matches(request);
+    if (reply.starts_with('-') && one.number == 0) return false;
+    return one.waits_for_reply() == !reply.empty() && one.Matches(request);
   });
   if (found == traps_.end()) return std::nullopt;
   Trap trap = std::move(*found);

@@ -107,8 +107,14 @@ class Relay {
   // ---- for the world ----
   // Moves what can be moved. Before time passes, and whenever the tunnels have news.
   void Pump();
-  // In stepped time: passes on the next command of each connection that has none under way. Tells whether a client waits.
-  bool Admit();
+  // In stepped time: passes on the next command of each connection that has none under way. Tells what clients wait for.
+  enum class Wait : uint8_t { kNothing, kOtherClients, kNodes };
+  Wait Admit();
+
+  // ---- for a sweep ----
+  static constexpr size_t kCommandsMax = 10'000;
+  // The first so many that clients have sent, without those that set up a connection. A transaction is one.
+  const std::vector<std::string>& commands() const { return commands_; }
 
   // ---- traps ----
   void Set(Trap trap) { traps_.push_back(std::move(trap)); }
@@ -128,7 +134,8 @@ class Relay {
   void MoveEnds(Line& line);
   void Deliver(Line& line, std::string_view bytes);
   void Cut(Line& line);
-  std::optional<Trap> TakeTrap(const Line& line, const Request& request, bool of_reply);
+  // `reply`: "" while the request is yet to be sent.
+  std::optional<Trap> TakeTrap(const Line& line, const Request& request, std::string_view reply);
   bool CarryOut(Line& line);
 
   sim::World& world_;
@@ -139,6 +146,7 @@ class Relay {
   std::map<uint64_t, std::shared_ptr<Line>> lines_;  // by tag
   std::set<uint64_t> stirred_;                       // something may move
   std::set<uint64_t> news_;
+  std::vector<std::string> commands_;
   std::vector<Trap> traps_;
   std::vector<std::string> failed_orders_;
   Instant rest_until_{0};

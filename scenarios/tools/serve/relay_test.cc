@@ -126,6 +126,67 @@ TEST(CheckOrder, ARepetitionThatChangesNothingAcknowledgesTheWrite) {
   EXPECT_EQ(room.Order("check"), "acknowledged, and lost: SET a 1");
 }
 
+TEST(Stepped, ForABlockedClientTimePassesOnlyAsFarAsAllowed) {
+  SteppedRoom room(Offer::kSingle);
+  ServedCluster& cluster = room.cluster();
+  const Instant allowed = cluster.now() + Duration::Millis(300);
+  const std::shared_ptr<Line> waiter = cluster.Connect(0, 99);
+  cluster.relay().Send(*waiter, "BLPOP q 5\r\n");
+  while (cluster.Step(false, allowed)) {
+  }
+  EXPECT_EQ(cluster.now(), allowed);
+  EXPECT_EQ(room.Ask(0, "RPUSH q job\r\n"), ":1\r\n");
+  EXPECT_THAT(std::string(waiter->received()), HasSubstr("job"));
+}
+
+TEST(CheckOrder, AScriptIsOneWriteByItsTextAndByItsHash) {
+  SteppedRoom room(Offer::kSingle);
+  const std::string script = "\"return redis.call('INCR', KEYS[1])\"";
+  const std::string hash = room.Ask(0, "SCRIPT LOAD " + script + "\r\n").substr(5, 40);
+  room.Order("on write drop-reply");
+  EXPECT_EQ(room.Ask(0, "EVALSHA " + hash + " 1 a\r\n"), "<closed>");
+  EXPECT_EQ(room.Ask(0, "eval " + script + " 1 a\r\n"), ":2\r\n");
+  EXPECT_THAT(room.Order("check"), StartsWith("ran 2 times: EVALSHA"));
+}
+
+TEST(CheckOrder, StrictFailsUnlessARepetitionGotTheSameReply) {
+  SteppedRoom room(Offer::kSingle);
+  room.Ask(0, "RPUSH q job\r\n");
+  room.Order("on set drop-reply");
+  EXPECT_EQ(room.Ask(0, "SET a 1\r\n"), "<closed>");
+  EXPECT_EQ(room.Order("check strict"), "took effect without a reply: SET a 1");
+  EXPECT_EQ(room.Ask(0, "SET a 1\r\n"), "+OK\r\n");
+  EXPECT_EQ(room.Order("check strict"), "OK");
+  room.Order("on lpop drop-reply");
+  EXPECT_EQ(room.Ask(0, "LPOP q\r\n"), "<closed>");
+  EXPECT_EQ(room.Ask(0, "LPOP q\r\n"), "$-1\r\n");
+  EXPECT_EQ(room.Order("check"), "OK");
+  EXPECT_EQ(room.Order("check strict unknown 1"), "took effect without a reply: LPOP q");
+}
+
+TEST(Sweep, CommandsAreNumberedWithoutThoseThatSetUp) {
+  SteppedRoom room(Offer::kSingle);
+  room.Ask(0, "PING\r\nGET a\r\nMULTI\r\nINCR a\r\nINCR b\r\nEXEC\r\nCLIENT ID\r\nDEL a\r\n");
+  EXPECT_EQ(room.Order("commands"), R"(["GET a","EXEC of INCR a; INCR b","DEL a"])");
+  for (const char* wrong : {"fault", "fault 0:drop-reply", "fault 3", "fault 3:explode"})
+    EXPECT_THAT(room.Order(wrong), StartsWith("a fault is the number"));
+}
+
+TEST(Sweep, EachFaultStrikesItsCommand) {
+  for (const auto& [fault, runs] : {std::pair("drop-reply", true),
+                                    {"drop-request", false},
+                                    {"kill-before", false},
+                                    {"kill-after", true}}) {
+    SteppedRoom room;
+    room.Order(std::string("fault 2:") + fault);
+    EXPECT_EQ(room.Ask(0, "INCR a\r\n"), ":1\r\n");
+    EXPECT_EQ(room.Ask(0, "INCR a\r\n"), "<closed>") << fault;
+    EXPECT_EQ(room.primary() != 0, fault[0] == 'k') << fault;
+    EXPECT_EQ(room.AskPrimary("INCR a\r\n"), runs ? ":3\r\n" : ":2\r\n") << fault;
+    EXPECT_EQ(room.Order("traps"), R"({"waiting":[],"failed":[]})");
+  }
+}
+
 TEST(Traps, ARepeatedWriteWhoseReplyWasDroppedRanTwice) {
   SteppedRoom room;
   EXPECT_EQ(

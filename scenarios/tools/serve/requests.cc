@@ -1,10 +1,13 @@
 #include "scenarios/tools/serve/requests.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/base/sha1.h"
 #include "engine/base/words.h"
 #include "engine/command/table.h"
 
@@ -43,19 +46,44 @@ std::string ShownWord(std::string_view word) {
   return head.size() < word.size() ? shown + "..." : shown;
 }
 
+// Appends the words to `text`, as far as there is room.
+void Show(std::span<const std::string_view> words, std::string& text) {
+  std::string_view separator = text.empty() ? "" : "; ";
+  for (const std::string_view word : words) {
+    if (text.size() > kShownTextBytes) return;
+    text += std::string(std::exchange(separator, " ")) + ShownWord(word);
+    if (text.size() > kShownTextBytes) text += " ...";
+  }
+}
+
+bool SetsUp(std::string_view name) {
+  constexpr std::string_view kNames[] = {"asking",   "auth",      "client", "cluster", "command",
+                                         "hello",    "info",      "multi",  "ping",    "quit",
+                                         "readonly", "readwrite", "role",   "select",  "sentinel"};
+  return std::ranges::count(kNames, name) > 0;
+}
+
+// A client may repeat EVALSHA as EVAL, and the reverse: both have the hash of EVALSHA.
+uint64_t HashOfWrite(std::span<const std::string_view> words, const std::string& name,
+                     uint64_t hash) {
+  const auto add = [&hash](std::string_view word) {
+    hash = hash * 1'000'003 + std::hash<std::string_view>()(word);
+  };
+  const bool script = (name == "eval" || name == "evalsha") && words.size() > 1;
+  add(script ? "evalsha" : name);
+  if (script)
+    add(name == "eval" ? fmt::format("{:02x}", fmt::join(Sha1(words[1]), "")) : Lower(words[1]));
+  for (const std::string_view word : words.subspan(script ? 2 : 1)) add(word);
+  return hash;
+}
+
 }  // namespace
 
 void RequestReader::AddWrite(std::span<const std::string_view> words,
                              const Request::Command& command, Request& request) const {
   for (const std::string& key : command.keys) request.written.emplace_back(db_, key);
-  std::string_view separator = request.text.empty() ? "" : "; ";
-  request.hash = request.hash * 31 + static_cast<uint64_t>(db_);
-  for (const std::string_view word : words) {
-    request.hash = request.hash * 1'000'003 + std::hash<std::string_view>()(word);
-    if (request.text.size() > kShownTextBytes) continue;
-    request.text += std::string(std::exchange(separator, " ")) + ShownWord(word);
-    if (request.text.size() > kShownTextBytes) request.text += " ...";
-  }
+  request.hash = HashOfWrite(words, command.name, request.hash * 31 + static_cast<uint64_t>(db_));
+  Show(words, request.text);
 }
 
 Request RequestReader::Read(std::span<const std::string_view> words) {
@@ -77,6 +105,13 @@ Request RequestReader::Read(std::span<const std::string_view> words) {
   if (request.queued) transaction_->commands.push_back(command);
   if (is(kOpensMulti) && !transaction_) transaction_.emplace();
   request.ends_pairing = EndsPairing(words, spec);
+  request.blocks = is(kBlocking) && !request.queued;
+  request.sets_up = SetsUp(command.name);
+  if (is(kRunsMulti) && request.writes()) {
+    request.shown = "EXEC of " + request.text;
+  } else {
+    Show(words, request.shown);
+  }
   request.commands.push_back(std::move(command));
   std::ranges::sort(request.written);
   request.written.erase(std::unique(request.written.begin(), request.written.end()),

@@ -25,6 +25,11 @@ struct Request {
   bool ends_pairing =
       false;             // from here on a command may have no reply, or many: SUBSCRIBE, MONITOR
   bool empties = false;  // FLUSHALL and its kin
+  bool blocks = false;   // it may wait for another client: BLPOP
+  bool sets_up =
+      false;  // it concerns the connection or the cluster's layout, and no data: HELLO, CLUSTER SLOTS
+  std::string shown;    // shortened; of a transaction that writes, its writes
+  uint64_t number = 0;  // among the commands that Relay lists; 0: it is none of them
   // Of what runs now and writes.
   std::vector<WriteBook::KeyName> written;
   std::string text;  // shortened

@@ -24,6 +24,20 @@ class ServeCommand {
   int Run(const Load& load);
 
  private:
+  // What came of serving once.
+  struct Outcome {
+    int code = 0;  // the exit code, traps aside
+    bool timed_out = false;
+    std::vector<std::string> commands = {};    // Relay::commands
+    std::vector<std::string> idle_traps = {};  // Relay::TrapFailures
+  };
+
+  void AddSweep(CLI::App& serve);
+  // `fault`: as "3:drop-reply", or "". `repeats`: it is a run of a sweep after the first, which is silent and has a time limit.
+  Outcome Serve(const std::string& fault, bool repeats);
+  int Sweep();
+  // The command line that repeats one run of the sweep.
+  std::string RepeatLine(const std::string& fault) const;
   bool Settle(const Load& load);
   // "": done; else what is wrong.
   std::string SettleForm();
@@ -38,7 +52,10 @@ class ServeCommand {
   std::optional<int64_t> shards_, replicas_, zones_, timeout_ms_;
   std::optional<uint64_t> seed_;
   std::vector<std::string> options_;
-  std::string program_;
+  std::string program_, fault_;
+  bool sweep_ = false;
+  int64_t sweep_timeout_s_ = 30;
+  const CLI::App* verb_ = nullptr;
   std::string offer_ = "cluster";
   ServedForm form_;
   double speed_ = 1;

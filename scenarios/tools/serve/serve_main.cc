@@ -1,3 +1,4 @@
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <spawn.h>
 #include <sys/wait.h>
@@ -15,10 +16,13 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "scenarios/nodes/load_engine.h"
 #include "scenarios/page/json_text.h"
 #include "scenarios/spec/story_options.h"
+#include "scenarios/tools/processes/shell_word.h"
+#include "scenarios/tools/serve/command_faults.h"
 #include "scenarios/tools/serve/doors.h"
 #include "scenarios/tools/serve/pace.h"
 #include "scenarios/tools/serve/serve_command.h"
@@ -36,6 +40,8 @@ constexpr int kPortMax = 65535;
 constexpr int kTickMs = 2;
 // In stepped time, so often it looks whether to end.
 constexpr int kIdleMs = 20;
+// In stepped time, so much of the real time that has passed is kept for a client that blocks later.
+constexpr Duration kSavedMax = Duration::Millis(50);
 // A client that has just asked is answered before its time has come outside, as far as that.
 constexpr Duration kAhead = Duration::Millis(20);
 constexpr Duration kAnswer = Duration::Millis(1);
@@ -100,8 +106,8 @@ std::optional<Ports> ReservePorts(uint16_t first, size_t nodes, std::optional<ui
 // The program that the cluster is for: it lives as long as that.
 class Guest {
  public:
-  // False: it could not be started.
-  bool Start(std::string line, std::vector<std::string> facts) {
+  // False: it could not be started. `detached`: without input and output, and in a process group of its own.
+  bool Start(std::string line, std::vector<std::string> facts, bool detached) {
     std::string shell = "/bin/sh", flag = "-c";
     char* const argv[] = {shell.data(), flag.data(), line.data(), nullptr};
     std::vector<char*> environment;
@@ -110,7 +116,19 @@ class Guest {
       environment.push_back(*variable);
     }
     environment.push_back(nullptr);
-    return ::posix_spawn(&pid_, shell.c_str(), nullptr, nullptr, argv, environment.data()) == 0;
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+    ::posix_spawn_file_actions_init(&files);
+    ::posix_spawnattr_init(&attributes);
+    detached_ = detached;
+    if (detached) ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
+    for (int file = 0; detached && file <= STDERR_FILENO; ++file)
+      ::posix_spawn_file_actions_addopen(&files, file, "/dev/null", O_RDWR, 0);
+    const int error =
+        ::posix_spawn(&pid_, shell.c_str(), &files, &attributes, argv, environment.data());
+    ::posix_spawn_file_actions_destroy(&files);
+    ::posix_spawnattr_destroy(&attributes);
+    return error == 0;
   }
 
   // Its exit code, as a shell has it, once it has ended.
@@ -122,12 +140,13 @@ class Guest {
 
   void End() const {
     if (pid_ <= 0) return;
-    ::kill(pid_, SIGTERM);
+    detached_ ? ::kill(-pid_, SIGKILL) : ::kill(pid_, SIGTERM);
     ::waitpid(pid_, nullptr, 0);
   }
 
  private:
   pid_t pid_ = -1;
+  bool detached_ = false;
 };
 
 // Each serves until `over`.
@@ -147,21 +166,24 @@ void ServeInRealTime(ServedCluster& cluster, const Orders& orders, Doors& doors,
   }
 }
 
-// No socket is read while time moves, so the moment at which a client sends, or gives up, changes nothing.
+// No socket is read while time moves, so the moment at which a client sends, or gives up, changes nothing. But a client that is blocked
+// waits for the others, which work in real time: for it, time moves no faster than that.
 void ServeStepped(ServedCluster& cluster, Doors& doors, const std::function<bool()>& over) {
+  Instant real = RealNow();
+  Duration saved = {};
+  bool moved = false;
   while (!over()) {
-    doors.Take(kIdleMs);
+    doors.Take(moved ? kTickMs : kIdleMs);
+    const Instant before = std::exchange(real, RealNow());
+    const Instant began = cluster.now();
+    const Instant blocked_until = began + std::min(saved + (real - before), kSavedMax);
     do {
       doors.Give();
-    } while (g_told_to_end == 0 && cluster.Step(doors.OrderWaits()));
+    } while (g_told_to_end == 0 && cluster.Step(doors.OrderWaits(), blocked_until));
     doors.Give();
+    saved = std::max(blocked_until - cluster.now(), Duration{});
+    moved = cluster.now() > began;
   }
-}
-
-bool AllTrapsWorked(const Relay& relay) {
-  const std::vector<std::string> failures = relay.TrapFailures();
-  for (const std::string& why : failures) fmt::print(stderr, "norn-sim serve: {}\n", why);
-  return failures.empty();
 }
 
 }  // namespace
@@ -204,7 +226,25 @@ CLI::App* ServeCommand::AddTo(CLI::App& app) {
                     "a command line: run it with NORN_PORT, NORN_PORTS, NORN_SENTINELS and "
                     "NORN_CONTROL set, and end "
                     "with it and its exit code; with 1 if a trap has not fired");
+  AddSweep(*serve);
   return serve;
+}
+
+void ServeCommand::AddSweep(CLI::App& serve) {
+  verb_ = &serve;
+  CLI::Option* sweep = serve
+                           .add_flag("--sweep", sweep_,
+                                     "in stepped time, run that once, and then again with a fault "
+                                     "at each of its commands in turn; list the runs that fail")
+                           ->needs("--run")
+                           ->excludes("--speed")
+                           ->excludes("--json");
+  serve
+      .add_option("--sweep-timeout", sweep_timeout_s_,
+                  "seconds after which such a run has failed (default 30)")
+      ->check(CLI::Range(1, 86'400))
+      ->needs(sweep);
+  serve.add_option("--fault", fault_, "repeat one run of a sweep: 3:drop-reply")->excludes(sweep);
 }
 
 // The scenario, with what the command line says.
@@ -228,6 +268,8 @@ bool ServeCommand::Settle(const Load& load) {
   }
   std::string wrong = SettleForm();
   if (wrong.empty()) wrong = SettleOptions();
+  if (wrong.empty() && !fault_.empty()) wrong = MessageOf(TrapAt(fault_, false).status());
+  form_.stepped |= sweep_;
   if (!wrong.empty()) Usage(wrong);
   return wrong.empty();
 }
@@ -306,19 +348,16 @@ std::vector<std::string> ServeCommand::Announce(const std::vector<uint16_t>& por
           fmt::format("NORN_CONTROL={}", control)};
 }
 
-int ServeCommand::Run(const Load& load) {
+ServeCommand::Outcome ServeCommand::Serve(const std::string& fault, bool repeats) {
   const pid_t parent = ::getppid();
-  std::signal(SIGTERM, TellToEnd);
-  std::signal(SIGINT, TellToEnd);
-  if (!Settle(load)) return kUsage;
   const uint64_t seed = seed_.value_or(static_cast<uint64_t>(scenario_.seed));
   const size_t count = Draw(scenario_, seed).layout().nodes() * form_.ports_of_node();
   if (port_ != 0 && port_ + std::max<size_t>(count, kControlAfter) > kPortMax) {
-    return Usage(fmt::format("--port {}: there are not enough ports after it", port_));
+    return {Usage(fmt::format("--port {}: there are not enough ports after it", port_))};
   }
   std::string why;
   std::optional<Ports> reserved = ReservePorts(port_, count, control_, &why);
-  if (!reserved) return Usage(why);
+  if (!reserved) return {Usage(why)};
   std::vector<uint16_t> ports;
   for (const Socket& socket : reserved->nodes) ports.push_back(PortOf(socket));
   const uint16_t control = PortOf(reserved->control);
@@ -327,25 +366,86 @@ int ServeCommand::Run(const Load& load) {
   const std::optional<WallTime> date = form_.stepped ? std::nullopt : std::optional(RealDate());
   if (const absl::Status status = cluster.Form(date); !status.ok()) {
     fmt::print(stderr, "norn-sim serve: {}\n", std::string(status.message()));
-    return kFailed;
+    return {kFailed};
   }
   Orders orders(cluster, speed_);
   Doors doors(cluster, orders, std::move(reserved->nodes), std::move(reserved->control));
+  if (!fault.empty()) cluster.relay().Set(TrapAt(fault, cluster.has_replicas()).value());
 
   std::vector<std::string> variables = Announce(ports, control, seed);
   Guest guest;
-  if (!program_.empty() && !guest.Start(program_, std::move(variables))) return kUsage;
+  if (!program_.empty() && !guest.Start(program_, std::move(variables), repeats)) return {kUsage};
 
   std::optional<int> code;
+  const Instant limit =
+      repeats ? RealNow() + Duration::Seconds(sweep_timeout_s_) : Instant::Never();
   const auto over = [&] {
     code = guest.Code();
-    return code || g_told_to_end != 0 || (parent_ && ::getppid() != parent);
+    if (parent_ && ::getppid() != parent) g_told_to_end = 1;
+    return code || g_told_to_end != 0 || RealNow() > limit;
   };
   form_.stepped ? ServeStepped(cluster, doors, over)
                 : ServeInRealTime(cluster, orders, doors, over);
-  if (code) return *code != 0 || AllTrapsWorked(cluster.relay()) ? *code : kFailed;
+  if (code) return {*code, false, cluster.relay().commands(), cluster.relay().TrapFailures()};
   guest.End();
-  return 0;
+  return {.timed_out = g_told_to_end == 0};
+}
+
+std::string ServeCommand::RepeatLine(const std::string& fault) const {
+  std::string line = "norn-sim serve --stepped --fault " + fault;
+  for (const CLI::Option* const option : verb_->get_options()) {
+    const std::string name = option->get_name();
+    if (name.starts_with("--sweep") || option->get_expected_min() == 0) continue;
+    for (const std::string& value : option->results())
+      line += fmt::format(" {}{}", option->nonpositional() ? name + " " : "", ShellWord(value));
+  }
+  return line;
+}
+
+int ServeCommand::Sweep() {
+  const Outcome first = Serve("", false);
+  if (g_told_to_end != 0) return kFailed;
+  if (first.code != 0 || !first.idle_traps.empty() || first.commands.empty()) {
+    Usage(first.code == 0 && first.commands.empty() ? "--sweep: the program sent no command"
+                                                    : "--sweep: the program fails without a fault");
+    return first.code != 0 ? first.code : kFailed;
+  }
+  if (first.commands.size() == Relay::kCommandsMax)
+    return Usage(fmt::format("--sweep takes fewer than {} commands", Relay::kCommandsMax));
+  size_t failed = 0, missed = 0;
+  for (size_t i = 0; i < first.commands.size(); ++i) {
+    for (const CommandFault& fault : kCommandFaults) {
+      const std::string point = fmt::format("{}:{}", i + 1, fault.name);
+      const Outcome run = Serve(point, true);
+      if (g_told_to_end != 0) return kFailed;
+      if (run.code == 0 && !run.timed_out) {
+        missed += run.commands.size() <= i ? 1 : 0;
+        continue;
+      }
+      ++failed;
+      fmt::print("FAILS at command {}, {}: {}\n  {}\n  repeat: {}\n", i + 1, fault.doc,
+                 i < run.commands.size() ? run.commands[i] : first.commands[i],
+                 run.timed_out ? fmt::format("no end within {} s", sweep_timeout_s_)
+                               : fmt::format("exit code {}", run.code),
+                 RepeatLine(point));
+      std::fflush(stdout);
+    }
+  }
+  fmt::print("{} commands, {} runs with a fault: {} failed{}\n", first.commands.size(),
+             first.commands.size() * kCommandFaults.size(), failed,
+             missed > 0 ? fmt::format(", {} ended before their fault", missed) : "");
+  return failed == 0 ? 0 : kFailed;
+}
+
+int ServeCommand::Run(const Load& load) {
+  std::signal(SIGTERM, TellToEnd);
+  std::signal(SIGINT, TellToEnd);
+  if (!Settle(load)) return kUsage;
+  if (sweep_) return Sweep();
+  const Outcome outcome = Serve(fault_, false);
+  if (outcome.code != 0) return outcome.code;
+  for (const std::string& why : outcome.idle_traps) fmt::print(stderr, "norn-sim serve: {}\n", why);
+  return outcome.idle_traps.empty() ? 0 : kFailed;
 }
 
 }  // namespace norn::scenarios

@@ -262,8 +262,10 @@ void ServedCluster::AdvanceToNews(Instant at) {
            world_.RunUntil([this] { return tunnels_->has_news(); }, at));
 }
 
-bool ServedCluster::Step(bool order_waits) {
-  if (!relay_->Admit() && !order_waits) return false;
+bool ServedCluster::Step(bool order_waits, Instant blocked_until) {
+  const Relay::Wait wait = relay_->Admit();
+  const bool may_pass = wait == Relay::Wait::kOtherClients && now() + kStep <= blocked_until;
+  if (wait != Relay::Wait::kNodes && !may_pass && !order_waits) return false;
   AdvanceTo(now() + kStep);
   return true;
 }

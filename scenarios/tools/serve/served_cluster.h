@@ -56,11 +56,13 @@ class ServedCluster {
   void AdvanceTo(Instant at);
   void AdvanceToNews(Instant at);
   // In stepped time: takes clients' next commands, and lets a millisecond pass if a client or `order_waits`. False: none does.
-  bool Step(bool order_waits);
+  // For clients that are blocked, as in BLPOP, time passes only up to `blocked_until`.
+  bool Step(bool order_waits, Instant blocked_until = Instant::Never());
   const ServedForm& form() const { return form_; }
 
   // ---- nodes, by number ----
   size_t size() const { return hosts_.size(); }
+  bool has_replicas() const { return layout_.nodes() > layout_.shards; }
   uint16_t port(size_t node) const { return ports_[node]; }
   const std::string& ZoneOf(size_t node) const { return drawn_.zones[drawn_.ZoneOf(node)]; }
   std::string password() const { return drawn_.Option("requirepass"); }

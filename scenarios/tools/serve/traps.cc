@@ -32,6 +32,7 @@ const TrapAction* ActionAt(const OrderWords& words, size_t at) {
 }  // namespace
 
 bool Trap::Matches(const Request& request) const {
+  if (number != 0) return request.number == number;
   const auto matches = [this](const Request::Command& one) {
     const auto named = [this](const std::string& key) { return GlobMatch(keys, key); };
     return (command == "any" || command == one.name || (command == "write" && one.writes)) &&

@@ -33,6 +33,7 @@ struct Trap {
   std::string said;     // for people
   std::string command;  // a name in lower case, "write" or "any"
   std::string keys;     // a glob; "": any, or none
+  uint64_t number = 0;  // not 0: it waits for that Request::number instead
   Action action = Action::kBefore;
   size_t bytes = 0;  // that pass before the connection is closed
   std::vector<OrderWords> orders;

@@ -33,11 +33,13 @@ WriteBook::Id WriteBook::Sent(Entry entry, uint64_t hash, const std::vector<KeyN
   return id;
 }
 
-void WriteBook::Ended(Id id, End end) {
+void WriteBook::Ended(Id id, End end, std::string_view reply) {
   const auto found = writes_.find(id);
   if (found == writes_.end()) return;
   Write& write = found->second;
   write.end = end;
+  write.reply_hash = std::hash<std::string_view>()(reply);
+  write.answered = end == End::kAcknowledged;
   write.last_at_end = last_id_;
   const bool replied = end == End::kAcknowledged || end == End::kReplyLost;
   for (const KeyName& key : std::exchange(write.keys, {})) {
@@ -63,6 +65,7 @@ void WriteBook::NoteRepetition(Id id, const Write& write) {
   if (earlier.empty() || write.ran || write.unknown) return;
   Write& first = writes_.at(earlier.mapped());
   if (!first.lost) first.end = End::kAcknowledged;
+  first.answered = first.reply_hash == write.reply_hash;
 }
 
 void WriteBook::Mark(std::span<const Value> values, bool Write::*fate) {
@@ -125,8 +128,11 @@ WriteBook::Fates WriteBook::Judge() {
   Fates fates;
   fates.unknown = unwatched_;
   std::map<uint64_t, Write> open;  // by hash: ran, and the client does not know
-  const auto close = [&fates](const Write& write) {
-    if (write.entry.times > 1) fates.twice.push_back(write.entry);
+  std::set<uint64_t> repeated;     // hashes
+  const auto close = [&](const Write& write) {
+    if (write.entry.times == 1) return;
+    fates.twice.push_back(write.entry);
+    repeated.insert(write.hash);
   };
   for (const auto& [id, write] : writes_) {
     const bool acknowledged = write.end == End::kAcknowledged;
@@ -141,6 +147,10 @@ WriteBook::Fates WriteBook::Judge() {
     if (acknowledged) close(open.extract(run).mapped());
   }
   for (const auto& [hash, write] : open) close(write);
+  for (const auto& [id, write] : writes_) {
+    if (write.end && write.ran && !write.answered && !write.lost && !repeated.contains(write.hash))
+      fates.unanswered.push_back(write.entry);
+  }
   std::ranges::stable_sort(fates.twice, {}, &Entry::at_s);
   return fates;
 }

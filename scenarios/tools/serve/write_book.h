@@ -13,6 +13,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -51,6 +52,8 @@ class WriteBook {
     std::vector<Entry> lost;
     // A command that changed data, whose reply the client did not get, and that changed data again when the client repeated it.
     std::vector<Entry> twice;
+    // Other commands that changed data, and whose reply the client got neither then nor from a repetition.
+    std::vector<Entry> unanswered;
     uint64_t acknowledged = 0;  // that changed data
     // Writes of which it cannot tell: no key is named or shown, or a new primary has a value that was never seen.
     uint64_t unknown = 0;
@@ -60,7 +63,8 @@ class WriteBook {
 
   // Before the node gets it. `hash`: of all its words.
   Id Sent(Entry entry, uint64_t hash, const std::vector<KeyName>& keys, uint64_t connection);
-  void Ended(Id id, End end);
+  // `reply`: the node's, if there is one.
+  void Ended(Id id, End end, std::string_view reply = {});
   // Before a node may lose its data or its role, and after keys were deleted without their names.
   void LookAtAll();
   Fates Judge();
@@ -74,8 +78,10 @@ class WriteBook {
     Id last_at_end = 0;  // the latest write of all when this one ended
     std::vector<KeyName> keys;
     std::optional<End> end;
-    bool ran = false;    // a key changed while it was under way
-    bool alone = false;  // ... in more than its deadline, and no other write can be the cause
+    size_t reply_hash = 0;
+    bool answered = false;  // its client has that reply, perhaps from a repetition
+    bool ran = false;       // a key changed while it was under way
+    bool alone = false;     // ... in more than its deadline, and no other write can be the cause
     bool lost = false;
     bool unknown = false;
   };
