@@ -337,7 +337,7 @@ endif()
 add_custom_command(
   OUTPUT ${PAGE_PARTS}
   COMMAND ${CMAKE_COMMAND} -DOUT=${PAGE_PARTS} -DFOLDER=${PAGE} ${D3_ARGUMENTS} -P ${PAGE}/embed.cmake
-  DEPENDS ${PAGE}/embed.cmake ${PAGE}/report.html ${PAGE}/report.css ${PAGE}/report.js ${D3_FILES})
+  DEPENDS ${PAGE}/embed.cmake ${PAGE}/report.html ${PAGE}/report.css ${PAGE}/cause.js ${PAGE}/report.js ${D3_FILES})
 target_sources(scenarios PRIVATE ${PAGE_PARTS})
 
 foreach(PROGRAM norn-server:server norn-sim:scenarios)

@@ -2,12 +2,14 @@
 would look for has to be in the document once its script has run: a lane a node, the failing check, what a filter hides."""
 
 import glob
+import json
 import os
 import re
 import shutil
 import subprocess
 import tempfile
 from html.parser import HTMLParser
+from typing import TextIO
 
 import replay
 
@@ -159,12 +161,14 @@ def page_opens(out):
     if check is None or len(pages) != 1:
         return [f"the run fails {check}, {len(pages)} pages"]
     nodes = [f"node{i}" for i in range(6)]
-    whole, complaints = opened(pages[0])
+    whole, complaints = opened(pages[0], "#zoom=0,7")
     problems = problems_of(whole, complaints, nodes)
     if f"fails {check}" != whole.text.get("verdict"):
         problems.append(f"the verdict is {whole.text.get('verdict')}, not fails {check}")
     if f"--seed {SEED}" not in whole.text.get("command", "") or not whole.text.get("message"):
         problems.append("the page lacks the command or the words of the check")
+    if "ending.serve_within = 0s" not in whole.text.get("message", ""):
+        problems.append("the page does not name the setting of the bound")
     if whole.text.get("story") != BAD_NAME or whole.attributes("img"):
         problems.append("the story's name became markup")
     for layer in ("request", "grant"):
@@ -185,6 +189,37 @@ def page_opens(out):
     if part.text.get("axis") == whole.text.get("axis") or "2.50 s" not in part.text.get("axis", ""):
         problems.append(f"the zoom does not change the axis: {part.text.get('axis')}")
     return problems
+
+
+def cause_problems(document: Document, lost: int, outage_s: float) -> list[str]:
+    """What is wrong with the page of a primary that was cut off, given the figures of its run."""
+    cause = document.text.get("cause", "")
+    wanted = ["node0, the primary of shard 0, was cut off", "node3 took over", "it was the only replica", "for detection",
+              "cluster-node-timeout 1000", "for the election", "The clients' recovery", f"{lost} writes are lost"]
+    problems = [f"the cause lacks `{words}`: {cause}" for words in wanted if words not in cause]
+    told = re.search(r"took no writes for ([\d.]+) s", cause)
+    if not told or abs(float(told[1]) - outage_s) > 0.02:
+        problems.append(f"the outage took {outage_s} s: {cause}")
+    if not document.text.get("verdict", "").startswith(f"{lost} writes lost") or not document.attributes("span", "harmed"):
+        problems.append(f"the verdict hides the loss: {document.text.get('verdict')}")
+    problems += [f"no mark of the kind {kind}" for kind in ("lost", "latency", "no-writes") if not document.attributes("rect", kind)]
+    if "starting" in document.text.get("entries", ""):
+        problems.append("the table opens with the start of the nodes")
+    return problems
+
+
+def cause_opens(out: TextIO) -> list[str]:
+    """Problems, empty when the page of a run that passes and loses writes opens on the cause."""
+    folder = "build/ci/pages/whatif"
+    run = replay.norn_sim("release", "whatif", "--faults", "partition", "--seeds", "1..1", "--set", "cluster-node-timeout=1000", "--set",
+                          "repl-diskless-sync-delay=0", "--no-advice", "--json", "--report", folder)
+    out.write(run.stderr)
+    if run.returncode != 0:
+        return [f"whatif ended with {run.returncode}"]
+    fault = json.loads(run.stdout)["faults"][0]
+    document, complaints = opened(folder + "/partition-1.html")
+    return (problems_of(document, complaints, [f"node{i}" for i in range(6)])
+            + cause_problems(document, fault["lost"]["worst"]["writes"], fault["outage"]["worst"]["seconds"]))
 
 
 def incident_opens(out):

@@ -237,6 +237,7 @@ def campaigns_work(run):
 
 def pages_open(run):
     run.check("the page of a failing run opens in a browser", pages.page_opens)
+    run.check("the page of a run that loses writes opens on the cause", pages.cause_opens)
     run.check("the page of an incident opens in a browser", pages.incident_opens)
 
 

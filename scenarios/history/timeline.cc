@@ -22,7 +22,7 @@ Timeline::Lane Timeline::AddLane(std::string name) {
 }
 
 size_t Timeline::AddService(std::string name) {
-  services_.push_back({std::move(name), {}, {}});
+  services_.push_back({std::move(name), {}, {}, {}});
   return services_.size() - 1;
 }
 
@@ -75,6 +75,9 @@ void Timeline::Served(size_t service, int64_t from_ns, int64_t to_ns, bool answe
   const auto last = static_cast<size_t>(to_ns / kBinNs);
   for (size_t bin = first; bin < last; ++bin) Count(at.waiting, bin);
   Count(answered ? at.answered : at.waiting, last);
+  if (at.slowest_us.size() <= last) at.slowest_us.resize(last + 1);
+  const int64_t took_us = std::min<int64_t>((to_ns - from_ns) / 1000, UINT32_MAX);
+  at.slowest_us[last] = std::max(at.slowest_us[last], static_cast<uint32_t>(took_us));
 }
 
 void Timeline::ForEachText(const std::function<void(std::string&)>& change) {

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,8 +27,8 @@ class Timeline {
   static constexpr size_t kEntriesMax = 40'000;
 
   // What of a lane a span tells.
-  enum class Track : uint8_t { kLife, kRole, kService, kReach };
-  static constexpr size_t kTracks = 4;
+  enum class Track : uint8_t { kLife, kRole, kService, kReach, kWrites };
+  static constexpr size_t kTracks = 5;
 
   struct State {
     std::string value = {};  // one word: "primary", "down"
@@ -69,8 +70,11 @@ class Timeline {
   struct Service {
     std::string name;
     std::vector<uint32_t> answered;
-    std::vector<uint32_t> waiting;  // begun and not answered, or never to be
+    std::vector<uint32_t> waiting;     // begun and not answered, or never to be
+    std::vector<uint32_t> slowest_us;  // of those that ended in the bin, answered or not
   };
+  // Acknowledged writes that are lost, by the bin of their reply and the node that gave it.
+  using Losses = std::map<std::pair<size_t, Lane>, uint32_t>;
 
   // Nothing is kept of the run; `failed` hears the name of each check when it fails.
   void OnlyHear(std::function<void(std::string_view check)> failed) { failed_ = std::move(failed); }
@@ -90,6 +94,7 @@ class Timeline {
   Fault& fault(size_t index) { return faults_[index]; }
   // One operation; `answered`: with success, at `to_ns`.
   void Served(size_t service, int64_t from_ns, int64_t to_ns, bool answered);
+  void Lost(Lane lane, int64_t acknowledged_ns) { ++losses_[{acknowledged_ns / kBinNs, lane}]; }
   // Everything that people read beside names of lanes, to be put in other words.
   void ForEachText(const std::function<void(std::string&)>& change);
   // What lasted was ended.
@@ -102,6 +107,7 @@ class Timeline {
   const std::vector<Arrow>& arrows() const { return arrows_; }
   const std::vector<Fault>& faults() const { return faults_; }
   const std::vector<Service>& services() const { return services_; }
+  const Losses& losses() const { return losses_; }
   int64_t end_ns() const { return end_ns_; }
   uint64_t dropped() const { return dropped_; }
 
@@ -115,6 +121,7 @@ class Timeline {
   std::vector<Arrow> arrows_;
   std::vector<Fault> faults_;
   std::vector<Service> services_;
+  Losses losses_;
   int64_t end_ns_ = 0;
   uint64_t dropped_ = 0;
   std::function<void(std::string_view check)> failed_;

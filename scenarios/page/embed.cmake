@@ -1,18 +1,19 @@
 # Writes a C++ source that holds the parts of a page: cmake -DOUT=FILE -DFOLDER=scenarios/page [-DD3=FILE -DLICENCE=FILE] -P embed.cmake
-# A file becomes an array of bytes: string literals have a length that compilers may refuse.
-function(embed NAME FILE)
+# Files become an array of bytes: string literals have a length that compilers may refuse.
+function(embed NAME)
   set(BYTES "")
-  if(FILE)
-    file(READ ${FILE} BYTES HEX)
-    string(REGEX REPLACE "(..)" "'\\\\x\\1'," BYTES "${BYTES}")
-  endif()
+  foreach(FILE ${ARGN})
+    file(READ ${FILE} PART HEX)
+    string(APPEND BYTES "${PART}")
+  endforeach()
+  string(REGEX REPLACE "(..)" "'\\\\x\\1'," BYTES "${BYTES}")
   set(TEXT "${TEXT}constexpr char ${NAME}[] = {${BYTES}'\\0'};\n" PARENT_SCOPE)
 endfunction()
 
 set(TEXT "// Written by scenarios/page/embed.cmake.\n#include \"scenarios/page/parts.h\"\n\nnamespace norn::scenarios {\nnamespace {\n\n")
 embed(kHtml ${FOLDER}/report.html)
 embed(kCss ${FOLDER}/report.css)
-embed(kJs ${FOLDER}/report.js)
+embed(kJs ${FOLDER}/cause.js ${FOLDER}/report.js)
 embed(kD3 "${D3}")
 embed(kLicence "${LICENCE}")
 file(WRITE ${OUT} "${TEXT}

@@ -9,7 +9,8 @@ const SPAN = { lane: 0, track: 1, from: 2, to: 3, value: 4, shard: 5, epoch: 6, 
 const isIncident = data.telling !== undefined;
 const laneLabels = data.lanes.map((name, lane) => data.zones && data.zones[lane] ? `${name}, zone ${data.zones[lane]}` : name);
 const GUTTER = Math.min(300, Math.max(128, 24 + 7 * d3.max(laneLabels, name => name.length) || 0));
-const RIGHT = 20, STRIP = 15, FAULT_ROW = 13, FAULT_ROWS = 5;
+const RIGHT = 20, STRIP = 15, FAULT_ROW = 13, FAULT_ROWS = 5, LATENCY_PLOT = 64;
+const LOST_COLOUR = '#7b1fa2';
 const ARROWS_MAX = 4000, ENTRIES_MAX = 400;
 const SHARD_COLOURS = ['#3b6fb6', '#c4722e', '#3f8f5a', '#8a5fb0', '#b0515f', '#2f8f99', '#8d7a2b', '#6b7280', '#a4508b', '#4f7f2f'];
 const KINDS = [
@@ -23,6 +24,7 @@ const KINDS = [
   { id: 'life', colour: '#20262d', label: isIncident ? 'up or down' : 'life' },
   { id: 'reach', colour: '#d9a400', label: 'reach' },
   { id: 'log', colour: '#9fb0c2', label: 'log' },
+  { id: 'lost', colour: LOST_COLOUR, label: 'lost writes' },
   { id: 'check', colour: '#c62828', label: 'failing check' },
 ];
 const colourOf = Object.fromEntries(KINDS.map(kind => [kind.id, kind.colour]));
@@ -37,7 +39,20 @@ const timeOfDay = (t, digits) => {
 const seconds = (t, digits = 6) => data.clock === undefined ? t.toFixed(digits) + ' s' : timeOfDay(t, digits);
 
 // ---- what is shown ----
-const view = { zoom: [0, data.end], nodes: new Set(data.lanes.map((_, i) => i)), hidden: new Set(), find: '', byShard: false };
+const interruptions = isIncident ? [] : interruptionsOf(data);
+const cause = interruptions.length ? new Cause(data, mainInterruption(data, interruptions), interruptions) : null;
+// Without a lane for each shard's clients, or without the nodes' states, only the clients tell of outages.
+const knowsOutages = !isIncident && data.services.length > 0 && servedSpans(data).size === data.services.length;
+const slowestUs = d3.max(data.services, service => d3.max(service.slowest)) || 0;
+
+// The page opens on the cause, and on the first check that fails.
+function firstWindow() {
+  const failure = data.events.find(event => event[2] === 'check');
+  if (!cause) return [!failure && data.begun < data.end ? data.begun : 0, data.end];
+  const [from, to] = cause.window();
+  return failure ? [Math.max(0, Math.min(from, failure[0] - 0.3)), Math.min(data.end, Math.max(to, failure[0] + 0.3))] : [from, to];
+}
+const view = { zoom: firstWindow(), nodes: new Set(data.lanes.map((_, i) => i)), hidden: new Set(), find: '', byShard: false };
 
 function readFragment() {
   for (const part of location.hash.slice(1).split('&')) {
@@ -58,7 +73,7 @@ function readFragment() {
 
 function writeFragment() {
   const parts = [];
-  if (view.zoom[0] > 0 || view.zoom[1] < data.end) parts.push('zoom=' + view.zoom.map(t => +t.toFixed(6)).join(','));
+  if (view.zoom.some((t, i) => Math.abs(t - firstWindow()[i]) > 1e-6)) parts.push('zoom=' + view.zoom.map(t => +t.toFixed(6)).join(','));
   if (view.nodes.size < data.lanes.length) parts.push('node=' + [...view.nodes].map(i => encodeURIComponent(data.lanes[i])).join(','));
   if (view.hidden.size) parts.push('hide=' + [...view.hidden].map(encodeURIComponent).join(','));
   if (view.find) parts.push('find=' + encodeURIComponent(view.find));
@@ -99,6 +114,7 @@ function allEntries() {
     add(sent, from, kind, `to ${data.lanes[to]}: ${words}${way}`, to);
   }
   for (const [at, lane, kind, words] of data.events) add(at, kind === 'check' ? null : lane, kind, words);
+  for (const one of interruptions.filter(one => one.lost.length)) add(one.lost[0][0], one.old, 'lost', `${lostCount(one.lost)} writes that it acknowledges from now on are lost`);
   for (const fault of data.faults) {
     if (fault.fate === 'struck') add(fault.at, fault.lanes.length ? fault.lanes : null, 'fault', `${fault.kind}: ${fault.details || fault.doc}`);
   }
@@ -110,7 +126,7 @@ const lanesOf = entry => entry.lane === null ? [] : [].concat(entry.lane, entry.
 // ---- the picture ----
 const shardColour = shard => shard < 0 ? '#8a949f' : SHARD_COLOURS[shard % SHARD_COLOURS.length];
 const pale = colour => d3.interpolateRgb(colour, '#fff')(0.62);
-let width, x, zoomer, laneHeight, tops, chart, axisSvg, layers, faultRows;
+let width, x, zoomer, laneHeight, tops, chart, axisSvg, layers, faultRows, latencyY;
 
 function stackFaults() {
   const ends = [];
@@ -132,7 +148,8 @@ function lay() {
   laneHeight = shown.length <= 8 ? 46 : shown.length <= 14 ? 38 : 30;
   const services = data.services.length * STRIP;
   const rows = stackFaults();
-  const faultsAt = services + 8;
+  const latencyAt = services + 6;
+  const faultsAt = latencyAt + 2 + (slowestUs ? LATENCY_PLOT + 6 : 0);
   const lanesAt = faultsAt + (rows && shows('fault') ? rows * FAULT_ROW + 8 : 0);
   tops = new Map(shown.map((lane, row) => [lane, lanesAt + row * laneHeight]));
   const height = lanesAt + shown.length * laneHeight + 6;
@@ -153,6 +170,7 @@ function lay() {
   data.services.forEach((service, i) => {
     labels.append('text').attr('class', 'note').attr('x', 14).attr('y', i * STRIP + 12).text(service.name);
   });
+  if (slowestUs) layLatency(labels, latencyAt);
   if (rows && shows('fault')) labels.append('text').attr('class', 'note').attr('x', 14).attr('y', faultsAt + 10).text('faults');
   const lanes = chart.append('g').attr('class', 'lanes').selectAll('g').data(shown).enter().append('g').attr('class', 'lane')
     .attr('data-node', lane => data.lanes[lane]).attr('transform', lane => `translate(0,${tops.get(lane)})`);
@@ -161,7 +179,7 @@ function lay() {
 
   const plot = chart.append('g').attr('clip-path', 'url(#plot)');
   layers = {};
-  for (const name of ['grid', 'bands', 'strips', 'faults', 'spans', 'epochs', 'dead', 'reach', 'logs', 'arrows', 'checks']) layers[name] = plot.append('g').attr('class', name);
+  for (const name of ['grid', 'bands', 'strips', 'outages', 'latency', 'faults', 'spans', 'epochs', 'dead', 'reach', 'lost', 'logs', 'arrows', 'checks']) layers[name] = plot.append('g').attr('class', name);
   layers.faultsAt = faultsAt; layers.height = height;
   zoomer = d3.zoom().scaleExtent([1, Math.max(1, data.end / 1e-4)]).translateExtent([[GUTTER, 0], [width - RIGHT, 0]])
     .extent([[GUTTER, 0], [width - RIGHT, height]]).on('zoom', () => {
@@ -171,6 +189,19 @@ function lay() {
     });
   chart.call(zoomer).on('dblclick.zoom', null);
   syncZoomer();
+}
+
+const latencyText = us => us >= 1e6 ? +(us / 1e6).toFixed(2) + ' s' : +(us / 1e3).toFixed(1) + ' ms';
+
+function layLatency(labels, top) {
+  const most = 10 ** Math.ceil(Math.log10(Math.max(slowestUs, 1e4)));
+  latencyY = d3.scaleLog().domain([100, most]).range([top + LATENCY_PLOT, top + 4]).clamp(true);
+  labels.append('text').attr('class', 'note').attr('x', 14).attr('y', top + LATENCY_PLOT / 2).text("clients'");
+  labels.append('text').attr('class', 'note').attr('x', 14).attr('y', top + LATENCY_PLOT / 2 + 13).text('latency');
+  for (let us = most; us >= 1e3; us /= most > 1e6 ? 100 : 10) {
+    labels.append('text').attr('class', 'note').attr('text-anchor', 'end').attr('x', GUTTER - 6).attr('y', latencyY(us) + 4).text(latencyText(us));
+    labels.append('line').attr('x1', GUTTER).attr('x2', width - RIGHT).attr('y1', latencyY(us)).attr('y2', latencyY(us)).attr('stroke', '#e9edf1');
+  }
 }
 
 function hatch(defs, id, paper, ink) {
@@ -224,14 +255,16 @@ function drawWindow() {
   const ticks = Math.max(4, Math.floor((width - GUTTER) / 110));
   axisSvg.call(d3.axisTop(x).ticks(ticks).tickFormat(t => seconds(t, digits)));
   put('grid', 'line', x.ticks(ticks), { x1: x, x2: x, y1: 0, y2: layers.height });
-  drawStrips(); drawFaults(); drawLanes(); drawLogs(); drawArrows(); drawChecks();
+  drawStrips(); drawOutages(); drawLatency(); drawLost(); drawFaults(); drawLanes(); drawLogs(); drawArrows(); drawChecks();
   byId('window').textContent = `${seconds(view.zoom[0], digits + 1)} to ${seconds(view.zoom[1], digits + 1)}` + (isIncident ? '' : ` of ${seconds(data.end, 1)}`);
   listEntries(); writeFragment();
 }
 
 // A cell is some bins, so that there are never more cells than pixels worth looking at.
+const binsOfCell = () => Math.max(1, Math.ceil((view.zoom[1] - view.zoom[0]) / data.bin / ((width - GUTTER) / 4)));
+
 function drawStrips() {
-  const group = Math.max(1, Math.ceil((view.zoom[1] - view.zoom[0]) / data.bin / ((width - GUTTER) / 4)));
+  const group = binsOfCell();
   const cells = [];
   data.services.forEach((service, row) => {
     const most = d3.max(service.answered) || 1;
@@ -246,11 +279,44 @@ function drawStrips() {
   const colour = cell => {
     const share = cell.waits / (cell.answered + cell.waits);
     const calm = d3.interpolateRgb('#b9dfc4', '#2e8b57')(Math.min(1, cell.answered / cell.most));
+    if (knowsOutages) return share > 0.5 ? '#f2c14e' : calm;
     return cell.answered === 0 ? '#c62828' : share > 0.5 ? d3.interpolateRgb('#f2c14e', '#dd6b3d')(share * 2 - 1) : calm;
   };
   tipOf(put('strips', 'rect', cells, { x: cell => x(cell.bin * data.bin), y: cell => cell.row * STRIP + 2, height: STRIP - 3, fill: colour,
     width: cell => Math.max(1, x((cell.bin + group) * data.bin) - x(cell.bin * data.bin) + 0.3) }),
     cell => `${data.services[cell.row].name}, ${seconds(cell.bin * data.bin, 2)}: ${cell.answered} answered, ${cell.waits} waiting or lost`);
+}
+
+const stripOf = shard => data.services.length === 1 ? 0 : shard;
+
+function drawOutages() {
+  const outages = knowsOutages ? interruptions.filter(one => one.to > one.from && overlaps(one.from, one.to)) : [];
+  tipOf(put('outages', 'rect', outages, { class: 'no-writes', x: one => boxX(one.from), y: one => stripOf(one.shard) * STRIP + 2, height: STRIP - 3,
+    width: one => boxWidth(one.from, one.to, 1.5), fill: '#c62828' }), one => `no node took writes for ${seconds(one.to - one.from, 3)}, from ${seconds(one.from, 3)}`);
+}
+
+// Of each cell the slowest command that ended in it.
+function drawLatency() {
+  const group = binsOfCell(), bars = [];
+  for (let bin = Math.floor(Math.max(0, view.zoom[0]) / data.bin / group) * group; slowestUs && bin * data.bin <= Math.min(view.zoom[1], data.end); bin += group) {
+    const us = d3.max(data.services, service => d3.max(service.slowest.slice(bin, bin + group)));
+    if (us) bars.push({ from: bin * data.bin, to: (bin + group) * data.bin, us });
+  }
+  tipOf(put('latency', 'rect', bars, { class: 'latency', x: bar => x(bar.from), width: bar => Math.max(1, x(bar.to) - x(bar.from) - 1), y: bar => latencyY(bar.us),
+    height: bar => latencyY.range()[0] - latencyY(bar.us) + 1, fill: '#7d93b2' }), bar => `${seconds(bar.from, 2)}: the slowest command took ${latencyText(bar.us)}`);
+}
+
+// On the lane of the node that acknowledged them, and on the strip of its shard.
+function drawLost() {
+  const marks = [];
+  for (const [at, lane, count] of shows('lost') ? data.lost.filter(([from]) => overlaps(from, from + data.bin)) : []) {
+    const role = data.spans.findLast(span => span[SPAN.lane] === lane && span[SPAN.track] === 1 && span[SPAN.value] === 'primary' && span[SPAN.from] < at + data.bin);
+    if (showsLane(lane)) marks.push({ at, lane, count, y: tops.get(lane) + laneHeight - 19, height: 8 });
+    if (role && knowsOutages) marks.push({ at, lane, count, y: stripOf(role[SPAN.shard]) * STRIP + 2, height: STRIP - 3 });
+  }
+  tipOf(put('lost', 'rect', marks, { class: 'lost', x: mark => x(mark.at), y: mark => mark.y, height: mark => mark.height, fill: LOST_COLOUR,
+    width: mark => Math.max(1, x(mark.at + data.bin) - x(mark.at) + 0.3) }),
+    mark => `${seconds(mark.at, 2)}: ${data.lanes[mark.lane]} acknowledged ${mark.count} writes that are lost`);
 }
 
 function faultWords(fault) {
@@ -459,14 +525,16 @@ function fillLegend() {
   if (isIncident) return;
   add('cut off from some', { background: '#e0a100', height: '5px' }); add('cut off from all', { background: '#c62828', height: '5px' });
   add('slow', { background: '#b9a97a', height: '5px' });
-  add('clients answered', { background: '#2e8b57' }); add('many wait', { background: '#e8943f' }); add('nobody answered', { background: '#c62828' });
+  add('clients answered', { background: '#2e8b57' }); add('many wait', { background: knowsOutages ? '#f2c14e' : '#e8943f' });
+  add(knowsOutages ? 'no node takes writes' : 'no client answered', { background: '#c62828' });
+  if (data.lost.length) add('acknowledged, and lost', { background: LOST_COLOUR });
   if (hasEpochs) add('epoch: e7', { width: '0' });
 }
 
 function fillIncident() {
   document.title = data.story;
   byId('story').textContent = data.story;
-  // The answers stand above the picture; the story is in the table below it.
+  // The answers stand above the picture; the events are in the table below it.
   byId('telling').textContent = data.telling.split('\nWhat happened\n')[0].trimEnd(); byId('telling').hidden = false;
   byId('zoom-all').textContent = 'all';
   for (const part of document.querySelectorAll('.of-run')) part.hidden = true;
@@ -474,11 +542,16 @@ function fillIncident() {
 
 function fillHeader() {
   if (isIncident) return fillIncident();
-  document.title = `${data.story} ${data.seed}: ${data.passed ? 'passed' : data.check}`;
+  const harm = [data.writesLost ? `${data.writesLost} write${data.writesLost > 1 ? 's' : ''} lost` : '', data.unended ? 'an outage without end' : ''].filter(text => text).join(', ');
+  const verdict = !data.passed ? 'fails ' + data.check : harm ? harm + '; no check fails' : 'passed';
+  document.title = `${data.story} ${data.seed}: ${verdict}`;
   byId('story').textContent = data.story; byId('seed').textContent = 'seed ' + data.seed;
-  byId('verdict').textContent = data.passed ? 'passed' : 'fails ' + data.check;
+  byId('verdict').textContent = verdict;
+  byId('verdict').classList.toggle('harmed', data.passed && harm !== '');
+  for (const sentence of cause ? cause.sentences() : []) byId('cause').appendChild(document.createElement('li')).textContent = sentence;
+  byId('cause').hidden = !cause;
   byId('verdict').classList.toggle('failed', !data.passed);
-  byId('message').textContent = data.message; byId('message').hidden = data.passed;
+  byId('message').textContent = data.message + (data.bound ? `\nIts bound is set by ${data.bound}.` : ''); byId('message').hidden = data.passed;
   byId('figures').textContent = data.figures + (data.begun ? ` Clients and the plan began at ${seconds(data.begun, 3)}, when the nodes were ready.` : '');
   byId('command').textContent = data.command;
   byId('copy').addEventListener('click', () => navigator.clipboard && navigator.clipboard.writeText(data.command));

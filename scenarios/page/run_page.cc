@@ -6,7 +6,9 @@
 
 #include "engine/base/check.h"
 #include "scenarios/page/parts.h"
+#include "scenarios/runner/drawn.h"
 #include "scenarios/runner/report.h"
+#include "scenarios/spec/scenario_file.h"
 
 namespace norn::scenarios {
 namespace {
@@ -52,7 +54,38 @@ JsonText FaultText(const Timeline::Fault& fault) {
 JsonText ServiceText(const Timeline::Service& service) {
   return JsonObject({{"name", service.name},
                      {"answered", JsonArray(service.answered)},
-                     {"waiting", JsonArray(service.waiting)}});
+                     {"waiting", JsonArray(service.waiting)},
+                     {"slowest", JsonArray(service.slowest_us)}});
+}
+
+JsonText LossesText(const Timeline& timeline) {
+  std::vector<JsonText> losses;
+  for (const auto& [where, count] : timeline.losses()) {
+    const auto [bin, lane] = where;
+    losses.push_back(
+        JsonArray({Seconds(static_cast<int64_t>(bin) * Timeline::kBinNs), lane, count}));
+  }
+  return JsonArray(losses);
+}
+
+// Names the settings from which the bound of the failed check follows; "": it has none.
+std::string BoundText(const Scenario& scenario, const RunResult& result, Duration node_timeout) {
+  const auto key = [](std::string_view name, int64_t ns) {
+    return fmt::format("{} = {}", name, FormatDuration(ns));
+  };
+  const std::string& check = result.failed_check;
+  const EndingSection& ending = scenario.ending;
+  if (scenario.drill.enabled()) return "";
+  if (check == "bounded_outage") {
+    return fmt::format("cluster.outage_timeouts = {} times cluster-node-timeout {}, and {}",
+                       scenario.cluster.outage_timeouts, node_timeout.millis(),
+                       key("cluster.outage_extra", scenario.cluster.outage_extra_ns));
+  }
+  if (check == "slots_served") return key("ending.serve_within", ending.serve_within_ns);
+  if (check == "views_converge") return key("ending.converge_within", ending.converge_within_ns);
+  if (check != "service_level") return "";
+  return fmt::format("ending.answered_of_1000 = {} and {}", ending.answered_of_1000,
+                     key("ending.answered_within", ending.answered_within_ns));
 }
 
 JsonText ChecksText(const Scenario& scenario, const RunResult& result) {
@@ -90,17 +123,24 @@ std::string PageData(JsonMembers head, const Timeline& timeline, const JsonText&
                            {"arrows", JsonArray(timeline.arrows(), ArrowText)},
                            {"faults", JsonArray(timeline.faults(), FaultText)},
                            {"services", JsonArray(timeline.services(), ServiceText)},
+                           {"lost", LossesText(timeline)},
                            {"checks", checks}});
   return JsonObject(head).text() + "\n";
 }
 
 std::string RunData(const Timeline& timeline, const Scenario& scenario, const RunResult& result,
                     std::string_view command) {
+  const Duration node_timeout =
+      scenario.cluster.enabled() ? Draw(scenario, result.seed).node_timeout : Duration{};
   return PageData({{"story", scenario.name},
                    {"seed", result.seed},
                    {"passed", result.passed()},
                    {"check", result.failed_check},
                    {"message", result.message},
+                   {"bound", BoundText(scenario, result, node_timeout)},
+                   {"writesLost", result.writes_lost},
+                   {"unended", result.outages_unended > 0},
+                   {"nodeTimeout", Seconds(node_timeout.ns)},
                    {"command", command},
                    {"drawn", result.drawn},
                    {"figures", result.outages_measured > 0 ? FiguresText(result) : ""},

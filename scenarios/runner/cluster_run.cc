@@ -26,6 +26,7 @@
 #include "scenarios/runner/world_run.h"
 #include "scenarios/trace/bus_tap.h"
 #include "scenarios/trace/cluster_roles.h"
+#include "scenarios/trace/lost_writes.h"
 
 namespace norn::scenarios {
 namespace {
@@ -538,6 +539,8 @@ class ClusterRun final : private WorldRun {
           observer_->reigns(), std::bind_front(&LossBook::MayLeadOldData, &observer_->losses()));
       result_.writes_survived = fate.survived;
       result_.writes_lost = fate.lost;
+      if (recorder_ != nullptr && fate.lost > 0)
+        MarkLostWrites(record_.history, *options_.timeline);
     }
     // Nodes that disagree are the cause of what their data shows.
     for (const bool of_cluster : {true, false}) {

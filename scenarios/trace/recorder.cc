@@ -71,6 +71,8 @@ void Recorder::LookAtLives() {
       seen_[i].life = life;
       timeline_.Tell(i, Timeline::Track::kLife, now_ns, {.value = std::string(life)});
     }
+    timeline_.Tell(i, Timeline::Track::kWrites, now_ns,
+                   {.value = hosts_[i]->TakesWrites() ? "yes" : "no"});
     if (life == "down" || life == "starting") continue;
     if (auto role = role_of_(i)) {
       timeline_.Tell(i, Timeline::Track::kRole, now_ns, *std::move(role));
