@@ -230,7 +230,7 @@ class NoElection(unittest.TestCase):
                            "11.1 X Next failover delay: I will not start a failover before Tue Nov 15 10:06:01 2022"))
         self.assertIn("2 votes for it are logged", story)
         self.assertIn("s starts no failover before Tue Nov 15 10:06:01 2022", story)
-        self.assertIn("192.0.2.1:6379 was restarted, and came back as the primary", paste(*log("s", f"1 X +reboot {primary}")))
+        self.assertIn("192.0.2.1:6379 was restarted while the Sentinels held it to be the primary", paste(*log("s", f"1 X +reboot {primary}")))
 
 
 class Proof(unittest.TestCase):
@@ -400,6 +400,37 @@ def summary(*words: str, text: str = "") -> str:
     return " ".join(explain(*words, text=text).stdout.split("\n\n")[0].split())
 
 
+def last_state(*lines: str) -> str:
+    return str(json.loads(explain("-", "--json", text="\n".join(lines) + "\n").stdout)["state"])
+
+
+class LastState(unittest.TestCase):
+    def test_replicas_that_refuse_each_other_are_down(self) -> None:
+        def refused(node: str, by: int) -> list[str]:
+            return log(node, f"1 S Connecting to MASTER 192.0.2.{by}:6379",
+                       "2 S Master is currently unable to PSYNC but should be in the future: -NOMASTERLINK Can't SYNC")
+        self.assertEqual(last_state(*refused("a", 2), *refused("b", 1)), "down")
+        self.assertEqual(last_state(*refused("a", 2)), "not_known")
+        self.assertEqual(last_state(*refused("a", 2), *log("c", "3 M MASTER MODE enabled (user request from 'id=7')")), "past")
+
+    def test_a_primary_that_has_shut_down_serves_nothing(self) -> None:
+        self.assertEqual(last_state(*log("p", f"0 M {STARTS}", "5 M Redis is now ready to exit, bye bye...")), "not_known")
+
+    def test_a_promotion_that_a_sentinel_takes_back(self) -> None:
+        chosen = "slave 192.0.2.7:6379 192.0.2.7 6379 @ cart 192.0.2.6 6379"
+        promoted = log("s", "1 X +sdown master cart 192.0.2.6 6379", f"2 X +promoted-slave {chosen}")
+        self.assertEqual(last_state(*promoted), "served")
+        self.assertEqual(last_state(*promoted, *log("t", f"9 X +convert-to-slave {chosen}")), "down")
+
+    def test_a_copy_that_cannot_be_loaded(self) -> None:
+        self.assertEqual(last_state(*log("r", "1 S Connecting to MASTER 192.0.2.2:6379", "2 S MASTER <-> REPLICA sync: Flushing old data",
+                                         "3 S Failed trying to load the MASTER synchronization DB from disk")), "at_risk")
+
+    def test_a_voter_in_syslog_follows_the_candidate(self) -> None:
+        lines = (f"Failover auth denied to {B}: its master is up", f"Configuration change detected. Reconfiguring myself as a replica of {B}")
+        self.assertEqual(last_state(*(f"Mar  3 02:20:04 db2 redis[7]: {line}" for line in lines)), "served")
+
+
 class Data(unittest.TestCase):
     """Incidents with Valkey 9.1 and Redis 8.8, in which the keys were counted afterwards."""
 
@@ -427,7 +458,13 @@ class Data(unittest.TestCase):
         self.check("empty_restart", 3, "DATA LOST: 19200 is a primary since its restart", "19203 took a full copy of it")
 
     def test_the_old_primary_had_more(self) -> None:
-        self.check("primary_ahead", 0, "SERVED:", "19083 lacked 1189 bytes")
+        self.check("primary_ahead", 3, "DATA LOST:", "19083 lacked 1189 bytes")
+
+    def test_bytes_that_heartbeats_explain_are_no_loss(self) -> None:
+        def state(lacked: int) -> str:
+            ahead = f"Partial resynchronization not accepted: Requested offset for second ID was {100 + lacked}, but I can reply up to 100"
+            return last_state(*log("r", "1 S Starting a failover election for epoch 7.", "1.1 S Failover election won: I'm the new primary.", f"9 M {ahead}"))
+        self.assertEqual([state(28), state(29)], ["at_risk", "data_lost"])
 
     def test_a_primary_runs_out_of_memory(self) -> None:
         self.check("out_of_memory", 0, "19243 replicated until", "Cause: At 12:49:11.255 19240 had no memory left")
@@ -469,7 +506,7 @@ class AtNight(unittest.TestCase):
         self.assertGreater(commands, 10)
 
     def test_the_exit_code_is_given_on_request(self) -> None:
-        for case, code in (("no_majority", 1), ("empty_winner", 3), ("failover", 4), ("primary_ahead", 0)):
+        for case, code in (("no_majority", 1), ("empty_winner", 3), ("failover", 4), ("primary_ahead", 3), ("out_of_memory", 0)):
             self.assertEqual([explain(*logs(case), *flag).returncode for flag in ((), ("--exit-code",))], [0, code], case)
 
     def test_json_has_the_answer_and_its_evidence(self) -> None:
@@ -538,7 +575,7 @@ class Truth(unittest.TestCase):
         stories = ("k_of_n", "paused_primary", "rolling_partitions", "manual_failover")
         with tempfile.TemporaryDirectory() as folder:
             done = self.check(*(f"scenarios/cluster/{story}.toml" for story in stories), "--save", folder)
-            self.assertRegex(done.stdout, r"\nall +[1-9]\d\d+ +[0-4]?\d% +\d+\nseeds: 4 played, 0 failed a check of their story\n"
+            self.assertRegex(done.stdout, r"\nall +[1-9]\d\d+ +[0-4]?\d% +\d+\nseeds: 4 played, 0 failed a check of their scenario\n"
                                           r"runs with a false statement: [01] of 4\n")
             self.assertEqual(self.check(*(f"{folder}/{story}-1.run" for story in stories)).stdout, done.stdout)
 

@@ -179,7 +179,10 @@ Found NodeWasAhead(const Scene& s) {
   if (next == nullptr || next->kind != Kind::kReplicaIsAhead) return {};
   return Says(
       s, next,
-      "{w} lacked {n} bytes of the replication stream that another node had: they are lost.",
+      ProvesLoss(s.incident, *next)
+          ? "{w} lacked {n} bytes of the replication stream that another node had: they are lost."
+          : "{w} lacked {n} bytes of the replication stream that another node had; heartbeats "
+            "alone may explain them.",
       next->amount - next->of);
 }
 
@@ -227,15 +230,24 @@ constexpr Rule kDataRules[] = {
     {"cut-off-early", Claim::kOldData, CutOffEarly},
     {"copy-never-ended", Claim::kOldData, CopyNeverEnded},
     {"recorded-lack", Claim::kLacksWrites, Recorded<true>},
-    {"loaded-only", Claim::kLacksWrites, LoadedOnly},
     {"node-was-ahead", Claim::kLacksWrites, NodeWasAhead},
     {"old-primary-ran-on", Claim::kLacksWrites, OldPrimaryRanOn},
+    {"loaded-only", Claim::kLacksWrites, LoadedOnly},
     {"synced-until-loss", Claim::kRecentData, SyncedUntilLoss},
     {"had-a-copy", Claim::kRecentData, HadACopy},
     {"had-an-offset", Claim::kRecentData, HadAnOffset},
 };
 
 }  // namespace
+
+bool ProvesLoss(const Incident& incident, const Event& line) {
+  // A minute of them: of PINGs, and outside a cluster also of the messages that Sentinels publish.
+  constexpr int64_t kPingBytes = 14, kPingsMax = 60, kSentinelBytesMax = 16 << 10;
+  if (!line.Is({Kind::kReplicaIsAhead, Kind::kLacksWrites})) return line.kind != Kind::kLoaded;
+  const int64_t bytes = line.amount - line.of;
+  if (!incident.IsOfCluster()) return bytes > kSentinelBytesMax;
+  return bytes % kPingBytes != 0 || bytes > kPingBytes * kPingsMax;
+}
 
 std::span<const Rule> DataRules() { return kDataRules; }
 

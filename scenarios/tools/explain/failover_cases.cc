@@ -450,6 +450,14 @@ class CaseSorter {
 
   // A primary hears that another node has its slots, and no other line tells of that takeover.
   void Demoted(const Event& event) {
+    // Syslog has no marks of roles. The candidate has the slots, most likely those of this node.
+    FailoverCase* const asked = book_.OpenFor(event.about);
+    if (asked != nullptr && asked->primary == kNoNode &&
+        roles_.RoleOf(event.node, event.at_ns - 1) == Role::kUnknown) {
+      asked->primary = event.node;
+      asked->by_time = true;
+      return End(*asked, event.about);
+    }
     const bool told = book_.Last([&](const FailoverCase& one) {
       return one.outcome == Outcome::kTookOver &&
              (one.primary == event.node || one.primary == kNoNode) &&

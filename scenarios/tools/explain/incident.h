@@ -33,6 +33,8 @@ struct Incident {
   // The amount of kFollows where the node follows the new owner of its shard's slots, and where it moves to a primary without replicas.
   static constexpr int64_t kAfterSlots = 1;
   static constexpr int64_t kToOrphan = 2;
+  // The details of kCannotReachPrimary where the primary answered.
+  static constexpr std::string_view kLoadFailed = "it could not load the copy";
   // Time zones differ by quarters of an hour.
   static constexpr int64_t kZoneStepNs = 900'000'000'000;
 

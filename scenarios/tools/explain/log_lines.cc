@@ -179,6 +179,7 @@ constexpr Row kRows[] = {
     {"Replica ~ scheduled to be closed ASAP for overcoming of output buffer limits", kNorn, Kind::kDropsReplica},
     {"Synchronization with ~ succeeded", kAll, Kind::kReplicaHasCopy},
     {"Can't handle RDB format version", kAll, Kind::kCannotReachPrimary},
+    With("Failed trying to load the $ synchronization DB", kAll, Kind::kCannotReachPrimary, Incident::kLoadFailed),
     // What data it has.
     {"Partial resynchronization not possible (no cached", kAll, Kind::kNeedsCopy},
     {"~Flushing old data", kAll, Kind::kFlushes},

@@ -221,7 +221,8 @@ void AddCutOffReplicas(const Incident& incident, const RoleBook& roles, Episodes
       return std::ranges::count(one.causes, obstacle->text) > 0;
     };
     if (obstacle ? std::ranges::any_of(episodes, has_it) : explained) continue;
-    const bool alive = obstacle || last.kind == Kind::kIsRefused;
+    const bool alive =
+        obstacle || last.kind == Kind::kIsRefused || last.details == Incident::kLoadFailed;
     Episode& episode = episodes.emplace_back(
         Episode{.at_ns = signs.first->at_ns, .state = alive ? State::kAtRisk : State::kNotKnown});
     episode.now = fmt::format(
@@ -303,8 +304,8 @@ void AddClusterDown(const Incident& incident, Episodes& episodes) {
     minority = (minority && !down.empty()) || !event.details.empty();
     // A primary that was replaced may not know it.
     const auto replaces_it = [&event](const Episode& one) {
-      return one.state == State::kServed && one.failover && one.failover->is_takeover() &&
-             one.failover->primary == event.node;
+      return one.state != State::kPast && one.state != State::kNotKnown && one.failover &&
+             one.failover->is_takeover() && one.failover->primary == event.node;
     };
     if (std::ranges::none_of(episodes, replaces_it)) down.try_emplace(event.node, &event);
   }
@@ -345,6 +346,51 @@ void AddClusterDown(const Incident& incident, Episodes& episodes) {
   episodes.push_back(std::move(episode));
 }
 
+// The last word has the last known state of every node. If none is a primary that runs, or has heard from one, nothing is served.
+void AddMissingPrimary(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
+  std::map<size_t, const Event*> last;  // by node: its last line on itself or on its primary
+  int64_t served_ns = INT64_MIN;
+  for (const Episode& one : episodes) {
+    if (one.state < State::kAtRisk) return;
+    if (one.state != State::kServed) continue;
+    served_ns = std::max(served_ns, one.failover ? one.failover->served_ns : one.at_ns);
+  }
+  for (const Event& event : incident.events) {
+    if (event.is_loss() || event.is_victory() || event.is_connection() ||
+        event.Is({Kind::kIsRefused, Kind::kStarted, Kind::kStopped, Kind::kCrashed,
+                  Kind::kToldToLead, Kind::kIsPrimary, Kind::kCopiesAll}))
+      last[event.node] = &event;
+  }
+  std::vector<size_t> nodes;
+  std::set<std::string> unlinked;  // the addresses that answer NOMASTERLINK
+  const Event* latest = nullptr;
+  for (const auto& [node, event] : last) {
+    const bool leads = roles.RoleOf(node, kNever) == Role::kPrimary;
+    const bool ended = event->Is({Kind::kStopped, Kind::kCrashed});
+    if (event->Says("NOMASTERLINK")) {
+      unlinked.insert(roles.AddressOf(node, kNever));
+    } else if (!ended && (leads || !event->is_loss() || event->details == Incident::kLoadFailed)) {
+      return;
+    }
+    nodes.push_back(node);
+    if ((leads || !ended) && (latest == nullptr || event->last_ns() > latest->last_ns()))
+      latest = event;
+  }
+  if (latest == nullptr || latest->last_ns() <= served_ns) return;
+  episodes.push_back(
+      {.at_ns = latest->at_ns,
+       .state = unlinked.size() > 1 ? State::kDown : State::kNotKnown,
+       .now =
+           unlinked.size() > 1
+               ? fmt::format(
+                     "No node is a primary: {} are replicas, and refuse each other (NOMASTERLINK).",
+                     NamesText(incident, nodes))
+               : fmt::format("At the end of the logs of {}, no node is a primary that runs, or has "
+                             "a link to one.",
+                             NamesText(incident, nodes)),
+       .steps = {{"See what each node is now:", CommandFor(incident, latest->node, "ROLE")}}});
+}
+
 }  // namespace
 }  // namespace inference
 
@@ -354,6 +400,7 @@ void AddTroubles(const Incident& incident, const RoleBook& roles, Episodes& epis
   const inference::RestartWatch restarts(incident, roles, episodes);
   inference::AddListedOutages(incident, episodes);
   inference::AddClusterDown(incident, episodes);
+  inference::AddMissingPrimary(incident, roles, episodes);
 }
 
 }  // namespace norn::scenarios

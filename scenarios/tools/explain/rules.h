@@ -85,6 +85,9 @@ std::span<const Rule> DataRules();
 std::span<const Rule> CauseRules();
 const std::vector<Rule>& AllRules();
 
+// Tells whether the line on which a claim kLacksWrites rests shows that writes are lost, and not only that they may be.
+bool ProvesLoss(const Incident& incident, const Event& line);
+
 // Adds to `evidence` what the rules for that claim find, and tells whether there was any. `evidence` may be null.
 bool Ask(Claim claim, const Scene& scene, std::vector<Evidence>* evidence = nullptr);
 

@@ -205,7 +205,7 @@ class Watching {
     if (what == "-failover-abort-not-elected") state.votes = ballots_[event.node].voters.size();
     if (what == "+selected-slave" && words.size() > 4) state.selected = Address(words[3], words[4]);
     if (what == "+convert-to-slave" && words.size() > 4 &&
-        state.selected == Address(words[3], words[4])) {
+        (state.promoted.empty() ? state.selected : state.promoted) == Address(words[3], words[4])) {
       state.converted_ns = event.at_ns;
     }
     if (misses) {
@@ -250,8 +250,9 @@ class Watching {
       if (!fresh && at_ns - std::exchange(last->second, at_ns) < kSameNs) continue;
       episodes_.push_back(
           {.at_ns = at_ns,
-           .headline = fmt::format("{}: {} was restarted, and came back as the primary (+reboot).",
-                                   watched.name, watched.address),
+           .headline = fmt::format(
+               "{}: {} was restarted while the Sentinels held it to be the primary (+reboot).",
+               watched.name, watched.address),
            .data = "If it came back without its data, its replicas copy the empty dataset: its own "
                    "log says what it loaded."});
     }
@@ -328,6 +329,15 @@ class Watching {
                              state.promoted)});
     promotions_.insert(own);
     if (promotion) AddDataAndCauses(incident_, *promotion, episode);
+    if (state.converted_ns != kNever && state.converted_ns > state.promoted_ns) {
+      episode.state = state.back_ns == kNever ? Episode::State::kDown : Episode::State::kNotKnown;
+      episode.now = fmt::format(
+          "{}: a Sentinel made {} a replica again at {} (+convert-to-slave), and no other primary "
+          "is logged.",
+          name, state.promoted, Clock(state.converted_ns));
+      episode.steps = {{"See which node the Sentinels name now:",
+                        Command(state, "SENTINEL GET-MASTER-ADDR-BY-NAME {}", name)}};
+    }
     AddAborts(name, state, false, episode);
   }
 
