@@ -94,13 +94,24 @@ class Testbed(unittest.TestCase):
         self.assertIn("no figures", self.sim("whatif", *SMALL, "--set", "min-replicas-to-write=2", "--faults", "kill", code=1).stdout)
         self.write("idle.toml", 'name = "idle"\nduration = "1s"\n[node.options]\nmin-replicas-to-write = 2\n'
                    '[cluster]\nshards = 3\nseed_config = true\n[workload]\nwrite = 1\n')
-        self.assertIn("FAIL: the cluster never took writes", self.sim("run", "idle.toml", code=1).stderr)
+        said = self.sim("run", "idle.toml", code=1).stderr
+        self.assertIn("FAIL: the cluster never took writes", said)
+        self.assertIn("idle.toml: warning: min-replicas-to-write asks for more replicas", said)
 
     def test_a_story_without_checks_says_so(self):
         story = 'name = "calm"\nduration = "200ms"\n[clients]\ncount = 1\n[workload]\nwrite = 1\n'
         for checks in ("", 'checks = "all"\n'):
             self.write("calm.toml", checks + story)
             self.assertEqual("WARNING: nothing was checked" in self.sim("run", "calm.toml").stderr, not checks)
+
+    def test_help_shows_five_verbs_and_help_all_the_others(self) -> None:
+        def verbs(*words: str) -> list[str]:
+            return re.findall(r"^  ([a-z][a-z-]+)  ", self.sim(*words).stdout, re.M)
+        for words in ("--help", "help"):
+            self.assertEqual(verbs(words), ["whatif", "run", "explore", "serve", "explain"])
+        self.assertLessEqual({"whatif", "minimise", "campaign", "replay"}, set(verbs("help", "all")))
+        for topic in ("all", "scenario", *verbs("help", "all")):
+            self.assertNotRegex(self.sim("help", topic).stdout, r"\bstory\b|(?<!^  )(?<!norn-sim )\bstories\b(?!  )", topic)
 
     def test_an_upgrade_without_its_engine_is_refused(self):
         self.assertIn("norn-engine.so is missing", self.sim("whatif", "--faults", "upgrade", code=2).stderr)

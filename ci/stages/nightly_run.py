@@ -68,7 +68,7 @@ def campaign_counts(code, output):
 
 def explore_counts(code, output):
     """Failures that are known count as passed."""
-    return last_counts(r"^(\d+) stories in \d+ s, (\d+) failed", code, output)
+    return last_counts(r"^(\d+) scenarios in \d+ s, (\d+) failed", code, output)
 
 
 def gtest_counts(code, output):

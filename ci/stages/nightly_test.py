@@ -24,7 +24,7 @@ class Counting(unittest.TestCase):
         self.assertEqual(nightly_run.campaign_counts(2, "norn-sim: no such file\n"), (0, 1))
 
     def test_explore_counts_its_stories(self):
-        line = "90 stories in 35 s, {} failed, 4 known; stories with an excuse: none\n"
+        line = "90 scenarios in 35 s, {} failed, 4 known; scenarios with an excuse: none\n"
         self.assertEqual(nightly_run.explore_counts(0, line.format(0)), (90, 0))
         self.assertEqual(nightly_run.explore_counts(1, line.format(2)), (88, 2))
         self.assertEqual(nightly_run.explore_counts(2, "norn-sim: cannot start a worker process\n"), (0, 1))

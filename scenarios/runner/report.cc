@@ -51,9 +51,9 @@ std::string FiguresText(const RunCounts& run) {
   std::string text = "It never took writes.";
   if (run.outages_measured > 0) {
     text = fmt::format("Longest outage of writes: {:.3f} s{}.", OutageSeconds(run),
-                       run.outages_unended > 0 ? "; one lasted until the story's end" : "");
+                       run.outages_unended > 0 ? "; one lasted until the scenario's end" : "");
   }
-  if (!CountsLosses(run)) return text + " This story counts no lost writes.";
+  if (!CountsLosses(run)) return text + " This scenario counts no lost writes.";
   return text + fmt::format(" Acknowledged writes lost: {} of {}.", run.writes_lost,
                             run.writes_lost + run.writes_survived);
 }

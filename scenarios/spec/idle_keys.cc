@@ -127,7 +127,7 @@ class Finder {
       const uint32_t line = i < lines_.plan.size() ? lines_.plan[i] : 1;
       const FaultRow& row = kFaultRows[static_cast<size_t>(fault.kind)];
       if (fault.at.ns >= scenario_.duration_ns) {
-        Note(line, "plan.at", fmt::format("behind the end of the story ({})", End()));
+        Note(line, "plan.at", fmt::format("behind the end of the scenario ({})", End()));
       }
       if (const std::string_view why = WithoutVictim(fault.kind, scenario_); !why.empty()) {
         Note(line, "plan.kind", fmt::format("{} {}", row.name, why));
@@ -152,7 +152,7 @@ class Finder {
     }
     if (!rule.enabled()) return;  // said to be off
     if (rule.every_ns.low >= scenario_.duration_ns) {
-      NoteKey(every, fmt::format("the story is over before ({})", End()));
+      NoteKey(every, fmt::format("the scenario is over before ({})", End()));
     }
     if (const std::string_view why = WithoutVictim(row.kind, scenario_); !why.empty()) {
       NoteKey(every, fmt::format("{} {}", row.name, why));
@@ -203,7 +203,8 @@ class Finder {
       }
       const auto is_no = [](const std::string& value) { return WordIs(value, "no"); };
       if (WordIs(option.name, "cluster-enabled") && std::ranges::any_of(option.values, is_no)) {
-        Note(option.line, "node.options", "cluster-enabled is no, and the story has a [cluster]");
+        Note(option.line, "node.options",
+             "cluster-enabled is no, and the scenario has a [cluster]");
       }
     }
   }

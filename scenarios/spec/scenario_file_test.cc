@@ -250,12 +250,12 @@ TEST(ScenarioFile, WhatCanNeverHappenIsRefused) {
   const auto error = [&](const std::string& more) { return ErrorOf(work + more); };
   const std::string plan = "[[plan]]\nkind = \"pause\"\n";
   EXPECT_THAT(error(plan + "lasts = \"1s\"\nat = \"500s\""),
-              HasSubstr("x.toml:8: plan.at: behind the end of the story (2s)"));
+              HasSubstr("x.toml:8: plan.at: behind the end of the scenario (2s)"));
   EXPECT_THAT(error(plan + "at = \"1s\""), HasSubstr("plan.lasts: is missing or 0"));
   EXPECT_THAT(error("[[plan]]\nkind = \"corrupt\"\nat = \"1s\"\nlasts = \"1s\""),
               HasSubstr("plan.kind: corrupt strikes the cluster bus, and there is no cluster"));
   EXPECT_THAT(error("[faults.crash]\nevery = \"20s\""),
-              HasSubstr("x.toml:6: faults.crash.every: the story is over before (2s)"));
+              HasSubstr("x.toml:6: faults.crash.every: the scenario is over before (2s)"));
   EXPECT_THAT(error("[faults.crash]\nlasts = \"1s\""),
               HasSubstr("faults.crash.lasts: without `every` it never happens"));
   EXPECT_THAT(error("[faults.io_error]\nevery = \"1s\"\ncalls = 0"),

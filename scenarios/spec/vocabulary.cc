@@ -329,10 +329,11 @@ void AddUpgradeRows(std::vector<Row>& rows) {
   rows.push_back(PlainRow(at, "replaces", Form::kFlag,
                           "nodes come back without their data, as new ones", &Value::flag,
                           [](S s) -> bool& { return s.upgrade.replaces; }));
-  rows.push_back(PlainRow(at, "ends_story", Form::kFlag,
-                          "the story ends when the last node is back, and fails if `duration` is "
-                          "over before",
-                          &Value::flag, [](S s) -> bool& { return s.upgrade.ends_story; }));
+  rows.push_back(
+      PlainRow(at, "ends_story", Form::kFlag,
+               "the scenario ends when the last node is back, and fails if `duration` is "
+               "over before",
+               &Value::flag, [](S s) -> bool& { return s.upgrade.ends_story; }));
   rows.push_back(NumberRow(at, "back_percent", Form::kNumber, {0, 100},
                            "runs that go back, half way or after the last node",
                            [](S s) -> int64_t& { return s.upgrade.back_percent; }));

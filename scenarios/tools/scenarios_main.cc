@@ -54,6 +54,7 @@
 #include "scenarios/tools/serve/serve_command.h"
 #include "scenarios/tools/story_files.h"
 #include "scenarios/tools/usage_hints.h"
+#include "scenarios/tools/verb_help.h"
 #include "scenarios/tools/whatif/whatif_command.h"
 #include "sim/trace_diff.h"
 
@@ -374,9 +375,10 @@ int ConcludeRun(const Scenario& scenario, const Arguments& arguments, const Camp
     fmt::print(stderr, "  FAIL: {} in {} runs\n", idler, totals.runs);
   }
   if (scenario.checks.empty()) {
-    fmt::print(stderr,
-               "  WARNING: nothing was checked: the story has no `checks`, so it passes whatever "
-               "is lost. Add checks = \"all\"; --json has the figures for a bound of your own.\n");
+    fmt::print(
+        stderr,
+        "  WARNING: nothing was checked: the scenario has no `checks`, so it passes whatever "
+        "is lost. Add checks = \"all\"; --json has the figures for a bound of your own.\n");
   }
   if (arguments.json) fmt::print("{}", RunJson(scenario, state.runs(), summary.idlers));
   const CampaignSession session{.program = arguments.program, .verb = "run"};
@@ -542,7 +544,7 @@ int StoriesCommand(const std::vector<std::string>& files) {
   for (const ReachedFiles::Story& story : reached->stories) {
     fmt::print("{:<52} {:>5} of {} lines\n", story.path, story.lines, reached->lines);
   }
-  if (reached->lines > 0 && reached->stories.empty()) fmt::print("no story runs it\n");
+  if (reached->lines > 0 && reached->stories.empty()) fmt::print("no scenario runs it\n");
   return reached->unknown.empty() ? kPassed : kFailed;
 }
 
@@ -562,31 +564,6 @@ int DiffCommand(const std::string& path_a, const std::string& path_b) {
   for (const std::string& line : difference->before) fmt::print("  both  {}\n", line);
   fmt::print("  {}: {}\n  {}: {}\n", path_a, difference->a, path_b, difference->b);
   return kFailed;
-}
-
-int HelpCommand(const CLI::App& app, const std::string& topic) {
-  if (topic.empty()) {
-    // App::help would tell of `help` only: that is the subcommand that was parsed.
-    fmt::print(
-        "{}\nnorn-sim help VERB: the options of a verb (as norn-sim VERB --help)\n"
-        "norn-sim help scenario: every key of a scenario file\n",
-        app.get_formatter()->make_help(&app, app.get_name(), CLI::AppFormatMode::Normal));
-    return kPassed;
-  }
-  if (topic == "scenario") {
-    fmt::print("{}", ScenarioHelp());
-    return kPassed;
-  }
-  std::string verbs;
-  for (const CLI::App* const verb : app.get_subcommands([](const CLI::App*) { return true; })) {
-    if (verb->get_name() == topic) {
-      fmt::print("{}", verb->help(app.get_name()));
-      return kPassed;
-    }
-    if (!verb->get_group().empty()) verbs += verb->get_name() + ", ";
-  }
-  return Usage(fmt::format("help {}: there is no such verb (there are {}and the topic scenario)",
-                           topic, verbs));
 }
 
 CLI::App* AddRun(CLI::App& app, Arguments& arguments) {
@@ -670,9 +647,9 @@ int Explore(ExploreCommand& command, const Arguments& arguments) {
 }
 
 CLI::App* AddStories(CLI::App& app, std::vector<std::string>& sources) {
-  CLI::App* stories = app.add_subcommand(
-      "stories",
-      "list the stories that run these source files, with the lines that one seed of each covers");
+  CLI::App* stories = app.add_subcommand("stories",
+                                         "list the scenarios that run these source files, with the "
+                                         "lines that one seed of each covers");
   stories->add_option("FILE", sources, "of engine/ or net/: voter.cc, engine/cluster/vote/voter.cc")
       ->required();
   return stories;
@@ -723,7 +700,7 @@ int Main(int argc, char** argv) {
   std::string folder = "scenarios", topic;
   CLI::App* list = app.add_subcommand("list", "list the scenarios in a folder and its subfolders");
   list->add_option("FOLDER", folder, "where to look (default: scenarios)");
-  std::vector<std::string> sources;
+  std::vector<std::string> sources, played;
   CLI::App* stories = AddStories(app, sources);
   std::string trace_a, trace_b;
   CLI::App* diff = AddDiff(app, trace_a, trace_b);
@@ -734,7 +711,6 @@ int Main(int argc, char** argv) {
   CLI::App* work = app.add_subcommand("work", "a worker of a campaign")->group("");
   work->add_option("--report", arguments.report);
   work->add_option("--plant", arguments.plant);
-  std::vector<std::string> played;
   work->add_option("FILE", played);
   FailoverWords failover;
   CLI::App* fail = failover.AddTo(app, arguments.seeds, arguments.plant);
@@ -750,7 +726,8 @@ int Main(int argc, char** argv) {
   CLI::App* checked = truth.AddTo(app, arguments.seeds);
   auto* help =
       app.add_subcommand("help", "describe the verbs, one verb, or the keys of scenario files");
-  help->add_option("TOPIC", topic, "a verb, or: scenario");
+  help->add_option("TOPIC", topic, "a verb, or: all, scenario");
+  const VerbHelp verbs(app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -774,7 +751,7 @@ int Main(int argc, char** argv) {
   if (explained->parsed()) return explain.Run();
   if (checked->parsed()) return CheckExplain(truth, arguments);
   if (served->parsed()) return serve.Run(LoadToPlay);
-  return HelpCommand(app, topic);
+  return verbs.Print(topic) ? kPassed : kUsage;
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "scenarios/nodes/load_engine.h"
+#include "scenarios/spec/contradictions.h"
 #include "scenarios/spec/scenario_file.h"
 #include "scenarios/spec/story_options.h"
 
@@ -60,8 +61,10 @@ std::optional<Scenario> LoadScenario(const std::string& path, ScenarioUse use) {
       return std::nullopt;
     }
   }
+  if (use != ScenarioUse::kPlay) return *scenario;
+  for (const std::string& warning : FindContradictions(*scenario))
+    fmt::print(stderr, "norn-sim: {}: warning: {}\n", path, warning);
   for (const std::string& name : OptionsLeftOut(*scenario)) {
-    if (use != ScenarioUse::kPlay) break;
     fmt::print(stderr, "norn-sim: {}: {} is left out: the simulator gives its nodes their places\n",
                path, name);
   }

@@ -64,8 +64,8 @@ constexpr auto kUndrawnOptions = std::to_array<Undrawn>({
     {"cluster-witness", "drill.witness sets it"},
     {"memory-limit", "a node has its limit throughout, or none"},
     {"cluster-secret", "the step `rekey` changes it"},
-    {"cluster-seeds", "a story's cluster exists from its start"},
-    {"elastic-", "a story has the controller throughout, or not at all"},
+    {"cluster-seeds", "a scenario's cluster exists from its start"},
+    {"elastic-", "a scenario has the controller throughout, or not at all"},
     {"sentinel-password", "the drill's clients of Sentinel's port do not log in"},
     {"cluster-allow-reads-when-down", "it allows stale reads, which the judge takes for losses"},
     {"replica-read-only", "outside a cluster the drill's clients find the primary by it"},
@@ -90,8 +90,8 @@ struct UndrawnGroup {
 
 constexpr auto kUndrawnGroups = std::to_array<UndrawnGroup>({
     {config::Group::kNetwork, "the drill's clients know each node by one address"},
-    {config::Group::kTls, "a story speaks TLS throughout, or not at all"},
-    {config::Group::kSecurity, "a story has users throughout, or not at all"},
+    {config::Group::kTls, "a scenario speaks TLS throughout, or not at all"},
+    {config::Group::kSecurity, "a scenario has users throughout, or not at all"},
     {config::Group::kProcess, "a simulated node is no process"},
     {config::Group::kLog, "the judge reads no log"},
     {config::Group::kDebug, "they are for tests, and break promises on purpose"},

@@ -298,7 +298,8 @@ std::string CampaignPage(const CampaignSummary& summary, const CampaignSession& 
   }
   if (!summary.idlers.empty()) html += "</ul>\n";
   html +=
-      "<h2>Stories</h2><table><tr><th>story</th><th>seeds</th><th>failed</th><th>CPU s</th></tr>\n";
+      "<h2>Scenarios</h2><table><tr><th>scenario</th><th>seeds</th><th>failed</th><th>CPU "
+      "s</th></tr>\n";
   for (size_t i = 0; i < summary.stories.size(); ++i) {
     const Totals& totals = summary.stories[i];
     html += fmt::format("<tr><td>{}</td>{}{}{}</tr>\n", HtmlText(summary.scenarios[i].name),

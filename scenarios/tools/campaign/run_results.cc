@@ -24,7 +24,7 @@ std::string RunFiguresText(const std::vector<FinishedRun>& runs) {
       "  longest outage of writes: p50 {:.3f} s, worst {:.3f} s (seed {}){}\n",
       OutageSeconds(Percentile(measured, 50)->totals), OutageSeconds(measured.back()->totals),
       measured.back()->seed,
-      unended > 0 ? fmt::format("; in {} runs one lasted until the story's end", unended) : "");
+      unended > 0 ? fmt::format("; in {} runs one lasted until the scenario's end", unended) : "");
   const FinishedRun& most = *std::ranges::max_element(
       runs, {}, [](const FinishedRun& run) { return run.totals.writes_lost; });
   if (most.totals.writes_lost == 0) return text;

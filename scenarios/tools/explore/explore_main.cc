@@ -80,8 +80,9 @@ class Explorer {
                idle.empty() ? "" : ":", idle);
     std::string excuses;
     for (const auto& [name, count] : excuses_) excuses += fmt::format(" {}={}", name, count);
-    fmt::print("{} stories in {:.0f} s, {} failed, {} known; stories with an excuse:{}\n", stories_,
-               Elapsed(), Sum(failed_), Sum(met_again_), excuses.empty() ? " none" : excuses);
+    fmt::print("{} scenarios in {:.0f} s, {} failed, {} known; scenarios with an excuse:{}\n",
+               stories_, Elapsed(), Sum(failed_), Sum(met_again_),
+               excuses.empty() ? " none" : excuses);
   }
 
  private:
@@ -280,7 +281,7 @@ class Explorer {
   void TellProgress() {
     if (Elapsed() - told_s_ < kTellEveryS) return;
     told_s_ = Elapsed();
-    fmt::print(stderr, "{:.0f} s: {} stories, {} failed\n", told_s_, stories_, Sum(failed_));
+    fmt::print(stderr, "{:.0f} s: {} scenarios, {} failed\n", told_s_, stories_, Sum(failed_));
   }
 
   const ExploreCommand& command_;
@@ -346,9 +347,10 @@ int ListSweep(const ExploreCommand& command) {
 void AddSweepOptions(CLI::App& verb, ExploreCommand& command) {
   constexpr const char* kGroup = "Sweep";
   CLI::Option* const sweeps =
-      verb.add_flag("--sweep", command.sweeps,
-                    "instead of drawing stories, play each operation once for each of its protocol "
-                    "steps and each fault (default: seed 1, without a time limit)")
+      verb.add_flag(
+              "--sweep", command.sweeps,
+              "instead of drawing scenarios, play each operation once for each of its protocol "
+              "steps and each fault (default: seed 1, without a time limit)")
           ->group(kGroup);
   const auto add_names = [&](const char* name, std::vector<std::string>& names, const char* doc,
                              const std::vector<std::string>& known) {
@@ -385,7 +387,7 @@ int RefuseToExplore(const std::string& why) {
 CLI::App* ExploreCommand::AddTo(CLI::App& app, std::string& seeds) {
   CLI::App* const verb =
       app.add_subcommand("explore",
-                         "draw whole stories, or try a fault at every step of each operation "
+                         "draw whole scenarios, or try a fault at every step of each operation "
                          "(--sweep); a failure is minimised and written as a file");
   const std::map<std::string, double> units = {{"s", 1}, {"m", 60}, {"h", 3600}};
   verb->add_option("--for", for_s, "end after this time: 90s, 2h (default: 10m, or the seeds)")
@@ -394,7 +396,7 @@ CLI::App* ExploreCommand::AddTo(CLI::App& app, std::string& seeds) {
   verb->add_option("--seeds", seeds, "play seeds FIRST..LAST (default: from 1 on)");
   verb->add_option("--jobs", jobs, "worker processes (default: one for each core)")
       ->check(CLI::Range(uint64_t{1}, uint64_t{1024}));
-  verb->add_option("--out", out, "the folder for stories that fail (default: explored)");
+  verb->add_option("--out", out, "the folder for scenarios that fail (default: explored)");
   verb->add_option("--known", known,
                    "the folder of failures that are only counted (default: scenarios/known)")
       ->check(CLI::ExistingDirectory);
@@ -404,8 +406,8 @@ CLI::App* ExploreCommand::AddTo(CLI::App& app, std::string& seeds) {
                    "the engine of the nodes, as 0.3.0 (ci/releases); with several, as \"0.3.0 "
                    "this\", each start takes one");
   verb->add_option("--plant", plant, "as for run");
-  verb->add_flag("--first-failure", first_failure, "stop at the first story that fails");
-  verb->add_flag("--print", prints, "print the story of the first seed, and play nothing");
+  verb->add_flag("--first-failure", first_failure, "stop at the first scenario that fails");
+  verb->add_flag("--print", prints, "print the scenario of the first seed, and play nothing");
   verb->add_flag("--worker", works)->group("");
   AddSweepOptions(*verb, *this);
   return verb;

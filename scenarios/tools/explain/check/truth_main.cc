@@ -139,7 +139,7 @@ struct TruthAudit {
     fmt::print("{:<24} {:>9} {:>10} {:>6}\n", "sources", "failovers", "not known", "false");
     for (const auto& [name, tally] : rows) tally.Print(name);
     all.Print("all");
-    fmt::print("seeds: {} played, {} failed a check of their story\n", runs, failed_runs);
+    fmt::print("seeds: {} played, {} failed a check of their scenario\n", runs, failed_runs);
     fmt::print("runs with a false statement: {} of {}\n", false_runs, runs);
   }
 };
@@ -149,7 +149,7 @@ struct TruthAudit {
 CLI::App* TruthCommand::AddTo(CLI::App& app, std::string& seeds) {
   CLI::App* verb = app.add_subcommand(
       "explain-check",
-      "play cluster stories, and check the output of explain against what happened");
+      "play cluster scenarios, and check the output of explain against what happened");
   verb->add_option("FILE", paths_, "scenario files with a cluster, or .run files of --save")
       ->required();
   verb->add_option("--seeds", seeds, "play seeds FIRST..LAST of each (default 1..1)");

@@ -1,0 +1,43 @@
+#include "scenarios/spec/contradictions.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "scenarios/spec/scenario_file.h"
+
+namespace norn::scenarios {
+namespace {
+
+std::vector<std::string> ContradictionsOf(const std::string& keys) {
+  return FindContradictions(
+      ParseScenario("name = \"x\"\n" + keys + "\n[cluster]\nshards = 3\n[workload]\nwrite = 1\n",
+                    "x.toml")
+          .value());
+}
+
+TEST(Contradictions, NameBothSides) {
+  constexpr std::pair<const char*, const char*> kCases[] = {
+      {"[node.options]\nmin-replicas-to-write = 2", "more replicas than the 1"},
+      {"[node.options]\nappendfsync = \"always\"", "appendonly is not yes"},
+      {"checks = [\"bounded_outage\"]\n[node.options]\ncluster-replica-no-failover = \"yes\"",
+       "expects failovers"},
+      {"[network]\nlatency = \"100ms\"\n[clients]\ntimeout = \"150ms\"",
+       "clients.timeout is shorter than a round trip (200ms"},
+      {"[network]\nlatency = \"100ms\"\n[node.options]\ncluster-node-timeout = 150",
+       "the node timeout is shorter"},
+      {"[clients]\nthink_time = \"20s\"", "think_time is longer"},
+      {"[faults.reset]\nevery = \"1s\"\n[[plan]]\nat = \"1s\"\nkind = \"crash\"",
+       "[faults.reset] never happens"},
+  };
+  for (const auto& [keys, warning] : kCases)
+    EXPECT_THAT(ContradictionsOf(keys), testing::ElementsAre(testing::HasSubstr(warning))) << keys;
+}
+
+TEST(Contradictions, WhatOnlySomeSeedsDrawIsNone) {
+  EXPECT_THAT(ContradictionsOf("[node.options]\nmin-replicas-to-write = [1, 2]\nappendfsync = "
+                               "\"always\"\nappendonly = [\"yes\", \"no\"]"),
+              testing::IsEmpty());
+}
+
+}  // namespace
+}  // namespace norn::scenarios
