@@ -55,6 +55,8 @@ class Testbed(unittest.TestCase):
         self.write("page.sh", SHELL + lines + "\n")
         said = self.sim("serve", "--port", "0", "--stepped", "--run", "bash page.sh").stdout
         self.assertRegex(said, rf"lost zone +{NODE_TIMEOUT_OUTAGE} s \(1\)")
+        self.assertRegex(said, rf"Valkey columns are a model[^$]*lost zone +[6-9]\.\d+ s / .* {NODE_TIMEOUT_OUTAGE} s / ")
+        self.assertIn('simulated-server = "valkey"', self.read("both/valkey/zone-1.toml"))
         self.assertEqual(json.loads(self.read("last.json"))["nodes"], 6)
         self.assertEqual(len(ElementTree.fromstring(self.read("out.xml")).findall(".//testcase")), 2)
         self.assertIsNotNone(ElementTree.fromstring(self.read("run.xml")).find(".//property[@name='worst_outage_s']"))
@@ -111,7 +113,7 @@ class Testbed(unittest.TestCase):
             self.assertEqual(verbs(words), ["whatif", "run", "explore", "serve", "explain"])
         self.assertLessEqual({"whatif", "minimise", "campaign", "replay"}, set(verbs("help", "all")))
         for topic in ("all", "scenario", *verbs("help", "all")):
-            self.assertNotRegex(self.sim("help", topic).stdout, r"\bstory\b|(?<!^  )(?<!norn-sim )\bstories\b(?!  )", topic)
+            self.assertNotRegex(self.sim("help", topic).stdout, r"\bstory\b|(?<!norn-sim )\bstories\b(?!  )", topic)
 
     def test_an_upgrade_without_its_engine_is_refused(self):
         self.assertIn("norn-engine.so is missing", self.sim("whatif", "--faults", "upgrade", code=2).stderr)

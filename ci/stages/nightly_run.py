@@ -25,10 +25,12 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import night_plan
+import peer_versions
 import plant_rows
 import reached
 import run_tests
@@ -197,6 +199,14 @@ def tools(night):
             night.step(f"ci/{name}", [f"ci/{name}", *arguments], limit_s=7200)
         return name, work
     others = [path for path in map(shutil.which, ("redis-server", os.environ.get("VALKEY_SERVER", "valkey-server"))) if path]
+    def failover():
+        require_idle()
+        valkey = peer_versions.environment(night.run).get("NORN_VALKEY_9")
+        if not valkey:
+            raise Later("Valkey 9.1 cannot be had")
+        with tempfile.TemporaryDirectory(prefix="norn-failover-") as folder:
+            night.step("ci/failover --model", ["ci/failover", "--model", "--valkey", valkey, "--out", folder], limit_s=7200)
+
     def kubernetes():
         require_idle()
         skips = len(night.run.skipped)
@@ -205,7 +215,7 @@ def tools(night):
         if len(night.run.skipped) > skips:
             raise Later("this machine cannot run it")
     night.do("tools", [("kubernetes", kubernetes), piece("upgrade"), piece("package"), piece("consumer"),
-                       piece("peers", "--conda-forge", *others)], SHARES["tools"])
+                       piece("peers", "--conda-forge", *others), ("failover", failover)], SHARES["tools"])
 
 
 def plants(night):
@@ -382,7 +392,7 @@ def main():
     docs = {"checks": "linters on every file, tables as measured, real processes without a second try, the thread sanitizer",
             "plants": "the simulator finds every planted mistake", "properties": f"property tests with {PROPERTY_CASES} cases each",
             "fuzz": "each fuzz target from its saved corpus", "campaign": "every story, seed after seed",
-            "tools": "Kubernetes, an upgrade of real processes, the package, a project that uses norn, other servers",
+            "tools": "Kubernetes, an upgrade of real processes, the package, a project that uses norn, other servers, whatif beside real clusters",
             "sweep": "a fault at every protocol step of every operation",
             "mutants": "how many guards of the distributed code can be disabled before the simulator notices",
             "explore": "stories that the simulator draws, for the rest of the time"}
