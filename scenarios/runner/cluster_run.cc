@@ -26,6 +26,7 @@
 #include "scenarios/runner/world_run.h"
 #include "scenarios/trace/bus_tap.h"
 #include "scenarios/trace/cluster_roles.h"
+#include "scenarios/trace/lost_writes.h"
 
 namespace norn::scenarios {
 namespace {
@@ -494,7 +495,11 @@ class ClusterRun final : private WorldRun {
   }
 
   bool ClosingDone(bool (Closing::*part)() const) {
-    if (RunTended([&] { return (closing_.get()->*part)(); }, world_.now() + kClosingMax))
+    // Keys are read one after another, each in a round trip or two.
+    const Duration reading =
+        Duration::Nanos(scenario_.network.latency_ns.high * 5) * std::ssize(record_.history.keys);
+    const Duration limit = std::max(kClosingMax, Duration::Nanos(scenario_.ending.serve_within_ns));
+    if (RunTended([&] { return (closing_.get()->*part)(); }, world_.now() + limit + reading))
       return true;
     if (result_.passed()) Fail("finish", "the last reading hangs");
     return false;
@@ -534,6 +539,8 @@ class ClusterRun final : private WorldRun {
           observer_->reigns(), std::bind_front(&LossBook::MayLeadOldData, &observer_->losses()));
       result_.writes_survived = fate.survived;
       result_.writes_lost = fate.lost;
+      if (recorder_ != nullptr && fate.lost > 0)
+        MarkLostWrites(record_.history, *options_.timeline);
     }
     // Nodes that disagree are the cause of what their data shows.
     for (const bool of_cluster : {true, false}) {
