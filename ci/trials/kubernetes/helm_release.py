@@ -53,7 +53,7 @@ class Release:
         def is_taken() -> bool:
             done = self.plane.run("helm", "upgrade", self.name, CHART, "--reuse-values", "--values=-", "--wait", _TIMEOUT, *flags, stdin=json.dumps(values))
             # On a busy machine a pod may be unready for a moment, or the controller may change the number of pods just then.
-            passing = "is not ready, and a rolling update" in done.stderr or 'conflict with "norn"' in done.stderr
+            passing = "is not ready, and a rolling update" in done.stderr or 'with "norn" with subresource' in done.stderr
             assert done.returncode == 0 or passing, f"helm upgrade with {values}: {done.stderr[-2000:]}"
             return done.returncode == 0
         until(is_taken, "the chart takes the upgrade", 1)

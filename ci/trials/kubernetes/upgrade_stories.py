@@ -210,7 +210,7 @@ def cluster_upgrades(site: Site, install: Install) -> Steps:
     yield from steps.grow(release, 3)
     yield "a rollback to another number of pods fails, and ends none"
     before = release.uids()
-    assert 'conflict with "norn"' in site.plane.run("helm", "rollback", release.name, revision).stderr
+    assert 'with "norn" with subresource' in site.plane.run("helm", "rollback", release.name, revision).stderr
     release.await_rest(range(3, 500))
     assert release.uids() == before, "it has ended pods"
     yield "cluster.namePodCount=false removes the number, and keeps the pods"
