@@ -176,6 +176,11 @@ class Serve(unittest.TestCase):
         self.assertIn("1 failed", self.run_pytest(*shlex.split(lock[1]), code=1))
         self.assertIn("the job is in no queue", self.run_pytest(*shlex.split(queue[1]), code=1))
 
+    def test_the_fault_of_a_sweep_outlasts_a_check_and_forget(self) -> None:
+        program = ('order() { redis-cli -e -p $NORN_CONTROL "$@"; }; redis-cli -e -p $NORN_PORT set n 1 && order check && order forget && '
+                   '! redis-cli -e -p $NORN_PORT get n')
+        self.run_example(NORN_SIM, "serve", "--port", "0", "--as", "single", "--stepped", "--fault", "2:drop-reply", "--run", program, code=0)
+
     def test_serve_sweeps_any_program(self) -> None:
         def sweep(command: str, code: int) -> str:
             program = f'cli() {{ redis-cli -e -p $NORN_PORT "$@" || redis-cli -e -p $NORN_PORT "$@"; }}; cli {command}; test "$(cli get n)" = 1'

@@ -75,7 +75,11 @@ OrderWords FailuresOfTest(const WriteBook::Fates& fates, uint64_t unknown_max, b
   }
   if (fates.acknowledged == 0)
     wrong.emplace_back("no write that changed data was acknowledged, so nothing was tested");
-  for (std::string& why : relay.TrapFailures()) wrong.push_back(std::move(why));
+  for (const std::string& why : relay.failed_orders()) wrong.push_back(why);
+  for (const Trap& trap : relay.traps()) {
+    // The fault of a sweep may wait for a command after the check.
+    if (trap.number == 0) wrong.push_back("no command fired `" + trap.said + "`");
+  }
   return wrong;
 }
 

@@ -300,7 +300,7 @@ std::vector<std::string> Relay::TrapFailures() const {
 }
 
 void Relay::ForgetTraps() {
-  traps_.clear();
+  std::erase_if(traps_, [](const Trap& trap) { return trap.number == 0; });  // not a sweep's fault
   failed_orders_.clear();
 }
 

@@ -419,7 +419,10 @@ int ServeCommand::Sweep() {
       const Outcome run = Serve(point, true);
       if (g_told_to_end != 0) return kFailed;
       if (run.code == 0 && !run.timed_out) {
-        missed += run.commands.size() <= i ? 1 : 0;
+        const auto is_of_fault = [&point](const std::string& why) {
+          return why.find("fault " + point) != std::string::npos;
+        };
+        missed += std::ranges::any_of(run.idle_traps, is_of_fault) ? 1 : 0;
         continue;
       }
       ++failed;
@@ -433,7 +436,7 @@ int ServeCommand::Sweep() {
   }
   fmt::print("{} commands, {} runs with a fault: {} failed{}\n", first.commands.size(),
              first.commands.size() * kCommandFaults.size(), failed,
-             missed > 0 ? fmt::format(", {} ended before their fault", missed) : "");
+             missed > 0 ? fmt::format(", {} without their fault", missed) : "");
   return failed == 0 ? 0 : kFailed;
 }
 

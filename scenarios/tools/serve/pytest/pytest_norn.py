@@ -248,8 +248,11 @@ def pytest_runtest_makereport(item: Any, call: Any) -> Iterator[None]:
     try:
         if run:
             run.commands = json.loads(cluster.order("commands"))
-        # A fault may lead the test past its own traps.
-        idle = cluster.idle_traps() if report.passed and not (run and run.fault) else []
+        idle = cluster.idle_traps() if report.passed else []
+        if run and run.fault:
+            # A fault may lead the test past its own traps, but its own orders must work.
+            idle = [why for why in idle if why.startswith(f"fault {run.fault}:")]
+            run.error = run.error or "".join(idle[:1])
         if idle:
             report.outcome, report.longrepr = "failed", "\n".join(idle)
         if report.failed:
