@@ -192,7 +192,9 @@ std::string FormatEnum(const EnumKind& kind, int value) {
 std::string FileForm(const Row& row, const Options& options) {
   if (const auto* kind = std::get_if<IntKind>(&row.kind)) {
     const int64_t value = options.*kind->field;
-    const bool is_bytes = kind->unit == Unit::kBytes || kind->unit == Unit::kBytesOrPercent;
+    // 0.4.0 reads no unit in the options that take -1.
+    const bool is_bytes =
+        (kind->unit == Unit::kBytes && kind->min >= 0) || kind->unit == Unit::kBytesOrPercent;
     if (is_bytes && value >= 0) return ShortBytes(static_cast<uint64_t>(value));
   }
   if (const auto* kind = std::get_if<UintKind>(&row.kind)) {

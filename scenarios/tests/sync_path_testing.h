@@ -126,7 +126,7 @@ class SyncPathProcess {
     for (auto stream = (*listener)->Accept(); stream.ok(); stream = (*listener)->Accept()) {
       SpawnFiber(env_.executor(), [this, executor, own = *std::move(stream)]() mutable {
         Door& door = *doors_[executor];
-        const std::optional<ClientId> id = node_.clients().Admit();
+        const std::optional<ClientId> id = node_.clients().Admit(*own);
         if (!id) return;
         door.attendance.Serve(std::make_unique<net::Connection>(
             node_, replication_, node_.state(executor), door.pool, std::move(own), *id));

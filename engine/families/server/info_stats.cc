@@ -158,7 +158,6 @@ std::string InfoCommandStats(const InfoFacts& facts) {
   return lines.Take();
 }
 
-// A name is a value, in the form of a URL: it may hold any of the separators.
 std::string InfoHotKeys(const InfoFacts& facts) {
   if (facts.options.hotkeys_top_k == 0) return {};
   return InfoLines("Hotkeys")
@@ -167,6 +166,7 @@ std::string InfoHotKeys(const InfoFacts& facts) {
       .Take();
 }
 
+// A name is a value, in the form of a URL: it may hold any of the separators.
 std::string InfoUsage(const InfoFacts& facts) {
   InfoLines lines("Usage");
   const NodeStats& stats = facts.stats;

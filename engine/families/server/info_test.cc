@@ -37,7 +37,7 @@ TEST(InfoSections, ByName) {
   EXPECT_EQ(named({"foo"}), 0u);
   EXPECT_EQ(named({}), named({"default"}));
   EXPECT_EQ(named({"all"}), named({"everything"}));
-  EXPECT_EQ(named({"default", "commandstats", "latencystats", "usage", "cluster_info"}),
+  EXPECT_EQ(named({"default", "commandstats", "latencystats", "usage", "cluster_info", "hotkeys"}),
             named({"all"}));
   EXPECT_EQ(named({"default"}) & Bit(InfoSection::kCommandStats), 0u);
 }

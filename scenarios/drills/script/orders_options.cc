@@ -62,6 +62,7 @@ constexpr auto kOptionCosts = std::to_array<OptionCost>({
 constexpr auto kUndrawnOptions = std::to_array<Undrawn>({
     {"cluster-announce-", "the drill's clients know each node by one address"},
     {"cluster-preferred-endpoint-type", "the drill's clients know each node by one address"},
+    {"priority-subnets", "the drill's clients have no reserved connections"},
     {"replica-announce-", "the drill's clients know each node by one address"},
     {"cluster-witness", "drill.witness sets it"},
     {"memory-limit", "a node has its limit throughout, or none"},
