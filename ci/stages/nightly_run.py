@@ -335,7 +335,7 @@ def mutants(night: Night, folder: str) -> None:
         return
     length_s = SHARES["mutants"] * night.length_s
     argv = ["python3", "ci/stages/mutants.py", "--seed", night.done.commit, "--out", os.path.join(folder, "mutants"), "--for",
-            f"{length_s:.0f}", "--clean-cpu", f"{length_s / 3:.0f}"]
+            f"{length_s:.0f}", "--clean-cpu", f"{length_s / 3:.0f}", "--require"]
     def play() -> None:
         night.step("guard mutants", argv, limit_s=length_s + 3600)
         print(f"   see {folder}/mutants/result.json", flush=True)

@@ -184,7 +184,7 @@ NIGHT_STORIES = {"scenarios/throughput.toml", "scenarios/elastic/capacity.toml",
                      "old_nodes_replicas_lost", "primary_and_replica", "regions", "rolling_restarts", "service_level"))}
 SIMULATE_S = 200
 EXPLORE_SEEDS = "1..80"
-SWEEP_SAMPLE = 100  # each fault once in each operation
+SWEEP_SAMPLE = 125  # each fault once in each operation
 
 
 def seeds_of(scenario, long):

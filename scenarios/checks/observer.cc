@@ -51,11 +51,12 @@ Disruption& Observer::Begin(size_t node, Costs costs) {
 void Observer::MayTakeOver(NodeNumber node) {
   losses_.MayTakeOver(node);
   MayLackWrites(node);
+  disruptions_.back().costs |= cost::kWarned;
 }
 
 void Observer::MayLackWrites(NodeNumber node) {
   const Costs loss = losses_.MayLackWrites(node) ? cost::kNoWait : cost::kOverrules;
-  Begin(node, loss | cost::kWarned).ended = Instant{seen_.now_ns()};
+  Begin(node, loss).ended = Instant{seen_.now_ns()};
 }
 
 void Observer::NoticeDeaths() {

@@ -254,6 +254,8 @@ void Operator::FailOver(const LeadOrder& order) {
   if (order.force) {
     words.emplace_back("FORCE");
     observer_.MayLackWrites(order.replica);
+    // It is meant for a replica outside the in-sync set.
+    observer_.Begin(order.replica, cost::kWarned).ended = world_.now();
   }
   if (!Order(order.replica, words)) return;
   ++orders_;

@@ -217,7 +217,8 @@ class ReplyGeneration {
     const Answer written = Ask(write.commands);
     if (written.answered()) Compare(write, written.replies);
     const auto replicas = static_cast<int64_t>(site_.settings().layout.replicas);
-    const Words wait = Args("WAIT {} {}", site_.prng().Between(0, 2), site_.Pick({1, 20}));
+    const int timeout_ms = site_.Pick({1, 20});
+    const Words wait = Args("WAIT {} {}", site_.prng().Between(0, 2), timeout_ms);
     const std::optional<Reply> reply = written.ok() ? Read(wait) : std::nullopt;
     if (!reply || since_write.OwnersChanged() || Deaths() != deaths) return;
     if (!in_step_ || window_.MayHaveLostWrites()) return;

@@ -235,7 +235,8 @@ class StoryDrawer {
     change(Duration(), prng_.Between(12, 25));
     if (prng_.OneIn(3)) return;
     // Executor time is measured for three seconds before it counts.
-    change(Duration::Millis(prng_.Between(3000, 6000) + (bytes ? 0 : 3000)), prng_.Between(0, 3));
+    const int64_t tenths = prng_.Between(0, 3);
+    change(Duration::Millis(prng_.Between(3000, 6000) + (bytes ? 0 : 3000)), tenths);
   }
 
   // `fill` writes megabytes where other stories have kilobytes. Pieces of a few bytes would then take millions of events.
