@@ -24,6 +24,8 @@ PIPELINE = 200
 KEYS = [kind + str(number) for kind in "klshzyrmugD" for number in range(3)]
 _NUMBER = re.compile(rb"-?\d+(\.\d+)?(e[+-]\d+)?")
 _NO_SUCH_PLACE = re.compile(rb"-ERR member .* does not exist\r\n")
+# These take one more argument since Valkey 9.2.
+_OLD_ARITY = re.compile(rb"-ERR wrong number of arguments for '(move|sismember)' command\r\n")
 DATABASES = (1, 0)
 DIFFERENCES = os.path.join(differential.HERE, "drawn_differences.txt")
 
@@ -115,6 +117,8 @@ def _agree(unordered, ours, theirs):
     if ours == theirs:
         return True
     if _NO_SUCH_PLACE.fullmatch(ours) and theirs == b"-ERR could not decode requested zset member\r\n":
+        return True
+    if ours == b"-ERR syntax error\r\n" and _OLD_ARITY.fullmatch(theirs):
         return True
     if differential.same(ours, theirs, {"sorted": ""} if unordered else {}):
         return True

@@ -185,7 +185,8 @@ class Streams(ReplicationCase):
                 primary.damage(damage)
                 wait_for(lambda: primary.copies == 2, "another copy was fetched")
                 wait_for(lambda: replica.info("replication").get("master_link_status") == "up", "the link is up again")
-                self.assertEqual((replica.ask("GET", "a"), replica.ask("GET", "c")), (b"1", None))
+                wait_for(lambda: replica.ask("GET", "a") == b"1", "the stream behind the new copy is applied")
+                self.assertIsNone(replica.ask("GET", "c"))
                 self.assertIn("damaged or has slipped", replica.log())
 
     def test_a_replica_that_hangs_with_the_copy_is_closed(self):

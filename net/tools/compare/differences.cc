@@ -125,6 +125,18 @@ struct UserRules {
     if (!roles.empty()) rights.push_back(std::move(roles));
   }
   std::string ShownRights() const { return QuoteWord(fmt::format("{}", fmt::join(rights, " "))); }
+  // The order of neighbouring rules of one sign has no effect, and Redis 7.0 prints them in any.
+  std::vector<std::string> SortedRights() const {
+    std::vector<std::string> sorted = rights;
+    for (auto first = sorted.begin(); first != sorted.end();) {
+      const std::string_view sign = first->starts_with('+') ? "+" : "-";
+      const auto end = std::find_if_not(
+          first, sorted.end(), [sign](const std::string& rule) { return rule.starts_with(sign); });
+      std::sort(first, end);
+      first = std::max(end, first + 1);
+    }
+    return sorted;
+  }
 
   bool has_no_password = false;
   std::set<std::string> hashes;
@@ -230,7 +242,7 @@ class Comparison {
     } else if (before.hashes != after.hashes) {
       Differ("{}: the new server has another", who);
     }
-    if (before.rights == after.rights) return;
+    if (before.SortedRights() == after.SortedRights()) return;
     Differ("user {}: {} on the old server, {} on the new one", ShownKey(name), before.ShownRights(),
            after.ShownRights());
   }
