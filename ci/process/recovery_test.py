@@ -69,6 +69,7 @@ class Recovery(ClusterCase):
         wait_for(lambda: replica.ask("GET", "k") == b"kept", "the replica serves")
         primary = self.restart(primary)
         wait_for(lambda: replica.info("replication")["sync_replicas"] == "1", "the old primary is in the set")
+        wait_for(lambda: not re.search(b"fail|disconnected", replica.ask("CLUSTER", "NODES")), "and answers on the bus")
         witness.kill()
         self.assertEqual(replica.ask("SET", "k", "later"), "OK")
 
