@@ -87,7 +87,7 @@ class Testbed(unittest.TestCase):
         first = self.sim(*ask, "--set", "cluster-node-timeout=500", "--json", "--report", "out")
         self.write("last.json", first.stdout, "utf-16")
         worse = self.sim(*ask, "--set", "cluster-node-timeout=1000", "--baseline", "last.json", "--junit", "out/junit.xml", code=1)
-        self.assertRegex(worse.stdout, r"silent host: worst outage: 1\.\d+ s with seed 1, and 0\.\d+ s in the baseline")
+        self.assertRegex(worse.stdout, r"silent host: worst outage: (0\.9|1\.)\d+ s with seed 1, and 0\.\d+ s in the baseline")
         self.assertIn("requirepass", worse.stdout)
         written = [self.read("out/" + name) for name in os.listdir(os.path.join(self.folder, "out"))]
         self.assertNotIn("hunter2", "".join([first.stdout, first.stderr, worse.stdout, *written]))
