@@ -11,6 +11,7 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
+#include "engine/command/exec_conditions.h"
 #include "engine/command/table.h"
 #include "engine/families/expired_fields.h"
 #include "engine/families/linked_keys.h"
@@ -318,7 +319,9 @@ DataUse DataUseOf(const CommandRef& command, const Session& session) {
   DataUse use;
   use.Add(*command.spec);
   if (!command.spec->Has(kRunsMulti)) return use;
-  use.any = use.keys = command.word_count > 1;  // its conditions
+  // Its conditions read keys, unless it is refused for them or for a missing MULTI.
+  use.any = use.keys = command.word_count > 1 && session.transaction.open &&
+                       ParseExecConditions(command.Words()).has_value();
   for (const QueuedCommand& queued : session.transaction.queue) use.Add(*queued.spec);
   return use;
 }
