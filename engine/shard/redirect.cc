@@ -128,9 +128,7 @@ std::optional<Surveyed> Survey(const CommandRef& command, const Session& session
   bool scripted = IsWritingScript(*command.spec);
   bool channels = command.spec->Has(kPubSub);
   DbIndex db = session.db;
-  if (exec && session.transaction.open && command.word_count > 1) {
-    AddKeys(*command.spec, command.Words(), db, survey);
-  }
+  if (exec && session.transaction.open) AddKeys(*command.spec, command.Words(), db, survey);
   for (const QueuedCommand& queued : session.transaction.queue) {
     const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
     db = DbAfter(*queued.spec, words, db);
@@ -319,9 +317,8 @@ DataUse DataUseOf(const CommandRef& command, const Session& session) {
   DataUse use;
   use.Add(*command.spec);
   if (!command.spec->Has(kRunsMulti)) return use;
-  // Its conditions read keys, unless it is refused for them or for a missing MULTI.
   use.any = use.keys = command.word_count > 1 && session.transaction.open &&
-                       ParseExecConditions(command.Words()).has_value();
+                       ParseExecConditions(command.Words()).has_value();  // conditions read keys
   for (const QueuedCommand& queued : session.transaction.queue) use.Add(*queued.spec);
   return use;
 }
