@@ -1,6 +1,7 @@
 #pragma once
 // What the tools of norn-server (--check, --repair, --backup, --restore, --compare, --claim-pod-count) run in.
 
+#include <algorithm>
 #include <cstdio>
 #include <functional>
 #include <memory>
@@ -13,10 +14,15 @@
 namespace norn::server {
 
 // Runs `tool` on a fiber, beside a node that is made and not started. Returns the tool's exit code.
-inline int RunWithIdleNode(const config::Config& config, const std::function<int(Node&)>& tool) {
+inline int RunWithIdleNode(const config::Config& given, const std::function<int(Node&)>& tool) {
+  // fiber-stack-size is meant for many connections. A tool has few fibers, and deep calls.
+  constexpr int64_t kToolStackBytes = int64_t{1024} * 1024;
+  config::Config config = given;
+  config.options.save.clear();  // or a FLUSHALL that is replayed would start a snapshot
   RealEnv env(RealEnvOptions{
       .executors = 1,
-      .stack_bytes = static_cast<size_t>(config.options.fiber_stack_size),
+      .stack_bytes =
+          static_cast<size_t>(std::max(config.options.fiber_stack_size, kToolStackBytes)),
       .logfile = "",
       .log_sink = [](env::LogLevel, std::string_view) {},
   });

@@ -71,6 +71,12 @@ class Logs(RepairCase):
         after = {name: os.stat(self.path("appendonlydir", name)).st_mtime_ns for name in os.listdir(self.path("appendonlydir"))}
         self.assertEqual(before, after)
 
+    def test_a_flush_in_the_log_starts_no_snapshot(self):
+        with open(self.path("flushed.aof"), "wb") as file:
+            file.write(encode(["FLUSHALL"]) + b"".join(encode(["SET", f"key{n}", "1"]) for n in range(1000)))
+        code, said = tool("check", self.path("flushed.aof"))
+        self.assertEqual((code, "1000 keys" in said), (0, True), said)
+
     def test_a_changed_value_costs_no_other(self):
         self.written()
         self.edit(self.log_path(), lambda data: data.replace(b"value50", b"valuf50"))
