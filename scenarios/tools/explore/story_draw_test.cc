@@ -14,7 +14,7 @@ namespace {
 TEST(DrawStory, WritesOrdinaryScenariosWithEveryKindOfStep) {
   std::set<Act> acts;
   std::set<int64_t> shards;
-  for (uint64_t seed = 1; seed <= 1000; seed += seed < 199 ? 1 : 16) {  // then only fleets
+  for (uint64_t seed = 1; seed <= 3000; seed += seed < 599 ? 1 : 16) {  // then only fleets
     const std::string text = ScenarioText(DrawStory(seed));
     const absl::StatusOr<Scenario> read = ParseScenario(text, "drawn.toml");
     ASSERT_TRUE(read.ok()) << read.status() << "\n" << text;
