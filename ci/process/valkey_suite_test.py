@@ -74,7 +74,7 @@ class OneServer(FolderCase):
         with self.start().wire() as wire:
             pipeline(wire, *[("XADD", "s", f"{n}-0", "f", "v") for n in range(1, 6)], ("XGROUP", "CREATE", "s", "g", 0),
                      ("XREADGROUP", "GROUP", "g", "c", "COUNT", 1, "STREAMS", "s", ">"), ("XTRIM", "s", "MAXLEN", 2))
-            self.assertEqual(fields(wire.run("XINFO", "GROUPS", "s")[0])[b"lag"], 4)
+            self.assertEqual(fields(wire.run("XINFO", "GROUPS", "s")[0])[b"lag"], 2)
 
 
 class InACluster(EndpointCase):

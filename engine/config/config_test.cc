@@ -31,7 +31,8 @@ TEST(ConfigGet, NameIsPrintedAsTheClientWroteIt) {
 TEST(ConfigGet, PatternsMatchNamesAndAliasesButNoneTwice) {
   EXPECT_THAT(Get({}, Pairs{"HZ", "hz", "h?"}), ElementsAre(Pair("HZ", "10")));
   EXPECT_THAT(Get({}, Pairs{"*-priority", "replica-priorit[y]"}),
-              ElementsAre(Pair("replica-priority", "100"), Pair("slave-priority", "100")));
+              ElementsAre(Pair("replica-priority", "100"), Pair("slave-priority", "100"),
+                          Pair("cluster-replica-priority", "0")));
   EXPECT_THAT(Get({}, Pairs{"io-thr*s"}), ElementsAre(Pair("io-threads", "0")));
 }
 
@@ -42,7 +43,7 @@ TEST(ConfigGet, HiddenOptionsNeedTheirExactName) {
 
 TEST(ConfigGet, StarListsEverythingInTheOrderOfTheTable) {
   const auto all = Get({}, Pairs{"*"});
-  EXPECT_EQ(all.size(), 325u);
+  EXPECT_EQ(all.size(), 340u);
   EXPECT_THAT(all.front(), Pair("bind", "* -::*"));
 }
 

@@ -18,13 +18,12 @@ std::string ShowIfKnown(std::optional<int64_t> number) { return number ? Int(*nu
 std::optional<int64_t> LagOf(const Stream& stream, const Group& group) {
   if (stream.entries.empty()) return 0;
   const EntryId first = stream.entries.begin()->first;
-  if (group.entries_read && !HasGapFrom(stream, group.last)) {
-    return stream.entries_added - *group.entries_read;
-  }
   if (group.last < first && stream.max_deleted < first) {
     return static_cast<int64_t>(stream.entries.size());
   }
-  const auto read = AddedUpTo(stream, group.last);
+  const auto read = group.entries_read && !HasGapFrom(stream, group.last)
+                        ? group.entries_read
+                        : AddedUpTo(stream, group.last);
   return read ? std::optional(stream.entries_added - *read) : std::nullopt;
 }
 

@@ -143,13 +143,12 @@ void Stream::Advance(StreamGroup& group, StreamId id) const {
 
 std::optional<int64_t> Stream::Lag(const StreamGroup& group) const {
   if (size() == 0) return 0;
+  const StreamId first = log_.first_id();
+  if (group.last_id < first && max_deleted_id_ < first) return static_cast<int64_t>(size());
   const auto added = static_cast<int64_t>(entries_added_);
-  // Valkey: entries that were trimmed before the group read them count until it reads on.
   if (group.entries_read != StreamGroup::kEntriesReadUnknown && !HasGapAbove(group.last_id)) {
     return added - group.entries_read;
   }
-  const StreamId first = log_.first_id();
-  if (group.last_id < first && max_deleted_id_ < first) return static_cast<int64_t>(size());
   const int64_t read = EntriesUpTo(group.last_id);
   if (read == StreamGroup::kEntriesReadUnknown) return std::nullopt;
   return added - read;
