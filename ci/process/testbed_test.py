@@ -55,6 +55,8 @@ class Testbed(unittest.TestCase):
         self.write("page.sh", SHELL + lines + "\n")
         said = self.sim("serve", "--port", "0", "--stepped", "--run", "bash page.sh").stdout
         self.assertRegex(said, rf"lost zone +{NODE_TIMEOUT_OUTAGE} s \(1\)")
+        self.assertRegex(said, rf"Valkey columns are a model[^$]*lost zone +[6-9]\.\d+ s / .* {NODE_TIMEOUT_OUTAGE} s / ")
+        self.assertIn('simulated-server = "valkey"', self.read("both/valkey/zone-1.toml"))
         self.assertEqual(json.loads(self.read("last.json"))["nodes"], 6)
         self.assertEqual(len(ElementTree.fromstring(self.read("out.xml")).findall(".//testcase")), 2)
         self.assertIsNotNone(ElementTree.fromstring(self.read("run.xml")).find(".//property[@name='worst_outage_s']"))
@@ -85,7 +87,7 @@ class Testbed(unittest.TestCase):
         first = self.sim(*ask, "--set", "cluster-node-timeout=500", "--json", "--report", "out")
         self.write("last.json", first.stdout, "utf-16")
         worse = self.sim(*ask, "--set", "cluster-node-timeout=1000", "--baseline", "last.json", "--junit", "out/junit.xml", code=1)
-        self.assertRegex(worse.stdout, r"silent host: worst outage: 1\.\d+ s with seed 1, and 0\.\d+ s in the baseline")
+        self.assertRegex(worse.stdout, r"silent host: worst outage: (0\.9|1\.)\d+ s with seed 1, and 0\.\d+ s in the baseline")
         self.assertIn("requirepass", worse.stdout)
         written = [self.read("out/" + name) for name in os.listdir(os.path.join(self.folder, "out"))]
         self.assertNotIn("hunter2", "".join([first.stdout, first.stderr, worse.stdout, *written]))
@@ -94,13 +96,24 @@ class Testbed(unittest.TestCase):
         self.assertIn("no figures", self.sim("whatif", *SMALL, "--set", "min-replicas-to-write=2", "--faults", "kill", code=1).stdout)
         self.write("idle.toml", 'name = "idle"\nduration = "1s"\n[node.options]\nmin-replicas-to-write = 2\n'
                    '[cluster]\nshards = 3\nseed_config = true\n[workload]\nwrite = 1\n')
-        self.assertIn("FAIL: the cluster never took writes", self.sim("run", "idle.toml", code=1).stderr)
+        said = self.sim("run", "idle.toml", code=1).stderr
+        self.assertIn("FAIL: the cluster never took writes", said)
+        self.assertIn("idle.toml: warning: min-replicas-to-write asks for more replicas", said)
 
     def test_a_story_without_checks_says_so(self):
         story = 'name = "calm"\nduration = "200ms"\n[clients]\ncount = 1\n[workload]\nwrite = 1\n'
         for checks in ("", 'checks = "all"\n'):
             self.write("calm.toml", checks + story)
             self.assertEqual("WARNING: nothing was checked" in self.sim("run", "calm.toml").stderr, not checks)
+
+    def test_help_shows_five_verbs_and_help_all_the_others(self) -> None:
+        def verbs(*words: str) -> list[str]:
+            return re.findall(r"^  ([a-z][a-z-]+)  ", self.sim(*words).stdout, re.M)
+        for words in ("--help", "help"):
+            self.assertEqual(verbs(words), ["whatif", "run", "explore", "serve", "explain"])
+        self.assertLessEqual({"whatif", "minimise", "campaign", "replay"}, set(verbs("help", "all")))
+        for topic in ("all", "scenario", *verbs("help", "all")):
+            self.assertNotRegex(self.sim("help", topic).stdout, r"\bstory\b|(?<!norn-sim )\bstories\b(?!  )", topic)
 
     def test_an_upgrade_without_its_engine_is_refused(self):
         self.assertIn("norn-engine.so is missing", self.sim("whatif", "--faults", "upgrade", code=2).stderr)

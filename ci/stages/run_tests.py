@@ -184,7 +184,7 @@ NIGHT_STORIES = {"scenarios/throughput.toml", "scenarios/elastic/capacity.toml",
                      "old_nodes_replicas_lost", "primary_and_replica", "regions", "rolling_restarts", "service_level"))}
 SIMULATE_S = 200
 EXPLORE_SEEDS = "1..80"
-SWEEP_SAMPLE = 100  # each fault once in each operation
+SWEEP_SAMPLE = 125  # each fault once in each operation
 
 
 def seeds_of(scenario, long):
@@ -237,6 +237,7 @@ def campaigns_work(run):
 
 def pages_open(run):
     run.check("the page of a failing run opens in a browser", pages.page_opens)
+    run.check("the page of a run that loses writes opens on the cause", pages.cause_opens)
     run.check("the page of an incident opens in a browser", pages.incident_opens)
 
 

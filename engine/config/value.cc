@@ -79,7 +79,8 @@ Reason ParseBytesOrPercent(const IntKind& kind, std::string_view word, int64_t& 
 Reason ParseInt(const IntKind& kind, const std::string& word, int64_t& value) {
   if (kind.unit == Unit::kBytesOrPercent) return ParseBytesOrPercent(kind, word, value);
   int64_t parsed = 0;
-  if (kind.unit == Unit::kBytes) {
+  const bool is_negative = kind.min < 0 && word.starts_with('-');
+  if (kind.unit == Unit::kBytes && !is_negative) {
     uint64_t bytes = 0;
     if (Reason reason = ParseBytes(word, bytes); !reason.empty()) return reason;
     parsed = bytes > INT64_MAX ? -1 : static_cast<int64_t>(bytes);
@@ -191,7 +192,9 @@ std::string FormatEnum(const EnumKind& kind, int value) {
 std::string FileForm(const Row& row, const Options& options) {
   if (const auto* kind = std::get_if<IntKind>(&row.kind)) {
     const int64_t value = options.*kind->field;
-    const bool is_bytes = kind->unit == Unit::kBytes || kind->unit == Unit::kBytesOrPercent;
+    // 0.4.0 reads no unit in the options that take -1.
+    const bool is_bytes =
+        (kind->unit == Unit::kBytes && kind->min >= 0) || kind->unit == Unit::kBytesOrPercent;
     if (is_bytes && value >= 0) return ShortBytes(static_cast<uint64_t>(value));
   }
   if (const auto* kind = std::get_if<UintKind>(&row.kind)) {

@@ -11,6 +11,7 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
+#include "engine/command/exec_conditions.h"
 #include "engine/command/table.h"
 #include "engine/families/expired_fields.h"
 #include "engine/families/linked_keys.h"
@@ -67,11 +68,11 @@ class KeySurvey {
 };
 
 // MOVE and COPY ... DB take a key to another database.
-bool LeavesItsDb(const CommandSpec& spec, std::span<const std::string_view> words) {
-  if (spec.Has(kLeavesDb)) return true;
-  if (!spec.Has(kMayLeaveDb)) return false;
-  return std::any_of(words.begin(), words.end(),
-                     [](std::string_view word) { return WordIs(word, "db"); });
+bool LeavesItsDb(const CommandSpec& spec, std::span<const std::string_view> words, DbIndex db) {
+  for (size_t at = 3; spec.Has(kMayLeaveDb) && at + 1 < words.size(); ++at) {
+    if (WordIs(words[at], "db") && ParseInt64(words[at + 1]) != int64_t{db.value}) return true;
+  }
+  return spec.Has(kLeavesDb);
 }
 
 // Where the commands behind a queued SELECT will run.
@@ -90,7 +91,7 @@ bool HasCursor(const CommandSpec& spec) {
 
 void AddKeys(const CommandSpec& spec, std::span<const std::string_view> words, DbIndex db,
              KeySurvey& survey) {
-  if (spec.key_spec_count == 0) return;
+  if (spec.key_spec_count == 0 && !spec.Has(kRunsMulti)) return;
   if (HasCursor(spec) && words[1] == "0") return;  // begins anywhere
   const auto keys = FindKeys(spec, words, /*channels=*/true);
   if (!keys) return;  // Valkey: the handler says what is wrong with the words
@@ -100,7 +101,7 @@ void AddKeys(const CommandSpec& spec, std::span<const std::string_view> words, D
     const std::string_view name = words[key.word];
     names_keys ? survey.Add({name, db, follows_links}) : survey.AddSlotOf(name);
   }
-  if (LeavesItsDb(spec, words)) survey.MarkSeveralDbs();
+  if (LeavesItsDb(spec, words, db)) survey.MarkSeveralDbs();
   if (spec.PlacementOf(words) != spec.placement) survey.MarkByPattern();
 }
 
@@ -127,6 +128,7 @@ std::optional<Surveyed> Survey(const CommandRef& command, const Session& session
   bool scripted = IsWritingScript(*command.spec);
   bool channels = command.spec->Has(kPubSub);
   DbIndex db = session.db;
+  if (exec && session.transaction.open) AddKeys(*command.spec, command.Words(), db, survey);
   for (const QueuedCommand& queued : session.transaction.queue) {
     const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
     db = DbAfter(*queued.spec, words, db);
@@ -311,10 +313,12 @@ struct DataUse {
   }
 };
 
-DataUse DataUseOf(const CommandSpec& spec, const Session& session) {
+DataUse DataUseOf(const CommandRef& command, const Session& session) {
   DataUse use;
-  use.Add(spec);
-  if (!spec.Has(kRunsMulti)) return use;
+  use.Add(*command.spec);
+  if (!command.spec->Has(kRunsMulti)) return use;
+  use.any = use.keys = command.word_count > 1 && session.transaction.open &&
+                       ParseExecConditions(command.Words()).has_value();  // conditions read keys
   for (const QueuedCommand& queued : session.transaction.queue) use.Add(*queued.spec);
   return use;
 }
@@ -359,7 +363,7 @@ std::string TextWithoutLease(bool write, const Session& session, const ExecutorS
 
 Refusal RefusalBeforeTokensOfOneShard(CommandRef& command, const Session& session,
                                       const ExecutorState& state) {
-  const DataUse use = DataUseOf(*command.spec, session);
+  const DataUse use = DataUseOf(command, session);
   if (!use.any) return {};
   // As in any cluster, an operator may count and flush the keys of a node that serves none.
   if (!use.keys && !session.endpoint.routed) {
@@ -387,7 +391,7 @@ std::string ReasonToWait(const CommandRef& command, const Session& session,
   if (session.endpoint.routed || !state.routes.is_primary) return {};
   const Instant now = state.env.clock().Now();
   if (ServesAtAGlance(command, state, now)) return {};
-  const DataUse use = DataUseOf(*command.spec, session);
+  const DataUse use = DataUseOf(command, session);
   if (!RefusalByRole(use, SlotId{command.slot}, session, state.routes).empty()) return {};
   const bool script_writes =
       use.scripted && (FlagsWithScripts(command, session, state) & (kWrite | kMayReplicate)) != 0;
@@ -411,8 +415,11 @@ Refusal RedirectBeforeTokens(CommandRef& command, const Session& session,
     if (state.stable_slots.Contains(slot) || state.routes.held.Contains(slot)) return {};
   }
   if (command.spec->key_spec_count == 0 && !command.spec->Has(kRunsMulti)) return {};
-  const std::optional<Surveyed> surveyed = Survey(command, session);
+  std::optional<Surveyed> surveyed = Survey(command, session);
   if (!surveyed) return {};
+  if (surveyed->query.scripted && !state.routes.is_primary) {
+    surveyed->query.write |= (FlagsWithScripts(command, session, state) & kWrite) != 0;
+  }
   if (state.routes.held.Contains(surveyed->query.slot)) {
     command.slot = surveyed->query.slot.value;
     return {};
@@ -646,7 +653,7 @@ struct SlotRefusal {
 Refusal RefusalUnderTokensOfOneShard(const CommandRef& command, const Session& session,
                                      ExecutorState& state, Moment moment, Instant now) {
   const SlotId slot{command.slot};
-  DataUse use = DataUseOf(*command.spec, session);
+  DataUse use = DataUseOf(command, session);
   Refusal refusal = RefusalByRole(use, slot, session, state.routes);
   if (!refusal.empty()) return refusal;
   const bool minds_expiry =
@@ -663,7 +670,7 @@ Refusal RefusalUnderTokensOfOneShard(const CommandRef& command, const Session& s
 // What a script has begun is done to its end.
 std::string TextInScriptOfOneShard(const CommandRef& command, const Session& session,
                                    const ExecutorState& state, Instant now, ScriptSlots* slots) {
-  const DataUse use = DataUseOf(*command.spec, session);
+  const DataUse use = DataUseOf(command, session);
   if (slots->wrote || !use.any) return {};
   const Refusal by_role = RefusalByRole(use, SlotId{0}, session, state.routes);
   if (by_role.redirect) return std::string(kReadOnlyReplica);

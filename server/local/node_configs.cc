@@ -63,9 +63,10 @@ void JoinLocalCluster(const Wiring& wiring, PortPair ports, config::Options* opt
 void MakePathsAbsolute(config::Options* options) {
   for (std::string* path :
        {&options->aclfile, &options->tls_cert_file, &options->tls_key_file,
-        &options->tls_client_cert_file, &options->tls_client_key_file, &options->tls_dh_params_file,
-        &options->tls_ca_cert_file, &options->tls_ca_cert_dir, &options->archive_key_file,
-        &options->s3_ca_cert_file, &options->s3_credentials_file, &options->s3_web_identity_file}) {
+        &options->tls_alt_cert_file, &options->tls_alt_key_file, &options->tls_client_cert_file,
+        &options->tls_client_key_file, &options->tls_dh_params_file, &options->tls_ca_cert_file,
+        &options->tls_ca_cert_dir, &options->archive_key_file, &options->s3_ca_cert_file,
+        &options->s3_credentials_file, &options->s3_web_identity_file}) {
     if (!path->empty()) *path = config::PathFrom(options->dir, *path);
   }
   if (!options->archive_url.empty() && !net::store::IsS3Url(options->archive_url)) {

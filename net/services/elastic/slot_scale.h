@@ -1,7 +1,7 @@
 #pragma once
 // SlotScale: measures the size and load of this node's slots, only when the controller asks. Writes keep no sums by slot, so bytes are
-// estimated from a sample of each slot's keys; the sample grows until the estimates add up to what the databases hold. Load is the
-// difference between two readings of the slots' counters.
+// estimated from a sample of each slot's keys; the sample grows until the estimates add up to what the databases hold. A key also
+// counts for an average document of each search index that covers it. Load is the difference between two readings of the slots' counters.
 //
 // Executor 0.
 
@@ -38,6 +38,8 @@ class SlotScale {
   void EstimateShard(uint32_t shard, const std::vector<SlotId>& slots,
                      std::vector<uint64_t>& bytes);
   std::vector<std::string> TopKeys(SlotId slot, Rank rank);
+  // By HOTKEYS if that knows keys of the slot, and else by the traces that eviction keeps.
+  std::vector<std::string> BusiestKeys(SlotId slot);
 
   Context& context_;
   std::optional<Weighing> last_;

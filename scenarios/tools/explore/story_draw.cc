@@ -237,7 +237,8 @@ class StoryDrawer {
     change(Duration(), prng_.Between(12, 25));
     if (prng_.OneIn(3)) return;
     // Executor time is measured for three seconds before it counts.
-    change(Duration::Millis(prng_.Between(3000, 6000) + (bytes ? 0 : 3000)), prng_.Between(0, 3));
+    const int64_t tenths = prng_.Between(0, 3);
+    change(Duration::Millis(prng_.Between(3000, 6000) + (bytes ? 0 : 3000)), tenths);
   }
 
   // `fill` writes megabytes where other stories have kilobytes. Pieces of a few bytes would then take millions of events.
@@ -289,8 +290,8 @@ class StoryDrawer {
 
   void DrawAccess() {
     story_.drill.users_percent = prng_.OneIn(6) ? 100 : 0;
-    // Its handshakes make a story cost as much as thirty others.
-    tls_ = layout_.shards > 0 && prng_.OneIn(150) && own_engine_ && !fleet_;
+    // Its handshakes make a story cost as much as thirty others, which is too much for a short exploration.
+    tls_ = layout_.shards > 0 && prng_.OneIn(150) && own_engine_ && !fleet_ && story_.seed > 100;
     if (!tls_) return;
     for (const auto& [name, value] : kTlsOptions) SetOption(name, value);
   }

@@ -131,7 +131,7 @@ void ApplySetup(const SweepOperation& operation, Scenario& scenario) {
       AddSweepOption(scenario, "elastic-provider", "none");
       [[fallthrough]];
     case kController:
-      scenario.fleet.machines = 12;
+      scenario.fleet.machines = 7;
       scenario.fleet.arrival_ns = {Duration::Millis(100).ns, Duration::Millis(100).ns};
       scenario.fleet.value_bytes = 1024;
       AddSweepOption(scenario, "maxmemory", "16mb");
@@ -244,7 +244,8 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   scenario.drill.watchers = {"initial"};
   AddSweepOption(scenario, "repl-diskless-sync-delay", "0");
   if (!release.empty()) AddSweepOption(scenario, std::string(kReleaseOption), std::string(release));
-  ApplyVariant(*variant, operation->setup == kEndpoints || operation->setup == kSharedConfig,
+  const SweepSetup setup = operation->setup;
+  ApplyVariant(*variant, setup == kEndpoints || setup == kSharedConfig || setup == kProxy,
                scenario);
   ApplySetup(*operation, scenario);
   // As the reader of a file has them, so that a failure replays from its file.
