@@ -58,6 +58,9 @@ CHROMIUM = ["chromium", "--headless=new", "--no-sandbox", "--disable-gpu", "--wi
 
 # What a reader's hands do, played in the page; what came of it is left in the body's data.
 HANDS = """<script>
+// Chromium's virtual time waits for timers, but not for frames.
+window.requestAnimationFrame = work => setTimeout(work, 16);
+window.cancelAnimationFrame = clearTimeout.bind(window);
 const svg = document.querySelector('#chart svg'), note = (name, value) => { document.body.dataset[name] = value; };
 document.getElementById('zoom-in').click(); note('button', byId('window').textContent);
 const at = { bubbles: true, cancelable: true, view: window, clientX: 700, clientY: 400 };
