@@ -70,7 +70,13 @@ class BackupTool {
   absl::Status MakeAccess() {
     config::Options options = node_.config().options;
     const bool nodes_speak_tls = options.tls_cluster || options.tls_replication;
-    options.tls_cluster |= options.endpoint_tls;
+    // A server's configuration file also tells which ports are those of endpoints.
+    const auto is_port = [this](int64_t port) {
+      return request_.address.ends_with(fmt::format(":{}", port));
+    };
+    const bool may_be_endpoint = options.endpoint_port == 0 || is_port(options.endpoint_port) ||
+                                 is_port(options.endpoint_read_port);
+    options.tls_cluster |= options.endpoint_tls && may_be_endpoint;
     if (absl::Status status = tls_.Apply(options); !status.ok()) return status;
     access_ = {.address = request_.address,
                .credentials = net::NodeCredentials(options),

@@ -55,7 +55,8 @@ class RealFile : public env::File {
   absl::Status Write(uint64_t offset, std::span<const char> data) override {
     TscClock& clock = EventLoop::Current()->clock();
     const Instant began = clock.Now();
-    if (!quick_writes_.Allows(data.size(), began)) {
+    // A file's first write shows nothing yet about its file system, which may be a remote one that hangs.
+    if (offset == 0 || !quick_writes_.Allows(data.size(), began)) {
       return OnPool(pool_, [&] { return WriteNow(offset, data); });
     }
     absl::Status status = WriteNow(offset, data);

@@ -16,6 +16,7 @@ from holdings import assert_same
 from local_cluster import LocalCase
 from peer import REDIS_8, VALKEY_9
 from replication import linked, offset
+from valkey92_test import in_lz4, in_zstd, snapshot
 from wire import ErrorReply
 
 
@@ -65,7 +66,7 @@ class OneServer(ArchiveCase):
         self.mark(server, "then")
         time.sleep(0.2)
         self.assertEqual(sorted(self.restored().ask("KEYS", "*")), [b"kept", b"long"])
-        self.assertGreater(self.restored("--shift-deadlines").ask("PEXPIRETIME", "long"), server.ask("PEXPIRETIME", "long") + 100)
+        self.assertGreater(self.restored("--at", "then", "--shift-deadlines").ask("PEXPIRETIME", "long"), server.ask("PEXPIRETIME", "long") + 100)
 
     def test_a_live_target_keeps_or_loses_only_the_keys_that_match(self) -> None:
         server = self.server(self.archiving())
@@ -85,6 +86,7 @@ class OneServer(ArchiveCase):
         server = self.server(slow, name="restarted")
         self.mark(server, "start")
         server.ask("SET", "before", "the restart")
+        self.mark(server, "written")
         server.ask("SAVE")
         self.assertEqual(server.stop(), 0)
         server = self.server(slow, name="restarted")
@@ -101,22 +103,58 @@ class OneServer(ArchiveCase):
         self.assertEqual(sorted(self.restored().ask("KEYS", "*")), [b"before", b"tail"])
 
     def test_a_failing_store_leaves_a_gap_and_then_a_base(self) -> None:
+        os.mkdir(self.path("store"))
+        os.symlink(self.path("store"), self.url)
         server = self.server(self.archiving({"archive-buffer": "16kb", "repl-backlog-size": "16kb"}))
         server.ask("SET", "early", "1")
         self.mark(server, "early")
-        os.rename(self.url, self.path("away"))
-        Path(self.url).touch()
+        # The store makes a directory that is missing, so each change is one step.
+        os.symlink(os.devnull, self.path("broken"))
+        os.rename(self.path("broken"), self.url)
         for number in range(100):
             self.assertEqual(server.ask("SET", number, "x" * 1000), "OK")
         wait_for(lambda: server.info("persistence")["archive_state"] == "failing", "it fails", WITHIN_S)
         wait_for(lambda: int(server.info("persistence")["archive_gaps"]) > 0, "it counts the gap", WITHIN_S)
         self.assertGreater(int(server.info("persistence")["archive_lag_milliseconds"]), 0)
-        os.remove(self.url)
-        os.rename(self.path("away"), self.url)
+        os.symlink(self.path("store"), self.path("mended"))
+        os.rename(self.path("mended"), self.url)
         self.mark(server, "late")
         self.assertIn("begins anew: archive-buffer was full", self.tool("--list", self.url))
         self.assertEqual(digest(self.restored()), digest(server))
         self.assertEqual(self.restored("--at", "early").ask("KEYS", "*"), [b"early"])
+
+    def test_scripts_that_do_not_replicate_cause_few_bases(self) -> None:
+        server = self.server(self.archiving())
+        for number in range(100):
+            server.ask("EVAL", "redis.call('INCR', KEYS[1]); redis.set_repl(redis.REPL_NONE); redis.call('INCR', KEYS[2])", 2, "sent", "local")
+            if number % 2 == 0:
+                self.mark(server, "after")
+        self.mark(server, "last")
+        self.assertLess(len(os.listdir(Path(self.url, "history"))), 25)
+        self.assertEqual(self.restored("--at", "last").ask("GET", "sent"), b"100")
+
+    def test_a_live_target_that_evicts_is_reported(self) -> None:
+        source, target = self.server(self.archiving()), self.server({"maxmemory": "16mb", "maxmemory-policy": "allkeys-lru"})
+        for number in range(100):
+            source.ask("SET", f"old:{number}", os.urandom(100_000))
+            target.ask("SET", f"live:{number}", os.urandom(100_000))
+        self.mark(source, "full")
+        said = self.tool("--restore", address(target), self.url, "--keep-existing")
+        self.assertRegex(said, r"(?s)may have to evict.*has evicted [1-9]")
+
+    def test_a_rewritten_file_has_no_credentials_from_the_environment(self) -> None:
+        config = Path(self.path("norn.conf"))
+        config.write_text(f"s3-endpoint http://{HOST}:{free_port()}\n", encoding="ascii")
+        port = free_port()
+        with subprocess.Popen([NORN, config, "--port", str(port), "--bind", HOST, "--dir", self.folder, "--save", ""], stdout=subprocess.DEVNULL,
+                              env={**os.environ, "AWS_ACCESS_KEY_ID": "rotating", "AWS_SECRET_ACCESS_KEY": "rotating"}) as server:
+            try:
+                rewrite = ["redis-cli", "-h", HOST, "-p", str(port), "CONFIG", "REWRITE"]
+                wait_for(lambda: subprocess.run(rewrite, capture_output=True, check=False).stdout == b"OK\n", "the rewrite", WITHIN_S)
+            finally:
+                server.kill()
+        self.assertIn(f"port {port}", config.read_text(encoding="ascii"))
+        self.assertNotIn("rotating", config.read_text(encoding="ascii"))
 
     def test_retention_removes_old_moments_and_keeps_the_latest(self) -> None:
         server = self.server(self.archiving({"archive-keep": "1"}))
@@ -208,6 +246,17 @@ class Snapshots(ArchiveCase):
                 self.tool("--restore", address(target), self.snapshot_of(peer, "peer.rdb"))
                 assert_same(target, peer)
 
+    def test_compressed_ones_are_imported_and_a_log_is_refused(self) -> None:
+        path, target = Path(self.path("dump.rdb")), self.server()
+        for data in (in_lz4(snapshot()), in_zstd(snapshot())):
+            path.write_bytes(data)
+            self.tool("--restore", address(target), str(path))
+            self.assertEqual(target.ask("GETDEL", "k"), b"v")
+        for data, why in ((in_lz4(snapshot())[:-2], "end of compressed data"), (snapshot() + b"*1\r\n$8\r\nFLUSHALL\r\n", "18 bytes follow")):
+            path.write_bytes(data)
+            self.assertIn(why, self.tool("--restore", address(target), str(path), code=1))
+        self.assertEqual(target.ask("DBSIZE"), 0)
+
     def test_of_a_key_in_several_files_the_last_wins(self) -> None:
         source, files = self.server(), []
         for name in ("a", "b"):
@@ -225,7 +274,9 @@ class Snapshots(ArchiveCase):
         node = self.member()
         self.form([node])
         self.assertEqual(self.connect(node).run("ACL", "SETUSER", "narrow", "on", ">word", "%R~*", "+snapshot"), "OK")
-        self.assertEqual(self.connect(node).run("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu"), "OK")
+        self.assertEqual(self.connect(node).run("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu", "maxmemory", "90mb"), "OK")
+        self.assertEqual(self.connect(node).run("ACL", "SETROLE", "reader", "~app:*", "+@read"), "OK")
+        self.assertEqual(self.connect(node).run("ACL", "SETUSER", "ann", "on", ">word", "role=reader"), "OK")
         self.assertIn("are left out", self.tool("--backup", address(node), self.path("narrow"), "--primaryuser", "narrow", "--primaryauth", "word"))
         self.tool("--backup", address(node), self.path("whole"))
         target = self.server()
@@ -235,6 +286,9 @@ class Snapshots(ArchiveCase):
         self.tool("--restore", address(target), self.path("whole"), "--with-settings")
         self.assertEqual(target.ask("ACL", "GETUSER", "narrow"), node.ask("ACL", "GETUSER", "narrow"))
         self.assertEqual(target.ask("CONFIG", "GET", "maxmemory-policy")[1], b"allkeys-lfu")
+        self.assertEqual(target.ask("CONFIG", "GET", "maxmemory")[1], b"0")
+        for command in (("ACL", "GETROLE", "reader"), ("ACL", "GETUSER", "ann")):
+            self.assertEqual(target.ask(*command), node.ask(*command))
 
 
 class ElasticTarget(LocalCase):

@@ -131,6 +131,12 @@ class Draft {
   bool signed_ = false;
 };
 
+// They cannot change while the server runs. If they came from the environment, the file would override newer ones there.
+bool IsS3Credential(std::string_view name) {
+  return name == "s3-access-key" || name == "s3-secret-key" || name == "s3-session-token" ||
+         name == "s3-credentials-file" || name == "s3-web-identity-file" || name == "s3-role";
+}
+
 FileContents ContentsOf(std::string_view text, const Config& config, const FileAccess* files) {
   const FileAccess none{[](const std::string& path) -> absl::StatusOr<std::string> {
                           return absl::NotFoundError(path);
@@ -163,6 +169,7 @@ std::string Rewrite(std::string_view old_text, const Config& config,
   Draft draft(old_text);
   const FileContents old = ContentsOf(old_text, config, files);
   for (const Row& row : OptionTable()) {
+    if (IsS3Credential(row.name)) continue;
     const std::string name(row.name);
     const bool included = old.included.contains(row.name);
     const std::vector<RewriteLine> lines = RewriteLines(row, config.options);

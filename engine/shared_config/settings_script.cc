@@ -5,6 +5,7 @@
 
 #include "engine/base/words.h"
 #include "engine/config/words.h"
+#include "engine/shared_config/user_record.h"
 
 namespace norn::shared_config {
 namespace {
@@ -15,14 +16,16 @@ std::string ScriptLine(const std::vector<std::string>& args) {
   return line + '\n';
 }
 
-std::string SetUserLine(const std::string& name, std::string_view rules) {
-  std::vector<std::string> args = {"ACL", "SETUSER", name, "reset"};
+std::string AclLine(const std::string& subcommand, std::string_view name, std::string_view rules) {
+  std::vector<std::string> args = {"ACL", subcommand, std::string(name), "reset"};
   for (std::string& rule : config::SplitAtBlanks(rules)) args.push_back(std::move(rule));
   return ScriptLine(args);
 }
 
-// The controller's options describe the machines of one cluster, and would resize or pause another.
-bool IsOfDeployment(std::string_view option) { return option.starts_with("elastic-"); }
+// These describe the machines of one cluster. They would resize or pause another, or have it evict the restored keys.
+bool IsOfDeployment(std::string_view option) {
+  return option.starts_with("elastic-") || option == "maxmemory";
+}
 
 }  // namespace
 
@@ -30,17 +33,19 @@ std::string SettingsScript(const State& state, const acl::Users& users) {
   std::string script;
   for (const auto& [name, record] : state.table(Kind::kOption).records) {
     if (!record.value || IsOfDeployment(name)) continue;
-    script += ScriptLine({"CONFIG", "SET", name, *record.value});
+    const std::optional<std::string_view> role = RoleOfRecordName(name);
+    script += role ? AclLine("SETROLE", *role, *record.value)
+                   : ScriptLine({"CONFIG", "SET", name, *record.value});
   }
   std::string default_user;
   for (const auto& [name, record] : state.table(Kind::kUser).records) {
     if (!record.value) continue;
     if (name != acl::kDefaultUser) {
-      script += SetUserLine(name, *record.value);
+      script += AclLine("SETUSER", name, *record.value);
       continue;
     }
     const size_t rules_at = std::string_view("user  ").size() + name.size();
-    default_user = SetUserLine(name, acl::Find(users, name)->Line().substr(rules_at));
+    default_user = AclLine("SETUSER", name, acl::Find(users, name)->Line().substr(rules_at));
   }
   return script + default_user;
 }
@@ -51,8 +56,8 @@ std::optional<std::vector<std::vector<std::string>>> ParseSettingsScript(std::st
     const size_t end = std::min(script.find('\n'), script.size());
     std::vector<std::string>& args = commands.emplace_back();
     if (!norn::SplitWords(script.substr(0, end), &args) || args.size() < 4) return std::nullopt;
-    const bool is_known =
-        (args[0] == "CONFIG" && args[1] == "SET") || (args[0] == "ACL" && args[1] == "SETUSER");
+    const bool is_known = (args[0] == "CONFIG" && args[1] == "SET") ||
+                          (args[0] == "ACL" && (args[1] == "SETUSER" || args[1] == "SETROLE"));
     if (!is_known) return std::nullopt;
     script.remove_prefix(std::min(end + 1, script.size()));
   }

@@ -59,6 +59,7 @@ struct ClaimQuery {
   SlotRole role;
   bool only_restorable;
   int64_t not_before_unix_ms = 0;
+  std::string* skipped = nullptr;  // RestorePlan::skipped
 };
 
 // Returns the last sample up to the query's time of each ownership in the segment.
@@ -83,6 +84,16 @@ std::vector<SlotClaim> ClaimsInSegment(const std::string& history, const Segment
   return claims;
 }
 
+bool Qualifies(const Catalog& catalog, const SlotClaim& claim, const ClaimQuery& query) {
+  if (!query.only_restorable) return true;
+  const absl::Status chain = catalog.ChainTo(claim.history, claim.offset).status();
+  if (!chain.ok() && query.skipped != nullptr && query.skipped->empty()) {
+    *query.skipped = fmt::format("the state of {} cannot be restored: {}",
+                                 store::IsoTime(claim.seen_unix_ms), MessageOf(chain));
+  }
+  return chain.ok();
+}
+
 // Returns the latest claim of each slot. It reads segments from the latest back, until no earlier one can matter.
 absl::StatusOr<std::vector<SlotClaim>> FindClaims(store::ObjectStore& store, const Catalog& catalog,
                                                   ClaimQuery query) {
@@ -92,8 +103,7 @@ absl::StatusOr<std::vector<SlotClaim>> FindClaims(store::ObjectStore& store, con
     while (!waiting.empty() && waiting.begin()->first >= unix_ms) {
       SlotClaim claim = std::move(waiting.extract(waiting.begin()).mapped());
       claim.slots &= query.slots;
-      if (claim.slots.empty()) continue;
-      if (query.only_restorable && !catalog.ChainTo(claim.history, claim.offset).ok()) continue;
+      if (claim.slots.empty() || !Qualifies(catalog, claim, query)) continue;
       query.slots -= claim.slots;  // P1
       winners.push_back(std::move(claim));
     }
@@ -142,7 +152,8 @@ class TimePlanner {
       : store_(store), catalog_(catalog), unix_ms_(unix_ms), gaps_(gaps) {}
 
   absl::Status Add(const SlotSet& slots, RestorePlan* plan) {
-    auto owners = Find(catalog_, {unix_ms_, slots, SlotRole::kOwned, gaps_ == Gaps::kGoBack});
+    auto owners = Find(
+        catalog_, {unix_ms_, slots, SlotRole::kOwned, gaps_ == Gaps::kGoBack, 0, &plan->skipped});
     if (!owners.ok()) return owners.status();
     SlotSet open;
     for (SlotClaim& claim : *owners) {
@@ -246,9 +257,10 @@ int64_t RestorePlan::newest_unix_ms() const {
   return std::ranges::max_element(parts, {}, &PlanPart::as_of_unix_ms)->as_of_unix_ms;
 }
 
-absl::StatusOr<RestorePlan> PlanLatest(store::ObjectStore& store, const Catalog& catalog) {
+absl::StatusOr<RestorePlan> PlanLatest(store::ObjectStore& store, const Catalog& catalog,
+                                       int64_t up_to_unix_ms) {
   RestorePlan plan;
-  TimePlanner planner(store, catalog, kEndOfTimeMs, TimePlanner::Gaps::kGoBack);
+  TimePlanner planner(store, catalog, up_to_unix_ms, TimePlanner::Gaps::kGoBack);
   if (absl::Status status = planner.Add(SlotSet::All(), &plan); !status.ok()) return status;
   return plan;
 }
@@ -304,13 +316,15 @@ absl::StatusOr<std::vector<FlushEvent>> ReadFlushes(store::ObjectStore& store,
 absl::StatusOr<RestorePlan> PlanBeforeFlush(store::ObjectStore& store, int64_t up_to_unix_ms) {
   absl::StatusOr<Catalog> catalog = Catalog::Load(store, up_to_unix_ms);
   if (!catalog.ok()) return catalog.status();
-  const auto flushes = ReadFlushes(store, *catalog, up_to_unix_ms, 1);
+  auto flushes = ReadFlushes(store, *catalog, up_to_unix_ms, 1);
   if (!flushes.ok()) return flushes.status();
   if (flushes->empty()) return absl::NotFoundError("it has no FLUSHALL or FLUSHDB");
   RestorePlan plan;
   SlotSet rest = SlotSet::All();
+  const int64_t from_ms = flushes->front().after_unix_ms - kOneFlushWithinMs;
+  std::ranges::reverse(*flushes);  // a client may have repeated its flush
   for (const FlushEvent& flush : *flushes) {
-    if (flush.before_unix_ms < flushes->front().after_unix_ms - kOneFlushWithinMs) break;
+    if (flush.before_unix_ms < from_ms) continue;
     const SlotClaim claim{.history = flush.history,
                           .offset = flush.record.offset,
                           .seen_unix_ms = flush.after_unix_ms,

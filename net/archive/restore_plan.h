@@ -45,10 +45,13 @@ struct RestorePlan {
   int64_t newest_unix_ms() const;
 
   std::vector<PlanPart> parts = {};
+  std::string skipped = {};  // describes the latest state that was passed over for lack of a chain
 };
 
-// Takes each slot as late as it can be restored. Requires a catalog with all logs, as do the next two.
-absl::StatusOr<RestorePlan> PlanLatest(store::ObjectStore& store, const Catalog& catalog);
+// Takes each slot as late as it can be restored, up to the catalog's time of interest. Requires a catalog with all logs, as do the next
+// two.
+absl::StatusOr<RestorePlan> PlanLatest(store::ObjectStore& store, const Catalog& catalog,
+                                       int64_t up_to_unix_ms = kEndOfTimeMs);
 absl::StatusOr<RestorePlan> PlanMark(store::ObjectStore& store, const Catalog& catalog,
                                      const MarkName& mark);
 
@@ -67,7 +70,7 @@ absl::StatusOr<std::vector<FlushEvent>> ReadFlushes(store::ObjectStore& store,
 
 // Refuses a time at which some slot was not being archived.
 absl::StatusOr<RestorePlan> PlanTime(store::ObjectStore& store, int64_t unix_ms);
-// Cuts each shard just before its part of the last flush up to that time, and the other shards where the first part began.
+// Cuts each shard just before its first part of the last flush up to that time, and the other shards where the first part began.
 absl::StatusOr<RestorePlan> PlanBeforeFlush(store::ObjectStore& store, int64_t up_to_unix_ms);
 
 }  // namespace norn::net::archive

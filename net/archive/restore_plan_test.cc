@@ -144,6 +144,8 @@ TEST_F(ArchivePlans, AMissingSegmentIsRefusedUpToTheNextBase) {
   Log('a', 30, 30);
   EXPECT_THAT(At(30), UnorderedElementsAre("refused"));
   EXPECT_THAT(Latest(), UnorderedElementsAre("a@0 a-10: 16384+0"));
+  EXPECT_THAT(PlanLatest(store_, Catalog::Load(store_, kEndOfTimeMs).value())->skipped,
+              ::testing::HasSubstr("lacks the segment before offset 20"));
   Base('a', 25);
   EXPECT_THAT(At(30), UnorderedElementsAre("a@25 a-30: 16384+0"));
 }
@@ -160,6 +162,28 @@ TEST_F(ArchivePlans, EachShardIsCutBeforeItsOwnFlushAndOthersBeforeTheFirst) {
   }
   EXPECT_THAT(Parts(PlanBeforeFlush(store_, kEndOfTimeMs)),
               UnorderedElementsAre("a@0 a-13: 10+0", "b@0 b-17: 10+0", "c@0 c-10: 16364+0"));
+}
+
+TEST_F(ArchivePlans, ARepeatedFlushCountsAsOne) {
+  const Ownership all{.owned = SlotsBetween(0, 16383)};
+  Begin('a');
+  Log('a', 10, 10, all, {{5, true}});
+  Log('a', 20, 100'000);
+  Log('a', 30, 100'010, all, {{25, true}});
+  Log('a', 40, 101'000, all, {{35, true}});
+  EXPECT_THAT(Parts(PlanBeforeFlush(store_, kEndOfTimeMs)),
+              UnorderedElementsAre("a@0 a-25: 16384+0"));
+}
+
+TEST_F(ArchivePlans, RetentionKeepsWhatAServerHadBeforeItCameBackEmpty) {
+  Begin('a');
+  Log('a', 10, 1000);
+  Begin('b');
+  Log('b', 0, 99'900);
+  ASSERT_TRUE(RemoveExpired(store_, {.now_unix_ms = 100'000, .keep_ms = 1000}).ok());
+  EXPECT_THAT(At(1000), UnorderedElementsAre("a@0 a-10: 16384+0"));
+  ASSERT_TRUE(RemoveExpired(store_, {.now_unix_ms = 200'000, .keep_ms = 1000}).ok());
+  EXPECT_THAT(At(1000), UnorderedElementsAre());
 }
 
 TEST_F(ArchivePlans, RetentionKeepsTheBaseBeforeTheWindowAndTheLatestMoment) {

@@ -32,7 +32,8 @@ class RetentionRun {
     if (!catalog.ok()) return catalog.status();
     catalog_ = *std::move(catalog);
     KeepWindow();
-    KeepPlan(PlanLatest(store_, catalog_));  // K2
+    KeepPlan(PlanLatest(store_, catalog_));                 // K2
+    KeepPlan(PlanLatest(store_, catalog_, data_from_ms_));  // K2
     const auto kept = std::ranges::lower_bound(*marks, marks_from_ms_, {}, &MarkName::unix_ms);
     if (kept != marks->end()) KeepMark(*kept);
     for (auto mark = marks->begin(); mark != kept; ++mark) Remove(mark->Path());

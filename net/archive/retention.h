@@ -2,7 +2,8 @@
 // Removes from an archive what no moment of the last `keep_ms` needs.
 //
 //   K1  It goes by time and never by count, so the small bases after a flush do not push out the good ones.
-//   K2  The latest restorable state of every slot stays, however old it is.
+//   K2  The latest restorable state of every slot stays, however old it is, and so does the latest before the window: a server may come
+//       back empty after a long outage.
 //   K3  Marks go first, and data stays for a while longer, so that a restore that has begun can end.
 //   K4  An object goes before those that it refers to, so an interrupted run leaves nothing that only seems restorable.
 //

@@ -58,7 +58,10 @@ absl::Status DirectoryStore::List(const std::string& directory, std::string_view
                                   Visit visit) {
   const auto names = env_.disk().List(root_ + "/" + directory);
   if (!names.ok()) return absl::IsNotFound(names.status()) ? absl::OkStatus() : names.status();
+  constexpr size_t kNamesInTurn = 256;
+  size_t seen = 0;
   for (const std::string& name : *names) {
+    if (++seen % kNamesInTurn == 0) env_.executor().Yield();
     if (name > after && !name.starts_with('.') && !visit(name)) break;
   }
   return absl::OkStatus();

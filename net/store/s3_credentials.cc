@@ -87,6 +87,8 @@ absl::StatusOr<S3Keys> S3Credentials::Get() {
   renew_at_ = env_.clock().Now() + kRenewAgainAfter;
   absl::StatusOr<S3Keys> fresh = file_.empty() ? AssumeRole() : ReadFile();
   if (fresh.ok()) keys_ = *fresh;
+  if (!fresh.ok())
+    renew_at_ = env_.clock().Now() + kRenewAgainAfter;  // the call may have taken as long
   if (keys_) return *keys_;
   return fresh;
 }

@@ -123,6 +123,7 @@ void BaseWriter::Maintain(LiveHistory& history) {
   for (; !history.ended; tracker_.AwaitChange()) {
     const bool verifies = tracker_.Now() >= verify_at;
     if (tracker_.Now() < again_at || tracker_.node().IsShuttingDown()) continue;
+    if (worker_.busy()) continue;  // with a part of a base that has given up
     if (!verifies && !IsDue(history)) continue;
     const absl::Status status = verifies ? VerifyChain(history) : WriteBase(history);
     tracker_.Notify();
@@ -135,6 +136,26 @@ void BaseWriter::Maintain(LiveHistory& history) {
     again_at = tracker_.Now() + pause;
     pause = std::min(pause * 2, kBasePauseMax);
   }
+  if (const auto cut = std::exchange(last_cut_, std::nullopt)) WriteSample(history, *cut);
+}
+
+// B3
+void BaseWriter::WriteSample(const LiveHistory& history, const Cut& cut) {
+  const StreamOffset offset = cut.position.offset;
+  const PrimaryStream& stream = tracker_.replication().stream();
+  const bool is_committed = !stream.following() && stream.lineage().id() == cut.replication_id &&
+                            tracker_.CommittedEnd() >= offset;
+  if (history.sealed >= offset || !is_committed) return;
+  const SegmentName name{.start = offset, .end = offset, .sequence = 0, .unix_ms = cut.unix_ms};
+  const std::string object = EncodeSegment({{.begins_unix_ms = cut.unix_ms,
+                                             .silence_max_ms = tracker_.SilenceMaxMs(),
+                                             .ownerships = {cut.position.ownership},
+                                             .samples = {{offset, cut.unix_ms, 0}}},
+                                            ""});
+  const absl::Status status = worker_.Run([&](store::ObjectStore& store) {
+    return store.Put(name.Path(cut.position.history), object);
+  });
+  if (!status.ok()) tracker_.NoteError(status);
 }
 
 absl::Status BaseWriter::VerifyChain(LiveHistory& history) {
@@ -179,12 +200,14 @@ absl::Status BaseWriter::WriteBase(LiveHistory& history) {
   PartSink sink(tracker_, worker_);
   BaseName name{.history = history.id};
   BaseRecord record;
+  std::optional<Cut> cut;
   const auto at_cut = [&] {
     node.journal().Settle();
-    tracker_.SampleNow();
+    const std::optional<ShardPosition> position = tracker_.SampleNow();
     if (history.ended) sink.Fail(absl::CancelledError("its history has ended"));
     name.offset = stream.offset();
     name.unix_ms = tracker_.WallMs();
+    if (position) cut = Cut{*position, name.unix_ms, stream.lineage().id()};
     record.db = stream.stream_db().value_or(DbIndex{0}).value;
     sink.Begin(name.PartPrefix());
     return SnapshotAux(node.env(), false);
@@ -202,6 +225,7 @@ absl::Status BaseWriter::WriteBase(LiveHistory& history) {
       [&](store::ObjectStore& store) { return store.Put(name.Path(), EncodeBase(record)); });
   if (!stored.ok()) return stored;
   history.base = name;
+  last_cut_ = std::move(cut);
   history.restorable_from = std::min(history.restorable_from, name.offset);
   ++tracker_.counters().bases;
   tracker_.counters().uploaded_bytes += static_cast<uint64_t>(name.bytes);

@@ -11,9 +11,6 @@
 namespace norn::net::archive {
 namespace {
 
-constexpr int64_t kHeartbeatMinMs = 10'000;
-// A heartbeat may be late by an upload.
-constexpr int64_t kHeartbeatSlackMs = 2000;
 constexpr Duration kUploadPauseMin = Duration::Millis(50);
 constexpr Duration kUploadPauseMax = Duration::Seconds(2);
 constexpr size_t kCopiedAtOnceBytes = size_t{256} * 1024;
@@ -21,7 +18,8 @@ constexpr size_t kCopiedAtOnceBytes = size_t{256} * 1024;
 struct ParentLink {
   std::string history = {};  // empty: there is none
   StreamOffset fork = 0;
-  int64_t unix_ms = 0;  // of its last sample
+  int64_t unix_ms = 0;        // of its last sample
+  bool has_ancestor = false;  // the archive has one, whether or not it can be continued
 };
 
 absl::Status FindParent(store::ObjectStore& store, const std::vector<Ancestor>& ancestors,
@@ -31,11 +29,12 @@ absl::Status FindParent(store::ObjectStore& store, const std::vector<Ancestor>& 
   for (const Ancestor& ancestor : ancestors) {
     for (const auto& [id, history] : catalog->histories()) {
       if (!id.starts_with(ancestor.replication_id)) continue;
+      link->has_ancestor = true;
       if (absl::Status s = catalog->LoadLog(store, id, backlog_begin); !s.ok()) return s;
       for (const ArchivedHistory::Run& run : history.runs) {
         const StreamOffset fork = std::min(run.last.end, ancestor.end);
         if (fork < std::max(run.first.start, backlog_begin)) continue;
-        *link = {id, fork, history.runs.back().last.unix_ms};
+        *link = {id, fork, history.runs.back().last.unix_ms, true};
       }
     }
     if (!link->history.empty()) break;
@@ -65,7 +64,7 @@ void LogWriter::Write(LiveHistory& history) {
     if (history.ended) return;
     due = tracker_.Now() + Duration::Millis(tracker_.options().archive_interval_ms);
     if (sequence == 0 && history.has_parent) header.begins_unix_ms = *parent_ms;
-    header.silence_max_ms = HeartbeatMs() + kHeartbeatSlackMs;
+    header.silence_max_ms = tracker_.SilenceMaxMs();
     const bool has_no_slots = header.ownerships == std::vector<Ownership>(1);
     if (!Upload(history, std::move(header), sequence)) return;
     if (has_no_slots && !history.ended) tracker_.EndIfUnneeded();
@@ -94,25 +93,13 @@ std::optional<int64_t> LogWriter::StoreRecord(LiveHistory& history) {
   history.is_stored = true;
   tracker_.Notify();
   if (!history.has_parent) {
+    if (link.has_ancestor) ++tracker_.counters().gaps;
     tracker_.log().Notice("Archiving as history {}, which begins with a base: {}", name.id, reason);
     return 0;
   }
   tracker_.log().Notice("Archiving as history {}, which continues {} at offset {}", name.id,
                         name.parent, name.fork);
   return link.unix_ms;
-}
-
-int64_t LogWriter::HeartbeatMs() const {
-  return std::max(kHeartbeatMinMs, tracker_.options().archive_interval_ms);
-}
-
-// L2. What follows the last write, such as PING, needs no commit.
-StreamOffset LogWriter::CommittedEnd() const {
-  SyncReplication& sync = tracker_.replication().sync();
-  const CommitGate& gate = sync.gate();
-  const bool waits = sync.enabled() && gate.mode() != CommitGate::Mode::kPasses &&
-                     gate.committed() < gate.latest();
-  return waits ? gate.committed() : INT64_MAX;
 }
 
 // The header is empty if the history has ended.
@@ -124,10 +111,10 @@ SegmentHeader LogWriter::AwaitSegment(LiveHistory& history, Instant due) {
         history.wanted > history.uploaded || tracker_.replication().stream().offset() >= full_at;
     const bool is_due = history.samples.HasNews()
                             ? is_urgent || tracker_.Now() >= due
-                            : history.samples.waiting_ms() >= HeartbeatMs();  // L3
+                            : history.samples.waiting_ms() >= tracker_.HeartbeatMs();  // L3
     if (!is_due) continue;
     // Samples without new bytes would make a segment at every tick while a caller waits for a commit.
-    const StreamOffset end_max = CommittedEnd();
+    const StreamOffset end_max = tracker_.CommittedEnd();  // L2
     if (end_max <= history.uploaded && tracker_.Now() < due) continue;
     if (auto header = history.samples.Take({full_at, end_max})) return *std::move(header);
   }
@@ -177,6 +164,7 @@ bool LogWriter::Upload(LiveHistory& history, SegmentHeader header, int64_t seque
   });
   if (!stored) return false;
   history.uploaded = name.end;
+  tracker_.SampleNow();  // for the lag: the next segment may be sealed before the next tick
   tracker_.counters().uploaded_bytes += static_cast<uint64_t>(name.end - name.start);
   tracker_.Notify();
   return true;

@@ -37,8 +37,6 @@ class LogWriter {
   bool Upload(LiveHistory& history, SegmentHeader header, int64_t sequence);
   // Repeats the job until it succeeds. Returns false if the history has ended first.
   bool Insist(const LiveHistory& history, StoreWorker::Job job);
-  StreamOffset CommittedEnd() const;
-  int64_t HeartbeatMs() const;
 
   ShardTracker& tracker_;
   StoreWorker worker_;

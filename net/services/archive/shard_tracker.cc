@@ -12,6 +12,12 @@ namespace norn::net::archive {
 namespace {
 
 constexpr size_t kAncestorsMax = 4;
+constexpr int64_t kHeartbeatMinMs = 10'000;
+// A heartbeat may be late by an upload.
+constexpr int64_t kHeartbeatSlackMs = 2000;
+// T2
+constexpr Duration kDivergencePauseMin = Duration::Millis(10);
+constexpr Duration kDivergencePauseMax = Duration::Seconds(3600);
 constexpr size_t kArchiveObjectBytesMax = size_t{16} * 1024 * 1024;
 
 template <typename OpenSlots>
@@ -50,6 +56,12 @@ void ShardTracker::Start() {
 int64_t ShardTracker::WallMs() const {
   return std::max<int64_t>(node_.env().clock().Wall().unix_ms(), 0);
 }
+
+int64_t ShardTracker::HeartbeatMs() const {
+  return std::max(kHeartbeatMinMs, options().archive_interval_ms);
+}
+
+int64_t ShardTracker::SilenceMaxMs() const { return HeartbeatMs() + kHeartbeatSlackMs; }
 
 size_t ShardTracker::buffer_bytes() const {
   const BudgetView& budget = node_.state(0).budget;
@@ -109,7 +121,11 @@ void ShardTracker::NoteLineage() {
 void ShardTracker::EndIfBroken() {
   if (stream_.following()) return EndHistory("the node has become a primary");
   if (history_ == nullptr) return;
-  if (stream_.divergences() != divergences_) {
+  if (stream_.divergences() != divergences_ && Now() >= diverged_at_ + divergence_pause_) {
+    const bool was_quiet = Now() >= diverged_at_ + kDivergencePauseMax * 2;
+    divergence_pause_ =
+        was_quiet ? kDivergencePauseMin : std::min(divergence_pause_ * 2, kDivergencePauseMax);
+    diverged_at_ = Now();
     return EndHistory("the data has changed outside the replication stream");
   }
   if (stream_.backlog().Contains(history_->uploaded)) return;
@@ -172,6 +188,15 @@ std::optional<ShardPosition> ShardTracker::SampleNow() {
   }
   if (!leads) return std::nullopt;
   return position;
+}
+
+// What follows the last write, such as PING, needs no commit.
+StreamOffset ShardTracker::CommittedEnd() const {
+  SyncReplication& sync = replication_.sync();
+  const CommitGate& gate = sync.gate();
+  const bool waits = sync.enabled() && gate.mode() != CommitGate::Mode::kPasses &&
+                     gate.committed() < gate.latest();
+  return waits ? gate.committed() : INT64_MAX;
 }
 
 bool ShardTracker::AwaitRestorable(const std::string& id, StreamOffset offset, Instant deadline) {

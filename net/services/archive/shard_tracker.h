@@ -5,6 +5,8 @@
 // follows another, its data has changed outside the stream, or bytes have left the backlog before their upload (a gap).
 //
 //   T1  A sample's time advances only while no other node can lead the shard. So a deposed primary never seems later than its successor.
+//   T2  A script may change data outside the stream at every call, and each new history costs a base. So the pause between two such
+//       histories doubles, up to an hour.
 //
 // It also holds what the writers share. Executor 0; only the functions that say so park.
 
@@ -83,6 +85,11 @@ class ShardTracker {
 
   // Returns the ids of the nodes to which keys are moving one by one.
   std::vector<std::string> MigrationTargets() const;
+  // Returns the offset up to which synchronous replication lets the stream be uploaded.
+  StreamOffset CommittedEnd() const;
+  int64_t HeartbeatMs() const;
+  // For SegmentHeader::silence_max_ms.
+  int64_t SilenceMaxMs() const;
   size_t buffer_bytes() const;
   // The most that a segment or a part of a base should hold.
   size_t object_bytes() const;
@@ -113,10 +120,12 @@ class ShardTracker {
   PrimaryStream& stream_;
   ClusterView* const cluster_;
   std::shared_ptr<LiveHistory> history_;
-  std::string replication_id_;       // as last seen
-  std::vector<Ancestor> ancestors_;  // of that id
-  std::string linked_id_;            // only the first history of an id continues an ancestor
-  uint64_t divergences_ = 0;         // of the stream, when the history began
+  std::string replication_id_;             // as last seen
+  std::vector<Ancestor> ancestors_;        // of that id
+  std::string linked_id_;                  // only the first history of an id continues an ancestor
+  uint64_t divergences_ = 0;               // of the stream, when the history began
+  Instant diverged_at_ = Instant::Past();  // when that last ended a history
+  Duration divergence_pause_;
   uint32_t runs_ = 0;
   std::string next_reason_ = "the node has started";
   Instant behind_since_ = Instant::Never();

@@ -29,6 +29,7 @@ class StoreWorker {
 
   // Runs `job` on the worker, after those of earlier callers. It may use the caller's variables, but nothing else of executor 0. Parks.
   absl::Status Run(Job job);
+  bool busy() const { return busy_; }
 
  private:
   size_t home() const { return env_.executor().Count() - 1; }

@@ -52,6 +52,7 @@ class BackupRestorer {
 
   absl::Status Run() {
     if (absl::Status status = Insist([this] { return CheckTarget(); }); !status.ok()) return status;
+    const uint64_t evicted_before = is_live_ ? memory_.AskEvictedKeys() : 0;
     absl::Status status = Insist([this] { return LoadLibraries(); });
     if (status.ok()) status = DefineIndexes();
     if (status.ok()) status = SendKeys();
@@ -65,6 +66,11 @@ class BackupRestorer {
     if (status = Insist([this] { return Persist(); }); !status.ok()) {
       tell_("The target has all keys, but not on its disk. Keep the backup until SAVE succeeds.");
       return status;
+    }
+    if (const uint64_t evicted = is_live_ ? memory_.AskEvictedKeys() : 0;
+        evicted > evicted_before) {
+      tell_(fmt::format("Warning: the target has evicted {} keys meanwhile",
+                        evicted - evicted_before));
     }
     TellResult();
     return options_.with_settings ? LoadSettings() : status;

@@ -14,18 +14,21 @@
 #include "engine/persist/aof_directory.h"
 #include "engine/persist/dump_payload.h"
 #include "engine/persist/file_source.h"
+#include "engine/persist/load/decompressing_source.h"
+#include "engine/persist/rdb_format.h"
 #include "engine/persist/value_codec.h"
 
 namespace norn::net::backup {
 namespace {
 
-// Hashes the bytes that are read, and buffers them until they are released.
+// Decompresses and hashes the bytes that are read, and buffers them until they are released.
 class KeepingSource final : public persist::ByteSource {
  public:
-  KeepingSource(env::File& file, bool hashes) : file_(file), hashes_(hashes) {}
+  KeepingSource(env::File& file, const std::string& path, bool hashes)
+      : file_(file), plain_(file_, path), hashes_(hashes) {}
 
   absl::StatusOr<size_t> Read(std::span<char> buf) override {
-    absl::StatusOr<size_t> count = file_.Read(buf);
+    absl::StatusOr<size_t> count = plain_.Read(buf);
     if (!count.ok()) return count;
     const std::string_view bytes(buf.data(), *count);
     kept_.Append(bytes);
@@ -33,7 +36,9 @@ class KeepingSource final : public persist::ByteSource {
     return count;
   }
 
-  // Offsets are the file's.
+  persist::DecompressingSource& plain() { return plain_; }
+
+  // Offsets are those of the decompressed file.
   std::string_view Between(uint64_t begin, uint64_t end) const {
     CHECK(begin >= first_ && begin <= end && end - first_ <= kept_.size());
     return kept_.view().substr(begin - first_, end - begin);
@@ -43,6 +48,7 @@ class KeepingSource final : public persist::ByteSource {
 
  private:
   persist::FileSource file_;
+  persist::DecompressingSource plain_;
   const bool hashes_;
   Sha256 hash_;
   ByteBuffer kept_;
@@ -51,16 +57,23 @@ class KeepingSource final : public persist::ByteSource {
 
 class ShardReader final : public persist::RdbVisitor {
  public:
-  ShardReader(env::File& file, const std::string& path, const ShardRead& read, Definitions& found)
-      : source_(file, /*hashes=*/!read.visit),
-        reader_(source_, {.name = path, .rules = {}}),
+  ShardReader(env::File& file, const std::string& path, bool is_compressed, const ShardRead& read,
+              Definitions& found)
+      : source_(file, path, /*hashes=*/!read.visit),
+        // The frame of a compressed file has the checksums.
+        reader_(source_, {.name = path, .verify_checksum = !is_compressed, .rules = {}}),
         read_(read),
         slots_(read.slots),
         found_(found) {}
 
   absl::StatusOr<ShardEntry> Read() {
     if (absl::Status status = reader_.Read(*this); !status.ok()) return status;
-    return ShardEntry{.bytes = reader_.consumed_bytes(), .sha256 = source_.Digest(), .keys = keys_};
+    uint64_t bytes = reader_.consumed_bytes();
+    if (source_.plain().is_compressed()) {
+      if (absl::Status status = source_.plain().Finish(); !status.ok()) return status;
+      bytes = source_.plain().consumed_bytes();
+    }
+    return ShardEntry{.bytes = bytes, .sha256 = source_.Digest(), .keys = keys_};
   }
 
   absl::Status OnAux(std::string_view key, std::string_view value) override {
@@ -172,7 +185,9 @@ absl::StatusOr<ShardEntry> ReadShardFile(env::Disk& disk, const std::string& pat
                                          const ShardRead& read, Definitions* found) {
   const auto file = disk.Open(path, env::OpenMode::kRead);
   if (!file.ok()) return file.status();
-  return ShardReader(**file, path, read, *found).Read();
+  std::string magic(persist::kCompressedMagic.size(), '\0');
+  if (const auto count = (*file)->Read(0, magic); !count.ok()) return count.status();
+  return ShardReader(**file, path, magic == persist::kCompressedMagic, read, *found).Read();
 }
 
 std::string Definitions::Describe() const {
@@ -246,10 +261,18 @@ absl::StatusOr<Backup> VerifyBackup(env::Disk& disk, const std::string& folder, 
 
 absl::Status SurveyFiles(env::Disk& disk, const KeySelection& selection, Backup* backup) {
   for (ShardEntry& shard : backup->manifest.shards) {
+    const std::string path = backup->PathOf(shard.name);
     const auto read =
-        ReadShardFile(disk, backup->PathOf(shard.name), {shard.slots | shard.importing, selection},
-                      &backup->definitions);
+        ReadShardFile(disk, path, {shard.slots | shard.importing, selection}, &backup->definitions);
     if (!read.ok()) return read.status();
+    const absl::StatusOr<uint64_t> bytes = persist::FileSize(disk, path);
+    if (!bytes.ok()) return bytes.status();
+    if (*bytes > read->bytes) {
+      return absl::FailedPreconditionError(
+          fmt::format("{}: {} bytes follow the snapshot. If it is an append-only file, load it "
+                      "into a server and SAVE there",
+                      path, *bytes - read->bytes));
+    }
     shard.bytes = read->bytes;
     shard.sha256 = read->sha256;
     shard.keys = read->keys;

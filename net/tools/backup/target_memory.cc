@@ -40,14 +40,18 @@ absl::StatusOr<std::vector<TargetMemory::Usage>> TargetMemory::AskUsage() {
   return usage;
 }
 
-TargetMemory::Growth TargetMemory::AskGrowth() {
+absl::StatusOr<TargetMemory::Growth> TargetMemory::AskGrowth() {
   const Primary& first = primaries_.list().front();
-  if (first.id.empty()) return {};
+  if (first.id.empty()) return Growth{};
   const auto status = primaries_.Ask(first.address, {"CLUSTER", "ELASTIC", "STATUS"});
-  if (!status.ok()) return {};
+  if (absl::IsUnavailable(status.status())) return status.status();
+  if (!status.ok()) return Growth{};
+  if (FieldOfInfo("\n" + status->text, "state") == "unknown") {
+    return absl::UnavailableError("the target's controller does not answer");
+  }
   const uint64_t shards_max = NumberOfInfo(status->text, "shards_most");
-  return {shards_max, NumberOfInfo(status->text, "shards") < shards_max ||
-                          NumberOfInfo(status->text, "slots_moving") > 0};
+  return Growth{shards_max, NumberOfInfo(status->text, "shards") < shards_max ||
+                                NumberOfInfo(status->text, "slots_moving") > 0};
 }
 
 absl::Status TargetMemory::CheckFit(const std::vector<uint64_t>& bytes_by_slot) {
@@ -56,7 +60,9 @@ absl::Status TargetMemory::CheckFit(const std::vector<uint64_t>& bytes_by_slot) 
   if (!usage.ok()) return usage.status();
   const uint64_t largest_bytes = std::ranges::max(*usage, {}, &Usage::max_bytes).max_bytes;
   if (largest_bytes == 0) return absl::OkStatus();
-  if (const uint64_t shards_max = AskGrowth().shards_max; shards_max > 0) {
+  const absl::StatusOr<Growth> growth = AskGrowth();
+  if (!growth.ok()) return growth.status();
+  if (const uint64_t shards_max = growth->shards_max; shards_max > 0) {
     step_bytes_ = largest_bytes / kStepsInMemory;
     const uint64_t needed =
         std::accumulate(bytes_by_slot.begin(), bytes_by_slot.end(), uint64_t{0});
@@ -71,12 +77,27 @@ absl::Status TargetMemory::CheckFit(const std::vector<uint64_t>& bytes_by_slot) 
     uint64_t needed = 0;
     for (const SlotId slot : primary.slots) needed += bytes_by_slot[slot.value];
     const uint64_t max_bytes = (*usage)[i].max_bytes;
-    if (max_bytes == 0 || needed <= max_bytes) continue;
+    if (max_bytes == 0 || needed + (*usage)[i].used_bytes <= max_bytes) continue;
+    if (needed <= max_bytes) {  // the target may have some of them already
+      tell_(
+          fmt::format("Warning: {} may have to evict or refuse keys: it uses {} of {} bytes, and "
+                      "the keys need at least {}",
+                      primary.address, (*usage)[i].used_bytes, max_bytes, needed));
+      continue;
+    }
     return absl::FailedPreconditionError(
         fmt::format("the keys of {} need at least {} bytes, and its maxmemory is {}",
                     primary.address, needed, max_bytes));
   }
   return absl::OkStatus();
+}
+
+uint64_t TargetMemory::AskEvictedKeys() {
+  const auto infos = primaries_.AskEach(primaries_.Addresses(), {"INFO", "stats"});
+  uint64_t keys = 0;
+  for (const Reply& info : infos.value_or(std::vector<Reply>()))
+    keys += NumberOfInfo(info.text, "evicted_keys");
+  return keys;
 }
 
 bool TargetMemory::IsDueAfter(size_t bytes) {
@@ -93,8 +114,9 @@ absl::Status TargetMemory::CheckRoom() {
     return shard.max_bytes > 0 && shard.used_bytes > shard.max_bytes / 100 * kNearlyFullPercent;
   });
   if (!is_nearly_full) return absl::OkStatus();
-  const Growth growth = AskGrowth();
-  if (growth.shards_max > 0 && !growth.can_make_room) return absl::OkStatus();
+  const absl::StatusOr<Growth> growth = AskGrowth();
+  if (!growth.ok()) return growth.status();
+  if (growth->shards_max > 0 && !growth->can_make_room) return absl::OkStatus();
   return absl::ResourceExhaustedError("a shard is nearly full, and the cluster has not grown yet");
 }
 

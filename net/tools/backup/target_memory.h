@@ -23,6 +23,9 @@ class TargetMemory {
   // is a minimum. Requires that `primaries` has been refreshed.
   absl::Status CheckFit(const std::vector<uint64_t>& bytes_by_slot);
 
+  // Returns the sum of the primaries' counters, or 0 if one does not answer.
+  uint64_t AskEvictedKeys();
+
   // Counts bytes that are sent, and tells whether AwaitRoom should follow.
   bool IsDueAfter(size_t bytes);
   // Waits while a shard is nearly full and the cluster can still make room.
@@ -39,7 +42,7 @@ class TargetMemory {
   };
 
   absl::StatusOr<std::vector<Usage>> AskUsage();
-  Growth AskGrowth();
+  absl::StatusOr<Growth> AskGrowth();
   // ResourceExhausted: there is no room now.
   absl::Status CheckRoom();
 

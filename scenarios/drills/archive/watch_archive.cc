@@ -34,6 +34,7 @@ constexpr size_t kNumbersInRound = 24;
 constexpr size_t kNumbersBeforeMark = 2;
 constexpr int kAddTriesMax = 20;
 constexpr Duration kArchiveRoundPause = Duration::Millis(150);
+constexpr Duration kArchiveSurelyKept = Duration::Seconds(1);  // well below archive-keep
 constexpr Duration kArchiveIdleWrites = Duration::Millis(300);
 
 using ArchivedNumbers = std::set<size_t>;
@@ -243,7 +244,13 @@ class ArchiveWatcher {
     // Only the clocks tell which history is the latest.
     if (!stage_.Happened(cost::kPromise | cost::kOverrules | cost::kMending))
       Expect(store, "latest", *before);
-    if (!Restored(store, name)) return;
+    if (!Restored(store, name)) {
+      const bool may_be_gone = site_.Now() - began > kArchiveSurelyKept ||
+                               stage_.Happened(cost::kPromise | cost::kRuin | cost::kCorrupt);
+      site_.Judge(CheckId::kRepliesTrue,
+                  may_be_gone ? "" : fmt::format("archive: the mark {} is not in the store", name));
+      return;
+    }
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       const Reply list = restorer_.target().AskOne({"LRANGE", stage_.ListOf(tag), "0", "-1"});
       const std::string wrong =

@@ -191,6 +191,7 @@ absl::StatusOr<Backup> ExtractArchive(ExecutorState* const* states, store::Objec
   }
   if (!status.ok()) return status;
   tell(DescribeMoment(*chosen));
+  if (!chosen->plan.skipped.empty()) tell("Warning: " + chosen->plan.skipped);
   const int64_t newest_ms = chosen->plan.newest_unix_ms();
   Backup backup{.folder = folder,
                 .manifest = {.taken_unix_ms = static_cast<uint64_t>(newest_ms),
