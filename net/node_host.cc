@@ -460,6 +460,9 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
   if (effect == config::Effect::kReplBacklog) {
     replication_->OnBacklogSize(static_cast<size_t>(after.options.repl_backlog_size));
   }
+  if (effect == config::Effect::kReplicas) {
+    replication_->OnMaxLag(after.options.min_replicas_max_lag);
+  }
   if (effect == config::Effect::kCluster) {
     if (absl::Status s = CheckSyncOptions(after.options); !s.ok()) return s;
     if (cluster_ != nullptr) {

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "engine/base/glob.h"
 #include "engine/base/hash.h"
 #include "engine/base/number.h"
@@ -57,8 +59,15 @@ bool CollectionScan::Wants(std::string_view name) const {
   return pattern == "*" || GlobMatch(pattern, name);
 }
 
+std::optional<uint64_t> ParseScanCursor(std::string_view word) {
+  word.remove_prefix(std::min(word.find_first_not_of(" \t\n\v\f\r"), word.size()));
+  if (word.starts_with('+') || word == "-0") word.remove_prefix(1);
+  while (word.size() > 1 && word[0] == '0') word.remove_prefix(1);
+  return ParseUint64(word);
+}
+
 std::optional<uint64_t> ScanCursorAt(CommandContext& c, size_t at) {
-  const std::optional<uint64_t> cursor = ParseUint64(c.word(at));
+  const std::optional<uint64_t> cursor = ParseScanCursor(c.word(at));
   if (!cursor) c.reply.Error("ERR invalid cursor");
   return cursor;
 }

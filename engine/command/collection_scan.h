@@ -19,6 +19,8 @@ struct CollectionScan {
   bool Wants(std::string_view name) const;
 };
 
+// A cursor of SCAN and its kin: a number that may have blanks, a plus sign and zeros before it. nullopt: it is none.
+std::optional<uint64_t> ParseScanCursor(std::string_view word);
 // The cursor is word 2. nullopt: the error is replied.
 std::optional<uint64_t> ScanCursorAt(CommandContext& c, size_t at);
 // The options from word 3 on, `names_only` being the word that leaves values away, or "". nullopt: the error is replied.

@@ -7,7 +7,6 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/knob.h"
 #include "engine/command/errors.h"
-#include "engine/session/watched_wait.h"
 #include "engine/shard/billing.h"
 #include "engine/shard/blocking.h"
 #include "engine/shard/dispatcher.h"
@@ -77,11 +76,6 @@ void Dispatcher::AwaitBlocked(BlockedCommand& blocked, Session& session, ReplyWr
       ++state_.stats.commands[command.spec->id].calls;
       return runner_.Refuse(command.spec, blocked.error(), reply);
     case BlockedCall::End::kRoleChange:
-      // Until a FAILOVER has ended there is no primary to name.
-      while (session.follows_redirects && !state_.cluster_mode && state_.condition.replica &&
-             state_.condition.primary.empty()) {
-        if (!WaitWatched(session, state_.held_fibers, Instant::Never())) return;
-      }
       if (const std::string redirect =
               RedirectToPrimaryText(*command.spec, session, state_.condition);
           !redirect.empty()) {

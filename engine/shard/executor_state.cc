@@ -81,7 +81,11 @@ void ExecutorState::AdoptRoutes(cluster::SlotRoutes adopted) {
 }
 
 void ExecutorState::AdoptCondition(const NodeCondition& adopted) {
-  const bool demoted = adopted.replica && !condition.replica;
+  // During a FAILOVER there is no primary to name yet, and this node may become the primary again.
+  const auto follows = [this](const NodeCondition& one) {
+    return one.replica && (cluster_mode || !one.primary.empty());
+  };
+  const bool demoted = follows(adopted) && !follows(condition);
   const bool promoted = !adopted.replica && condition.replica;
   const bool other_primary = adopted.primary != condition.primary;
   condition = adopted;

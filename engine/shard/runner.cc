@@ -276,10 +276,17 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
   // Scripts are told of by those who know when they begin.
   const bool skips =
       command.spec->Has(kSkipMonitor) && command.spec->placement != Placement::kScript;
-  if (silent_ || unmonitored_ || skips || command.spec->Has(kAdmin) || session.from_primary) return;
+  if (silent_ || unmonitored_ || skips || command.spec->Has(kAdmin)) return;
+  std::string_view sender = session.peer_address;
+  std::string primary;
+  if (session.from_primary) {
+    // A log that is loaded and slots that are imported come by such a session too.
+    if (!state_.condition.replica || state_.condition.loading) return;
+    const config::ReplicaOf& followed = state_.options().replicaof;
+    sender = primary = fmt::format("{}:{}", followed.host, followed.port);
+  }
   state_.node.monitors().Tell(
-      MonitorLine(*command.spec, command.Words(), time_.wall(), db,
-                  in_script_ ? "lua" : std::string_view(session.peer_address)));
+      MonitorLine(*command.spec, command.Words(), time_.wall(), db, in_script_ ? "lua" : sender));
 }
 
 [[gnu::noinline]] void Runner::PassOnChanges(std::span<const uint32_t> shards, ClientId cause) {
@@ -491,9 +498,13 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
   if (__builtin_expect(state_.slot_counters != nullptr, 0)) {
     if (SlotCost* cost = CostOf(command)) {
       ++cost->commands;
-      cost->cpu_nanos += static_cast<uint64_t>(took.ns);
-      cost->input_bytes += command.request_bytes;
-      cost->output_bytes += reply_bytes;
+      // A script's time and bytes are counted at its end, and so is the time of a client's transaction.
+      if (!in_script_) {
+        const bool is_timed_by_exec = session.executing && !session.from_primary;
+        if (!is_timed_by_exec) cost->cpu_nanos += static_cast<uint64_t>(took.ns);
+        cost->input_bytes += command.request_bytes;
+        cost->output_bytes += reply_bytes;
+      }
     }
   }
   if (__builtin_expect(state_.hot_keys != nullptr, 0) && !session.from_primary) {

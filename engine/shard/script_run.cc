@@ -343,6 +343,8 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   Duration ProcessorTime() override { return state_.env.clock().Now() - Instant(); }
   Verdict Interrupt() override;
   bool IsOverdue() override { return runner_.instant() - paused_at_ >= kTurn; }
+  // Those that it has used so far.
+  std::span<const SlotId> slots() const { return slots_.served; }
 
  private:
   // So long its commands may take before others have their turn at the executor.
@@ -659,6 +661,7 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
   reply.ResetErrors();
   const bool alone = !session.executing && debug == nullptr;
   ScriptOutcome outcome;
+  CommandRef counted = command_;
   try {
     const Runner::StoppedClock stopped(runner);  // R4
     const BorrowedSession borrowed(session);
@@ -668,6 +671,8 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
     Interpreter& lua = state.scripts->interpreter();
     outcome = script_ != nullptr ? lua.Run(script_, input, run, reply)
                                  : lua.Call(function_, input, run, reply);
+    // Without declared keys it counts for the slot that it has used, if that is only one.
+    if (!counted.has_slot() && run.slots().size() == 1) counted.slot = run.slots()[0].value;
   } catch (const Fenced& fenced) {
     reply.out().Truncate(reply_before);
     reply.Error(fenced.text);
@@ -694,7 +699,7 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
     state.scripts->TellBusy({});
   }
   group.SetPropagation(true, true);
-  runner.FinishScript(command_, session, began, reply_before, reply, outcome.error_was_counted);
+  runner.FinishScript(counted, session, began, reply_before, reply, outcome.error_was_counted);
   return true;
 }
 

@@ -10,6 +10,7 @@
 #include "engine/command/access.h"
 #include "engine/command/errors.h"
 #include "engine/command/exec_conditions.h"
+#include "engine/command/stats.h"
 #include "engine/command/table.h"
 #include "engine/families/linked_keys.h"
 #include "engine/pubsub/tracking_word.h"
@@ -278,6 +279,20 @@ void RefuseMalformedExec(const CommandRef& command, Session& session, ExecutorSt
   runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, reason), reply);
 }
 
+// `took` includes the commands of the queue, which have counted their own bytes.
+void CountExec(const CommandRef& command, Duration took, ExecutorState& state) {
+  CommandStats& stats = state.stats.commands[command.spec->id];
+  ++stats.calls;
+  stats.nanos += static_cast<uint64_t>(took.ns);
+  ++stats.latency[LatencyBucket(took.ns)];
+  ++state.stats.commands_processed;
+  if (state.slot_counters == nullptr || !command.has_slot()) return;
+  constexpr std::string_view kMulti = "*1\r\n$5\r\nMULTI\r\n";
+  SlotCost& cost = state.slot_counters->slots[command.slot];
+  cost.cpu_nanos += static_cast<uint64_t>(took.ns);
+  cost.input_bytes += kMulti.size() + command.request_bytes;
+}
+
 void Exec(const CommandRef& command, Session& session, ExecutorState& state, Runner& runner,
           ReplyWriter& reply) {
   const auto conditions = ParseExecConditions(command.Words());
@@ -294,6 +309,7 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   if (shards.size() > 1) ++state.stats.multi_shard_commands;
   PrefetchQueue(queue, shards, session.db, state);
   runner.RestartClock();
+  const Instant began = runner.instant();
   const Runner::StoppedClock stopped(runner);  // no key expires between two of its commands
   Refusal redirect = RedirectUnderTokens(command, session, state, runner.MomentOf(command, session),
                                          runner.instant());
@@ -343,8 +359,7 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   } else {
     reply.NullArray();
   }
-  ++state.stats.commands[command.spec->id].calls;
-  ++state.stats.commands_processed;
+  CountExec(command, runner.instant() - began, state);
 }
 
 // False: the error is written.

@@ -8,6 +8,7 @@
 #include "engine/base/words.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/client_filter.h"
+#include "engine/node/client_memory.h"
 #include "engine/session/peer_link.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/runner.h"
@@ -577,6 +578,12 @@ void Connection::FlushPushes() {
   } else {
     Tick();  // its commands may wait for long, and messages come all the same
   }
+  // Over the limit by itself, it cannot stay whatever the other threads count. Senders would go on filling it until they have.
+  const bool is_over_limit = counted_bytes_ > 0 && std::cmp_greater_equal(counted_bytes_, ClientMemoryLimit(state_->options()));
+  if (!is_over_limit || closing_ || session_.no_evict) return;
+  state_->log.Notice("Evicting client: {}", Describe());
+  ++state_->stats.evicted_clients;
+  Kill(/*after_reply=*/false);
 }
 
 void Connection::TakePushes(ByteBuffer& replies) {
@@ -719,8 +726,13 @@ void Connection::RefreshSizes() {
 
 // What it watches and listens to.
 size_t Connection::NameBytes() {
-  return session_.watched_bytes +
-         (session_.subscriptions == nullptr ? 0 : session_.subscriptions->bytes);
+  size_t bytes = session_.watched_bytes;
+  if (session_.subscriptions != nullptr) bytes += session_.subscriptions->bytes;
+  if (session_.tracking == nullptr) return bytes;
+  for (const std::string& prefix : session_.tracking->prefixes) {
+    bytes += sizeof(std::string) + prefix.size();
+  }
+  return bytes;
 }
 
 bool Connection::IsSettled() const {

@@ -80,6 +80,10 @@ class BusLinks {
   ClusterLinks Totals() const;
   uint64_t links_dropped_by_limit() const { return dropped_by_limit_; }
   const cluster::BusTraffic& traffic() const { return traffic_; }
+  void ResetStats() {
+    dropped_by_limit_ = 0;
+    traffic_ = {};
+  }
 
  private:
   struct Link;

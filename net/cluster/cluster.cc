@@ -122,6 +122,10 @@ absl::Status Cluster::Start() {
   }
   actions_.NoteTls();
   replication_.SetAdmission([this] { return member_ != nullptr && Leads(); });
+  replication_.SetResetStatsListener([this] {
+    bus_.ResetStats();
+    if (member_ != nullptr) messages_at_reset_ = member_->counters();
+  });
   replication_.SetKinship(
       [this](const ReplicaFacts& replica) { return NornLevelOf(member_, replica) > 0; });
   replication_.SetCopyPermission([this] { return member_ != nullptr && sync_.MayGiveCopy(); });

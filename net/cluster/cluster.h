@@ -104,6 +104,7 @@ class Cluster : public ClusterView,
   }
   uint64_t links_over_limit() override { return bus_.links_dropped_by_limit(); }
   cluster::BusTraffic traffic() override { return bus_.traffic(); }
+  cluster::BusCounters messages_at_reset() override { return messages_at_reset_; }
   bool TakesWrites() override;
   bool IsChangingHands(SlotId slot) override;
   bool MayJoinSyncSet() override;
@@ -158,6 +159,7 @@ class Cluster : public ClusterView,
   SlotMigrations migrations_;
   NodesFileSaver saver_;
   uint16_t bus_port_ = 0;  // by BusPort
+  cluster::BusCounters messages_at_reset_;
   bool ended_ = false;
   bool step_due_ = false;  // replication has news for the member
   WaitQueue clock_;

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
@@ -25,8 +26,23 @@ using cluster::SlotSet;
 
 namespace {
 
+constexpr std::string_view kOnlyPrimaries = "Slot migration can only be used on primary nodes.";
+
+// Returns why the slots cannot leave this node together; else empty.
+std::string OwnerFault(const cluster::Topology& view, const SlotSet& slots) {
+  const cluster::ClusterNode* common = nullptr;
+  for (const SlotId slot : slots) {
+    const cluster::ClusterNode* const owner = view.OwnerOf(slot);
+    if (owner == nullptr) return fmt::format("Slot {} has no node served.", slot.value);
+    if (common != nullptr && owner != common) return "Requested slots span multiple shards";
+    common = owner;
+  }
+  return common == &view.self() ? "" : "Slots are not served by this node.";
+}
+
 // Reads pairs of numbers from words[at] on, up to a word that is no number. Returns what is wrong with them; else empty.
 std::string ReadRanges(std::span<const std::string_view> words, size_t& at, SlotSet& slots) {
+  std::vector<std::pair<int64_t, int64_t>> ranges;
   for (; at < words.size() && ParseInt64(words[at]); at += 2) {
     if (at + 1 == words.size()) return "No end slot for final slot range";
     const int64_t first = *ParseInt64(words[at]);
@@ -37,6 +53,12 @@ std::string ReadRanges(std::span<const std::string_view> words, size_t& at, Slot
     if (first > last) {
       return fmt::format("Start slot number {} is greater than end slot number {}", first, last);
     }
+    for (const auto& [begin, end] : ranges) {
+      if (first > end || begin > last) continue;
+      return fmt::format("Slot range {}-{} overlaps with previous range {}-{}.", first, last, begin,
+                         end);
+    }
+    ranges.emplace_back(first, last);
     CHECK(cluster::AddRange(fmt::format("{}-{}", first, last), slots));
   }
   return slots.empty() ? "No slot ranges specified" : "";
@@ -100,17 +122,20 @@ bool SlotMigrations::ParseRequests(const ClusterCall& call, std::vector<Migratio
     call.reply.Error(fmt::format("ERR {}", text));
     return false;
   };
+  const cluster::Topology& view = context_.member()->view();
+  if (!view.self().is_primary()) return wrong(kOnlyPrimaries);
   SlotSet all;
   size_t at = 2;
   while (at < words.size()) {
     // valkey-cli 9.1 sends this word with a zero byte behind it.
     if (!WordIs(UpToNul(words[at++]), "slotsrange")) return wrong("syntax error");
     MigrationRow row{.exports = true};
-    const std::string fault = ReadRanges(words, at, row.slots);
+    std::string fault = ReadRanges(words, at, row.slots);
+    if (fault.empty()) fault = OwnerFault(view, row.slots);
     if (!fault.empty()) return wrong(fault);
     if (at + 1 >= words.size() || !WordIs(words[at], "node")) return wrong("syntax error");
     const std::optional<NodeId> id = NodeId::Parse(words[at + 1]);
-    if (!id || context_.member()->view().Find(*id) == nullptr) {
+    if (!id || view.Find(*id) == nullptr) {
       return wrong(fmt::format("{} node name: {}", id ? "Unknown" : "Invalid", words[at + 1]));
     }
     if (all.Intersects(row.slots)) return wrong("Slot ranges in migrations overlap");
@@ -125,15 +150,13 @@ bool SlotMigrations::ParseRequests(const ClusterCall& call, std::vector<Migratio
 // Empty: it may begin.
 std::string SlotMigrations::WhyNot(const MigrationRow& row) {
   const cluster::Topology& view = context_.member()->view();
-  if (!view.self().is_primary()) return "Slot migration can only be used on primary nodes.";
+  if (!view.self().is_primary()) return std::string(kOnlyPrimaries);
   const cluster::ClusterNode* target = view.Find(row.target);
   if (target == &view.self()) return "Target node can not be this node itself";
   if (!target->is_primary()) return "Target node is not a primary";
   if (target->told.witness) return "Target node is a witness (cluster-witness): it holds no data";
   if (target->told.endpoint_only) return "Target node has endpoint-only: it holds no data";
-  SlotSet strange = row.slots;
-  strange -= cluster::ToSet(view.self().slots);
-  if (!strange.empty()) return "Slots are not served by this node.";
+  if (std::string fault = OwnerFault(view, row.slots); !fault.empty()) return fault;
   if (Busy(row.slots)) return "I am already migrating one of these slots.";
   for (const auto& [slot, to] : context_.member()->slots().migrating()) {
     if (row.slots.Contains(slot)) return "One of these slots is open (CLUSTER SETSLOT).";

@@ -64,6 +64,7 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
           node, stream_, [this] { feeds_.WakeStreams(); },
           [this](StreamOffset offset) { link_.AskCommit(offset); }),
       link_(node, host, stream_, sync_, tls, *this),
+      max_lag_s_(node.state(0).options().min_replicas_max_lag),
       following_(node.executor_count(), 0),
       role_turn_(node.env().executor()),
       acked_(node.env().executor()) {
@@ -108,6 +109,15 @@ Replication::DataPosition Replication::Position() {
 }
 
 void Replication::OnBacklogSize(size_t bytes) { stream_.SetBacklogBytes(bytes); }
+
+// RefreshGates may meet a change of the role, which takes the tokens that CONFIG SET holds.
+void Replication::OnMaxLag(int64_t seconds) {
+  max_lag_s_ = seconds;
+  const size_t good_replicas = stream_.replicas().CountGood(max_lag_s_, Now());
+  if (setting_gates_ || good_replicas == gates_.good_replicas) return;
+  gates_.good_replicas = good_replicas;
+  host_.SetGates(gates_);
+}
 
 // All appends of a turn share one wake.
 void Replication::WakeFeedsSoon() {
@@ -245,11 +255,10 @@ void Replication::RefreshGates() {
   if (setting_gates_) return;  // whoever sets them now looks again
   setting_gates_ = true;
   for (;;) {
-    const config::Options& options = state().options();
     const ReplicationGates wanted{
         .following = !primary_host_.empty(),
         .link_up = link_up_,
-        .good_replicas = stream_.replicas().CountGood(options.min_replicas_max_lag, Now()),
+        .good_replicas = stream_.replicas().CountGood(max_lag_s_, Now()),
         .replicas = stream_.replicas().size(),
         .primary = RedirectTarget()};
     if (wanted == gates_) break;
@@ -368,6 +377,7 @@ void Replication::ResetStats() {
   AtZero(node_.env().executor(), [&] {
     feeds_.ResetCounters();
     link_.ResetReceivedBytes();
+    if (on_reset_stats_ != nullptr) on_reset_stats_();
   });
 }
 

@@ -56,6 +56,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   void OnLogSynced();
   // Option repl-backlog-size changed.
   void OnBacklogSize(size_t bytes);
+  // Option min-replicas-max-lag changed. Parks, but takes no token.
+  void OnMaxLag(int64_t seconds);
 
   // As the process ends: leaves a replica's log at an exact position, and takes no more from the primary. Parks, a second at most.
   void FinishLog();
@@ -102,6 +104,10 @@ class Replication : public ReplicationControl, private LinkOwner {
   // goes on as a replica's. Before the data is read.
   void SetFirstPrimary(const std::string& host, int64_t port) {
     first_primary_ = {.host = host, .port = port};
+  }
+  // Called by CONFIG RESETSTAT.
+  void SetResetStatsListener(std::function<void()> listener) {
+    on_reset_stats_ = std::move(listener);
   }
   // Asked for each replica that comes: whether this node has data to give. Once, before the first.
   void SetAdmission(std::function<bool()> leads) { leads_ = std::move(leads); }
@@ -185,6 +191,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   bool link_up_ = false;
   bool synced_ = false;    // link_up_ was true since this primary is followed
   bool has_copy_ = false;  // ... or since some other was
+  int64_t max_lag_s_;      // min-replicas-max-lag
   ReplicationGates gates_;
   bool setting_gates_ = false;
   std::vector<char> following_;  // by executor, each touched there
@@ -195,6 +202,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   std::function<bool()> leads_;       // null: it does
   std::function<bool()> may_copy_;    // null: it may
   std::function<bool()> may_resume_;  // likewise
+  std::function<void()> on_reset_stats_;
   // A shutdown has begun to write the final files. Replicas can resume only at their offset, so the stream stands still.
   bool finishing_ = false;
   WaitQueue role_turn_;

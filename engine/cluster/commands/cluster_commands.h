@@ -51,6 +51,8 @@ class ClusterHost {
   // How many links were dropped at cluster-link-sendbuf-limit.
   virtual uint64_t links_over_limit() = 0;
   virtual BusTraffic traffic() = 0;
+  // The member's counters at the last CONFIG RESETSTAT. They are recorded state, which only its inputs change.
+  virtual BusCounters messages_at_reset() { return {}; }
   // Whether clients may write to the slots that they are served here now. The member's view may be ahead of that: what it asked for waits
   // while the disk cannot save the cluster's file.
   virtual bool TakesWrites() = 0;

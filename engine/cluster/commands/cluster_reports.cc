@@ -179,15 +179,18 @@ void AppendShard(const ClusterCall& call, const std::vector<const ClusterNode*>&
 
 // ---- INFO ----
 
-void AppendCounters(const std::map<std::string_view, uint64_t>& counters, std::string_view way,
+void AppendCounters(const std::map<std::string_view, uint64_t>& counters,
+                    const std::map<std::string_view, uint64_t>& at_reset, std::string_view way,
                     std::string& out) {
   uint64_t total = 0;
   for (const std::string_view type : kCounterOrder) {
     const auto counter = counters.find(type);
-    if (counter == counters.end() || counter->second == 0) continue;
-    total += counter->second;
+    if (counter == counters.end()) continue;
+    const uint64_t count = counter->second - (at_reset.contains(type) ? at_reset.at(type) : 0);
+    if (count == 0) continue;
+    total += count;
     fmt::format_to(std::back_inserter(out), "cluster_stats_messages_{}_{}:{}\r\n", type, way,
-                   counter->second);
+                   count);
   }
   fmt::format_to(std::back_inserter(out), "cluster_stats_messages_{}:{}\r\n", way, total);
 }
@@ -246,8 +249,9 @@ std::string ClusterInfo(const Member& member, ClusterHost& host) {
     const bool complete = assigned == kSlotCount || (assigned > 0 && member.serves());
     out += fmt::format("cluster_routes_known:{:d}\r\n", complete && self.hears_quorum);
   }
-  AppendCounters(member.counters().sent, "sent", out);
-  AppendCounters(member.counters().received, "received", out);
+  const BusCounters at_reset = host.messages_at_reset();
+  AppendCounters(member.counters().sent, at_reset.sent, "sent", out);
+  AppendCounters(member.counters().received, at_reset.received, "received", out);
   AppendTraffic(host.traffic(), out);
   return out +
          fmt::format("total_cluster_links_buffer_limit_exceeded:{}\r\n", host.links_over_limit());

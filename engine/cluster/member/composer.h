@@ -22,9 +22,9 @@ class Composer {
   BusHeader Header() const;
   // Null: to a stranger.
   Heartbeat Beat(Heartbeat::Kind kind, Peer* peer, const NodeId& to);
+  PingExtensions ExtensionsFor(bool to_norn);
 
  private:
-  PingExtensions ExtensionsFor(bool to_norn);
   void AddGossip(Heartbeat& beat, const NodeId& to, uint32_t& place);
   GossipEntry GossipOf(const ClusterNode& node) const;
   NodeAddress AddressOf(const NodeEndpoint& endpoint) const;

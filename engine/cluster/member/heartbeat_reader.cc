@@ -55,6 +55,11 @@ void HeartbeatReader::Read(const Arrival& arrival, const Heartbeat& beat) {
 void HeartbeatReader::OnAsked(const Arrival& arrival, bool meets) {
   if (context_.own_ip.empty()) context_.own_ip = links_.Find(arrival.link)->facts.local_ip;
   if (meets && arrival.sender == nullptr) OnMeetOfStranger(arrival);
+  const bool was_reset = context_.view->nodes().size() == 1 && !context_.self().owns_slots() &&
+                         !context_.view->IsForgotten(arrival.header.sender, arrival.now);
+  if (was_reset && !meets && arrival.sender == nullptr) {
+    return speaker_.AnswerFormerPeer(arrival.link, arrival.header);
+  }
   if (arrival.sender == nullptr || arrival.sender == &context_.self()) {
     return speaker_.SendToStranger(arrival.link, Heartbeat::Kind::kPong, arrival.header.sender);
   }

@@ -43,7 +43,9 @@ class OwnSlots {
   void OnSaved(uint64_t version);
   bool holds_until_saved() const { return orders_.holds(); }
   // O2 of slot_orders.h: this shard's slot went to another by SETSLOT, which has yet to claim it.
-  void AwaitClaim(SlotId slot, Instant now) { orders_.OnGivenAway(slot, now); }
+  void AwaitClaim(SlotId slot, Instant now) {
+    orders_.OnGivenAway(slot, context_.options.topology.node_timeout, now);
+  }
   // Whether a slot that it gives to this node will be claimed here even if a crash loses the order.
   bool AwaitsClaims(const NodeId& source) const;
   void OnGivenTo(const NodeId& from, const GivenSlots& given, Instant now);

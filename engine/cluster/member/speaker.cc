@@ -62,6 +62,17 @@ void Speaker::SendToStranger(LinkId link, Heartbeat::Kind kind, const NodeId& to
   SendOn(link, {.header = composer_.Header(), .body = composer_.Beat(kind, nullptr, to)});
 }
 
+void Speaker::AnswerFormerPeer(LinkId link, const BusHeader& asker) {
+  Heartbeat beat = composer_.Beat(Heartbeat::Kind::kPong, nullptr, asker.sender);
+  Peer former;
+  former.Show(asker);
+  if ((former.shown_flags & node_flag::kExtensions) != 0 && !context_.options.old_bus) {
+    beat.extensions = composer_.ExtensionsFor(/*to_norn=*/asker.norn_level > 0);
+    beat.extensions.forgotten.clear();  // only members follow a FORGET
+  }
+  SendOn(link, {.header = composer_.Header(), .body = std::move(beat)});
+}
+
 void Speaker::SendBeatOn(LinkId link, bool& introduced, Peer& peer, Heartbeat::Kind kind) {
   using Turn = member_action::Send::Turn;
   const Instant now = std::max(context_.last_step, peer.told_at);

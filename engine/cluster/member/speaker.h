@@ -44,6 +44,8 @@ class Speaker {
   void AnswerNorn(LinkId link, std::string payload);
   // To somebody who is no member.
   void SendToStranger(LinkId link, Heartbeat::Kind kind, const NodeId& to);
+  // The pong of a node that was reset to one that still lists it. It names the new shard, so that the old one stops counting on it.
+  void AnswerFormerPeer(LinkId link, const BusHeader& asker);
   // News, because what people do next relies on them: they name members to a newcomer, or send clients to an address just announced.
   // Heartbeats would take up to an interval for it, gossip in turn one for every few nodes.
   void TellEveryone(Instant now);

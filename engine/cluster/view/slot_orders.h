@@ -22,6 +22,7 @@
 
 #include <absl/status/status.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -54,7 +55,10 @@ class SlotOrders {
   SlotSet held() const;
 
   // ---- O2 ----
-  void OnGivenAway(SlotId slot, Instant now) { given_[slot] = now + kClaimWithin; }
+  // Under a short node timeout the first reminder comes as soon as a heartbeat would.
+  void OnGivenAway(SlotId slot, Duration node_timeout, Instant now) {
+    given_[slot] = now + std::min(kClaimWithin, Duration::Millis(node_timeout.millis() / 2));
+  }
   // Who is to be told now, and of which slots. Forgets those that were claimed.
   std::map<NodeId, SlotSet> Due(const Topology& view, Instant now);
 

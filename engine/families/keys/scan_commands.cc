@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "engine/base/knob.h"
-#include "engine/base/number.h"
 #include "engine/command/arguments.h"
+#include "engine/command/collection_scan.h"
 #include "engine/families/keys/key_handlers.h"
 #include "engine/families/reach.h"
 #include "engine/families/scan_options.h"
@@ -108,13 +108,13 @@ void ReplyScan(CommandContext& c, uint64_t cursor, const NextStep& found) {
 uint64_t FirstScanCursorOf(uint32_t shard) { return uint64_t{shard} << Db::kScanCursorBits; }
 
 uint32_t ScanShard(std::string_view cursor_word, const KeyMap& map) {
-  return ShardOfCursor(FromClient(ParseUint64(cursor_word).value_or(0), map), map).value_or(0);
+  return ShardOfCursor(FromClient(ParseScanCursor(cursor_word).value_or(0), map), map).value_or(0);
 }
 
 namespace handlers {
 
 void Scan(CommandContext& c) {
-  std::optional<uint64_t> shown = ParseUint64(c.word(1));
+  std::optional<uint64_t> shown = ParseScanCursor(c.word(1));
   if (!shown) return c.reply.Error("ERR invalid cursor");
   if (ServesEndpoint(c.session)) shown = FromEndpointClient(*shown, c.keys.map());
   const std::optional<ScanOptions> options = ReadScanOptions(c.words, c.reply);

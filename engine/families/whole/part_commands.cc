@@ -15,10 +15,10 @@
 
 #include "engine/base/hash.h"
 #include "engine/base/knob.h"
-#include "engine/base/number.h"
 #include "engine/base/work.h"
 #include "engine/command/access.h"
 #include "engine/command/access_control.h"
+#include "engine/command/collection_scan.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/families/cluster_links.h"
@@ -104,7 +104,7 @@ class SlotPart {
   }
 
   void Scan() {
-    const auto number = inner_.count() < 2 ? std::nullopt : ParseUint64(inner_.word(1));
+    const auto number = inner_.count() < 2 ? std::nullopt : ParseScanCursor(inner_.word(1));
     const auto from = number ? ScanCursor::FromNumber(*number) : std::nullopt;
     if (!from) return c_.reply.Error("ERR invalid cursor");
     std::optional<ScanOptions> options = ReadScanOptions(inner_.words, c_.reply);

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/base/number.h"
 #include "engine/base/status.h"
+#include "engine/command/collection_scan.h"
 #include "engine/families/whole/slot_scan.h"
 #include "net/endpoint/hub.h"
 #include "net/endpoint/whole/owner_rights.h"
@@ -120,7 +120,7 @@ class ClusterScan {
 }  // namespace
 
 void AnswerScan(Request& request) {
-  const std::optional<uint64_t> number = ParseUint64(request.args()[1]);
+  const std::optional<uint64_t> number = ParseScanCursor(request.args()[1]);
   const std::optional<ScanCursor> from = number ? ScanCursor::FromNumber(*number) : std::nullopt;
   if (!from) return request.reply().Error("ERR invalid cursor");
   const std::optional<ScanOptions> options = ReadScanOptions(request.args(), request.reply());
