@@ -579,7 +579,9 @@ void Connection::FlushPushes() {
     Tick();  // its commands may wait for long, and messages come all the same
   }
   // Over the limit by itself, it cannot stay whatever the other threads count. Senders would go on filling it until they have.
-  const bool is_over_limit = counted_bytes_ > 0 && std::cmp_greater_equal(counted_bytes_, ClientMemoryLimit(state_->options()));
+  const bool is_over_limit =
+      counted_bytes_ > 0 &&
+      std::cmp_greater_equal(counted_bytes_, ClientMemoryLimit(state_->options()));
   if (!is_over_limit || closing_ || session_.no_evict) return;
   state_->log.Notice("Evicting client: {}", Describe());
   ++state_->stats.evicted_clients;

@@ -255,12 +255,11 @@ void Replication::RefreshGates() {
   if (setting_gates_) return;  // whoever sets them now looks again
   setting_gates_ = true;
   for (;;) {
-    const ReplicationGates wanted{
-        .following = !primary_host_.empty(),
-        .link_up = link_up_,
-        .good_replicas = stream_.replicas().CountGood(max_lag_s_, Now()),
-        .replicas = stream_.replicas().size(),
-        .primary = RedirectTarget()};
+    const ReplicationGates wanted{.following = !primary_host_.empty(),
+                                  .link_up = link_up_,
+                                  .good_replicas = stream_.replicas().CountGood(max_lag_s_, Now()),
+                                  .replicas = stream_.replicas().size(),
+                                  .primary = RedirectTarget()};
     if (wanted == gates_) break;
     gates_ = wanted;
     OnEveryExecutor(node_.env().executor(), node_.executor_count(),
