@@ -3,19 +3,17 @@
 import http.server
 import os
 import shutil
-import socket
-import subprocess
 import threading
 import unittest
 import urllib.parse
 from pathlib import Path
 
-from archives import WITHIN_S, ArchiveCase, address, digest
+from archives import ArchiveCase, address, digest
 from certificates import openssl
-from harness import HOST, free_port, wait_for
+from harness import HOST, free_port
+from minio_server import CREDENTIALS_FILE, KEY, SECRET, Minio
 
 MINIO = os.environ.get("NORN_MINIO", "")
-KEY, SECRET = "norn-test", "norn-test-secret"
 
 
 class TokenService(http.server.BaseHTTPRequestHandler):
@@ -32,25 +30,12 @@ class TokenService(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def accepts(port: int) -> bool:
-    with socket.socket() as probe:
-        return probe.connect_ex((HOST, port)) == 0
-
-
 # reason: MinIO comes from conda-forge, which may be out of reach; owner: ci
 @unittest.skipUnless(MINIO, "NORN_MINIO does not name minio")
 class InMinio(ArchiveCase):
     def start_minio(self, scheme: str = "http") -> None:
         port = free_port()
-        os.makedirs(self.path("minio", "bucket"))  # a directory is a bucket
-        variables = {"MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_UPDATE": "off", "MINIO_BROWSER": "off",
-                     "MINIO_CALLHOME_ENABLE": "off", "HOME": self.folder, "PATH": os.environ["PATH"]}
-        with open(self.path("minio.log"), "wb") as log:
-            minio = subprocess.Popen([MINIO, "server", self.path("minio"), "--address", f"{HOST}:{port}", "--certs-dir", self.path("certs")],
-                                     stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=variables)
-        self.addCleanup(minio.wait)
-        self.addCleanup(minio.kill)
-        wait_for(lambda: accepts(port), "MinIO listens", WITHIN_S)
+        self.addCleanup(Minio(MINIO, self.folder, HOST, port).stop)
         self.url = "s3://bucket/shop"
         self.store = {"s3-endpoint": f"{scheme}://{HOST}:{port}", "s3-access-key": KEY, "s3-secret-key": SECRET}
 
@@ -71,7 +56,7 @@ class InMinio(ArchiveCase):
         said = self.tool("--check", self.url, code=2, variables={"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": "a wrong one"})
         self.assertIn("403 SignatureDoesNotMatch", said)
         self.tool("--check", self.url, variables={"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET})
-        Path(self.path("credentials")).write_text(f"[default]\naws_access_key_id = {KEY}\naws_secret_access_key = {SECRET}\n", encoding="ascii")
+        Path(self.path("credentials")).write_text(CREDENTIALS_FILE, encoding="ascii")
         self.tool("--check", self.url, "--s3-credentials-file", self.path("credentials"))
         service = http.server.HTTPServer((HOST, 0), TokenService)
         threading.Thread(target=service.serve_forever).start()

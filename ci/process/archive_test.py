@@ -10,7 +10,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 
 from archives import WITHIN_S, ArchiveCase, address, digest
+from certificates import Certificates
 from cluster import me, slot_of
+from endpoints import HIGH, LOW
 from harness import HOST, NORN, ROOT, Server, free_port, wait_for
 from holdings import assert_same
 from local_cluster import LocalCase
@@ -215,6 +217,20 @@ class OneServer(ArchiveCase):
 class Cluster(ArchiveCase):
     def test_it_grows_fails_over_is_flushed_and_is_restored_into_another_size(self) -> None:
         self.grow_fail_over_flush_and_restore()
+
+    def test_backup_and_restore_go_through_an_endpoint_that_alone_speaks_tls(self) -> None:
+        certificates = Certificates(self.path("certificates"))
+        certificates.make("node")
+        flags = {**certificates.flags("node", 0), "endpoint-tls": "yes"}
+        nodes = [self.member(flags) for _ in range(2)]
+        self.form(nodes)
+        wire, endpoint = self.connect(nodes[0], tls=certificates.client("node")), f"{HOST}:{self.ports[nodes[0].port][0]}"
+        self.assertEqual(wire.run("MSET", LOW, "1", HIGH, "2"), "OK")
+        self.store = flags
+        self.tool("--backup", endpoint, self.path("backup"))
+        self.assertEqual(wire.run("FLUSHALL"), "OK")
+        self.tool("--restore", endpoint, self.path("backup"))
+        self.assertEqual(wire.run("MGET", LOW, HIGH), [b"1", b"2"])
 
     def test_a_slot_that_stays_open_is_restored_from_both_ends(self) -> None:
         target, source = (self.member(self.archiving()) for _ in range(2))

@@ -4,10 +4,11 @@ import os
 
 import steps
 
+MINIO = "minio-server=2025.01.20.14.49.07"
 # (title, package, program, the variable that names it to ci/process)
 PEERS = (("Valkey 9.1", "valkey-server=9.1.0", "valkey-server", "NORN_VALKEY_9"),
          ("Redis 8.8", "redis-server=8.8.0", "redis-server", "NORN_REDIS_8"),
-         ("MinIO", "minio-server=2025.01.20.14.49.07", "minio", "NORN_MINIO"))
+         ("MinIO", MINIO, "minio", "NORN_MINIO"))
 
 
 def environment(run: steps.Run) -> dict[str, str]:

@@ -19,7 +19,7 @@ CORE = f"/api/v1/namespaces/{NAMESPACE}"
 PATIENCE_S = 300  # for anything; only a failure takes that long
 _CONTROLLERS = ("statefulset-controller,endpointslice-controller,serviceaccount-controller,garbage-collector-controller,disruption-controller,"
                 "persistentvolume-binder-controller,persistentvolumeclaim-protection-controller,persistentvolume-protection-controller,"
-                "root-ca-certificate-publisher-controller")
+                "root-ca-certificate-publisher-controller,job-controller")
 
 Object = dict[str, Any]
 T = TypeVar("T")

@@ -26,6 +26,7 @@ class Site:
     services: Services
     folder: str
     old_chart: str = ""  # that of the last release
+    minio: str = ""  # the program
 
 
 def line_of_manual(release: str, chart: str) -> list[str]:

@@ -21,6 +21,7 @@ sys.path += [CI, os.path.join(CI, "process"), os.path.join(CI, "stages")]
 import chart_checks
 import conda_forge
 import memory_limits
+import peer_versions
 import release_engines
 import stories
 import tree
@@ -35,7 +36,7 @@ CANNOT_RUN = 77
 Story = Callable[[Site, Any], Iterator[str]]
 STORIES: dict[str, Story] = {story.__name__: story for story in
                              (chart_checks.chart, stories.quick, stories.server, stories.shard, stories.cluster, stories.endpoints,
-                              stories.cache, stories.hosts, stories.extras, stories.limits,
+                              stories.cache, stories.hosts, stories.extras, stories.limits, stories.archive,
                               upgrade_stories.server_upgrades, upgrade_stories.shard_upgrades, upgrade_stories.cluster_upgrades,
                               upgrade_stories.client_side_upgrades, upgrade_stories.failed_first_upgrades,
                               upgrade_stories.forced_first_upgrades)}
@@ -122,7 +123,7 @@ def play(names: list[str], arguments: argparse.Namespace, out: str) -> int:
     plane = ControlPlane(arguments.inside, folder, out)
     plane.output("kubectl", "label", "namespace", NAMESPACE, *(f"pod-security.kubernetes.io/{mode}=restricted" for mode in ("enforce", "warn")))
     image = Image(os.path.join(out, "image", "oci"), os.path.join(folder, "image"))
-    site = Site(plane, Kubelet(plane, image, folder, out), Services(plane), folder)
+    site = Site(plane, Kubelet(plane, image, folder, out), Services(plane), folder, minio=arguments.minio)
     site.kubelet.cgroup = arguments.cgroup
     if not arguments.quick:  # it runs beside builds, whose writes would delay each sync
         site.kubelet.volumes = os.path.join(out, "volumes")
@@ -165,6 +166,7 @@ def main() -> int:
     parser.add_argument("--name", help="keep the logs in build/kubernetes-NAME, so that several runs can go on at once")
     parser.add_argument("--can-run", action="store_true", help="only get the control plane, or say why it cannot run here")
     parser.add_argument("--inside", metavar="PROGRAMS", help=argparse.SUPPRESS)
+    parser.add_argument("--minio", help=argparse.SUPPRESS)
     parser.add_argument("--cgroup", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     names = arguments.only or (["chart", "quick"] if arguments.quick else [name for name in STORIES if name != "quick"])
@@ -187,6 +189,8 @@ def main() -> int:
     inside = [*_UNSHARE, sys.executable, __file__, *sys.argv[1:], "--inside", programs]
     if not arguments.old_server and any(name.endswith("_upgrades") for name in names):
         inside += ["--old-server", release_engines.build(tree.ROOT, *last_release(), os.cpu_count() or 1, release_engines.SERVER)]
+    if "archive" in names:
+        inside += ["--minio", os.path.join(conda_forge.programs([peer_versions.MINIO]), "minio")]
     with memory_limits.parent_group() as cgroup:
         if not cgroup:
             print("this machine grants no memory cgroup: the pods have no limits", flush=True)

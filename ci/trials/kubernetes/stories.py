@@ -1,6 +1,7 @@
 """What is done to each shape of the chart. A story yields the title of each step before it takes it."""
 
 import json
+import os
 import signal
 import time
 
@@ -9,7 +10,8 @@ from control_plane import CORE, NAMESPACE, until
 from helm_release import CHART, Release, Site
 from kubelet import MESH_LABEL, Pod, http_get
 from ledger import Client
-from pod_network import DOMAIN
+from minio_server import CREDENTIALS_FILE, Minio
+from pod_network import DOMAIN, GATEWAY
 from release_steps import ELASTIC, MAXMEMORY, SMALL, Install, Steps
 from wire import ErrorReply, Wire
 
@@ -176,6 +178,36 @@ def extras(site: Site, install: Install) -> Steps:
     until(lambda: any(pod.uid != witness.uid and release.is_in_step(pod) for pod in release.pods("witness")), "it is back")
     release.await_rest()
     yield from steps.lose_volume(release, release.shards()[0][0], "the primary")
+
+
+def archive(site: Site, install: Install) -> Steps:
+    """an elastic cluster is archived in MinIO and lost; a shard with TLS starts from its archive"""
+    yield "helm install --wait"
+    store = Minio(site.minio, os.path.join(site.folder, "store"), GATEWAY, 9000)
+    site.plane.output("kubectl", "create", "secret", "generic", "store", f"--from-literal=credentials={CREDENTIALS_FILE}",
+                      f"--from-literal=keys={os.urandom(32).hex()}")
+    access = {"keySecret": "store", "s3": {"endpoint": f"http://{GATEWAY}:9000", "credentialsSecret": "store"}}
+    old = install("shop", {**ELASTIC, "archive": {**access, "url": "s3://bucket/shop"}}, "--set=cluster.maxShards=2")
+    yield from steps.grow(old, 2)
+    yield "a mark, a flush and helm uninstall; then helm install with restore.at"
+    client = Client(old.connect)
+    keys = sorted(client.insist("KEYS", "ballast:*"))
+    values = client.insist("MGET", *keys)
+    client.insist("ARCHIVE", "MARK", "before-deploy")
+    old.ledger.end()
+    client.insist("FLUSHALL")
+    client.insist("ARCHIVE", "MARK", "after-deploy")
+    old.uninstall()
+    site.plane.output("kubectl", "delete", "persistentvolumeclaims,secrets", "--selector=app.kubernetes.io/instance=shop")
+    tls = steps.make_tls_secret(site, "restored-tls")
+    new = install("jobs", {**SMALL, "maxmemory": str(2 * MAXMEMORY), "tls": {"enabled": True, "existingSecret": "restored-tls", "authClients": True},
+                           "archive": {**access, "url": "s3://bucket/jobs"}, "restore": {"url": "s3://bucket/shop", "at": "before-deploy"}}, tls=tls)
+    client = Client(new.connect)
+    assert client.insist("MGET", *keys) == values, "the restored keys differ"
+    yield "the new release has an archive of its own"
+    client.insist("ARCHIVE", "MARK", "restored")
+    site.plane.output("kubectl", "delete", "job", f"{new.set}-restore")
+    store.stop()
 
 
 def _sentinel_names_primary(release: Release) -> None:
