@@ -1,7 +1,6 @@
 #include "engine/shard/runner.h"
 
 #include <algorithm>
-#include <bit>
 #include <new>
 #include <optional>
 #include <vector>
@@ -11,6 +10,7 @@
 #include "engine/base/words.h"
 #include "engine/base/work.h"
 #include "engine/command/access.h"
+#include "engine/command/latency_bucket.h"
 #include "engine/families/server/command_log.h"
 #include "engine/pubsub/tracking_word.h"
 #include "engine/shard/access_gate.h"
@@ -27,12 +27,6 @@
 
 namespace norn {
 namespace {
-
-size_t LatencyBucket(int64_t nanos) {
-  const size_t bucket =
-      nanos <= 1 ? 0 : static_cast<size_t>(std::bit_width(static_cast<uint64_t>(nanos))) - 1;
-  return bucket < kLatencyBuckets ? bucket : kLatencyBuckets - 1;
-}
 
 // The command as it came. A log that is read later knows the names of the table, since rename-command may say something else by then;
 // replicas get the name that the client used, as from Valkey: they have the same renames.

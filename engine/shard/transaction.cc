@@ -10,7 +10,7 @@
 #include "engine/command/access.h"
 #include "engine/command/errors.h"
 #include "engine/command/exec_conditions.h"
-#include "engine/command/stats.h"
+#include "engine/command/latency_bucket.h"
 #include "engine/command/table.h"
 #include "engine/families/linked_keys.h"
 #include "engine/pubsub/tracking_word.h"
