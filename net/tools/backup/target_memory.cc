@@ -34,8 +34,10 @@ absl::StatusOr<std::vector<TargetMemory::Usage>> TargetMemory::AskUsage() {
   if (!infos.ok()) return infos.status();
   std::vector<Usage> usage;
   for (const Reply& info : *infos) {
-    usage.push_back(
-        {NumberOfInfo(info.text, "used_memory_dataset"), NumberOfInfo(info.text, "maxmemory")});
+    // What the node compares with maxmemory, which includes its overhead.
+    const uint64_t used = NumberOfInfo(info.text, "used_memory");
+    const uint64_t exempt = NumberOfInfo(info.text, "mem_not_counted_for_evict");
+    usage.push_back({used - std::min(used, exempt), NumberOfInfo(info.text, "maxmemory")});
   }
   return usage;
 }
