@@ -163,9 +163,10 @@ class DrillRun final : private WorldRun {
       }
     }
     if (users_) {
-      // Without a secret, only a user with all rights may speak for others.
-      const bool forwards = HasOption("endpoint-port") || scenario_.drill.proxies.high > 0;
-      const std::string user = forwards && !HasOption("cluster-secret") ? "admin" : "link";
+      // Without a secret, only a user with all rights may speak for others, or hold their writes for a mark.
+      const bool needs_links = HasOption("endpoint-port") || scenario_.drill.proxies.high > 0 ||
+                               HasOption("archive-url");
+      const std::string user = needs_links && !HasOption("cluster-secret") ? "admin" : "link";
       options.emplace_back("aclfile", drills::kAclFile);
       options.emplace_back("primaryuser", user);
       options.emplace_back("primaryauth", user + "-password");

@@ -35,6 +35,7 @@ constexpr size_t kNumbersBeforeMark = 2;
 constexpr int kAddTriesMax = 20;
 constexpr Duration kArchiveRoundPause = Duration::Millis(150);
 constexpr Duration kArchiveSurelyKept = Duration::Seconds(1);  // well below archive-keep
+constexpr Duration kMarkRefusedWithin = Duration::Seconds(8);
 constexpr Duration kArchiveIdleWrites = Duration::Millis(300);
 
 using ArchivedNumbers = std::set<size_t>;
@@ -305,7 +306,8 @@ void CheckFinalArchive(Stage& stage) {
   std::optional<Dataset> after;
   site.Await(CheckId::kRepliesTrue, kRecoveredWithin, [&]() -> std::string {
     before = ReadClusterDataset(site);
-    const Answer marked = Caller(site, kOrderTimeout).Ask(site.DrawNode(), "ARCHIVE MARK final");
+    const Answer marked =
+        Caller(site, kMarkRefusedWithin).Ask(site.DrawNode(), "ARCHIVE MARK final");
     if (!marked.ok()) return "archive: no mark: " + marked.text();
     restorer.Restore(*store, "final");
     after = ReadClusterDataset(site);
