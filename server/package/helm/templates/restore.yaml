@@ -15,7 +15,7 @@ kind: Job
 metadata:
   {{- include "norn.metadata" (list . "-restore" dict $hook) | nindent 2 }}
 spec:
-  backoffLimit: 0  # a target with a part of the keys must be emptied first
+  backoffLimit: 3  # each attempt waits a minute for the pods, and refuses a target that has keys
   template:
     metadata:
       {{- /* With these labels the NetworkPolicy admits it to the nodes' own ports. */}}
@@ -29,13 +29,7 @@ spec:
         - name: restore
           image: {{ include "norn.image" . | quote }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
-          command:
-            - sh
-            - -c
-            - >-
-              until redis-cli -e -h {{ include "norn.host" . }} -p {{ int $v.service.port }} {{ include "norn.clientTls" . }} DBSIZE;
-              do sleep 1; done; exec norn-server "$@"
-            - sh
+          command: [norn-server]
           args: {{ toJson $args }}
           env:
             - {name: TMPDIR, value: /scratch}
