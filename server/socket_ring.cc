@@ -91,7 +91,8 @@ struct SocketRing::Kernel {
     CHECK_MSG(result >= 0 || passes, "io_uring_enter: " + ErrnoText(-result));
   }
 
-  alignas(4096) std::array<io_uring_buf, kReceiveBuffers> offered{};
+  // The kernel wants it at the start of a page, and a page of arm64 has up to 64 KiB.
+  alignas(65536) std::array<io_uring_buf, kReceiveBuffers> offered{};
   uint16_t offered_tail = 0;
   const std::unique_ptr<char[]> buffers{new char[size_t{kReceiveBuffers} * kReceiveBufferBytes]};
   io_uring ring{};

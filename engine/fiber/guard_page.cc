@@ -8,6 +8,7 @@ namespace norn {
 namespace {
 
 constexpr int kGuardInstall = 102;  // MADV_GUARD_INSTALL, which Debian 12's headers do not know
+constexpr int kNoSuchAdvice = -1;
 
 size_t GuardBytes() { return boost::context::stack_traits::page_size(); }
 
@@ -23,7 +24,9 @@ bool HasFreeGuards() {
   static const bool has = [] {
     char* const page = MapStackMemory(GuardBytes());
     if (page == nullptr) return false;
-    const bool installed = madvise(page, GuardBytes(), kGuardInstall) == 0;
+    // qemu-user reports success for any advice, and ignores it.
+    const bool installed = madvise(page, GuardBytes(), kNoSuchAdvice) != 0 &&
+                           madvise(page, GuardBytes(), kGuardInstall) == 0;
     munmap(page, GuardBytes());
     return installed;
   }();

@@ -10,7 +10,7 @@
 namespace norn {
 namespace {
 
-constexpr size_t kPooledStackBytes = 16 * 1024;
+constexpr size_t kPooledStackBytes = 64 * 1024;  // whole pages, also on arm64
 
 TEST(StackPoolDeathTest, AnOverflowHitsTheGuard) {
   StackPool pool(kPooledStackBytes);
