@@ -15,7 +15,7 @@ namespace norn::net::backup {
 namespace {
 
 constexpr size_t kPendingKeysMax = 4096;
-constexpr size_t kPendingBytesMax = size_t{4} * 1024 * 1024;
+constexpr size_t kPendingBytesMax = size_t{512} * 1024;  // a batch stays in the processor's cache
 
 // The end of a RESTORE command.
 std::string_view AfterPayload(bool replaces) {
@@ -57,6 +57,7 @@ absl::Status KeySender::Add(const persist::RdbEntry& entry, std::string_view pay
     items_.clear();
     return status;
   }
+  item.command.reserve(item.command.size() + payload.size() + AfterPayload(replaces_).size());
   item.command.append(payload).append(AfterPayload(replaces_));
   bytes_ += item.command.size();
   items_.push_back(std::move(item));
@@ -78,6 +79,7 @@ absl::Status KeySender::Flush() {
 // Leaves in `items_` those that were not confirmed.
 absl::Status KeySender::SendOnce() {
   std::map<std::string, Batch> batches;
+  size_t buffers_used = 0;
   std::vector<Item> left;
   absl::Status status;
   for (Item& item : items_) {
@@ -89,7 +91,9 @@ absl::Status KeySender::SendOnce() {
       continue;
     }
     const std::string asked_at = std::exchange(item.asked_at, {});
-    Batch& batch = batches[asked_at.empty() ? owner->address : asked_at];
+    const auto [found, is_new] = batches.try_emplace(asked_at.empty() ? owner->address : asked_at);
+    Batch& batch = found->second;
+    if (is_new && buffers_used < buffers_.size()) batch.bytes = std::move(buffers_[buffers_used++]);
     if (std::exchange(batch.db, item.db) != item.db) {
       AppendCommand(&batch.bytes, CommandWords{"SELECT", Int64Text(item.db).view()});
       batch.replies.push_back(nullptr);
@@ -105,6 +109,11 @@ absl::Status KeySender::SendOnce() {
   }
   for (const auto& [address, batch] : batches) KeepWorse(&status, Send(address, batch));
   for (const auto& [address, batch] : batches) KeepWorse(&status, Collect(address, batch, &left));
+  buffers_.clear();
+  for (auto& [address, batch] : batches) {
+    batch.bytes.Clear();
+    buffers_.push_back(std::move(batch.bytes));
+  }
   items_ = std::move(left);
   return status;
 }

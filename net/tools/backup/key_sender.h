@@ -54,6 +54,7 @@ class KeySender {
   uint64_t kept_ = 0;
   std::vector<Item> items_;
   size_t bytes_ = 0;
+  std::vector<ByteBuffer> buffers_;  // of the last batches, kept for their memory
 };
 
 }  // namespace norn::net::backup
