@@ -102,6 +102,10 @@ class BackupTool {
 
   absl::Status BackUp() {
     if (place_.find("://") == std::string::npos) {
+      if (!node_.config().options.archive_key_file.empty()) {
+        PrintLine(
+            "Warning: a backup in a directory is not encrypted, in spite of archive-key-file");
+      }
       return net::backup::TakeBackup(env_, access_, place_, PrintLine);
     }
     const absl::StatusOr<StoredSource> target = OpenStore(node_, place_);

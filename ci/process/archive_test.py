@@ -125,6 +125,41 @@ class OneServer(ArchiveCase):
         self.assertEqual(digest(self.restored()), digest(server))
         self.assertEqual(self.restored("--at", "early").ask("KEYS", "*"), [b"early"])
 
+    def test_an_emptied_store_and_a_replaced_key_get_a_new_base(self) -> None:
+        keys = Path(self.path("keys"))
+        keys.write_text(os.urandom(32).hex(), encoding="ascii")
+        self.store = {"archive-key-file": str(keys)}
+        server = self.server(self.archiving())
+        server.ask("SET", "a", "1")
+        self.mark(server, "first")
+        Path(self.path("other")).write_text(os.urandom(32).hex(), encoding="ascii")
+        for bases, (source, target) in enumerate(((self.url, self.path("lost")), (self.path("other"), keys)), 2):
+            os.rename(source, target)
+            wait_for(lambda: server.info("persistence")["archive_bases"] == str(bases), "a new base", WITHIN_S)  # noqa: B023
+            self.assertEqual(server.info("persistence")["archive_gaps"], str(bases - 1))
+            server.ask("INCR", "a")
+            self.mark(server, "again")
+            self.assertEqual(self.restored().ask("GET", "a"), b"%d" % bases)
+
+    def test_a_flushdb_is_no_part_of_a_later_flushall(self) -> None:
+        server = self.server(self.archiving())
+        self.mark(server, "empty")
+        for command in (["FLUSHDB"], ["SET", "kept", "1"], ["FLUSHALL"], ["FLUSHALL"]):
+            server.ask(*command)
+        self.mark(server, "flushed")
+        self.assertIn("before the FLUSHALL of", self.tool("--restore", address(server), self.url, "--before-flush"))
+        self.assertEqual(server.ask("KEYS", "*"), [b"kept"])
+
+    def test_two_servers_on_one_url_are_reported(self) -> None:
+        servers = [self.server(self.archiving()) for _ in range(2)]
+        for pause_s in (0, 1.5):
+            time.sleep(pause_s)
+            for server in servers:
+                server.ask("INCR", "n")
+                self.mark(server, "written")
+        for words in (["--list"], ["--check"], ["--restore", address(self.server())]):
+            self.assertIn("share this URL", self.tool(*words, self.url))
+
     def test_scripts_that_do_not_replicate_cause_few_bases(self) -> None:
         server = self.server(self.archiving())
         for number in range(100):
@@ -196,6 +231,7 @@ class OneServer(ArchiveCase):
 
     def test_options_that_cannot_work_stop_the_start(self) -> None:
         for flags, why in ((["--archive-url", "s3://bucket"], "needs s3-endpoint"), (["--archive-url", "gs://bucket"], "is neither"),
+                           (["--archive-url", "s3:/bucket"], "is neither"),
                            (["--archive-url", "s3://bucket", "--s3-endpoint", f"http://{HOST}:{free_port()}"], "exactly one of"),
                            (["--archive-url", self.url, "--archive-key-file", self.path("none")], "archive-key-file")):
             self.assertIn(why, self.tool("--port", str(free_port()), "--bind", HOST, "--dir", self.folder, *flags, code=1))

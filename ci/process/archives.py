@@ -139,4 +139,6 @@ class ArchiveCase(EndpointCase):
             # The writer sets its keys in turn to a rising number, so at no moment is a key ahead of an earlier one.
             numbers = [int(target.ask("GET", key) or 0) for key in writer.keys]
             self.assertEqual(numbers, sorted(numbers, reverse=True))
-        self.assertIn("The archive is whole", self.tool("--check", self.url))
+        checked = self.tool("--check", self.url)
+        self.assertIn("The archive is whole", checked)
+        self.assertNotIn("Warning", checked)

@@ -239,7 +239,42 @@ FlushEvent EventOfFlush(const std::string& history, const SegmentHeader& header,
   return event;
 }
 
+// Returns the slots that the history owns both at its first sample and at its last; none if these cannot be read. Requires a run.
+SlotSet LastingSlots(store::ObjectStore& store, const ArchivedHistory& history) {
+  const auto first = ReadSegment(store, history.name.id, history.runs.front().first);
+  const auto last = ReadSegment(store, history.name.id, history.runs.back().last);
+  if (!first.ok() || !last.ok()) return {};
+  return SetOfRanges(first->header.ownerships.front().owned) &
+         SetOfRanges(last->header.ownerships.back().owned);
+}
+
 }  // namespace
+
+std::string DescribeRivalHistories(store::ObjectStore& store, const Catalog& catalog) {
+  struct Tenure {
+    const std::string* history;
+    int64_t from_ms;
+    int64_t to_ms;
+    SlotSet slots;
+  };
+  std::vector<Tenure> tenures;
+  for (const auto& [id, history] : catalog.histories()) {
+    if (history.runs.empty()) continue;
+    const Tenure one{&id, history.runs.front().first.unix_ms, history.runs.back().last.unix_ms,
+                     LastingSlots(store, history)};
+    for (const Tenure& other : tenures) {
+      const int64_t from_ms = std::max(one.from_ms, other.from_ms);
+      const int64_t to_ms = std::min(one.to_ms, other.to_ms);
+      if (to_ms - from_ms <= kClockAllowanceMs || !one.slots.Intersects(other.slots)) continue;
+      return fmt::format(
+          "the histories {} and {} both had the same slots from {} to {}. Do two servers or "
+          "clusters share this URL? Only a mark tells their data apart.",
+          *other.history, id, store::IsoTime(from_ms), store::IsoTime(to_ms));
+    }
+    tenures.push_back(one);
+  }
+  return "";
+}
 
 SlotSet RestorePlan::slots() const {
   SlotSet all;
@@ -318,13 +353,18 @@ absl::StatusOr<RestorePlan> PlanBeforeFlush(store::ObjectStore& store, int64_t u
   if (!catalog.ok()) return catalog.status();
   auto flushes = ReadFlushes(store, *catalog, up_to_unix_ms, 1);
   if (!flushes.ok()) return flushes.status();
-  if (flushes->empty()) return absl::NotFoundError("it has no FLUSHALL or FLUSHDB");
+  if (flushes->empty()) return absl::NotFoundError("it has no FLUSHALL or FLUSHDB up to then");
   RestorePlan plan;
   SlotSet rest = SlotSet::All();
   const int64_t from_ms = flushes->front().after_unix_ms - kOneFlushWithinMs;
+  const bool is_flushall = flushes->front().record.all;
   std::ranges::reverse(*flushes);  // a client may have repeated its flush
   for (const FlushEvent& flush : *flushes) {
-    if (flush.before_unix_ms < from_ms) continue;
+    if (flush.before_unix_ms < from_ms || (is_flushall && !flush.record.all)) continue;
+    if (plan.flush.empty()) {
+      plan.flush = fmt::format("the {} of {}", flush.record.all ? "FLUSHALL" : "FLUSHDB",
+                               store::IsoTime(flush.before_unix_ms));
+    }
     const SlotClaim claim{.history = flush.history,
                           .offset = flush.record.offset,
                           .seen_unix_ms = flush.after_unix_ms,

@@ -25,7 +25,8 @@
 namespace norn::net::archive {
 
 inline constexpr int64_t kClockAllowanceMs = 1000;
-// Flushes of different shards that are so close count as one.
+// Flushes that are so close count as one: they are its parts on different shards, or a client's repetitions. A FLUSHDB is neither of a
+// later FLUSHALL.
 inline constexpr int64_t kOneFlushWithinMs = 60'000;
 
 struct PlanPart {
@@ -46,6 +47,7 @@ struct RestorePlan {
 
   std::vector<PlanPart> parts = {};
   std::string skipped = {};  // describes the latest state that was passed over for lack of a chain
+  std::string flush = {};    // describes the flush that it precedes, if it was planned for one
 };
 
 // Takes each slot as late as it can be restored, up to the catalog's time of interest. Requires a catalog with all logs, as do the next
@@ -54,6 +56,9 @@ absl::StatusOr<RestorePlan> PlanLatest(store::ObjectStore& store, const Catalog&
                                        int64_t up_to_unix_ms = kEndOfTimeMs);
 absl::StatusOr<RestorePlan> PlanMark(store::ObjectStore& store, const Catalog& catalog,
                                      const MarkName& mark);
+
+// Describes two histories that had the same slots at the same time, as when two clusters share a URL. Returns "" if it finds none.
+std::string DescribeRivalHistories(store::ObjectStore& store, const Catalog& catalog);
 
 struct FlushEvent {
   std::string history;

@@ -111,7 +111,7 @@ std::optional<std::string> Decompress(std::string_view frame, WorkPace& pace) {
 absl::StatusOr<std::string_view> FrameOfPlain(const std::string& name, std::string_view object,
                                               const KeyRing& ring, WorkPace& pace) {
   if (!ring.reads_plain) {  // S1
-    return absl::FailedPreconditionError(fmt::format(
+    return absl::UnauthenticatedError(fmt::format(
         "{} is not encrypted. To accept that, add the line none to archive-key-file", name));
   }
   if (object.size() < kSealHeadBytes + sizeof(uint64_t)) return DamagedObject(name);
@@ -127,7 +127,7 @@ absl::StatusOr<std::string_view> FrameOfEncrypted(const std::string& name, std::
   const std::string_view whole = object;
   const auto key = std::ranges::find(ring.keys, whole.substr(kSealHeadBytes, kKeyIdBytes), KeyIdOf);
   if (key == ring.keys.end()) {
-    return absl::FailedPreconditionError(
+    return absl::UnauthenticatedError(
         fmt::format("{} is encrypted with a key that archive-key-file does not have", name));
   }
   const size_t frame_bytes = object.size() - kFrameAt - AesGcm::kTagBytes;

@@ -44,7 +44,7 @@ class SealedStore final : public store::ObjectStore {
                                            const config::Options& options, Duration patience);
 
   absl::Status Put(const std::string& name, std::string_view bytes) override;
-  // DataLoss: it is damaged. FailedPrecondition: its key is missing, or S1. Unimplemented: it is of a later format.
+  // DataLoss: it is damaged. Unauthenticated: its key is missing, or S1. Unimplemented: it is of a later format.
   absl::StatusOr<std::string> Get(const std::string& name) override;
   absl::Status List(const std::string& directory, std::string_view after, Visit visit) override {
     return inner_->List(directory, after, visit);

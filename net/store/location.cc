@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "engine/base/check.h"
+#include "engine/base/words.h"
 #include "net/store/directory_store.h"
 #include "net/store/s3_store.h"
 #include "net/store/s3_text.h"
@@ -28,15 +29,17 @@ std::optional<S3Place> ParseS3Url(std::string_view url) {
 }  // namespace
 
 absl::Status CheckLocation(std::string_view url, const config::Options& options) {
-  const bool is_path = !url.empty() && url.find("://") == std::string_view::npos;
+  const bool is_path =
+      !url.empty() && url.find("://") == std::string_view::npos && !WordIs(url.substr(0, 3), "s3:");
   if (is_path) return absl::OkStatus();
   if (!IsS3Url(url) || !ParseS3Url(url)) {
     return absl::InvalidArgumentError(fmt::format(
         "'{}' is neither a directory nor s3://BUCKET/PREFIX of letters, digits and -._~/", url));
   }
   if (!HttpOrigin::Parse(options.s3_endpoint)) {
-    return absl::InvalidArgumentError(
-        fmt::format("{} needs s3-endpoint, as https://HOST[:PORT] or http://HOST[:PORT]", url));
+    return absl::InvalidArgumentError(fmt::format(
+        "{} needs s3-endpoint, as https://HOST[:PORT] or http://HOST[:PORT], and not '{}'", url,
+        options.s3_endpoint));
   }
   if (UriEncode(options.s3_region) != options.s3_region) {
     return absl::InvalidArgumentError("s3-region is not the name of a region");

@@ -63,6 +63,7 @@ absl::Status Archiver::Prepare() {
 }
 
 absl::Status Archiver::Start() {
+  tracker_.log().Notice("The archive is {}", tracker_.options().archive_url);
   tracker_.Start();
   log_.Start();
   bases_.Start();

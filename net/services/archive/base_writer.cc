@@ -14,9 +14,15 @@ namespace {
 
 constexpr int64_t kBaseAgeMaxS = int64_t{24} * 3600;
 constexpr Duration kVerifyPeriod = Duration::Seconds(3600);
+constexpr Duration kBaseProbePeriod = Duration::Seconds(10);
 constexpr Duration kBaseStallMax = Duration::Seconds(30);
 constexpr Duration kBasePauseMin = Duration::Millis(250);
 constexpr Duration kBasePauseMax = Duration::Seconds(60);
+
+// Tells whether the error of a read will last: the object is gone or damaged, or its key is.
+bool IsUnreadable(const absl::Status& error) {
+  return absl::IsDataLoss(error) || absl::IsUnauthenticated(error);
+}
 
 }  // namespace
 
@@ -118,13 +124,19 @@ void BaseWriter::Start() {
 
 void BaseWriter::Maintain(LiveHistory& history) {
   Instant verify_at = history.has_parent ? Instant::Past() : tracker_.Now() + kVerifyPeriod;
+  Instant probe_at = tracker_.Now() + kBaseProbePeriod;
   Instant again_at = Instant::Past();
   Duration pause = kBasePauseMin;
   for (; !history.ended; tracker_.AwaitChange()) {
     const bool verifies = tracker_.Now() >= verify_at;
     if (tracker_.Now() < again_at || tracker_.node().IsShuttingDown()) continue;
     if (worker_.busy()) continue;  // with a part of a base that has given up
-    if (!verifies && !IsDue(history)) continue;
+    if (!verifies && !IsDue(history)) {
+      if (tracker_.Now() < probe_at) continue;
+      if (IsLost(*history.base)) verify_at = Instant::Past();
+      probe_at = tracker_.Now() + kBaseProbePeriod;
+      continue;
+    }
     const absl::Status status = verifies ? VerifyChain(history) : WriteBase(history);
     tracker_.Notify();
     if (status.ok()) {
@@ -158,6 +170,11 @@ void BaseWriter::WriteSample(const LiveHistory& history, const Cut& cut) {
   if (!status.ok()) tracker_.NoteError(status);
 }
 
+bool BaseWriter::IsLost(BaseName base) {
+  return IsUnreadable(
+      worker_.Run([&](store::ObjectStore& store) { return ReadBase(store, base).status(); }));
+}
+
 absl::Status BaseWriter::VerifyChain(LiveHistory& history) {
   const std::string id = history.id;
   const StreamOffset offset = std::max(history.uploaded, history.base ? history.base->offset : 0);
@@ -168,7 +185,10 @@ absl::Status BaseWriter::VerifyChain(LiveHistory& history) {
     if (!catalog.ok()) return catalog.status();
     has_record = catalog->Find(id) != nullptr;
     chain = catalog->LoadChainTo(store, id, offset);
-    return absl::IsNotFound(chain.status()) ? absl::OkStatus() : chain.status();
+    if (!chain.ok()) return absl::IsNotFound(chain.status()) ? absl::OkStatus() : chain.status();
+    const absl::Status read = ReadBase(store, chain->base).status();
+    if (IsUnreadable(read)) chain = read;
+    return absl::OkStatus();
   });
   if (!listed.ok()) return listed;
   if (chain.ok()) {
@@ -176,10 +196,16 @@ absl::Status BaseWriter::VerifyChain(LiveHistory& history) {
     history.restorable_from = std::min(history.restorable_from, chain->base.offset);
     return absl::OkStatus();
   }
-  tracker_.log().Notice("The archive needs a new base: {}", MessageOf(chain.status()));
+  if (history.base || IsUnreadable(chain.status())) {
+    ++tracker_.counters().gaps;
+    tracker_.log().Warning("The archive has lost its base, and a new one will follow: {}",
+                           MessageOf(chain.status()));
+  } else {
+    tracker_.log().Notice("The archive needs a new base: {}", MessageOf(chain.status()));
+  }
   history.base.reset();
   history.restorable_from = INT64_MAX;
-  if (!has_record && !history.ended) tracker_.EndHistory("its predecessor was removed");
+  if (!has_record && !history.ended) tracker_.EndHistory("earlier objects were removed");
   return absl::OkStatus();
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // BaseWriter: uploads a snapshot when the history has no chain, when its base is a day old, and when its log has outgrown the base. It
-// checks the chain against the store's listing after a failover, and then every hour.
+// checks the chain against the store's listing after a failover, and then every hour. Every ten seconds it reads the base's record, which
+// fails once the store has been emptied or the key replaced.
 //
 //   B1  The base's record is written after all its parts.
 //   B2  A base gives up when the store stalls or the node shuts down, because other snapshots wait for it.
@@ -33,6 +34,7 @@ class BaseWriter {
   };
 
   void Maintain(LiveHistory& history);
+  bool IsLost(BaseName base);
   absl::Status VerifyChain(LiveHistory& history);
   bool IsDue(const LiveHistory& history) const;
   absl::Status WriteBase(LiveHistory& history);

@@ -49,7 +49,8 @@ absl::Status ListHistory(store::ObjectStore& store, const Catalog& catalog,
     if (!last.ok()) return last.status();
     const archive::Ownership& ownership = last->header.ownerships.back();
     const std::optional<int64_t> from_ms = RestorableFrom(catalog, history, run);
-    tell(fmt::format("  {} {} to {}, then with {} slots", from_ms ? "restorable" : "without a base",
+    tell(fmt::format("  {} {} to {}, with {} slots at the end",
+                     from_ms ? "restorable" : "without a base",
                      IsoTime(from_ms.value_or(run.first.unix_ms)), IsoTime(run.last.unix_ms),
                      archive::SetOfRanges(ownership.owned).count()));
   }
@@ -82,6 +83,11 @@ std::string DescribeLatest(const archive::RestorePlan& plan) {
                      IsoTime(plan.oldest_unix_ms()), IsoTime(plan.newest_unix_ms()));
 }
 
+void WarnOfRivals(store::ObjectStore& store, const Catalog& catalog, const Tell& tell) {
+  const std::string rivals = archive::DescribeRivalHistories(store, catalog);
+  if (!rivals.empty()) tell("Warning: " + rivals);
+}
+
 class ArchiveCheck {
  public:
   ArchiveCheck(store::ObjectStore& store, const Tell& tell) : store_(store), tell_(tell) {}
@@ -102,6 +108,7 @@ class ArchiveCheck {
       CheckObject(archive::SettingsPath(unix_ms));
     }
     if (!failure_.ok()) return failure_;
+    WarnOfRivals(store_, *catalog, tell_);
     const auto latest = archive::PlanLatest(store_, *catalog);
     if (!latest.ok() && !absl::IsDataLoss(latest.status())) return latest.status();
     if (latest.ok()) tell_(DescribeLatest(*latest));
@@ -187,6 +194,7 @@ absl::Status ListArchive(store::ObjectStore& store, const Tell& tell) {
   for (const ArchivedHistory* history : histories) {
     if (absl::Status s = ListHistory(store, *catalog, *history, tell); !s.ok()) return s;
   }
+  WarnOfRivals(store, *catalog, tell);
   auto flushes = archive::ReadFlushes(store, *catalog, archive::kEndOfTimeMs, kFlushesListed);
   if (!flushes.ok()) return flushes.status();
   flushes->resize(std::min(flushes->size(), kFlushesListed));

@@ -27,6 +27,7 @@ using store::IsoTime;
 struct ChosenPlan {
   RestorePlan plan;
   bool is_exact = false;
+  std::string rivals = {};  // from DescribeRivalHistories
 };
 
 absl::StatusOr<ChosenPlan> WithExactness(absl::StatusOr<RestorePlan> plan, bool is_exact) {
@@ -59,7 +60,9 @@ absl::StatusOr<ChosenPlan> ChoosePlan(store::ObjectStore& store, const ArchiveMo
   const auto catalog = archive::Catalog::Load(store, archive::kEndOfTimeMs);
   if (!catalog.ok()) return catalog.status();
   if (mark) return WithExactness(archive::PlanMark(store, *catalog, *mark), true);
-  return WithExactness(archive::PlanLatest(store, *catalog), false);
+  absl::StatusOr<ChosenPlan> latest = WithExactness(archive::PlanLatest(store, *catalog), false);
+  if (latest.ok()) latest->rivals = archive::DescribeRivalHistories(store, *catalog);
+  return latest;
 }
 
 absl::Status CheckPlanSlots(const RestorePlan& plan, bool partial) {
@@ -190,7 +193,9 @@ absl::StatusOr<Backup> ExtractArchive(ExecutorState* const* states, store::Objec
                     MessageOf(status)));
   }
   if (!status.ok()) return status;
+  if (!chosen->plan.flush.empty()) tell("Going back to before " + chosen->plan.flush);
   tell(DescribeMoment(*chosen));
+  if (!chosen->rivals.empty()) tell("Warning: " + chosen->rivals);
   if (!chosen->plan.skipped.empty()) tell("Warning: " + chosen->plan.skipped);
   const int64_t newest_ms = chosen->plan.newest_unix_ms();
   Backup backup{.folder = folder,
