@@ -41,6 +41,8 @@ foreach(PROGRAM norn-server norn-sim)
   install(FILES ${PACKAGE}/norn.completion DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME ${PROGRAM})
 endforeach()
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME copyright)
+install(CODE "set(NOTICES \"${CMAKE_INSTALL_DOCDIR}/third-party\")")
+install(SCRIPT ${PACKAGE}/notices.cmake)
 # With the prefix /usr configuration belongs in /etc, not in /usr/etc; the prefix is known when it is installed.
 install(CODE "set(PACKAGE \"${PACKAGE}\")")
 install(CODE [[
