@@ -110,7 +110,8 @@ def tested_script_folders() -> list[str]:
 def stage_checks(run):
     """layers, format, sizes, tests that assert, READMEs, linters on new files; and the checks themselves on planted violations"""
     run.together([*(functools.partial(run.step, f"check {name}", [sys.executable, f"ci/checks/check_{name}.py"])
-                    for name in ("house", "includes", "format", "sizes", "tests", "options", "citations", "plants", "abi")),
+                    for name in ("house", "includes", "format", "sizes", "tests", "options", "citations", "plants", "abi", "version",
+                                 "workflows")),
                   *(functools.partial(run.step, f"the tests of {folder}",
                                       [sys.executable, "-m", "unittest", "discover", "-s", folder, "-p", "*_test.py"], parse=steps.unittest_counts)
                     for folder in tested_script_folders()),
@@ -271,10 +272,14 @@ def stage_simulate(run):
 
 
 def stage_package(run):
-    """the Debian package is built and unpacked elsewhere, and its programs run from there; the container image is built"""
-    if build(run, "release", "norn-server", "norn-sim"):
-        run.step("ci/package --unpack", ["ci/package", "--unpack"], limit_s=900)
-        run.step("ci/image", ["ci/image", "--server", "build/release/norn-server"])
+    """the Debian package is built and unpacked elsewhere, and its programs run from there; so do the tarball's; the image; licence notices"""
+    if not build(run, "release", "norn-server", "norn-sim"):
+        return
+    packaged = run.step("ci/package --unpack", ["ci/package", "--unpack"], limit_s=900)
+    imaged = run.step("ci/image", ["ci/image", "--server", "build/release/norn-server"])
+    if packaged and run.step("ci/tarball", ["ci/tarball", *glob.glob("build/package/*.deb")]) and imaged:
+        image = max(glob.glob("build/image/*.tar"), key=os.path.getmtime)
+        run.step("check notices", [sys.executable, "ci/checks/check_notices.py", preset_dir("release"), image, *glob.glob("build/package/norn_*")])
 
 
 def failures_minimise(run):
