@@ -43,6 +43,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
                       -Wno-error=maybe-uninitialized -Wno-error=free-nonheap-object)
   add_compile_options(--param=ggc-min-heapsize=786432)  # KiB; the compiler collects its garbage less often
 endif()
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+  # A char is signed, as on x86, so that both order and hash bytes alike. Notes on the calling conventions of older compilers are off.
+  add_compile_options(-fsigned-char -Wno-psabi)
+endif()
 # The same bytes from any checkout folder: ccache hits across worktrees, and traces carry no machine's paths.
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
 if(NOT NORN_THOROUGH)  # the options of tests, which spend their time in the optimised code of the libraries
@@ -94,6 +98,9 @@ set(NORN_ALONE engine/structs/score_tree.cc engine/cluster/vote/fitting_voters.c
     engine/cluster/view/topology_property_test.cc engine/cluster/bus/norn_words_test.cc)
 include(ci/cmake/together.cmake)
 list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/ci/cmake/compile_group)
+if(CMAKE_CROSSCOMPILING)
+  list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env NORN_LD=${CMAKE_LINKER})
+endif()
 if(NORN_PCH)
   norn_precompiled(common "${COMMON_HEADERS}" "")
   norn_precompiled(fuzzed "${COMMON_HEADERS}" -fsanitize=fuzzer-no-link)

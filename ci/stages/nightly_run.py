@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What ci/test has no time for, in a budget of time: linters on every file and tests of real processes without a second try, planted
-mistakes, property tests with more cases, fuzz targets, the tools around a release, a campaign of every story, the sweep of every
+mistakes, property tests with more cases, fuzz targets, the tools around a release, arm64, a campaign of every story, the sweep of every
 operation, guard mutants, and for the rest of the time `norn-sim explore`. Half of the campaign goes to the stories that run what changed since
 the last release, by scenarios/reached.tsv. Each piece that is finished is written down, and not done again until the commit changes; within a part,
 what has waited longest comes first. Ended at any moment, the same command continues.
@@ -19,6 +19,7 @@ import glob
 import hashlib
 import json
 import os
+import platform
 import re
 import shlex
 import shutil
@@ -27,8 +28,11 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
+from typing import TextIO
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+import arm64
 import night_plan
 import peer_versions
 import plant_rows
@@ -42,7 +46,7 @@ PROPERTY_CASES = 2000
 PLANT_SEEDS = 1000
 FUZZ_SECONDS_MIN, FUZZ_SECONDS_MAX = 10, 1800
 # Of the whole time; explore has the rest.
-SHARES = {"checks": 0.25, "tools": 0.10, "plants": 0.15, "properties": 0.05, "fuzz": 0.10, "campaign": 0.10, "sweep": 0.15,
+SHARES = {"checks": 0.23, "tools": 0.10, "arm64": 0.04, "plants": 0.15, "properties": 0.05, "fuzz": 0.10, "campaign": 0.10, "sweep": 0.13,
           "mutants": 0.05}
 _UNITS = {"s": 1, "m": 60, "h": 3600}
 
@@ -218,6 +222,29 @@ def tools(night):
                        piece("peers", "--conda-forge", *others), ("failover", failover)], SHARES["tools"])
 
 
+def emulated(night: Night, share: float) -> None:
+    """The server, the seeds and each rung's unit tests are pieces."""
+    if platform.machine() != "x86_64":
+        night.leave_out("arm64", "it is compared with x86-64, which this machine is not")
+        return
+    if not night.run.step("the cross compiler and the arm64 libraries", ["ci/stages/arm64.py"], quiet=True):
+        night.leave_out("arm64", "its packages cannot be had")
+        return
+    rungs = [rung for rung in run_tests.tested_rungs() if rung.startswith("engine/")]
+    if not (night.builds("arm64", "release", "norn-sim") and night.builds("arm64", "arm64", "norn-server", "norn-sim")
+            and night.builds("arm64", "arm64", *run_tests.unit_targets(rungs))):
+        return
+    def check(title: str, function: Callable[[TextIO], list[str]]) -> None:
+        if not night.run.check(title, function):
+            night.done.found.append(f"{title}: ci/nightly --only arm64 --fresh")
+    def units(rung: str) -> None:
+        night.step(f"unit tests of {rung}, arm64", ["python3", "ci/stages/unit_tests.py", "--jobs", str(night.run.jobs), "--only", rung,
+                                                    "build/arm64"], parse=steps.last_counts, limit_s=4 * 3600)
+    night.do("arm64", [("server", functools.partial(check, "the arm64 server serves and restarts", arm64.server_problems)),
+                       ("seeds", functools.partial(check, "seeds have the same hashes on arm64 and x86", arm64.seed_problems)),
+                       *((rung, functools.partial(units, rung)) for rung in rungs)], share)
+
+
 def plants(night):
     if not night.builds("plants", "plants", "norn-sim", releases=True):
         return
@@ -379,6 +406,7 @@ def main():
     parts = {
         "checks": lambda _: checks(night),
         "tools": lambda _: tools(night),
+        "arm64": lambda _: emulated(night, SHARES["arm64"] if "explore" in chosen else 1),
         "plants": lambda _: plants(night),
         "properties": lambda _: properties(night),
         "fuzz": lambda _: fuzz(night),
@@ -393,6 +421,7 @@ def main():
             "plants": "the simulator finds every planted mistake", "properties": f"property tests with {PROPERTY_CASES} cases each",
             "fuzz": "each fuzz target from its saved corpus", "campaign": "every story, seed after seed",
             "tools": "Kubernetes, an upgrade of real processes, the package, a project that uses norn, other servers, whatif beside real clusters",
+            "arm64": "cross-compiled, under qemu: the server, the same hashes as on x86, the unit tests of the engine",
             "sweep": "a fault at every protocol step of every operation",
             "mutants": "how many guards of the distributed code can be disabled before the simulator notices",
             "explore": "stories that the simulator draws, for the rest of the time"}

@@ -24,6 +24,7 @@ import tree
 
 PART_TESTS = 60
 TEST_S = 300  # for one test
+EMULATED_TEST_S = 3000
 SHOWN_LINES = 60
 
 _RUN = re.compile(r"\[ RUN      \] (\S+)$")
@@ -39,6 +40,7 @@ class Program:
     folder: str
     env: dict[str, str]
     chosen: tuple[str, ...] = ()  # its arguments: a filter
+    emulator: tuple[str, ...] = ()  # the command that runs a cross-compiled program
 
 
 @dataclasses.dataclass
@@ -64,8 +66,9 @@ def programs(build: str, only: Iterable[str] = ()) -> list[Program]:
         given = {one["name"]: one["value"] for one in test.get("properties", [])}
         if "command" in test and (not only or test["name"].split(":")[0] in only):
             env = dict(entry.split("=", 1) for entry in given.get("ENVIRONMENT", []))
-            found.append(Program(test["name"], test["command"][0], given.get("WORKING_DIRECTORY", build), env,
-                                 tuple(test["command"][1:])))
+            words = tuple(test["command"])
+            at = max(index for index, word in enumerate(words) if not word.startswith("-"))
+            found.append(Program(test["name"], words[at], given.get("WORKING_DIRECTORY", build), env, words[at + 1:], words[:at]))
     return found
 
 
@@ -82,7 +85,8 @@ def listed(text: str) -> list[str]:
 
 
 def tests_of(program: Program) -> list[str]:
-    ran = subprocess.run([program.path, *program.chosen, "--gtest_list_tests"], capture_output=True, text=True, check=False, cwd=program.folder)
+    ran = subprocess.run([*program.emulator, program.path, *program.chosen, "--gtest_list_tests"], capture_output=True, text=True, check=False,
+                         cwd=program.folder)
     return listed(ran.stdout) if ran.returncode == 0 else []
 
 
@@ -90,7 +94,7 @@ def run_once(program: Program, tests: list[str], limit_s: float) -> tuple[Outcom
     """What became of the tests that began, the exit code, and what the process said after the last of them."""
     outcome, running = Outcome(), ""
     said: list[str] = []
-    argv = [program.path, "--gtest_filter=" + ":".join(tests), "--gtest_color=no"]
+    argv = [*program.emulator, program.path, "--gtest_filter=" + ":".join(tests), "--gtest_color=no"]
     with subprocess.Popen(argv, cwd=program.folder, env={**os.environ, **program.env}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, errors="replace") as process:
         assert process.stdout
@@ -171,7 +175,8 @@ def run_all(found: list[Program], jobs: int) -> Outcome:
         for program, tests in zip(found, pool.map(tests_of, found)):
             if not tests:
                 whole.failed[program.name] = f"{program.path} lists no tests\n"
-            parts += [(program, part, pool.submit(run_part, program, part)) for part in parts_of(tests)]
+            limit_s = EMULATED_TEST_S if program.emulator else TEST_S
+            parts += [(program, part, pool.submit(run_part, program, part, limit_s)) for part in parts_of(tests)]
         for program, part, running in parts:
             outcome = running.result()
             for test, said in outcome.failed.items():

@@ -50,6 +50,14 @@ class Running(unittest.TestCase):
     def test_disabled_tests_are_not_listed_and_parameters_are(self):
         self.assertEqual(unit_tests.tests_of(self.program)[-2:], ["Does.Lean", "In/Turn.Each/0"])
 
+    def test_a_cross_compiled_program_runs_in_its_emulator(self):
+        os.chmod(self.program.path, 0o644)
+        with open(os.path.join(self.program.folder, "CTestTestfile.cmake"), "w", encoding="utf-8") as handle:
+            handle.write(f"add_test(fake {sys.executable} -X utf8 {self.program.path} --gtest_brief=0)\n")
+        [program] = unit_tests.programs(self.program.folder)
+        self.assertEqual((program.path, program.chosen), (self.program.path, ("--gtest_brief=0",)))
+        self.assertEqual(unit_tests.run_part(program, unit_tests.tests_of(program)[:1]).passed, ["Does.Pass"])
+
     def test_good_tests_pass_and_skipped_ones_do_neither(self):
         outcome = unit_tests.run_part(self.program, ["Does.Pass", "Does.Skip", "Does.Pass2"])
         self.assertEqual((outcome.passed, outcome.skipped, outcome.failed), (["Does.Pass", "Does.Pass2"], ["Does.Skip"], {}))
