@@ -236,7 +236,7 @@ def emulated(night: Night, share: float) -> None:
         return
     def check(title: str, function: Callable[[TextIO], list[str]]) -> None:
         if not night.run.check(title, function):
-            night.done.found.append(f"{title}: ci/nightly --only arm64 --fresh")
+            night.done.found.append(f"{title}: ci/nightly --only arm64 --out build/nightly-arm64 --fresh")
     def units(rung: str) -> None:
         night.step(f"unit tests of {rung}, arm64", ["python3", "ci/stages/unit_tests.py", "--jobs", str(night.run.jobs), "--only", rung,
                                                     "build/arm64"], parse=steps.last_counts, limit_s=4 * 3600)

@@ -5,6 +5,7 @@ import argparse
 import os
 import tempfile
 import unittest
+from unittest import mock
 
 import nightly_run
 import steps
@@ -94,6 +95,16 @@ class GoingOn(unittest.TestCase):
         self.assertEqual(campaign.counts(0, line.format(10, 0)), (10, 0))
         self.assertEqual(campaign.counts(1, line.format(15, 1)), (4, 1))
         self.assertEqual(campaign.counts(1, line.format(15, 1)), (0, 0))
+
+    def test_arm64_has_the_server_the_seeds_and_the_engine_and_notes_what_fails(self):
+        night = self.night("a")
+        night.builds = night.run.step = lambda *_, **__: True
+        self.enterContext(mock.patch("platform.machine", return_value="x86_64"))
+        self.enterContext(mock.patch("run_tests.tested_rungs", return_value=["engine/base", "net"]))
+        self.enterContext(mock.patch.multiple("arm64", server_problems=lambda _: [], seed_problems=lambda _: ["planted"]))
+        nightly_run.emulated(night, 1)
+        self.assertEqual(night.done.pieces, {"arm64 server": [1, 0], "arm64 seeds": [0, 1], "arm64 engine/base": [0, 0]})
+        self.assertRegex("".join(night.done.found), r"^seeds have the same hashes.*: ci/nightly --only arm64")
 
     def test_without_time_nothing_begins(self):
         night = self.night("a", length_s=0)
