@@ -3,6 +3,7 @@
 import unittest
 
 from cluster import ClusterCase, me, slot_of
+from endpoints import pipeline
 from harness import HOST, Server, free_port, info_fields, wait_for
 from metrics_test import get
 
@@ -88,6 +89,17 @@ class Elastic(ClusterCase):
             for number in range(2000):
                 wire.run("SET", f"plain:{number}", "x" * 4000)
         await_status(node, hot_slot=str(slot_of("doc")))
+
+    def test_the_keys_of_a_busy_slot_come_from_hotkeys(self):
+        node = self.node(flags={**flags_of(0), "elastic-shards": "1..4", "elastic-replicas": "0", "elastic-grow-busy": "1",
+                                "hotkeys-top-k": "1", "hotkeys-sampling-percentage": "100"})
+        self.assertEqual(node.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383), "OK")
+        wait_for(lambda: node.ask("MSET", "{hot}often", "x" * 100_000, "{hot}seldom", "x") == "OK", "the primary takes a write")
+        with node.wire() as wire:
+            def named():
+                pipeline(wire, *[("BITCOUNT", "{hot}often")] * 500, ("GET", "{hot}seldom"))
+                return status(node)["hot_keys"] == "{hot}often"  # without HOTKEYS, both keys are named
+            wait_for(named, "the status names the key", 90)
 
     def test_wrong_orders_are_refused(self):
         server = self.node(flags={"cluster-single-shard": "yes"})

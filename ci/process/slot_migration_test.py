@@ -132,6 +132,8 @@ class SlotMigration(ClusterCase):
             (("SLOTSRANGE", "NODE", other), "No slot ranges specified"),
             (("SLOTSRANGE", "0", "1", "NODE", me(self.source).id), "Target node can not be this node itself"),
             (("SLOTSRANGE", "16000", "16001", "NODE", other), "Slots are not served by this node."),
+            (("SLOTSRANGE", "0", "16383", "NODE", other), "Requested slots span multiple shards"),
+            (("SLOTSRANGE", "9", "9", "0", "5", "3", "6", "NODE", other), "Slot range 3-6 overlaps with previous range 0-5"),
             (("SLOTSRANGE", "5", "1", "NODE", other), "Start slot number 5 is greater than end slot number 1"),
             (("SLOTSRANGE", "5", "16384", "NODE", other), "Invalid or out of range slot"),
             (("SLOTSRANGE", "1", "1", "NODE", other, "SLOTSRANGE", "1", "1", "NODE", other), "Slot ranges in migrations overlap"),

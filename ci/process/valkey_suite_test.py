@@ -1,12 +1,15 @@
 """Behaviour that Valkey 9.1's own tests ask for, and that no other test here covers (ci/trials/valkey-suite.md)."""
 
+import re
+import signal
 import unittest
 
-from cluster import me, slot_of
+from cluster import cluster_info, me, slot_of
 from endpoints import HIGH, LOW, EndpointCase, pipeline
-from harness import HOST, FolderCase, Server, free_port, wait_for
+from harness import HOST, FolderCase, Server, free_port, info_fields, wait_for
+from replication import ReplicationCase
 from valkey92_test import fields
-from wire import encode
+from wire import Wire, encode, parse
 
 
 class OneServer(FolderCase):
@@ -76,6 +79,91 @@ class OneServer(FolderCase):
                      ("XREADGROUP", "GROUP", "g", "c", "COUNT", 1, "STREAMS", "s", ">"), ("XTRIM", "s", "MAXLEN", 2))
             self.assertEqual(fields(wire.run("XINFO", "GROUPS", "s")[0])[b"lag"], 2)
 
+    def test_a_cursor_may_have_blanks_a_plus_sign_and_zeros_before_it(self) -> None:
+        with self.start().wire() as wire:
+            wire.run("SADD", "set", "member")
+            for cursor in (" 0", "+0", "000", "\t+00"):
+                self.assertEqual(wire.run("SCAN", cursor, "COUNT", 1000), [b"0", [b"set"]])
+                self.assertEqual(wire.run("SSCAN", "set", cursor), [b"0", [b"member"]])
+            for cursor in ("", " ", "+", "0 ", "+ 0", "-1", "0x1"):
+                self.assertEqual(str(wire.run("SCAN", cursor)), "ERR invalid cursor", cursor)
+
+    def test_a_client_is_evicted_for_invalidations_that_are_redirected_to_it(self) -> None:
+        limit = 1024 * 1024
+        server = self.start({"maxmemory-clients": str(limit)})
+        with server.wire() as listener, server.wire() as writer:
+            client = listener.run("CLIENT", "ID")
+            listener.run("SUBSCRIBE", "__redis__:invalidate")
+            writer.run("CLIENT", "TRACKING", "ON", "REDIRECT", client, "BCAST")
+            while line := writer.run("CLIENT", "LIST", "ID", client):
+                self.assertLess(int(re.search(rb"tot-mem=(\d+)", line)[1]), limit)
+                writer.run("INCR", "k" * 100_000)
+        self.assertEqual(server.info("stats")["evicted_clients"], "1")
+
+    def test_the_prefixes_that_a_client_tracks_count_as_its_memory(self) -> None:
+        with self.start().wire() as wire:
+            wire.run("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "first")
+            for number in range(200):
+                wire.run("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", f"{number:03}" + "x" * 997)
+            self.assertGreater(int(re.search(rb"tot-mem=(\d+)", wire.run("CLIENT", "INFO"))[1]), 200_000)
+
+    def test_hdel_does_not_count_a_field_that_has_expired(self) -> None:
+        server = self.start()
+        with server.wire() as wire:
+            pipeline(wire, ("DEBUG", "SET-ACTIVE-EXPIRE", 0), ("HSETEX", "hash", "PX", 1, "FIELDS", 1, "field", "v"))
+            wait_for(lambda: wire.run("HEXISTS", "hash", "field") == 0, "the field expires")
+            self.assertEqual(pipeline(wire, ("HDEL", "hash", "field"), ("EXISTS", "hash")), [0, 0])
+        self.assertEqual(server.info("stats")["expired_fields"], "1")
+
+
+class WithAReplica(ReplicationCase):
+    def suspend(self, server: Server) -> None:
+        server.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(server.process.send_signal, signal.SIGCONT)
+
+    def test_monitor_shows_the_primarys_commands(self) -> None:
+        primary, replica = self.pair()
+        with replica.wire() as monitor:
+            monitor.run("MONITOR")
+            primary.ask("SET", "k", "v")
+            while b'"SET"' not in (line := monitor.read_raw()):
+                pass
+            self.assertIn(f'[0 {HOST}:{primary.port}] "SET" "k" "v"'.encode(), line)
+
+    def test_a_change_of_min_replicas_max_lag_takes_effect_at_once(self) -> None:
+        primary, replica = self.pair({"min-replicas-to-write": "1", "min-replicas-max-lag": "1"})
+        self.suspend(replica)
+        wait_for(lambda: "NOREPLICAS" in str(primary.ask("SET", "k", "v")), "the replica lags")
+        with primary.wire() as wire:
+            for _ in range(3):
+                self.assertEqual(pipeline(wire, ("CONFIG", "SET", "min-replicas-max-lag", 1000), ("SET", "k", "v")), ["OK", "OK"])
+                replies = pipeline(wire, ("CONFIG", "SET", "min-replicas-max-lag", 1), ("SET", "k", "v"))
+                self.assertRegex(str(replies[1]), "^NOREPLICAS")
+
+    def block_and_force_failover(self, wire: Wire, primary: Server, replica: Server) -> None:
+        wire.send(encode(("BLPOP", "list", 0)))
+        wait_for(lambda: primary.info("clients")["blocked_clients"] == "1", "it waits")
+        self.suspend(replica)
+        primary.ask("SET", "k", "v")
+        self.assertEqual(primary.ask("FAILOVER", "TO", HOST, replica.port, "TIMEOUT", 50, "FORCE"), "OK")
+        wait_for(lambda: primary.info("replication")["master_failover_state"] == "failover-in-progress", "the failover is under way")
+        self.assertEqual(primary.info("clients")["blocked_clients"], "1")
+
+    def test_a_blocked_client_is_released_when_a_failover_ends(self) -> None:
+        primary, replica = self.pair()
+        with primary.wire() as wire:
+            self.block_and_force_failover(wire, primary, replica)
+            replica.process.send_signal(signal.SIGCONT)
+            self.assertRegex(wire.read_raw(), b"^-UNBLOCKED")
+
+    def test_a_blocked_client_waits_on_if_a_failover_is_aborted(self) -> None:
+        primary, replica = self.pair()
+        with primary.wire() as wire:
+            self.block_and_force_failover(wire, primary, replica)
+            self.assertEqual(primary.ask("FAILOVER", "ABORT"), "OK")
+            self.assertEqual(primary.ask("RPUSH", "list", "element"), 1)
+            self.assertEqual(parse(wire.read_raw()), [b"list", b"element"])
+
 
 class InACluster(EndpointCase):
     def setUp(self) -> None:
@@ -111,6 +199,44 @@ class InACluster(EndpointCase):
             self.assertEqual(self.replica.ask("CLUSTER", "FAILOVER"), "OK")
             wait_for(lambda: self.replica.ask("XADD", LOW, "1-1", "f", "v") == b"1-1", "the new primary writes")
             self.assertIn(b"1-1", wire.read_raw())
+
+    def test_a_cursor_at_an_endpoint_may_have_a_blank_before_it(self) -> None:
+        wire = self.connect(self.low)
+        wire.run("SET", LOW, "v")
+        self.assertEqual(wire.run("SCAN", " 0", "COUNT", 1000)[1], [LOW.encode()])
+
+    def test_resetstat_resets_the_counters_of_the_bus(self) -> None:
+        counters = ("cluster_stats_messages_meet_sent", "cluster_stats_messages_sent", "cluster_stats_bytes_sent")
+        before = cluster_info(self.replica)
+        self.assertLessEqual(set(counters), before.keys())
+        with self.replica.wire() as wire:
+            after = info_fields(pipeline(wire, ("CONFIG", "RESETSTAT"), ("CLUSTER", "INFO"))[1])
+        for counter in counters:
+            self.assertLess(int(after.get(counter, 0)), int(before[counter]), counter)
+
+    def test_a_replica_that_is_reset_is_listed_as_a_shard_of_its_own(self) -> None:
+        self.assertEqual(self.replica.ask("CLUSTER", "RESET", "SOFT"), "OK")
+        for server in (self.low, self.high):
+            wait_for(lambda s=server: len(s.ask("CLUSTER", "SHARDS")) == 3, "it lists three shards")
+        wait_for(lambda: self.low.ask("SET", LOW, "v") == "OK", "the former primary takes a write")
+
+    def test_a_target_claims_a_slot_that_the_source_alone_gave_to_it(self) -> None:
+        slot = slot_of(LOW)
+        self.high.ask("CLUSTER", "SETSLOT", slot, "IMPORTING", me(self.low).id)
+        self.low.ask("CLUSTER", "SETSLOT", slot, "MIGRATING", me(self.high).id)
+        self.assertEqual(self.low.ask("CLUSTER", "SETSLOT", slot, "NODE", me(self.high).id), "OK")
+        wait_for(lambda: self.high.ask("SET", LOW, "v") == "OK", "the target takes a write")
+
+    def test_the_cost_of_transactions_and_scripts_in_a_slot(self) -> None:
+        slot = slot_of(LOW)
+        transaction = (("MULTI",), ("SET", LOW, "v"), ("GET", LOW), ("EXEC",))
+        script = (("EVAL", f"#!lua\nredis.call('SET', '{LOW}', 'v')", 0),)
+        for commands in (transaction, script):
+            with self.low.wire() as wire:
+                pipeline(wire, ("CONFIG", "RESETSTAT"), *commands)
+            cost = fields(self.low.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", slot, slot)[0][1])
+            self.assertEqual(cost[b"network-bytes-in"], sum(len(encode(command)) for command in commands))
+            self.assertIn(f",usec={cost[b'cpu-usec']},", self.low.info("commandstats")[f"cmdstat_{commands[-1][0].lower()}"])
 
 
 if __name__ == "__main__":

@@ -53,13 +53,14 @@ std::string ReadRanges(std::span<const std::string_view> words, size_t& at, Slot
     if (first > last) {
       return fmt::format("Start slot number {} is greater than end slot number {}", first, last);
     }
-    for (const auto& [begin, end] : ranges) {
-      if (first > end || begin > last) continue;
-      return fmt::format("Slot range {}-{} overlaps with previous range {}-{}.", first, last, begin,
-                         end);
+    if (!cluster::AddRange(fmt::format("{}-{}", first, last), slots)) {
+      const auto earlier = std::ranges::find_if(
+          ranges, [&](const auto& range) { return first <= range.second && range.first <= last; });
+      CHECK(earlier != ranges.end());
+      return fmt::format("Slot range {}-{} overlaps with previous range {}-{}.", first, last,
+                         earlier->first, earlier->second);
     }
     ranges.emplace_back(first, last);
-    CHECK(cluster::AddRange(fmt::format("{}-{}", first, last), slots));
   }
   return slots.empty() ? "No slot ranges specified" : "";
 }
@@ -159,7 +160,7 @@ std::string SlotMigrations::WhyNot(const MigrationRow& row) {
   if (std::string fault = OwnerFault(view, row.slots); !fault.empty()) return fault;
   if (Busy(row.slots)) return "I am already migrating one of these slots.";
   for (const auto& [slot, to] : context_.member()->slots().migrating()) {
-    if (row.slots.Contains(slot)) return "One of these slots is open (CLUSTER SETSLOT).";
+    if (row.slots.Contains(slot)) return "Slots are being manually migrated (CLUSTER SETSLOT).";
   }
   return {};
 }
