@@ -97,9 +97,9 @@ class Elastic(ClusterCase):
         wait_for(lambda: node.ask("MSET", "{hot}often", "x" * 100_000, "{hot}seldom", "x") == "OK", "the primary takes a write")
         with node.wire() as wire:
             def named():
-                pipeline(wire, *[("BITCOUNT", "{hot}often")] * 500, ("GET", "{hot}seldom"))
-                return status(node)["hot_keys"] == "{hot}often"  # without HOTKEYS, both keys are named
-            wait_for(named, "the status names the key", 90)
+                pipeline(wire, *[("BITCOUNT", "{hot}often")] * 300, ("GET", "{hot}seldom"))
+                return status(node)["hot_keys"] == '"{hot}often"'  # without HOTKEYS, both keys are named
+            wait_for(named, "the status names the key", 60)
 
     def test_wrong_orders_are_refused(self):
         server = self.node(flags={"cluster-single-shard": "yes"})

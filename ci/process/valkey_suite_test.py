@@ -7,7 +7,7 @@ import unittest
 from cluster import cluster_info, me, slot_of
 from endpoints import HIGH, LOW, EndpointCase, pipeline
 from harness import HOST, FolderCase, Server, free_port, info_fields, wait_for
-from replication import ReplicationCase
+from replication import ReplicationCase, linked, partial_syncs
 from valkey92_test import fields
 from wire import Wire, encode, parse
 
@@ -115,6 +115,11 @@ class OneServer(FolderCase):
             self.assertEqual(pipeline(wire, ("HDEL", "hash", "field"), ("EXISTS", "hash")), [0, 0])
         self.assertEqual(server.info("stats")["expired_fields"], "1")
 
+    def test_malloc_stats_name_the_allocator(self) -> None:
+        server = self.start()
+        named = b"jemalloc" in server.ask("MEMORY", "MALLOC-STATS")
+        self.assertEqual(named, server.info("memory")["mem_allocator"] == "jemalloc")
+
 
 class WithAReplica(ReplicationCase):
     def suspend(self, server: Server) -> None:
@@ -132,6 +137,7 @@ class WithAReplica(ReplicationCase):
 
     def test_a_change_of_min_replicas_max_lag_takes_effect_at_once(self) -> None:
         primary, replica = self.pair({"min-replicas-to-write": "1", "min-replicas-max-lag": "1"})
+        wait_for(lambda: primary.ask("SET", "k", "v") == "OK", "the replica is good")
         self.suspend(replica)
         wait_for(lambda: "NOREPLICAS" in str(primary.ask("SET", "k", "v")), "the replica lags")
         with primary.wire() as wire:
@@ -139,6 +145,26 @@ class WithAReplica(ReplicationCase):
                 self.assertEqual(pipeline(wire, ("CONFIG", "SET", "min-replicas-max-lag", 1000), ("SET", "k", "v")), ["OK", "OK"])
                 replies = pipeline(wire, ("CONFIG", "SET", "min-replicas-max-lag", 1), ("SET", "k", "v"))
                 self.assertRegex(str(replies[1]), "^NOREPLICAS")
+
+    def test_waitaof_counts_a_full_sync_and_no_offset_of_the_former_primary(self) -> None:
+        former, replica = self.pair({"appendonly": "yes", "appendfsync": "always"})
+        with former.wire() as wire:
+            self.assertEqual(pipeline(wire, ("SET", "k", "v" * 100_000), ("WAITAOF", 1, 1, 15_000))[1], [1, 1])
+        replica.ask("CONFIG", "SET", "appendfsync", "no")
+        primary, _ = self.pair()
+        with primary.wire() as wire:
+            wire.run("SET", "k", "in the full sync")
+            wire.send(encode(("WAITAOF", 0, 1, 15_000)))
+            self.attach(replica, primary.port)
+            self.assertEqual(parse(wire.read_raw()), [0, 1])
+            self.assertEqual(pipeline(wire, ("SET", "k", "not synced"), ("WAIT", 2, 15_000), ("WAITAOF", 0, 1, 300))[1:], [2, [0, 0]])
+
+    def test_client_kill_drops_the_link_to_the_primary_by_its_address(self) -> None:
+        primary, replica = self.pair()
+        self.assertEqual(str(replica.ask("CLIENT", "KILL", f"{HOST}:{free_port()}")), "ERR No such client")
+        for count, (form, reply) in enumerate((((), "OK"), (("ADDR",), 1)), 1):
+            self.assertEqual(replica.ask("CLIENT", "KILL", *form, f"{HOST}:{primary.port}"), reply)
+            wait_for(lambda n=count: partial_syncs(primary) == n and linked(replica), "the replica resumes")
 
     def block_and_force_failover(self, wire: Wire, primary: Server, replica: Server) -> None:
         wire.send(encode(("BLPOP", "list", 0)))
@@ -155,6 +181,7 @@ class WithAReplica(ReplicationCase):
             self.block_and_force_failover(wire, primary, replica)
             replica.process.send_signal(signal.SIGCONT)
             self.assertRegex(wire.read_raw(), b"^-UNBLOCKED")
+        self.assertRegex(primary.info("commandstats")["cmdstat_blpop"], "^calls=1,.*rejected_calls=1,failed_calls=0")
 
     def test_a_blocked_client_waits_on_if_a_failover_is_aborted(self) -> None:
         primary, replica = self.pair()
@@ -226,6 +253,26 @@ class InACluster(EndpointCase):
         self.low.ask("CLUSTER", "SETSLOT", slot, "MIGRATING", me(self.high).id)
         self.assertEqual(self.low.ask("CLUSTER", "SETSLOT", slot, "NODE", me(self.high).id), "OK")
         wait_for(lambda: self.high.ask("SET", LOW, "v") == "OK", "the target takes a write")
+
+    def test_a_select_that_fails_in_a_transaction_leaves_its_keys_in_their_database(self) -> None:
+        self.low.ask("SET", LOW, "v")
+        self.high.ask("CLUSTER", "SETSLOT", slot_of(LOW), "IMPORTING", me(self.low).id)
+        self.low.ask("CLUSTER", "SETSLOT", slot_of(LOW), "MIGRATING", me(self.high).id)
+        with self.low.wire() as wire:
+            replies = pipeline(wire, ("MULTI",), ("SELECT", 2), ("GET", LOW), ("EXEC",))
+        self.assertEqual(replies[:3], ["OK", "QUEUED", "QUEUED"])
+        self.assertEqual(replies[3][1], b"v")
+        for server in (self.low, self.high):
+            self.assertRegex(str(server.ask("MOVE", LOW, 1)), "^TRYAGAIN")
+
+    def test_the_messages_of_a_shard_channel_count_for_its_slot(self) -> None:
+        with self.high.wire() as first, self.high.wire() as second, self.high.wire() as wire:
+            for subscriber in (first, second):
+                subscriber.run("SSUBSCRIBE", HIGH)
+            wire.run("CONFIG", "RESETSTAT")
+            sent = wire.raw("SPUBLISH", HIGH, "hello") + first.read_raw() + second.read_raw()
+            cost = fields(wire.run("CLUSTER", "SLOT-STATS", "SLOTSRANGE", slot_of(HIGH), slot_of(HIGH))[0][1])
+            self.assertEqual(cost[b"network-bytes-out"], len(sent))
 
     def test_the_cost_of_transactions_and_scripts_in_a_slot(self) -> None:
         slot = slot_of(LOW)

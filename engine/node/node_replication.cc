@@ -318,7 +318,10 @@ void NodeReplication::DropData() {
   // Only once the log has stopped: it must end in the history that it belongs to.
   drop_hooks_.on_drop();
   hooks_.publish_condition(false);
-  StagedDataset(states_).Adopt([this] { marks_.clear(); });
+  StagedDataset(states_).Adopt([this] {
+    marks_.clear();
+    synced_stream_ = 0;
+  });
   // A snapshot for this node's own replicas, which are gone, keeps the data until it has noticed.
   const Instant deadline = state.env.clock().Now() + kSnapshotEndMax;
   while (snapshots_.progress().running && state.env.clock().Now() < deadline) {
@@ -364,7 +367,10 @@ absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
   dataset.Adopt([&] {
     at_swap(loaded);
     if (stream_ != nullptr && !read->info.diverged.empty()) stream_->MarkDiverged();
+    // Offsets of the old stream say nothing about this one. The log is on again only once its base has the copy.
     marks_.clear();
+    synced_stream_ = 0;
+    if (stream_ != nullptr) marks_.push_back({persistence_.log().appended(), stream_->offset()});
     persistence_.AtSwap();
   });
   persistence_.AfterSwap();

@@ -211,9 +211,9 @@ absl::Status Loader::FindFiles() {
     const absl::StatusOr<uint64_t> size = FileSize(disk_, log_file.path);
     if (absl::IsNotFound(size.status()) && surveys() && !log_file.is_base) continue;
     if (absl::IsNotFound(size.status())) {
-      return absl::DataLossError(fmt::format(
-          "{}: the manifest names this file, but it is missing. Restore it from a copy.",
-          log_file.path));
+      return absl::DataLossError(
+          fmt::format("{}: the manifest names this file, but it is missing. Restore it from a copy",
+                      log_file.path));
     }
     if (!size.ok()) return size.status();
     log_file.size = *size;

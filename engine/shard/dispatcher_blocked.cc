@@ -82,7 +82,8 @@ void Dispatcher::AwaitBlocked(BlockedCommand& blocked, Session& session, ReplyWr
         return runner_.Refuse(command.spec, redirect, reply);
       }
       session.close_after_reply = true;
-      return runner_.Fail(*command.spec, kUnblockedByRole, reply);
+      ++state_.stats.commands[command.spec->id].calls;
+      return runner_.Refuse(command.spec, kUnblockedByRole, reply);
     case BlockedCall::End::kTimeout:
       if (command.spec->Has(kRepliesAtTimeout)) return RunAgain(blocked.command(), session, reply);
       ++state_.stats.commands[command.spec->id].calls;

@@ -75,11 +75,12 @@ bool LeavesItsDb(const CommandSpec& spec, std::span<const std::string_view> word
   return spec.Has(kLeavesDb);
 }
 
-// Where the commands behind a queued SELECT will run.
-DbIndex DbAfter(const CommandSpec& spec, std::span<const std::string_view> words, DbIndex db) {
+// Where the commands behind a queued SELECT will run. One that fails leaves them where they were.
+DbIndex DbAfter(const CommandSpec& spec, std::span<const std::string_view> words, DbIndex db,
+                int64_t databases) {
   if (!spec.Has(kSelectsDb) || words.size() != 2) return db;
   const std::optional<int64_t> index = ParseInt64(words[1]);
-  const bool good = index && *index >= 0 && *index <= INT32_MAX;
+  const bool good = index && *index >= 0 && *index < databases;
   return good ? DbIndex{static_cast<uint32_t>(*index)} : db;
 }
 
@@ -118,7 +119,8 @@ struct Surveyed {
 };
 
 // Of a command, or of what waits for this EXEC; nullopt: no keys.
-std::optional<Surveyed> Survey(const CommandRef& command, const Session& session) {
+std::optional<Surveyed> Survey(const CommandRef& command, const Session& session,
+                               const ExecutorState& state) {
   // The shard channels of an endpoint's client are fed from every node (engine/pubsub/feeds.h).
   if (session.endpoint.client != nullptr && command.spec->ChangesSubscriptions())
     return std::nullopt;
@@ -131,7 +133,7 @@ std::optional<Surveyed> Survey(const CommandRef& command, const Session& session
   if (exec && session.transaction.open) AddKeys(*command.spec, command.Words(), db, survey);
   for (const QueuedCommand& queued : session.transaction.queue) {
     const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
-    db = DbAfter(*queued.spec, words, db);
+    db = DbAfter(*queued.spec, words, db, state.options().databases);
     if (!exec) continue;
     AddKeys(*queued.spec, words, db, survey);
     write |= queued.spec->Has(kWrite);
@@ -180,7 +182,7 @@ std::optional<SlotVerdict> JudgeOpenSlot(const SlotRoutes& routes, const SlotQue
   if (query.migrate && routes.is_primary) return SlotVerdict{SlotAnswer::kServe};
   const bool invited = opening == Opening::kImporting && query.asking;
   // Valkey: of 9.0, as are several databases in a cluster.
-  if ((query.several_dbs || query.by_pattern) && (opening == Opening::kMigrating || invited)) {
+  if (query.several_dbs || (query.by_pattern && (opening == Opening::kMigrating || invited))) {
     return SlotVerdict{SlotAnswer::kTryAgain};
   }
   const bool beyond_invitation = invited && (query.several_keys || query.unasked);
@@ -208,8 +210,7 @@ SlotQuery::Census Count(const std::vector<PlacedKey>& keys, ExecutorState& state
   SlotQuery::Census census;
   for (const PlacedKey& placed : keys) {
     const Key key = state.view().MakeKey(placed.key);
-    const bool in_range = placed.db.value < state.view().ShardFor(key).database_count();
-    const bool here = in_range && state.view().DbFor(key, placed.db).Find(key, moment);
+    const bool here = static_cast<bool>(state.view().DbFor(key, placed.db).Find(key, moment));
     ++(here || placed.belongs_here ? census.existing : census.missing);
   }
   return census;
@@ -415,7 +416,7 @@ Refusal RedirectBeforeTokens(CommandRef& command, const Session& session,
     if (state.stable_slots.Contains(slot) || state.routes.held.Contains(slot)) return {};
   }
   if (command.spec->key_spec_count == 0 && !command.spec->Has(kRunsMulti)) return {};
-  std::optional<Surveyed> surveyed = Survey(command, session);
+  std::optional<Surveyed> surveyed = Survey(command, session, state);
   if (!surveyed) return {};
   if (surveyed->query.scripted && !state.routes.is_primary) {
     surveyed->query.write |= (FlagsWithScripts(command, session, state) & kWrite) != 0;
@@ -491,8 +492,7 @@ void AddLinkedKeys(Surveyed& surveyed, ExecutorState& state) {
   std::vector<DbIndex> dbs;
   for (const PlacedKey& placed : surveyed.keys) {
     const Key key = state.view().MakeKey(placed.key);
-    if (!placed.follows_links || placed.db.value >= state.view().ShardFor(key).database_count())
-      continue;
+    if (!placed.follows_links) continue;
     const EntryRef found = state.view().DbFor(key, placed.db).FindAny(key);
     if (!found) continue;
     for (std::string& name : LinkedKeysOf(*found)) {
@@ -581,7 +581,6 @@ bool NamesExpired(const CommandRef& command, const Surveyed& surveyed, ExecutorS
   return !surveyed.query.keyless &&
          std::ranges::any_of(surveyed.keys, [&](const PlacedKey& placed) {
            const Key key = state.view().MakeKey(placed.key);
-           if (placed.db.value >= state.view().ShardFor(key).database_count()) return false;
            const EntryRef found = state.view().DbFor(key, placed.db).FindAny(key);
            return found &&
                   (found->ExpiredAt(moment.now_ms) ||
@@ -658,7 +657,7 @@ Refusal RefusalUnderTokensOfOneShard(const CommandRef& command, const Session& s
   if (!refusal.empty()) return refusal;
   const bool minds_expiry =
       state.routes.is_primary ? state.fence.StopsCommits() : session.endpoint.routed;
-  if (const auto surveyed = minds_expiry ? Survey(command, session) : std::nullopt) {
+  if (const auto surveyed = minds_expiry ? Survey(command, session, state) : std::nullopt) {
     if (LeavesToPrimary(command, *surveyed, state, moment)) {
       return RefusalOf({SlotAnswer::kAsk, state.routes.primary}, slot, state.routes, session);
     }
@@ -682,7 +681,7 @@ std::string TextInScriptOfOneShard(const CommandRef& command, const Session& ses
 
 SlotRefusal SlotRefusalUnderTokens(const CommandRef& command, const Session& session,
                                    ExecutorState& state, Moment moment, Instant now) {
-  std::optional<Surveyed> surveyed = Survey(command, session);
+  std::optional<Surveyed> surveyed = Survey(command, session, state);
   if (!surveyed) return {};
   const SlotQuery& query = surveyed->query;
   if (OpeningOf(query.slot, state.routes, query.readonly_client) == Opening::kImporting) {
@@ -740,7 +739,7 @@ std::string RedirectInScript(const CommandRef& command, const Session& session,
     return text;
   };
   std::optional<Surveyed> surveyed =
-      command.spec->key_spec_count == 0 ? std::nullopt : Survey(command, session);
+      command.spec->key_spec_count == 0 ? std::nullopt : Survey(command, session, state);
   if (!surveyed) return command.spec->Has(kWrite) ? fence_text({SlotAnswer::kServe}) : "";
   const SlotQuery& query = surveyed->query;
   const bool known = std::ranges::find(slots->served, query.slot) != slots->served.end();

@@ -499,6 +499,11 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
         cost->input_bytes += command.request_bytes;
         cost->output_bytes += reply_bytes;
       }
+      if (command.spec->Has(kPubSub) && command.spec->name == "spublish") {
+        // Each message is as long as the request.
+        cost->output_bytes += command.request_bytes *
+                              state_.node.pubsub().Audience(/*sharded=*/true, command.words[1]);
+      }
     }
   }
   if (__builtin_expect(state_.hot_keys != nullptr, 0) && !session.from_primary) {

@@ -52,6 +52,17 @@ size_t Kill(CommandContext& c, const ClientFilter& filter) {
   return killed;
 }
 
+// The link to the primary is no client and not listed; it is known by its type alone, or by its address alone.
+bool KillsPrimaryLink(CommandContext& c, const ClientFilter& filter) {
+  if (c.count() > 4) return false;
+  const config::ReplicaOf& primary = c.options.replicaof;
+  const bool by_address =
+      !primary.host.empty() &&
+      filter.required.peer_address == fmt::format("{}:{}", primary.host, primary.port);
+  return (by_address || filter.required.type == norn::ClientType::kPrimary) &&
+         c.node.replication().DropPrimaryLink();
+}
+
 Instant PauseEnd(Instant now, int64_t timeout_ms) {
   constexpr int64_t kNanosPerMilli = 1000000;
   if (timeout_ms > (INT64_MAX - now.ns) / kNanosPerMilli) return Instant::Never();
@@ -83,17 +94,15 @@ void ClientKill(CommandContext& c) {
   const bool by_address_alone = c.count() == 3;
   if (by_address_alone) {
     filter.required.peer_address = c.word(2);
-    if (Kill(c, filter) == 0) return c.reply.Error("ERR No such client");
+    if (!KillsPrimaryLink(c, filter) && Kill(c, filter) == 0)
+      return c.reply.Error("ERR No such client");
     return c.reply.Ok();
   }
   filter.skip_self = true;
   const std::string error =
       ParseClientFilter(c.words.subspan(2), c.node.access().users(), c.options.databases, filter);
   if (!error.empty()) return c.reply.Error(error);
-  // The link to the primary is no client and not listed; it is known by its type alone.
-  if (filter.required.type == norn::ClientType::kPrimary && c.count() == 4) {
-    return c.reply.Integer(c.node.replication().DropPrimaryLink() ? 1 : 0);
-  }
+  if (KillsPrimaryLink(c, filter)) return c.reply.Integer(1);
   c.reply.Integer(static_cast<int64_t>(Kill(c, filter)));
 }
 

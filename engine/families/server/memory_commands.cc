@@ -130,9 +130,10 @@ void MemoryMallocStats(CommandContext& c) {
   if (memory.mapped_bytes == 0) {
     return c.reply.Bulk("Stats not supported for the current allocator");
   }
-  c.reply.Verbatim("txt", fmt::format("Allocated: {}, active: {}, mapped: {}, resident: {}\n",
-                                      memory.allocated_bytes, memory.active_bytes,
-                                      memory.mapped_bytes, memory.resident_bytes));
+  c.reply.Verbatim("txt",
+                   fmt::format("jemalloc: allocated: {}, active: {}, mapped: {}, resident: {}\n",
+                               memory.allocated_bytes, memory.active_bytes, memory.mapped_bytes,
+                               memory.resident_bytes));
 }
 
 // What norn itself holds back goes to the allocator, which returns pages to the system on its own schedule.
