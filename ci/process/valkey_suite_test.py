@@ -4,7 +4,7 @@ import re
 import signal
 import unittest
 
-from cluster import cluster_info, me, slot_of
+from cluster import cluster_info, free_node_port, me, slot_of
 from endpoints import HIGH, LOW, EndpointCase, pipeline
 from harness import HOST, FolderCase, Server, free_port, info_fields, wait_for
 from replication import ReplicationCase, linked, partial_syncs
@@ -114,6 +114,24 @@ class OneServer(FolderCase):
             wait_for(lambda: wire.run("HEXISTS", "hash", "field") == 0, "the field expires")
             self.assertEqual(pipeline(wire, ("HDEL", "hash", "field"), ("EXISTS", "hash")), [0, 0])
         self.assertEqual(server.info("stats")["expired_fields"], "1")
+
+    def test_a_log_with_a_question_about_the_cluster_loads(self) -> None:
+        with open(self.path("appendonly.aof"), "wb") as log:
+            log.write(encode(("CLUSTER", "SLOTS")) + encode(("CLUSTER", "SHARDS")) + encode(("SET", "k", "v")))
+        server = self.start({"cluster-enabled": "yes", "appendonly": "yes"}, port=free_node_port())
+        self.assertEqual(server.ask("DBSIZE"), 1)
+
+    def test_a_sync_client_stays_when_a_field_gets_a_ttl(self) -> None:
+        server = self.start({"repl-diskless-sync-delay": "0"})
+        with server.wire() as wire:
+            wire.send(b"SYNC\r\n")
+            wait_for(lambda: "state=online" in server.info("replication").get("slave0", ""), "it has the snapshot")
+            server.ask("HSETEX", "hash", "EX", 100, "FIELDS", 1, "field", "v")
+            received = b""
+            while b"HSETEX" not in received:
+                piece = wire.socket.recv(65536)
+                self.assertTrue(piece, "the connection was closed")
+                received += piece
 
     def test_malloc_stats_name_the_allocator(self) -> None:
         server = self.start()

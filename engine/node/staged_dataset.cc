@@ -200,6 +200,8 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
     return absl::InvalidArgumentError(
         fmt::format("'{}' changes no data and does not belong in a log", spec.full_name));
   }
+  // A question about the cluster changes no data, and would wait for the end of this load.
+  if (spec.group == "cluster" && !spec.Has(kWrite)) return absl::OkStatus();
   CommandRef command{
       .spec = &spec, .words = words.data(), .word_count = static_cast<uint32_t>(words.size())};
   RouteToOneShard(command, state_->view());
