@@ -292,6 +292,13 @@ class InACluster(EndpointCase):
             cost = fields(wire.run("CLUSTER", "SLOT-STATS", "SLOTSRANGE", slot_of(HIGH), slot_of(HIGH))[0][1])
             self.assertEqual(cost[b"network-bytes-out"], len(sent))
 
+    def test_a_replica_counts_no_replies_to_its_primary(self) -> None:
+        slot = slot_of(LOW)
+        with self.low.wire() as wire:
+            self.assertEqual(pipeline(wire, ("SET", LOW, "v"), ("WAIT", 1, 15_000)), ["OK", 1])
+        cost = fields(self.replica.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", slot, slot)[0][1])
+        self.assertEqual((cost[b"network-bytes-in"], cost[b"network-bytes-out"]), (len(encode(("SET", LOW, "v"))), 0))
+
     def test_the_cost_of_transactions_and_scripts_in_a_slot(self) -> None:
         slot = slot_of(LOW)
         transaction = (("MULTI",), ("SET", LOW, "v"), ("GET", LOW), ("EXEC",))

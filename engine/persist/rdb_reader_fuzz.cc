@@ -23,14 +23,14 @@ using namespace std::string_view_literals;
 constexpr uint32_t kDatabases = 16;
 // What chance would find late: the signature, and the same as the first block of a frame of LZ4 and of Zstandard.
 constexpr std::string_view kPrefixes[] = {
-    "REDIS0011"sv,
-    "VCS\x01\x01\x00\x01\x04\x22\x4d\x18\x60\x40\x82\x09\x00\x00\x80REDIS0011"sv,
+    "REDIS0011"sv, "VCS\x01\x01\x00\x01\x04\x22\x4d\x18\x60\x40\x82\x09\x00\x00\x80REDIS0011"sv,
     "VCS\x01\x02\x00\x01\x28\xb5\x2f\xfd\x00\x00\x48\x00\x00REDIS0011"sv};
 
 absl::Status Load(const std::string& bytes, size_t piece_bytes, Keyspace& keyspace) {
   StringSource source(bytes, piece_bytes);
   // Damage must be met, not stopped at the checksum.
-  RdbReader reader(source, {.verify_checksum = false, .relaxed_version = true, .decompress = true});
+  RdbReader reader(
+      source, {.verify_checksum = false, .relaxed_version = true, .rules = {}, .decompress = true});
   Keyspace* const shards[] = {&keyspace};
   RdbLoader loader(shards, {.now_ms = 1'700'000'000'000});
   absl::Status status = reader.Read(loader);

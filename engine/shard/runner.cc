@@ -497,7 +497,7 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
         const bool is_timed_by_exec = session.executing && !session.from_primary;
         if (!is_timed_by_exec) cost->cpu_nanos += static_cast<uint64_t>(took.ns);
         cost->input_bytes += command.request_bytes;
-        cost->output_bytes += reply_bytes;
+        if (!session.from_primary) cost->output_bytes += reply_bytes;  // a primary gets no reply
       }
       if (command.spec->Has(kPubSub) && command.spec->name == "spublish") {
         // Each message is as long as the request.
