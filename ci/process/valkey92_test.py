@@ -248,6 +248,8 @@ class AtAnEndpoint(EndpointCase):
             self.wire.run("SET", tag + "v", "1")
             self.assertEqual(transaction(self.wire, tag + "n", "IFEQ", tag + "v", "1"), [1])
             self.assertIsNone(transaction(self.wire, tag + "n", "NX", tag + "v"))
+            for malformed in (["BOGUS"], ["IFEQ", tag + "v"]):
+                self.assertRegex(str(transaction(self.wire, tag + "n", *malformed)), "^EXECABORT")
             self.assertEqual(pipeline(self.wire, ("MULTI",), ("PING",), ("EXEC", "XX", tag + "v"))[2], ["PONG"])
             self.assertEqual(pipeline(self.wire, ("MOVE", tag + "v", 1), ("SET", tag + "v", "2"), ("MOVE", tag + "v", 1, "REPLACE"),
                                       ("SISMEMBER", tag + "v", "a", "XX"), ("ZRANGE", tag + "v", 0, 1, "XX"), ("INCREX", tag + "n", "NX")),

@@ -126,6 +126,7 @@ std::optional<Surveyed> Survey(const CommandRef& command, const Session& session
     return std::nullopt;
   KeySurvey survey;
   const bool exec = command.spec->Has(kRunsMulti);
+  if (exec && !ParseExecConditions(command.Words())) return std::nullopt;  // any node refuses it
   bool write = command.spec->Has(kWrite);
   bool scripted = IsWritingScript(*command.spec);
   bool channels = command.spec->Has(kPubSub);
@@ -318,8 +319,8 @@ DataUse DataUseOf(const CommandRef& command, const Session& session) {
   DataUse use;
   use.Add(*command.spec);
   if (!command.spec->Has(kRunsMulti)) return use;
-  use.any = use.keys = command.word_count > 1 && session.transaction.open &&
-                       ParseExecConditions(command.Words()).has_value();  // conditions read keys
+  if (!ParseExecConditions(command.Words())) return {};                     // any node refuses it
+  use.any = use.keys = command.word_count > 1 && session.transaction.open;  // conditions read keys
   for (const QueuedCommand& queued : session.transaction.queue) use.Add(*queued.spec);
   return use;
 }
