@@ -25,7 +25,7 @@ class LoginCase(SharedCase):
         return wire
 
     def freeze(self, server):
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         self.addCleanup(server.process.send_signal, signal.SIGCONT)
 
     def assert_closed(self, wire):

@@ -18,7 +18,7 @@ PROXY = {**PATIENT, "endpoint-only": "yes"}
 
 class StopCase(SharedCase):
     def freeze(self, server):
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         self.addCleanup(server.process.send_signal, signal.SIGCONT)
 
     def forward(self, endpoint, *commands, forwarded=1):

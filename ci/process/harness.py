@@ -156,6 +156,11 @@ class Server:
             raise AssertionError(f"{report.group(1)} has something to say: {log[max(0, report.start() - 500):][:24000]}")
         return self.process.returncode
 
+    def suspend(self):
+        """Returns once SIGSTOP has taken effect. Until one thread has taken the signal, the others serve on."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
     def kill(self):
         """The end without a last word, as by a machine that loses power to this process alone."""
         self.process.kill()

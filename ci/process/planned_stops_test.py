@@ -54,7 +54,7 @@ class StopCase(ClusterCase):
             self.assertEqual(server.wait_exit(PROMPT_S), 0)
 
     def pause(self, server):
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         self.addCleanup(server.process.send_signal, signal.SIGCONT)
 
     def assert_serves(self, server):

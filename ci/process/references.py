@@ -60,7 +60,7 @@ def row(*cells: str) -> str:
 
 
 def page(opening: str, sections: dict[str, str]) -> str:
-    links = ",\n".join(f"[{title}](#{re.sub('[^a-z -]', '', title.lower()).replace(' ', '-')})" for title in sections)
+    links = ",\n".join(f"[{title}](#{re.sub('[^a-z0-9 -]', '', title.lower()).replace(' ', '-')})" for title in sections)
     return f"{opening}\n{links}\n" + "".join(f"\n## {title}\n\n{body}" for title, body in sections.items())
 
 

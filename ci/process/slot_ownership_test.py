@@ -52,7 +52,7 @@ class SlotOwnership(ClusterCase):
         return self.servers[-1]
 
     def pause(self, server):
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         self.addCleanup(self.resume, server)
 
     def resume(self, server):

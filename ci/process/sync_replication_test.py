@@ -39,7 +39,7 @@ class SyncCase(ClusterCase):
         return primary, *others
 
     def pause(self, server):
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         self.addCleanup(server.process.send_signal, signal.SIGCONT)
 
     def assert_error(self, reply, code):

@@ -141,7 +141,7 @@ class OneServer(FolderCase):
 
 class WithAReplica(ReplicationCase):
     def suspend(self, server: Server) -> None:
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         self.addCleanup(server.process.send_signal, signal.SIGCONT)
 
     def test_monitor_shows_the_primarys_commands(self) -> None:

@@ -142,6 +142,7 @@ KEYS
 KEYS a b
 
 == SCAN of an empty database {one}
+{since:9.1} SCAN " 0" => ["0", []]
 SCAN 0
 
 == SCAN finds in one call {one}
@@ -153,7 +154,6 @@ SCAN 0 MATCH a COUNT 1000
 SCAN 0 COUNT 1000 TYPE string MATCH b
 SCAN 0 COUNT 1000 TYPE hash
 SCAN 0 COUNT 1000 TYPE STRING MATCH c
-SCAN " 0"
 
 == SCAN errors
 SCAN 0 COUNT 0

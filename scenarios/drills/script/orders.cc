@@ -182,6 +182,8 @@ constexpr auto kUndrawnCommands = std::to_array<Undrawn>({
     {"restore-asking", "MIGRATE sends it"},
     {"psync", "replicas send it"},
     {"snapshot", "norn-server --backup sends it"},
+    {"archive", "the watcher `archive` sends its subcommand"},
+    {"archive|help", "it replies a fixed text"},
     {"archive|mark", "the watcher `archive` sends it"},
     {"nodearchive", "nodes send it to each other"},
     {"sync", "replicas before Redis 2.8 send it"},
