@@ -302,11 +302,24 @@ std::vector<std::string> ArbitraryWords(const Row& row) {
   return ArbitraryForm(row.name);
 }
 
+constexpr std::string_view kUnwrittenOptions[] = {"s3-access-key",        "s3-secret-key",
+                                                  "s3-session-token",     "s3-credentials-file",
+                                                  "s3-web-identity-file", "s3-role"};
+
+TEST(RewriteCredentials, ThoseOfS3AreNeitherAddedNorRemoved) {
+  for (const std::string_view name : kUnwrittenOptions) {
+    const std::string line = std::string(name) + " word\n";
+    EXPECT_THAT(Rewrite("", Started(line)), ::testing::Not(HasSubstr(line.substr(0, name.size()))));
+    EXPECT_THAT(Rewrite(line, Started(line)), StartsWith(line));
+  }
+}
+
 Config ArbitraryConfig() {
   Config config = Started("");
   for (const Row& row : OptionTable()) {
     if (!*rc::gen::arbitrary<bool>()) continue;
     if (row.name == "cluster-enabled") continue;  // excludes replicaof
+    if (std::ranges::count(kUnwrittenOptions, row.name) > 0) continue;
     const Reason reason = Assign(row, ArbitraryWords(row), config.options);
     // A rule of its own may refuse the one text for all.
     if (!reason.empty()) RC_ASSERT(std::holds_alternative<TextKind>(row.kind));
