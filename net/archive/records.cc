@@ -131,7 +131,8 @@ std::vector<FlushRecord> FindFlushes(std::string_view stream, StreamOffset start
   constexpr size_t kCommandsAtOnce = 256;
   constexpr ParseLimits kLimits{.bulk_bytes_max = INT64_MAX, .arrays_only = true};
   std::vector<FlushRecord> flushes;
-  std::optional<StreamOffset> transaction;
+  bool in_transaction = false;
+  StreamOffset unit_start = start;  // of the command, or of its transaction
   RespParser parser;
   CommandBatch batch;
   for (size_t consumed = 1; consumed > 0; stream.remove_prefix(consumed)) {
@@ -140,10 +141,11 @@ std::vector<FlushRecord> FindFlushes(std::string_view stream, StreamOffset start
     parser.Parse(stream, kLimits, kCommandsAtOnce, batch, &consumed);
     for (const ParsedCommand& command : batch.commands) {
       const std::string_view name = batch.words[command.first_word];
-      if (WordIs(name, "multi")) transaction = start;
-      if (WordIs(name, "exec")) transaction.reset();
+      if (!in_transaction) unit_start = start;
+      if (WordIs(name, "multi")) in_transaction = true;
+      if (WordIs(name, "exec")) in_transaction = false;
       const bool all = WordIs(name, "flushall");
-      if (all || WordIs(name, "flushdb")) flushes.push_back({transaction.value_or(start), all});
+      if (all || WordIs(name, "flushdb")) flushes.push_back({unit_start, all});
       start += static_cast<StreamOffset>(command.request_bytes);
     }
     pace.NoteWork(consumed);
