@@ -18,10 +18,8 @@ SINGLE = {"cluster-single-shard": "yes", "target-sync-replicas": "1", "cluster-n
 
 class Outages(EndpointCase):
     def freeze(self, server):
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         self.addCleanup(server.process.send_signal, signal.SIGCONT)
-        # Until one thread has taken the signal, the others serve on.
-        os.waitid(os.P_PID, server.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def test_a_shard_without_a_successor_fails_at_once_until_it_is_back(self):
         servers = [self.member(PATIENT) for _ in range(3)]

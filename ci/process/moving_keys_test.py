@@ -89,9 +89,8 @@ class MovingKeys(ClusterCase):
         self.assertEqual(self.run_as_client(FIRST, "GET", FIRST), b"1")
 
     def pause(self, server):
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         self.addCleanup(server.process.send_signal, signal.SIGCONT)
-        os.waitid(os.P_PID, server.pid, os.WSTOPPED)
 
     # ---- no stale copy answers ----
 

@@ -1,6 +1,5 @@
 """While a slot moves key by key, each key exists on one node, and clients that watch, cache or wait for a key notice writes on both."""
 
-import os
 import signal
 import unittest
 
@@ -197,9 +196,8 @@ class Registrations(OpenSlotCase):
 
 class ReplacedSource(OpenSlotCase):
     def pause(self, server):
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         self.addCleanup(server.process.send_signal, signal.SIGCONT)
-        os.waitid(os.P_PID, server.pid, os.WSTOPPED)
 
     def keys_at_target(self):
         return self.target.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT)
