@@ -43,8 +43,7 @@ class SlotOwnership(ClusterCase):
             self.assertEqual(server.ask("CLUSTER", "REPLICATE", me(primary).id), "OK")
             self.await_agreement(self.servers)
             self.await_replicas([server])
-            # Until the primary's heartbeat has named its shard, a takeover would found another one.
-            wait_for(lambda: server.ask("CLUSTER", "MYSHARDID") == primary.ask("CLUSTER", "MYSHARDID"), "the replica has its primary's shard id")
+            self.assertEqual(server.ask("CLUSTER", "MYSHARDID"), primary.ask("CLUSTER", "MYSHARDID"))
         self.await_ok(self.servers)
         return server
 

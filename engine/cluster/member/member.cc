@@ -318,6 +318,11 @@ void Member::Dismiss(const NodeId& id, Instant now) {
 void Member::Replicate(const NodeId& primary, Instant now) {
   if (context_.self().primary == primary) return reactions_.ConnectToPrimary(/*same_shard=*/true);
   reactions_.Apply(context_.view->FollowPrimary(primary), now);
+  // A node that has not told its shard id is in a shard named like itself. A takeover under that name would found another shard, so
+  // the id must not wait for the next full heartbeat.
+  if (context_.self().shard.view() == primary.view()) {
+    speaker_.SendBeat(primary, Heartbeat::Kind::kPing, now);
+  }
   reactions_.JudgeState(now);
 }
 

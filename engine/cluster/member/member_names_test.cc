@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
+
 #include "engine/cluster/member/member_testing.h"
 
 namespace norn::cluster {
@@ -34,6 +37,25 @@ TEST(MemberNames, AForgetOverrulesAnEarlierMeet) {
   room.Stop(3);
   room.Of(2).Forget(Node(3), room.now());
   EXPECT_TRUE(room.RunUntil(2000, [&] { return !room.Knows(1, 3); }));
+}
+
+TEST(MemberNames, ANewReplicaHasItsPrimarysShardIdAfterOneRoundTrip) {
+  std::array nodes = {1, 2, 3};
+  int unknown_before = 0;
+  do {
+    const auto [primary, other, replica] = nodes;
+    MemberRoom room(3);
+    room.Of(primary).Reset(/*hard=*/true, Node(primary), Shard(9), room.now());
+    room.Meet(primary, other);
+    room.Run(10'000);
+    room.Meet(replica, other);
+    ASSERT_TRUE(room.RunUntil(5000, [&] { return room.AreOne(); }));
+    unknown_before += room.Of(replica).view().Find(Node(primary))->shard != Shard(9);
+    room.Of(replica).Replicate(Node(primary), room.now());
+    room.Settle();
+    EXPECT_EQ(room.Of(replica).view().self().shard, Shard(9));
+  } while (std::ranges::next_permutation(nodes).found);
+  EXPECT_GT(unknown_before, 0);
 }
 
 TEST(MemberNames, TheClientsPortSpreadsAndOutlivesARestart) {
