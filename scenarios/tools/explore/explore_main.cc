@@ -71,6 +71,10 @@ class Explorer {
       fmt::print("{} seeds left out, which mix this release with {}: ci/releases builds it\n",
                  left_out_, kLastRelease);
     }
+    if (with_later_option_ > 0) {
+      fmt::print("{} scenarios left out, which set an option that the release lacks\n",
+                 with_later_option_);
+    }
     if (unplayed_ > 0) fmt::print("{} runs of the sweep left out\n", unplayed_);
     std::string idle;
     for (const auto& [verb, count] : idle_steps_) {
@@ -256,6 +260,12 @@ class Explorer {
     for (const auto& [verb, count] : outcome.counts.steps) steps_[verb] += count;
     for (const auto& [verb, count] : outcome.counts.idle_steps) idle_steps_[verb] += count;
     if (outcome.check.empty()) return true;
+    // Options are drawn from this release's table.
+    if (!command_.release.empty() && outcome.Kind() == "start/option") {
+      --stories_;
+      ++with_later_option_;
+      return true;
+    }
     if (const KnownFinding* const known = FindKnown(story, outcome)) {
       ++met_again_[known->name];
       return true;
@@ -299,6 +309,7 @@ class Explorer {
   double told_s_ = 0;
   uint64_t stories_ = 0;
   uint64_t left_out_ = 0;
+  uint64_t with_later_option_ = 0;
   uint64_t unplayed_ = 0;  // of a sweep
   Counts excuses_;
   Counts steps_;
