@@ -93,7 +93,9 @@ void Replication::OnLogSynced() { waits_.Check(host_.LogSyncedOffset()); }
 
 Replication::DataPosition Replication::Position() {
   const LinkStatus& status = link_.status();
-  DataPosition position{.has_data = has_copy_ && !node_.replication_host().data_dropped(),
+  // The cluster announces a demotion before the role changes here. A former primary has data from its first heartbeat on.
+  const bool has_copy = has_copy_ || primary_host_.empty();
+  DataPosition position{.has_data = has_copy && !node_.replication_host().data_dropped(),
                         .synced = synced_,
                         .link_up = link_up_,
                         .offset = stream_.offset(),
