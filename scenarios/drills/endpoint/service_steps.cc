@@ -22,10 +22,11 @@ void GiveSecrets(Site& site, size_t node, const std::string& secret, const std::
                      previous};
   site.Await(CheckId::kOptionsHold, kReachedWithin, [&] {
     if (!site.is_present(node)) return std::string();
+    if (!site.host(node).serving()) return fmt::format("secret: node{} does not run", node);
     // Without a limit that could leave a command behind, to run after the next one.
     const Answer answer = Caller(site, kReachedWithin).Ask(node, Commands{set});
-    return answer.ok() ? ""
-                       : fmt::format("secret: node{} does not take it: {}", node, answer.text());
+    if (answer.ok() || !site.is_present(node)) return std::string();
+    return fmt::format("secret: node{} does not take it: {}", node, answer.text());
   });
 }
 

@@ -201,7 +201,10 @@ faults::Targets InjectedFault::MakeTargets() {
       return host.view() != nullptr && host.view()->self().owns_slots();
     };
     const auto follows = [this, &host, node]() -> std::optional<size_t> {
-      if (site_.is_cluster() ? host.view() == nullptr : node == 0) return std::nullopt;
+      if (site_.is_cluster() ? host.view() == nullptr || host.view()->self().is_primary()
+                             : node == 0) {
+        return std::nullopt;
+      }
       const auto primary = std::ranges::find_if(machines_, [&](size_t other) {
         return site_.is_cluster() ? stage_.ids[other] == host.view()->self().primary.str()
                                   : other == 0;
