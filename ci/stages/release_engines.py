@@ -22,6 +22,8 @@ GROUPS = "ci/cmake/together.cmake"
 OUT = "build/releases"
 ENGINE = "norn-engine.so"
 SERVER = "norn-server"
+# Both lie within a release's sources: ccache makes only such paths relative, so that other checkouts find what this one compiled.
+SEAM_COPY, BUILD = "source/seam", "source/build"
 
 
 class Unbuildable(Exception):
@@ -59,29 +61,28 @@ def read(path: str) -> str:
 
 
 def unpack(root: str, version: str, commit: str, to: str) -> None:
-    """The release's tree into to/source, today's seam into to/seam."""
+    """The release's tree into to/source, and today's seam into SEAM_COPY."""
     git = ["git", "-C", root]
     if subprocess.run([*git, "cat-file", "-e", commit], capture_output=True, check=False).returncode != 0:  # a shallow clone
         subprocess.run([*git, "fetch", "-q", "--unshallow"], capture_output=True, check=False)
     archive = subprocess.run([*git, "archive", commit], capture_output=True, check=False)
     if archive.returncode != 0:
         raise Unbuildable(f"{version}: commit {commit[:12]} is not in this repository: {archive.stderr.decode().strip()}")
-    for name in ("source", "seam"):
-        shutil.rmtree(os.path.join(to, name), ignore_errors=True)
+    shutil.rmtree(os.path.join(to, "source"), ignore_errors=True)
     os.makedirs(os.path.join(to, "source"))
     subprocess.run(["tar", "-x", "-C", os.path.join(to, "source")], input=archive.stdout, check=True)
     for folder in SEAM:
-        shutil.copytree(os.path.join(root, folder), os.path.join(to, "seam", folder))
+        shutil.copytree(os.path.join(root, folder), os.path.join(to, SEAM_COPY, folder))
 
 
 def compile_target(to: str, target: str, jobs: int) -> None:
-    """Leaves to/build/TARGET. Warnings are off: a release was free of them only with its own flags, and cannot be changed."""
-    seam = os.path.join(to, "seam")
-    configure = ["cmake", "-S", os.path.join(to, "source"), "-B", os.path.join(to, "build"), "-G", "Ninja",
+    """Leaves TARGET in BUILD. Warnings are off: a release was free of them only with its own flags, and cannot be changed."""
+    seam = os.path.join(to, SEAM_COPY)
+    configure = ["cmake", "-S", os.path.join(to, "source"), "-B", os.path.join(to, BUILD), "-G", "Ninja",
                  "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_CXX_FLAGS_RELEASE=-O1 -w", "-DNORN_TESTS=OFF",
                  "-DCMAKE_POSITION_INDEPENDENT_CODE=ON", f"-DNORN_SEAM={seam}", f"-DNORN_GROUPS={os.path.join(tree.ROOT, GROUPS)}",
                  f"-DCMAKE_PROJECT_norn_INCLUDE={seam}/net/module/old_release.cmake"]
-    for command in (configure, ["ninja", "-C", os.path.join(to, "build"), f"-j{jobs}", target]):
+    for command in (configure, ["ninja", "-C", os.path.join(to, BUILD), f"-j{jobs}", target]):
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         if done.returncode != 0:
             raise Unbuildable(done.stdout[-4000:] + done.stderr[-4000:])
@@ -98,7 +99,7 @@ def build(root: str, version: str, commit: str, jobs: int, target: str = ENGINE)
     began = time.monotonic()
     unpack(root, version, commit, to)
     compile_target(to, target, jobs)
-    os.replace(os.path.join(to, "build", target), built)
+    os.replace(os.path.join(to, BUILD, target), built)
     with open(stamp, "w", encoding="utf-8") as file:
         file.write(wanted)
     print(f"release {version}: {os.path.relpath(built, root)}, built in {time.monotonic() - began:.0f} s")
