@@ -374,6 +374,26 @@ TEST_F(WriteOrder, CountsOnlyGrowWithinAReign) {
   EXPECT_EQ(Verdict(), "one_order ");
 }
 
+TEST(Succession, AnEpochThatWasTakenUnheardComesBeforeTheReignThatOutlivedIt) {
+  const auto nodes_of = [](uint64_t later_epoch, bool ends) {
+    const cluster::SlotSet all = cluster::SlotSet::All();
+    Reigns reigns;
+    reigns.Rules(kOld, 18, all, 1 * kMs);
+    reigns.Rules(kNew, 3, all, 2 * kMs);
+    reigns.Rules(kNew, later_epoch, all, 3 * kMs);
+    reigns.Ends(kOld, 4 * kMs);
+    if (ends) reigns.Ends(kNew, 5 * kMs);
+    std::vector<NodeNumber> nodes;
+    for (const ReignNumber number : reigns.Succession(SlotId{0})) {
+      nodes.push_back(reigns.all()[number].node);
+    }
+    return nodes;
+  };
+  EXPECT_EQ(nodes_of(34, /*ends=*/true), (std::vector{kOld, kNew}));
+  EXPECT_EQ(nodes_of(3, /*ends=*/false), (std::vector{kOld, kNew}));
+  EXPECT_EQ(nodes_of(3, /*ends=*/true), (std::vector{kNew, kOld}));
+}
+
 TEST_F(WriteOrder, ListsReadBack) {
   EXPECT_EQ(ParseList(TokenOf(1) + TokenOf(255), 300), (std::vector<WriteId>{1, 255}));
   EXPECT_EQ(ParseList("", 1), std::vector<WriteId>{});

@@ -86,9 +86,23 @@ std::vector<ReignNumber> Reigns::Succession(SlotId slot) const {
   for (ReignNumber i = 0; i < reigns_.size(); ++i) {
     if (reigns_[i].slots.Contains(slot)) line.push_back(i);
   }
-  std::sort(line.begin(), line.end(), [this](ReignNumber a, ReignNumber b) {
-    return std::tie(reigns_[a].epoch, reigns_[a].begin_ns, a) <
-           std::tie(reigns_[b].epoch, reigns_[b].begin_ns, b);
+  // A primary that is cut off may take a slot with an epoch that nobody hears of (T6 of topology.h). Its successor comes after it if
+  // it has outbid that epoch, or has kept the slot to the end.
+  std::map<ReignNumber, uint64_t> ranks;
+  for (const ReignNumber number : line) {
+    const Reign& reign = reigns_[number];
+    uint64_t& rank = ranks[number] = reign.epoch;
+    for (const ReignNumber other : line) {
+      const Reign& rival = reigns_[other];
+      if (rival.begin_ns >= reign.begin_ns || rival.end_ns >= reign.end_ns) continue;
+      if (reign.end_ns == kNeverNs || EpochOf(reign.node, rival.end_ns) > rival.epoch) {
+        rank = std::max(rank, rival.epoch);
+      }
+    }
+  }
+  std::sort(line.begin(), line.end(), [&](ReignNumber a, ReignNumber b) {
+    return std::tie(ranks.at(a), reigns_[a].begin_ns, a) <
+           std::tie(ranks.at(b), reigns_[b].begin_ns, b);
   });
   return line;
 }
