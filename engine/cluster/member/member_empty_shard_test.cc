@@ -93,6 +93,24 @@ TEST_F(EmptyShard, AReplacedPrimaryFollowsWhateverEpochItTookUnheard) {
   EXPECT_TRUE(Leads(4));
 }
 
+TEST_F(EmptyShard, TheSuccessorClaimsAnImportThatItsPredecessorCompletedUnheard) {
+  MoveAll();
+  const SlotSet one = Slots(0, 0);
+  for (const int node : {1, 4}) room_.Of(node).slots().SetImporting(SlotId{0}, Node(2));
+  room_.Run(500);
+  room_.PlaceOf(1).cut = true;
+  room_.Of(1).slots().SetOwner(one, Node(1), room_.now());
+  room_.Of(1).slots().ClaimAbove(1000);
+  room_.Settle();
+  room_.Stop(1);
+  ASSERT_TRUE(room_.RunUntil(8000, [&] { return Leads(4); }));
+  room_.PlaceOf(1).cut = false;
+  room_.StartAgain(1);
+  EXPECT_TRUE(room_.RunUntil(3000, [&] { return View(1).self().primary == Node(4); }));
+  EXPECT_EQ(View(2).OwnerOf(SlotId{0})->id, Node(4));
+  EXPECT_TRUE(room_.Of(4).slots().importing().empty());
+}
+
 TEST_F(EmptyShard, AGrantOutlivesAForgottenTargetWhoseShardHasAnotherMember) {
   GiveUpAll();
   room_.Of(1).Forget(Node(2), room_.now());

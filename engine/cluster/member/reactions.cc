@@ -55,6 +55,23 @@ void ResolveGivenUp(const TopologyEffects& effects, Topology& view, OpenSlots& o
   }
 }
 
+// A primary may complete an import at the moment that it is replaced. Its successor has inherited the import with the keys, and clients
+// have written them since. So the successor claims those slots, and the predecessor's copy does not count. Returns true if there were any.
+bool ClaimImportsOfPredecessor(Topology& view, OpenSlots& open) {
+  SlotSet slots;
+  for (const auto& [slot, source] : open.importing()) {
+    const ClusterNode* const owner = view.OwnerOf(slot);
+    if (owner == nullptr || !view.IsPredecessor(*owner)) continue;
+    slots.Set(slot);
+    view.claims().NoteImported(slot, source);
+  }
+  if (slots.empty()) return false;
+  open.EndImportingIf([&](SlotId slot, const NodeId&) { return slots.Contains(slot); });
+  view.SetOwner(slots, view.self().id);
+  view.RaiseEpoch(view.UnaskedEpoch());
+  return true;
+}
+
 }  // namespace
 
 void Reactions::JudgeState(Instant now) {
@@ -95,7 +112,14 @@ void Reactions::Apply(const TopologyEffects& effects, Instant now) {
   hurries_ |= effects.changed && self.is_primary() && !self.owns_slots() &&
               context_.view->MembersOf(self.shard).size() > 1;
   if (EndClaimedImports(*context_.view, open_slots_)) context_.Changed(false);
-  if (effects.tell_everyone) speaker_.TellEveryone(now);
+  const bool claims = ClaimImportsOfPredecessor(*context_.view, open_slots_);
+  if (claims) {
+    context_.Note(Log::Level::kNotice,
+                  "Claimed the slots whose import the former primary of this shard had completed.");
+    context_.Changed(true);
+    Apply(context_.election->OnSlotsGiven(now), now);
+  }
+  if (effects.tell_everyone || claims) speaker_.TellEveryone(now);
 }
 
 // A replaced node may be forgotten or join another shard; the keys stay in its old one.
