@@ -123,6 +123,30 @@ class MovingKeys(ClusterCase):
         self.assertEqual(self.mover.run("MIGRATE", HOST, self.target.port, KEY, 0, 5000), "OK")
         self.assert_deleted_for_good()
 
+    def test_a_script_that_writes_a_key_in_doubt_at_the_target_keeps_its_write(self):
+        self.shards({"cluster-node-timeout": "15000"})
+        self.half_move()
+        self.pause(self.target)
+        self.assertIn("IOERR", str(self.mover.run("MIGRATE", HOST, self.target.port, KEY, 0, 100)))
+        self.pause(self.source)
+        self.target.process.send_signal(signal.SIGCONT)
+        wait_for(lambda: self.target.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT) == 2, "both have the key")
+        with self.target.wire() as wire:
+            wire.run("ASKING")
+            self.assertEqual(wire.run("EVAL", "return redis.call('APPEND', ARGV[1], 'er')", 1, "{m}absent", KEY), 5)
+        self.source.process.send_signal(signal.SIGCONT)
+        wait_for(lambda: self.source.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT) == 1, "the source has deleted its copy")
+        self.assertEqual(self.run_as_client(KEY, "GET", KEY), b"older")
+
+    def test_migrate_waits_for_the_targets_replica_and_gives_up_a_silent_one(self):
+        self.shards({"cluster-node-timeout": "15000"})
+        replica = self.replica_of(self.target)
+        self.half_move()
+        self.assertEqual(replica.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT), 1)
+        self.pause(replica)
+        self.assertEqual(self.mover.run("MIGRATE", HOST, self.target.port, KEY, 0, 5000), "OK")
+        wait_for(lambda: "did not acknowledge within 200 ms" in self.target.log(), "the target has waited for its replica")
+
     def kill_source_in_a_migrate(self):
         link = self.relayed_half_move()
         link.hold("replies")

@@ -177,8 +177,17 @@ Migrator::Outcome Migrator::SendKeys(Transfer& transfer, RespClient& client) {
   for (const MovingKey& key : request.keys) {
     AppendRestore(out, key, cluster_ != nullptr, request.replace);
   }
-  const std::string_view sync_log[] = {"CLUSTER", "SYNCSLOTS", "SYNCLOG"};
-  if (transfer.syncs_log) AppendCommand(&out, sync_log);
+  // V3 and V5 of move_durability.h
+  std::vector<std::string_view> syncs;
+  if (transfer.syncs_log) syncs.emplace_back("SYNCLOG");
+  if (transfer.leaves_slot && transfer.login.node &&
+      cluster_->peers().Find(transfer.login.node->id).value_or(PeerNode()).norn) {
+    syncs.emplace_back("SYNCREPLICAS");
+  }
+  for (const std::string_view verb : syncs) {
+    const std::string_view sync[] = {"CLUSTER", "SYNCSLOTS", verb};
+    AppendCommand(&out, sync);
+  }
   const std::vector<bool> sent_before =
       std::exchange(transfer.unconfirmed, std::vector<bool>(request.keys.size(), true));
   const Instant deadline = Now() + request.timeout;
@@ -193,7 +202,8 @@ Migrator::Outcome Migrator::SendKeys(Transfer& transfer, RespClient& client) {
     if (reply->IsError() && result.error.empty()) result.error = TargetError(reply->text);
   }
   // An error is that of an earlier release, or of a user without the right.
-  if (!transfer.syncs_log || client.Read(deadline)) return Outcome::kDone;
+  const auto is_answered = [&](std::string_view) { return client.Read(deadline).has_value(); };
+  if (std::ranges::all_of(syncs, is_answered)) return Outcome::kDone;
   result.arrived.assign(request.keys.size(), false);
   transfer.unconfirmed.assign(request.keys.size(), true);
   return Outcome::kReadFailed;

@@ -7,9 +7,8 @@
 //   F2  DISCARD runs only on the connection of the last FENCE, and only if no key of the slot has come since. The source lists its
 //       keys after FENCE, so none of them has moved here.
 //   F3  Both are accepted only from the node that owns the slot in this node's view.
-//   F4  A client writes a key here only after the source has said that it lacks it. A source that has the key again has gone back in
-//       time, by an older snapshot or a failover. RECONCILE is DISCARD, but keeps such keys and answers with their names. They are
-//       known only to this process, and while the slot is open.
+//   F4  A key that a client has written here is newer than the source's copy (M5). RECONCILE is DISCARD, but keeps such keys and
+//       answers with their names. They are known only to this process, and while the slot is open. Only 0.4.0 sends DISCARD.
 //   F5  A mover that talks to a replaced source may take the move for complete, though the successor has had keys dropped here. So after a
 //       DISCARD, and if the import began before this node was primary, SETSLOT NODE first asks the owner for the keys that it has left
 //       (SYNCSLOTS REMAINING), and is refused unless there are none. Nothing is dropped while that command runs.

@@ -224,8 +224,7 @@ absl::Status KeyMoves::DiscardDatabase(Attempt& attempt, DbIndex db) {
     UnderToken(attempt, [&] { args = ListSome(attempt, db, &cursor); });
     if (args.empty()) continue;
     args.insert(args.begin(), std::to_string(db.value));
-    const absl::StatusOr<Reply> kept =
-        Order(attempt, attempt.inheritance == 0 ? "DISCARD" : "RECONCILE", args);
+    const absl::StatusOr<Reply> kept = Order(attempt, "RECONCILE", args);
     if (!kept.ok()) return kept.status();
     if (absl::Status status = DropOlder(attempt, db, *kept); !status.ok()) return status;
   } while (cursor != 0);

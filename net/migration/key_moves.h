@@ -7,17 +7,17 @@
 // The design. Such a key is "in doubt": after a failed MIGRATE the keys that it sent, and after a failover or restart all keys of the
 // slots that were open. Nothing is stored for that. The source resolves ("settles") a doubt by having the target drop its copies.
 //
-//     source                                        target (key_discards.h)
-//     SYNCSLOTS FENCE source slot            --->   takes no more keys of the slot from older connections
+//     source                                          target (key_discards.h)
+//     SYNCSLOTS FENCE source slot              --->   takes no more keys of the slot from older connections
 //     lists the keys in doubt that it has
-//     SYNCSLOTS DISCARD source slot db keys  --->   deletes them, and commits that
+//     SYNCSLOTS RECONCILE source slot db keys  --->   deletes them, and commits that
 //
 //   M1  A key in doubt is read here, and is not written: both copies stay equal. No client is sent to the target for it.
 //   M2  Only a key that exists here is discarded there, and only by a primary that holds the lease and whose data is committed.
 //   M3  MIGRATE settles its slot before it sends a key.
 //   M4  A target that cannot take part (Valkey, an older norn, a user without permission) ends the doubt, with a warning.
-//   M5  After a failover or restart this node may have keys again that had left. So it sends RECONCILE instead of DISCARD, and deletes
-//       its own copy of each key that clients have written at the target (F4).
+//   M5  After a failover or restart this node may have keys again that had left, and a script may reach a key in doubt at the target
+//       without declaring it. So this node deletes its own copy of each key that clients have written at the target (F4).
 //   M6  A primary that may have been replaced confirms no step of a move, since its successor may have had the target drop keys. MIGRATE
 //       keeps its keys, and the slot is neither reported as empty nor given away. The target checks as well (F5).
 //   M7  When new keys of a slot begin to be created at another node, watches and client-side caches of its keys are invalidated here.

@@ -157,6 +157,22 @@ void MoveDurability::OnSyncLog(const cluster::ClusterCall& call) {
   call.reply.Ok();
 }
 
+// V5. With synchronous replication the keys were committed before their replies.
+void MoveDurability::OnSyncReplicas(const cluster::ClusterCall& call) {
+  constexpr Duration kWaitMax = Duration::Millis(200);
+  constexpr Duration kGivenUpFor = Duration::Seconds(3);
+  Replication& replication = context_.replication;
+  if (!replication.sync().enabled() && !replication.OnlineReplicas().empty() &&
+      context_.Now() >= awaits_replicas_from_) {
+    context_.node.journal().Settle();
+    const std::string_view ping[] = {"PING"};
+    if (replication.TellReplicas(ping, kWaitMax) == Replication::Told::kTooLate) {
+      awaits_replicas_from_ = context_.Now() + kGivenUpFor;
+    }
+  }
+  call.reply.Ok();
+}
+
 // V2. In a reshard most slots fall into the pause between two saves, and do not wait.
 bool MoveDurability::SaveBeforeSetSlot(const cluster::ClusterCall& call) {
   constexpr Duration kSetSlotWaitMax = Duration::Seconds(2);

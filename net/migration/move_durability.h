@@ -15,6 +15,8 @@
 //   V3  A source with a log deletes a key only after the target has synced its own log (SYNCSLOTS SYNCLOG).
 //   V4  A replica with files leaves at the controller's request only after the other members have saved. However a member has left, the
 //       others save soon.
+//   V5  A source deletes a key only after the target's replicas have it (SYNCSLOTS SYNCREPLICAS). The source's clients wait meanwhile, so
+//       a replica that is late is given up for a few seconds.
 //
 // A node without save points and log replies DURABLE at once. Executor 0.
 
@@ -71,9 +73,10 @@ class MoveDurability {
  public:
   MoveDurability(MigrationContext& context, TlsEndpoint& tls);
 
-  // Handle SYNCSLOTS PERSIST and SYNCLOG, with exactly one reply. `importing`: a whole-slot move to this node is in progress. Both park.
+  // Handle these SYNCSLOTS, with exactly one reply. `importing`: a whole-slot move to this node is in progress. They park.
   void OnPersist(const cluster::ClusterCall& call, bool importing);
   void OnSyncLog(const cluster::ClusterCall& call);
+  void OnSyncReplicas(const cluster::ClusterCall& call);
   // Call before a client's valid SETSLOT runs. False: an error reply has been written. Requires: no token is held. Parks.
   bool SaveBeforeSetSlot(const cluster::ClusterCall& call);
   // Neither parks.
@@ -104,7 +107,8 @@ class MoveDurability {
   bool guarding_ = false;  // a snapshot is written, and waits for receivers
   bool confirming_ = false;
   Instant confirm_at_ = Instant::Past();
-  Instant awaited_until_ = Instant::Past();  // another node is waiting for this node's save
+  Instant awaited_until_ = Instant::Past();         // another node is waiting for this node's save
+  Instant awaits_replicas_from_ = Instant::Past();  // V5
   size_t importing_slots_ = 0;
   cluster::ClusterShardId shard_;
   size_t shard_members_ = 0;

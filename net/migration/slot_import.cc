@@ -105,6 +105,7 @@ void SlotImports::OnSync(const ClusterCall& call) {
   if (WordIs(verb, "persist") && count == 6) return OnPersist(call);
   if (!context_.Leads()) return call.reply.Error("ERR this node is not a primary");
   if (WordIs(verb, "synclog") && count == 3) return durability_.OnSyncLog(call);
+  if (WordIs(verb, "syncreplicas") && count == 3) return durability_.OnSyncReplicas(call);
   if (WordIs(verb, "establish") && count >= 6) return OnEstablish(call);
   if (WordIs(verb, "part") && count == 7) return OnPart(call);
   if (WordIs(verb, "data") && count == 6) return OnData(call);
@@ -144,8 +145,8 @@ void SlotImports::OnOrder(const ClusterCall& call) {
 
 namespace {
 
-// The source is the primary that this node replaced. It had completed imports by key that are still open here. A member of the
-// in-sync set has all their keys, and perhaps later writes, so it claims the slots; any other takes the source's copy.
+// The source is the primary that this node replaced. It had completed imports by key that are still open here. This node has their keys,
+// and perhaps later writes, so it claims the slots. Under norn rules the member has done so already, if it knew the source's term.
 void CloseImportsOfPredecessor(MigrationContext& context, const NodeId& source,
                                const SlotSet& slots) {
   const cluster::Topology& view = context.member()->view();
@@ -156,10 +157,6 @@ void CloseImportsOfPredecessor(MigrationContext& context, const NodeId& source,
     if (slots.Contains(slot)) open.Set(slot);
   }
   if (open.empty() || !view.self().is_primary()) return;
-  if (!context.member()->election().known_set().live()) {
-    for (const SlotId slot : open) context.member().Do(cluster::input::SetStable{.slot = slot});
-    return;
-  }
   const Instant now = context.Now();
   context.member().Do(cluster::input::SetOwner{.slots = open, .owner = view.self().id, .now = now});
   context.member().Do(cluster::input::ClaimAbove{.epoch = 0});
