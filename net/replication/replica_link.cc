@@ -219,6 +219,10 @@ HandshakeFacts ReplicaLink::Facts() {
 Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
   Handshake::Action action = handshake.Begin();
   bool answered = false;
+  // A primary that is starting may not answer yet. If its host fails meanwhile, nothing is sent that would reveal the broken connection.
+  constexpr Duration kFirstReplyMax = Duration::Seconds(10);
+  const Duration silence_max = Duration::Seconds(options().repl_timeout);
+  link.reader.SetSilenceMax(std::min(silence_max, kFirstReplyMax));
   for (;;) {
     if (action.verdict == Handshake::Verdict::kSend && handshake.needs_login()) {
       if (const auto why = LogInAs(link, NodeCredentials(options()))) {
@@ -234,6 +238,7 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
     }
     const std::optional<std::string> line = link.reader.ReadLine();
     if (!line) return {Handshake::Verdict::kFailed, link.reader.error(), -1};
+    link.reader.SetSilenceMax(silence_max);
     status_.last_io = Now();
     action = handshake.OnLine(*line);
     const bool goes_on =
