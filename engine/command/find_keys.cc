@@ -88,6 +88,12 @@ bool HasNoKeys(const CommandSpec& command, const KeySpec& spec, int64_t begin,
          number_at < words.size() && ParseInt64(words[number_at]) == 0;
 }
 
+// PFMERGE destination: the keys that reach from behind another key to the end may be none.
+bool IsEmptyTail(const KeySpec& spec, std::span<const std::string_view> words) {
+  return spec.begin == KeySpec::Begin::kIndex && spec.find != KeySpec::Find::kKeyNum &&
+         spec.last == -1 && spec.index > 1 && static_cast<size_t>(spec.index) == words.size();
+}
+
 // What only SORT has: keys that no specification tells. Of those among its words that is the destination, behind the last STORE
 // that is no other option's argument; 0: there is none.
 size_t UntoldKey(const KeySpec& spec, std::span<const std::string_view> words) {
@@ -133,7 +139,7 @@ bool CollectKeys(const CommandSpec& command, std::span<const std::string_view> w
     }
     const int64_t begin = BeginOf(spec, words);
     if (begin == 0) continue;
-    if (HasNoKeys(command, spec, begin, words)) continue;
+    if (HasNoKeys(command, spec, begin, words) || IsEmptyTail(spec, words)) continue;
     const std::optional<Range> range = RangeOf(spec, begin, words);
     if (!range) {
       followed = false;

@@ -108,6 +108,7 @@ TEST_F(CommandCommands, GetKeys) {
   EXPECT_THAT(Texts(Run("COMMAND GETKEYS MSET a 1 b 2")), ElementsAre("a", "b"));
   EXPECT_THAT(Texts(Run("COMMAND GETKEYS object encoding k")), ElementsAre("k"));
   EXPECT_THAT(Texts(Run("COMMAND GETKEYS msetex 2 a 1 b 2 NX")), ElementsAre("a", "b"));
+  EXPECT_THAT(Texts(Run("COMMAND GETKEYS pfmerge a")), ElementsAre("a"));
   EXPECT_THAT(Run("COMMAND GETKEYS x"), IsError("ERR Invalid command specified"));
   EXPECT_THAT(Run("COMMAND GETKEYS config nosuch"), IsError("ERR Invalid command specified"));
   EXPECT_THAT(Run("COMMAND GETKEYS ping"), IsError("ERR The command has no key arguments"));
