@@ -44,6 +44,12 @@ uint64_t GrantedAt(uint64_t epoch_max) {
   return epoch_max == 0 ? 0 : epoch_max - cluster::kTakeEpochRoom;
 }
 
+// G6 of slot_migration.h: a primary that gives its slots to its successor has no lease, and needs none.
+bool IsOfOwnShard(const cluster::Topology& view, const NodeId& target) {
+  const ClusterNode* const node = view.Find(target);
+  return node != nullptr && node->shard == view.self().shard;
+}
+
 }  // namespace
 
 SlotExports::SlotExports(MigrationContext& context, TlsEndpoint& tls)
@@ -346,9 +352,7 @@ void SlotExports::AwaitStragglers(const Export& job) {
 // Slots are given away by who may write them, and where whoever could lead this shard next hears of it. A primary that was cut off
 // may have been replaced: then they are written elsewhere, and what it has of them is old.
 std::string SlotExports::WhyNotGrant(const NodeId& target) {
-  const ClusterNode* to = context_.member()->view().Find(target);
-  if (to != nullptr && to->shard == context_.member()->view().self().shard)
-    return {};  // slot_migration.h, G6
+  if (IsOfOwnShard(context_.view(), target)) return {};
   if (!context_.MayWrite()) return "this node may have been replaced";
   return context_.LacksReplica() ? "a replica of this node is not linked" : "";
 }
@@ -371,7 +375,10 @@ void SlotExports::Grant(Export& job) {
   std::vector<std::string_view> words = SlotOrder("GRANT", row.slots, row.target.view(), room);
   const std::string epoch = fmt::format("{}", GrantedAt(job.epoch_max));
   words.insert(words.begin() + 4, epoch);
-  const auto told = context_.replication.TellReplicas(words, kTellMax);
+  // A replaced primary commits nothing, and its replicas go over to its successor.
+  const auto told = IsOfOwnShard(context_.view(), row.target)
+                        ? Replication::Told::kNobodyThere
+                        : context_.replication.TellReplicas(words, kTellMax);
   context_.host.CarryOut();
   AwaitStragglers(job);
   bool sent = true;
@@ -445,7 +452,7 @@ void SlotExports::Ask(Export& job) {
     return job.machine.OnTakenBack();
   }
   // Replaced without knowing it, this node has nothing to take back: its claim would only confuse others.
-  if (!context_.MayWrite()) {
+  if (!context_.MayWrite() && !IsOfOwnShard(context_.view(), row.target)) {
     context_.node.env().executor().Park(context_.Now() + kAskEvery);
     return;
   }
@@ -474,7 +481,7 @@ void SlotExports::TakeBack(Export& job) {
   const MigrationRow& row = job.machine.row();
   // The answer may have been on its way while this node was cut off and replaced. Its claim is one of all its slots: those that its
   // successor gave to others since would be taken from them.
-  if (context_.Leads() && !context_.MayWrite()) {
+  if (context_.Leads() && !context_.MayWrite() && !IsOfOwnShard(context_.view(), row.target)) {
     context_.node.env().executor().Park(context_.Now() + kAskEvery);
     return;
   }

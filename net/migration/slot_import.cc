@@ -163,6 +163,17 @@ void CloseImportsOfPredecessor(MigrationContext& context, const NodeId& source,
   context.member().Do(cluster::input::TellAll{.now = now});
 }
 
+// A replica that has missed CLAIM drops the keys if it is elected, and the source deletes its own after TAKEN. So this node goes on only
+// when it has not been replaced, and what it told is committed. Returns early if it leads no more.
+void AwaitLeaseAndCommit(MigrationContext& context) {
+  constexpr Duration kLookEvery = Duration::Millis(50);
+  while (context.Leads() && !context.ended) {
+    const Instant next = context.Now() + kLookEvery;
+    if (context.replication.sync().AwaitCommitted(next) && context.MayWrite()) return;
+    context.node.env().executor().Park(next);
+  }
+}
+
 }  // namespace
 
 // ESTABLISH name source range ...
@@ -469,7 +480,10 @@ std::string_view SlotImports::TakeOver(Import& job, uint64_t end, uint64_t epoch
   const SlotSet& slots = job.machine.row().slots;
   std::vector<std::string> room;
   const std::string granted_at = EpochAsId(epoch_max - cluster::kTakeEpochRoom);
-  context_.replication.TellReplicas(SlotOrder("CLAIM", slots, granted_at, room), kTellMax);
+  if (Replication::Missed(context_.replication.TellReplicas(
+          SlotOrder("CLAIM", slots, granted_at, room), kTellMax))) {
+    AwaitLeaseAndCommit(context_);
+  }
   if (!context_.Leads()) return kUnclear;
   job.hidden = false;
   HideKeys();

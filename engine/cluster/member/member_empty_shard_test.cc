@@ -111,6 +111,24 @@ TEST_F(EmptyShard, TheSuccessorClaimsAnImportThatItsPredecessorCompletedUnheard)
   EXPECT_TRUE(room_.Of(4).slots().importing().empty());
 }
 
+TEST_F(EmptyShard, APredecessorFollowsOnlyWhenItsSuccessorHasTakenItsSlots) {
+  MoveAll();
+  const SlotSet one = Slots(0, 0);
+  room_.PlaceOf(1).cut = true;
+  room_.Of(1).slots().TakeBack(one, 1000, room_.now());
+  room_.Settle();
+  room_.Stop(1);
+  ASSERT_TRUE(room_.RunUntil(8000, [&] { return Leads(4); }));
+  room_.PlaceOf(1).cut = false;
+  room_.StartAgain(1);
+  room_.Run(500);
+  room_.Of(1).slots().GiveUp(one, Node(4), room_.now());
+  room_.Run(3000);
+  EXPECT_TRUE(View(1).self().is_primary());
+  room_.Of(4).slots().TakeBack(one, 2000, room_.now());
+  EXPECT_TRUE(room_.RunUntil(3000, [&] { return View(1).self().primary == Node(4); }));
+}
+
 TEST_F(EmptyShard, AGrantOutlivesAForgottenTargetWhoseShardHasAnotherMember) {
   GiveUpAll();
   room_.Of(1).Forget(Node(2), room_.now());

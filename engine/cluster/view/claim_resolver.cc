@@ -294,6 +294,11 @@ void ClaimResolver::AfterLosingSlots(ClusterNode& claimant, uint64_t epoch, bool
                         !view_.IsPredecessor(claimant);
   if (!lost_mine && !leads_us) return;
   if (mine->owns_slots()) return;
+  // G6: the successor has yet to take the slots that this node gave it. As a replica, this node would drop their only copy.
+  if (same_shard && view_.self_->is_primary() &&
+      view_.promised_.Intersects(ToSet(claimant.slots))) {
+    return;
+  }
   if (!same_shard) {
     // The shard has not lost its last slot if a successor holds others.
     for (const ClusterNode* member : view_.MembersOf(view_.self_->shard)) {
