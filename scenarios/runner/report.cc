@@ -39,6 +39,9 @@ std::string ResultLine(const RunResult& result, double wall_s) {
       fmt::format("seed={} hash={:016x} virtual_s={:.1f} wall_s={:.2f} events={}{} ", result.seed,
                   result.hash, result.virtual_s, wall_s, result.events, result.script.figures);
   if (result.outages_measured > 0) line += fmt::format("outage_s={:.3f} ", OutageSeconds(result));
+  uint64_t idle_steps = 0;
+  for (const auto& [verb, count] : result.script.idle_steps) idle_steps += count;
+  if (idle_steps > 0) line += fmt::format("idle_steps={} ", idle_steps);
   if (CountsLosses(result)) line += fmt::format("lost={} ", result.writes_lost);
   return line + "result=" + (result.passed() ? "pass" : "FAIL check=" + result.failed_check);
 }
@@ -53,7 +56,7 @@ std::string FiguresText(const RunCounts& run) {
     text = fmt::format("Longest outage of writes: {:.3f} s{}.", OutageSeconds(run),
                        run.outages_unended > 0 ? "; one lasted until the scenario's end" : "");
   }
-  if (!CountsLosses(run)) return text + " This scenario counts no lost writes.";
+  if (!CountsLosses(run)) return text + " Lost writes are not counted in this scenario.";
   return text + fmt::format(" Acknowledged writes lost: {} of {}.", run.writes_lost,
                             run.writes_lost + run.writes_survived);
 }

@@ -80,7 +80,7 @@ class Explorer {
     for (const auto& [verb, count] : idle_steps_) {
       idle += fmt::format(" {}={}/{}", verb, count, steps_.at(verb));
     }
-    fmt::print("{} steps, {} without effect{}{}\n", Sum(steps_), Sum(idle_steps_),
+    fmt::print("{} steps of scenarios, {} without effect{}{}\n", Sum(steps_), Sum(idle_steps_),
                idle.empty() ? "" : ":", idle);
     std::string excuses;
     for (const auto& [name, count] : excuses_) excuses += fmt::format(" {}={}", name, count);
@@ -208,6 +208,10 @@ class Explorer {
     std::string failed = PlayRuns(clean, "without faults", plan);
     if (!failed.empty() || Stops()) return failed;
     const std::vector<SweepRun> runs = command_.sweep.Runs(traces);
+    if (runs.empty() && !traces.empty() && command_.sweep.step != 0) {
+      return fmt::format("try a fault after step {}: no chosen run has so many; --list shows them",
+                         command_.sweep.step);
+    }
     return PlayRuns(runs, "with faults", [&](size_t number, StoryOutcome& outcome) {
       const SweepRun& run = runs[number];
       const SweepRun without_fault{run.operation, run.variant, run.seed};
@@ -261,7 +265,8 @@ class Explorer {
     for (const auto& [verb, count] : outcome.counts.idle_steps) idle_steps_[verb] += count;
     if (outcome.check.empty()) return true;
     // Options are drawn from this release's table.
-    if (!command_.release.empty() && outcome.Kind() == "start/option") {
+    if (outcome.Kind() == "start/option" && !command_.release.empty() &&
+        outcome.message.find(": release ") != std::string::npos) {
       --stories_;
       ++with_later_option_;
       return true;
@@ -439,6 +444,7 @@ int ExploreCommand::Run(const Load& load) const {
   if (first_seed > INT64_MAX || last_seed.value_or(0) > INT64_MAX) {
     return RefuseToExplore(fmt::format("--seeds: a seed is at most {}", INT64_MAX));
   }
+  if (lists && sweep.operations.size() > 1) return RefuseToExplore("--list takes one --operation");
   if (lists) return ListSweep(*this);
   if (prints) fmt::print("{}", ScenarioText(FirstStory(*this)));
   if (works) fmt::print("{}", PlayOneStory(FirstStory(*this)).Encode());
