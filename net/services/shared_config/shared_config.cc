@@ -81,8 +81,10 @@ void SharedConfig::Run(const CommandSpec& spec, std::span<const std::string_view
   CHECK(Spreads(spec));
   const SharedCommand command{spec, args, session.id};
   std::string said;
-  OnExecutorFiber(node_.env().executor(), 0,
-                  [&] { said = started_ ? proposer_.Run(command) : ErrorReplyOf(kNotCurrent); });
+  OnExecutorFiber(node_.env().executor(), 0, [&] {
+    said = started_ ? proposer_.Run(command) : ErrorReplyOf(kNotCurrent);
+    Wake();  // this may be the first change, and have reached no other node
+  });
   if (!said.starts_with('-')) return reply.Raw(said);
   reply.Error(std::string_view(said).substr(1, said.size() - 3));  // which counts it
 }
