@@ -17,6 +17,16 @@ namespace {
 // Since a node was missed: an election, with a margin.
 constexpr Duration kReplacedWithin = Duration::Seconds(2);
 
+// The next start would take the empty log of this one for the data. After an error the member saves again, and reports it.
+void SaveAsUncopied(const ClusterContext& context, NodesFileSaver& saver,
+                    cluster::NodesFile& file) {
+  cluster::NornMemory memory = cluster::ParseNornMemory(file.norn).value_or(cluster::NornMemory());
+  if (std::exchange(memory.uncopied, true)) return;
+  file.norn = cluster::NornMemoryText(memory);
+  cluster::SaveNodesFile(context.node.env().disk(), saver.FileName(), cluster::NodesFileText(file))
+      .IgnoreError();
+}
+
 }  // namespace
 
 // A file of its own holds the lock: the config file itself is replaced by each save.
@@ -91,14 +101,19 @@ absl::Status StartupFile::CheckEndpointOnly(NodeSlotKeys& keys) {
 void StartupFile::AwaitFailover(NodesFileSaver& saver) {
   if (!file_ || NORN_PLANTED("B50-cluster")) return;
   const cluster::NodeLine& mine = file_->Myself();
-  if (!mine.replica_of.empty() || (mine.slots.empty() && mine.open_slots.empty())) return;
-  cluster::NornMemory memory =
+  const cluster::NornMemory memory =
       cluster::ParseNornMemory(file_->norn).value_or(cluster::NornMemory());
+  if (!mine.replica_of.empty()) {
+    // An empty replica is no candidate before its next full sync, also after a further start that finds this one's empty log.
+    const bool has_run = memory.record != cluster::ElectionRecord();
+    if (!has_run || context_.node.replication_host().found_data()) return;
+    return SaveAsUncopied(context_, saver, *file_);
+  }
+  if (mine.slots.empty() && mine.open_slots.empty()) return;
   // Nor does it give way by a file that no life of a norn node wrote: a cluster begins, and has no data.
   if (!cluster::IsOfEarlierLife(*file_)) return;
   if (context_.node.replication_host().found_data() && !memory.uncopied) return;
-  memory.uncopied = true;
-  file_->norn = cluster::NornMemoryText(memory);
+  SaveAsUncopied(context_, saver, *file_);
   size_t replicas = 0;
   bool all_norn = true;
   for (const cluster::NodeLine& line : file_->nodes) {
@@ -114,10 +129,6 @@ void StartupFile::AwaitFailover(NodesFileSaver& saver) {
       "This primary starts without its data, which its {} replicas may have: staying out of the "
       "cluster for {:.1f} s so that one of them can take over",
       replicas, static_cast<double>(wait.ns) / 1e9);
-  // The next start would take the empty log of this one for the data. The member saves again, and reports an error.
-  cluster::SaveNodesFile(context_.node.env().disk(), saver.FileName(),
-                         cluster::NodesFileText(*file_))
-      .IgnoreError();
   while (!context_.ended && context_.Now() < until) saver.AwaitProgress(until);
 }
 
