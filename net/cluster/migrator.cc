@@ -201,12 +201,16 @@ Migrator::Outcome Migrator::SendKeys(Transfer& transfer, RespClient& client) {
     transfer.unconfirmed[i] = sent_before[i] || IsUncommitted(*reply);
     if (reply->IsError() && result.error.empty()) result.error = TargetError(reply->text);
   }
-  // An error is that of an earlier release, or of a user without the right.
-  const auto is_answered = [&](std::string_view) { return client.Read(deadline).has_value(); };
-  if (std::ranges::all_of(syncs, is_answered)) return Outcome::kDone;
-  result.arrived.assign(request.keys.size(), false);
-  transfer.unconfirmed.assign(request.keys.size(), true);
-  return Outcome::kReadFailed;
+  for (size_t i = 0; i < syncs.size(); ++i) {
+    const std::optional<Reply> reply = client.Read(deadline);
+    // The target is no primary, or may be none. Other errors are those of an earlier release, or of a user without the right.
+    if (reply && !reply->text.starts_with("ERR this node")) continue;
+    result.arrived.assign(request.keys.size(), false);
+    transfer.unconfirmed.assign(request.keys.size(), true);
+    if (!reply) return Outcome::kReadFailed;
+    if (result.error.empty()) result.error = TargetError(reply->text);
+  }
+  return Outcome::kDone;
 }
 
 void Migrator::CloseIdleConnections() {

@@ -242,7 +242,9 @@ absl::Status KeyMoves::DropOlder(const Attempt& attempt, DbIndex db, const Reply
   }
   std::optional<size_t> dropped;
   UnderToken(attempt, [&] {
-    const bool current = OpenInheritance(attempt.slot) == attempt.inheritance;
+    // The slot may have been closed meanwhile, and clients have written these keys here.
+    const bool current = TargetOf(attempt.slot) == attempt.target.id &&
+                         OpenInheritance(attempt.slot) == attempt.inheritance;
     if (!current || !context_.MayWrite() || Here().write_holds != 0) return;
     dropped = context_.DropKeys(attempt.slot, db, names);
   });

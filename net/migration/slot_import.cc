@@ -480,11 +480,11 @@ std::string_view SlotImports::TakeOver(Import& job, uint64_t end, uint64_t epoch
   const SlotSet& slots = job.machine.row().slots;
   std::vector<std::string> room;
   const std::string granted_at = EpochAsId(epoch_max - cluster::kTakeEpochRoom);
-  if (Replication::Missed(context_.replication.TellReplicas(
-          SlotOrder("CLAIM", slots, granted_at, room), kTellMax))) {
+  if (context_.replication.TellReplicas(SlotOrder("CLAIM", slots, granted_at, room), kTellMax) !=
+      Replication::Told::kAll) {
     AwaitLeaseAndCommit(context_);
   }
-  if (!context_.Leads()) return kUnclear;
+  if (!context_.Leads() || context_.ended) return kUnclear;
   job.hidden = false;
   HideKeys();
   if (!context_.Leads()) return kUnclear;

@@ -58,6 +58,7 @@ void ResolveGivenUp(const TopologyEffects& effects, Topology& view, OpenSlots& o
 // A primary may complete an import at the moment that it is replaced. Its successor has inherited the import with the keys, and clients
 // have written them since. So the successor claims those slots, and the predecessor's copy does not count. Returns true if there were any.
 bool ClaimImportsOfPredecessor(Topology& view, OpenSlots& open) {
+  if (!view.self().hears_quorum) return false;  // it may have been replaced too
   SlotSet slots;
   for (const auto& [slot, source] : open.importing()) {
     const ClusterNode* const owner = view.OwnerOf(slot);
