@@ -294,7 +294,7 @@ void ClaimResolver::AfterLosingSlots(ClusterNode& claimant, uint64_t epoch, bool
                         !view_.IsPredecessor(claimant);
   if (!lost_mine && !leads_us) return;
   if (mine->owns_slots()) return;
-  // G6: the successor has yet to take the slots that this node gave it. As a replica, this node would drop their only copy.
+  // G6 of slot_migration.h: the successor has yet to take the slots that this node gave it. A replica would drop their only copy.
   if (same_shard && view_.self_->is_primary() &&
       view_.promised_.Intersects(ToSet(claimant.slots))) {
     return;
