@@ -29,6 +29,14 @@ class EmptyShard : public ::testing::Test {
     for (const int node : {1, 4}) room_.Of(node).slots().LetGo(slots_);
     room_.Run(3000);
   }
+  // Node 1, which is cut off, saves nodes.conf and dies. It starts again when node 4 leads.
+  void ReplaceAndRestartPrimary() {
+    room_.Settle();
+    room_.Stop(1);
+    ASSERT_TRUE(room_.RunUntil(8000, [&] { return Leads(4); }));
+    room_.PlaceOf(1).cut = false;
+    room_.StartAgain(1);
+  }
   bool Leads(int node) {
     return View(node).self().is_primary() && room_.now() < room_.Of(node).Fence().until;
   }
@@ -70,11 +78,7 @@ TEST_F(EmptyShard, TheSuccessorKeepsAGrantThatItsPredecessorTookBackUnheard) {
   room_.Run(500);
   room_.PlaceOf(1).cut = true;
   room_.Of(1).slots().TakeBack(slots_, 1000, room_.now());
-  room_.Settle();  // saves nodes.conf
-  room_.Stop(1);
-  ASSERT_TRUE(room_.RunUntil(8000, [&] { return Leads(4); }));
-  room_.PlaceOf(1).cut = false;
-  room_.StartAgain(1);
+  ASSERT_NO_FATAL_FAILURE(ReplaceAndRestartPrimary());
   ASSERT_TRUE(room_.RunUntil(2000, [&] { return View(4).Find(Node(1))->config_epoch > 1000; }));
   EXPECT_TRUE(View(4).self().is_primary());
   EXPECT_EQ(room_.Of(4).slots().migrating().size(), slots_.count());
@@ -84,11 +88,7 @@ TEST_F(EmptyShard, AReplacedPrimaryFollowsWhateverEpochItTookUnheard) {
   MoveAll();
   room_.PlaceOf(1).cut = true;
   room_.Of(1).slots().ClaimAbove(1000);
-  room_.Settle();
-  room_.Stop(1);
-  ASSERT_TRUE(room_.RunUntil(8000, [&] { return Leads(4); }));
-  room_.PlaceOf(1).cut = false;
-  room_.StartAgain(1);
+  ASSERT_NO_FATAL_FAILURE(ReplaceAndRestartPrimary());
   EXPECT_TRUE(room_.RunUntil(3000, [&] { return View(1).self().primary == Node(4); }));
   EXPECT_TRUE(Leads(4));
 }
@@ -101,11 +101,7 @@ TEST_F(EmptyShard, TheSuccessorClaimsAnImportThatItsPredecessorCompletedUnheard)
   room_.PlaceOf(1).cut = true;
   room_.Of(1).slots().SetOwner(one, Node(1), room_.now());
   room_.Of(1).slots().ClaimAbove(1000);
-  room_.Settle();
-  room_.Stop(1);
-  ASSERT_TRUE(room_.RunUntil(8000, [&] { return Leads(4); }));
-  room_.PlaceOf(1).cut = false;
-  room_.StartAgain(1);
+  ASSERT_NO_FATAL_FAILURE(ReplaceAndRestartPrimary());
   EXPECT_TRUE(room_.RunUntil(3000, [&] { return View(1).self().primary == Node(4); }));
   EXPECT_EQ(View(2).OwnerOf(SlotId{0})->id, Node(4));
   EXPECT_TRUE(room_.Of(4).slots().importing().empty());
@@ -116,11 +112,7 @@ TEST_F(EmptyShard, APredecessorFollowsOnlyWhenItsSuccessorHasTakenItsSlots) {
   const SlotSet one = Slots(0, 0);
   room_.PlaceOf(1).cut = true;
   room_.Of(1).slots().TakeBack(one, 1000, room_.now());
-  room_.Settle();
-  room_.Stop(1);
-  ASSERT_TRUE(room_.RunUntil(8000, [&] { return Leads(4); }));
-  room_.PlaceOf(1).cut = false;
-  room_.StartAgain(1);
+  ASSERT_NO_FATAL_FAILURE(ReplaceAndRestartPrimary());
   room_.Run(500);
   room_.Of(1).slots().GiveUp(one, Node(4), room_.now());
   room_.Run(3000);
