@@ -134,7 +134,7 @@ absl::Status Cluster::Start() {
       [this] { return member_ != nullptr && !member_->election().holds_back(); });
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
   if (absl::Status empty = startup_.CheckEndpointOnly(keys_); !empty.ok()) return empty;
-  startup_.AwaitFailover(saver_);
+  startup_.HandleLostData(saver_);
   startup_.DropOldAddress();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();

@@ -60,8 +60,12 @@ MigrationResult Migrator::Migrate(const MigrationRequest& request) {
   const std::string slot_target = request.copy ? std::string() : moves.TargetOf(slot);
   transfer.leaves_slot = !slot_target.empty();
   transfer.login.node = ExpectedAt(request, slot_target);
-  transfer.syncs_log = transfer.leaves_slot && state_.options().appendonly &&
-                       cluster_->peers().Find(slot_target).value_or(PeerNode()).norn;
+  if (transfer.leaves_slot && transfer.login.node &&
+      cluster_->peers().Find(transfer.login.node->id).value_or(PeerNode()).norn) {
+    // V3 and V5 of move_durability.h
+    if (state_.options().appendonly) transfer.syncs.emplace_back("SYNCLOG");
+    transfer.syncs.emplace_back("SYNCREPLICAS");
+  }
   transfer.login.durable = state_.options().target_sync_replicas != 0;
   Carry(transfer);
   if (transfer.leaves_slot && moves.MayBeReplaced()) {  // M6 of key_moves.h
@@ -177,14 +181,7 @@ Migrator::Outcome Migrator::SendKeys(Transfer& transfer, RespClient& client) {
   for (const MovingKey& key : request.keys) {
     AppendRestore(out, key, cluster_ != nullptr, request.replace);
   }
-  // V3 and V5 of move_durability.h
-  std::vector<std::string_view> syncs;
-  if (transfer.syncs_log) syncs.emplace_back("SYNCLOG");
-  if (transfer.leaves_slot && transfer.login.node &&
-      cluster_->peers().Find(transfer.login.node->id).value_or(PeerNode()).norn) {
-    syncs.emplace_back("SYNCREPLICAS");
-  }
-  for (const std::string_view verb : syncs) {
+  for (const std::string_view verb : transfer.syncs) {
     const std::string_view sync[] = {"CLUSTER", "SYNCSLOTS", verb};
     AppendCommand(&out, sync);
   }
@@ -201,10 +198,10 @@ Migrator::Outcome Migrator::SendKeys(Transfer& transfer, RespClient& client) {
     transfer.unconfirmed[i] = sent_before[i] || IsUncommitted(*reply);
     if (reply->IsError() && result.error.empty()) result.error = TargetError(reply->text);
   }
-  for (size_t i = 0; i < syncs.size(); ++i) {
+  for (size_t i = 0; i < transfer.syncs.size(); ++i) {
     const std::optional<Reply> reply = client.Read(deadline);
-    // The target is no primary, or may be none. Other errors are those of an earlier release, or of a user without the right.
-    if (reply && !reply->text.starts_with("ERR this node")) continue;
+    // Other errors are those of an earlier release, or of a user without the right.
+    if (reply && reply->text != kTargetNotPrimary && reply->text != kTargetMayBeReplaced) continue;
     result.arrived.assign(request.keys.size(), false);
     transfer.unconfirmed.assign(request.keys.size(), true);
     if (!reply) return Outcome::kReadFailed;

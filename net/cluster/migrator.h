@@ -45,8 +45,8 @@ class Migrator : public MigrationControl {
   struct Transfer {
     const MigrationRequest& request;
     Login login;
-    bool leaves_slot = false;  // takes keys out of a slot that migrates
-    bool syncs_log = false;    // V3 of move_durability.h
+    bool leaves_slot = false;                  // takes keys out of a slot that migrates
+    std::vector<std::string_view> syncs = {};  // verbs of SYNCSLOTS that follow the keys
     MigrationResult result = {};
     std::vector<bool> unconfirmed = {};  // by key: the target may have it all the same
   };

@@ -98,7 +98,7 @@ absl::Status StartupFile::CheckEndpointOnly(NodeSlotKeys& keys) {
 // B50: a primary that comes back before anybody missed it, and without its data, would have its replicas copy that. Its process is
 // missed at once where all are norn nodes (their connections are refused), and after the timeout elsewhere. Staying away is the
 // quickest way to be replaced, and the only one among Valkey nodes; what is safe after that: engine/cluster/member/empty_start.h.
-void StartupFile::AwaitFailover(NodesFileSaver& saver) {
+void StartupFile::HandleLostData(NodesFileSaver& saver) {
   if (!file_ || NORN_PLANTED("B50-cluster")) return;
   const cluster::NodeLine& mine = file_->Myself();
   const cluster::NornMemory memory =

@@ -26,8 +26,8 @@ class StartupFile {
   void SetFirstPrimary(PeerDirectory& peers);
   // FailedPrecondition: endpoint-only is set, and the node has slots, a primary or keys.
   absl::Status CheckEndpointOnly(NodeSlotKeys& keys);
-  // Parks while the cluster may replace a primary that lost its data with its process.
-  void AwaitFailover(NodesFileSaver& saver);
+  // If the data was lost with the last process, notes that in the file. A primary then parks while the cluster may replace it.
+  void HandleLostData(NodesFileSaver& saver);
   void DropOldAddress();
 
   // Nullopt: this is the node's first start.

@@ -169,7 +169,7 @@ void MoveDurability::OnSyncReplicas(const cluster::ClusterCall& call) {
     if (replication.TellReplicas(ping, kWaitMax) == Replication::Told::kTooLate) {
       awaits_replicas_from_ = context_.Now() + kGivenUpFor;
     }
-    if (!context_.MayWrite()) return call.reply.Error("ERR this node may have been replaced");
+    if (!context_.MayWrite()) return call.reply.Error(kTargetMayBeReplaced);
   }
   call.reply.Ok();
 }

@@ -26,6 +26,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "engine/cluster/commands/cluster_commands.h"
@@ -34,6 +35,10 @@
 #include "net/wire/tls_endpoint.h"
 
 namespace norn::net {
+
+// The errors of SYNCSLOTS by which a target says that it cannot keep what it was sent.
+inline constexpr std::string_view kTargetNotPrimary = "ERR this node is not a primary";
+inline constexpr std::string_view kTargetMayBeReplaced = "ERR this node may have been replaced";
 
 // Has a primary and its healthy replicas, except this node, make their data durable.
 class PersistRequest {

@@ -103,7 +103,7 @@ void SlotImports::OnSync(const ClusterCall& call) {
   // A primary of Redis 8 tells how far its slot moves are. The keys come as ordinary writes.
   if (WordIs(verb, "conf") && call.session.from_primary) return call.reply.Ok();
   if (WordIs(verb, "persist") && count == 6) return OnPersist(call);
-  if (!context_.Leads()) return call.reply.Error("ERR this node is not a primary");
+  if (!context_.Leads()) return call.reply.Error(kTargetNotPrimary);
   if (WordIs(verb, "synclog") && count == 3) return durability_.OnSyncLog(call);
   if (WordIs(verb, "syncreplicas") && count == 3) return durability_.OnSyncReplicas(call);
   if (WordIs(verb, "establish") && count >= 6) return OnEstablish(call);
@@ -457,7 +457,7 @@ void SlotImports::OnTake(const ClusterCall& call) {
 // Empty: the slots are this node's, and whoever may lead its shard next knows.
 std::string_view SlotImports::TakeOver(Import& job, uint64_t end, uint64_t epoch_max) {
   constexpr std::string_view kGaveUp = "DROPPED the target gave up";
-  constexpr std::string_view kUnclear = "ERR this node is not a primary";
+  constexpr std::string_view kUnclear = kTargetNotPrimary;
   const auto drop = [&](std::string why) {
     job.machine.Drop(std::move(why));
     return kGaveUp;
@@ -522,7 +522,7 @@ void SlotImports::OnDrop(const ClusterCall& call) {
   }
   // What this node believes of slots says what became of them only while nobody else can lead this shard: it may have been cut off
   // since before the source had them.
-  if (!context_.MayWrite()) return call.reply.Error("ERR this node may have been replaced");
+  if (!context_.MayWrite()) return call.reply.Error(kTargetMayBeReplaced);
   // A source that was promoted, or came back, does not know the name.
   std::vector<std::shared_ptr<Import>> active;
   for (const auto& job : imports_) {
