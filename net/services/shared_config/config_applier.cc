@@ -334,6 +334,7 @@ void ConfigApplier::ApplyLibraries() {
       outcome = record.value ? RunHere({"FUNCTION", "LOAD", "REPLACE", *record.value})
                              : RunHere({"FUNCTION", "DELETE", name});
     }
+    if (here().condition.replica) return;  // since the command began: its primary applies it
     if (!outcome.ok())
       return NoteOutcome(shared_config::Kind::kLibrary, name, outcome);  // stays due
     NoteApplied(shared_config::Kind::kLibrary, name, record, outcome);

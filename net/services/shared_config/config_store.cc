@@ -124,13 +124,18 @@ void ConfigStore::Tick() {
   if (file_.idle() && save_failed_) file_.Order();
 }
 
+// A primary applies a library itself, and a replica gets it from its primary. A failover may change the role during the wait.
 bool ConfigStore::AwaitLibraries(uint64_t version, Instant deadline) {
-  if (!node_.state(0).condition.replica) libraries_.Await(deadline);
-  while (!applier_.HasLibraries(version)) {
-    if (!node_.state(0).condition.replica || Now() >= deadline) return false;
+  const auto is_primary = [this] { return !node_.state(0).condition.replica; };
+  for (;;) {
+    const bool applies = is_primary();
+    if (applies && was_replica_) Tick();
+    if (applies) libraries_.Await(deadline);
+    if (!is_primary()) Tick();
+    if (applier_.HasLibraries(version)) return true;
+    if ((applies && is_primary()) || Now() >= deadline) return false;
     node_.env().executor().Park(std::min(deadline, Now() + kReplicatedLibraryPoll));
   }
-  return true;
 }
 
 void ConfigStore::Save() {
