@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/families/drawn/random_commands.h"
+#include "scenarios/drills/endpoint/invalid_requests.h"
 #include "scenarios/drills/endpoint/port_client.h"
 #include "scenarios/drills/script/list_writes.h"
 #include "scenarios/drills/script/watchers.h"
@@ -183,7 +184,8 @@ void WatchMovingSlots(Stage& stage) {
 void WatchEndpoints(Stage& stage) {
   const Door door = EndpointDoor(stage.site);
   if (door.nodes.empty()) return;
-  stage.site.Together(4, [&](size_t i) {
+  stage.site.Together(5, [&](size_t i) {
+    if (i == 4) return KeepSendingInvalidRequests(stage);
     if (i == 0) return KeepReadingReplicas(stage, ReadDoor(stage.site));
     if (i == 1) return KeepSendingAnything(stage, door);
     KeepWritingThrough(stage, door, i == 2);

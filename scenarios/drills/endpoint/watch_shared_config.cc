@@ -33,8 +33,9 @@ constexpr auto kSharedItemNames = std::to_array<std::string_view>({"user", "opti
 Words CommandThatSets(SharedItem item, uint64_t version) {
   if (item == SharedItem::kOption) return Args("CONFIG SET acllog-max-len {}", version);
   if (item == SharedItem::kUser) {
-    return version == 0 ? Args("ACL DELUSER rotated")
-                        : Args("ACL SETUSER rotated reset on >password{} +ping", version);
+    return version == 0
+               ? Args("ACL DELUSER {}", kSharedUserName)
+               : Args("ACL SETUSER {} reset on >password{} +ping", kSharedUserName, version);
   }
   if (version == 0) return Args("FUNCTION DELETE versioned");
   return {"FUNCTION", "LOAD", "REPLACE",
@@ -108,7 +109,7 @@ class SharedConfigChecker {
   }
 
   void LogIn(uint64_t version) {
-    PortClient client(site_, door_.With({Args("AUTH rotated password{}", version)}),
+    PortClient client(site_, door_.With({Args("AUTH {} password{}", kSharedUserName, version)}),
                       kPatientTimeout);
     if (client.Ask({{"PING"}}).ok()) logged_in_.push_back(std::move(client));
   }
@@ -134,9 +135,9 @@ class SharedConfigChecker {
   }
 
   std::optional<uint64_t> AcceptedPassword(PortClient& client) {
-    Commands logins = {Args("AUTH rotated password0")};
+    Commands logins = {Args("AUTH {} password0", kSharedUserName)};
     for (uint64_t version = kFirstSharedVersion; version < next_version_; ++version) {
-      logins.push_back(Args("AUTH rotated password{}", version));
+      logins.push_back(Args("AUTH {} password{}", kSharedUserName, version));
     }
     const Answer answer = client.Ask(logins);
     for (size_t i = 0; i < answer.replies.size(); ++i) {

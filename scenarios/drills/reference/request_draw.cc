@@ -70,6 +70,13 @@ DrawnRequest RequestDrawer::Next() {
 }
 
 DrawnRequest RequestDrawer::OfOneSlot(size_t tag) {
+  // Nothing arrives while these wait. An endpoint that repeats one must keep its position and its timeout.
+  if (prng_.OneIn(12)) {
+    const std::string key = fmt::format("{}{}events", stage_.tags[tag], infix_);
+    if (prng_.OneIn(3)) return {{{"XADD", key, "MAXLEN", "2", "1-*", "f", "v"}}};
+    if (prng_.OneIn(3)) return {{{"BLPOP", key + ":none", "0.002"}}};
+    return {{{"XREAD", "BLOCK", "2", "STREAMS", key, prng_.OneIn(2) ? "$" : "+"}}};
+  }
   if (only_strings_) {
     Words command =
         DrawForm(prng_.OneIn(2) ? "GET|INCR|GETDEL|STRLEN|TYPE #" : "APPEND|GETSET # 7", prng_, 1);

@@ -1,7 +1,7 @@
 // A client writes a chain of keys, each after the last is acknowledged and on the next tag, while backups are taken. Each backup is
 // restored into a single server. That must have the beginning of the chain without a gap, and all writes that were acknowledged before.
 //
-// After all has healed, one more backup must restore every key, library and index of the cluster.
+// After all has healed, one more backup must restore every key, library and index of the cluster, and its shared users.
 
 #include <fmt/format.h>
 
@@ -34,10 +34,11 @@ absl::Status TakeClusterBackup(Site& site, const std::string& folder) {
   return net::backup::TakeBackup(site.env(), access, folder, [](const std::string&) {});
 }
 
-void RestoreIntoReference(Site& site, ReferenceServer& target, const std::string& folder) {
+void RestoreIntoReference(Site& site, ReferenceServer& target, const std::string& folder,
+                          const net::backup::RestoreOptions& options = {}) {
   target.Ask({{"FLUSHALL"}, {"FUNCTION", "FLUSH"}, {"SELECT", "0"}});
   const absl::Status restored = net::backup::RestoreBackup(
-      site.env(), AccessToReference(site, target), folder, [](const std::string&) {});
+      site.env(), AccessToReference(site, target), folder, [](const std::string&) {}, options);
   site.Judge(CheckId::kRepliesTrue, restored.ok() ? ""
                                                   : fmt::format("backup: {} cannot be restored: {}",
                                                                 folder, MessageOf(restored)));
@@ -144,10 +145,19 @@ void CheckFinalBackup(Stage& stage) {
     after = ReadClusterDataset(site);
     return before && after ? "" : "backup: a primary does not show its keys";
   });
+  // Only an endpoint sets this user, so it is a shared one.
+  const Words get_user = {"ACL", "GETUSER", std::string(kSharedUserName)};
+  const Answer user =
+      Caller(site, kOrderTimeout).Ask(site.PresentNodes().at(0), Commands{get_user});
+  const bool has_user = user.ok() && !user.replies[0].IsNull();
   ReferenceServer target(site);
-  RestoreIntoReference(site, target, folder);
+  RestoreIntoReference(site, target, folder, {.with_settings = has_user});
   site.Judge(CheckId::kRepliesTrue,
              WhatIsNotRestored(*before, ReadReferenceDataset(site, target), *after));
+  if (!has_user) return;
+  site.Judge(CheckId::kRepliesTrue, FlatText(target.AskOne(get_user)) == FlatText(user.replies[0])
+                                        ? ""
+                                        : fmt::format("backup: {} lacks a shared user", folder));
 }
 
 }  // namespace norn::scenarios::drills

@@ -29,6 +29,12 @@ std::string InitialKey(const Stage& stage, size_t tag, size_t number) {
   return fmt::format("{}initial{}", stage.tags[tag], number);
 }
 
+// The last is long enough to move in parts where knobs lower that threshold.
+std::string InitialValue(size_t number) {
+  constexpr size_t kLongBytes = 600;
+  return fmt::format("{:0{}}", number, number + 1 == kInitialKeysOfTag ? kLongBytes : 1);
+}
+
 std::vector<size_t> SlotOwners(const Site& site) {
   std::vector<size_t> owners = site.PresentNodes();
   std::erase_if(owners, [&site](size_t node) {
@@ -62,7 +68,7 @@ void ReadInitialKeys(Stage& stage, std::string_view label) {
     });
     const std::vector<Reply>& values = answer.replies.back().elements[1].elements;
     for (size_t i = 0; i < kInitialKeysOfTag; ++i) {
-      const bool kept = i < values.size() && values[i].text == std::to_string(i);
+      const bool kept = i < values.size() && values[i].text == InitialValue(i);
       site.Judge(CheckId::kRepliesTrue,
                  kept ? ""
                       : fmt::format("{}: node{} lacks {}, which all copies had at the start", label,
@@ -100,7 +106,7 @@ bool WriteInitialData(Stage& stage) {
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
     Words write = {"MSET"};
     for (size_t i = 0; i < kInitialKeysOfTag; ++i) {
-      write.insert(write.end(), {InitialKey(stage, tag, i), std::to_string(i)});
+      write.insert(write.end(), {InitialKey(stage, tag, i), InitialValue(i)});
     }
     site.Await(CheckId::kOptionsHold, kRecoveredWithin,
                [&] { return refusal(seeker.Try(tag, {write})); });

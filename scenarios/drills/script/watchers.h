@@ -91,6 +91,7 @@ void WatchSessions(Stage& stage);
 void WatchChannels(Stage& stage);
 // Users, options, libraries and scripts that are changed at an endpoint hold at every endpoint, and in the end on every node.
 void WatchSharedConfig(Stage& stage);
+inline constexpr std::string_view kSharedUserName = "rotated";
 // Returns how the nodes differ in the version of these, or a replica from its primary in libraries; "": they agree.
 std::string SharedConfigDiffers(Stage& stage);
 // Clients that are configured for Sentinel follow the primary.
