@@ -26,7 +26,7 @@ CertificateFacts FactsOf(const tls::Certificate& certificate) {
 
 struct TlsEndpoint::PerExecutor {
   explicit PerExecutor(env::Executor& executor) : turns(executor) {}
-  ConfigApplier in_force;
+  Settings settings;
   tls::HandshakeTurns turns;
   Instant logged_at = Instant::Past();
   uint64_t unlogged = 0;
@@ -52,7 +52,7 @@ absl::Status TlsEndpoint::Apply(const config::Options& options) {
 
 absl::Status TlsEndpoint::ApplyNow(const config::Options& options) {
   if (!tls::IsWanted(options)) {
-    if (in_force_.context != nullptr) Publish({});
+    if (settings_.context != nullptr) Publish({});
     return absl::OkStatus();
   }
   if (NORN_PLANTED("tls-same-name") && watching_ && options.tls_auto_reload_interval == 0 &&
@@ -64,7 +64,7 @@ absl::Status TlsEndpoint::ApplyNow(const config::Options& options) {
   auto context = tls::Context::Make(options, *materials, node_.env().entropy());
   if (!context.ok()) return context.status();
   // What is in force stays so: an order about a port must not fail because a certificate has expired since.
-  const bool in_use = in_force_.context != nullptr && *materials == materials_;
+  const bool in_use = settings_.context != nullptr && *materials == materials_;
   if (!in_use) {
     const absl::Status valid = (*context)->CheckDates(options, node_.env().clock().Wall().unix_s());
     if (!valid.ok()) return valid;
@@ -76,13 +76,13 @@ absl::Status TlsEndpoint::ApplyNow(const config::Options& options) {
   return absl::OkStatus();
 }
 
-void TlsEndpoint::Publish(const ConfigApplier& in_force) {
-  in_force_ = in_force;
+void TlsEndpoint::Publish(const Settings& settings) {
+  settings_ = settings;
   OnEveryExecutor(node_.env().executor(), node_.executor_count(), [&](uint32_t i) {
     if (i > 0 && watching_ && NORN_PLANTED("tls-one-thread")) return;
-    executors_[i]->in_force = in_force;
+    executors_[i]->settings = settings;
   });
-  const tls::Context* const context = in_force.context.get();
+  const tls::Context* const context = settings.context.get();
   if (context == nullptr) return node_.SetTlsFacts({});
   if (!std::exchange(watching_, true)) {
     SpawnFiber(node_.env().executor(), [this] { WatchFiles(); });
@@ -108,7 +108,7 @@ void TlsEndpoint::WatchFiles() {
   for (;;) {
     env.executor().Park(env.clock().Now() + kWatchTurn);
     const Duration interval = Duration::Seconds(node_.state(0).options().tls_auto_reload_interval);
-    if (interval.ns == 0 || in_force_.context == nullptr || applying_) continue;
+    if (interval.ns == 0 || settings_.context == nullptr || applying_) continue;
     if (env.clock().Now() - looked_at < interval) continue;
     looked_at = env.clock().Now();
     const auto found = tls::ReadMaterials(env.disk(), options_);
@@ -126,7 +126,7 @@ void TlsEndpoint::WatchFiles() {
 }
 
 bool TlsEndpoint::Secures(Purpose purpose) const {
-  const ConfigApplier& here = Here().in_force;
+  const Settings& here = Here().settings;
   return purpose == Purpose::kCluster ? here.cluster : here.replication;
 }
 
@@ -137,7 +137,7 @@ absl::StatusOr<std::unique_ptr<env::Stream>> TlsEndpoint::Connect(std::string_vi
   if (!transport.ok() || !Secures(purpose)) return transport;
   PerExecutor& here = Here();
   auto stream =
-      std::make_unique<tls::Stream>(node_.env(), *here.in_force.context, *std::move(transport),
+      std::make_unique<tls::Stream>(node_.env(), *here.settings.context, *std::move(transport),
                                     tls::Stream::Side::kMade, tls::Stream::PeerCheck::kRequired);
   const absl::Status agreed = stream->Handshake(here.turns, deadline);
   if (agreed.ok()) return stream;
@@ -149,9 +149,9 @@ std::unique_ptr<tls::Stream> TlsEndpoint::Accept(std::unique_ptr<env::Stream> tr
                                                  tls::Stream::PeerCheck check) {
   PerExecutor& here = Here();
   const std::string peer = transport->PeerAddress();
-  if (here.in_force.context == nullptr) return nullptr;  // switched off since it connected
+  if (here.settings.context == nullptr) return nullptr;  // switched off since it connected
   auto stream =
-      std::make_unique<tls::Stream>(node_.env(), *here.in_force.context, std::move(transport),
+      std::make_unique<tls::Stream>(node_.env(), *here.settings.context, std::move(transport),
                                     tls::Stream::Side::kAccepted, check);
   const absl::Status agreed =
       stream->Handshake(here.turns, node_.env().clock().Now() + kHandshakeMax);

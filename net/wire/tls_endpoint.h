@@ -45,14 +45,14 @@ class TlsEndpoint {
 
  private:
   struct PerExecutor;
-  struct ConfigApplier {
+  struct Settings {
     std::shared_ptr<const tls::Context> context = nullptr;
     bool replication = false;
     bool cluster = false;
   };
 
   absl::Status ApplyNow(const config::Options& options);
-  void Publish(const ConfigApplier& in_force);
+  void Publish(const Settings& settings);
   // Puts files that changed in force, every tls-auto-reload-interval; ends with the node.
   void WatchFiles();
   PerExecutor& Here() const { return *executors_[node_.env().executor().Current()]; }
@@ -66,7 +66,7 @@ class TlsEndpoint {
   bool watching_ = false;
   WaitQueue turn_;
   tls::Materials materials_;
-  ConfigApplier in_force_;
+  Settings settings_;
 };
 
 }  // namespace norn::net

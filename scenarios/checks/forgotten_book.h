@@ -1,6 +1,6 @@
 #pragma once
 // Whom each node forgot, and until when: a node that is back in a view before that, without an order to meet it, was brought
-// back by hearsay (forgotten_stays). A node's own memory of it ends with its process, and so does its page here.
+// back by gossip (forgotten_stays). A node's own memory of it ends with its process, and so does its page here.
 
 #include <cstdint>
 #include <map>

@@ -157,9 +157,9 @@ class KubernetesProviderTest : public ::testing::Test {
                                        .service = "norn-nodes"});
       provider_ = provider.get();
       for (;; env.executor().Park(env.clock().Now() + Duration::Millis(10))) {
-        if (!errand_) continue;
-        errand_();
-        errand_ = nullptr;
+        if (!task_) continue;
+        task_();
+        task_ = nullptr;
       }
     });
   }
@@ -175,10 +175,10 @@ class KubernetesProviderTest : public ::testing::Test {
     ASSERT_TRUE(env_->disk().Replace("account/" + name, text).ok());
   }
   bool Finishes(Duration within) {
-    return world_.RunUntil([this] { return !errand_; }, world_.now() + within);
+    return world_.RunUntil([this] { return !task_; }, world_.now() + within);
   }
-  void InPod(std::function<void()> errand) {
-    errand_ = std::move(errand);
+  void InPod(std::function<void()> task) {
+    task_ = std::move(task);
     CHECK(Finishes(Duration::Seconds(3)));  // so every call keeps its deadline
   }
   Instant Deadline() { return env_->clock().Now() + Duration::Seconds(2); }
@@ -194,7 +194,7 @@ class KubernetesProviderTest : public ::testing::Test {
     return status;
   }
   void BeginRaising(uint32_t founders, uint32_t members) {
-    errand_ = [this, founders, members] {
+    task_ = [this, founders, members] {
       env::Logger log(*env_, env::LogLevel::kNotice);
       RaiseToFounders(*env_, log, *provider_, founders, members);
     };
@@ -204,7 +204,7 @@ class KubernetesProviderTest : public ::testing::Test {
   int64_t serial_ = 0;
   tls::Credential ca_ = Certificate(nullptr, "");
   ScriptedApiServer api_;
-  std::function<void()> errand_;
+  std::function<void()> task_;
   env::Env* env_ = nullptr;
   Provider* provider_ = nullptr;
   sim::World world_{{.seed = 1}};

@@ -23,7 +23,7 @@ RoleBook::RoleBook(const Incident& incident) : logs_(incident.nodes.size()) {
   for (const Incident::Event& event : incident.events) {
     if (event.IsLineOf(event.node)) AddLine(event);
     AddOwn(event);
-    if (event.about != Incident::kNoNode) AddHearsay(event);
+    if (event.about != Incident::kNoNode) AddAboutOther(event);
   }
 }
 
@@ -63,7 +63,7 @@ void RoleBook::AddOwn(const Incident::Event& event) {
   nodes_[event.node].push_back(std::move(now));
 }
 
-void RoleBook::AddHearsay(const Incident::Event& event) {
+void RoleBook::AddAboutOther(const Incident::Event& event) {
   std::vector<Since>& known = nodes_[event.about];
   const Since now = known.back();
   if (event.kind == Kind::kSeesReplica) {

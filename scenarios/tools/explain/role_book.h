@@ -60,7 +60,7 @@ class RoleBook {
   };
   void AddLine(const Incident::Event& event);
   void AddOwn(const Incident::Event& event);
-  void AddHearsay(const Incident::Event& event);
+  void AddAboutOther(const Incident::Event& event);
   const Since& At(size_t node, int64_t at_ns) const;
 
   std::vector<std::vector<Since>> nodes_;
