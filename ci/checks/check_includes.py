@@ -126,9 +126,10 @@ def _check_order(path, header):
             continue
         for room, step in ((mine, my_step), (other, other_step)):
             if step not in order:
-                return f"folder {os.path.join(area, room)} is not in the order of {area}"
+                return f"folder {os.path.join(area, room)} is not in the order of {area}: add it to ORDER in ci/checks/check_includes.py"
         if order.index(other_step) >= order.index(my_step):
-            return f'{os.path.join(area, mine)} must not include {os.path.join(area, other)} ("{header}")'
+            return (f'{os.path.join(area, mine)} must not include {os.path.join(area, other)} ("{header}"): '
+                    "move the shared code to a lower folder, or pass in an interface")
     return None
 
 
@@ -196,6 +197,8 @@ def check(root):
             if own and path.startswith(FAMILIES + "/") and own.startswith(FAMILIES + "/"):
                 by_families.add((path.split("/")[2], own[len(FAMILIES) + 1:]))
             problem = _check_own(root, path, own) if own else _check_foreign(path, foreign)
+            if foreign and os.path.isfile(os.path.join(root, foreign)):
+                problem = f"<{foreign}> is norn's own header: write it in quotes"
             if problem:
                 line = text.count("\n", 0, match.start()) + 1
                 problems.append(f"{path}:{line}: {problem}")

@@ -77,6 +77,11 @@ class Includes(PlantedTree):
         self.plant("engine/base/b.cc", '#include "engine/keyspace/a.h"\n')
         self.assert_found(check_includes.check, "engine/base must not include engine/keyspace")
 
+    def test_an_own_header_in_angle_brackets_is_found(self):
+        self.plant_house()
+        self.plant("engine/base/b.cc", "#include <engine/keyspace/a.h>\n")
+        self.assert_found(check_includes.check, "<engine/keyspace/a.h> is norn's own header")
+
     def test_crossing_the_layers_is_found(self):
         self.plant_house()
         self.plant("server/b.cc", '#include "sim/a.h"\n')
