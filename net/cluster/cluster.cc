@@ -229,7 +229,8 @@ cluster::DataFacts Cluster::Data() {
   return {.has_data = data.has_data,
           .offset = data.offset,
           .data_age = data.age,
-          .synced_since = data.synced && !turns,
+          .synced_since = catch_up_.IsReached(member_->view(), replication_.stream().lineage(),
+                                              data.synced && !turns, data.offset),
           .link_up = data.link_up && !turns,
           .survives_restart = node_.replication_host().DataIsKept(),
           .sync = sync_.Facts(),
@@ -251,7 +252,7 @@ void Cluster::RunClock() {
       origin_.Tick();
       plain_clients_.Tick(now);
       migrations_.Tick();
-      next = now + kTick;
+      next = now + (catch_up_.pending() && replication_.Position().link_up ? kCatchUpTick : kTick);
     }
     // A deadline that has passed already must not make this spin.
     clock_.Wait(

@@ -15,6 +15,7 @@
 #include "engine/node/node_slot_keys.h"
 #include "net/cluster/action_runner.h"
 #include "net/cluster/bus_links.h"
+#include "net/cluster/catch_up_point.h"
 #include "net/cluster/cluster_extension.h"
 #include "net/cluster/cluster_peers.h"
 #include "net/cluster/cluster_view.h"
@@ -86,6 +87,7 @@ class Cluster : public ClusterView,
 
  private:
   static constexpr Duration kTick = Duration::Millis(100);
+  static constexpr Duration kCatchUpTick = Duration::Millis(5);
 
   // ---- BusOwner ----
   void OnAccepted(cluster::LinkId link, const cluster::LinkFacts& facts) override;
@@ -152,6 +154,7 @@ class Cluster : public ClusterView,
   ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;
   ShardOrigin origin_;
+  CatchUpPoint catch_up_;
   PlainClients plain_clients_{node_};
   Upstream upstream_{node_, replication_, *this, [this] { OnOptions(options()); }};
   std::vector<ClusterExtension*> extensions_;
