@@ -398,10 +398,12 @@ TopologyEffects ClaimResolver::ApplyUpdate(const NodeId& owner, uint64_t config_
     // Others came to believe an old primary that had raised its epoch unheard; its own word may be long in coming.
     view_.ObserveEpoch(config_epoch);
     // An UPDATE names no reign, so it may be about a later election. Only the lease rules that out.
-    if (!has_lease) return effects;
-    NORN_COVER("update_outranked");
-    ClaimAgain(effects);
-    return effects;
+    if (has_lease) {
+      NORN_COVER("update_outranked");
+      ClaimAgain(effects);
+    }
+    // A failed owner says nothing, and voters deny an older configuration (V5). As its replica this node can be elected.
+    if (has_lease || node->health != Health::kFailed) return effects;
   }
   if (!node->is_primary() && view_.SameShard(*node, *view_.self_) && !view_.self_->owns_slots()) {
     // Its last known term is that of its time as a replica, which does not make it a predecessor.
