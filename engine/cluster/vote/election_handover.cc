@@ -59,7 +59,8 @@ void Election::StepHandover(ElectionActions& actions, Instant now) {
 
 bool Election::Follows(const NodeId& replica) const {
   const ClusterNode* const node = view_.Find(replica);
-  return node != nullptr && node->primary == view_.self().id;
+  // A primary that was just replaced may still be named by its former replicas.
+  return view_.self().is_primary() && node != nullptr && node->primary == view_.self().id;
 }
 
 }  // namespace norn::cluster
