@@ -126,7 +126,7 @@ absl::Status TakeTotals(Request& request, InfoPage* page) {
     std::ranges::sort(keyspace->fields, {}, [](const InfoPage::Field& field) {
       return std::pair(field.name.size(), field.name);
     });
-    if (map->shards().size() > 1) return CountKeysOnce(request, deadline, keyspace);
+    return CountKeysOnce(request, deadline, keyspace);
   }
   return absl::OkStatus();
 }
