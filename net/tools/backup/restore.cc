@@ -13,6 +13,7 @@
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
+#include "engine/persist/rdb_format.h"
 #include "engine/shared_config/settings_script.h"
 #include "net/tools/backup/key_sender.h"
 #include "net/tools/backup/target_memory.h"
@@ -35,6 +36,14 @@ uint64_t KeysInInfo(std::string_view info) {
     keys += ParseUint64(info.substr(0, info.find(','))).value_or(0);
   }
   return keys;
+}
+
+// Such a hash is deleted with its last field, so it may be gone at any time.
+bool HasFieldDeadlines(std::string_view payload) {
+  CHECK(!payload.empty());
+  const auto type = static_cast<uint8_t>(payload.front());
+  return type == persist::kRdbTypeHash2 || type == persist::kRdbTypeHashRedis ||
+         type == persist::kRdbTypeHashListpackRedis;
 }
 
 class BackupRestorer {
@@ -239,7 +248,7 @@ class BackupRestorer {
     const int64_t minute = lasts ? INT64_MAX : std::min(entry.deadline_ms / kMinuteMs, far);
     if (files_overlap_ && !names_.insert(HashBytes(entry.key, entry.db.value)).second) {
       ++repeated_;
-    } else if (of_owner) {
+    } else if (of_owner && !HasFieldDeadlines(payload)) {
       ++by_minute_[minute];
     }
     progress_.Note("keys", ++sent_);
