@@ -60,6 +60,8 @@ class ReplyGeneration {
     return in_step_ && !window_.MayHaveLostWrites();
   }
 
+  void Disconnect() { client_.Close(); }
+
   // The latest refusal, or "".
   std::string TakeRefusal() { return std::exchange(refusal_, ""); }
 
@@ -289,6 +291,8 @@ void WatchReplies(Stage& stage) {
     return refusal;
   };
   for (; !stage.calm; site.Sleep(kComparePause)) round();
+  // The endpoint would close a connection that is idle for so long.
+  if (generation && site.Option("timeout", "0") != "0") generation->Disconnect();
   if (!AwaitHealing(stage)) return;
   for (int rounds = 0; rounds < kRoundsAfterHealing; ++rounds) {
     site.Await(CheckId::kOptionsHold, kRecoveredWithin, [&] {

@@ -91,7 +91,11 @@ class SharedConfigChecker {
     const Answer answer = PortClient(site_, door_, kPatientTimeout).Ask(command);
     stage_.Tell(fmt::format("node{} to version {} of the shared {}: {}", answer.node, version,
                             kSharedItemNames[static_cast<size_t>(item)], answer.text()));
-    JudgeUndisturbed(stage_, command, answer);
+    // A replica gets a library by replication, where a fleet's slow link may queue it behind megabytes.
+    const bool lags = item == SharedItem::kLibrary &&
+                      site_.scenario().fleet.link_bytes_per_second > 0 &&
+                      answer.error().ends_with("its libraries lag behind");
+    if (!lags) JudgeUndisturbed(stage_, command, answer);
     const bool refused = !answer.error().empty() && ErrorCode(answer.error()) != "UNCOMMITTED";
     if (!answer.sent || refused) return;
     for (Change& earlier : changes) {

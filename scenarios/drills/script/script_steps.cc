@@ -190,8 +190,9 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
     if (stage_.Happened(cost::kRoles)) return costs | cost::kKeys | cost::kMending;
     return costs | (loses && step.node == 0 ? cost::kKeys : cost::kNothing);
   }
-  // A shard whose members have all lost their data ids waits for an operator.
-  const bool keeps_id = !loses && (in_order || synced);
+  // A shard whose members have all lost their data ids waits for an operator. A node stores its id only with target-sync-replicas,
+  // which a restart ends if only a step has set it.
+  const bool keeps_id = !loses && (in_order || synced) && stage_.promised;
   const bool has_set = stage_.promised || stage_.Happened(cost::kPromise);
   return costs | (has_set && !keeps_id ? cost::kDataId : cost::kNothing);
 }

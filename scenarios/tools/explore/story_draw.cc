@@ -212,6 +212,8 @@ class StoryDrawer {
     FleetSection& fleet = story_.fleet;
     fleet.machines = 3 * static_cast<int64_t>(1 + layout_.replicas) + 12;
     fleet.arrival_ns = {0, Duration::Millis(Pick(std::array{200, 2000})).ns};
+    // Each new controller waits 30 s again before it gives a retired node a role.
+    fleet.rest_within_ns = Duration::Seconds(120).ns;
     fleet.founds = prng_.OneIn(4);
     // Knobs cut a slot's copy into pieces so small that it would take minutes.
     fleet.link_bytes_per_second = story_.drill.knobs.empty() ? 1'000'000 : 0;
