@@ -46,7 +46,9 @@ bool RevokesLogin(const Session& session, const ClientLogin& login, const acl::U
   CHECK(session.user != nullptr);
   CHECK(login.kind != ClientLogin::Kind::kPending);
   const std::string& name = session.user->name();
-  return Admits(before, login, name) && !Admits(after, login, name);
+  // A user that has changed may have been deleted in between, which also ends logins with a former password.
+  const bool changed = acl::Find(before, name) != acl::Find(after, name);
+  return (changed || Admits(before, login, name)) && !Admits(after, login, name);
 }
 
 bool IsClientAttribute(std::string_view text) {
