@@ -33,7 +33,11 @@ absl::StatusOr<std::vector<InfoPage>> InfoOfShards(Request& request, Instant dea
   if (!map.covers_all_slots()) return absl::AbortedError("CLUSTERDOWN Some slots have no owner");
   std::vector<Call> calls;
   for (const MapNode* shard : map.shards()) {
-    calls.push_back({Target::Node(shard->id), {request.args().begin(), request.args().end()}});
+    // The keys of one shard are not counted again, so a primary that has restarted without its data must not answer.
+    const Target to = map.shards().size() == 1 ? Target::PrimaryOf(shard->slots[0].first)
+                                               : Target::Node(shard->id);
+    calls.push_back(
+        {.to = to, .args = {request.args().begin(), request.args().end()}, .repeatable = true});
   }
   request.Ask(calls, deadline);
   std::vector<InfoPage> pages;
@@ -41,7 +45,7 @@ absl::StatusOr<std::vector<InfoPage>> InfoOfShards(Request& request, Instant dea
     const std::optional<std::string_view> text = StringOfReply(call.reply);
     if (!text) {
       return absl::AbortedError(fmt::format("CLUSTERDOWN Node {} did not report its figures: {}",
-                                            call.to.node.short_name(),
+                                            call.node.short_name(),
                                             ErrorOfReply(call.reply).value_or(kUnexpectedReply)));
     }
     pages.push_back(InfoPage::Parse(*text));
@@ -126,7 +130,7 @@ absl::Status TakeTotals(Request& request, InfoPage* page) {
     std::ranges::sort(keyspace->fields, {}, [](const InfoPage::Field& field) {
       return std::pair(field.name.size(), field.name);
     });
-    return CountKeysOnce(request, deadline, keyspace);
+    if (map->shards().size() > 1) return CountKeysOnce(request, deadline, keyspace);
   }
   return absl::OkStatus();
 }
