@@ -33,7 +33,6 @@ absl::StatusOr<std::vector<InfoPage>> InfoOfShards(Request& request, Instant dea
   if (!map.covers_all_slots()) return absl::AbortedError("CLUSTERDOWN Some slots have no owner");
   std::vector<Call> calls;
   for (const MapNode* shard : map.shards()) {
-    // The keys of one shard are not counted again, so a primary that has restarted without its data must not answer.
     const Target to = map.shards().size() == 1 ? Target::PrimaryOf(shard->slots[0].first)
                                                : Target::Node(shard->id);
     calls.push_back(
@@ -113,10 +112,22 @@ absl::Status CountKeysOnce(Request& request, Instant deadline, InfoPage::Section
   return absl::OkStatus();
 }
 
+// The keys of a single shard are not counted again, and a primary that has restarted without its data answers INFO. It answers no read.
+absl::Status AwaitServingPrimary(Request& request, const MapNode& shard, Instant deadline) {
+  Call call{.to = Target::PrimaryOf(shard.slots[0].first), .args = {"DBSIZE"}, .as_node = true};
+  request.Ask({&call, 1}, deadline);
+  if (call.outcome == Call::Outcome::kAnswered) return absl::OkStatus();
+  return absl::AbortedError("CLUSTERDOWN A shard did not count its keys");
+}
+
 absl::Status TakeTotals(Request& request, InfoPage* page) {
   Hub& hub = request.hub();
   const Instant deadline = hub.state().env.clock().Now() + kInfoPatience;
   const std::shared_ptr<const ClusterMap> map = hub.shared_map();
+  if (map->shards().size() == 1 && page->Find("Keyspace") != nullptr) {
+    absl::Status serves = AwaitServingPrimary(request, *map->shards().front(), deadline);
+    if (!serves.ok()) return serves;
+  }
   absl::StatusOr<std::vector<InfoPage>> pages = InfoOfShards(request, deadline);
   if (!pages.ok()) return pages.status();
   const size_t missing = AddClientFigures(request, *page, *map, &*pages);
