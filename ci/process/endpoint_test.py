@@ -254,7 +254,7 @@ class Forwarding(EndpointCase):
         self.assertEqual(loser.run("SET", HIGH, "before the crash"), "OK")
 
         sent = count(home, "endpoint_forwarded_commands")
-        near.process.send_signal(signal.SIGSTOP)
+        near.suspend()
         getter = self.connect(home)
         wire.send(encode(("INCR", HIGH + "n")))
         getter.send(encode(("GET", HIGH + "n")))
