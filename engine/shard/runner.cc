@@ -357,11 +357,8 @@ void Runner::PassOnDeletions(uint32_t shard) {
 }
 
 std::span<const uint32_t> Runner::HeldBy(const CommandRef& command) const {
-  if (!held_.empty() || command.spec->placement == Placement::kHome) return held_;
-  // Some forms of such a command run without a token.
-  if (__builtin_expect(command.spec->place != nullptr, 0) &&
-      command.spec->PlacementOf(command.Words()) == Placement::kHome) {
-    return {};
+  if (!held_.empty() || command.spec->PlacementOf(command.Words()) == Placement::kHome) {
+    return held_;
   }
   if (__builtin_expect(TakesOwnTokens(*command.spec, state_.slot_rules), 0)) return {};
   if (__builtin_expect(command.spec->Has(kAsksCluster), 0) && state_.slot_rules) return {};
