@@ -22,7 +22,7 @@ void BeginAsDefault(Session& session, const acl::Users& users);
 // Returns the first user that a certificate names and that is on, else the first that is off, else null.
 acl::UserRef UserOfCertificate(std::span<const std::string> names, const acl::Users& users);
 
-// Tells whether the users `after` would not let the client in as the user that it is, while `before` would or had that user otherwise.
+// Tells whether the client's login is invalid with the users `after`, and either was valid with `before` or its user has changed.
 // Requires a session with a user, and a login that is not pending.
 bool RevokesLogin(const Session& session, const ClientLogin& login, const acl::Users& before,
                   const acl::Users& after);
