@@ -12,9 +12,21 @@ namespace {
 constexpr Duration kGossipTime = Duration::Millis(300);
 // A manual failover ends by then, one way or the other (cluster-manual-failover-timeout).
 constexpr Duration kManualFailoverMax = Duration::Seconds(6);
+// A primary without data waits at least this long for a silent member (recovery.md).
+constexpr Duration kSilentMemberWait = Duration::Seconds(10);
 
 std::string SourceName(NodeNumber node) {
   return node == kUnknownNode ? "an endpoint" : fmt::format("node{}", node);
+}
+
+// Tells whether the new primary has waited its full time for a member that was away.
+bool WaitedInVain(const Disruptions& disruptions, const Takeover& takeover, NodeNumber member) {
+  return std::ranges::any_of(disruptions, [&](const Disruption& away) {
+    if (away.node != member || !away.Has(cost::kAway)) return false;
+    const Instant until = std::min(away.ended, takeover.ended);
+    return until != Instant::Never() &&
+           until >= std::max(away.began, takeover.began) + kSilentMemberWait;
+  });
 }
 
 }  // namespace
@@ -322,8 +334,9 @@ std::string_view WriteChecker::WhyLacking(const Takeover& takeover, WriteId id) 
       continue;
     }
     if (disruption.Has(cost::kCopy)) {
-      // A node without data waits for the members that have some, however long they are away.
-      const auto keeps = [&](NodeNumber member) { return Keeps(member, id); };
+      const auto keeps = [&](NodeNumber member) {
+        return Keeps(member, id) && !WaitedInVain(disruptions_, takeover, member);
+      };
       if (std::ranges::none_of(takeover.members, keeps)) return "no-copy";
       continue;
     }

@@ -54,8 +54,8 @@ class OneWrite {
     checker_.NoteHeld(node, std::vector<WriteId>{1}, AtSecond(second));
     return *this;
   }
-  OneWrite& Did(size_t node, Costs costs, int64_t second = 12) {
-    disruptions_.push_back({node, costs, AtSecond(second), AtSecond(second + 1)});
+  OneWrite& Did(size_t node, Costs costs, int64_t second = 12, int64_t seconds = 1) {
+    disruptions_.push_back({node, costs, AtSecond(second), AtSecond(second + seconds)});
     return *this;
   }
   OneWrite& Replicated() {
@@ -63,10 +63,11 @@ class OneWrite {
     return *this;
   }
   // In place of node 0, or as node 0 after a restart.
-  OneWrite& Leads(NodeNumber node, std::vector<NodeNumber> candidates = {}, int64_t second = 15) {
+  OneWrite& Leads(NodeNumber node, std::vector<NodeNumber> candidates = {}, int64_t second = 15,
+                  int64_t waits_seconds = 0) {
     Takeover& takeover = checker_.Add({.node = node,
                                        .began = AtSecond(second),
-                                       .ended = AtSecond(second),
+                                       .ended = AtSecond(second + waits_seconds),
                                        .former_primaries = {0},
                                        .members = {0, 1, 2},
                                        .candidates = std::move(candidates)});
@@ -168,6 +169,17 @@ TEST(WriteChecker, ANewPrimaryKeepsWhatItHadUnlessItsFilesMayLackIt) {
 TEST(WriteChecker, AnEmptyNodeDoesNotLeadWhileAMemberHasData) {
   EXPECT_EQ(OneWrite().Did(0, kWiped).Leads(0).Verdict(), "no-copy");
   EXPECT_EQ(OneWrite().Held(1).Did(0, kWiped).Did(1, cost::kAbsence).Leads(0).Verdict(), "lost");
+}
+
+TEST(WriteChecker, AnEmptyPrimaryWaitsTenSecondsForASilentMember) {
+  const auto verdict = [](int64_t away_seconds, int64_t waits_seconds) {
+    OneWrite one;
+    one.Held(1).Did(0, kWiped).Did(1, cost::kAbsence, 12, away_seconds);
+    return one.Leads(0, {}, 15, waits_seconds).Verdict();
+  };
+  EXPECT_EQ(verdict(20, 10), "no-copy");
+  EXPECT_EQ(verdict(20, 9), "lost");
+  EXPECT_EQ(verdict(12, 10), "lost");
 }
 
 TEST(WriteChecker, APowerFailureLosesOnlyWhatTheLogHadNotSynced) {
