@@ -214,7 +214,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
      "a frame of a time series rounds the values that have more decimals than the others"},
     {"series-late", "a late sample does not change the closed bucket of a compaction rule"},
     {"series-uncaught",
-     "a compaction rule loses the buckets that close while its destination is at another node"},
+     "a compaction rule loses the buckets that close while its destination is missing"},
     {"series-policy", "a duplicate sample is propagated without the policy that resolved it"},
     {"series-revived",
      "a longer retention brings back the expired samples that a node has not freed yet"},

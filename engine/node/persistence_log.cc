@@ -170,7 +170,6 @@ void Persistence::SwitchLog(bool on) {
 }
 
 void Persistence::MarkLogEnded() {
-  if (NORN_PLANTED("ended-log-leads")) return;
   if (log_->state() != persist::AofLog::State::kOn) {
     const absl::StatusOr<bool> exists =
         persist::FileExists(env().disk(), log_->names().ManifestPath());

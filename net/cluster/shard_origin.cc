@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "engine/fiber/spawn.h"
@@ -58,6 +59,7 @@ absl::Status ShardOrigin::Load() {
 
 std::optional<uint64_t> ShardOrigin::TermOfLog(const std::optional<cluster::NodesFile>& file) {
   NodeReplication& host = node_.replication_host();
+  if (host.found_ended_log() && NORN_PLANTED("ended-log-leads")) return std::nullopt;
   if (host.found_ended_log()) return 0;  // it is a snapshot of unknown age
   const std::optional<persist::AofEnd>& end = host.log().loaded_end();
   if (!end || !file) return std::nullopt;

@@ -96,6 +96,7 @@ class SeriesClusterDrill {
     site_.Judge(CheckId::kRepliesTrue, answered_ > 0 ? "" : "no query was answered");
     Links links = cluster_.NewLinks();
     for (size_t tag = 0; tag < kSeriesTags; ++tag) CompareWithModel(links, tag);
+    AppendWithoutDestination(links, 0);
     CompareCopies(links);
     for (size_t tag = 0; tag < kSeriesTags; ++tag) CompareRemoteSamples(tag);
   }
@@ -196,6 +197,16 @@ class SeriesClusterDrill {
     }
     Expect(links, tag, Args("TS.RANGE {} - +", KeyOf(tag, "raw")), TextOfSamples(model.raw));
     Expect(links, tag, Args("TS.RANGE {} - +", KeyOf(tag, "kept")), TextOfSamples(model.kept));
+  }
+
+  // A rule waits while its destination is missing, and catches up when that is restored.
+  void AppendWithoutDestination(Links& links, size_t tag) {
+    const std::string destination = KeyOf(tag, "max");
+    const Reply payload = cluster_.Call(links, tag, {"DUMP", destination});
+    Expect(links, tag, {"DEL", destination}, "1 ");
+    AppendBatch(links, tag, 3 * kSeriesBucketMs);
+    Expect(links, tag, {"RESTORE", destination, "0", payload.text}, "OK ");
+    CompareWithModel(links, tag);
   }
 
   void WriteAsPrometheus() {
