@@ -63,8 +63,10 @@ void NodeReplication::StartLogPositions() {
   if (!stream_->active()) stream_->StartAt(at.offset);
 }
 
-void NodeReplication::SetDataOrigin(std::function<DataOrigin()> origin) {
+void NodeReplication::SetDataOrigin(std::function<DataOrigin()> origin,
+                                    std::function<void()> on_copy) {
   data_origin_ = std::move(origin);
+  on_copy_ = std::move(on_copy);
   // Until the position changes, the log keeps the one that it was loaded with, or stays without one. A link may have moved it already.
   if (stream_ != nullptr && !gates_.link_up) noted_position_ = StreamPosition();
 }

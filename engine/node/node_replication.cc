@@ -373,6 +373,7 @@ absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
     if (stream_ != nullptr) marks_.push_back({persistence_.log().appended(), stream_->offset()});
     persistence_.AtSwap();
   });
+  if (on_copy_) on_copy_();
   persistence_.AfterSwap();
   if (was_dropped) hooks_.publish_condition(false);
   return loaded;

@@ -55,8 +55,9 @@ class NodeReplication : public ReplicationHost,
   SnapshotFields HistoryFields() const;
   // The node will follow somebody from the start, though `replicaof` does not say so. Before the data is read.
   void SetStartsAsReplica() { starts_as_replica_ = true; }
-  // Asked for each snapshot: (RdbInfo::cluster_shard, cluster_reign).
-  void SetDataOrigin(std::function<DataOrigin()> origin);
+  // `origin` is asked for each snapshot: (RdbInfo::cluster_shard, cluster_reign). `on_copy` is called when a full sync has replaced the
+  // data, before a snapshot of it can begin.
+  void SetDataOrigin(std::function<DataOrigin()> origin, std::function<void()> on_copy);
   // What the file that was loaded at the start said there.
   const std::optional<DataOrigin>& loaded_origin() const { return loaded_origin_; }
   struct CopyHooks {
@@ -176,6 +177,7 @@ class NodeReplication : public ReplicationHost,
   ReplicationGates gates_;
   bool starts_as_replica_ = false;
   std::function<DataOrigin()> data_origin_;  // null: no cluster
+  std::function<void()> on_copy_;            // likewise
   std::optional<DataOrigin> loaded_origin_;
   std::optional<persist::RdbInfo> loaded_snapshot_;
   CopyHooks copy_hooks_;  // null: no cluster

@@ -158,9 +158,11 @@ absl::Status Cluster::Start() {
   if (loaded) {
     member_.Do(input::DataLoaded{.shard = loaded->shard, .reign = loaded->reign, .now = Now()});
   }
-  node_.replication_host().SetDataOrigin([this] {
-    return DataOrigin{.shard = member_->DataShard().str(), .reign = member_->DataReign()};
-  });
+  node_.replication_host().SetDataOrigin(
+      [this] {
+        return DataOrigin{.shard = member_->DataShard().str(), .reign = member_->DataReign()};
+      },
+      [this] { OnFullSyncLoaded(); });
   JoinSync();
   env::Executor& executor = node_.env().executor();
   saver_.Start();
@@ -236,6 +238,15 @@ cluster::DataFacts Cluster::Data() {
           .sync = sync_.Facts(),
           .may_join_set = MayJoinSyncSet(),
           .rebuilds_indexes = rebuilds};
+}
+
+// The snapshot after a full sync begins before the next tick, and must name the shard and the term of the new data.
+void Cluster::OnFullSyncLoaded() {
+  if (ended_ || actions_.ChangesPrimary()) return;
+  cluster::DataFacts data = Data();
+  data.synced_since = data.link_up = true;
+  member_.Do(input::Step{.data = data, .now = Now(), .wall = Wall()});
+  Pump();
 }
 
 void Cluster::RunClock() {

@@ -121,6 +121,7 @@ class Cluster : public ClusterView,
   absl::Status Listen();
   cluster::MemberOptions OptionsFrom(const config::Options& options);
   cluster::DataFacts Data();
+  void OnFullSyncLoaded();
   void RunClock();
   void JoinSync();
   std::string EndpointOnlyInfo();
