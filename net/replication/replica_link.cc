@@ -219,7 +219,7 @@ HandshakeFacts ReplicaLink::Facts() {
 Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
   Handshake::Action action = handshake.Begin();
   bool answered = false;
-  // A primary that is starting may not answer yet. If its host fails meanwhile, nothing is sent that would reveal the broken connection.
+  // A primary that is starting may not answer yet, and its host may fail meanwhile.
   constexpr Duration kFirstReplyMax = Duration::Seconds(10);
   const Duration silence_max = Duration::Seconds(options().repl_timeout);
   link.reader.SetSilenceMax(std::min(silence_max, kFirstReplyMax));
@@ -236,7 +236,9 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
     if (action.verdict == Handshake::Verdict::kSend && !Send(link, action.text)) {
       return {Handshake::Verdict::kFailed, "the connection was lost", -1};
     }
+    link.awaits_reply_since = Now();
     const std::optional<std::string> line = link.reader.ReadLine();
+    link.awaits_reply_since = Instant::Never();
     if (!line) return {Handshake::Verdict::kFailed, link.reader.error(), -1};
     link.reader.SetSilenceMax(silence_max);
     status_.last_io = Now();
@@ -495,6 +497,9 @@ void ReplicaLink::Tick() {
   }
   // So that a primary does not take a replica that loads for a dead one.
   if (status_.state == LinkState::kTransfer && copy_link_ == nullptr) Send(*link_, "\n");
+  // A host that has restarted resets the connection only when it receives something.
+  const bool waits = link_ != nullptr && link_->awaits_reply_since <= Now() - Duration::Seconds(1);
+  if (waits) Send(*link_, "\n");
 }
 
 void ReplicaLink::ReportRebuilt() {

@@ -101,6 +101,7 @@ class ReplicaLink {
     std::unique_ptr<env::Stream> stream;
     LinkReader reader;
     Output output;
+    Instant awaits_reply_since = Instant::Never();  // in the handshake
   };
   // What a link went through, for the reconnect policy.
   struct Course {
