@@ -468,12 +468,23 @@ void Roles::Rehouse(const Shard& shard) {
   if (!CanReach(round_, staying, pool_, SpreadOf(round_, shard.members()) + !releases)) {  // R2
     const NodeFacts* const witness = releases ? nullptr : WitnessOnOtherHost(round_, shard);
     if (witness != nullptr) return Follow(*witness, *shard.primary, State::kBalancing, lack);
-    if (staying.size() + 1 >= round_.shard_size()) TradeDomains(taken);
-    return;
+    if (staying.size() + 1 >= round_.shard_size()) return TradeDomains(taken);
+    return ReplaceOneReplica(shard, staying);
   }
   if (pool_.empty()) return;
   Follow(*TakeSpare(taken), *shard.primary, releases ? State::kShrinking : State::kBalancing,
          releases ? "a node of the shard is to be released" : lack);
+}
+
+// The shard needs several nodes, and the spare ones share a domain. It takes one of them, and can then trade for the last.
+void Roles::ReplaceOneReplica(const Shard& shard, Nodes staying) {
+  const size_t size = round_.shard_size();
+  if (shard.members().size() > size || staying.size() + pool_.size() < size) return;
+  staying.push_back(shard.primary);  // it leaves last
+  const Domains taken(round_, staying);
+  if (!HasSpareOutside(taken)) return;
+  Follow(*TakeSpare(taken), *shard.primary, State::kShrinking,
+         "a node of the shard is to be released");
 }
 
 // All spare nodes are in `unwanted` domains. One of them joins a shard that then has a replica of another domain to spare.

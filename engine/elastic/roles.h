@@ -60,6 +60,7 @@ class Roles {
   bool HandOver(const Shard& shard);
   void RemoveSurplus(const Shard& shard);
   void Rehouse(const Shard& shard);
+  void ReplaceOneReplica(const Shard& shard, Nodes staying);
   void TradeDomains(const Domains& unwanted);
   void Promote(const NodeFacts& node, const Shard& shard, State state, const std::string& why);
 
