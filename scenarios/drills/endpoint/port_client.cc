@@ -50,10 +50,14 @@ PortClient::PortClient(Site& site, Door door, Duration timeout)
 }
 
 bool PortClient::Connect() {
-  node_ = door_.nodes[site_.prng().Below(door_.nodes.size())];
+  size_t drawn = site_.prng().Below(door_.nodes.size());
+  // A client does not wait for the same silent machine twice in a row.
+  if (door_.nodes[drawn] == silent_node_) drawn = (drawn + 1) % door_.nodes.size();
+  node_ = door_.nodes[drawn];
   pushes_.clear();
   auto stream = site_.env().network().Connect(
       fmt::format("{}:{}", site_.host(node_).node()->ip(), door_.port), site_.Now() + timeout_);
+  silent_node_ = absl::IsDeadlineExceeded(stream.status()) ? std::optional(node_) : std::nullopt;
   if (!stream.ok()) return false;
   client_ = net::RespClient(*std::move(stream));
   if (door_.greeting.empty()) return true;

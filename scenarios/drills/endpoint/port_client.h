@@ -65,6 +65,7 @@ class PortClient {
   const Door door_;
   const Duration timeout_;
   size_t node_ = 0;
+  std::optional<size_t> silent_node_;  // the last attempt to connect to it timed out
   net::RespClient client_;
   std::vector<Reply> pushes_;
   std::function<bool()> waits_;  // during AskWhile
