@@ -49,6 +49,17 @@ class NewShard(EndpointCase):
         for server in (target, replica):
             self.assertEqual(libraries_of(server), {**wanted, "own": own})
 
+    def test_a_shared_library_wins_over_an_older_one_of_its_source(self):
+        source, target = self.members(2)
+        self.form([source], [], [target])
+        shared = {"lib": library("lib", "f", "new")}
+        self.assertEqual(pipeline(self.connect(source), ("FUNCTION", "LOAD", shared["lib"])), [b"lib"])
+        self.load(source, library("lib", "f", "old"))  # as if it had yet to apply the change
+        self.begin_move(source, target, LOW)
+        self.await_move(source)
+        self.assertIn("sent the function libraries lib", source.log())
+        wait_for(lambda: libraries_of(target) == shared, "the target has the shared library again")
+
     def test_it_gets_the_functions_that_change_during_the_move(self):
         source, target, replica = self.members(3)
         self.form([source], [(replica, target)], [target])

@@ -298,12 +298,23 @@ void ConfigApplier::DropSharedUsers() {
 // ---- libraries ----
 
 void ConfigApplier::NoteRole() {
-  if (!here().condition.replica) return;
+  if (!HasGainedSlots() && !here().condition.replica) return;
   // If a record is removed meanwhile, its library must still be deleted.
   for (auto& [name, stamp] : applied_.at(static_cast<size_t>(shared_config::Kind::kLibrary)))
     stamp = {};
   std::erase_if(problems_,
                 [](const auto& one) { return one.first.first == shared_config::Kind::kLibrary; });
+}
+
+bool ConfigApplier::HasGainedSlots() {
+  if (state_.table(shared_config::Kind::kLibrary).records.empty()) return false;
+  // OfOwnShard visits every slot.
+  if (slots_ && stable_slots_ == here().stable_slots) return false;
+  stable_slots_ = here().stable_slots;
+  const SlotSet slots = links_.OfOwnShard();
+  SlotSet gained = slots;
+  gained -= std::exchange(slots_, slots).value_or(slots);
+  return !gained.empty();
 }
 
 bool ConfigApplier::OwesLibraries() const {

@@ -4,7 +4,7 @@
 //   F1  A record is applied once per process. So a later command on the normal port stays in effect there, until the record changes or
 //       the node restarts.
 //   F2  Libraries are data. A primary loads them as a client would, so they reach its log and its replicas. A replica loads none, and
-//       applies all records when it is promoted.
+//       applies all records when it is promoted. So does a primary that has gained slots: their source's libraries came with them.
 //   F3  A user whose rules this node cannot parse is disabled, and such a role grants nothing.
 //   F4  A change of a user that this node has missed may be older than its clients' logins, so those are checked again. After a change
 //       that it took part in, clients stay logged in, as on one server.
@@ -48,7 +48,7 @@ class ConfigApplier {
   // Call when the state was emptied. Settings that were already applied stay in effect. Never parks.
   void Forget();
 
-  // Call it often: a replica takes other libraries from its primary (F2).
+  // Call it often: other libraries come from a replica's primary, and with slots (F2).
   void NoteRole();
   // Tells whether ApplyLibraries has work.
   bool OwesLibraries() const;
@@ -78,6 +78,7 @@ class ConfigApplier {
   void ApplyOptions(const Due& due);
   void ApplyScripts();
   bool HasLibrary(const std::string& name, const shared_config::Record& record) const;
+  bool HasGainedSlots();
   void PublishLibraries(const Due& due);
   void RestoreLibraries(const Due& due);
   absl::Status RunHere(std::vector<std::string> args);
@@ -88,6 +89,8 @@ class ConfigApplier {
   const shared_config::State& state_;
   std::array<std::map<std::string, Stamp>, shared_config::kKinds.size()> applied_;
   uint64_t scripts_floor_ = 0;
+  std::optional<SlotSet> slots_;  // of this node's shard, at the last HasGainedSlots
+  SlotSet stable_slots_;          // of the executor, at that time
   bool missed_user_ = false;
   std::map<std::pair<shared_config::Kind, std::string>, std::string> problems_;
 };
