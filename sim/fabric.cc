@@ -367,7 +367,10 @@ void Fabric::CloseListener(ListenQueue& queue) {
 void Fabric::SynArrived(Connection& connection) {
   const Connection::Party& server = connection.party(End::kServer);
   Host& host = hosts_[server.host.value];
-  if (host.state == HostState::kDead) return connection.RetrySyn();
+  const Address& to = server.address;
+  const bool moved =
+      !to.is_unix && !to.IsLoopback() && to.ip != Address::kWildcard && to.ip != host.ip;
+  if (host.state == HostState::kDead || moved) return connection.RetrySyn();
   ListenGroup* group = nullptr;
   if (host.state == HostState::kUp && !host.refuse) group = FindGroup(server.host, server.address);
   if (group == nullptr) {

@@ -297,5 +297,24 @@ TEST(World, MachinesChangeAndExchangeTheirAddresses) {
   EXPECT_EQ(reached, (std::vector<bool>{false, true, false}));
 }
 
+TEST(World, AConnectionOnItsWayDoesNotFollowANodeToItsNewAddress) {
+  World world({.seed = 1});
+  Node* const server = world.AddNode({.ip = "10.0.0.1"});
+  Node* const client = world.AddNode({.ip = "10.0.0.2"});
+  absl::Status connected;
+  world.Start(client, [&](env::Env& env) {
+    const Instant deadline = env.clock().Now() + Duration::Seconds(5);
+    connected = env.network().Connect("10.0.0.1:80", deadline).status();
+  });
+  world.RunFor(Duration::Nanos(1));
+  world.Readdress(server, "10.0.0.9");
+  world.Start(server, [](env::Env& env) {
+    const auto listener = env.network().Listen("0.0.0.0:80", {});
+    env.executor().Park(env.clock().Now() + Duration::Seconds(10));
+  });
+  world.RunFor(Duration::Seconds(11));
+  EXPECT_TRUE(absl::IsDeadlineExceeded(connected)) << connected;
+}
+
 }  // namespace
 }  // namespace norn::sim
