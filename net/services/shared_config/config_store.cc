@@ -13,6 +13,8 @@ namespace norn::net {
 namespace {
 
 constexpr Duration kConfigStoreRetry = Duration::Seconds(1);
+// A new primary refuses writes until it has its lease, and its clients' routes say so.
+constexpr Duration kPromotionSettles = Duration::Millis(500);
 constexpr Duration kReplicatedLibraryPoll = Duration::Millis(2);
 // CLUSTER RESET waits this long for a script or for the disk.
 constexpr Duration kForgetPatience = Duration::Seconds(5);
@@ -117,8 +119,9 @@ bool ConfigStore::Promise(std::string_view node, uint64_t version, Duration leas
 void ConfigStore::Tick() {
   const bool is_replica = node_.state(0).condition.replica;
   const bool promoted = std::exchange(was_replica_, is_replica) && !is_replica;
+  if (promoted) settled_at_ = Now() + kPromotionSettles;
   applier_.NoteRole();
-  if (!promoted && Now() < retry_at_) return;
+  if (Now() >= settled_at_ && Now() < retry_at_) return;
   retry_at_ = Now() + kConfigStoreRetry;
   if (libraries_.idle() && applier_.OwesLibraries()) libraries_.Order();
   if (file_.idle() && save_failed_) file_.Order();
@@ -129,11 +132,11 @@ bool ConfigStore::AwaitLibraries(uint64_t version, Instant deadline) {
   const auto is_primary = [this] { return !node_.state(0).condition.replica; };
   for (;;) {
     const bool applies = is_primary();
-    if (applies && was_replica_) Tick();
+    if (applies && (was_replica_ || Now() < settled_at_)) Tick();
     if (applies) libraries_.Await(deadline);
     if (!is_primary()) Tick();
     if (applier_.HasLibraries(version)) return true;
-    if ((applies && is_primary()) || Now() >= deadline) return false;
+    if ((applies && is_primary() && Now() >= settled_at_) || Now() >= deadline) return false;
     node_.env().executor().Park(std::min(deadline, Now() + kReplicatedLibraryPoll));
   }
 }
