@@ -355,15 +355,19 @@ class SimulatedFleet final : public Fleet {
     std::erase_if(present, [this](size_t other) { return site_.is_proxy(other); });
     if (ConnectedNodes(site_) != present || std::ranges::count(present, node) == 0) return false;
     const NodeView* const view = site_.host(node).view();
+    // A node that was lost before may still have its vote, although it is forgotten.
+    std::set<cluster::NodeId> left;
+    for (const size_t other : present) {
+      if (other != node) left.insert(site_.host(other).view()->self().id);
+    }
     for (const size_t other : present) {
       const NodeView& seen = *site_.host(other).view();
       const bool all_up = std::ranges::all_of(seen.nodes(), [](const auto& known) {
         return known.second.health == cluster::Health::kUp;
       });
       if (!all_up || seen.nodes().size() > site_.PresentNodes().size()) return false;
-      const cluster::Electorate& voters = seen.electorate();
-      const uint32_t votes = seen.VotesOf(std::set{view->self().id});
-      if (votes > 0 && votes + voters.quorum() > voters.size) return false;
+      const bool votes = seen.VotesOf(std::set{view->self().id}) > 0;
+      if (votes && seen.VotesOf(left) < seen.electorate().quorum()) return false;
     }
     if (!view->self().owns_slots()) return true;
     return Caller(site_, kFleetStatusTimeout)
