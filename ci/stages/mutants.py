@@ -157,8 +157,9 @@ def build(folder: Path, copy: Path, files: set[str], simulator: Path) -> None:
     link = dict(line.strip().split(" = ", 1) for line in rule[2].splitlines())
     def arguments(text: str) -> list[str]:
         return [word if word[0] in "-/" else str(folder / word) for word in text.split()]
-    subprocess.run([compiler, "-Wl,-S", "-o", str(simulator), *arguments(link["LINK_FLAGS"]), *arguments(rule[1]), *objects,
-                    *arguments(link["LINK_LIBRARIES"])], cwd=copy, check=True)
+    # The linker may still take a unit's original from its library, for an inline function. The first definition wins.
+    subprocess.run([compiler, "-Wl,-S", "-Wl,--allow-multiple-definition", "-o", str(simulator), *arguments(link["LINK_FLAGS"]),
+                    *arguments(rule[1]), *objects, *arguments(link["LINK_LIBRARIES"])], cwd=copy, check=True)
 
 
 # ---- runs ----
