@@ -27,8 +27,12 @@ void OfferJob(Stage& stage, Seeker& seeker, const std::string& key) {
   const Commands wait = DrawWaitForJob(site, key);
   Caller(site, Duration::Millis(site.prng().Between(1, 30))).Ask(found.node, wait);
   site.Sleep(kLeftSince);
+  const bool migrates = !stage.open_moves.empty();
+  const Instant push_sent = site.Now();
   const Answer pushed = seeker.Try(kWatchedTag, {{"RPUSH", key, "job"}});
   if (!pushed.ok() || pushed.node != found.node) return;
+  // MIGRATE holds its partition until the target answers, so the worker's command may run only after the push.
+  if (migrates && site.Now() - push_sent > kLeftSince) return;
   const Answer left = seeker.Try(kWatchedTag, {{"LPOP", key}});
   if (!left.ok() || left.node != found.node || stage.Happened(cost::kRuin)) return;
   // A node that stood still learns of the end and of the job at once.
