@@ -209,7 +209,9 @@ void KeepWaitingForJobs(Stage& stage, const Door& door, size_t tag, bool until_h
   const std::vector<size_t> stopping = EndpointsThatStop(site, door);
   const auto round = [&] {
     const bool aims = !stopping.empty() && !stage.calm && !site.prng().OneIn(4);
-    const std::vector<size_t>& nodes = aims ? stopping : door.nodes;
+    std::vector<size_t> nodes = aims ? stopping : door.nodes;
+    const auto is_absent = [&](size_t node) { return !site.is_present(node); };
+    if (stage.calm && !std::ranges::all_of(nodes, is_absent)) std::erase_if(nodes, is_absent);
     const size_t node = nodes[site.prng().Below(nodes.size())];
     const std::string name = fmt::format("queue{}:{}", until_healed ? "-long" : "", rounds++);
     return QueueRound(stage, door, node, tag, name).Run(until_healed);
