@@ -456,7 +456,7 @@ void Dispatcher::NoteSingle(const Prepared& prepared, const Session& session, Re
 }
 
 std::string Dispatcher::EarlyFenceText(const CommandRef& command, const Session& session) const {
-  if (session.from_primary || !NeedsLease(command)) return {};
+  if (session.from_primary || !NeedsLease(command, session)) return {};
   if (FailsOver(state_) || IsHeld(command, session)) return {};  // it waits, and is asked again
   // A transaction is refused whole, so its scripts cannot run until they write.
   const bool write = (FlagsWithQueue(*command.spec, session) & kWrite) != 0 ||

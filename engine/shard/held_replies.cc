@@ -21,6 +21,14 @@ bool NeedsLease(const CommandRef& command) {
   return command.has_slot() || (spec.Has(kReadonly) && spec.placement != Placement::kHome);
 }
 
+bool NeedsLease(const CommandRef& command, const Session& session) {
+  if (!command.spec->Has(kRunsMulti)) return NeedsLease(command);
+  if (command.word_count > 1 || !session.watched.empty()) return true;
+  return std::ranges::any_of(session.transaction.queue, [](const QueuedCommand& queued) {
+    return queued.spec->key_spec_count > 0 || NeedsLease(CommandRef{.spec = queued.spec});
+  });
+}
+
 bool TouchesData(const CommandRef& command) {
   const CommandSpec& spec = *command.spec;
   return NeedsLease(command) || spec.Has(kShowsData) ||

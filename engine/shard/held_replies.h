@@ -5,6 +5,7 @@
 // Belongs to the connection's executor. Never parks.
 
 #include "engine/base/byte_buffer.h"
+#include "engine/session/session.h"
 #include "engine/shard/command_ref.h"
 
 #include <cstdint>
@@ -21,6 +22,8 @@ inline constexpr std::string_view kUncommitted =
 
 // Tells whether the command reads or writes keys for a client, and so needs the lease.
 bool NeedsLease(const CommandRef& command);
+// The same, but EXEC needs it only for its conditions, the watched keys and the queue.
+bool NeedsLease(const CommandRef& command, const Session& session);
 // Tells whether the command's reply may show or confirm a state of the data. That includes commands for operators, which need no
 // lease: a connection that does not wait for commits can inspect a primary that serves nothing.
 bool TouchesData(const CommandRef& command);
