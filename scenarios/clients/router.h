@@ -68,6 +68,8 @@ class Router {
   // One attempt without a pause, for a client that learns from redirects alone. The next attempt for that slot goes where this one was
   // sent on to, or to any node if it was refused or not answered. Parks.
   RouterAttempt Try(env::Env& env, SlotId slot, const std::vector<Words>& commands);
+  // The next Try does not follow the last ASK.
+  void ForgetAsk(SlotId slot) { asked_.erase(slot); }
   // Tells it where to begin.
   void Prefer(SlotId slot, const std::string& address) { map_.Moved(slot, address); }
   // A command on the very connection on which that node was asked last; kUnknown: it is gone. Parks.

@@ -83,6 +83,8 @@ class Site {
   std::vector<size_t> PresentNodes() const;
   // Returns one of those.
   size_t DrawNode();
+  // How many key-by-key moves of that hash tag's slot have begun.
+  uint64_t& moves_of(size_t tag) { return moves_[tag]; }
   // The cluster-founders of a fleet.
   size_t founders() const { return std::min<size_t>(settings_.layout.nodes(), 3); }
   // No controller releases it.
@@ -190,6 +192,7 @@ class Site {
   ErrorJudge errors_;
   Prng prng_;
   std::vector<bool> present_;
+  std::map<size_t, uint64_t> moves_;
   std::set<size_t> may_fail_;
   uint64_t commands_ = 0;  // answered
   ScriptCounts script_counts_;

@@ -66,6 +66,9 @@ Answer Seeker::Try(size_t tag, Commands commands) {
   // Try never reads the nodes' slot map, so any number can name a route.
   const SlotId route{static_cast<uint16_t>(tag)};
   if (router_.map().Find(route) == nullptr) router_.Prefer(route, site_.AddressOf(0));
+  // The next attempt may come much later, and an ASK is valid only during its move.
+  const uint64_t moves = site_.moves_of(tag);
+  if (std::exchange(moves_seen_[tag], moves) != moves) router_.ForgetAsk(route);
   RouterAttempt attempt = router_.Try(site_.env(), route, commands);
   // An address changes only while its node is down, so a node that has answered still has it.
   Answer answer{.node = NodeAtAddress(site_, attempt.node).value_or(0),

@@ -52,6 +52,7 @@ class Seeker {
  private:
   Site& site_;
   Router router_;
+  std::map<size_t, uint64_t> moves_seen_;  // by tag: Site::moves_of at the last attempt
 };
 
 // Takes "ip" or "ip:port".

@@ -136,6 +136,7 @@ bool BeginMove(Stage& stage, size_t tag, size_t to, Duration pause) {
     return stage.Idle("no slot moves: that takes one owner, and the primary of another shard");
   }
   if (!stage.open_moves.try_emplace(tag, *target).second) return stage.Idle("it moves already");
+  ++stage.site.moves_of(tag);
   ContinueMove(stage, tag, pause);
   return true;
 }
