@@ -77,7 +77,7 @@ void ShardOrigin::Tick() {
   }
   const uint64_t passed_over = member_->empty_start().passed_over();
   if (std::exchange(passed_over_, passed_over) == passed_over) return;
-  const std::optional<cluster::History>& files = member_->empty_start().passed_over_with();
+  const std::optional<cluster::History>& files = member_->empty_start().files();
   start_ = files ? fmt::format("{} {} {}", mark_, files->reign, files->offset) : "";
   Set(node_.env().entropy().Next() | 1);
 }

@@ -281,8 +281,8 @@ struct StateFields {
   }
   template <typename Codec>
   static void Of(Codec& codec, EmptyStart& start) {
-    auto& [context, listens_since, told_at, passed_over, has_snapshot, passed_over_with] = start;
-    codec(listens_since, told_at, passed_over, has_snapshot, passed_over_with);
+    auto& [context, listens_since, told_at, passed_over, has_snapshot, files] = start;
+    codec(listens_since, told_at, passed_over, has_snapshot, files);
   }
   template <typename Codec>
   static void Of(Codec& codec, Member& member) {

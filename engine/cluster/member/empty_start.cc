@@ -106,8 +106,12 @@ HoldBack EmptyStart::StepEmpty(Instant now) {
 }
 
 HoldBack EmptyStart::StepFromSnapshot(Instant now) {
-  const History own{
-      .has_data = true, .reign = context_.lineage.now().reign, .offset = context_.data.offset};
+  // The offset grows meanwhile, since CLUSTER SETSLOT goes to the replication stream.
+  if (!files_) {
+    files_ = {
+        .has_data = true, .reign = context_.lineage.now().reign, .offset = context_.data.offset};
+  }
+  const History own = *files_;
   const bool could_lead = context_.self().hears_quorum || context_.view->voters().IsDecisive();
   if (!listens_since_ || !could_lead) listens_since_ = now;
   const Duration waited = now - *listens_since_;
@@ -136,7 +140,6 @@ HoldBack EmptyStart::StepFromSnapshot(Instant now) {
   } else {
     PassOver(*silent, "is silent, and may have later writes than the snapshot or log");
   }
-  passed_over_with_ = own;
   return HoldBack::kNo;
 }
 
@@ -147,8 +150,8 @@ void EmptyStart::TellGiveWay(const ClusterNode& member, Instant now) {
       fmt::format("Node {} is further along (term {}, offset {}) than this primary's files (term "
                   "{}, offset {}): waiting for a replica to take over. CLUSTER FAILOVER FORCE here "
                   "keeps the older data.",
-                  member.id.view(), member.history.reign, member.history.offset,
-                  context_.lineage.now().reign, context_.data.offset));
+                  member.id.view(), member.history.reign, member.history.offset, files_->reign,
+                  files_->offset));
 }
 
 void EmptyStart::PassOver(const ClusterNode& member, std::string_view why) {
@@ -172,7 +175,7 @@ void EmptyStart::TellWait(const ClusterNode& awaited, Instant now) {
 
 void EmptyStart::OnForced() {
   ++passed_over_;
-  passed_over_with_.reset();
+  files_.reset();
   context_.election->SetHoldBack(HoldBack::kNo);
 }
 

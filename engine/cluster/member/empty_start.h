@@ -42,8 +42,8 @@ class EmptyStart {
 
   // How often, in this life, this node began to lead without data that another member may have.
   uint64_t passed_over() const { return passed_over_; }
-  // The term and offset of its files, if it led with them when it last did so.
-  const std::optional<History>& passed_over_with() const { return passed_over_with_; }
+  // The term and offset of the files that it started from; nullopt if it started empty, or was forced to lead.
+  const std::optional<History>& files() const { return files_; }
 
  private:
   friend struct StateFields;
@@ -66,7 +66,7 @@ class EmptyStart {
   std::optional<Instant> told_at_;
   uint64_t passed_over_ = 0;
   bool has_snapshot_ = false;
-  std::optional<History> passed_over_with_;
+  std::optional<History> files_;
 };
 
 }  // namespace norn::cluster
