@@ -280,8 +280,13 @@ std::string_view WriteChecker::WhyLostAt(const Takeover& takeover, WriteId id) c
   const bool forced = ordered(cost::kNoWait);
   if (!PrimaryFailed(takeover, id, forced)) return "";
   if (takeover.is_restart() && settings_.restarts_keep) return "";
-  // The source of an open slot never had what the target acknowledged.
-  if (write.imported && write.node != takeover.node &&
+  // The source of an open slot never had what the target acknowledged. But its own copy counts once the target has restarted or failed
+  // over (cluster.md).
+  const bool target_changed = std::ranges::any_of(takeovers_, [&](const Takeover& other) {
+    return other.ended >= SentAt(id) && other.began <= takeover.ended &&
+           std::ranges::count(other.former_primaries, write.node) > 0;
+  });
+  if (write.imported && !target_changed && write.node != takeover.node &&
       std::ranges::count(takeover.members, write.node) == 0 &&
       !members_.WasNot(write.node, SlotOf(id), SentAt(id)) &&
       !members_.WasNotBetween(takeover.node, SlotOf(id), SentAt(id), takeover.ended)) {

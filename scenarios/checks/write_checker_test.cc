@@ -214,6 +214,19 @@ TEST(WriteChecker, OnlyTheTargetsOwnWritesSurviveASourceThatGoesBack) {
   EXPECT_EQ(verdict(0, 11), "lost");
 }
 
+TEST(WriteChecker, TheSourcesOlderCopyCountsAfterARestartOfTheTarget) {
+  const auto verdict = [](int64_t restarted_in) {
+    OneWrite one;
+    one.HasSlot(3, true, 9).AcknowledgedBy(3, /*imported=*/true).Held(3, 20);
+    const Instant at = AtSecond(restarted_in);
+    one.checker().Add({.node = 3, .began = at, .ended = at, .former_primaries = {3}});
+    return one.Did(0, kKilledWithoutLog).Leads(0).Verdict();
+  };
+  EXPECT_EQ(verdict(13), "unreplicated");
+  EXPECT_EQ(verdict(5), "lost");
+  EXPECT_EQ(verdict(18), "lost");
+}
+
 TEST(WriteChecker, WhatAPrimaryHasShownStaysUnlessItWasNotLogged) {
   for (const bool synchronous : {false, true}) {
     OneWrite one(synchronous);
