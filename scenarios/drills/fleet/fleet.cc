@@ -155,7 +155,11 @@ class SimulatedFleet final : public Fleet {
   }
 
   bool IsTroubled() const {
-    return !stage_.steps_begun ||
+    // A node that stops hands over to another, unless that one stops too.
+    const auto stops = std::ranges::count_if(stage_.disruptions, [this](const Disruption& one) {
+      return one.Overlaps(cost::kStop, site_.Now() - stage_.recovery);
+    });
+    return !stage_.steps_begun || stops > 1 ||
            std::ranges::any_of(stage_.disruptions, [this](const Disruption& disruption) {
              if ((disruption.costs & (cost::kRuin | cost::kMending)) != 0) return true;
              return (disruption.costs & cost::kAway) != 0 &&
