@@ -132,8 +132,19 @@ class SimulatedFleet final : public Fleet {
     if (const auto* const leader = self.is_primary() ? &self : view->Find(self.primary)) {
       for (const SlotRange& range : leader->slots) holding.slots.SetRange(range);
     }
+    if (holding.primary && !book_.holding(node).primary) NoteTakeover(node, holding);
     book_.See(node, holding, site_.Now());
     stage_.ids[node] = self.id.str();
+  }
+
+  // The same load is a larger share of fewer threads, so the cluster may have to grow again.
+  void NoteTakeover(size_t node, const Holding& holding) {
+    const auto threads = [this](size_t of) { return site_.host(of).node()->executor().Count(); };
+    for (size_t other = 0; other < machines_.count() && !holding.slots.empty(); ++other) {
+      if (book_.holding(other).shard != holding.shard || threads(other) <= threads(node)) continue;
+      stirs_.push_back({.began = site_.Now(), .ended = site_.Now()});
+      return;
+    }
   }
 
   void LookAtAll() {
