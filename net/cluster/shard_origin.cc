@@ -59,8 +59,10 @@ absl::Status ShardOrigin::Load() {
 
 std::optional<uint64_t> ShardOrigin::TermOfLog(const std::optional<cluster::NodesFile>& file) {
   NodeReplication& host = node_.replication_host();
-  if (host.found_ended_log() && NORN_PLANTED("ended-log-leads")) return std::nullopt;
-  if (host.found_ended_log()) return 0;  // it is a snapshot of unknown age
+  if (host.found_ended_log()) {
+    if (NORN_PLANTED("ended-log-leads")) return std::nullopt;
+    return 0;  // it is a snapshot of unknown age
+  }
   const std::optional<persist::AofEnd>& end = host.log().loaded_end();
   if (!end || !file) return std::nullopt;
   if (end->position && end->position->term) return end->position->term;
