@@ -151,8 +151,14 @@ void SyncKeeper::Watch(const Inputs& in, Instant now) {
     progress.blocks = stalled && now - progress.stalled_since >= kRemovalPatience;
   }
   const auto answers = [&](const SyncMember& member) { return Answers(member, in.patience, now); };
-  // Replicas that are connected when a term begins are about to join: writes wait for them.
-  const bool expected = now - began_at_ <= kStall && std::ssize(in.facts.acks) >= minimum_;
+  // Replicas that are connected when a term begins, or when a member leaves, are about to join: writes wait for them.
+  const auto answered_lately = [&](const SyncMember& member) {
+    const auto found = progress_.find(member);
+    return found == progress_.end() || now - found->second.at <= kStall;
+  };
+  const bool had_enough = std::ranges::count_if(Replicas(), answered_lately) >= minimum_;
+  const bool expected =
+      (now - began_at_ <= kStall || had_enough) && std::ssize(in.facts.acks) >= minimum_;
   too_few_ = !expected && std::ranges::count_if(Replicas(), answers) < minimum_;
 }
 

@@ -49,5 +49,37 @@ TEST(SyncKeeper, TwoSilentReplicasDoNotReplaceEachOtherForEver) {
   EXPECT_EQ(keeper.agreed().members, std::vector<SyncMember>{self});
 }
 
+TEST(SyncKeeper, WritesWaitAMomentForAConnectedReplicaInPlaceOfALostMember) {
+  const SyncOptions options{.target = 1, .minimum = 1};
+  SyncFacts facts{.data_id = 1,
+                  .leads = true,
+                  .offset = 100,
+                  .committed = 100,
+                  .acks = {{MemberNamed('b'), 100}}};
+  const std::set<NodeId> down;
+  const SyncKeeper::Inputs inputs{.options = options,
+                                  .facts = facts,
+                                  .down = down,
+                                  .successor = {},
+                                  .patience = Duration::Seconds(2)};
+  SyncKeeper keeper;
+  SyncSet known;
+  Instant now{0};
+  const auto has_too_few_after = [&](int steps) {
+    for (; steps > 0; --steps) {
+      keeper.OnQuorum();
+      now = now + Duration::Millis(100);
+      keeper.Step(inputs, known, now);
+    }
+    return keeper.too_few();
+  };
+  keeper.Begin(MemberNamed('a'), 1, false, now);
+  ASSERT_FALSE(has_too_few_after(20));
+
+  facts.acks = {{MemberNamed('c'), 50}};  // it never catches up
+  EXPECT_FALSE(has_too_few_after(5));
+  EXPECT_TRUE(has_too_few_after(3));
+}
+
 }  // namespace
 }  // namespace norn::cluster
