@@ -85,7 +85,9 @@ void WatchRestore(Stage& stage) {
     tell(std::string(MessageOf(status)));
     const bool met_clients = site.Now() - began >= kClientsHeldMax / 2 &&
                              MessageOf(status).starts_with("the target has");
-    const bool has_cause = absl::IsUnavailable(status) || met_clients ||
+    // A node that dies before its first reply cannot be told from a port of another kind.
+    const bool met_silence = MessageOf(status).find(" does not answer. ") != std::string::npos;
+    const bool has_cause = absl::IsUnavailable(status) || met_clients || met_silence ||
                            (absl::IsDataLoss(status) && window.MayHaveLostWrites());
     if (has_cause && !stage.only_planned) return;
     return site.Judge(CheckId::kRepliesTrue, fmt::format("restore: {}", MessageOf(status)));
