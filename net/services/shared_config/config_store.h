@@ -77,8 +77,7 @@ class ConfigStore {
   bool was_replica_ = false;
   bool save_failed_ = false;
   Instant retry_at_;
-  Instant settled_at_ =
-      Instant::Past();  // until then a library that was refused is tried again at once
+  Instant settled_at_ = Instant::Past();  // until then refused libraries are tried again at once
   CoalescedTask settings_;
   CoalescedTask libraries_;
   CoalescedTask file_;
