@@ -307,7 +307,6 @@ void ConfigApplier::NoteRole() {
 }
 
 bool ConfigApplier::HasGainedSlots() {
-  if (state_.table(shared_config::Kind::kLibrary).records.empty()) return false;
   // OfOwnShard visits every slot.
   if (slots_ && stable_slots_ == here().stable_slots) return false;
   stable_slots_ = here().stable_slots;
