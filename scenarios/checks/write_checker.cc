@@ -12,8 +12,8 @@ namespace {
 constexpr Duration kGossipTime = Duration::Millis(300);
 // A manual failover ends by then, one way or the other (cluster-manual-failover-timeout).
 constexpr Duration kManualFailoverMax = Duration::Seconds(6);
-// A primary without data waits at least this long for a silent member (recovery.md).
-constexpr Duration kSilentMemberWait = Duration::Seconds(10);
+// A primary without data waits at least 10 s for a silent member (recovery.md). The checker sees the start of that a little late.
+constexpr Duration kSilentMemberWait = Duration::Millis(9700);
 
 std::string SourceName(NodeNumber node) {
   return node == kUnknownNode ? "an endpoint" : fmt::format("node{}", node);
