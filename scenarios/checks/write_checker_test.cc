@@ -222,7 +222,7 @@ TEST(WriteChecker, TheSourcesOlderCopyCountsAfterARestartOfTheTarget) {
     one.checker().Add({.node = 3, .began = at, .ended = at, .former_primaries = {3}});
     return one.Did(0, kKilledWithoutLog).Leads(0).Verdict();
   };
-  EXPECT_EQ(verdict(13), "unreplicated");
+  EXPECT_EQ(verdict(13), "older-copy");
   EXPECT_EQ(verdict(5), "lost");
   EXPECT_EQ(verdict(18), "lost");
 }
