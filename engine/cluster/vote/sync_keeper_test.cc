@@ -6,6 +6,7 @@
 
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace norn::cluster {
@@ -16,69 +17,54 @@ SyncMember MemberNamed(char letter) {
           .data_id = 1};
 }
 
-TEST(SyncKeeper, TwoSilentReplicasDoNotReplaceEachOtherForEver) {
-  const SyncMember self = MemberNamed('a');
-  const SyncOptions options{.target = 1, .minimum = 0};
-  SyncFacts facts{.data_id = 1,
-                  .leads = true,
-                  .offset = 100,
-                  .committed = 100,
-                  .acks = {{MemberNamed('b'), 100}, {MemberNamed('c'), 100}}};
-  const std::set<NodeId> down;
-  const SyncKeeper::Inputs inputs{.options = options,
-                                  .facts = facts,
-                                  .down = down,
-                                  .successor = {},
-                                  .patience = Duration::Seconds(2)};
-  SyncKeeper keeper;
-  SyncSet known;
-  Instant now{0};
-  const auto run_for_a_second = [&] {
-    for (int step = 0; step < 10; ++step) {
+// The primary 'a' of term 1. Its voters agree to every proposal.
+struct KeeperRun {
+  KeeperRun(const SyncOptions& sync, std::vector<SyncAck> acks) : options(sync) {
+    facts.acks = std::move(acks);
+    keeper.Begin(MemberNamed('a'), 1, false, now);
+  }
+
+  void RunFor(Duration span) {
+    const std::set<NodeId> down;
+    const SyncKeeper::Inputs inputs{.options = options,
+                                    .facts = facts,
+                                    .down = down,
+                                    .successor = {},
+                                    .patience = Duration::Seconds(2)};
+    for (const Instant end = now + span; now < end;) {
       keeper.OnQuorum();
       now = now + Duration::Millis(100);
       keeper.Step(inputs, known, now);
     }
-  };
-  keeper.Begin(self, 1, false, now);
-  run_for_a_second();
-  ASSERT_EQ(keeper.agreed().members.size(), 2u);
+  }
 
-  facts.offset = 200;  // a write that neither acknowledges
-  run_for_a_second();
-  EXPECT_EQ(keeper.agreed().members, std::vector<SyncMember>{self});
+  const SyncOptions options;
+  SyncFacts facts{.data_id = 1, .leads = true, .offset = 100, .committed = 100, .acks = {}};
+  SyncKeeper keeper;
+  SyncSet known;
+  Instant now{0};
+};
+
+TEST(SyncKeeper, TwoSilentReplicasDoNotReplaceEachOtherForEver) {
+  KeeperRun run({.target = 1, .minimum = 0}, {{MemberNamed('b'), 100}, {MemberNamed('c'), 100}});
+  run.RunFor(Duration::Seconds(1));
+  ASSERT_EQ(run.keeper.agreed().members.size(), 2u);
+
+  run.facts.offset = 200;  // a write that neither acknowledges
+  run.RunFor(Duration::Seconds(1));
+  EXPECT_EQ(run.keeper.agreed().members, std::vector<SyncMember>{MemberNamed('a')});
 }
 
 TEST(SyncKeeper, WritesWaitAMomentForAConnectedReplicaInPlaceOfALostMember) {
-  const SyncOptions options{.target = 1, .minimum = 1};
-  SyncFacts facts{.data_id = 1,
-                  .leads = true,
-                  .offset = 100,
-                  .committed = 100,
-                  .acks = {{MemberNamed('b'), 100}}};
-  const std::set<NodeId> down;
-  const SyncKeeper::Inputs inputs{.options = options,
-                                  .facts = facts,
-                                  .down = down,
-                                  .successor = {},
-                                  .patience = Duration::Seconds(2)};
-  SyncKeeper keeper;
-  SyncSet known;
-  Instant now{0};
-  const auto has_too_few_after = [&](int steps) {
-    for (; steps > 0; --steps) {
-      keeper.OnQuorum();
-      now = now + Duration::Millis(100);
-      keeper.Step(inputs, known, now);
-    }
-    return keeper.too_few();
-  };
-  keeper.Begin(MemberNamed('a'), 1, false, now);
-  ASSERT_FALSE(has_too_few_after(20));
+  KeeperRun run({.target = 1, .minimum = 1}, {{MemberNamed('b'), 100}});
+  run.RunFor(Duration::Seconds(2));
+  ASSERT_FALSE(run.keeper.too_few());
 
-  facts.acks = {{MemberNamed('c'), 50}};  // it never catches up
-  EXPECT_FALSE(has_too_few_after(5));
-  EXPECT_TRUE(has_too_few_after(3));
+  run.facts.acks = {{MemberNamed('c'), 50}};  // it never catches up
+  run.RunFor(Duration::Millis(500));
+  EXPECT_FALSE(run.keeper.too_few());
+  run.RunFor(Duration::Millis(300));
+  EXPECT_TRUE(run.keeper.too_few());
 }
 
 }  // namespace
