@@ -8,8 +8,10 @@
 #include "engine/config/path.h"
 #include "engine/config/words.h"
 
+#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <set>
 #include <utility>
@@ -36,6 +38,37 @@ std::string_view ClosestDirective(std::string_view word, bool is_flag) {
     if (!row.alias.empty()) names.push_back(row.alias);
   }
   return ClosestName(word, names);
+}
+
+// Whether the values after `name` are known to hold no secret. Those of an unknown name may: it
+// can be a mistyped `requirepass`.
+bool HasPublicValues(std::string_view name) {
+  const Row* const row = FindOption(Lower(name));
+  return row != nullptr ? !row->Has(kSensitive) : Lower(name) == "include";
+}
+
+// Returns a refused line up to where a secret may begin. The line may have unbalanced quotes, and
+// further options that were taken for values, as in `port "1" "-requirepass" "x"`.
+std::string WithoutSecrets(std::string_view line) {
+  for (size_t begin = 0; begin < line.size();) {
+    const size_t end = std::min(line.find_first_of(" \t=", begin), line.size());
+    const std::string_view word = line.substr(begin, end - begin);
+    std::string_view name = word.substr(std::min(word.find_first_not_of("\"'-"), word.size()));
+    const bool is_flag = !name.empty() &&
+                         absl::ascii_isalpha(static_cast<unsigned char>(name[0])) &&
+                         word.find('-') < word.size() - name.size();
+    name = name.substr(0, name.find_first_of("\"'"));
+    const bool is_name = begin == 0 || is_flag || FindOption(Lower(name)) != nullptr;
+    if (is_name && !HasPublicValues(name)) {
+      // A quote within the word begins a value, as in `requirepass"x"`.
+      const size_t quote = word.find_first_of("\"'");
+      const size_t shown = quote != 0 && quote != word.npos ? begin + quote : end;
+      if (shown == line.size()) break;
+      return fmt::format("{}{}(redacted)", line.substr(0, shown), line[shown] == '=' ? '=' : ' ');
+    }
+    begin = end + 1;
+  }
+  return std::string(line);
 }
 
 bool HasWildcard(std::string_view path) {
@@ -199,7 +232,8 @@ class Loader {
 
   static Reason UnknownReason(const Directive& where) {
     const std::string& name = where.words[0];
-    Reason reason = fmt::format("Bad directive or wrong number of arguments: '{}'", name);
+    Reason reason =
+        fmt::format("Bad directive or wrong number of arguments: '{}'", WithoutSecrets(name));
     const size_t equals = name.find('=');
     const std::string_view dashes = where.file == kCommandLine ? "--" : "";
     if (equals == std::string::npos) {
@@ -208,8 +242,9 @@ class Loader {
                            : fmt::format("{} (did you mean '{}{}'?)", reason, dashes, meant);
     }
     const std::string_view flag = std::string_view(name).substr(0, equals);
-    const std::string_view value = std::string_view(name).substr(equals + 1);
     if (FindOption(flag) == nullptr) return reason;
+    const std::string_view value =
+        HasPublicValues(flag) ? std::string_view(name).substr(equals + 1) : "VALUE";
     return fmt::format("{} (write '{}{} {}', without '=')", reason, dashes, flag, value);
   }
 
@@ -241,11 +276,8 @@ std::string FatalFileError(const Directive& where, std::string_view reason) {
                                 ? kCommandLine
                                 : fmt::format("the configuration file, at line {}{}", where.line,
                                               where.file.empty() ? "" : " of " + where.file);
-  const std::string name(where.text.substr(0, where.text.find_first_of(" \t\"'")));
-  const Row* const row = FindOption(name);
-  const bool hides = row != nullptr && row->Has(kWriteOnly);
-  return fmt::format("{}Reading {}\n>>> '{}'\n{}", FatalHeader(), place,
-                     hides ? name + " (redacted)" : std::string(where.text), reason);
+  return fmt::format("{}Reading {}\n>>> '{}'\n{}", FatalHeader(), place, WithoutSecrets(where.text),
+                     reason);
 }
 
 absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view stdin_text,

@@ -133,7 +133,7 @@ TEST_F(ConfigFile, KeepsWhatOthersMustJudge) {
   EXPECT_EQ(FatalFileError(config->renames[0], "No such command in rename-command"),
             "\n*** FATAL CONFIG FILE ERROR (norn 0.5.0) ***\n"
             "Reading the configuration file, at line 2 of /etc/norn.conf\n"
-            ">>> 'rename-command FLUSHALL \"\"'\n"
+            ">>> 'rename-command (redacted)'\n"
             "No such command in rename-command");
 }
 
@@ -271,7 +271,32 @@ TEST_F(ConfigFile, RefusesBadLines) {
   };
   for (const BadLine& c : bad) {
     EXPECT_THAT(ErrorOf(c.line), HasSubstr(c.reason));
-    EXPECT_THAT(ErrorOf(c.line), HasSubstr(std::string(">>> '") + c.line + "'\n"));
+    const std::string line = c.line;
+    EXPECT_THAT(ErrorOf(line), HasSubstr(">>> '" + line.substr(0, line.find(' '))));
+  }
+}
+
+TEST_F(ConfigFile, ErrorsQuoteALineUpToWhereASecretMayBegin) {
+  const std::pair<const char*, const char*> lines[] = {
+      {"port 1 2", "port 1 2"},
+      {"port \"1", "port \"1"},
+      {"port=1", "port=1"},
+      {"bind -::1 \"x", "bind -::1 \"x"},
+      {"include a b", "include a b"},
+      {"requirepass", "requirepass"},
+      {"requirepass hunter2 x", "requirepass (redacted)"},
+      {"MasterAuth\thunter2 x", "MasterAuth (redacted)"},
+      {"\"requirepass\" \"hunter2", "\"requirepass\" (redacted)"},
+      {"requirepass\"hunter2", "requirepass (redacted)"},
+      {"requirepass=hunter2", "requirepass=(redacted)"},
+      {"requirepas hunter2", "requirepas (redacted)"},
+      {"port 1 requirepass hunter2", "port 1 requirepass (redacted)"},
+      {"user ann \">hunter2", "user (redacted)"},
+      {"sentinel auth-pass shop hunter2", "sentinel (redacted)"},
+  };
+  for (const auto& [line, shown] : lines) {
+    EXPECT_THAT(ErrorOf(line), HasSubstr(std::string(">>> '") + shown + "'\n"));
+    EXPECT_THAT(ErrorOf(line), testing::Not(HasSubstr("hunter2")));
   }
 }
 
@@ -373,7 +398,11 @@ TEST_F(ConfigFile, BadFlagsShowTheFlag) {
       {{"--invalid"}, "'invalid'\nBad directive or wrong number of arguments: 'invalid'"},
       {{"--maxmemroy", "1gb"}, "'maxmemroy' (did you mean '--maxmemory'?)"},
       {{"--verison"}, "'verison' (did you mean '--version'?)"},
-      {{"-p", "5"}, "'\"-p\" \"5\"'\nBad directive or wrong number of arguments: '-p'"},
+      {{"-p", "5"}, "'\"-p\" (redacted)'\nBad directive or wrong number of arguments: '-p'"},
+      {{"--requirepass", "x", "-port", "1"}, ">>> 'requirepass (redacted)'"},
+      {{"--port", "1", "-a", "x"}, ">>> 'port \"1\" \"-a\" (redacted)'"},
+      {{"--port", "--loglevel", "verbose"}, ">>> 'port \"--loglevel\" \"verbose\"'"},
+      {{"--requirepass=x"}, "'requirepass=(redacted)' (write '--requirepass VALUE', without '=')"},
       {{"--hz", "3", "--port", "x"}, "Reading the command line\n>>> 'port \"x\"'"},
   };
   for (const auto& [args, expected] : bad) EXPECT_THAT(ArgsError(args), HasSubstr(expected));

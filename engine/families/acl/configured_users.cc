@@ -1,5 +1,6 @@
 #include "engine/families/acl/configured_users.h"
 
+#include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
 #include <map>
@@ -16,8 +17,15 @@ constexpr char kTwoPlaces[] =
     "Users are defined here and in an ACL file (aclfile). One of the two would be passed over, so "
     "define all of them in one place";
 
+// As for an ACL file, the error names a wrong command or role, but no other rule: that may be a
+// password, also one that lacks its '>'.
 absl::Status Fail(const config::Directive& where, std::string_view reason) {
-  return absl::InvalidArgumentError(config::FatalFileError(where, reason));
+  std::string shown(reason);
+  for (const std::string& rule : std::span(where.words).subspan(2)) {
+    if (rule.starts_with('+') || rule.starts_with('-') || rule.starts_with("role=")) continue;
+    absl::StrReplaceAll({{"'" + rule + "'", "'(redacted)'"}}, &shown);
+  }
+  return absl::InvalidArgumentError(config::FatalFileError(where, shown));
 }
 
 // By "user NAME" or "role NAME", so roles come first.

@@ -49,6 +49,14 @@ TEST(ConfiguredUsers, MistakesNameTheLine) {
   EXPECT_THAT(ErrorOf(both), HasSubstr("define all of them in one place"));
 }
 
+TEST(ConfiguredUsers, MistakesShowNoPassword) {
+  for (const char* line : {"user bob on >hunter2 +@reed", "user bob on hunter2",
+                           "user bob <hunter2", "user bob #hunter2", "role reader >hunter2"}) {
+    EXPECT_THAT(ErrorOf(With({line})), HasSubstr("at line 1 of /c.conf"));
+    EXPECT_THAT(ErrorOf(With({line})), testing::Not(HasSubstr("hunter2")));
+  }
+}
+
 TEST(UserLinesToWrite, WhatStillHoldsStays) {
   const config::Config config = With({"user bob on >pw"});
   acl::Users users = *ConfiguredUsers(config);
