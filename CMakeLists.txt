@@ -39,8 +39,13 @@ add_compile_options(-Wall -Wextra ${NORN_WERROR} -ffp-contract=off -fno-omit-fra
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # These depend on what is inlined, and so on which files are compiled together: gcc 12 sees faults in the standard library that are
   # not there. They do not end a build, but ci/test fails on them (ci/checks/check_warnings.py).
-  add_compile_options(-Wno-error=array-bounds -Wno-error=restrict -Wno-error=stringop-overflow -Wno-error=stringop-overread
-                      -Wno-error=maybe-uninitialized -Wno-error=free-nonheap-object)
+  foreach(WARNING array-bounds restrict stringop-overflow stringop-overread maybe-uninitialized free-nonheap-object)
+    if(PROJECT_IS_TOP_LEVEL)
+      add_compile_options(-Wno-error=${WARNING})
+    else()  # -O3, the default of a release build, prints pages of them
+      add_compile_options(-Wno-${WARNING})
+    endif()
+  endforeach()
   add_compile_options(--param=ggc-min-heapsize=786432)  # KiB; the compiler collects its garbage less often
 endif()
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
