@@ -66,7 +66,7 @@ class Takeover(PeerCase):
     def run_lines(self, lines, new_port, **environment):
         """Runs them in one shell, which ends when the server that they start does."""
         text = "\n".join(["set -eu", *lines, "echo all lines ran", "wait"])
-        text = text.replace("6379", str(self.old.port)).replace("6380", str(new_port)).replace("build/release/norn-server", NORN)
+        text = text.replace("6379", str(self.old.port)).replace("6380", str(new_port)).replace("norn-server", NORN)
         text = text.replace("/etc/redis", self.folder)
         self.output = open(self.path("shell"), "w+b")
         self.addCleanup(self.output.close)

@@ -25,7 +25,7 @@ from peer import PeerCase  # noqa: E402
 from peer_servers import version  # noqa: E402
 
 TITLE = "## Upgrade without downtime"
-START = "build/release/norn-server --port $port --dir /tmp/cluster/$port"
+START = "norn-server --port $port --dir /tmp/cluster/$port"
 LONGEST_MS = 500
 
 

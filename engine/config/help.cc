@@ -109,7 +109,8 @@ from standard input. The last value wins. A variable such as NORN_MAXMEMORY sets
 an option that neither names, and NORN_REQUIREPASS_FILE reads one from a file.
 
 --print-config lists every option with its default and its description.
-The manual is in server/manual, or in /usr/share/doc/norn/manual.
+The manual is in share/doc/norn/manual, under /usr or in the unpacked tarball,
+and in server/manual of the source.
 )";
 
 }  // namespace

@@ -27,6 +27,7 @@ install(FILES ${SERVE}/pytest/pytest_norn.py ${SERVE}/pytest/setup.py DESTINATIO
 install(FILES ${SERVE}/examples/test_checkout.py ${SERVE}/examples/test_payment.py ${SERVE}/examples/test_lock.py
               ${SERVE}/examples/test_queue.py DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/server/manual DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(FILES ${PROJECT_SOURCE_DIR}/.github/SECURITY.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/manual)
 install(CODE "set(MANUAL \"${CMAKE_INSTALL_DOCDIR}/manual\")")
 install(SCRIPT ${PACKAGE}/manual_links.cmake)
 # Debian wants manual pages and the changelog packed.
