@@ -30,10 +30,22 @@ FLAGS = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000", "--cluste
          "--save", "", "--repl-diskless-sync-delay", "0", "--protected-mode", "no", "--cluster-allow-replica-migration", "no"]
 NORN_FLAGS = ["--threads", "2", "--target-sync-replicas", "1"]
 HEAL_S = 120
+STATE_FIELDS = ("role", "master_link_status", "sync_state", "sync_member", "sync_replicas", "aof_last_write_status")
 COLUMNS = {"faults": "faults", "failovers": "failovers", "writes": "acknowledged", "lost": "lost", "vanished": "seen, then gone",
            "stale": "stale reads", "failed_starts": "failed starts"}
 
 Result = dict[str, Any]  # of one fault: its kind, a number for each of COLUMNS, and gap_s
+
+
+def state_of(host: Host) -> str:
+    try:
+        info = host.info("INFO", "replication", "persistence")
+    except (OSError, WireError) as error:
+        return f"{host.name}: no answer: {error}"
+    line = f"{host.name}: " + " ".join(f"{field}:{info[field]}" for field in STATE_FIELDS if field in info)
+    if info.get("sync_state") == "may-lack-writes" and info.get("sync_replicas") == "0":
+        line += "\n  It was killed after its replica had left the in-sync set, as can happen on a busy machine. It waits for an operator."
+    return line
 
 
 class Cluster:
@@ -84,7 +96,10 @@ class Cluster:
         return not suspected and all(each == roles[0] for each in roles)
 
     def heal(self) -> None:
-        self.wait("the cluster is whole", self.is_whole)
+        try:
+            self.wait("the cluster is whole", self.is_whole)
+        except AssertionError as error:
+            raise SystemExit("\n".join([f"durability: {error}", *map(state_of, self.hosts)])) from None
 
     def get(self, key: str) -> Optional[bytes]:
         replies: list[Any] = []
