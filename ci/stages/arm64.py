@@ -84,12 +84,15 @@ def seed_problems(log: TextIO, x86: Sequence[str] = ("build/release/norn-sim",),
     for scenario, count in SEEDS.items():
         played = []
         for name, simulator in (("x86", x86), ("arm64", arm64)):
-            ran = subprocess.run([*simulator, "run", scenario, "--seeds", f"1..{count}", "--jobs", "1"], stdin=subprocess.DEVNULL,
-                                 capture_output=True, text=True, check=False)
-            log.write(f"-- {scenario}, {name}\n{ran.stdout}{ran.stderr}\n")
-            played.append(determinism.runs(ran.stdout))
-            if ran.returncode != 0 or len(played[-1]) != count:
-                problems.append(f"{scenario}: {len(played[-1])} of {count} runs on {name}, exit status {ran.returncode}")
+            # With --seeds, norn-sim executes itself, which under qemu needs an entry in the kernel's binfmt_misc.
+            runs = [subprocess.run([*simulator, "run", scenario, "--seed", str(seed)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                   stderr=subprocess.STDOUT, text=True, check=False) for seed in range(1, count + 1)]
+            output = "".join(run.stdout for run in runs)
+            status = next((run.returncode for run in runs if run.returncode != 0), 0)
+            log.write(f"-- {scenario}, {name}\n{output}\n")
+            played.append(determinism.runs(output))
+            if status != 0 or len(played[-1]) != count:
+                problems.append(f"{scenario}: {len(played[-1])} of {count} runs on {name}, exit status {status}")
         if (seed := determinism.first_difference(*played)) is not None:
             problems.append(f"{scenario}: seed {seed} differs:\n  x86:   {played[0].get(seed)}\n  arm64: {played[1].get(seed)}")
     return problems

@@ -11,9 +11,8 @@ import tree
 
 
 def simulator(third_hash="a", exit_status=0):
-    """Prints the lines of `norn-sim run FILE --seeds 1..N`."""
-    return ["sh", "-c", f'for n in $(seq ${{4#1..}}); do [ $n = 3 ] && h={third_hash} || h=a; echo "seed=$n hash=$h wall_s=0.$$ result=pass"; done; '
-                        f"exit {exit_status}", "norn-sim"]
+    """Prints the line of `norn-sim run FILE --seed N`."""
+    return ["sh", "-c", f'[ $4 = 3 ] && h={third_hash} || h=a; echo "seed=$4 hash=$h wall_s=0.$$ result=pass"; exit {exit_status}', "norn-sim"]
 
 
 class Sysroot(unittest.TestCase):
