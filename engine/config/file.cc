@@ -43,7 +43,7 @@ std::string_view ClosestDirective(std::string_view word, bool is_flag) {
 // Whether the values after `name` are known to hold no secret. Those of an unknown name may: it
 // can be a mistyped `requirepass`.
 bool HasPublicValues(std::string_view name) {
-  const Row* const row = FindOption(Lower(name));
+  const Row* const row = FindOption(name);
   return row != nullptr ? !row->Has(kSensitive) : Lower(name) == "include";
 }
 
@@ -58,7 +58,7 @@ std::string WithoutSecrets(std::string_view line) {
                          absl::ascii_isalpha(static_cast<unsigned char>(name[0])) &&
                          word.find('-') < word.size() - name.size();
     name = name.substr(0, name.find_first_of("\"'"));
-    const bool is_name = begin == 0 || is_flag || FindOption(Lower(name)) != nullptr;
+    const bool is_name = begin == 0 || is_flag || FindOption(name) != nullptr;
     if (is_name && !HasPublicValues(name)) {
       // A quote within the word begins a value, as in `requirepass"x"`.
       const size_t quote = word.find_first_of("\"'");

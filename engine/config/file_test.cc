@@ -244,13 +244,14 @@ TEST_F(ConfigFile, ErrorsNameFileLineAndReason) {
 struct BadLine {
   const char* line;
   const char* reason;
+  const char* shown = line;
 };
 
 TEST_F(ConfigFile, RefusesBadLines) {
   const BadLine bad[] = {
-      {"nosuch 1", "Bad directive or wrong number of arguments: 'nosuch'"},
-      {"\"\" 1", "Bad directive or wrong number of arguments: ''"},
-      {"apendonly yes", "'apendonly' (did you mean 'appendonly'?)"},
+      {"nosuch 1", "Bad directive or wrong number of arguments: 'nosuch'", "nosuch (redacted)"},
+      {"\"\" 1", "Bad directive or wrong number of arguments: ''", "\"\" (redacted)"},
+      {"apendonly yes", "'apendonly' (did you mean 'appendonly'?)", "apendonly (redacted)"},
       {"port=1", "(write 'port 1', without '=')"},
       {"port", "wrong number of arguments"},
       {"port 1 2", "wrong number of arguments"},
@@ -259,20 +260,24 @@ TEST_F(ConfigFile, RefusesBadLines) {
       {"dir \"\"", "dir can't be empty"},
       {"appendonly maybe", "argument must be 'yes' or 'no'"},
       {"include", "Bad directive or wrong number of arguments: 'include'"},
-      {"rename-command a", "Bad directive or wrong number of arguments: 'rename-command'"},
+      {"rename-command a", "Bad directive or wrong number of arguments: 'rename-command'",
+       "rename-command (redacted)"},
       {"user", "Bad directive or wrong number of arguments: 'user'"},
-      {"my.module 1", "Bad directive or wrong number of arguments: 'my.module'"},
+      {"my.module 1", "Bad directive or wrong number of arguments: 'my.module'",
+       "my.module (redacted)"},
       {"sentinel", "norn has no sentinel mode"},
-      {"sentinel monitor x", "norn has no sentinel mode"},
-      {"tls-expected-peer-name node.example", "norn does not check the names in certificates"},
-      {"replica-full-sync-buffer-limit 256mb", "client-output-buffer-limit replica"},
-      {"preload-file seed.rdb", "norn loads no data but"},
-      {"lookahead 16 17", "Bad directive or wrong number of arguments: 'lookahead'"},
+      {"sentinel monitor x", "norn has no sentinel mode", "sentinel (redacted)"},
+      {"tls-expected-peer-name node.example", "norn does not check the names in certificates",
+       "tls-expected-peer-name (redacted)"},
+      {"replica-full-sync-buffer-limit 256mb", "client-output-buffer-limit replica",
+       "replica-full-sync-buffer-limit (redacted)"},
+      {"preload-file seed.rdb", "norn loads no data but", "preload-file (redacted)"},
+      {"lookahead 16 17", "Bad directive or wrong number of arguments: 'lookahead'",
+       "lookahead (redacted)"},
   };
   for (const BadLine& c : bad) {
     EXPECT_THAT(ErrorOf(c.line), HasSubstr(c.reason));
-    const std::string line = c.line;
-    EXPECT_THAT(ErrorOf(line), HasSubstr(">>> '" + line.substr(0, line.find(' '))));
+    EXPECT_THAT(ErrorOf(c.line), HasSubstr(std::string(">>> '") + c.shown + "'\n"));
   }
 }
 

@@ -79,7 +79,7 @@ enum : uint32_t {
   kMulti = 1 << 6,        // takes several words
   kUnused = 1 << 7,       // accepted for compatibility; norn does nothing with it (yet)
   kOldName = 1 << 8,      // CONFIG REWRITE writes the alias: Redis 7 knows no other name
-  kWriteOnly = 1 << 9,    // CONFIG GET and errors of a file say only whether it is set
+  kWriteOnly = 1 << 9,    // CONFIG GET says only whether it is set
 };
 
 // Returns why a value is refused; empty: accepted.
