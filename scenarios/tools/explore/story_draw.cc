@@ -21,6 +21,12 @@
 namespace norn::scenarios {
 namespace {
 
+// Tells whether `release` names one release that has endpoints, the controller and the cluster's secret.
+bool HasServices(std::string_view release) {
+  const bool is_one_version = release.find_first_not_of("0123456789.") == std::string_view::npos;
+  return is_one_version && release != "0.1.0" && release != "0.2.0" && release != "0.3.0";
+}
+
 struct ActWeight {
   Act act;
   int weight;
@@ -113,7 +119,7 @@ class StoryDrawer {
   StoryDrawer(uint64_t seed, std::string_view release)
       : prng_(seed ^ 0x6578706c6f7265ULL),
         mixed_(MixesReleases(seed, release)),
-        fleet_((release.empty() || release == kLastRelease) && seed % kFleetOneIn == kFleetRest),
+        fleet_((release.empty() || HasServices(release)) && seed % kFleetOneIn == kFleetRest),
         release_(mixed_ ? fmt::format("{} {}", kLastRelease, kThisRelease) : std::string(release)) {
     story_.name = fmt::format("explored_{}", seed);
     story_.description = "drawn by norn-sim explore";
@@ -568,7 +574,7 @@ class StoryDrawer {
   const std::string release_;
   const bool own_engine_ =
       release_.empty();  // a loaded one shows no marks, and gets no certificates
-  const bool has_services_ = own_engine_ || release_ == kLastRelease;
+  const bool has_services_ = own_engine_ || HasServices(release_);
   Scenario story_;
   ClusterLayout layout_;
   size_t nodes_ = 1;
