@@ -6,6 +6,7 @@
 #include "engine/config/words.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <charconv>
 #include <cstddef>

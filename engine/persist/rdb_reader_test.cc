@@ -2,6 +2,8 @@
 
 #include "engine/persist/rdb_reader.h"
 
+#include <fmt/ranges.h>
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

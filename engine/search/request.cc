@@ -1,6 +1,7 @@
 #include "engine/search/request.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>

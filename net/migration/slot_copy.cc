@@ -1,6 +1,7 @@
 // The source's copy of slots: what makes their keys, put into the stream of what changes them.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <iterator>

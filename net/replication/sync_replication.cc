@@ -6,6 +6,7 @@
 #include "engine/shard/gather.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstring>

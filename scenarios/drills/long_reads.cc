@@ -3,6 +3,8 @@
 // A value holds many fillers and a few marks, spread over it. Each write replaces all marks at once by those of the next generation. So a
 // reply that was true at one moment has every filler, and marks of one generation; or nothing, if the value was removed.
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <array>
 

@@ -1,5 +1,7 @@
 #include "scenarios/drills/series_answers.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <cmath>
 #include <iterator>

@@ -6,6 +6,8 @@
 //
 // It also writes and reads as Prometheus does. At the end the replica, and the primary after a restart, must hold the same.
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <cmath>
 #include <iterator>

@@ -10,6 +10,7 @@ constexpr void RequireOfToml(bool condition) {
 #define TOML_ASSERT(condition) RequireOfToml(static_cast<bool>(condition))
 #define TOML_ENABLE_FORMATTERS 0
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <toml++/toml.h>
 
 #include <algorithm>

@@ -1,6 +1,7 @@
 #include "scenarios/spec/shard_zones.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 namespace norn::scenarios {
 

@@ -6,6 +6,7 @@
 // NORN_WORLD_LOG=1 prints what happens.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include <cstdlib>

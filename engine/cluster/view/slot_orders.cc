@@ -1,6 +1,7 @@
 #include "engine/cluster/view/slot_orders.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>

@@ -1,5 +1,7 @@
 // A type that the server knows only by its folder takes every path that a value can take.
 
+#include <fmt/ranges.h>
+
 #include <string>
 #include <string_view>
 #include <vector>

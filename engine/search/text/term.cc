@@ -1,6 +1,7 @@
 #include "engine/search/text/term.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "engine/search/text/unicode.h"
 

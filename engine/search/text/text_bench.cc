@@ -3,6 +3,7 @@
 //   text_bench norn|norn-counting|xapian rank|time DOCUMENTS QUERIES
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>

@@ -1,6 +1,7 @@
 #include "net/services/elastic/elastic.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

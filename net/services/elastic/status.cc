@@ -1,6 +1,7 @@
 #include "net/services/elastic/status.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <vector>

@@ -12,6 +12,7 @@
 #include "net/services/sentinel/sentinel_replies.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <initializer_list>

@@ -3,6 +3,8 @@
 // Each item has one writer, so the drill knows its value: that of the last acknowledged change, or of a later one whose outcome is
 // unknown. All writers also add key patterns to one common user, which must lose none that was acknowledged.
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <set>
 

@@ -5,6 +5,7 @@
 // generation of keys, in a database of its own while `cluster-databases` has one left.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <optional>

@@ -1,6 +1,8 @@
 // A SCAN takes its cursor from one endpoint to another. While slots move, primaries hand over and nodes fail, it must return every
 // key that is there throughout.
 
+#include <fmt/ranges.h>
+
 #include <set>
 #include <string>
 

@@ -4,6 +4,7 @@
 // pops an element for no client, or lets a transaction run after its watched key has changed.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>

@@ -2,6 +2,8 @@
 
 #include "scenarios/drills/script/fleet.h"
 
+#include <fmt/ranges.h>
+
 #include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
 

@@ -1,5 +1,7 @@
 #include "scenarios/drills/fleet/machines.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>

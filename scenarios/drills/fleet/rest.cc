@@ -1,5 +1,7 @@
 #include "scenarios/drills/fleet/rest.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <map>
 #include <set>

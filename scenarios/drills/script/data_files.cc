@@ -1,6 +1,7 @@
 #include "scenarios/drills/script/data_files.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "engine/base/check.h"
 #include "scenarios/drills/link.h"

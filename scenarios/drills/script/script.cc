@@ -1,5 +1,7 @@
 // The drill `script`: the steps happen while clients work. Then everything heals, and all nodes must come to agree.
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <array>
 #include <memory>

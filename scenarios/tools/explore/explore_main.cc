@@ -1,6 +1,7 @@
 // norn-sim explore, the part that meets the real world: a process for each story, the terminal, the folders.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <poll.h>
 #include <sys/resource.h>
 

@@ -1,6 +1,7 @@
 #include "scenarios/tools/serve/orders.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <memory>

@@ -1,6 +1,7 @@
 #include "scenarios/tools/serve/traps.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

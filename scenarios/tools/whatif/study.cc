@@ -1,6 +1,7 @@
 #include "scenarios/tools/whatif/study.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>

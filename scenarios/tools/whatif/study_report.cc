@@ -1,6 +1,7 @@
 #include "scenarios/tools/whatif/study_report.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>

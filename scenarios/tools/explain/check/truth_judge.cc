@@ -1,6 +1,7 @@
 #include "scenarios/tools/explain/check/truth_judge.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstdlib>
