@@ -37,9 +37,7 @@ using EncodedKeys = std::map<std::string, std::string>;
 class MovingServer : public CommandTest {
  public:
   explicit MovingServer(bool slots = false) : CommandTest(1, slots) {
-    KnobSettings knobs = {};
-    knobs[FindKnob("held-value-bytes")] = 1;
-    Knob::SetAll(knobs);
+    Knob::SetAll({{"held-value-bytes", 1}});
   }
   ~MovingServer() override { Knob::SetAll({}); }
   void TestBody() override {}

@@ -159,24 +159,25 @@ absl::StatusOr<Watcher> ParseWatcher(std::string_view line) {
 
 std::string KnobNames() {
   std::string names;
-  for (const KnobRow& row : kKnobs) names += (names.empty() ? "" : ", ") + std::string(row.id);
+  for (const KnobRow& row : KnobTable()) names += (names.empty() ? "" : ", ") + std::string(row.id);
   return names;
 }
 
 absl::StatusOr<KnobSettings> ParseKnobs(std::span<const std::string> lines) {
   constexpr uint64_t kKnobValueMax = 1 << 20;
-  KnobSettings settings = {};
+  KnobSettings settings;
   for (const std::string& line : lines) {
     const std::vector<std::string> words = absl::StrSplit(line, ' ', absl::SkipEmpty());
-    const size_t row = words.size() == 2 ? FindKnob(words[0]) : kKnobs.size();
-    if (row == kKnobs.size()) {
+    const KnobRow* const row = words.size() == 2 ? FindKnob(words[0]) : nullptr;
+    if (row == nullptr) {
       return absl::InvalidArgumentError(
           fmt::format("\"{}\": expected one of {}, and a number", line, KnobNames()));
     }
-    settings[row] = ParseUint64(words[1]).value_or(0);
-    if (settings[row] >= kKnobs[row].least && settings[row] <= kKnobValueMax) continue;
-    return absl::InvalidArgumentError(fmt::format("\"{}\": expected a number from {} to {}", line,
-                                                  kKnobs[row].least, kKnobValueMax));
+    const uint64_t value = ParseUint64(words[1]).value_or(0);
+    settings[row->id] = value;
+    if (value >= row->least && value <= kKnobValueMax) continue;
+    return absl::InvalidArgumentError(
+        fmt::format("\"{}\": expected a number from {} to {}", line, row->least, kKnobValueMax));
   }
   return settings;
 }

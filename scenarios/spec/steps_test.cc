@@ -92,7 +92,7 @@ TEST(ScriptSteps, NameAnyKindOfFault) {
 
 TEST(ScriptKnobs, AreReadByNameWithinTheirRange) {
   const std::vector<std::string> lines = {"feed-piece-bytes 200"};
-  EXPECT_EQ((*ParseKnobs(lines))[FindKnob("feed-piece-bytes")], 200U);
+  EXPECT_EQ(ParseKnobs(lines)->at("feed-piece-bytes"), 200U);
   EXPECT_THAT(CheckDrillLine("knobs", "feed-piece-bytes 2").ToString(),
               ::testing::HasSubstr("from 128 to"));
   EXPECT_FALSE(CheckDrillLine("knobs", "feed-piece 200").ok());

@@ -289,7 +289,7 @@ class StoryDrawer {
 
   void DrawKnobs() {
     const uint64_t quarters = prng_.Below(4);
-    for (const KnobRow& knob : kKnobs) {
+    for (const KnobRow& knob : KnobTable()) {
       if (prng_.Below(4) >= quarters) continue;
       const size_t value = knob.least * Pick(std::array<size_t, 4>{1, 1, 2, 7});
       story_.drill.knobs.push_back(fmt::format("{} {}", knob.id, value));

@@ -45,9 +45,9 @@ TEST(DrawStory, CutsMegabytesIntoPiecesOfAKilobyteAtLeast) {
     const Scenario story = DrawStory(seed);
     if (std::ranges::none_of(story.drill.steps, fills)) continue;
     const KnobSettings knobs = ParseKnobs(story.drill.knobs).value();
-    for (size_t row = 0; row < kKnobs.size(); ++row) {
-      if (knobs[row] == 0 || !kKnobs[row].id.ends_with("-bytes")) continue;
-      EXPECT_GE(knobs[row], 1024U) << kKnobs[row].id;
+    for (const auto& [id, value] : knobs) {
+      if (!id.ends_with("-bytes")) continue;
+      EXPECT_GE(value, 1024U) << id;
       ++checked;
     }
   }
