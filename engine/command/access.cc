@@ -10,6 +10,7 @@
 #include "engine/base/plant.h"
 #include "engine/command/acl_category.h"
 #include "engine/command/replies.h"
+#include "engine/config/options.h"
 
 namespace norn {
 namespace {

@@ -13,7 +13,7 @@
 #include "engine/base/ids.h"
 #include "engine/command/command.h"
 #include "engine/command/table.h"
-#include "engine/config/options.h"
+#include "engine/config/fwd.h"
 
 namespace norn {
 

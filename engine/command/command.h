@@ -18,7 +18,7 @@
 #include "engine/base/time.h"
 #include "engine/base/words.h"
 #include "engine/command/effect.h"
-#include "engine/config/options.h"
+#include "engine/config/data_options.h"
 #include "engine/keyspace/key_events.h"
 #include "engine/keyspace/key_map.h"
 #include "engine/keyspace/keyspace.h"
@@ -281,10 +281,10 @@ struct CommandContext {
   ReplyWriter& reply;
   Session& session;
   KeyspaceView keys;
-  Moment moment;    // unix ms, touch; one reading a command
-  WallTime now;     // the same reading in microseconds
-  Instant instant;  // the monotonic clock at the same time
-  const config::Options& options;
+  Moment moment;                       // unix ms, touch; one reading a command
+  WallTime now;                        // the same reading in microseconds
+  Instant instant;                     // the monotonic clock at the same time
+  const config::DataOptions& options;  // node.config() has the others
   NodeControl& node;
   ScriptControl* scripts = nullptr;  // script_control.h
   Effect& effect;  // what is to be repeated elsewhere; the words themselves when left alone

@@ -11,6 +11,7 @@
 #include "engine/command/fake_migration.h"
 #include "engine/command/fake_replication.h"
 #include "engine/command/node_control.h"
+#include "engine/config/config.h"
 
 namespace norn {
 

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "engine/command/access.h"
+#include "engine/config/options.h"
 
 namespace norn {
 namespace {

@@ -18,6 +18,7 @@
 #include "engine/base/prng.h"
 #include "engine/base/time.h"
 #include "engine/command/command.h"
+#include "engine/config/fwd.h"
 #include "engine/env/env.h"
 
 namespace norn {

@@ -30,7 +30,7 @@
 #include "engine/command/script_control.h"
 #include "engine/command/stats.h"
 #include "engine/command/table.h"
-#include "engine/config/config.h"
+#include "engine/config/fwd.h"
 #include "engine/env/env.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/meter/usage.h"

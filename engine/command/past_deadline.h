@@ -5,7 +5,7 @@
 
 #include "engine/base/cover.h"
 #include "engine/command/command.h"
-#include "engine/config/options.h"
+#include "engine/config/data_options.h"
 #include "engine/keyspace/deletion_word.h"
 
 namespace norn {

@@ -105,6 +105,8 @@ const Options& Defaults() {
   return defaults;
 }
 
+const DataOptions& DataDefaults() { return Defaults(); }
+
 void Settle(Options& options) {
   options.hz = std::clamp(options.hz, kHzMin, kHzMax);
   const bool keeps_databases = options.cluster_single_shard && options.cluster_databases == 1;

@@ -11,11 +11,12 @@
 #include <vector>
 
 #include "engine/config/archive_options.h"
+#include "engine/config/data_options.h"
 #include "engine/config/option_values.h"
 
 namespace norn::config {
 
-struct Options : ArchiveOptions {
+struct Options : DataOptions, ArchiveOptions {
   // All at the defaults of table.cc.
   Options();
   bool operator==(const Options&) const = default;
@@ -84,7 +85,6 @@ struct Options : ArchiveOptions {
   int64_t maxclients_reserved = 0;
   std::string priority_subnets;
   int64_t client_query_buffer_limit = 0;
-  int64_t proto_max_bulk_len = 0;
   std::array<OutputLimit, kClientClassCount> client_output_buffer_limit{};  // by ClientClass
   int64_t client_output_buffer_ceiling = 0;
   int64_t maxmemory_clients = 0;  // negative: a percentage of maxmemory
@@ -94,7 +94,6 @@ struct Options : ArchiveOptions {
   bool daemonize = false;
   std::string pidfile;
   std::string dir;  // absolute once the caller gave a working directory
-  int64_t databases = 0;
   int64_t hz = 0;
   bool dynamic_hz = false;
   int64_t shutdown_timeout = 0;      // seconds
@@ -156,17 +155,12 @@ struct Options : ArchiveOptions {
   int64_t min_string_size_avoid_copy_reply_threaded = 0;
 
   // Memory
-  uint64_t maxmemory = 0;            // bytes; 0: no limit
   int64_t maxmemory_percent = 0;     // of the memory limit; 0: maxmemory was given as a size
   uint64_t usable_memory_bytes = 0;  // of the cgroup or machine; no option, the node sets it
   uint64_t memory_limit = 0;         // bytes; 0: usable_memory_bytes
-  int64_t maxmemory_request = 0;     // bytes
   int64_t maxmemory_scripts = 0;     // negative: a percentage of maxmemory
-  MaxmemoryPolicy maxmemory_policy{};
   int64_t maxmemory_samples = 0;
   int64_t maxmemory_eviction_tenacity = 0;
-  int64_t lfu_log_factor = 0;
-  int64_t lfu_decay_time = 0;  // minutes
   bool activedefrag = false;
   int64_t active_defrag_ignore_bytes = 0;
   int64_t active_defrag_threshold_lower = 0;
@@ -176,35 +170,6 @@ struct Options : ArchiveOptions {
   int64_t active_defrag_cycle_us = 0;
   int64_t active_defrag_max_scan_fields = 0;
   bool jemalloc_bg_thread = false;
-
-  // Keys
-  int64_t active_expire_effort = 0;
-  bool activerehashing = false;
-  bool lazyfree_lazy_eviction = false;
-  bool lazyfree_lazy_expire = false;
-  bool lazyfree_lazy_server_del = false;
-  bool lazyfree_lazy_user_del = false;
-  bool lazyfree_lazy_user_flush = false;
-  bool import_mode = false;
-  std::string hash_seed;
-
-  // Encodings
-  int64_t hash_max_listpack_entries = 0;
-  int64_t hash_max_listpack_value = 0;
-  int64_t list_max_listpack_size = 0;
-  int64_t list_compress_depth = 0;
-  int64_t set_max_intset_entries = 0;
-  int64_t set_max_listpack_entries = 0;
-  int64_t set_max_listpack_value = 0;
-  int64_t zset_max_listpack_entries = 0;
-  int64_t zset_max_listpack_value = 0;
-  int64_t hll_sparse_max_bytes = 0;
-  int64_t stream_node_max_bytes = 0;
-  int64_t stream_node_max_entries = 0;
-  int64_t stream_idmp_duration = 0;
-  int64_t stream_idmp_maxsize = 0;
-  int64_t json_max_document_size = 0;
-  int64_t json_max_path_limit = 0;
 
   // Events
   uint32_t notify_keyspace_events = 0;  // kNotify bits
@@ -228,12 +193,9 @@ struct Options : ArchiveOptions {
   std::vector<SavePoint> save;
   std::string dbfilename;
   bool stop_writes_on_bgsave_error = false;
-  Compression rdbcompression{};
   bool forkless_infrastructure_enabled = false;
   ForklessPolicy forkless_policy{};
   bool rdbchecksum = false;
-  int64_t rdb_write_version = 0;
-  RdbVersionCheck rdb_version_check{};
   bool rdb_del_sync_files = false;
   bool rdb_save_incremental_fsync = false;
   SanitizePayload sanitize_dump_payload{};
@@ -281,13 +243,11 @@ struct Options : ArchiveOptions {
   int64_t min_replicas_to_write = 0;
   int64_t min_replicas_max_lag = 0;  // seconds
   PropagationError propagation_error_behavior{};
-  int64_t target_sync_replicas = 0;  // -1: all that are eligible
   int64_t min_sync_replicas = 0;
   bool sync_eligible = false;
   int64_t durability_max_lag = 0;  // seconds
 
   // Cluster
-  bool cluster_enabled = false;
   int64_t cluster_databases = 0;
   std::string cluster_config_file;
   ClusterSave cluster_config_save_behavior{};
@@ -324,9 +284,6 @@ struct Options : ArchiveOptions {
   bool cluster_allow_pubsubshard_when_down = false;
   NoFailover cluster_replica_no_failover{};
   int64_t cluster_replica_priority = 0;
-  bool cluster_witness = false;
-  bool endpoint_only = false;
-  bool cluster_single_shard = false;
   int64_t sentinel_port = 0;
   int64_t sentinel_tls_port = 0;
   std::string sentinel_name;
@@ -362,26 +319,6 @@ struct Options : ArchiveOptions {
   int64_t key_load_delay = 0;      // microseconds
   int64_t loading_process_events_interval_bytes = 0;
 
-  // Bloom
-  int64_t bf_bloom_capacity = 0;
-  int64_t bf_bloom_expansion = 0;  // 0: new filters do not grow
-  std::string bf_bloom_fp_rate;    // a number; printed as it was given
-  std::string bf_bloom_tightening_ratio;
-  int64_t bf_bloom_memory_usage_limit = 0;
-  bool bf_bloom_use_random_seed = false;
-  bool bf_bloom_redis_format = false;
-  bool bf_bloom_defrag_enabled = false;
-
-  // Search
-  int64_t search_default_dialect = 0;  // 0: by the client's library
-  int64_t search_default_timeout_ms = 0;
-  bool search_enable_partial_results = false;
-  int64_t search_max_indexes = 0;
-  int64_t search_max_vector_knn = 0;
-  int64_t search_max_results = 0;
-  int64_t search_query_string_bytes = 0;
-  ModuleReplies module_replies{};
-
   // Defaults of time series, as text for engine/families/timeseries/series_defaults.h; empty: not set.
   std::string ts_retention_policy;
   std::string ts_chunk_size_bytes;
@@ -391,10 +328,5 @@ struct Options : ArchiveOptions {
   std::string ts_ignore_max_val_diff;
   std::string ts_compaction_policy;
 };
-
-// Tells whether keys are kept by slot, and a command must keep to one: in a cluster that may have several shards.
-inline bool HasSlotRules(const Options& options) {
-  return options.cluster_enabled && !options.cluster_single_shard;
-}
 
 }  // namespace norn::config

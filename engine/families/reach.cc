@@ -107,7 +107,7 @@ bool RunsInGroup(Reach reach, bool single_shard) {
 
 Reach ReachOf(const CommandSpec& spec) { return ReachRowOf(spec).reach; }
 
-std::string EndpointRefusal(const CommandSpec& spec, const config::Options& options,
+std::string EndpointRefusal(const CommandSpec& spec, const config::DataOptions& options,
                             bool in_group) {
   const ReachRow& row = ReachRowOf(spec);
   const bool single_shard = options.cluster_single_shard;

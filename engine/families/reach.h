@@ -36,6 +36,7 @@ inline bool ServesEndpoint(const Session& session) {
 
 // Returns the error with which an endpoint refuses the command; empty: it does not. `in_group`: in a transaction or script, which runs
 // on one node.
-std::string EndpointRefusal(const CommandSpec& spec, const config::Options& options, bool in_group);
+std::string EndpointRefusal(const CommandSpec& spec, const config::DataOptions& options,
+                            bool in_group);
 
 }  // namespace norn

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "engine/command/table.h"
+#include "engine/config/options.h"
 
 namespace norn {
 namespace {

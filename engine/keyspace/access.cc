@@ -1,10 +1,10 @@
 #include "engine/keyspace/access.h"
 
-#include "engine/config/options.h"
+#include "engine/config/data_options.h"
 
 namespace norn {
 
-AccessPolicy AccessPolicyOf(const config::Options& options) {
+AccessPolicy AccessPolicyOf(const config::DataOptions& options) {
   using config::MaxmemoryPolicy;
   const MaxmemoryPolicy policy = options.maxmemory_policy;
   return {

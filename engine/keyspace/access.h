@@ -7,12 +7,9 @@
 #include <cstdint>
 
 #include "engine/base/prng.h"
+#include "engine/config/fwd.h"
 
 namespace norn {
-
-namespace config {
-struct Options;
-}
 
 struct AccessPolicy {
   bool lfu = false;
@@ -22,7 +19,7 @@ struct AccessPolicy {
 };
 
 // What the access bits of entries mean under these options.
-AccessPolicy AccessPolicyOf(const config::Options& options);
+AccessPolicy AccessPolicyOf(const config::DataOptions& options);
 
 inline constexpr uint32_t kLruClockMax = (1u << 24) - 1;
 inline constexpr uint32_t kLfuInitialCount = 5;

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "engine/base/ids.h"
-#include "engine/config/options.h"
+#include "engine/config/option_values.h"
 
 namespace norn {
 

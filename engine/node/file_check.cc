@@ -14,6 +14,7 @@
 #include "engine/persist/file_source.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/persist/rdb_repair.h"
+#include "engine/shard/executor_state.h"
 
 namespace norn {
 namespace {
@@ -138,6 +139,10 @@ absl::Status FileCheck::LockLogOf(const std::string& file, std::vector<std::stri
   }
   return absl::OkStatus();
 }
+
+env::Disk& FileCheck::disk() const { return states_[0]->env.disk(); }
+
+const config::Options& FileCheck::options() const { return states_[0]->options(); }
 
 FileCheck::Result FileCheck::Run(const std::string& path, bool repair) {
   const std::string file = FindFile(path);

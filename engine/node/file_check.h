@@ -8,11 +8,14 @@
 #include <string>
 #include <vector>
 
+#include "engine/config/fwd.h"
+#include "engine/env/disk.h"
 #include "engine/persist/aof_directory.h"
 #include "engine/persist/aof_loader.h"
-#include "engine/shard/executor_state.h"
 
 namespace norn {
+
+struct ExecutorState;
 
 // Empties the data id file at `path` (net/replication/data_id.h), durably, so that the next start takes a new id. Returns whether it
 // held one. Parks.
@@ -37,8 +40,8 @@ class FileCheck {
  private:
   class Target;
 
-  env::Disk& disk() const { return states_[0]->env.disk(); }
-  const config::Options& options() const { return states_[0]->options(); }
+  env::Disk& disk() const;
+  const config::Options& options() const;
   // The manifest or snapshot in a folder; `path` itself where it is a file. Empty: there is none.
   std::string FindFile(const std::string& path) const;
   // Locks the log that `file` belongs to, if any, and appends the lock files that this created.

@@ -49,7 +49,7 @@
 
 #include "engine/base/ids.h"
 #include "engine/base/time.h"
-#include "engine/config/options.h"
+#include "engine/config/option_values.h"
 #include "engine/env/env.h"
 #include "engine/env/logger.h"
 #include "engine/fiber/wait_queue.h"

@@ -28,7 +28,7 @@ RdbEncodeOptions::Access AccessWrittenFor(config::MaxmemoryPolicy policy) {
 
 }  // namespace
 
-RdbEncodeOptions RdbEncodeOptionsOf(const config::Options& options, int64_t now_ms) {
+RdbEncodeOptions RdbEncodeOptionsOf(const config::DataOptions& options, int64_t now_ms) {
   return {.version = static_cast<int>(options.rdb_write_version),
           .compress = options.rdbcompression != config::Compression::kNo,
           .access = AccessWrittenFor(options.maxmemory_policy),

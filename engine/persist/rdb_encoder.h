@@ -10,7 +10,7 @@
 #include "engine/base/byte_buffer.h"
 #include "engine/base/ids.h"
 #include "engine/base/lzf.h"
-#include "engine/config/options.h"
+#include "engine/config/data_options.h"
 #include "engine/keyspace/access.h"
 #include "engine/keyspace/entry.h"
 #include "engine/persist/rdb_format.h"
@@ -31,7 +31,7 @@ struct RdbEncodeOptions {
 };
 
 // As the configuration says.
-RdbEncodeOptions RdbEncodeOptionsOf(const config::Options& options, int64_t now_ms);
+RdbEncodeOptions RdbEncodeOptionsOf(const config::DataOptions& options, int64_t now_ms);
 
 class RdbEncoder {
  public:

@@ -12,7 +12,7 @@
 #include <string>
 
 #include "engine/base/time.h"
-#include "engine/config/options.h"
+#include "engine/config/option_values.h"
 
 namespace norn {
 

@@ -3,14 +3,13 @@
 
 #include <cstdint>
 
-#include "engine/config/options.h"
-#include "engine/config/table.h"
+#include "engine/config/data_options.h"
 
 namespace norn {
 
 struct TypeRules {
-  const config::Options& options = config::Defaults();  // the sizes of compact forms
-  uint64_t hash_seed = 0;                               // the keyspace's: tables of big values
+  const config::DataOptions& options = config::DataDefaults();  // the sizes of compact forms
+  uint64_t hash_seed = 0;  // the keyspace's: tables of big values
 };
 
 }  // namespace norn

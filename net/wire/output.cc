@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/config/options.h"
 #include "engine/fiber/spawn.h"
 
 namespace norn::net {

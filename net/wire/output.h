@@ -10,7 +10,8 @@
 #include <memory>
 
 #include "engine/base/byte_buffer.h"
-#include "engine/config/options.h"
+#include "engine/config/fwd.h"
+#include "engine/config/option_values.h"
 #include "engine/env/env.h"
 #include "engine/fiber/wait_queue.h"
 #include "net/wire/outgoing.h"

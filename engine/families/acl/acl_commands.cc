@@ -14,6 +14,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/command/usage_control.h"
+#include "engine/config/config.h"
 #include "engine/families/acl/acl_handlers.h"
 
 namespace norn::handlers {
@@ -197,7 +198,7 @@ void AclSetRole(CommandContext& c) {
   acl::Roles changed;
   if (const auto known = roles.find(c.word(2)); known != roles.end()) changed.insert(*known);
   const absl::Status status =
-      acl::ChangeRole(&changed, c.word(2), WordsFrom(c, 3), RulebookOf(c.options));
+      acl::ChangeRole(&changed, c.word(2), WordsFrom(c, 3), RulebookOf(c.node.config().options));
   if (status.ok()) c.node.access().ChangeRoles(changed, c.session.id);
   ReplyStatus(c, status);
 }
@@ -266,12 +267,12 @@ void AclUsers(CommandContext& c) {
 }
 
 void AclLoad(CommandContext& c) {
-  if (c.options.aclfile.empty()) return c.reply.Error(kNoAclFile);
+  if (c.node.config().options.aclfile.empty()) return c.reply.Error(kNoAclFile);
   ReplyStatus(c, c.node.access().LoadFile(c.session.id));
 }
 
 void AclSave(CommandContext& c) {
-  if (c.options.aclfile.empty()) return c.reply.Error(kNoAclFile);
+  if (c.node.config().options.aclfile.empty()) return c.reply.Error(kNoAclFile);
   ReplyStatus(c, c.node.access().SaveFile());
 }
 

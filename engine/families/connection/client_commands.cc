@@ -10,6 +10,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
 #include "engine/command/replies.h"
+#include "engine/config/config.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/client_filter.h"
 #include "engine/families/connection/connection_handlers.h"
@@ -55,7 +56,7 @@ size_t Kill(CommandContext& c, const ClientFilter& filter) {
 // The link to the primary is no client and not listed; it is known by its type alone, or by its address alone.
 bool KillsPrimaryLink(CommandContext& c, const ClientFilter& filter) {
   if (c.count() > 4) return false;
-  const config::ReplicaOf& primary = c.options.replicaof;
+  const config::ReplicaOf& primary = c.node.config().options.replicaof;
   const bool by_address =
       !primary.host.empty() &&
       filter.required.peer_address == fmt::format("{}:{}", primary.host, primary.port);

@@ -7,6 +7,7 @@
 
 #include "engine/base/number.h"
 #include "engine/command/replies.h"
+#include "engine/config/options.h"
 
 namespace norn {
 namespace {

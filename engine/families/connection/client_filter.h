@@ -10,6 +10,7 @@
 
 #include "engine/acl/users.h"
 #include "engine/command/node_control.h"
+#include "engine/config/fwd.h"
 
 namespace norn {
 

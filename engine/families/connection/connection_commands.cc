@@ -10,6 +10,7 @@
 #include "engine/command/access_control.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
+#include "engine/config/config.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/connection_handlers.h"
 #include "engine/families/reach.h"
@@ -93,8 +94,8 @@ std::optional<HelloWords> ParseHello(CommandContext& c) {
 }
 
 void ReplyHello(CommandContext& c) {
-  const bool as_redis = c.options.extended_redis_compatibility;
-  const bool has_zone = !c.options.availability_zone.empty();
+  const bool as_redis = c.node.config().options.extended_redis_compatibility;
+  const bool has_zone = !c.node.config().options.availability_zone.empty();
   c.reply.Map(has_zone ? 8 : 7);
   c.reply.Bulk("server");
   c.reply.Bulk(as_redis ? "redis" : kServerName);
@@ -113,7 +114,7 @@ void ReplyHello(CommandContext& c) {
   ReplyModules(c.reply);
   if (!has_zone) return;
   c.reply.Bulk("availability_zone");
-  c.reply.Bulk(c.options.availability_zone);
+  c.reply.Bulk(c.node.config().options.availability_zone);
 }
 
 void SetProtocol(CommandContext& c, Resp resp) {

@@ -46,8 +46,8 @@ bool ExpireFieldsOf(Keyspace& keyspace, Db& db, const FieldExpiryIndex::Item& it
 }  // namespace
 
 // The due hashes take turns, so a large one does not delay the others.
-size_t ExpireFieldsSome(Keyspace& keyspace, Db& db, const config::Options& options, int64_t now_ms,
-                        size_t lines) {
+size_t ExpireFieldsSome(Keyspace& keyspace, Db& db, const config::DataOptions& options,
+                        int64_t now_ms, size_t lines) {
   const TypeRules rules{options, keyspace.hash_seed()};
   size_t erased = 0;
   std::optional<FieldExpiryIndex::Item>& cursor = db.field_expiry_cursor();

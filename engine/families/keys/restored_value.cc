@@ -67,7 +67,7 @@ RestoredValue::RestoredValue(std::string_view payload, const TypeRules& rules, c
 
 // In the oldest version that we write and that tells all of the value: a replica may be too old for the client's payload. Older
 // versions leave out what streams and groups count.
-std::string_view RestoredValue::Propagated(std::string_view key, const config::Options& options,
+std::string_view RestoredValue::Propagated(std::string_view key, const config::DataOptions& options,
                                            int64_t now_ms, const WorkPace& pace) {
   CHECK(value_.has_value());
   if (!propagated_.empty()) return propagated_.view();

@@ -34,8 +34,8 @@ class RestoredValue {
   std::string_view error() const { return error_; }
 
   // Returns the payload that replicas and the log get, which is made at the first call. Requires the value.
-  std::string_view Propagated(std::string_view key, const config::Options& options, int64_t now_ms,
-                              const WorkPace& pace);
+  std::string_view Propagated(std::string_view key, const config::DataOptions& options,
+                              int64_t now_ms, const WorkPace& pace);
   // Requires the value, which is gone afterwards.
   DetachedValue Take();
   // Frees the value if it is still here.

@@ -6,7 +6,7 @@
 
 namespace norn {
 
-QuicklistLimits ListLimits(const config::Options& options) {
+QuicklistLimits ListLimits(const config::DataOptions& options) {
   return {.fill = static_cast<int32_t>(options.list_max_listpack_size),
           .compress_depth = static_cast<uint32_t>(options.list_compress_depth)};
 }

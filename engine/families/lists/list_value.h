@@ -115,6 +115,6 @@ class ListWriter {
 };
 
 // The limits of nodes that the options ask for.
-QuicklistLimits ListLimits(const config::Options& options);
+QuicklistLimits ListLimits(const config::DataOptions& options);
 
 }  // namespace norn

@@ -12,7 +12,7 @@
 
 #include "engine/command/command.h"
 #include "engine/command/node_control.h"
-#include "engine/config/options.h"
+#include "engine/config/fwd.h"
 
 namespace norn {
 

@@ -6,6 +6,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
 #include "engine/command/usage_control.h"
+#include "engine/config/config.h"
 #include "engine/families/search_control.h"
 #include "engine/families/server/info.h"
 #include "engine/families/server/modules.h"

@@ -10,6 +10,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/command/table.h"
+#include "engine/config/config.h"
 #include "engine/families/server/server_handlers.h"
 
 namespace norn::handlers {
@@ -86,8 +87,9 @@ void LatencyLatest(CommandContext& c) {
 }
 
 void LatencyDoctor(CommandContext& c) {
-  c.reply.Verbatim("txt", LatencyDiagnosis(c.node.performance_log().LatencyEvents(),
-                                           c.options.latency_monitor_threshold, c.now.unix_s()));
+  c.reply.Verbatim(
+      "txt", LatencyDiagnosis(c.node.performance_log().LatencyEvents(),
+                              c.node.config().options.latency_monitor_threshold, c.now.unix_s()));
 }
 
 void LatencyGraph(CommandContext& c) {

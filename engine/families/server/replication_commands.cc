@@ -13,6 +13,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
 #include "engine/command/table.h"
+#include "engine/config/config.h"
 #include "engine/families/connection/client_filter.h"
 #include "engine/families/server/server_handlers.h"
 
@@ -77,7 +78,8 @@ std::optional<int64_t> TimeoutAt(CommandContext& c, size_t at) {
 void SetCapability(CommandContext& c, std::string_view name, ReplicaFacts& facts) {
   if (WordIs(name, "eof")) facts.capa_eof = true;
   if (WordIs(name, "psync2")) facts.capa_psync2 = true;
-  const bool dual = c.options.dual_channel_replication_enabled && c.options.repl_diskless_sync;
+  const bool dual = c.node.config().options.dual_channel_replication_enabled &&
+                    c.node.config().options.repl_diskless_sync;
   if (WordIs(name, "dual-channel") && dual) facts.capa_dual_channel = true;
 }
 
@@ -201,8 +203,9 @@ void ReplicaOf(CommandContext& c) {
     host = std::string(c.word(1));
     port = *number;
   }
-  const std::string who = fmt::format("id={} addr={} name={}", c.session.id.value,
-                                      c.session.peer_address, ForLog(c.session.name, c.options));
+  const std::string who =
+      fmt::format("id={} addr={} name={}", c.session.id.value, c.session.peer_address,
+                  ForLog(c.session.name, c.node.config().options));
   ReplyLine(c, c.node.replication().ReplicaOf(host, port, who));
 }
 
@@ -295,7 +298,7 @@ void WaitAof(CommandContext& c) {
         "ERR WAITAOF cannot be used with replica instances. Please also note that writes to "
         "replicas are just local and are not propagated.");
   }
-  if (*local > 0 && !c.options.appendonly) {
+  if (*local > 0 && !c.node.config().options.appendonly) {
     return c.reply.Error(kNoLogToAwait);
   }
   const AckCounts counts = replication.AwaitAcks(c.session, {.replicas = *replicas,

@@ -13,6 +13,7 @@
 #include "engine/base/version.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
+#include "engine/config/config.h"
 #include "engine/families/server/modules.h"
 #include "engine/families/server/server_handlers.h"
 
@@ -142,7 +143,7 @@ void Lolwut(CommandContext& c) {
   const int64_t rows =
       numbers.empty() ? kRowsDefault : std::clamp<int64_t>(numbers[0], 0, kRowsMax);
   if (numbers.size() > 1) seed ^= static_cast<uint64_t>(numbers[1]);
-  const bool as_redis = c.options.extended_redis_compatibility;
+  const bool as_redis = c.node.config().options.extended_redis_compatibility;
   c.reply.Verbatim(
       "txt", fmt::format("{}norn ver. {}, as {} ver. {}\n", Weave(seed, rows), kVersion,
                          as_redis ? "Redis" : "Valkey", as_redis ? kRedisVersion : kValkeyVersion));

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include "engine/config/table.h"
 #include "engine/keyspace/keyspace.h"
 
 namespace norn {

@@ -113,7 +113,7 @@ bool ReadId(CommandContext& c, size_t at, AddWords* words) {
 }
 
 // How many entries one command may trim when nobody says, and it is not to be exact.
-uint64_t UsualLimit(const config::Options& options) {
+uint64_t UsualLimit(const config::DataOptions& options) {
   constexpr int64_t kNodes = 100, kWithoutNodeLimit = 10'000, kMax = 1'000'000;
   const int64_t entries = std::min(options.stream_node_max_entries, kMax);
   return static_cast<uint64_t>(entries == 0 ? kWithoutNodeLimit : std::min(kNodes * entries, kMax));

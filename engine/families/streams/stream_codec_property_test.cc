@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/config/table.h"
 #include "engine/families/streams/stream_value.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/persist/crc64.h"

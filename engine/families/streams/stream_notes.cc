@@ -22,7 +22,7 @@ bool TakeLimitsNote(std::span<const std::string_view> args, Stream& stream) {
   return true;
 }
 
-bool TakeRecordNote(std::span<const std::string_view> args, const config::Options& options,
+bool TakeRecordNote(std::span<const std::string_view> args, const config::DataOptions& options,
                     Stream& stream) {
   const std::optional<StreamId> id = args.size() == 3 ? ParseStreamId(args[2]) : std::nullopt;
   if (!id) return false;

@@ -18,7 +18,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
-#include "engine/config/options.h"
+#include "engine/config/data_options.h"
 #include "engine/structs/stream_id.h"
 
 namespace norn {
@@ -27,7 +27,7 @@ struct ProducerLimits {
   static constexpr int64_t kDurationMaxS = 86'400;
   static constexpr int64_t kRecordsMax = 10'000;
 
-  static ProducerLimits Of(const config::Options& options) {
+  static ProducerLimits Of(const config::DataOptions& options) {
     return {options.stream_idmp_duration, options.stream_idmp_maxsize};
   }
   bool valid() const {

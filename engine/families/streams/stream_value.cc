@@ -9,7 +9,7 @@
 namespace norn {
 namespace {
 
-StreamNodeLimits LimitsOf(const config::Options& options) {
+StreamNodeLimits LimitsOf(const config::DataOptions& options) {
   return {.bytes_max = static_cast<size_t>(options.stream_node_max_bytes),
           .entries_max = static_cast<size_t>(options.stream_node_max_entries)};
 }

@@ -8,6 +8,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "engine/config/config.h"
 #include "engine/config/foreign.h"
 #include "engine/families/timeseries/series_args.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "engine/config/config.h"
+#include "engine/config/fwd.h"
 #include "engine/families/timeseries/series.h"
 
 namespace norn::timeseries {

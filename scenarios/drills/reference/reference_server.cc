@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/config/table.h"
 #include "engine/replication/handshake.h"
 #include "scenarios/drills/script/orders.h"
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "engine/base/prng.h"
-#include "engine/config/table.h"
+#include "engine/config/fwd.h"
 #include "scenarios/checks/disruption.h"
 #include "scenarios/history/history.h"
 #include "scenarios/spec/steps.h"

@@ -7,6 +7,7 @@
 #include <set>
 #include <variant>
 
+#include "engine/config/table.h"
 #include "scenarios/drills/script/orders.h"
 
 namespace norn::scenarios::drills {

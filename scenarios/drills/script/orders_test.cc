@@ -8,6 +8,7 @@
 #include <set>
 
 #include "engine/command/table.h"
+#include "engine/config/table.h"
 #include "engine/families/drawn/random_commands.h"
 #include "scenarios/drills/link.h"
 #include "scenarios/nodes/norn_server.h"

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "engine/base/number.h"
+#include "engine/config/table.h"
 #include "scenarios/drills/script/fault_costs.h"
 #include "scenarios/drills/script/orders.h"
 #include "scenarios/drills/script/stage.h"
