@@ -230,7 +230,7 @@ cluster::DataFacts Cluster::Data() {
   if (NORN_PLANTED("search-early-failover")) rebuilds = false;
   return {.has_data = data.has_data,
           .offset = data.offset,
-          .data_age = data.age,
+          .data_age = data.age.value_or(cluster::kUnknownDataAge),
           .synced_since = catch_up_.IsReached(member_->view(), replication_.stream().lineage(),
                                               data.synced && !turns, data.offset),
           .link_up = data.link_up && !turns,
@@ -258,6 +258,7 @@ void Cluster::RunClock() {
       bus_.GiveUpOldAddresses(member_->view());
       member_.Do(input::Step{.data = Data(), .now = now, .wall = Wall()});
       Pump();
+      if (state().routes.is_primary && TakesWrites()) replication_.NoteDataIsCurrent();
       actions_.FollowAtOtherPort();
       slot_orders_.TellOpenSlots();
       origin_.Tick();

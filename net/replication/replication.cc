@@ -80,7 +80,6 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
 }
 
 void Replication::Start() {
-  current_at_ = Now();
   const config::ReplicaOf& configured = state().options().replicaof;
   const config::ReplicaOf& first = configured.host.empty() ? first_primary_ : configured;
   if (!first.host.empty()) BecomeReplica(first.host, first.port, false);
@@ -92,22 +91,27 @@ void Replication::Start() {
 void Replication::OnLogSynced() { waits_.Check(host_.LogSyncedOffset()); }
 
 Replication::DataPosition Replication::Position() {
-  const LinkStatus& status = link_.status();
   // The cluster announces a demotion before the role changes here. A former primary has data from its first heartbeat on.
   const bool has_copy = has_copy_ || primary_host_.empty();
   DataPosition position{.has_data = has_copy && !node_.replication_host().data_dropped(),
                         .synced = synced_,
                         .link_up = link_up_,
                         .offset = stream_.offset(),
-                        .age = {}};
+                        .age = Duration()};
   if (primary_host_.empty()) return position;
-  // Valkey: a link that is up is as old as its last byte, one that is down as the time since it broke. What was no replica's
-  // before is as old as its end as a primary.
-  const Instant since = link_up_        ? status.last_io
-                        : status.was_up ? std::max(status.down_since, current_at_)
-                                        : current_at_;
-  position.age = Now() - since;
+  const Instant since = LastCurrent();
+  position.age = since == Instant::Past() ? std::nullopt : std::optional(Now() - since);
   return position;
+}
+
+// Valkey: a link that is up is as old as its last byte, one that is down as the time since it broke. What was no replica's
+// before is as old as its end as a primary.
+Instant Replication::LastCurrent() {
+  if (current_at_ == Instant::Past()) return current_at_;
+  if (primary_host_.empty()) return Now();
+  const LinkStatus& status = link_.status();
+  if (link_up_) return status.last_io;
+  return status.was_up ? std::max(status.down_since, current_at_) : current_at_;
 }
 
 void Replication::OnBacklogSize(size_t bytes) { stream_.SetBacklogBytes(bytes); }

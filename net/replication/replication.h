@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -80,9 +81,12 @@ class Replication : public ReplicationControl, private LinkOwner {
     bool synced = false;   // of a replica: the link to the present primary has been up
     bool link_up = false;  // it is up now
     StreamOffset offset = 0;
-    Duration age;  // of a replica: since the primary's last word
+    // Of a replica: since the primary's last word. Unknown for data from files.
+    std::optional<Duration> age;
   };
   DataPosition Position();
+  // This node serves as a primary, or has caught up with one. Until then, the data that it has loaded is of unknown age.
+  void NoteDataIsCurrent() { current_at_ = Now(); }
   // Park. Nothing happens when it is so already.
   void FollowOfShard(const std::string& host, int64_t port) { ChangeRole(host, port, kCluster); }
   void ExpectPrimary(PeerDirectory& peers, std::string id) { link_.Expect(peers, std::move(id)); }
@@ -169,6 +173,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   // Role changes, one at a time. Park.
   void BecomeReplica(const std::string& host, int64_t port, bool failover);
   void BecomePrimary();
+  // Returns when the data here was last known to be current; Past(): not since the start.
+  Instant LastCurrent();
   std::string ChangeRole(const std::string& host, int64_t port, std::string_view who);
   std::string BeginFailover(const FailoverRequest& request);
   void StepFailover(Instant now);
@@ -209,8 +215,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   WaitQueue acked_;
   StreamOffset acks_requested_at_ = -1;
   int64_t seconds_ = 0;
-  Instant
-      current_at_;  // the data here was a primary's, or fresh from one; of a process that just started: its start
+  Instant current_at_ = Instant::Past();  // the data here was a primary's, or fresh from one
   Instant next_second_;
 
   FailoverState failover_ = FailoverState::kNone;

@@ -96,7 +96,7 @@ std::string Replication::ChangeRole(const std::string& host, int64_t port, std::
 void Replication::BecomeReplica(const std::string& host, int64_t port, bool failover) {
   const bool was_primary = primary_host_.empty();
   has_copy_ |= was_primary;
-  current_at_ = Now() - (was_primary ? Duration{} : Position().age);
+  current_at_ = LastCurrent();
   if (!was_primary) link_.Stop();
   primary_host_ = host;
   primary_port_ = port;
@@ -123,6 +123,7 @@ void Replication::BecomePrimary() {
   primary_host_.clear();
   primary_port_ = 0;
   link_up_ = false;
+  NoteDataIsCurrent();
   stream_.Promote();
   sync_.OnPromoted();
   host_.SetJournaling(true);
@@ -139,6 +140,7 @@ void Replication::OnLinkUp(bool up) {
   link_up_ = up;
   synced_ |= up;
   has_copy_ |= up;
+  if (up) NoteDataIsCurrent();
   RefreshGates();
 }
 

@@ -14,7 +14,10 @@ constexpr Duration kLatencyMax = Duration::Seconds(1);
 void Availability::Look() {
   if (!begun_) return returned_.clear();
   if (returned_.empty() && seen_.now_ns() < watch_.next_ns()) return;
-  for (NodeNumber i = 0; i < seen_.size(); ++i) NoteDataId(i);
+  for (NodeNumber i = 0; i < seen_.size(); ++i) {
+    NoteDataId(i);
+    NoteSynced(i);
+  }
   std::vector<SlotService> services;
   bool all_able = true;
   bool some_old = false;
@@ -37,6 +40,23 @@ void Availability::Died(NodeNumber node, FilesKeep files) {
   NoteDataId(node);
   in_sync_.Died(node, files);
   records_[node].replicated_at = Instant::Past();
+  records_[node].restarted = true;
+  records_[node].first_offset.reset();
+}
+
+void Availability::NoteSynced(NodeNumber node) {
+  NodeRecord& record = records_[node];
+  if (!record.restarted || !seen_.ReplicatedPrimaryOf(node)) return;
+  const int64_t offset = seen_.host(node).data().offset;
+  if (!record.first_offset) record.first_offset = offset;
+  record.restarted = offset == *record.first_offset;
+}
+
+// A restarted replica outside an in-sync set may decline to replace a silent primary (election.h).
+bool Availability::AwaitsPrimary(NodeNumber node) const {
+  const NodeView& view = *seen_.view(node);
+  return records_[node].restarted && view.self().told.no_failover &&
+         view.SyncSetOf(view.self().shard) == nullptr;
 }
 
 void Availability::NoteDataId(NodeNumber node) {
@@ -98,6 +118,7 @@ SlotService Availability::Succession(NodeNumber owner) const {
     if (!ReachesQuorum(i, Voters::kThatAdmitIt)) continue;
     if (unfit) return {.able = true, .wait = SlotService::Wait::kUnfit, .node = i};
     if (seen_.Runs(owner) && !Outvotes(i, owner)) continue;
+    if (AwaitsPrimary(i)) continue;
     const bool old = HasOldData(i);
     if (service.able && old) continue;
     service.able = true;

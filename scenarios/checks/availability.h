@@ -5,6 +5,7 @@
 // can be elected, or the primary reaches fewer replicas than min-sync-replicas.
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -46,6 +47,8 @@ class Availability {
     int64_t offset = 0;
     Instant replicated_at = Instant::Past();  // in this life
     Instant led_at = Instant::Past();         // as a primary that reached a quorum
+    bool restarted = false;                   // and has not replicated since
+    std::optional<int64_t> first_offset;      // in this life, as a replica
   };
 
   enum class Voters : uint8_t { kAll, kThatAdmitIt };
@@ -59,6 +62,8 @@ class Availability {
   bool IsEligible(NodeNumber node) const;
   bool IsQuorum(uint32_t votes, NodeNumber of) const;
   void NoteDataId(NodeNumber node);
+  void NoteSynced(NodeNumber node);
+  bool AwaitsPrimary(NodeNumber node) const;
   SlotService ServiceOf(SlotId slot) const;
   // Of a primary that holds its lease and refuses writes.
   SlotService Shortage(NodeNumber primary) const;

@@ -32,7 +32,7 @@ NodeAddress Composer::AddressOf(const NodeEndpoint& endpoint) const {
           .bus_port = endpoint.bus_port};
 }
 
-BusHeader Composer::Header() const {
+BusHeader Composer::Header(const NodeId& to) const {
   const Claim claim = context_.view->OwnClaim();
   const ClusterNode& self = context_.self();
   BusHeader header{
@@ -47,7 +47,9 @@ BusHeader Composer::Header() const {
       .message_flags = message_flag::kExtensions,
       .norn_level = kNornLevel};
   header.flags = FlagsOf(self) | node_flag::kMyself | kAbilities;
-  if (context_.options.no_failover) header.flags |= node_flag::kNoFailover;
+  // A replica that only awaits its primary would replace it if that gave way, and the primary decides by the first message.
+  const bool awaits_other = self.told.no_failover && to != self.primary;
+  if (context_.options.no_failover || awaits_other) header.flags |= node_flag::kNoFailover;
   if (context_.options.old_bus) {
     header.flags &= ~kAbilities;
     header.message_flags = 0;

@@ -19,7 +19,7 @@ class Composer {
            Forgetting& forgetting)
       : context_(context), peers_(peers), handshakes_(handshakes), forgetting_(forgetting) {}
 
-  BusHeader Header() const;
+  BusHeader Header(const NodeId& to) const;
   // Null: to a stranger.
   Heartbeat Beat(Heartbeat::Kind kind, Peer* peer, const NodeId& to);
   PingExtensions ExtensionsFor(bool to_norn);

@@ -53,6 +53,9 @@ std::string_view NameOf(Obstacle obstacle) {
       return "This replica does not reach a majority of the voters.";
     case Obstacle::kDataTooOld:
       return "Disconnected from primary for longer than cluster-replica-validity-factor allows.";
+    case Obstacle::kRestarted:
+      return "Disconnected from primary since this node started, so its files may be older than "
+             "the primary's. If the primary is lost for good, send CLUSTER FAILOVER FORCE here.";
     case Obstacle::kNone:
       break;
   }

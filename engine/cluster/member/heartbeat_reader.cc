@@ -206,7 +206,7 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
   reactions_.Apply(context_.view->claims().ApplyClaim(claim, arrival.now), arrival.now);
   if (norn_level >= LevelOf(Feature::kLaterClaims)) {
     for (const LaterClaim& later : context_.view->claims().LaterClaims(claim)) {
-      speaker_.AnswerNorn(arrival.link, EncodeNornNews(later));
+      speaker_.AnswerNorn(arrival.link, header.sender, EncodeNornNews(later));
     }
   }
   const bool paused = (header.message_flags & message_flag::kPaused) != 0;

@@ -161,7 +161,9 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
   context_.last_step = now;
   slots_.NoteOpenMoves();
   if (empty_start_.Step(now)) speaker_.TellSoon();
+  const bool no_failover = context_.self().told.no_failover;
   context_.DescribeSelf(now);
+  if (context_.self().told.no_failover != no_failover) speaker_.TellSoon();
   speaker_.NoteClaim();
   reactions_.OnStep();
   handshakes_.Step(now);

@@ -44,8 +44,9 @@ void MemberContext::DescribeSelf(Instant now) {
   // The file has a primary's reign in its record.
   const bool in_record = self().is_primary() && lineage.kept().of_shard == of_shard;
   if ((data.survives_restart || !of_shard) && lineage.Keep() && !in_record) Changed(false);
+  const bool awaits_primary = data.has_data && election->AwaitsPrimary(data.data_age);
   view->DescribeSelf({.norn_level = options.old_bus ? uint16_t{0} : kNornLevel,
-                      .no_failover = options.no_failover,
+                      .no_failover = options.no_failover || awaits_primary,
                       .hostname = options.hostname,
                       .human_name = options.human_name,
                       .witness = options.witness,

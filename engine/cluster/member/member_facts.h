@@ -51,7 +51,7 @@ struct DataFacts {
   // `has_data`: a replica that has a copy (or resumed) of the primary that it follows, or had when it lost it; a primary.
   bool has_data = false;
   StreamOffset offset = 0;
-  Duration data_age = {};     // since the last byte of the primary's link
+  Duration data_age = {};     // since the last byte of the primary's link, or kUnknownDataAge
   bool synced_since = false;  // the link to the present primary has been up since it was followed
   bool link_up = false;       // it is up now
   // A restart would load this data or an earlier state of it, or a snapshot that says whose it is; not what was here before a copy.

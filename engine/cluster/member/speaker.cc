@@ -24,7 +24,7 @@ void Speaker::SendOn(LinkId link, const BusMessage& message, member_action::Send
 void Speaker::SendTo(const NodeId& node, BusBody body, uint8_t message_flags) {
   const Peer* peer = peers_.Find(node);
   if (peer == nullptr || !peer->own) return;
-  BusHeader header = composer_.Header();
+  BusHeader header = composer_.Header(node);
   header.message_flags |= message_flags;
   SendOn(*peer->own, {.header = header, .body = std::move(body)});
 }
@@ -54,12 +54,12 @@ void Speaker::Answer(Link& link, Peer& peer) {
   SendBeatOn(link.id, introduced, peer, Heartbeat::Kind::kPong);
 }
 
-void Speaker::AnswerNorn(LinkId link, std::string payload) {
-  SendOn(link, {.header = composer_.Header(), .body = NornBody{std::move(payload)}});
+void Speaker::AnswerNorn(LinkId link, const NodeId& to, std::string payload) {
+  SendOn(link, {.header = composer_.Header(to), .body = NornBody{std::move(payload)}});
 }
 
 void Speaker::SendToStranger(LinkId link, Heartbeat::Kind kind, const NodeId& to) {
-  SendOn(link, {.header = composer_.Header(), .body = composer_.Beat(kind, nullptr, to)});
+  SendOn(link, {.header = composer_.Header(to), .body = composer_.Beat(kind, nullptr, to)});
 }
 
 void Speaker::AnswerFormerPeer(LinkId link, const BusHeader& asker) {
@@ -70,7 +70,7 @@ void Speaker::AnswerFormerPeer(LinkId link, const BusHeader& asker) {
     beat.extensions = composer_.ExtensionsFor(/*to_norn=*/asker.norn_level > 0);
     beat.extensions.forgotten.clear();  // only members follow a FORGET
   }
-  SendOn(link, {.header = composer_.Header(), .body = std::move(beat)});
+  SendOn(link, {.header = composer_.Header(asker.sender), .body = std::move(beat)});
 }
 
 void Speaker::SendBeatOn(LinkId link, bool& introduced, Peer& peer, Heartbeat::Kind kind) {
@@ -90,7 +90,9 @@ void Speaker::SendBeatOn(LinkId link, bool& introduced, Peer& peer, Heartbeat::K
   const Turn turn = std::exchange(introduced, true) ? Turn::kUsual : Turn::kIntroduces;
   peer.told_claim = claim_version_;
   peer.told_at = context_.last_step;
-  SendOn(link, {.header = composer_.Header(), .body = composer_.Beat(kind, &peer, peer.node->id)},
+  SendOn(link,
+         {.header = composer_.Header(peer.node->id),
+          .body = composer_.Beat(kind, &peer, peer.node->id)},
          turn);
 }
 
@@ -124,7 +126,7 @@ void Speaker::NoteClaim() {
 void Speaker::SendNorn(const Peer& to, std::string payload) {
   if (!to.own) return;
   BusMessage message{.header = {}, .body = NornBody{std::move(payload)}};
-  if (!to.introduced) message.header = composer_.Header();
+  if (!to.introduced) message.header = composer_.Header(to.node->id);
   SendOn(*to.own, message);
 }
 
@@ -173,7 +175,7 @@ void Speaker::SendUpdate(const NodeId& to, const NodeId& about) {
 void Speaker::NameSuccessor(const NodeId& successor) {
   const ClusterNode* owner = context_.view->Find(successor);
   if (owner == nullptr || !owner->owns_slots()) return;
-  BusHeader header = composer_.Header();
+  BusHeader header = composer_.Header(NodeId());
   header.config_epoch = told_.config_epoch;
   for (const auto& [id, node] : context_.view->nodes()) {
     const Peer* peer =
@@ -195,7 +197,7 @@ void Speaker::Publish(bool sharded, std::string_view channel, std::string_view m
     BusMessage out{.body = norn::cluster::Publish{.sharded = sharded,
                                                   .channel = std::string(channel),
                                                   .message = std::string(message)}};
-    if ((peer->shown_flags & node_flag::kLightPublish) == 0) out.header = composer_.Header();
+    if ((peer->shown_flags & node_flag::kLightPublish) == 0) out.header = composer_.Header(id);
     SendOn(*peer->own, out);
   }
 }

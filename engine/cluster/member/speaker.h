@@ -41,7 +41,7 @@ class Speaker {
   // On the link where it was asked for.
   void Answer(Link& link, Peer& peer);
   // Likewise: this node's own link to a node that has just come back may not be up yet.
-  void AnswerNorn(LinkId link, std::string payload);
+  void AnswerNorn(LinkId link, const NodeId& to, std::string payload);
   // To somebody who is no member.
   void SendToStranger(LinkId link, Heartbeat::Kind kind, const NodeId& to);
   // The pong of a node that was reset to one that still lists it. It names the new shard, so that the old one stops counting on it.

@@ -71,10 +71,24 @@ bool Election::DataIsFresh(const SelfFacts& facts, Instant failed_at, Instant no
   return more.ns <= 0 || (more.ns - 1) / options_.node_timeout.ns < options_.validity_factor;
 }
 
+bool Election::AwaitsPrimary(Duration data_age) const {
+  if (data_age != kUnknownDataAge || options_.validity_factor == 0) return false;
+  const ClusterNode* const primary = view_.Find(view_.self().primary);
+  return primary != nullptr && primary->health == Health::kFailed && !GivesWay(*primary) &&
+         !known_set().Has(OwnMember());
+}
+
+bool Election::GivesWay(const ClusterNode& primary) const {
+  return view_.voters().electorate().norn_rules && ShowsUnfit(primary);
+}
+
 Obstacle Election::ObstacleOf(const SelfFacts& facts, Instant now) const {
   if (facts.no_failover) return Obstacle::kForbidden;
   if (!facts.history.has_data) return Obstacle::kNoData;
   if (!facts.hears_quorum) return Obstacle::kNoQuorum;
+  if (facts.data_age == kUnknownDataAge) {
+    return AwaitsPrimary(facts.data_age) ? Obstacle::kRestarted : Obstacle::kNone;
+  }
   const ClusterNode& primary = *view_.Find(view_.self().primary);
   // A member of the in-sync set holds every acknowledged write, however long ago it heard of its primary.
   const bool fresh = primary.health != Health::kFailed || known_set().Has(OwnMember()) ||
@@ -116,10 +130,8 @@ Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const 
 
 void Election::NoteOutdated(const SelfFacts& facts, Instant now) {
   const ClusterNode* primary = view_.Find(view_.self().primary);
-  const bool unfit_primary =
-      primary != nullptr && view_.voters().electorate().norn_rules && ShowsUnfit(*primary);
   if (primary == nullptr ||
-      !(unfit_primary || view_.claims().IsOutdated(*primary, facts.history))) {
+      !(GivesWay(*primary) || view_.claims().IsOutdated(*primary, facts.history))) {
     outdated_since_.reset();
   } else if (!outdated_since_) {
     outdated_since_ = now;

@@ -30,6 +30,10 @@
 // asks for leave to write only after that. Not where a member is a norn node of 0.1: those would deny it while a replica has more. And
 // not for longer than old_data_wait(): where disks are too slow for votes, a shard that is served counts for more.
 //
+// A replica that starts again. Its files may be hours older than those of its primary, which may still be booting or loading. So it
+// replaces no silent primary before it has synced, and says so, or voters would deny other replicas for its sake (V4 of voter.h).
+// That does not hold for a member of the in-sync set, under cluster-replica-validity-factor 0, or once the primary has given way.
+//
 // A shard without slots. Its primary answers for slots that are on their way to or from it (G3 of slot_migration.h), and its replicas
 // may not know of them. So it needs a lease as soon as the shard has another member, and is replaced like any other primary.
 //
@@ -56,7 +60,7 @@
 namespace norn::cluster {
 
 // What keeps a replica from asking for votes when its primary has failed.
-enum class Obstacle : uint8_t { kNone, kForbidden, kNoData, kNoQuorum, kDataTooOld };
+enum class Obstacle : uint8_t { kNone, kForbidden, kNoData, kNoQuorum, kDataTooOld, kRestarted };
 
 class Election {
  public:
@@ -131,6 +135,8 @@ class Election {
   bool HasCaughtUp(const History& own) const { return manual_.HasCaughtUp(own); }
   // Requires: this node follows a known primary.
   Obstacle ObstacleOf(const SelfFacts& facts, Instant now) const;
+  // Tells whether this is a restarted replica that may not replace its failed primary.
+  bool AwaitsPrimary(Duration data_age) const;
   LeaseStamp released() const { return released_; }
   const ElectionRecord& record() const { return record_; }
   Instant next_at() const;
@@ -158,6 +164,7 @@ class Election {
   void CountStanding(Instant now);
   void NoteOutdated(const SelfFacts& facts, Instant now);
   bool DataIsFresh(const SelfFacts& facts, Instant failed_at, Instant now) const;
+  bool GivesWay(const ClusterNode& primary) const;
   uint64_t PromisedHere() const;
   ElectionActions StepNorn(const SelfFacts& facts, Instant now);
   void StepOrders(bool hears_quorum, ElectionActions& actions, Instant now);

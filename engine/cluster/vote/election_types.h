@@ -288,10 +288,13 @@ struct ElectionOptions {
   }
 };
 
+// The age of data that a node has loaded, and not yet compared with its primary's.
+inline constexpr Duration kUnknownDataAge = Duration::Nanos(INT64_MAX);
+
 // What the node knows of itself at a step.
 struct SelfFacts {
   History history;
-  Duration data_age;  // since the last word of the primary
+  Duration data_age;  // since the last word of the primary, or kUnknownDataAge
   bool no_failover = false;
   bool hears_quorum = true;
   bool synced = true;       // a replica: its primary's stream comes in
