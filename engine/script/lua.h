@@ -2,9 +2,9 @@
 // Lua 5.1's C API, and what the interpreter adds to it.
 
 extern "C" {
-#include <lua5.1/lauxlib.h>
-#include <lua5.1/lua.h>
-#include <lua5.1/lualib.h>
+#include <lauxlib.h>
+#include <lua.h>
+#include <lualib.h>
 }
 
 #include <string_view>
