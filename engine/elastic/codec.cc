@@ -24,6 +24,13 @@ double ReadAmount(VarintDecoder& in) {
   return 0;
 }
 
+// A limit counts bytes or threads, and 0 means none. The planner divides by it: a tiny one would make the quotient infinite.
+double ReadLimit(VarintDecoder& in) {
+  const double limit = ReadAmount(in);
+  if (limit > 0 && limit < 1) in.Fail();
+  return limit;
+}
+
 // Slots ascend, so each is written as its distance from `next`, the lowest that may follow.
 void WriteSlot(SlotId slot, uint32_t next, VarintEncoder& out) { out.Uint(slot.value - next); }
 
@@ -119,7 +126,7 @@ Report ReadReport(VarintDecoder& in) {
   report.slots_leaving = static_cast<uint32_t>(in.Uint(kSlotCount));
   report.slots_copied = static_cast<uint32_t>(in.Uint(kSlotCount));
   report.used = {.bytes = ReadAmount(in), .load = ReadAmount(in)};
-  report.limit = {.bytes = ReadAmount(in), .load = ReadAmount(in)};
+  report.limit = {.bytes = ReadLimit(in), .load = ReadLimit(in)};
   report.rise_bytes_per_s = ReadAmount(in);
   if (ReadFlag(in)) report.weights = ReadWeights(in);
   return report;

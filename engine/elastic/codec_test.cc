@@ -67,5 +67,19 @@ TEST(ElasticCodec, RefusesAmountsThatThePlannerCouldNotCompare) {
   }
 }
 
+TEST(ElasticCodec, RefusesALimitOfLessThanOneByteOrThread) {
+  for (const auto resource : {&Use::bytes, &Use::load}) {
+    Response response = FullResponse();
+    for (const double limit : {5e-324, 1e-300, 0.5}) {
+      response.report->limit.*resource = limit;
+      EXPECT_FALSE(DecodeResponse(Encode(response))) << limit;
+    }
+    for (const double limit : {0.0, 1.0}) {
+      response.report->limit.*resource = limit;
+      EXPECT_EQ(DecodeResponse(Encode(response)), response) << limit;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace norn::elastic

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "engine/base/saturating_cast.h"
 #include "engine/elastic/slot_pile.h"
 
 namespace norn::elastic {
@@ -21,10 +22,10 @@ constexpr double kHeavySlot = kSplitFill / 2;
 constexpr double kLevelGap = 0.25;
 
 uint32_t Percent(double share) {
-  return static_cast<uint32_t>(std::lround(std::min(share, 1e4) * 100));
+  return SaturatingCast<uint32_t>(std::round(std::min(share, 1e4) * 100));
 }
 
-uint32_t RoundUp(double count) { return static_cast<uint32_t>(std::ceil(std::min(count, 1e4))); }
+uint32_t RoundUp(double count) { return SaturatingCast<uint32_t>(std::ceil(std::min(count, 1e4))); }
 
 void FillInUse(Round& round) {
   Figures& figures = round.plan.figures;
