@@ -263,7 +263,9 @@ uint64_t Estimate(const Histogram& histogram) {
     z *= 0.5;
   }
   z += kRegisterCount * Sigma(histogram[0] / kRegisterCount);
-  return static_cast<uint64_t>(std::llround(kAlpha * kRegisterCount * kRegisterCount / z));
+  const double estimate = std::round(kAlpha * kRegisterCount * kRegisterCount / z);
+  // Registers written with SET can make it infinite. Valkey: 2^63 is what its llroundl returns then on x86.
+  return estimate < 0x1p63 ? static_cast<uint64_t>(estimate) : uint64_t{1} << 63;
 }
 
 }  // namespace

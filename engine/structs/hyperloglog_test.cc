@@ -40,6 +40,14 @@ TEST(HyperLogLog, MarksAreThoseOfValkey) {
       "Z:603");
 }
 
+TEST(HyperLogLog, CountStopsAtTwoToThe63) {
+  for (const uint8_t value : {50, 51}) {  // a finite estimate, and an infinite one
+    std::string bytes = hll::Empty();
+    for (uint16_t index = 0; index < 16384; ++index) hll::Raise(&bytes, {index, value}, kSparseMax);
+    EXPECT_EQ(hll::Count(bytes), uint64_t{1} << 63);
+  }
+}
+
 TEST(HyperLogLog, SplitsAndJoinsRuns) {
   std::string bytes = hll::Empty();
   hll::Raise(&bytes, {100, 3}, kSparseMax);

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/base/saturating_cast.h"
 #include "engine/families/bloom/redis_bloom_filter.h"
 #include "engine/families/load_chunks.h"
 #include "engine/structs/block_row.h"
@@ -97,7 +98,7 @@ std::unique_ptr<NamedObject> RedisBloomFilter::Load(int version, ValueReader& in
     const uint64_t hashes = in.Unsigned();
     shape.bits_per_item = in.Double();
     const double bits = static_cast<double>(shape.capacity) * shape.bits_per_item;
-    shape.bits = version >= 1 ? in.Unsigned() : bits < 0x1p62 ? static_cast<uint64_t>(bits) : 0;
+    shape.bits = version >= 1 ? in.Unsigned() : SaturatingCast<uint64_t>(bits);
     const uint64_t log2_bits = version >= 1 ? in.Unsigned() : 0;
     std::optional<ZeroedBlock> bytes = ZeroedBlock::CopyOf(in.String(), in.pace());
     shape.items = in.Unsigned();

@@ -33,9 +33,10 @@ std::optional<RedisBloomFilter::Shape> RedisBloomFilter::ShapeFor(uint64_t capac
                                                                   uint32_t options) {
   Shape shape = {.capacity = capacity, .error_rate = error_rate};
   shape.bits_per_item = -std::log(error_rate) / kLn2Squared;
-  shape.hashes = static_cast<uint32_t>(std::ceil(kLn2 * shape.bits_per_item));
   const double bits = static_cast<double>(capacity) * shape.bits_per_item;
+  // Infinite if the error rate has underflowed to 0.
   if (!(bits < 0x1p62)) return std::nullopt;
+  shape.hashes = static_cast<uint32_t>(std::ceil(kLn2 * shape.bits_per_item));
   shape.bits = std::max<uint64_t>(1, static_cast<uint64_t>(bits));
   if ((options & kNotRounded) == 0) {
     shape.log2_bits = static_cast<uint8_t>(std::ilogb(bits) + 1);

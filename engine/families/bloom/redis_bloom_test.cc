@@ -66,6 +66,12 @@ TEST_F(RedisBloom, ReadsEarlierVersions) {
   }
 }
 
+TEST_F(RedisBloom, RefusesAnErrorRateThatUnderflowsWhenTightened) {
+  options().bf_bloom_redis_format = true;
+  Session({{"BF.RESERVE k 5e-324 4", "-ERR operation exceeds bloom object memory limit"},
+           {"EXISTS k", ":0"}});
+}
+
 TEST_F(RedisBloom, AnOptionMakesNewFiltersOfThisFormat) {
   options().bf_bloom_redis_format = true;
   EXPECT_THAT(Run("BF.RESERVE k 0.01 4"), IsOk());

@@ -23,7 +23,7 @@ namespace {
 void Sleep(CommandContext& c) {
   constexpr double kSecondsMax = 1e9;
   // As C's strtod, words that are no number mean 0.
-  const double seconds = std::min(ParseDouble(c.word(2)).value_or(0), kSecondsMax);
+  const double seconds = std::clamp(ParseDouble(c.word(2)).value_or(0), 0.0, kSecondsMax);
   const Instant until = c.instant + Duration::Micros(static_cast<int64_t>(seconds * 1e6));
   env::Env& env = c.node.env();
   while (env.clock().Now() < until) env.executor().Park(until);

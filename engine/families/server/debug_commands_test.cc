@@ -19,6 +19,8 @@ TEST_F(DebugCommands, SleepEndsNotBeforeItsTime) {
   EXPECT_THAT(Run("DEBUG SLEEP 1.5"), IsOk());
   EXPECT_EQ(env_.now, until);
   EXPECT_THAT(Run("DEBUG SLEEP 0"), IsOk());
+  EXPECT_THAT(Run("DEBUG SLEEP -inf"), IsOk());
+  EXPECT_THAT(Run("DEBUG SLEEP -1e10"), IsOk());
   EXPECT_EQ(env_.now, until);
 }
 

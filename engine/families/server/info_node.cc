@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "engine/base/saturating_cast.h"
 #include "engine/base/version.h"
 #include "engine/families/server/info.h"
 
@@ -128,7 +129,7 @@ void AddLoading(InfoLines& lines, const PersistenceStats& p) {
                  : 100.0 * static_cast<double>(p.loading_loaded_bytes) / static_cast<double>(total);
   const double left_bytes = static_cast<double>(total - p.loading_loaded_bytes);
   const int64_t eta_s =
-      p.loading_bytes_per_s < 1 ? 1 : static_cast<int64_t>(left_bytes / p.loading_bytes_per_s);
+      p.loading_bytes_per_s < 1 ? 1 : SaturatingCast<int64_t>(left_bytes / p.loading_bytes_per_s);
   lines.Add("loading_start_time", p.loading_start_unix_s)
       .Add("loading_total_bytes", total)
       .Add("loading_loaded_bytes", p.loading_loaded_bytes)

@@ -45,9 +45,15 @@ double Between(const Centroid& left, double from_left, const Centroid& right, do
   return std::lerp(left.mean, right.mean, from_left / (from_left + from_right));
 }
 
-// How many values lie between an end and what is `from_end` away from it, where the next mean is `width` away.
-double TailBelow(double from_end, double width, const Centroid& next) {
-  return from_end == 0 ? 0.5 : 1 + from_end / width * (next.weight / 2 - 1);
+// Returns where `value` lies between `from` (0) and `to` (1), also if their difference overflows.
+double InverseLerp(double from, double to, double value) {
+  if (std::isinf(to - from)) return (value / 2 - from / 2) / (to / 2 - from / 2);
+  return (value - from) / (to - from);
+}
+
+// Returns how many values lie between `end`, the minimum or maximum, and `value`. `next` is the centroid nearest to that end.
+double TailBelow(double end, double value, const Centroid& next) {
+  return value == end ? 0.5 : 1 + InverseLerp(end, next.mean, value) * (next.weight / 2 - 1);
 }
 
 }  // namespace
@@ -97,8 +103,8 @@ double Distribution::CountBelow(double value) const {
   const Centroid& first = centroids.front();
   const Centroid& last = centroids.back();
   if (centroids.size() == 1) return weight / 2;
-  if (value < first.mean) return TailBelow(value - min, first.mean - min, first);
-  if (value > last.mean) return weight - TailBelow(max - value, max - last.mean, last);
+  if (value < first.mean) return TailBelow(min, value, first);
+  if (value > last.mean) return weight - TailBelow(max, value, last);
   double below = 0;
   size_t at = 0;
   while (centroids[at].mean < value) below += centroids[at++].weight;
@@ -113,7 +119,7 @@ double Distribution::CountBelow(double value) const {
   const Centroid& right = centroids[at];
   const double from = below - (left.weight == 1 ? 0 : left.weight / 2);
   const double to = below + (right.weight == 1 ? 0 : right.weight / 2);
-  return std::lerp(from, to, (value - left.mean) / (right.mean - left.mean));
+  return std::lerp(from, to, InverseLerp(left.mean, right.mean, value));
 }
 
 double Distribution::TrimmedMean(double low, double high) const {

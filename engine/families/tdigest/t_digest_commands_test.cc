@@ -22,6 +22,14 @@ TEST_F(TDigestCommands, TellsHowValuesAreDistributed) {
            {"TYPE k", "+TDIS-TYPE"}});
 }
 
+TEST_F(TDigestCommands, RanksBetweenValuesWhoseDifferenceOverflows) {
+  Session({{"TDIGEST.CREATE k", "+OK"},
+           {"TDIGEST.ADD k -1.7e308 1.7e308", "+OK"},
+           {"TDIGEST.RANK k 1e308", "[:1]"},
+           {"TDIGEST.REVRANK k 1e308", "[:1]"},
+           {"TDIGEST.CDF k 1e308", "[$0.5]"}});
+}
+
 TEST_F(TDigestCommands, AnEmptyOneHasNoNumbers) {
   Session({{"TDIGEST.CREATE k COMPRESSION 500", "+OK"},
            {"TDIGEST.MIN k", "$nan"},
