@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Which sources are compiled as one (ci/cmake/together.cmake): no two of a group define the same name, and a new file of ci/dev changes none."""
+"""Which sources are compiled as one (ci/cmake/together.cmake): no two of a group define the same name, and a new file changes only its own."""
 
 import os
 import subprocess
@@ -13,8 +13,8 @@ import tree
 PROJECT = """cmake_minimum_required(VERSION 3.22)
 project(groups NONE)
 include({module})
-file(GLOB SOURCES ${{PROJECT_SOURCE_DIR}}/part/*.cc)
-norn_together(GROUPS 8 ${{SOURCES}})
+file(GLOB_RECURSE SOURCES ${{PROJECT_SOURCE_DIR}}/part/*.cc)
+norn_together(GROUPS {size} ${{SOURCES}})
 foreach(GROUP ${{GROUPS}})
   message(STATUS "group ${{GROUP}}")
 endforeach()
@@ -22,14 +22,16 @@ endforeach()
 
 
 class Project(unittest.TestCase):
+    SIZE_MAX = 20
+
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         self.root = folder.name
-        os.makedirs(os.path.join(self.root, "part"))
-        self.write("CMakeLists.txt", PROJECT.format(module=os.path.join(tree.ROOT, "ci", "cmake", "together.cmake")))
+        self.write("CMakeLists.txt", PROJECT.format(size=self.SIZE_MAX, module=os.path.join(tree.ROOT, "ci", "cmake", "together.cmake")))
 
     def write(self, path, text):
+        os.makedirs(os.path.dirname(os.path.join(self.root, path)), exist_ok=True)
         with open(os.path.join(self.root, path), "w", encoding="utf-8") as handle:
             handle.write(text)
 
@@ -52,12 +54,24 @@ class Groups(Project):
             self.write(path, "int x;\n".replace("x", "f" + os.path.basename(path)[:3]))
         before = self.groups()
         self.assertEqual(sorted(sum(before, ())), files)
-        self.assertEqual(len(before), 13)
+        self.assertEqual(len(before), 5)
         self.write("part/011.cc", "int other;\n")
         self.write("build/apart.txt", "new part/011.cc\n")
         after = self.groups()
         self.assertEqual(sorted(sum(after, ())), sorted([*files, "part/011.cc"]))
         self.assertEqual(set(after) - set(before), {("part/011.cc",)})
+
+    def test_a_new_file_changes_only_the_group_of_its_directory(self):
+        sizes = {"a": 12, "b": 12, **dict.fromkeys("cdefghij", 2)}
+        for directory, size in sizes.items():
+            for number in range(size):
+                self.write(f"part/{directory}/{number}.cc", f"int {directory}{number};\n")
+        self.assertEqual([len(group) for group in self.groups()], [12, 12, 12, 4])
+        for path in ("part/a/00.cc", "part/c/00.cc"):
+            before = self.groups()
+            self.write(path, "int other;\n")
+            (changed,) = set(self.groups()) - set(before)
+            self.assertIn(path, changed)
 
     def test_files_that_define_one_name_are_apart(self):
         for name in ("a", "b"):
