@@ -1,20 +1,22 @@
 #!/usr/bin/env python3
-"""Bugs that a tool sees, in files newer than release 0.1.0: clang-tidy (.clang-tidy), pyflakes, and mypy, which wants types
-everywhere but in tests.
+"""Bugs that a tool sees, in files newer than release 0.1.0: clang-tidy (.clang-tidy), shellcheck, eslint (eslint.json), pyflakes, and
+mypy, which wants types everywhere but in tests.
 
 ci/checks/lint_old.txt names the files of that release, which are left out. It only shrinks: a renamed file takes its line along, a
 deleted one, or one that passes, loses it. A C++ file that passed is not looked at again until it changes, or a header of
-the house that it includes. A header is looked at with its source, where it has one. Neighbours are looked at as one file, since
+the house that it includes. A header is looked at with its source, or else alone. Neighbours are looked at as one file, since
 most of the time goes into the headers that they share; those with errors again without the others.
 
-Usage: check_lint.py [--new | ROOT]     (--new: of C++ only files that the last release lacks; all take minutes)
+Usage: check_lint.py [--new | ROOT]
+
+All C++ files take many minutes. --new limits C++ to the files added or changed since the last release in ci/releases.txt, committed or
+not. Without that release's commit (a shallow clone, a source archive), it warns and lints them all.
 """
 
 import functools
 import hashlib
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -39,6 +41,7 @@ TOGETHER_MAX = 36
 _DEFINED = re.compile(r"^(?!using |namespace)[#A-Za-z](?:[^\n(={:]|::)*[ &*](\w+)(?:\(| [={:f])", re.M)
 _INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]+"([^"]+)"', re.M)
 _PYTHON = re.compile(r"^#!.*\bpython3")
+_SHELL = re.compile(r"^#!.*\b(ba|da)?sh\b")
 
 
 def old_files(root: str) -> tuple[set[str], list[str]]:
@@ -54,13 +57,12 @@ def old_files(root: str) -> tuple[set[str], list[str]]:
     return old, problems
 
 
-def is_python(root: str, path: str) -> bool:
-    if path.endswith(".py"):
-        return True
-    if not path.startswith("ci/") or "." in os.path.basename(path):
-        return False
-    with open(os.path.join(root, path), "rb") as handle:
-        return bool(_PYTHON.match(handle.readline().decode("utf-8", "replace")))
+def scripts(root: str, paths: Iterable[str], suffix: str, shebang: re.Pattern[str]) -> list[str]:
+    """Returns the paths that have the suffix, or whose first line matches `shebang`."""
+    def first_line(path: str) -> str:
+        with open(os.path.join(root, path), "rb") as handle:
+            return handle.readline(256).decode("utf-8", "replace")
+    return [path for path in paths if path.endswith(suffix) or shebang.match(first_line(path))]
 
 
 def _closure(root: str, path: str) -> list[str]:
@@ -157,47 +159,76 @@ def together(root: str, paths: Iterable[str]) -> list[list[str]]:
     return [members for _, members, _ in groups]
 
 
-def _python_problems(root: str, command: list[str], paths: Iterable[str]) -> list[str]:
+def _run_linter(root: str, command: list[str], paths: Iterable[str], **env: str) -> list[str]:
+    """Returns the findings of a linter that prints one on each line."""
     paths = list(paths)
     if not paths:
         return []
-    ran = subprocess.run([*command, *paths], cwd=root, capture_output=True, text=True, check=False,
-                         env={**os.environ, "MYPYPATH": "ci:ci/benchmarks:ci/checks:ci/process:ci/stages:ci/trials"})
-    lines = [line for line in ran.stdout.splitlines() if line.strip()]
+    try:
+        ran = subprocess.run([*command, *paths], cwd=root, capture_output=True, text=True, check=False, env={**os.environ, **env})
+    except FileNotFoundError:
+        return [f"{command[0]} is not installed: see ci/packages.txt"]
+    lines = [line.removeprefix(root + "/") for line in ran.stdout.splitlines() if not re.fullmatch(r"\s*|\d+ problems?", line)]
     return (lines or [f"{command[0]} failed: {ran.stderr.strip()[-500:]}"]) if ran.returncode else []
 
 
 # Modules of the release have no types: what they give is taken as it comes.
 MYPY = ["mypy", "--no-error-summary", "--follow-imports=silent", "--ignore-missing-imports", "--scripts-are-modules",
         "--warn-unreachable", "--disallow-untyped-defs", "--disallow-incomplete-defs", "--cache-dir=build/ci/mypy"]
+MYPY_PATH = "ci:ci/benchmarks:ci/checks:ci/process:ci/stages:ci/trials"
+SHELLCHECK = ["shellcheck", "--norc", "--external-sources", "--format=gcc"]
+ESLINT = ["eslint", "--no-eslintrc", "--no-ignore", "--config", os.path.join(CI, "checks", "eslint.json"), "--format=unix"]
+BROWSER_SCRIPTS = "scenarios/page/"
+# The modules of Debian's eslint. Only Debian's own build of node looks there by default.
+NODE_PATH = "/usr/share/nodejs"
 
 
-def added_since_release(root: str) -> set[str]:
-    """The files that the last release in ci/releases.txt has neither there nor elsewhere."""
+def changed_since_release(root: str) -> Optional[set[str]]:
+    """Returns the files that differ from the last release, including untracked ones; None if git cannot compare with it."""
     release = list(release_engines.releases(root).values())[-1]
-    ran = subprocess.run(["git", "-C", root, "diff", "--name-only", "--diff-filter=A", "-M30%", release], capture_output=True, text=True,
-                         check=True)
-    return set(ran.stdout.splitlines())
+    queries = (["diff", "-z", "--name-only", "--no-renames", "--relative", release, "--"], ["ls-files", "-z", "--others", "--exclude-standard"])
+    try:
+        listed = [subprocess.run(["git", "-C", root, *query], capture_output=True, text=True, check=True).stdout for query in queries]
+    except (FileNotFoundError, subprocess.CalledProcessError):
+        return None
+    return set("".join(listed).split("\0")[:-1])
+
+
+def translation_units(root: str, paths: list[str]) -> list[str]:
+    """Returns the sources among `paths`, and the headers that are not linted with one of those sources."""
+    covered = {_header_of(path) for path in paths if path.endswith(".cc") and _header_of(path) in _INCLUDE.findall(tree.read(root, path))}
+    return [path for path in paths if path.endswith((".cc", ".h")) and path not in covered]
 
 
 def check(root: str, jobs: Optional[int] = None, only: Optional[set[str]] = None) -> tuple[list[str], int]:
     """`only`: of C++ these files."""
     old, problems = old_files(root)
     paths = [path for path in tree.files(root, "") if path not in old]
-    sources = {path for path in paths if path.endswith(".cc")}
-    cxx = [path for path in paths if (path in sources or (path.endswith(".h") and path[:-2] + ".cc" not in sources))
-           and (only is None or path in only)]
-    python = [path for path in paths if is_python(root, path)]
+    cxx = translation_units(root, [path for path in paths if only is None or path in only])
+    python = scripts(root, paths, ".py", _PYTHON)
+    shell = scripts(root, paths, ".sh", _SHELL)
+    javascript = [path for path in paths if path.endswith(".js")]
     unknown = [path for path in cxx if not os.path.exists(_mark(root, path))]
     with ThreadPoolExecutor(jobs or len(os.sched_getaffinity(0))) as pool:
         for found in pool.map(functools.partial(tidy_together, root), together(root, unknown)):
             problems += found
-    problems += _python_problems(root, [shutil.which("pyflakes3") or "pyflakes3"], python)
-    problems += _python_problems(root, MYPY, (path for path in python if not path.endswith("_test.py")))
-    return problems, len(cxx) + len(python) + len(old)
+    problems += _run_linter(root, ["pyflakes3"], python)
+    problems += _run_linter(root, MYPY, (path for path in python if not path.endswith("_test.py")), MYPYPATH=MYPY_PATH)
+    problems += _run_linter(root, SHELLCHECK, shell)
+    browser = [path for path in javascript if path.startswith(BROWSER_SCRIPTS)]
+    problems += _run_linter(root, [*ESLINT, "--env=browser"], browser, NODE_PATH=NODE_PATH)
+    problems += _run_linter(root, [*ESLINT, "--env=node"], (path for path in javascript if path not in browser), NODE_PATH=NODE_PATH)
+    return problems, len(cxx) + len(python) + len(shell) + len(javascript) + len(old)
+
+
+def check_new(root: str) -> tuple[list[str], int]:
+    changed = changed_since_release(root)
+    if changed is None:
+        print("WARNING: the commit of the last release is missing, so all C++ files are linted; a full clone is faster", flush=True)
+    return check(root, only=changed)
 
 
 if __name__ == "__main__":
     if sys.argv[1:] == ["--new"]:
-        sys.exit(tree.report("lint", *check(tree.ROOT, only=added_since_release(tree.ROOT))))
+        sys.exit(tree.report("lint", *check_new(tree.ROOT)))
     tree.main("lint", check)

@@ -1,4 +1,5 @@
 // Finds the incident that matters most in a run, and tells it in a few sentences. Reads the page's data, and draws nothing.
+/* exported Cause, interruptionsOf, lostCount, mainInterruption, servedSpans */
 'use strict';
 
 // The spans in which some node took a shard's writes, by shard and in the order of their beginnings.

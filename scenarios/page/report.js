@@ -1,6 +1,7 @@
 // The page of one run, or of an incident (data.telling). Data comes from #data, as scenarios/page/run_page.cc writes it; text goes in as
 // text only.
 // What is shown is one object, `view`, kept in the fragment; every change of it ends in draw().
+/* global d3, Cause, interruptionsOf, lostCount, mainInterruption, servedSpans */
 'use strict';
 window.addEventListener('error', event => { document.body.dataset.error = event.message; });
 

@@ -23,5 +23,6 @@ parts=${PARTS:-16}  # not SLURM_ARRAY_TASK_COUNT, which is 2 for --array=3,7
 if [ "${1:-play}" = merge ]; then
   exec build/release/norn-sim campaign --merge "$out"/part-* --junit "$out/junit.xml" --out "$out/all"
 fi
+# shellcheck disable=SC2086  # STORIES is a list of patterns, to be split and expanded
 exec build/release/norn-sim campaign ${STORIES:-scenarios/cluster/*.toml} --seeds "${SEEDS:-1..100000}" --for "${FOR:-8h}" \
   --part "$SLURM_ARRAY_TASK_ID/$parts" --jobs "${SLURM_CPUS_PER_TASK:-1}" --out "$out/part-$SLURM_ARRAY_TASK_ID"
