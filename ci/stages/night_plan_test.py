@@ -47,6 +47,16 @@ class Weights(unittest.TestCase):
         self.assertEqual(night_plan.nearest(stories, {"one": 5, "two": 0.5, "three": 0}), ["two", "one"])
         self.assertEqual(night_plan.nearest(stories, {"three": 0}), [])
 
+    def test_no_scenario_comes_first_until_the_table_is_generated(self):
+        with tempfile.TemporaryDirectory() as root:
+            def first():
+                return night_plan.nearest(["one", "two"], night_plan.weights(reached.Table.load(root), {"engine/a.cc": 5}))
+            self.assertEqual(first(), [])
+            os.mkdir(os.path.join(root, "build"))
+            with open(os.path.join(root, reached.TABLE), "w", encoding="utf-8") as handle:
+                handle.write(self.TABLE.text())
+            self.assertEqual(first(), ["one"])
+
 
 class BesideOthers(unittest.TestCase):
     def test_what_is_nice_makes_no_machine_busy(self):

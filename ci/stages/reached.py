@@ -1,15 +1,13 @@
 #!/usr/bin/env python3
-"""Which source files each story runs, and how much of them: scenarios/reached.tsv, for `norn-sim stories FILE.cc`.
+"""Which source files each story runs, and how much of them: build/reached.tsv, for `norn-sim stories FILE.cc`.
 
 Measured, not guessed: one seed of each story is played by the release build under ptrace, with a breakpoint at every line of the .cc
 files of engine/ and net/ that its debug information names. Those of a line are taken away when the first is hit, so a run costs little
 more than without.
 
-Usage: reached.py [--build DIR] [--check | --names | --missed [--seeds N] [--production-seeds N]] [STORY ...]
+Usage: reached.py [--build DIR] [--missed [--seeds N] [--production-seeds N]] [STORY ...]
 
-Without --check the table is written anew (with stories: only their columns). With --check it is compared: exit 1 when a story or a
-source file is missing, or runs a file that the table says it does not, or the other way round. With --names nothing is played: a
-story or source file that the table lacks or has too many is a warning. With --missed the table is left alone: it prints the lines
+It writes the table anew; given scenarios, it replaces only their columns. With --missed the table is left alone: it prints the lines
 of each file that no story runs, and the share that some story runs of each folder; the last lines leave out the code that
 scenarios/unreached.tsv gives a reason for.
 """
@@ -34,12 +32,10 @@ import dwarf_lines
 import run_tests
 import tree
 
-TABLE = "scenarios/reached.tsv"
+TABLE = "build/reached.tsv"
 EXCUSES = "scenarios/unreached.tsv"
 PRODUCTION = ("scenarios/production/", "scenarios/search/")
 FOLDERS = ("engine/", "net/")
-# A story may pass a few lines more or fewer of a file after a change elsewhere; from so many on it runs it.
-LINES_MIN = 5
 PAGE = 4096
 Place = tuple[str, int]  # file, line
 Counts = dict[str, int]  # lines by file
@@ -126,7 +122,8 @@ def play(program: str, story: str, probes: Probes, seed: int = 1) -> set[Place]:
                 _libc.ptrace(_SETREGS, pid, None, registers)
                 hit.add(place)
     if process.returncode != 0:
-        sys.exit(f"reached: {' '.join(argv)} ended with {process.returncode}")
+        # Not sys.exit: a pool waits forever for a worker that has exited.
+        raise RuntimeError(f"{' '.join(argv)} ended with {process.returncode}")
     return hit
 
 
@@ -154,34 +151,17 @@ class Table:
                 table.stories.setdefault(story, {})[file] = int(count)
         return table
 
+    @staticmethod
+    def load(root: str) -> "Table":
+        """Returns the table that was last generated under `root`, or an empty one."""
+        return Table.parse(tree.read(root, TABLE)) if os.path.exists(os.path.join(root, TABLE)) else Table()
+
     def text(self) -> str:
         rows = ["# Made by ci/stages/reached.py: FILE, its lines with code, and STORY=LINES that one seed of the story passes."]
         for file in sorted(self.lines):
             runs = [f"{story}={counts[file]}" for story, counts in sorted(self.stories.items()) if counts.get(file)]
             rows.append("\t".join([file, str(self.lines[file]), *runs]))
         return "\n".join(rows) + "\n"
-
-
-def differences(table: Table, measured: Table, stories: list[str]) -> list[str]:
-    """What the table says otherwise than was measured."""
-    problems = [f"{story} is not in {TABLE}" for story in stories if story not in table.stories]
-    problems += [f"{file} is not in {TABLE}" for file in measured.lines if file not in table.lines]
-    for story in stories:
-        then, now = table.stories.get(story, {}), measured.stories.get(story, {})
-        for file in sorted(set(then) | set(now)):
-            if file not in table.lines or story not in table.stories:
-                continue
-            few, many = sorted((then.get(file, 0), now.get(file, 0)))
-            if few == 0 and many >= LINES_MIN:
-                problems.append(f"{story} passes {now.get(file, 0)} lines of {file}, {TABLE} says {then.get(file, 0)}")
-    return problems
-
-
-def unnamed(table: Table, root: str, stories: list[str]) -> list[str]:
-    """Stories that are not in the table, and names in it that are gone."""
-    files = [*table.lines, *table.stories]
-    return ([f"{TABLE} lacks {story}" for story in stories if story not in table.stories]
-            + [f"{TABLE} has {file}, which is gone" for file in files if not os.path.exists(os.path.join(root, file))])
 
 
 def measure(program: str, stories: list[str], jobs: int) -> Table:
@@ -249,8 +229,6 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", default="build/release", help="where norn-sim is (default build/release)")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)), help="stories at once (default: the cores)")
-    parser.add_argument("--check", action="store_true", help="compare, do not write")
-    parser.add_argument("--names", action="store_true", help="compare names only")
     parser.add_argument("--missed", action="store_true", help="print the lines that no story runs, do not write")
     parser.add_argument("--seeds", type=int, default=1, help="with --missed: seeds of each story (default 1)")
     parser.add_argument("--production-seeds", type=int, default=0, metavar="N",
@@ -260,23 +238,17 @@ def main() -> None:
     arguments = parser.parse_args()
     os.chdir(tree.ROOT)
     stories = arguments.stories or run_tests.scenario_files()
-    if arguments.names:
-        problems = unnamed(Table.parse(tree.read(tree.ROOT, TABLE)), tree.ROOT, stories)
-        print(f"WARNING: {len(problems)} names, run ci/stages/reached.py: {'; '.join(problems[:5])}" if problems else f"{len(stories)} stories")
-        return
+    program = os.path.join(arguments.build, "norn-sim")
+    if not os.path.exists(program):
+        sys.exit(f"reached: {program} is missing; build it with: ninja -C {arguments.build} norn-sim")
     if arguments.missed:
         seeds = {story: story.startswith(PRODUCTION) and arguments.production_seeds or arguments.seeds for story in stories}
-        print(missed_text(*unreached(os.path.join(arguments.build, "norn-sim"), seeds)))
+        print(missed_text(*unreached(program, seeds)))
         return
-    measured = measure(os.path.join(arguments.build, "norn-sim"), stories, arguments.jobs)
-    there = os.path.exists(TABLE)
-    table = Table.parse(tree.read(tree.ROOT, TABLE)) if there else Table()
-    if arguments.check:
-        problems = differences(table, measured, stories)
-        print("\n".join(problems[:40] + (["run ci/stages/reached.py"] if problems else [])))
-        sys.exit(1 if problems else 0)
+    measured = measure(program, stories, arguments.jobs)
     if arguments.stories:
-        measured.stories = {**table.stories, **measured.stories}
+        measured.stories = {**Table.load(tree.ROOT).stories, **measured.stories}
+    os.makedirs(os.path.dirname(TABLE), exist_ok=True)
     with open(TABLE, "w", encoding="utf-8") as handle:
         handle.write(measured.text())
 

@@ -1,5 +1,5 @@
 #pragma once
-// Which stories run which source files: reads scenarios/reached.tsv, which ci/stages/reached.py measures.
+// Which stories run which source files: reads build/reached.tsv, which ci/stages/reached.py measures.
 
 #include <cstdint>
 #include <optional>

@@ -64,7 +64,7 @@ namespace {
 constexpr int kPassed = 0;
 constexpr int kFailed = 1;
 constexpr int kUsage = 2;
-constexpr const char* kReachedTable = "scenarios/reached.tsv";
+constexpr const char* kReachedTable = "build/reached.tsv";
 
 struct SeedRange {
   uint64_t first = 1;
@@ -534,7 +534,12 @@ int ListCommand(const std::string& folder) {
 
 int StoriesCommand(const std::vector<std::string>& files) {
   const std::optional<std::string> table = ReadFile(kReachedTable);
-  if (!table) return Usage(fmt::format("{}: cannot be read from here", kReachedTable));
+  if (!table) {
+    return Usage(
+        fmt::format("{}: cannot be read; generate it with ci/stages/reached.py, and run both "
+                    "commands in the root of the source tree",
+                    kReachedTable));
+  }
   const std::optional<ReachedFiles> reached = FindReached(*table, files);
   if (!reached) return Usage(fmt::format("{}: is no table of ci/stages/reached.py", kReachedTable));
   for (const std::string& file : reached->unknown) {
