@@ -92,13 +92,16 @@ if(NORN_TESTS)
 endif()
 
 # A name of theirs is another one in a header that a neighbour includes; they are compiled by themselves.
-set(NORN_ALONE engine/structs/score_tree.cc engine/cluster/vote/fitting_voters.cc scenarios/tools/serve/served_cluster.cc
+set(NORN_ALONE engine/families/json/document_type.cc
+    engine/structs/score_tree.cc engine/cluster/vote/fitting_voters.cc scenarios/tools/serve/served_cluster.cc
     scenarios/tools/explain/log_lines.cc scenarios/tools/explain/check/run_logs.cc
     scenarios/checks/actions.cc scenarios/history/ledger.cc scenarios/history/model_commands.cc
     scenarios/history/timeline.cc engine/base/slot_set_property_test.cc faults/injector_test.cc
     scenarios/tools/explain/clocks_test.cc engine/cluster/member/member_old_peers_test.cc
     engine/cluster/view/slot_orders_test.cc engine/cluster/view/topology_test.cc engine/families/geo/geo_model_test.cc
     engine/cluster/view/topology_property_test.cc engine/cluster/bus/norn_words_test.cc)
+# Beside its neighbours, gcc 12 merges two sizes of InlinedVector and then warns of their bounds.
+list(APPEND NORN_ALONE engine/search/text/text_index.cc)
 include(ci/cmake/together.cmake)
 list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/ci/cmake/compile_group)
 if(CMAKE_CROSSCOMPILING)

@@ -33,7 +33,7 @@ OLD_MAX = 1016
 # Beside the compiler's cache, so that another clone need not look again.
 PASSED = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "norn-lint")
 TIDY_CONFIG = os.path.join(tree.ROOT, ".clang-tidy")
-CXX_FLAGS = ["-std=c++20", "-I.", "-Wall", "-Wextra", "-DFMT_SHARED", "-DGTEST_HAS_PTHREAD=1"]
+CXX_FLAGS = ["-std=c++20", "-I.", "-isystem/usr/include/lua5.1", "-Wall", "-Wextra", "-DFMT_SHARED", "-DGTEST_HAS_PTHREAD=1"]
 
 TOGETHER_MAX = 36
 
