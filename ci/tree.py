@@ -1,17 +1,41 @@
 """What the checks share: the files of the house, C++ text without comments and strings, and one way to report."""
 
+import fnmatch
 import os
 import re
+import shutil
 import subprocess
 import sys
+from collections.abc import Iterator
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
 
+def _listed_by_git(root: str) -> list[str]:
+    """Empty without git, without a repository at root, or if git refuses a repository of another user."""
+    if not shutil.which("git") or not os.path.exists(os.path.join(root, ".git")):
+        return []
+    return subprocess.run(["git", "-C", root, "ls-files", "-co", "--exclude-standard"],
+                          check=False, capture_output=True, text=True).stdout.splitlines()
+
+
+def _walk(root: str) -> Iterator[str]:
+    """Yields the files that root's .gitignore does not exclude. It knows wildcards and leading and trailing slashes, but not `!`."""
+    patterns = [".git", *(read(root, ".gitignore").splitlines() if os.path.exists(os.path.join(root, ".gitignore")) else [])]
+
+    def is_ignored(path: str, is_directory: bool) -> bool:
+        return any(fnmatch.fnmatchcase(path if "/" in pattern.rstrip("/") else os.path.basename(path), pattern.strip("/"))
+                   for pattern in patterns if is_directory or not pattern.endswith("/"))
+
+    for parent, directories, names in os.walk(root):
+        prefix = (os.path.relpath(parent, root) + "/").removeprefix("./")
+        directories[:] = [name for name in directories if not is_ignored(prefix + name, True)]
+        yield from (prefix + name for name in names if not is_ignored(prefix + name, False))
+
+
 def files(root, suffixes):
-    """Paths relative to root of everything git would carry (tracked or new, not ignored), sorted."""
-    listed = subprocess.run(["git", "-C", root, "ls-files", "-co", "--exclude-standard"],
-                            check=True, capture_output=True, text=True).stdout.splitlines()
+    """Paths relative to root of everything git would carry (tracked or new, not ignored), sorted. Works without git too."""
+    listed = _listed_by_git(root) or _walk(root)
     return sorted(path for path in set(listed)
                   if path.endswith(suffixes) and os.path.isfile(os.path.join(root, path)))
 
