@@ -6,6 +6,8 @@ import threading
 import unittest
 
 import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 from harness import HOST, ServerCase, is_norn
 
@@ -13,7 +15,8 @@ from harness import HOST, ServerCase, is_norn
 class PythonClient(ServerCase):
     def setUp(self):
         super().setUp()
-        self.db = redis.Redis(HOST, self.server.port, decode_responses=True, socket_timeout=20)
+        # By default redis-py 6 reconnects and retries, which would hide a closed connection.
+        self.db = redis.Redis(HOST, self.server.port, decode_responses=True, socket_timeout=20, retry=Retry(NoBackoff(), 0))
         self.addCleanup(self.db.close)
 
     def test_strings(self):
@@ -208,7 +211,8 @@ class PythonClient(ServerCase):
                            (lambda: db.config_set("nosuch", 1), "Unknown option or number of arguments for CONFIG SET")):
             with self.assertRaisesRegex(redis.ResponseError, text):
                 call()
-        with self.assertRaisesRegex(redis.ResponseError, "without any password configured"):
+        refusal = redis.AuthenticationError if redis.VERSION >= (4, 4) else redis.ResponseError
+        with self.assertRaisesRegex(refusal, "without any password configured"):
             redis.Redis(HOST, self.server.port, password="wrong").ping()
 
 
