@@ -8,7 +8,7 @@ import unittest
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from harness import ServerCase, wait_for
+from harness import ServerCase, require_application, wait_for
 from node_client_test import NODE, install_client
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "applications")
@@ -18,6 +18,10 @@ PYTHON = "/usr/bin/python3" if os.path.exists("/usr/bin/python3") else sys.execu
 
 
 class Applications(ServerCase):
+    def setUp(self) -> None:
+        require_application("Celery, RQ, Sidekiq, BullMQ, PHP and Django")
+        super().setUp()
+
     def environment(self, **more: str) -> dict[str, str]:
         return {**os.environ, "NORN_PORT": str(self.server.port), "PYTHONPATH": HERE, "PYTHONWARNINGS": "ignore", **more}
 

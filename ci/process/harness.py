@@ -31,6 +31,12 @@ def is_norn(path=NORN):
     return os.path.basename(path) == "norn-server"
 
 
+def require_application(name: str) -> None:
+    """Skips the calling test under NORN_APPLICATIONS=0, which the tiers set that do not install the section [full] of ci/packages.txt."""
+    if os.environ.get("NORN_APPLICATIONS") == "0":
+        raise unittest.SkipTest(f"only ci/test --full has {name}")
+
+
 # NORN_PORTS: the first of the thousand ports to choose from. Linux takes ports from 32768 on for connections; these and the cluster
 # bus ports that belong to them (port + 10000) lie below.
 FIRST_PORT = int(os.environ.get("NORN_PORTS", "21000"))

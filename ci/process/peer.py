@@ -11,7 +11,7 @@ from harness import Server, wait_for
 from replication import ReplicationCase, linked, offset
 
 PEER = os.environ.get("NORN_PEER", "redis-server")
-# The servers of conda-forge, where ci/test has them (ci/stages/peer_versions.py).
+# The servers of conda-forge, where ci/test --full has them (ci/stages/peer_versions.py).
 VALKEY_9, REDIS_8 = os.environ.get("NORN_VALKEY_9", ""), os.environ.get("NORN_REDIS_8", "")
 COUNT = 3000
 

@@ -226,7 +226,8 @@ class Clustered(ClusterCase):
         self.only_the_shard_hears(servers, owner, shard[owner.port])
         self.counted_by_slot(owner)
         self.scanned(servers)
-        self.heard_by_ioredis(servers[0])
+        with self.subTest("ioredis"):  # a tier without npm skips only this part
+            self.heard_by_ioredis(servers[0])
         self.moved(owner, next(s for s in by_id.values() if s.ask("ROLE")[0] == b"master" and s is not owner), servers)
 
     @staticmethod

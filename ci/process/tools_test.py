@@ -156,6 +156,7 @@ class Exporter(Tool):
                "redis_connected_slaves 0", "redis_slowlog_length", "redis_exporter_last_scrape_error{err=\"\"} 0")
 
     def test_it_scrapes_without_an_error(self):
+        harness.require_application("the Prometheus exporter")
         with self.server.wire() as wire:
             wire.run("SET", "k", "v")
         port = harness.free_port()

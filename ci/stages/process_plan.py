@@ -1,0 +1,28 @@
+"""Which files of ci/process the quick tier runs, and how files are scheduled. A file that is not named here runs in the gate, in parallel."""
+
+from collections.abc import Collection
+
+
+def _files(names: str) -> tuple[str, ...]:
+    return tuple(f"{name}_test.py" for name in names.split())
+
+
+# The quick tier. These need no root, and no package beyond the section [test], on Debian 12 and 13.
+SAMPLE = _files("backup endpoint_commands field_expiry killed lifecycle manual mixed_load options python_client references resume roles scan "
+                "search_text stored_formats timeseries tracking")
+
+# No other file runs beside these.
+EXCLUSIVE = (
+    *_files("blocking cluster losses mixed_cluster slot_migration"),  # they assert upper bounds on time
+    *_files("large_memory memory_limit small_data"),  # they assert resident memory, which depends on background work keeping up
+)
+
+# These start first, longest first, so that none runs on alone at the end. process_tests.py prints the time of each file.
+LONGEST = _files("recovery planned_stops saved_copies replication sync_replication furthest_copy memory_budget moving_keys slot_ownership "
+                 "valkey_suite tls resume persistence open_slots shutdown start tools")
+
+
+def schedule(files: Collection[str]) -> tuple[list[str], list[str]]:
+    """Returns the files that run in parallel, in the order in which they start, and those that run one at a time afterwards."""
+    ordered = [name for name in LONGEST if name in files] + sorted(set(files) - set(LONGEST))
+    return [name for name in ordered if name not in EXCLUSIVE], [name for name in ordered if name in EXCLUSIVE]
