@@ -29,7 +29,7 @@ SEEDS = {"scenarios/smoke.toml": 10, "scenarios/cluster/primary_and_replica.toml
 def libraries(package_list: str) -> list[str]:
     """The packages of ci/packages.txt that the programs and the unit tests are compiled with."""
     sections = "".join(re.findall(r"^\[(?:run|test)\][^[]*", package_list, re.M))
-    return [name for name in re.findall(r"^(\S+-dev) ", sections, re.M) if not name.startswith("libclang")]
+    return re.findall(r"^(\S+-dev) ", sections, re.M)
 
 
 def _download(packages: Sequence[str], folder: str) -> list[str]:
