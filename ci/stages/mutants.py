@@ -284,7 +284,7 @@ def main() -> None:
         print("{:24} {:4} guards, {:4.0%} never true, {:4.0%} of those tried killed".format(folder, len(own), *shares(own, runs)))
     never_true, killed = shares(guards, runs)
     print(f"{len(guards)} guards, {never_true:.0%} never true in {len(runs)} runs; {sum(bool(guard.verdict) for guard in guards)} tried, "
-          f"{killed:.0%} killed")
+          f"{killed:.0%} killed (the aims: at most {NEVER_TRUE_MAX:.0%} never true, at least {KILLED_MIN:.0%} killed)")
     sys.exit(1 if failed or (arguments.require and (never_true > NEVER_TRUE_MAX or killed < KILLED_MIN)) else 0)
 
 

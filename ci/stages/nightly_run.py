@@ -1,16 +1,16 @@
 #!/usr/bin/env python3
-"""What ci/test has no time for, in a budget of time: linters on every file and tests of real processes without a second try, planted
+"""What ci/test has no time for, in a budget of time: linters on every file and tests of real processes with both event loops, planted
 mistakes, property tests with more cases, fuzz targets, the tools around a release, arm64, a campaign of every story, the sweep of every
 operation, guard mutants, and for the rest of the time `norn-sim explore`. Half of the campaign goes to the stories that run what changed since
-the last release, by scenarios/reached.tsv. Each piece that is finished is written down, and not done again until the commit changes; within a part,
+the last release, as reached.py measures. Each piece that is finished is written down, and not done again until the commit changes; within a part,
 what has waited longest comes first. Ended at any moment, the same command continues.
 
 A new commit begins at seeds that no other machine or day has played (played.txt in --out has them). All of it runs at the lowest
 priority, and one job at a time while others use the machine. What was found stands at the end: a line each, with the command that
 plays it again. The last line counts the pieces that were left out.
 
-Exit 0: nothing failed; 1: something did, or a mark of engine/base/cover.h was never passed or a kind of message or order never
-interrupted by a fault (--require-cover).
+Exit 1 means a defect. A missed aim, such as the share of guard mutants that are killed, is printed as a FIGURE. With --require-cover it
+also fails if a mark of engine/base/cover.h was never passed, or a kind of message or order never interrupted by a fault.
 """
 
 import argparse
@@ -33,6 +33,7 @@ from typing import TextIO
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import arm64
+import fuzzing
 import night_plan
 import peer_versions
 import plant_rows
@@ -186,7 +187,6 @@ def checks(night):
         run_tests.process_tests(night.run, "release", NORN_EVENT_LOOP=loop)
     night.do("checks", [
         ("lint", lambda: night.step("check lint", ["python3", "ci/checks/check_lint.py"], limit_s=7200)),
-        ("reached", lambda: night.step("scenarios/reached.tsv is as measured", ["python3", "ci/stages/reached.py", "--check"], limit_s=3600)),
         ("processes", lambda: processes("epoll")),
         ("processes with io_uring", lambda: processes("io_uring")),
         ("threads", lambda: run_tests.stage_tsan(night.run)),
@@ -225,7 +225,7 @@ def tools(night):
 def emulated(night: Night, share: float) -> None:
     """The server, the seeds and each rung's unit tests are pieces."""
     if platform.machine() != "x86_64":
-        night.leave_out("arm64", "it is compared with x86-64, which this machine is not")
+        night.run.skip("arm64", "it is compared with x86-64, which this machine is not")
         return
     if not night.run.step("the cross compiler and the arm64 libraries", ["ci/stages/arm64.py"], quiet=True):
         night.leave_out("arm64", "its packages cannot be had")
@@ -274,7 +274,7 @@ def properties(night):
 
 
 def fuzz(night):
-    targets = run_tests.fuzz_targets()
+    targets = fuzzing.targets()
     if not night.builds("fuzz", "debug", *targets):
         return
     each_s = SHARES["fuzz"] * night.length_s / max(len(targets), 1)
@@ -282,7 +282,7 @@ def fuzz(night):
     def piece(target):
         def work():
             kept = set(glob.glob(f"build/ci/{target}-*"))
-            run_tests.fuzz(night.run, target, seconds)
+            fuzzing.by_time(night.run, target, seconds)
             night.done.found += [f"{target}: build/debug/{target} {path}" for path in sorted(set(glob.glob(f"build/ci/{target}-*")) - kept)]
         return work
     night.do("fuzz", [(target, piece(target)) for target in targets], SHARES["fuzz"])
@@ -317,9 +317,13 @@ class Campaign:
 def campaign(night, folder, share, require_cover, fresh=False):
     if not night.builds("campaign", "release", "norn-sim", releases=True):
         return
+    if night.left_s() < 1 and not require_cover:
+        night.leave_out("campaign", "the time is up")
+        return
+    measured = night.run.step("which sources each scenario runs", ["python3", "ci/stages/reached.py"], limit_s=3600)
     until = time.monotonic() + min(share * night.length_s, night.left_s())
     played = night_plan.range_of(os.path.join(folder, "played.txt"), night.done.commit, fresh)
-    table, stories = reached.Table.parse(tree.read(tree.ROOT, reached.TABLE)), run_tests.scenario_files()
+    table, stories = reached.Table.parse(tree.read(tree.ROOT, reached.TABLE)) if measured else reached.Table(), run_tests.scenario_files()
     near = night_plan.nearest(stories, night_plan.weights(table, night_plan.changed_lines(tree.ROOT)))
     every = Campaign(night, os.path.join(folder, "campaign"), stories, played.seeds(0))
     changed = Campaign(night, os.path.join(folder, "changed"), near, played.seeds(1)) if near else every
@@ -362,9 +366,12 @@ def mutants(night: Night, folder: str) -> None:
         return
     length_s = SHARES["mutants"] * night.length_s
     argv = ["python3", "ci/stages/mutants.py", "--seed", night.done.commit, "--out", os.path.join(folder, "mutants"), "--for",
-            f"{length_s:.0f}", "--clean-cpu", f"{length_s / 3:.0f}", "--require"]
+            f"{length_s:.0f}", "--clean-cpu", f"{length_s / 3:.0f}"]
+    def note_figure(code: int, output: str) -> tuple[int, int]:
+        night.run.notes += [f"FIGURE guard mutants: {line}" for line in re.findall(r"^\d+ guards, .*", output, re.M)]
+        return steps.one(code, output)
     def play() -> None:
-        night.step("guard mutants", argv, limit_s=length_s + 3600)
+        night.step("guard mutants", argv, parse=note_figure, limit_s=length_s + 3600)
         print(f"   see {folder}/mutants/result.json", flush=True)
     night.do("mutants", [("guards", play)], SHARES["mutants"])
 
@@ -417,7 +424,7 @@ def main():
         "explore": lambda _: explore(night, arguments.out),
     }
     chosen = [name for name in parts if name in (arguments.only or parts)]
-    docs = {"checks": "linters on every file, tables as measured, real processes without a second try, the thread sanitizer",
+    docs = {"checks": "linters on every file, real processes with both event loops, the thread sanitizer",
             "plants": "the simulator finds every planted mistake", "properties": f"property tests with {PROPERTY_CASES} cases each",
             "fuzz": "each fuzz target from its saved corpus", "campaign": "every story, seed after seed",
             "tools": "Kubernetes, an upgrade of real processes, the package, a project that uses norn, other servers, whatif beside real clusters",

@@ -106,6 +106,18 @@ class GoingOn(unittest.TestCase):
         self.assertEqual(night.done.pieces, {"arm64 server": [1, 0], "arm64 seeds": [0, 1], "arm64 engine/base": [0, 0]})
         self.assertRegex("".join(night.done.found), r"^seeds have the same hashes.*: ci/nightly --only arm64")
 
+    def test_the_rate_of_the_mutants_is_a_figure_and_a_defect_fails(self):
+        def run_logged(argv, log, *_):
+            with open(log, "w", encoding="utf-8") as out:
+                out.write("900 guards, 1% killed\n")
+            return int(has_defect or "--require" in argv)
+        for has_defect in (False, True):
+            night = self.night(str(has_defect))
+            night.builds = lambda *_: True
+            with mock.patch("steps._run_logged", run_logged):
+                nightly_run.mutants(night, self.folder.name)
+            self.assertEqual((night.run.failed, night.run.notes), (has_defect, ["FIGURE guard mutants: 900 guards, 1% killed"]))
+
     def test_without_time_nothing_begins(self):
         night = self.night("a", length_s=0)
         night.do("fuzz", [("x", lambda: self.fail("begun"))], 1)

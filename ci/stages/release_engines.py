@@ -88,12 +88,18 @@ def compile_target(to: str, target: str, jobs: int) -> None:
             raise Unbuildable(done.stdout[-4000:] + done.stderr[-4000:])
 
 
+def is_built(root: str, version: str, commit: str, target: str = ENGINE) -> bool:
+    """Whether the target exists and is up to date. Needs no git."""
+    built = os.path.join(root, OUT, version, target)
+    return os.path.exists(built) and read(built + ".stamp") == stamp_of(root, commit)
+
+
 def build(root: str, version: str, commit: str, jobs: int, target: str = ENGINE) -> str:
     """The path of the engine, or of the server; says what it did."""
     to = os.path.join(root, OUT, version)
     built, stamp = os.path.join(to, target), os.path.join(to, target + ".stamp")
     wanted = stamp_of(root, commit)
-    if os.path.exists(built) and read(stamp) == wanted:
+    if is_built(root, version, commit, target):
         print(f"release {version}: {os.path.relpath(built, root)} is up to date")
         return built
     began = time.monotonic()

@@ -14,21 +14,20 @@ import sys
 import time
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-import campaigns
 import determinism
 import fuzz_seeds
+import fuzzing
 import pages
 import peer_versions
+import process_plan
 import release_engines
 import replay
 import steps
+import tiers
 import tree
+from steps import SANITIZER_ENV
+from tiers import Tier
 
-SANITIZER_ENV = {
-    "ASAN_OPTIONS": "abort_on_error=0:strict_string_checks=1:detect_stack_use_after_return=0",
-    "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1",
-    "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:history_size=4",
-}
 SMOKE = "scenarios/smoke.toml"
 # The rungs where threads meet; ThreadSanitizer has nothing to find in the others.
 TSAN_RUNGS = ["engine/fiber", "engine/shard", "engine/node", "net", "server"]
@@ -45,10 +44,8 @@ SANITIZED_STORIES = ["scenarios/cluster/single_failover.toml", "scenarios/cluste
 MINIMISED = (("B41", "scenarios/durability/aof_always.toml", "durable_prefix"),
              ("B45", "scenarios/replication/links.toml", "same_history_same_data or continue_along_history"),
              ("B28", "scenarios/cluster/manual_failover.toml", "backed_promotions"))
-# What a fuzz target starts from: its corpus begins with these files.
-FUZZ_SEEDS = {"scenario_file_fuzz": "scenarios/**/*.toml", "log_incident_fuzz": "scenarios/tools/explain/testdata/**/*.log",
-              "site_fuzz": "scenarios/tools/whatif/testdata/*.txt",
-              "api_reply_fuzz": "net/services/elastic/kubernetes/testdata/*.http", "config_file_fuzz": "ci/process/conf/*.conf"}
+# They need only Python, and no tool whose verdict depends on its version.
+QUICK_CHECKS = ("house", "includes", "sizes", "tests", "options", "citations", "plants", "abi", "version")
 
 
 def preset_dir(preset):
@@ -56,18 +53,21 @@ def preset_dir(preset):
 
 
 def configure(run, preset):
-    return run.step(f"configure {preset}", ["cmake", "--preset", preset, "-DNORN_TESTS=ON"], quiet=True)
+    # norn is kept free of warnings only with Debian's compilers.
+    lenient = [] if shutil.which("apt-get") else ["-DNORN_WERROR=OFF"]
+    return run.step(f"configure {preset}", ["cmake", "--preset", preset, "-DNORN_TESTS=ON", *lenient], quiet=True)
 
 
 def build(run, preset, *targets):
-    configure(run, preset)
+    if not configure(run, preset):
+        return False
     return run.step(f"build {preset}" + (": " + " ".join(targets) if 0 < len(targets) <= 3 else ""),
-                    ["ninja", "-C", preset_dir(preset), f"-j{run.jobs}", *targets], limit_s=4800)
+                    ["ninja", "-C", preset_dir(preset), f"-j{run.jobs}", *targets], limit_s=4800, advisory=True)
 
 
 def fixed_layout(preset):
     """What a program of the preset is run by: the thread sanitizer needs a fixed address layout."""
-    return ["setarch", "-R"] if preset == "tsan" and steps.works(["setarch", "-R", "true"]) else []
+    return steps.without_aslr() if preset == "tsan" else []
 
 
 def tested_rungs(pattern="*_test.cc"):
@@ -87,13 +87,16 @@ def unit_tests(run, preset, rungs=(), gentle=False):
              parse=steps.last_counts, env=SANITIZER_ENV, limit_s=7200, gentle=gentle)
 
 
-def process_tests(run, preset, pattern="*_test.py", **env):
-    """Runs ci/process against the server of one build."""
+def process_tests(run, preset, *patterns, **env):
+    """Runs ci/process, or some of its files, against the server of one build."""
     server = os.path.join(tree.ROOT, preset_dir(preset), "norn-server")
-    run.step(f"real processes, {preset} server, {pattern}",
-             fixed_layout(preset) + [sys.executable, "ci/stages/process_tests.py", *(["--strict"] if run.strict else []), pattern],
+    # A file mostly waits, and uses a fifth of a core. Its tests have deadlines, so half of the CPU stays free. Sanitizers need all of it.
+    jobs = 2 * run.jobs if preset == "release" else 1
+    run.step(f"real processes, {preset} server, " + (patterns[0] if len(patterns) == 1 else f"{len(patterns) or 'all'} files"),
+             fixed_layout(preset) + [sys.executable, "ci/stages/process_tests.py", "--jobs", str(jobs), *patterns],
              parse=steps.last_counts, limit_s=3000,
-             env={**SANITIZER_ENV, "NORN_SERVER": server, "NORN_LONG": "1" if run.long else "0", **env})
+             env={**SANITIZER_ENV, "NORN_SERVER": server, "NORN_LONG": "1" if run.long else "0",
+                  "NORN_APPLICATIONS": "1" if run.tier == Tier.FULL else "0", **env})
 
 
 def simulate(run, preset, scenario, seeds, jobs=None):
@@ -108,10 +111,13 @@ def tested_script_folders() -> list[str]:
 
 
 def stage_checks(run):
-    """layers, format, sizes, tests that assert, READMEs, linters on new files; and the checks themselves on planted violations"""
-    run.together([*(functools.partial(run.step, f"check {name}", [sys.executable, f"ci/checks/check_{name}.py"])
-                    for name in ("house", "includes", "format", "sizes", "tests", "options", "citations", "plants", "abi", "version",
-                                 "workflows")),
+    """layers, sizes, tests that assert, READMEs; --gate: format, linters and types, workflows, and the tests of the scripts"""
+    def checks(*names):
+        return [functools.partial(run.step, f"check {name}", [sys.executable, f"ci/checks/check_{name}.py"]) for name in names]
+    if run.tier == Tier.QUICK:
+        run.together(checks(*QUICK_CHECKS))
+        return
+    run.together([*checks(*QUICK_CHECKS, "format", "workflows"),
                   *(functools.partial(run.step, f"the tests of {folder}",
                                       [sys.executable, "-m", "unittest", "discover", "-s", folder, "-p", "*_test.py"], parse=steps.unittest_counts)
                     for folder in tested_script_folders()),
@@ -124,26 +130,31 @@ def stage_lint(run):
 
 
 def stage_release(run):
-    """release build of norn-server and norn-sim with gcc, without warnings; symbols of the libraries"""
+    """release build of norn-server and norn-sim with gcc; symbols of the libraries; --gate: no compiler warning"""
     if build(run, "release", "norn-server", "norn-sim"):
-        run.step("check warnings", [sys.executable, "ci/checks/check_warnings.py", preset_dir("release"), "norn-server", "norn-sim"])
+        if run.tier >= Tier.GATE:
+            run.step("check warnings", [sys.executable, "ci/checks/check_warnings.py", preset_dir("release"), "norn-server", "norn-sim"])
         run.step("check symbols", [sys.executable, "ci/checks/check_symbols.py", preset_dir("release")])
 
 
-def builds_ahead(run):
-    """The command that builds what the later stages of this run need."""
+def builds_ahead(run, stages):
+    """The command that builds what these stages need."""
     def ninja(preset, targets):
         return ["ninja", "-C", preset_dir(preset), f"-j{run.jobs}", *targets] if configure(run, preset) else ["true"]
-    builds = {"units": lambda: ninja("release", unit_targets(SIMULATING_RUNGS)), "simulate": lambda: releases_command(run),
-              "debug": lambda: ninja("debug", debug_targets()), "tsan": lambda: ninja("tsan", tsan_targets())}
-    return ["sh", "-c", " && ".join(shlex.join(argv()) for stage, argv in builds.items() if stage in run.names) or "true"]
+    builds = {"release": lambda: ninja("release", ["norn-server", "norn-sim"]),
+              "units": lambda: ninja("release", unit_targets(release_rungs(run.tier))),
+              "simulate": lambda: releases_command(run) if run.tier == Tier.FULL else ["true"],
+              "debug": lambda: ninja("debug", debug_targets(run.tier)), "tsan": lambda: ninja("tsan", tsan_targets())}
+    # With the trap the shell waits for an interrupted build, whose CPU time would otherwise not be counted.
+    return ["sh", "-c", " && ".join(["trap 'exit 130' INT", *(shlex.join(argv()) for stage, argv in builds.items() if stage in stages)])]
 
 
 def stage_process(run):
-    """the release server as a real process under real clients and tools, and beside redis-server; later stages compile meanwhile"""
+    """a sample of the tests of the release server as a real process; --gate: all files; --full: with applications and newer peers"""
     if build(run, "release", "norn-server", "norn-sim"):
-        with steps.meanwhile(builds_ahead(run), "build/ci/ahead.log"):  # these tests mostly wait
-            process_tests(run, "release", **peer_versions.environment(run))
+        with run.building_ahead(builds_ahead(run, set(run.names) - {"release"})):  # these tests mostly wait
+            process_tests(run, "release", *(process_plan.SAMPLE if run.tier == Tier.QUICK else ()),
+                          **(peer_versions.environment(run) if run.tier == Tier.FULL else {}))
 
 
 def kubernetes(run: steps.Run, *arguments: str) -> bool:
@@ -162,14 +173,18 @@ def stage_kubernetes(run):
         kubernetes(run, *([] if run.long else ["--quick"]))
 
 
+def release_rungs(tier: Tier) -> list[str]:
+    return [rung for rung in tested_rungs() if tier >= Tier.GATE or rung not in SIMULATING_RUNGS]
+
+
 def stage_units(run):
-    """the unit tests that simulate nodes and clusters, in the release build; --long: all others too, which debug runs anyhow"""
-    rungs = tested_rungs() if run.long else SIMULATING_RUNGS
+    """unit tests in the release build; --gate: also those of engine/cluster and scenarios, which simulate nodes and clusters"""
+    rungs = release_rungs(run.tier)
     if build(run, "release", *unit_targets(rungs)):
         unit_tests(run, "release", rungs)
 
 
-# Seeds of each story, by its folder or name: as many as all of them together play in SIMULATE_S on two cores. From 100 seeds on a run
+# Seeds of each story, by its folder or name: as many as all of them together play within the stage's budget. From 100 seeds on a run
 # is of record (scenarios/README.md); ci/nightly plays that many.
 SEEDS = {"scenarios": 3, "scenarios/cluster": 2, "scenarios/durability": 5, "scenarios/replication": 5, "scenarios/upgrade": 2,
          "scenarios/production": 10, "scenarios/sync": 6, "scenarios/search": 10, "scenarios/elastic": 1,
@@ -183,7 +198,6 @@ NIGHT_STORIES = {"scenarios/throughput.toml", "scenarios/elastic/capacity.toml",
                  *(f"scenarios/cluster/{name}.toml" for name in (
                      "asymmetric_partition", "clock_steps", "disk_loss", "flapping_link", "k_of_n", "manual_timeout", "old_nodes_k_of_n",
                      "old_nodes_replicas_lost", "primary_and_replica", "regions", "rolling_restarts", "service_level"))}
-SIMULATE_S = 200
 EXPLORE_SEEDS = "1..80"
 SWEEP_SAMPLE = 125  # each fault once in each operation
 
@@ -231,6 +245,7 @@ def with_last_release(scenario):
 
 def campaigns_work(run):
     """One after the other, since they share a folder."""
+    import campaigns  # needs python3-yaml, which the quick tier does not install
     run.check("a campaign that was killed goes on", campaigns.goes_on)
     run.check("a campaign groups its failures", campaigns.failures_are_grouped)
     run.check("campaigns of many machines come together", campaigns.parts_come_together)
@@ -247,28 +262,46 @@ def all_explored(code, output):
     return steps.one(code or int("seeds left out" in output), output)
 
 
+def has_last_release(tier: Tier) -> bool:
+    """The full tier builds the engine of the last release, the gate uses it if it is built, and the quick tier does not use it."""
+    last = list(release_engines.releases(tree.ROOT).items())[-1]
+    return tier == Tier.FULL or (tier == Tier.GATE and release_engines.is_built(tree.ROOT, *last))
+
+
+def loads_release(scenario: str) -> bool:
+    return bool(re.search(r'^(from|release) = "[^"]*\d\.\d+\.\d', tree.read(tree.ROOT, scenario), re.M))
+
+
+def explore(run: steps.Run, upgrades: bool) -> None:
+    """Without `upgrades` norn-sim gets a directory that has no engines, so that it does not load an outdated one."""
+    run.step(f"norn-sim explore, seeds {EXPLORE_SEEDS}",
+             ["build/release/norn-sim", "explore", "--seeds", EXPLORE_SEEDS, "--jobs", "1", "--out", "build/ci/explored"],
+             parse=all_explored if upgrades else steps.one, env={} if upgrades else {"NORN_RELEASES": "build/ci/no-releases"})
+
+
+def sweep_sample(run: steps.Run) -> None:
+    run.step(f"norn-sim explore --sweep, a sample of {SWEEP_SAMPLE} runs",
+             ["build/release/norn-sim", "explore", "--sweep", "--sample", str(SWEEP_SAMPLE), "--jobs", "1", "--minimise", "0",
+              "--out", "build/ci/explored"])
+
+
 def stage_simulate(run):
-    """fixed seeds of most stories and of explore, a sample of the sweep, upgrades from the last release (--long: all stories and releases); pages, campaigns"""
-    if not build(run, "release", "norn-sim") or not build_releases(run, every=False):
+    """one seed of most scenarios; --gate: more seeds, explore, a sample of the sweep, campaigns; --full: upgrades, pages; --long: all scenarios and releases"""
+    if not build(run, "release", "norn-sim") or (run.tier == Tier.FULL and not build_releases(run, every=False)):
         return
-    run.together([functools.partial(pages_open, run), functools.partial(campaigns_work, run),
-                  functools.partial(run.check, "the minimised failures of scenarios/regress pass",
-                                    functools.partial(replay.corpus_passes, "release")),
-                  functools.partial(run.step, f"norn-sim explore, seeds {EXPLORE_SEEDS}",
-                                    ["build/release/norn-sim", "explore", "--seeds", EXPLORE_SEEDS, "--jobs", "1", "--out", "build/ci/explored"],
-                                    parse=all_explored),
-                  functools.partial(run.step, f"norn-sim explore --sweep, a sample of {SWEEP_SAMPLE} runs",
-                                    ["build/release/norn-sim", "explore", "--sweep", "--sample", str(SWEEP_SAMPLE), "--jobs", "1",
-                                     "--minimise", "0", "--out", "build/ci/explored"]),
-                  functools.partial(run.step, "scenarios/reached.tsv has every story", [sys.executable, "ci/stages/reached.py", "--names"])])
+    upgrades = has_last_release(run.tier)
+    if run.tier == Tier.GATE and not upgrades:
+        run.skip("the scenarios and the seeds of explore that load the last release", f"`{shlex.join(releases_command(run))}` builds its engine")
+    tools = [(Tier.FULL, lambda: pages_open(run)), (Tier.GATE, lambda: campaigns_work(run)),
+             (Tier.QUICK, lambda: run.check("the minimised failures of scenarios/regress pass", functools.partial(replay.corpus_passes, "release"))),
+             (Tier.GATE, lambda: explore(run, upgrades)), (Tier.GATE, lambda: sweep_sample(run))]
+    run.together([call for tier, call in tools if run.tier >= tier])
     began, before = time.monotonic(), run.passed + run.failed
-    played = {scenario if run.long else with_last_release(scenario): seeds_of(scenario, run.long) for scenario in played_stories(run.long)}
+    played = {scenario if run.long else with_last_release(scenario): 1 if run.tier == Tier.QUICK else seeds_of(scenario, run.long)
+              for scenario in played_stories(run.long) if upgrades or not loads_release(scenario)}
     played.pop(None, None)
     run.together([functools.partial(simulate, run, "release", scenario, f"1..{seeds}", jobs=1) for scenario, seeds in played.items()])
-    took_s = time.monotonic() - began
-    print(f"   {run.passed + run.failed - before} seeds of {len(played)} scenarios in {took_s:.0f} s", flush=True)
-    if took_s > SIMULATE_S and not run.long:
-        print(f"   that is longer than the {SIMULATE_S} s that it may take: a slow or busy machine, or too many seeds", flush=True)
+    print(f"   {run.passed + run.failed - before} seeds of {len(played)} scenarios in {time.monotonic() - began:.0f} s", flush=True)
 
 
 def stage_package(run):
@@ -298,8 +331,10 @@ def sanitized_rungs():
     return [rung for rung in tested_rungs() if rung not in SIMULATING_RUNGS]
 
 
-def debug_targets():
-    return ["norn-server", "norn-sim", *unit_targets(sanitized_rungs()), *fuzz_targets()]
+def debug_targets(tier):
+    if tier < Tier.FULL:
+        return ["norn-server", *fuzzing.targets(simulator=False)]
+    return ["norn-server", "norn-sim", *unit_targets(sanitized_rungs()), *fuzzing.targets()]
 
 
 def abuse(run, preset):
@@ -308,8 +343,12 @@ def abuse(run, preset):
 
 
 def stage_debug(run):
-    """clang's address and undefined behaviour sanitizers: unit tests, abuse of the server, seeds, a sample of planted mistakes"""
-    if build(run, "debug", *debug_targets()):
+    """clang's address and undefined behaviour sanitizers: abuse of the server; --full: unit tests, seeds, a sample of planted mistakes"""
+    if not build(run, "debug", *debug_targets(run.tier)):
+        return
+    if run.tier < Tier.FULL:
+        abuse(run, "debug")
+    else:
         run.together([functools.partial(abuse, run, "debug"), functools.partial(unit_tests, run, "debug", sanitized_rungs(), gentle=True)])
         run.together([functools.partial(run.step, "ci/plants --sample", ["ci/plants", "--sample", "--jobs", "1", "--simulator",
                                                                          "build/debug/norn-sim"], parse=steps.plant_counts, env=SANITIZER_ENV),
@@ -355,69 +394,57 @@ def stage_tsan(run):
                           NORN_SIM=os.path.join(tree.ROOT, "build/release/norn-sim"))
 
 
-def fuzz_targets():
-    return sorted(os.path.splitext(os.path.basename(path))[0]
-                  for folder in ("engine", "net", "scenarios", "server")
-                  for path in glob.glob(f"{folder}/**/*_fuzz.cc", recursive=True))
-
-
 def stage_fuzz(run):
-    """each fuzz target of the debug build for a while, from its saved corpus"""
-    targets = fuzz_targets()
+    """the server's fuzz targets, by count; --full: the simulator's too, and then each for a while from its saved corpus"""
+    targets = fuzzing.targets(simulator=run.tier == Tier.FULL)
     if not targets or not build(run, "debug", *targets):
         run.fail("fuzz targets exist and build")
+        return
+    run.together([functools.partial(fuzzing.by_count, run, target) for target in targets])
+    if run.tier < Tier.FULL:
         return
     if build(run, "release", "norn-server"):
         run.check("fuzzing of values begins with values of every type", fuzz_seeds.made)
     seconds = 600 if run.long else 3
-    run.together([functools.partial(fuzz, run, target, seconds, seed=0 if run.long else 1) for target in targets])
-
-
-def fuzz(run, target, seconds, seed=0):
-    """seed: 0 draws one."""
-    corpus = os.path.join("build", "ci", "corpus", target)
-    os.makedirs(corpus, exist_ok=True)
-    for sample in glob.glob(FUZZ_SEEDS.get(target, ""), recursive=True):
-        shutil.copy(sample, corpus)
-    binary = glob.glob(f"{preset_dir('debug')}/**/{target}", recursive=True)[0]
-    argv = [binary, corpus, "-timeout=10", "-rss_limit_mb=2048", "-max_len=4096", "-print_final_stats=1", f"-seed={seed}",
-            f"-artifact_prefix=build/ci/{target}-"]
-    inputs = 0
-
-    def count_inputs(code: int, output: str) -> tuple[int, int]:
-        nonlocal inputs
-        inputs = steps.fuzz_inputs(output)
-        return steps.one(code, output)
-
-    passed = run.step(f"{target} for {seconds} s", [*argv, f"-max_total_time={seconds}"], parse=count_inputs, env=SANITIZER_ENV,
-                      limit_s=seconds + 120)
-    # How many inputs fit into the time depends on the machine, so a target that had too few runs again, by count.
-    if passed and inputs < steps.FUZZ_INPUTS_MIN:
-        run.step(f"{target} for {steps.FUZZ_INPUTS_MIN} inputs", [*argv, f"-runs={steps.FUZZ_INPUTS_MIN}"], parse=steps.fuzz_counts,
-                 env=SANITIZER_ENV)
+    run.together([functools.partial(fuzzing.by_time, run, target, seconds, seed=0 if run.long else 1) for target in targets])
 
 
 STAGES = {name[len("stage_"):]: function for name, function in list(globals().items()) if name.startswith("stage_")}
-# A cold run has no time for them: ci/nightly, --long and --only run them. The first two judge the tests and the text, not the product;
-# the others need builds of their own.
-NIGHTLY = ("lint", "plants", "thorough", "tsan")
 
 
 def parse_arguments():
-    listing = "\n".join(f"  {name:12} {stage.__doc__}{' (--long)' if name in NIGHTLY else ''}" for name, stage in STAGES.items())
-    parser = argparse.ArgumentParser(prog="ci/test", description="Builds and runs every test of norn.",
-                                     epilog="stages:\n" + listing,
+    listing = "\n".join(f"  {name:12} {tiers.lowest_flag(name):8} {stage.__doc__}" for name, stage in STAGES.items())
+    parser = argparse.ArgumentParser(prog="ci/test", description="Builds norn and runs a tier of its tests. Each tier includes the one before it.",
+                                     epilog="stages, each with the lowest tier that runs it:\n" + listing,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--long", action="store_true", help="more seeds, longer fuzzing and load")
+    for tier, text in ((Tier.QUICK, "one build and the quick tests (the default)"), (Tier.GATE, "what a change must pass"),
+                       (Tier.FULL, "what a release must pass")):
+        parser.add_argument(f"--{tier.name.lower()}", dest="tier", action="store_const", const=tier, help=text)
+    parser.add_argument("--long", action="store_true", help="--full with every stage, more seeds, longer fuzzing and load")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)), help="parallel jobs (default: the cores)")
-    parser.add_argument("--only", action="append", choices=STAGES, metavar="STAGE", help="run this stage (repeatable)")
+    parser.add_argument("--only", action="append", choices=STAGES, default=[], metavar="STAGE",
+                        help="run this stage (repeatable), as in --full unless a tier is named")
     parser.add_argument("--skip", action="append", choices=STAGES, default=[], metavar="STAGE", help="leave this stage out")
     parser.add_argument("--list", action="store_true", help="list the stages and leave")
     arguments = parser.parse_args()
     if arguments.list:
         print(listing)
         sys.exit(0)
+    arguments.tier = tiers.choose(arguments.tier, arguments.long, arguments.only)
+    try:
+        arguments.stages = tiers.stages(STAGES, arguments.tier, arguments.long, arguments.only, arguments.skip)
+    except ValueError as error:
+        parser.error(str(error))
     return arguments
+
+
+def install_packages(run: steps.Run) -> None:
+    """Exits if they cannot be installed. Installing mostly waits for the network and the disk, so the release build starts meanwhile."""
+    command = ["ci/install", tiers.SECTIONS[run.tier]]
+    if subprocess.check_output([*command, "--list"]):
+        with run.building_ahead(builds_ahead(run, set(run.names) & {"release"})):
+            if subprocess.call(command) != 0:
+                sys.exit(1)
 
 
 def main():
@@ -425,11 +452,18 @@ def main():
     os.chdir(tree.ROOT)
     # Ended from outside, it ends the step that runs too, instead of leaving it behind.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    usual = [name for name in STAGES if arguments.long or name not in NIGHTLY]
-    names = [name for name in STAGES if name in (arguments.only or usual) and name not in arguments.skip]
-    run = steps.Run("build/ci", arguments.jobs, arguments.long, names)
-    for number, name in enumerate(names, 1):
-        run.stage(number, len(names), name, STAGES[name])
+    run = steps.Run("build/ci", arguments.jobs, arguments.long, arguments.stages, tier=arguments.tier)
+    install_packages(run)
+    if "release" in run.names and not configure(run, "release"):  # CMake has named the missing libraries, and every build would fail alike
+        sys.exit(run.summary())
+    # A stage that runs without the others also does their builds, so the budgets apply to a whole tier only.
+    whole = set(run.names) == set(tiers.BUDGETS_MINUTES[run.tier]) and not run.long
+    budgets_s = {name: 60 * minutes for name, minutes in tiers.BUDGETS_MINUTES[run.tier].items()} if whole else {}
+    for number, name in enumerate(run.names, 1):
+        run.stage(number, len(run.names), name, STAGES[name], budgets_s.get(name))
+    run.compare_with_budget("all", steps.cpu_s(), sum(budgets_s.values()) or None)
+    if run.tier in tiers.LEFT_OUT:
+        run.notes.append(tiers.LEFT_OUT[run.tier])
     sys.exit(run.summary())
 
 

@@ -8,11 +8,17 @@ import signal
 import subprocess
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 import conda_forge
+from tiers import Tier
 
+SANITIZER_ENV = {
+    "ASAN_OPTIONS": "abort_on_error=0:strict_string_checks=1:detect_stack_use_after_return=0",
+    "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1",
+    "TSAN_OPTIONS": "halt_on_error=1:second_deadlock_stack=1:history_size=4",
+}
 _TAIL_LINES = 60
 _GENTLY = ["nice", "-n", "19", "ionice", "-c", "3"]
 
@@ -22,6 +28,11 @@ def works(argv):
         return subprocess.run(argv, capture_output=True, check=False).returncode == 0
     except OSError:
         return False
+
+
+def without_aslr() -> list[str]:
+    """Returns the prefix that runs a command with a fixed address layout. It is empty where the system forbids that."""
+    return ["setarch", "-R"] if works(["setarch", "-R", "true"]) else []
 
 
 # Each parser: (exit code, output) -> (passed, failed). A step that says nothing countable counts as one.
@@ -109,20 +120,23 @@ def meanwhile(argv, log):
 class Run:
     """strict: a warning is a failure; gentle: steps leave the processor and the disk to others."""
 
-    def __init__(self, folder, jobs, long_run, names=(), strict=False, gentle=False):
+    def __init__(self, folder, jobs, long_run, names=(), strict=False, gentle=False, tier=Tier.FULL):
         self.folder, self.jobs, self.long, self.strict, self.gentle = folder, jobs, long_run, strict, gentle
         self.names = names  # of all stages that this run has
         self.passed, self.failed, self.failures, self.warnings, self.times = 0, 0, [], [], []
+        self.tier = tier
         self.skipped = []
+        self.notes = []  # printed with the summary; never a failure
+        self._ahead_cpu_s = 0.0
         self.started = time.monotonic()
-        self._stage, self._step, self._last_words = "", 0, []
+        self._stage, self._step, self._last_words = "setup", 0, []
         self._lock = threading.Lock()  # together() counts from several threads
         os.makedirs(folder, exist_ok=True)
 
-    def stage(self, number, total, name, function):
+    def stage(self, number, total, name, function, budget_s=None):
         """A stage that breaks in an unforeseen way is a failure of that stage, and the next ones still run."""
         print(f"\n== {name} ({number}/{total}): {function.__doc__}", flush=True)
-        self._stage, self._step, started, cpu_before_s = name, 0, time.monotonic(), cpu_s()
+        self._stage, self._step, started, cpu_before_s = name, 0, time.monotonic(), cpu_s() - self._ahead_cpu_s
         before = (self.passed, self.failed, len(self.skipped))
         try:
             function(self)
@@ -130,11 +144,25 @@ class Run:
             self.fail(f"{name}: {type(error).__name__}: {error}")
         if (self.passed, self.failed, len(self.skipped)) == before:
             self.fail(f"{name}: ran nothing")
-        self.times.append((name, time.monotonic() - started, cpu_s() - cpu_before_s, self.passed - before[0], self.failed - before[1]))
+        used_s = cpu_s() - self._ahead_cpu_s - cpu_before_s
+        self.times.append((name, time.monotonic() - started, used_s, self.passed - before[0], self.failed - before[1]))
+        self.compare_with_budget(name, used_s, budget_s)
 
-    def step(self, title, argv, parse=one, env=None, limit_s=1200, quiet=False, gentle=False):
+    def compare_with_budget(self, name: str, used_s: float, budget_s: float | None) -> None:
+        if budget_s is not None and used_s > budget_s:
+            self.notes.append(f"OVER BUDGET {name}: {used_s:.0f} s CPU, the budget is {budget_s:.0f} s")
+
+    @contextlib.contextmanager
+    def building_ahead(self, argv: Sequence[str]) -> Iterator[None]:
+        """Runs a build for later stages during the block. Its CPU time is not charged to the current stage."""
+        with meanwhile(argv, os.path.join(self.folder, "ahead.log")):
+            yield
+            before_s = cpu_s()  # without the build: a child counts once it has been waited for
+        self._ahead_cpu_s += cpu_s() - before_s
+
+    def step(self, title, argv, parse=one, env=None, limit_s=1200, quiet=False, gentle=False, advisory=False):
         """Runs argv with its output in a log; True when nothing in it failed. quiet: counts only when it fails;
-        gentle: leaves the processor to steps beside it."""
+        gentle: leaves the processor to steps beside it; advisory: its warnings are no defects, so a strict run passes with them."""
         log = self._next_log(title)
         started = time.monotonic()
         print(f"   {title} ...", flush=True)
@@ -143,7 +171,7 @@ class Run:
             output = handle.read()
         passed, failed = parse(code, output)
         for warning in re.findall(r"^WARNING: (.+)", output, re.M):
-            self.warn(warning)
+            self.warn(warning, advisory)
         for skipped, why in re.findall(r"^SKIPPED: (.+?): (.+)", output, re.M):
             self.skip(skipped, why)
         if quiet and failed == 0:
@@ -187,9 +215,9 @@ class Run:
             self.skip(title, why)
             return None
 
-    def warn(self, title):
-        """Says what is no fault of the product: a table that wants measuring again, a test that waits too short for a busy machine."""
-        if self.strict:
+    def warn(self, title, advisory=False):
+        """Says what is no fault of the product: names that clash in a group of sources, a test that depends on the tests before it."""
+        if self.strict and not advisory:
             self.fail(title)
         else:
             self.warnings.append(title)
@@ -203,7 +231,11 @@ class Run:
         print("\n== times")
         for name, seconds, used_s, passed, failed in self.times:
             print(f"   {name:12} {seconds:8.1f} s {seconds / all_s:5.0%}  {used_s:7.0f} s CPU  {passed} passed, {failed} failed")
+        if self._ahead_cpu_s:
+            print(f"   {'built ahead':30} {self._ahead_cpu_s:7.0f} s CPU")
         print(f"   {'all':12} {all_s:8.1f} s  100%  {cpu_s():7.0f} s CPU")
+        for note in self.notes:
+            print(note)
         for warning in self.warnings:
             print(f"WARNING {warning}")
         for skipped in self.skipped:
