@@ -25,7 +25,7 @@ jobs:
           path: norn
           fetch-depth: 0  # the engines of earlier releases are built from the history
           persist-credentials: false
-      - run: ci/test
+      - run: ci/test --full
       - run: ci/release --tag "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:
