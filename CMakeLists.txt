@@ -43,7 +43,7 @@ if(NORN_WERROR)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # These depend on what is inlined, and so on which files are compiled together: gcc 12 sees faults in the standard library that are
-  # not there. They do not end a build, but ci/test fails on them (ci/checks/check_warnings.py).
+  # not there. They do not end a build, but ci/test --gate fails on them (ci/checks/check_warnings.py).
   foreach(WARNING array-bounds restrict stringop-overflow stringop-overread maybe-uninitialized free-nonheap-object)
     if(PROJECT_IS_TOP_LEVEL)
       add_compile_options(-Wno-error=${WARNING})

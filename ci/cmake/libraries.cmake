@@ -69,5 +69,5 @@ endif()
 
 if(NORN_MISSING)
   message(FATAL_ERROR "norn needs these libraries, which were not found:\n${NORN_MISSING}"
-                      "On Debian, `ci/install run test` installs them. If they are in another directory, name it in CMAKE_PREFIX_PATH.")
+                      "On Debian, `ci/install test` installs them. If they are in another directory, name it in CMAKE_PREFIX_PATH.")
 endif()

@@ -48,6 +48,15 @@ class Manual(unittest.TestCase):
         return subprocess.run(["bash", "-o", "pipefail", "-c", command], cwd=self.folder, env={**os.environ, "PATH": path},
                               capture_output=True, text=True, timeout=300, check=False)
 
+    def test_stories_reads_the_generated_table(self) -> None:
+        without = self.run_here("norn-sim stories voter.cc")
+        self.assertEqual(without.returncode, 2)
+        self.assertIn("ci/stages/reached.py", without.stderr)
+        os.mkdir(os.path.join(self.folder, "build"))
+        with open(os.path.join(self.folder, "build", "reached.tsv"), "w", encoding="utf-8") as file:
+            file.write("engine/cluster/vote/voter.cc\t100\tscenarios/cluster/calm.toml=40\n")
+        self.assertIn("scenarios/cluster/calm.toml", self.run_here("norn-sim stories voter.cc").stdout)
+
     def test_the_engineer(self) -> None:
         story = os.path.join(self.folder, "fails.toml")
         with open(story, "w", encoding="utf-8") as file:

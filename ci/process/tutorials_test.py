@@ -19,7 +19,7 @@ NORN_SIM = os.environ.get("NORN_SIM", os.path.join(ROOT, "build", "release", "no
 LIMIT_S = 600
 PORTS = r"\b(6379|638[1-3]|700[1-3]|2600[1-3])\b"
 # These lines of the README build, test or install.
-SKIPPED = ("ci/test", "ci/package ", "sudo apt install ", "ninja ")
+SKIPPED = ("ci/test", "ci/package ", "sudo apt install ", "ninja ", "cmake ")
 # What a reader does with a server in the foreground.
 UNTIL_STOPPED = "ci/start & until redis-cli PING 2>/dev/null | grep PONG; do sleep 0.1; done; kill $!; wait $!"
 

@@ -320,10 +320,10 @@ def campaign(night, folder, share, require_cover, fresh=False):
     if night.left_s() < 1 and not require_cover:
         night.leave_out("campaign", "the time is up")
         return
-    measured = night.run.step("which sources each scenario runs", ["python3", "ci/stages/reached.py"], limit_s=3600)
+    night.run.step("which sources each scenario runs", ["python3", "ci/stages/reached.py"], limit_s=3600)
     until = time.monotonic() + min(share * night.length_s, night.left_s())
     played = night_plan.range_of(os.path.join(folder, "played.txt"), night.done.commit, fresh)
-    table, stories = reached.Table.parse(tree.read(tree.ROOT, reached.TABLE)) if measured else reached.Table(), run_tests.scenario_files()
+    table, stories = reached.Table.load(tree.ROOT), run_tests.scenario_files()
     near = night_plan.nearest(stories, night_plan.weights(table, night_plan.changed_lines(tree.ROOT)))
     every = Campaign(night, os.path.join(folder, "campaign"), stories, played.seeds(0))
     changed = Campaign(night, os.path.join(folder, "changed"), near, played.seeds(1)) if near else every

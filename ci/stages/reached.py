@@ -3,7 +3,7 @@
 
 Measured, not guessed: one seed of each story is played by the release build under ptrace, with a breakpoint at every line of the .cc
 files of engine/ and net/ that its debug information names. Those of a line are taken away when the first is hit, so a run costs little
-more than without.
+more than without. Scenarios that load earlier releases are left out unless ci/releases has built those.
 
 Usage: reached.py [--build DIR] [--missed [--seeds N] [--production-seeds N]] [STORY ...]
 
@@ -29,6 +29,7 @@ CI = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path += [CI, os.path.join(CI, "checks")]
 import cxx
 import dwarf_lines
+import release_engines
 import run_tests
 import tree
 
@@ -237,7 +238,8 @@ def main() -> None:
     parser.add_argument("stories", nargs="*", metavar="STORY", help="scenario files (default: all)")
     arguments = parser.parse_args()
     os.chdir(tree.ROOT)
-    stories = arguments.stories or run_tests.scenario_files()
+    has_releases = all(release_engines.is_built(tree.ROOT, *release) for release in release_engines.releases(tree.ROOT).items())
+    stories = arguments.stories or [path for path in run_tests.scenario_files() if has_releases or not run_tests.loads_release(path)]
     program = os.path.join(arguments.build, "norn-sim")
     if not os.path.exists(program):
         sys.exit(f"reached: {program} is missing; build it with: ninja -C {arguments.build} norn-sim")
