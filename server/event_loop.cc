@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -167,7 +168,9 @@ int EventLoop::WaitForEvents(Instant deadline, bool may_sleep) {
   if (deadline == Instant::Never()) return epoll_wait(epoll_fd_, events_.data(), room, -1);
   const Duration wait = TimeUntil(deadline);
   const timespec timeout{static_cast<time_t>(wait.ns / 1000000000), wait.ns % 1000000000};
-  const int count = epoll_pwait2(epoll_fd_, events_.data(), room, &timeout, nullptr);
+  // glibc has a wrapper only since 2.35.
+  const auto count = static_cast<int>(
+      syscall(SYS_epoll_pwait2, epoll_fd_, events_.data(), room, &timeout, nullptr, size_t{0}));
   if (count >= 0 || errno == EINTR) return count;
   // A kernel before 5.11, or a sandbox that does not know the call: whole milliseconds, rounded up.
   return epoll_wait(epoll_fd_, events_.data(), room,

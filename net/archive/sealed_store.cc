@@ -1,6 +1,5 @@
 #include "net/archive/sealed_store.h"
 
-#include <absl/strings/escaping.h>
 #include <absl/strings/str_split.h>
 #include <fmt/format.h>
 #include <zstd.h>
@@ -9,6 +8,7 @@
 #include <optional>
 
 #include "engine/base/check.h"
+#include "engine/base/hex.h"
 #include "engine/base/sha256.h"
 #include "engine/base/status.h"
 #include "engine/config/words.h"
@@ -37,14 +37,14 @@ std::string BytesOfWord(uint64_t word) {
 }
 
 std::string KeyIdOf(const std::string& key) {
-  return absl::HexStringToBytes(HmacSha256Hex(key, "norn key id")).substr(0, kKeyIdBytes);
+  return DecodeHexDigits(HmacSha256Hex(key, "norn key id")).substr(0, kKeyIdBytes);
 }
 
 // `head` ends with the salt.
 AesGcm CipherOf(AesGcm::Direction direction, const std::string& key, std::string_view head,
                 const std::string& name) {
   const std::string_view salt = head.substr(head.size() - kSaltBytes);
-  return {direction, absl::HexStringToBytes(HmacSha256Hex(key, salt)), std::string(head) + name};
+  return {direction, DecodeHexDigits(HmacSha256Hex(key, salt)), std::string(head) + name};
 }
 
 void Transform(AesGcm& cipher, std::span<char> bytes, WorkPace& pace) {
@@ -154,7 +154,7 @@ absl::StatusOr<KeyRing> KeyRing::Read(env::Disk& disk, const std::string& path) 
       ring.reads_plain = true;
     } else if (line.size() == 2 * AesGcm::kKeyBytes &&
                line.find_first_not_of("0123456789abcdefABCDEF") == line.npos) {
-      ring.keys.push_back(absl::HexStringToBytes(line));
+      ring.keys.push_back(DecodeHexDigits(line));
     } else {
       is_malformed |= !line.empty();
     }

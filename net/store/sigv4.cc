@@ -1,11 +1,11 @@
 #include "net/store/sigv4.h"
 
-#include <absl/strings/escaping.h>
 #include <fmt/format.h>
 
 #include <utility>
 #include <vector>
 
+#include "engine/base/hex.h"
 #include "engine/base/sha256.h"
 #include "net/store/s3_text.h"
 #include "net/store/utc_time.h"
@@ -41,7 +41,7 @@ std::string SignedHeaders(const SignedParts& request, const S3Keys& keys) {
   std::string key = "AWS4" + keys.secret_key;
   for (const std::string_view part :
        {day, request.region, std::string_view("s3"), std::string_view("aws4_request")}) {
-    key = absl::HexStringToBytes(HmacSha256Hex(key, part));
+    key = DecodeHexDigits(HmacSha256Hex(key, part));
   }
   const std::string signature = HmacSha256Hex(
       key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, Sha256Hex(canonical)));

@@ -1,6 +1,6 @@
 // The commands and formats of streams that come from Redis 8. The replies are those of Redis 8.8.0.
 
-#include "absl/strings/escaping.h"
+#include "engine/base/hex.h"
 #include "engine/command/effect_testing.h"
 #include "engine/families/streams/stream_notes.h"
 
@@ -26,7 +26,7 @@ class SettledStreams : public EffectTest {
     return fmt::format("XACK s {} {}", kNoteGroup, text);
   }
   void Restore(std::string_view key, const char* hex) {
-    ASSERT_THAT(RunWords({"RESTORE", key, "0", absl::HexStringToBytes(hex)}), IsOk());
+    ASSERT_THAT(RunWords({"RESTORE", key, "0", DecodeHexDigits(hex)}), IsOk());
   }
 };
 
