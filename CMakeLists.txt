@@ -16,7 +16,7 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(NORN_TESTS "build the tests" ON)
-option(NORN_WERROR "treat compiler warnings as errors, as the presets do" OFF)
+option(NORN_WERROR "warnings of gcc 12 and clang 14, the compilers of the gate, are errors" OFF)
 option(NORN_FUZZ "build the libFuzzer targets too (clang only)" OFF)
 option(NORN_PLANTS "compile the planted mistakes of engine/base/plant.h in (norn-sim run --plant ID)" OFF)
 option(NORN_EXAMPLE "compile the example of a family in, engine/families/example" OFF)
@@ -38,7 +38,8 @@ if(NOT NORN_SANITIZE)
 endif()
 
 add_compile_options(-Wall -Wextra -ffp-contract=off -fno-omit-frame-pointer)
-if(NORN_WERROR)
+# Another compiler, or its libraries, can warn of more. That is not to stop ci/start or ci/test.
+if(NORN_WERROR AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)\\.")
   add_compile_options(-Werror)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -87,12 +88,15 @@ endif()
 
 include_directories(${PROJECT_SOURCE_DIR})
 include(ci/cmake/libraries.cmake)
+if(fmt_VERSION VERSION_GREATER_EQUAL 12)  # with that pragma in a precompiled header, gcc's intrinsics do not compile at -O0
+  add_compile_options(-DFMT_USE_OPTIMIZE_PRAGMA=0)
+endif()
 if(NORN_TESTS)
   enable_testing()
 endif()
 
 # A name of theirs is another one in a header that a neighbour includes; they are compiled by themselves.
-set(NORN_ALONE engine/families/json/document_type.cc
+set(NORN_ALONE engine/families/json/document_type.cc scenarios/tools/minimise/minimise_main.cc
     engine/structs/score_tree.cc engine/cluster/vote/fitting_voters.cc scenarios/tools/serve/served_cluster.cc
     scenarios/tools/explain/log_lines.cc scenarios/tools/explain/check/run_logs.cc
     scenarios/checks/actions.cc scenarios/history/ledger.cc scenarios/history/model_commands.cc

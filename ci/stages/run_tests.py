@@ -7,7 +7,6 @@ import glob
 import os
 import re
 import shlex
-import shutil
 import signal
 import subprocess
 import sys
@@ -53,9 +52,7 @@ def preset_dir(preset):
 
 
 def configure(run, preset):
-    # norn is kept free of warnings only with Debian's compilers.
-    lenient = [] if shutil.which("apt-get") else ["-DNORN_WERROR=OFF"]
-    return run.step(f"configure {preset}", ["cmake", "--preset", preset, "-DNORN_TESTS=ON", *lenient], quiet=True)
+    return run.step(f"configure {preset}", ["cmake", "--preset", preset, "-DNORN_TESTS=ON"], quiet=True)
 
 
 def build(run, preset, *targets):

@@ -52,7 +52,7 @@ class BareSystem(unittest.TestCase):
         self.stub("bin/cmake", "echo missing: re2 lz4 >&2; exit 1")
         self.assertIn("missing: re2 lz4", self.call("ci/start", code=1))
         self.stub("bin/cmake", 'echo "$@" >&2')
-        self.assertRegex(self.call("ci/start"), r"serving\n.*-DNORN_WERROR=OFF")
+        self.assertRegex(self.call("ci/start"), r"serving\n.*--preset release")
 
     def test_a_tree_without_a_repository_has_the_files_that_git_lists(self):
         for path in ("build/a.cc", "ci/__pycache__/a.pyc", "dump.rdb", "ci/dump.rdb", "ci/build", ".github/a.yml"):
