@@ -129,14 +129,16 @@ RouterAttempt Router::Send(env::Env& env, const Target& target, std::vector<Word
   return attempt;
 }
 
-RouterAttempt Router::Try(env::Env& env, SlotId slot, const std::vector<Words>& commands) {
+RouterAttempt Router::Try(env::Env& env, SlotId slot, const std::set<std::string>& keys,
+                          const std::vector<Words>& commands) {
   const auto asked = asked_.extract(slot);
-  const Target target = asked ? Target{asked.mapped(), false, true} : Choose(slot, false);
+  const bool follows = asked && asked.mapped().keys == keys;
+  const Target target = follows ? Target{asked.mapped().address, false, true} : Choose(slot, false);
   int64_t sent_ns = 0;
   RouterAttempt attempt = Send(env, target, commands, &sent_ns);
   const std::string error = ErrorOf(attempt.replies);
   if (const std::optional<Redirect> redirect = Redirect::Parse(error)) {
-    if (redirect->ask) asked_[slot] = redirect->address;
+    if (redirect->ask) asked_[slot] = {redirect->address, keys};
     if (!redirect->ask) map_.Moved(slot, redirect->address);
   } else if (attempt.replies.empty() || error.starts_with("UNCOMMITTED ") ||
              !(error.empty() || IsOfData(error))) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -66,8 +67,10 @@ class Router {
   Answer Ask(env::Env& env, SlotId slot, const std::vector<Words>& commands, bool may_be_replica,
              Errors errors = Errors::kRetry);
   // One attempt without a pause, for a client that learns from redirects alone. The next attempt for that slot goes where this one was
-  // sent on to, or to any node if it was refused or not answered. Parks.
-  RouterAttempt Try(env::Env& env, SlotId slot, const std::vector<Words>& commands);
+  // sent on to, or to any node if it was refused or not answered. An ASK is followed only if `keys` are the same again: the
+  // source may still have other keys of the slot. Parks.
+  RouterAttempt Try(env::Env& env, SlotId slot, const std::set<std::string>& keys,
+                    const std::vector<Words>& commands);
   // The next Try does not follow the last ASK.
   void ForgetAsk(SlotId slot) { asked_.erase(slot); }
   // Tells it where to begin.
@@ -88,6 +91,10 @@ class Router {
     bool replica = false;
     bool asking = false;
   };
+  struct PendingAsk {
+    std::string address;
+    std::set<std::string> keys;
+  };
   enum class Turn : uint8_t { kDone, kAgain, kLater };
 
   std::string AnyNode();
@@ -104,7 +111,7 @@ class Router {
   Prng prng_;
   SlotMap map_;
   bool stale_ = true;
-  std::map<SlotId, std::string> asked_;  // where ASK has sent the next Try
+  std::map<SlotId, PendingAsk> asked_;  // where ASK has sent the next Try
   std::map<std::string, std::unique_ptr<Wire>> wires_;
   RouterCounts counts_;
   Errors errors_ = Errors::kRetry;

@@ -57,7 +57,8 @@ Reply MovingCluster::Call(Links& links, size_t tag, const Words& command) {
     const Instant deadline = site_.Now() + kMovedWithin;
     for (std::string_view code = "first"; !code.empty() && code != "ERR";) {
       if (code != "MOVED") links.router->Prefer(slot, site_.AddressOf(PrimaryOf(tag)));
-      RouterAttempt attempt = links.router->Try(site_.env(), slot, {command});
+      RouterAttempt attempt =
+          links.router->Try(site_.env(), slot, {command.begin(), command.end()}, {command});
       if (attempt.replies.empty()) {
         site_.Abort(CheckId::kConnection,
                     fmt::format("{} does not reply to {}", attempt.node, Shown(command)));

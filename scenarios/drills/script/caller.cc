@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <utility>
 
 #include "engine/base/number.h"
@@ -14,6 +15,17 @@ namespace {
 
 constexpr Duration kSeekerPause = Duration::Millis(25);
 constexpr size_t kFirstSlotField = 8;
+
+// The keys of these clients are the arguments with a hash tag of Stage::tags.
+std::set<std::string> TaggedKeysOf(const Commands& commands) {
+  std::set<std::string> keys;
+  for (const Words& command : commands) {
+    for (const std::string& argument : command) {
+      if (argument.find("{t") != std::string::npos) keys.insert(argument);
+    }
+  }
+  return keys;
+}
 
 }  // namespace
 
@@ -69,7 +81,7 @@ Answer Seeker::Try(size_t tag, Commands commands) {
   // The next attempt may come much later, and an ASK is valid only during its move.
   const uint64_t moves = site_.moves_of(tag);
   if (std::exchange(moves_seen_[tag], moves) != moves) router_.ForgetAsk(route);
-  RouterAttempt attempt = router_.Try(site_.env(), route, commands);
+  RouterAttempt attempt = router_.Try(site_.env(), route, TaggedKeysOf(commands), commands);
   // An address changes only while its node is down, so a node that has answered still has it.
   Answer answer{.node = NodeAtAddress(site_, attempt.node).value_or(0),
                 .sent = attempt.sent,

@@ -17,6 +17,13 @@ constexpr Duration kSteadyPause = Duration::Millis(80);
 constexpr Duration kSteadyTimeout = Duration::Millis(400);
 constexpr Duration kProbePause = Duration::Millis(200);
 
+// For commands that are not tried again otherwise. ASKING covers only the first.
+void TryAndFollowAsk(Seeker& seeker, size_t tag, const Commands& commands) {
+  const Answer answer = seeker.Try(tag, commands);
+  const bool first_failed = answer.answered() && answer.replies[0].IsError();
+  if (first_failed && ErrorCode(answer.error()) == "ASK") seeker.Try(tag, commands);
+}
+
 }  // namespace
 
 // Some give up at once, and leave their command behind; some outwait every hold.
@@ -146,7 +153,7 @@ void ScriptClients::Work(size_t number) {
         site_.Sleep(Duration::Millis(think_ms));
         break;
       case 2:
-        seeker.Try(own_tag, {others.Next(), others.Next()});
+        TryAndFollowAsk(seeker, own_tag, {others.Next(), others.Next()});
         break;
       default:
         Chatter();
