@@ -5,12 +5,6 @@
 #include "engine/base/check.h"
 
 namespace norn::scenarios {
-namespace {
-
-// An ordered failover ends by then, one way or the other (cluster-manual-failover-timeout).
-constexpr int64_t kOrderNs = 6'000'000'000;
-
-}  // namespace
 
 bool LossBook::MayLackWrites(NodeNumber node) {
   CHECK(seen_.view(node) != nullptr);

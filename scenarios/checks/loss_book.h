@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <map>
-#include <set>
 #include <vector>
 
 #include "scenarios/checks/seen_cluster.h"
@@ -13,16 +12,16 @@ namespace norn::scenarios {
 
 class LossBook {
  public:
+  // An ordered failover ends by then, one way or the other (cluster-manual-failover-timeout).
+  static constexpr int64_t kOrderNs = 6'000'000'000;
+
   explicit LossBook(const SeenCluster& seen) : seen_(seen) {}
 
-  // The node is told to take over without votes.
-  void MayTakeOver(NodeNumber node) { unasked_.insert(node); }
   // The node is told to take over without waiting for its primary's last writes. Returns whether it has a copy. Requires: it is up.
   bool MayLackWrites(NodeNumber node);
   // The node is elected while one with later data stays down.
   void Outlives(NodeNumber node) { outlived_ns_[node].push_back(seen_.now_ns()); }
 
-  bool NeedsVotes(NodeNumber node) const { return !unasked_.contains(node); }
   // Tells whether an order to this node may have its effect now.
   bool IsForced(NodeNumber node) const;
   // Tells whether the node was allowed in that time to lead with old data: by such an order, or since one with later data stayed down.
@@ -34,7 +33,6 @@ class LossBook {
   static bool Has(const Times& times, NodeNumber node, int64_t from_ns, int64_t to_ns);
 
   const SeenCluster& seen_;
-  std::set<NodeNumber> unasked_;
   Times forced_ns_;
   Times emptied_ns_;  // of those, at nodes without the data
   Times outlived_ns_;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "scenarios/spec/check_choice.h"
+
 namespace norn::scenarios {
 namespace {
 
@@ -30,6 +32,12 @@ Observer::Observer(sim::World& world, std::vector<ServerHost*> hosts, std::vecto
       outages_(bounds, disruptions_, tallies),
       availability_(seen_, std::move(watched), disruptions_, outages_) {}
 
+bool Observer::NeedsPolling(const Scenario& scenario) {
+  return IsEnforced(CheckId::kFailByQuorum, scenario) ||
+         IsEnforced(CheckId::kVerdictsTold, scenario) ||
+         IsEnforced(CheckId::kBestPromotions, scenario);
+}
+
 WriteChecker& Observer::CheckWrites(const WriteChecker::Settings& settings,
                                     const ClusterHistory& history) {
   takeovers_.emplace(seen_, disruptions_,
@@ -45,11 +53,13 @@ Disruption& Observer::Begin(size_t node, Costs costs) {
                                            .began = Instant{seen_.now_ns()},
                                            .led = view == nullptr || view->self().owns_slots()});
   if (takeovers_) takeovers_->BeforeDisruption();
+  // NoticeDeaths comes too late to see what the node suspected last.
+  if (disruption.Has(cost::kDeath)) SeeSuspicions(static_cast<NodeNumber>(node));
   return disruption;
 }
 
 void Observer::MayTakeOver(NodeNumber node) {
-  losses_.MayTakeOver(node);
+  commands_.Sent(node, {"CLUSTER", "FAILOVER", "TAKEOVER"});
   MayLackWrites(node);
   disruptions_.back().costs |= cost::kWarned;
 }
@@ -74,7 +84,8 @@ void Observer::Look() {
     changed = true;
   }
   if (changed) {
-    rivals_ = FindRivals(seen_);
+    commands_.SettleSlots();
+    rivals_ = FindRivals(seen_, commands_.AssignedSlots());
     ties_go_to_data_.See(rivals_);
   }
   one_writer_.Judge(rivals_);
@@ -123,14 +134,16 @@ void Observer::Died(NodeNumber node, FilesKeep files) {
   availability_.Died(node, files);
   copies_.Died(node);
   data_.Died(node);
-  rivals_ = FindRivals(seen_);
+  commands_.Died(node);
+  rivals_ = FindRivals(seen_, commands_.AssignedSlots());
 }
 
 void Observer::See(const Sighting& sighting) {
   epochs_never_fall_.See(sighting);
   vote_once_.See(sighting);
+  for (const cluster::NodeId& id : commands_.NodesToMeet(sighting.node)) MayMeet(sighting.node, id);
   forgotten_stays_.See(sighting);
-  one_claimant_.See(sighting);
+  one_claimant_.See(sighting, commands_.AssignedSlots());
   if (takeovers_) takeovers_->See(sighting);
   if (sighting.promoted) SeePromotion(sighting);
   const SeenNode& node = seen_[sighting.node];
@@ -146,15 +159,18 @@ void Observer::See(const Sighting& sighting) {
 
 void Observer::SeePromotion(const Sighting& winner) {
   ++promotions_;
-  if (!losses_.NeedsVotes(winner.node)) return;
-  copied_promotions_.Judge(winner.node);
-  best_promotions_.Judge(winner.node);
-  backed_promotions_.Judge(winner);
+  if (!commands_.AllowsTakeover(winner.node)) {
+    copied_promotions_.Judge(winner.node);
+    if (!commands_.AllowsLessData(winner.node)) best_promotions_.Judge(winner.node);
+    backed_promotions_.Judge(winner);
+  }
+  commands_.Promoted(winner.node);
 }
 
 void Observer::SeeData() {
   const int64_t now_ns = seen_.now_ns();
   data_at_ns_ = now_ns + kDataEveryNs;
+  fail_by_quorum_.SeeLinks();
   for (NodeNumber i = 0; i < seen_.size(); ++i) {
     for (NodeNumber other = 0; other < i; ++other) {
       if (!seen_.Reaches(other, i, kPromptLink)) data_.Apart(other, i, now_ns);

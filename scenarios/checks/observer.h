@@ -17,6 +17,7 @@
 #include "scenarios/checks/forgotten_stays.h"
 #include "scenarios/checks/loss_book.h"
 #include "scenarios/checks/one_claimant.h"
+#include "scenarios/checks/operator_commands.h"
 #include "scenarios/checks/outage_checker.h"
 #include "scenarios/checks/promotions.h"
 #include "scenarios/checks/rivals.h"
@@ -29,6 +30,8 @@
 
 namespace norn::scenarios {
 
+struct Scenario;
+
 class Observer {
  public:
   // `hosts`: by node number. `watched`: slots that are to be served.
@@ -37,7 +40,8 @@ class Observer {
   Observer(const Observer&) = delete;
   Observer& operator=(const Observer&) = delete;
 
-  // For a run that is not judged by fail_by_quorum, verdicts_told or best_promotions: only they need every node read again and again.
+  // Tells whether the scenario has a check that needs every node read again and again. If not, a run may call LookOnlyAtChanges.
+  static bool NeedsPolling(const Scenario& scenario);
   void LookOnlyAtChanges() { polls_ = false; }
 
   // Has the writes of that history checked. Call before the first Look.
@@ -57,6 +61,8 @@ class Observer {
   void Died(NodeNumber node, FilesKeep files = FilesKeep::kSome);
   // This node never comes back: its last claim, with an epoch that it may have told no other node, no longer counts.
   void GiveUp(NodeNumber node) { seen_.GiveUp(node); }
+  // Takes the commands of an operator, and their replies.
+  OperatorCommands& commands() { return commands_; }
   // A takeover without votes was asked of it.
   void MayTakeOver(NodeNumber node);
   // A takeover that need not wait for the primary's last writes was asked of it.
@@ -105,6 +111,7 @@ class Observer {
   Disruptions disruptions_;
   Reigns reigns_;
   LossBook losses_{seen_};
+  OperatorCommands commands_{seen_};
   CopyBook copies_;
   DataBook data_;
   Rivals rivals_;

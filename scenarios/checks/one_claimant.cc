@@ -8,9 +8,9 @@
 
 namespace norn::scenarios {
 
-void OneClaimant::See(const Sighting& sighting) {
+void OneClaimant::See(const Sighting& sighting, const cluster::SlotSet& assigned) {
   JudgeOwners(sighting);
-  if (sighting.new_claim) JudgeClaim(sighting);
+  if (sighting.new_claim) JudgeClaim(sighting, assigned);
 }
 
 void OneClaimant::MoveOpens(const KeyMove& move) {
@@ -41,7 +41,7 @@ void OneClaimant::JudgeOwners(const Sighting& sighting) {
   }
 }
 
-void OneClaimant::JudgeClaim(const Sighting& sighting) {
+void OneClaimant::JudgeClaim(const Sighting& sighting, const cluster::SlotSet& assigned) {
   const SeenNode& claimant = seen_[sighting.node];
   ++tally_.examined;
   auto& claims = claims_[claimant.config_epoch];
@@ -55,6 +55,7 @@ void OneClaimant::JudgeClaim(const Sighting& sighting) {
     cluster::SlotSet shared = other.slots;
     shared &= claimant.slots;
     shared -= settled;
+    shared -= assigned;
     if (MovedSince(shared, {claimant.shard, other.shard}, since_ns)) continue;
     seen_.Fail(tally_, sighting.node,
                fmt::format("claims slots with epoch {}, with which {} claimed them",

@@ -25,7 +25,8 @@ class OneClaimant {
   OneClaimant(const SeenCluster& seen, CheckTallies& tallies)
       : seen_(seen), tally_(At(tallies, CheckId::kOneClaimant)), owners_(seen.size()) {}
 
-  void See(const Sighting& sighting);
+  // `assigned`: slots that an operator has just given to a node, whichever node had them.
+  void See(const Sighting& sighting, const cluster::SlotSet& assigned);
   // An operator opens the slot at these two primaries, for the first time or again.
   void MoveOpens(const KeyMove& move);
   // The slot is open at no primary any more.
@@ -46,7 +47,7 @@ class OneClaimant {
   };
 
   void JudgeOwners(const Sighting& sighting);
-  void JudgeClaim(const Sighting& sighting);
+  void JudgeClaim(const Sighting& sighting, const cluster::SlotSet& assigned);
   cluster::SlotSet PresentClaim(const cluster::NodeId& id, uint64_t epoch) const;
   bool MovedSince(const cluster::SlotSet& slots, const Shards& ends, int64_t since_ns) const;
 

@@ -52,6 +52,8 @@ void BestPromotions::Compare(NodeNumber winner, NodeNumber sibling) {
   const bool near = data_.LastApartNs(sibling, winner) < now_ns - DataBook::kToldAfterNs;
   const bool paused = near && seen_[sibling].primary_with_slots && seen_.view(sibling)->paused();
   if (paused) data_.See(sibling, seen_.host(sibling).data(), {}, now_ns);
+  // Voters do not compare the members of an in-sync set (V7 of voter.h). loss_model checks that the winner has what was acknowledged.
+  if (!paused && seen_.view(winner)->SyncSetOf(seen_[winner].shard) != nullptr) return;
   if (!paused && !data_.WasKnown(sibling, winner, now_ns)) return;
   ++tally_.examined;
   const DataBook::Place won = data_.PlaceOf(winner);

@@ -4,7 +4,7 @@
 
 namespace norn::scenarios {
 
-Rivals FindRivals(const SeenCluster& seen) {
+Rivals FindRivals(const SeenCluster& seen, const cluster::SlotSet& assigned) {
   Rivals rivals;
   for (NodeNumber i = 0; i < seen.size(); ++i) {
     if (seen[i].view == nullptr || !seen[i].primary_with_slots) continue;
@@ -15,6 +15,7 @@ Rivals FindRivals(const SeenCluster& seen) {
       // A node that moves a slot away takes no new keys of it, and its keys have gone when another claims it.
       both -= seen[i].leaving;
       both -= seen[j].leaving;
+      both -= assigned;
       if (!both.empty()) rivals.emplace_back(i, j);
     }
   }

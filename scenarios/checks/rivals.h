@@ -11,8 +11,8 @@ namespace norn::scenarios {
 
 using Rivals = std::vector<std::pair<NodeNumber, NodeNumber>>;
 
-// Returns the pairs of live primaries that both claim some slot, the lower number first.
-Rivals FindRivals(const SeenCluster& seen);
+// Returns the pairs of live primaries that both claim some slot outside `assigned`, the lower number first.
+Rivals FindRivals(const SeenCluster& seen, const cluster::SlotSet& assigned);
 
 // one_writer, as far as an instant shows it; write_order.h checks the replies.
 class OneWriter {

@@ -41,13 +41,13 @@ Sighting SeenCluster::Read(NodeNumber node, const NodeView& view) {
   seen.id = self.id;
   seen.shard = self.shard;
   numbers_[self.id] = node;
-  if (!self.is_primary()) life.was_replica = true;
+  const bool was_replica = std::exchange(life.was_replica, !self.is_primary());
   const bool ruled = std::exchange(seen.primary_with_slots, self.is_primary() && self.owns_slots());
   if (!seen.primary_with_slots) return sighting;
   cluster::SlotSet slots;
   for (const cluster::SlotRange& range : self.slots) slots.SetRange(range);
   sighting.new_claim = !ruled || seen.config_epoch != self.config_epoch || !(seen.slots == slots);
-  sighting.promoted = !ruled && life.was_replica;
+  sighting.promoted = was_replica;
   seen.slots = slots;
   seen.leaving = view.held();
   for (const auto& [slot, to] : view.migrating()) seen.leaving.Set(slot);

@@ -37,7 +37,7 @@ struct Sighting {
   const NodeView* view = nullptr;
   bool first = false;      // of this life
   bool new_claim = false;  // it is a primary with other slots or another epoch than before
-  bool promoted = false;   // it was a replica in this life, and has become a primary with slots
+  bool promoted = false;   // it was a replica at the last look, and is now a primary with slots
 };
 
 class SeenCluster {

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace norn::scenarios {
 namespace {
 
@@ -25,12 +27,29 @@ void SuspicionBook::NoteVoters(NodeNumber node, Voters voters, int64_t now_ns) {
   page.voters = std::move(voters);
 }
 
-uint32_t SuspicionBook::VotesAgainst(const cluster::NodeId& of, const Voters& voters,
+void SuspicionBook::NoteLink(NodeNumber one, NodeNumber other, bool up, int64_t now_ns) {
+  Link& link = links_[std::minmax(one, other)];
+  if (up && !link.up) link.cuts[now_ns] = link.last_up_ns;
+  if (up) link.last_up_ns = now_ns;
+  link.up = up;
+}
+
+int64_t SuspicionBook::SentSinceNs(NodeNumber voter, NodeNumber by,
+                                   int64_t arrived_since_ns) const {
+  const auto link = links_.find(std::minmax(voter, by));
+  if (link == links_.end()) return arrived_since_ns;
+  const auto cut = link->second.cuts.lower_bound(arrived_since_ns);
+  return cut == link->second.cuts.end() ? arrived_since_ns
+                                        : std::min(arrived_since_ns, cut->second);
+}
+
+uint32_t SuspicionBook::VotesAgainst(NodeNumber by, const cluster::NodeId& of, const Voters& voters,
                                      int64_t since_ns) const {
   uint32_t against = 0;
   for (const auto& [voter, votes] : voters.votes) {
     const auto when = suspected_ns_.find({voter, of});
-    if (when != suspected_ns_.end() && when->second >= since_ns) against += votes;
+    if (when != suspected_ns_.end() && when->second >= SentSinceNs(voter, by, since_ns))
+      against += votes;
   }
   return against;
 }
@@ -38,10 +57,10 @@ uint32_t SuspicionBook::VotesAgainst(const cluster::NodeId& of, const Voters& vo
 std::string SuspicionBook::Judge(NodeNumber by, const cluster::NodeId& of, int64_t since_ns,
                                  int64_t now_ns) const {
   const Page& page = pages_.at(by);
-  const uint32_t against = VotesAgainst(of, page.voters, since_ns);
+  const uint32_t against = VotesAgainst(by, of, page.voters, since_ns);
   if (against >= page.voters.electorate.quorum()) return "";
   if (page.before && now_ns - page.replaced_ns <= kLoggedWithinNs &&
-      VotesAgainst(of, *page.before, since_ns) >= page.before->electorate.quorum()) {
+      VotesAgainst(by, of, *page.before, since_ns) >= page.before->electorate.quorum()) {
     return "";
   }
   return fmt::format("declares {} failed; of {} votes {} suspected it", of.short_name(),

@@ -29,6 +29,16 @@ TEST_F(SuspicionBookTest, OldSuspicionsDoNotCount) {
   EXPECT_THAT(book_.Judge(0, suspect_, 101 * kMs, 200 * kMs), HasSubstr("of 5 votes 0 suspected"));
 }
 
+TEST_F(SuspicionBookTest, ASuspicionDuringACutCountsWhenThatCutEnds) {
+  for (const NodeNumber by : {1U, 2U}) book_.NoteVoters(by, {{.size = 5}, {{0, 3}}}, 0);
+  book_.NoteLink(0, 1, false, 50 * kMs);
+  EXPECT_NE(book_.Judge(1, suspect_, 800 * kMs, 900 * kMs), "");
+  book_.NoteLink(0, 1, true, 900 * kMs);
+  EXPECT_EQ(book_.Judge(1, suspect_, 800 * kMs, 900 * kMs), "");
+  EXPECT_NE(book_.Judge(2, suspect_, 800 * kMs, 900 * kMs), "");
+  EXPECT_NE(book_.Judge(1, suspect_, 901 * kMs, 1000 * kMs), "");
+}
+
 TEST_F(SuspicionBookTest, TheTableBeforeCountsForAMoment) {
   book_.NoteVoters(0, {{.size = 5, .table = 2}, {{0, 1}, {1, 3}, {2, 1}}}, 200 * kMs);
   EXPECT_EQ(book_.Judge(0, suspect_, 0, 200 * kMs), "");

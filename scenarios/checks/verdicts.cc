@@ -11,7 +11,7 @@ namespace {
 
 // Within that many node timeouts a voter must have suspected a node that is declared failed: the window of reports, and what clocks
 // and messages add. Reports may come late, out of a cut link or the nodes.conf of a node that was down, and count when they come
-// (Valkey: likewise): a cut of a story lasts no longer than kLateNs.
+// (Valkey: likewise): by kLateNs, or by the length of a cut that the book has seen.
 constexpr int64_t kSuspicionTimeouts = 3;
 constexpr int64_t kLateNs = 10'000'000'000;
 // A verdict comes to all nodes within this: a message, and a step of a busy node.
@@ -37,7 +37,17 @@ void FailByQuorum::NoteVoters(NodeNumber by, const NodeView& view) {
   book_.NoteVoters(by, std::move(voters), seen_.now_ns());
 }
 
+void FailByQuorum::SeeLinks() {
+  for (NodeNumber one = 0; one < seen_.size(); ++one) {
+    for (NodeNumber other = 0; other < one; ++other) {
+      book_.NoteLink(one, other, seen_.Reaches(one, other, Duration::Nanos(kLateNs)),
+                     seen_.now_ns());
+    }
+  }
+}
+
 void FailByQuorum::JudgePending() {
+  if (has_pending()) SeeLinks();
   const int64_t now_ns = seen_.now_ns();
   for (const auto& [by, of] : std::exchange(pending_, {})) {
     const NodeView* const view = seen_.view(by);

@@ -21,6 +21,8 @@ class FailByQuorum {
 
   // Notes which nodes this one suspects now.
   void See(NodeNumber by, const NodeView& view);
+  // Notes which nodes reach each other now.
+  void SeeLinks();
   // The verdict is judged later, when the suspicions of all nodes are noted.
   void Declared(NodeNumber by, const cluster::NodeId& of) { pending_.emplace_back(by, of); }
   // When a partition heals, a suspicion may begin, be told and end between two looks.

@@ -26,8 +26,10 @@ struct ClusterRecord {
     uint32_t writes = 0;          // to the present ones
   };
 
+  explicit ClusterRecord(CheckTallies& of_run) : checks(of_run) {}
+
   ClusterHistory history;
-  CheckTallies checks;
+  CheckTallies& checks;
   std::vector<Group> groups;
   uint64_t operations = 0;
   uint64_t operations_unknown = 0;

@@ -15,6 +15,7 @@
 #include "scenarios/checks/observer.h"
 #include "scenarios/clients/router.h"
 #include "scenarios/nodes/norn_server.h"
+#include "scenarios/spec/check_choice.h"
 #include "scenarios/spec/steps.h"
 #include "scenarios/trace/message_tap.h"
 
@@ -143,6 +144,11 @@ void Site::Look() {
       }
     });
   }
+}
+
+void Site::Hear(size_t server, std::string_view line) {
+  if (observer_ != nullptr && server < nodes())
+    observer_->Hear(static_cast<NodeNumber>(server), line);
 }
 
 // ---- machines ----
@@ -281,7 +287,7 @@ void Site::Abort(CheckId check, const std::string& why) {
 
 void Site::StopIfFailed(CheckId check) {
   if (At(checks_, check).failures == 0) return;
-  if (scenario_.Checks(std::string(kChecks[static_cast<size_t>(check)].name))) Stop();
+  if (IsEnforced(check, scenario_)) Stop();
 }
 
 void Site::Stop() {

@@ -60,7 +60,7 @@ struct SiteSettings {
 
 class Site {
  public:
-  // `checks` and `scenario` outlive it. Only the checks that `scenario` asks for end the drill.
+  // `checks` and `scenario` outlive it. Only the checks that `scenario` enforces end the drill.
   Site(SiteSettings settings, const Scenario& scenario, sim::World& world, env::Env& env,
        CheckTallies& checks);
   // Requires: all nodes are down.
@@ -120,6 +120,8 @@ class Site {
   MessageTap& messages() { return *messages_; }
   // Call between all steps.
   void Look();
+  // Call with each line that a server logs.
+  void Hear(size_t server, std::string_view line);
   // It sees every step from now on. Null: none.
   void SetObserver(Observer* observer) { observer_ = observer; }
 
@@ -158,6 +160,8 @@ class Site {
   bool may_fail(size_t node) const { return may_fail_.contains(node); }
 
   // ---- verdicts ----
+  // The tallies of the run, which ends after the event in which an enforced one fails.
+  CheckTallies& checks() { return checks_; }
   // Says whether `node` has a cause to reply errors with this code from now on.
   void SetCause(size_t node, std::string_view code, bool is_there) {
     errors_.SetCause(node, code, is_there);

@@ -12,12 +12,12 @@
 
 #include "scenarios/checks/agreement.h"
 #include "scenarios/checks/observer.h"
-#include "scenarios/checks/replay_judge.h"
 #include "scenarios/checks/service_level.h"
 #include "scenarios/checks/write_checker.h"
 #include "scenarios/clients/cluster_client.h"
 #include "scenarios/drills/script/fault_costs.h"
 #include "scenarios/nodes/layout.h"
+#include "scenarios/recordings/replay_judge.h"
 #include "scenarios/runner/closing.h"
 #include "scenarios/runner/fault_targets.h"
 #include "scenarios/runner/operator.h"
@@ -76,6 +76,7 @@ class ClusterRun final : private WorldRun {
   }
 
   RunResult Play() {
+    InjectFailure(checks_);
     AddServers();
     if (Started() && Formed()) {
       Busy();
@@ -124,10 +125,8 @@ class ClusterRun final : private WorldRun {
                                  .recovery = kCutOffMatters,
                                  .restarts_keep = LogsAlways() || scenario_.cluster.restarts_keep},
                                 record_.history);
-    const bool polls = scenario_.Checks("fail_by_quorum") || scenario_.Checks("verdicts_told") ||
-                       scenario_.Checks("best_promotions");
     // It would be most of the time of a run with a loaded engine.
-    if (upgrader_ != nullptr && !polls) observer_->LookOnlyAtChanges();
+    if (upgrader_ != nullptr && !Observer::NeedsPolling(scenario_)) observer_->LookOnlyAtChanges();
     operator_ = std::make_unique<Operator>(scenario_, layout_, world_, hosts, *observer_);
     if (options_.timeline != nullptr) Record(*options_.timeline, hosts);
     for (const auto& host : hosts_) host->Start();
@@ -545,7 +544,7 @@ class ClusterRun final : private WorldRun {
     // Nodes that disagree are the cause of what their data shows.
     for (const bool of_cluster : {true, false}) {
       for (const CheckRow& row : kChecks) {
-        if (row.doc.starts_with("cluster: ") == of_cluster) JudgeCheck(row);
+        if (row.AppliesTo(scope::kStandalone) != of_cluster) JudgeCheck(row);
       }
     }
   }
@@ -553,19 +552,9 @@ class ClusterRun final : private WorldRun {
   void JudgeCheck(const CheckRow& row) {
     const CheckTally& tally = At(record_.checks, row.id);
     if (!scenario_.Checks(std::string(row.name)) || tally.failures == 0) return;
-    // Only members of the in-sync set are elected. What another replica has beyond them was not acknowledged, or loss_model fails.
-    if (row.id == CheckId::kBestPromotions && HoldsReplies() && !MayForce()) return;
     // A hang is less telling than what a check says.
     if (result_.failed_check == "finish") result_.failed_check.clear();
     Fail(std::string(row.name), tally.message);
-  }
-
-  // Whether the operator may accept a loss, by FORCE or TAKEOVER.
-  bool MayForce() const {
-    return scenario_.cluster.takeover_percent > 0 ||
-           std::ranges::any_of(drawn_.plan, [](const faults::PlannedFault& fault) {
-             return fault.kind == FaultKind::kPromote && fault.other;
-           });
   }
 
   // Whether replies wait for the in-sync set.
@@ -633,7 +622,8 @@ class ClusterRun final : private WorldRun {
     WorldRun::Summarise(record_.checks);
   }
 
-  ClusterRecord record_;
+  CheckTallies checks_;
+  ClusterRecord record_{checks_};
   ServiceLevel level_{scenario_.ending};
   std::function<void(SlotId, int64_t, bool)> show_served_;  // on the timeline, if one is wanted
   std::map<std::string, NodeNumber, std::less<>> numbers_;  // by address

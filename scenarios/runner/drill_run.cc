@@ -15,6 +15,7 @@
 #include "scenarios/drills/link.h"
 #include "scenarios/nodes/tls_room.h"
 #include "scenarios/runner/world_run.h"
+#include "scenarios/spec/check_choice.h"
 #include "scenarios/spec/drill_rows.h"
 #include "scenarios/spec/steps.h"
 
@@ -108,6 +109,7 @@ class DrillRun final : private WorldRun {
   }
 
   RunResult Play() {
+    InjectFailure(checks_);
     const std::string contradiction =
         DrillContradiction(scenario_);  // of one that was made smaller
     if (contradiction.empty()) {
@@ -133,6 +135,11 @@ class DrillRun final : private WorldRun {
   }
 
  private:
+  void Hear(size_t server, env::LogLevel level, std::string_view line) override {
+    WorldRun::Hear(server, level, line);
+    if (site_) site_->Hear(server, line);
+  }
+
   bool HasOption(std::string_view name) const {
     return std::ranges::any_of(drawn_.options, [name](const auto& option) {
       return option.first == name && !option.second.empty();
@@ -231,7 +238,7 @@ class DrillRun final : private WorldRun {
     }
   }
 
-  bool KeepsRules(InnerRules& rules) {
+  void CheckInnerRules(InnerRules& rules) {
     CheckTally& tally = At(checks_, CheckId::kInnerRules);
     const auto judge = [&](const std::string& broken) {
       ++tally.examined;
@@ -246,7 +253,6 @@ class DrillRun final : private WorldRun {
         judge(wrong->empty() ? "" : fmt::format("index: on node{} {}", node, *wrong));
       }
     }
-    return tally.failures == 0;
   }
 
   bool ExceedsWork() const {
@@ -268,9 +274,9 @@ class DrillRun final : private WorldRun {
       if (recorder_ != nullptr) recorder_->Look();
       if (site_) site_->Look();
       LookAtService();
-      if (looks_inside && !KeepsRules(rules)) return true;
+      if (looks_inside) CheckInnerRules(rules);
       return done_ || ExceedsWork() || (site_ && site_->stopped()) ||
-             FailedWithoutCause() != nullptr;
+             FailedWithoutCause() != nullptr || FirstFailedCheck(checks_, scenario_) != nullptr;
     };
     world_.RunUntil(over, world_.now() + kDrillMax);
     if (const ServerHost* const failed = FailedWithoutCause()) {
@@ -282,7 +288,7 @@ class DrillRun final : private WorldRun {
     for (const CheckRow& row : kChecks) {
       const CheckTally& tally = At(checks_, row.id);
       if (tally.failures == 0) continue;
-      if (scenario_.Checks(std::string(row.name))) Fail(std::string(row.name), tally.message);
+      if (IsEnforced(row.id, scenario_)) Fail(std::string(row.name), tally.message);
       unasked = tally.message;
     }
     if (!done_ && ExceedsWork()) {

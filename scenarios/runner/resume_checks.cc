@@ -2,13 +2,16 @@
 
 #include <string>
 
+#include "scenarios/spec/check_choice.h"
+
 namespace norn::scenarios {
 namespace {
 
-void ReportFailure(CheckId check, const std::string& message, RunResult& result) {
+void ReportFailure(CheckId check, const std::string& message, const Scenario& scenario,
+                   RunResult& result) {
   if (message.empty()) return;
   At(result.checks, check).Fail(message);
-  if (!result.failed_check.empty()) return;
+  if (!result.passed() || (HasSteps(scenario) && !IsEnforced(check, scenario))) return;
   result.failed_check = kChecks[static_cast<size_t>(check)].name;
   result.message = message;
 }
@@ -24,10 +27,10 @@ std::unique_ptr<ResumeChecker> MakeResumeChecker(const Scenario& scenario) {
       .samples = section.samples, .forbids_full_syncs = section.forbids_full_syncs});
 }
 
-void ReportResumes(const ResumeChecker& checker, RunResult& result) {
+void ReportResumes(const ResumeChecker& checker, const Scenario& scenario, RunResult& result) {
   At(result.checks, CheckId::kContinueAlongHistory).examined += checker.compared();
-  ReportFailure(CheckId::kContinueAlongHistory, checker.wrong_resume(), result);
-  ReportFailure(CheckId::kBoundedFullSyncs, checker.NeedlessFullSync(), result);
+  ReportFailure(CheckId::kContinueAlongHistory, checker.wrong_resume(), scenario, result);
+  ReportFailure(CheckId::kBoundedFullSyncs, checker.NeedlessFullSync(), scenario, result);
 }
 
 }  // namespace norn::scenarios

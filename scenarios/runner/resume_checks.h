@@ -11,6 +11,6 @@ namespace norn::scenarios {
 // Null: the scenario does not compare the data of replicas.
 std::unique_ptr<ResumeChecker> MakeResumeChecker(const Scenario& scenario);
 // After the run. A failure that the run has already stays.
-void ReportResumes(const ResumeChecker& checker, RunResult& result);
+void ReportResumes(const ResumeChecker& checker, const Scenario& scenario, RunResult& result);
 
 }  // namespace norn::scenarios

@@ -20,6 +20,7 @@
 #include "scenarios/runner/fault_targets.h"
 #include "scenarios/runner/resume_checks.h"
 #include "scenarios/runner/world_run.h"
+#include "scenarios/spec/check_choice.h"
 #include "scenarios/trace/run_onlooker.h"
 
 namespace norn::scenarios {
@@ -63,6 +64,7 @@ class Run final : private WorldRun {
   }
 
   RunResult Play() {
+    InjectFailure(record_.checks);
     AddServers();
     if (Started()) {
       AddClients();
@@ -394,10 +396,8 @@ class Run final : private WorldRun {
     clock.drift_ppm = std::abs(drawn_.drift_ppm) + kDriftMarginPpm;
     if (scenario_.Checks("exact_model")) JudgeExactly(clock);
     if (scenario_.Checks("linearizability")) JudgeOrder(clock);
-    for (const CheckRow& row : kChecks) {
-      const CheckTally& tally = At(record_.checks, row.id);
-      if (!scenario_.Checks(std::string(row.name)) || tally.failures == 0) continue;
-      return Fail(std::string(row.name), tally.message);
+    if (const CheckRow* const failed = FirstFailedCheck(record_.checks, scenario_)) {
+      return Fail(std::string(failed->name), At(record_.checks, failed->id).message);
     }
     if (!gave_up_.empty()) Fail("linearizability_bound", gave_up_);
   }
@@ -463,7 +463,7 @@ RunResult RunScenario(const Scenario& scenario, const ServerFactory& server,
                      : scenario.cluster.enabled() ? RunCluster(scenario, watched, options)
                                                   : Run(scenario, watched, options).Play();
   for (size_t i = 0; i < kCovers.size(); ++i) result.covers[i] = CoverHits()[i] - before[i];
-  if (resumes != nullptr) ReportResumes(*resumes, result);
+  if (resumes != nullptr) ReportResumes(*resumes, scenario, result);
   result.interruptions = onlooker.interruptions();
   const auto named = [&onlooker](std::string& text) { text = onlooker.names().In(text); };
   named(result.message);

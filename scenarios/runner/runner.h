@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <iterator>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,8 @@ struct RunOptions {
   std::function<void(std::string_view)> log = {};  // the nodes' log lines
   uint64_t search_steps_max = 2'000'000;           // of a partition
   Timeline* timeline = nullptr;                    // filled, if there is one
+  // For tests of the runners: the run begins with a failure in this check's tally.
+  std::optional<CheckId> injected_failure = std::nullopt;
 };
 
 // What a run counts, and what is summed over many (report.h). A new counter is a line here and in kRunCounters.

@@ -143,6 +143,10 @@ void WorldRun::JudgeRefusal(std::string_view address, std::string_view error,
   }
 }
 
+void WorldRun::InjectFailure(CheckTallies& checks) const {
+  if (options_.injected_failure) At(checks, *options_.injected_failure).Fail("injected by a test");
+}
+
 void WorldRun::Fail(std::string check, std::string message) {
   if (!result_.passed()) return;
   result_.failed_check = std::move(check);

@@ -51,6 +51,8 @@ class WorldRun {
   // The faults are about to be healed.
   void NoteUnendedOutage() { result_.outages_unended = outage_.out() ? 1 : 0; }
 
+  // Carries out RunOptions::injected_failure.
+  void InjectFailure(CheckTallies& checks) const;
   // The first failure is the run's.
   void Fail(std::string check, std::string message);
   // What every result tells.

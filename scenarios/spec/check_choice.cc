@@ -1,6 +1,9 @@
 #include "scenarios/spec/check_choice.h"
 
 #include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
 
 namespace norn::scenarios {
 namespace {
@@ -50,7 +53,56 @@ bool HasOccasionAmongNodes(CheckId check, const Scenario& scenario) {
   }
 }
 
+// The occasions of the other checks depend on the steps and watchers.
+constexpr std::array kExaminedWithAnySteps = {
+    CheckId::kConnection,  CheckId::kOneClaimant, CheckId::kEpochsNeverFall,
+    CheckId::kOneOrder,    CheckId::kLossModel,   CheckId::kCopiesEqual,
+    CheckId::kOptionsHold, CheckId::kInnerRules,  CheckId::kShortTurns};
+
+// A set comes before its parts.
+constexpr auto kScopeNames = std::to_array<std::pair<Scope, std::string_view>>({
+    {scope::kAll, "all scenarios"},
+    {scope::kSteps, "scenarios with steps"},
+    {scope::kAnyCluster, "clusters"},
+    {scope::kStandalone, "standalone nodes without steps"},
+    {scope::kCluster, "clusters without steps"},
+    {scope::kStandaloneSteps, "standalone nodes with steps"},
+    {scope::kClusterSteps, "clusters with steps"},
+    {scope::kDrill, "fixed drills"},
+});
+
 }  // namespace
+
+Scope ScopeOf(const Scenario& scenario) {
+  const bool cluster = scenario.cluster.enabled();
+  if (scenario.drill.kind == "script")
+    return cluster ? scope::kClusterSteps : scope::kStandaloneSteps;
+  if (scenario.drill.enabled()) return scope::kDrill;
+  return cluster ? scope::kCluster : scope::kStandalone;
+}
+
+std::string ScopeText(Scope kinds) {
+  std::string text;
+  for (const auto& [set, name] : kScopeNames) {
+    if ((kinds & set) != set) continue;
+    kinds &= ~set;
+    text.append(text.empty() ? "" : ", ").append(name);
+  }
+  return text;
+}
+
+bool IsEnforced(CheckId check, const Scenario& scenario) {
+  const std::string name(kChecks[static_cast<size_t>(check)].name);
+  if (!HasSteps(scenario)) return scenario.Checks(name);
+  return std::ranges::count(scenario.except, name, &CheckException::check) == 0;
+}
+
+const CheckRow* FirstFailedCheck(const CheckTallies& tallies, const Scenario& scenario) {
+  for (size_t i = 0; i < kCheckCount; ++i) {
+    if (tallies[i].failures > 0 && IsEnforced(kChecks[i].id, scenario)) return &kChecks[i];
+  }
+  return nullptr;
+}
 
 bool CanJudge(CheckId check, const Scenario& scenario) {
   if (scenario.drill.enabled()) return true;  // or refused, where it is not of that drill
@@ -61,6 +113,7 @@ bool CanJudge(CheckId check, const Scenario& scenario) {
 bool HasOccasion(CheckId check, const Scenario& scenario) {
   const ClusterSection& cluster = scenario.cluster;
   if (check == CheckId::kErrorsJustified) return false;  // a run without errors is a good one
+  if (HasSteps(scenario)) return std::ranges::count(kExaminedWithAnySteps, check) > 0;
   if (scenario.drill.enabled()) return true;
   if (!cluster.enabled()) return HasOccasionAmongNodes(check, scenario);
   const bool hands_over = cluster.failover_every_ns.high > 0;

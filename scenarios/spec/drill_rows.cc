@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "scenarios/spec/check_choice.h"
 #include "scenarios/spec/steps.h"
 
 namespace norn::scenarios {
@@ -70,11 +72,9 @@ std::string MixContradiction(const Scenario& scenario) {
   return "";
 }
 
-// The script reports what these checks find under three names of its own.
+// The script reports what these checks find under names of its own.
 constexpr auto kScriptAliases = std::to_array<std::pair<std::string_view, std::string_view>>({
-    {"one_order", "replies_true"},
-    {"loss_model", "replies_true"},
-    {"waited_survives", "replies_true"},
+    {"waited_survives", "loss_model"},  // outside a cluster
     {"bounded_outage", "options_hold"},
     {"slots_served", "options_hold"},
     {"views_converge", "copies_equal"},
@@ -93,9 +93,20 @@ void CompleteScript(Scenario* scenario) {
     if (std::erase(scenario->checks, alias) == 0 || scenario->Checks(std::string(name))) continue;
     scenario->checks.emplace_back(name);
   }
+  if (scenario->checks.empty() && !scenario->judges_all) return;
+  std::vector<std::string> all;
+  for (const CheckRow& row : kChecks) {
+    const bool applies = JudgesDrill(row.id, *scenario);
+    if (!applies && scenario->Checks(std::string(row.name))) return;
+    if (applies && IsEnforced(row.id, *scenario)) all.emplace_back(row.name);
+  }
+  scenario->checks = std::move(all);
+  scenario->judges_all = true;
 }
 
 bool JudgesDrill(CheckId check, const Scenario& scenario) {
+  if (!kChecks[static_cast<size_t>(check)].AppliesTo(ScopeOf(scenario))) return false;
+  if (HasSteps(scenario)) return true;
   if (check == CheckId::kConnection || check == CheckId::kErrorsJustified) return true;
   if (check == CheckId::kShortTurns) return true;
   const DrillRow* const row = FindDrillRow(scenario.drill.kind);

@@ -73,10 +73,11 @@ inline constexpr auto kDrillRows = std::to_array<DrillRow>({
     {"search_long_queries", 0, 2, true, "replies_true inner_rules"},
     {"series_cluster", 1, 3, true, "replies_true copies_equal"},
     {"series_queries", 1, 0, false, "replies_true copies_equal"},
-    {"script", 0, 1, false, "replies_true options_hold copies_equal inner_rules"},
+    {"script", 0, 1, false, ""},  // the rows of kChecks say which apply
 });
 
-// Makes a scenario with steps or watchers one of the drill `script`, and gives its checks the names that the script reports.
+// Makes a scenario with steps or watchers one of the drill `script`, and selects all checks that apply to it.
+// A list of checks that is empty, or names one that does not apply, is left for DrillContradiction to refuse.
 void CompleteScript(Scenario* scenario);
 // Returns whether the check judges the scenario's drill.
 bool JudgesDrill(CheckId check, const Scenario& scenario);

@@ -440,18 +440,12 @@ std::string WorkloadContradiction(const Scenario& scenario) {
 
 // A cluster is played by other clients and judged by other checks.
 std::string ClusterContradiction(const Scenario& scenario) {
-  constexpr CheckId kShared[] = {CheckId::kSameHistorySameData, CheckId::kBoundedFullSyncs,
-                                 CheckId::kReplicasConverge};
   for (const CheckRow& row : kChecks) {
-    if (!scenario.Checks(std::string(row.name))) continue;
-    const bool shared =
-        std::find(std::begin(kShared), std::end(kShared), row.id) != std::end(kShared);
-    if (row.doc.starts_with("drill: "))
+    if (!scenario.Checks(std::string(row.name)) || row.AppliesTo(ScopeOf(scenario))) continue;
+    if (!row.AppliesTo(scope::kStandalone | scope::kCluster))
       return fmt::format("checks: {} is only for a drill", row.name);
-    if (row.id == CheckId::kErrorsJustified) continue;
-    const bool of_cluster = row.doc.starts_with("cluster: ");
-    if (shared || of_cluster == scenario.cluster.enabled()) continue;
-    return fmt::format("checks: {} is {} a cluster", row.name, of_cluster ? "only for" : "not for");
+    return fmt::format("checks: {} is {} a cluster", row.name,
+                       scenario.cluster.enabled() ? "not for" : "only for");
   }
   if (!scenario.cluster.enabled()) {
     return scenario.upgrade.enabled()
@@ -754,7 +748,9 @@ std::string ScenarioHelp() {
     help += "\n";
   }
   help += "\nChecks:\n";
-  for (const CheckRow& check : kChecks) help += fmt::format("  {:<16} {}\n", check.name, check.doc);
+  for (const CheckRow& check : kChecks) {
+    help += fmt::format("  {:<16} {} (for {})\n", check.name, check.doc, ScopeText(check.scope));
+  }
   return help;
 }
 

@@ -151,11 +151,25 @@ TEST(ScenarioFile, ADrillNeedsItsNodesAndNothingElse) {
   const auto script = ParseScenario("name=\"x\"\nchecks=[\"loss_model\"]\n" + mixed, "x.toml");
   ASSERT_TRUE(script.ok()) << script.status();
   EXPECT_EQ(script->drill.kind, "script");
-  EXPECT_EQ(script->checks, std::vector<std::string>{"replies_true"});
+  EXPECT_THAT(script->checks, Contains("loss_model"));
   EXPECT_THAT(ErrorOf("name=\"x\"\nchecks=\"all\"\n[workload]\nread=1\n" + mixed),
               HasSubstr("with steps it needs a cluster"));
   EXPECT_THAT(ErrorOf("name=\"x\"\nchecks=[\"copies_equal\"]\n[workload]\nread=1\n"),
               HasSubstr("only for a drill"));
+}
+
+TEST(ScenarioFile, WithStepsOnlyAnExceptionLeavesACheckOut) {
+  const std::string head = "name=\"x\"\nchecks=[\"one_writer\"]\n";
+  const std::string steps = "[drill]\nsteps=[\"1s kill 0 1s\"]\n";
+  const auto scenario =
+      ParseScenario(head + "except={vote_once=\"why\"}\n[cluster]\nshards=3\n" + steps, "x.toml");
+  ASSERT_TRUE(scenario.ok()) << scenario.status();
+  EXPECT_TRUE(scenario->Checks("one_claimant"));
+  EXPECT_FALSE(scenario->Checks("vote_once"));
+  const auto again = ParseScenario(ScenarioText(*scenario), "y.toml");
+  ASSERT_TRUE(again.ok()) << again.status();
+  EXPECT_EQ(again->checks, scenario->checks);
+  EXPECT_THAT(ErrorOf(head + steps), HasSubstr("one_writer does not judge"));
 }
 
 TEST(ScenarioFile, ExceptionsHaveReasons) {

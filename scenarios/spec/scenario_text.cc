@@ -47,6 +47,15 @@ std::string RangeText(Form form, const Range& range) {
 }
 
 // What stands behind the key; "" for what has a table of its own.
+std::string ExceptionsText(const std::vector<CheckException>& exceptions) {
+  std::string text;
+  for (const CheckException& exception : exceptions) {
+    text += fmt::format("{}{} = {}", text.empty() ? "" : ", ", exception.check,
+                        Quoted(exception.reason));
+  }
+  return "{" + text + "}";
+}
+
 std::string ValueText(Form form, const Value& value) {
   switch (form) {
     case Form::kText:
@@ -54,13 +63,13 @@ std::string ValueText(Form form, const Value& value) {
     case Form::kFlag:
       return value.flag ? "true" : "false";
     case Form::kChecks:
-      return List(value.words);
+      return value.flag ? Quoted("all") : List(value.words);
     case Form::kLines:
       return Lines(value.words);
     case Form::kEnding:
       return Quoted(kEndingNames[static_cast<size_t>(value.ending)]);
-    case Form::
-        kExceptions:  // `checks` is written name by name, so that what is read back is judged alike
+    case Form::kExceptions:
+      return ExceptionsText(value.exceptions);
     case Form::kOptions:
     case Form::kPlan:
       return "";

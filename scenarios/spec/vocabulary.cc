@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "scenarios/spec/check_choice.h"
 #include "scenarios/spec/drill_rows.h"
 #include "scenarios/spec/names.h"
 #include "scenarios/spec/steps.h"
@@ -87,12 +88,20 @@ void AddTopRows(std::vector<Row>& rows) {
                   [](const Scenario& s) {
                     Value value;
                     value.words = s.checks;
+                    value.flag = HasSteps(s);
                     return value;
                   },
-                  "what is judged; \"all\": everything that can judge such a scenario"});
-  rows.push_back(PlainRow("", "except", Form::kExceptions,
-                          "which checks `checks = \"all\"` leaves out, and why", &Value::exceptions,
-                          [](S s) -> std::vector<CheckException>& { return s.except; }));
+                  "what is judged; \"all\": everything that can judge such a scenario. With steps, "
+                  "any list means \"all\""});
+  rows.push_back({"", "except", Form::kExceptions, 0, 0,
+                  [](S s, const Value& v) { s.except = v.exceptions; },
+                  [](const Scenario& s) {
+                    Value value;
+                    // Without steps, `checks` is written name by name and lacks these already.
+                    if (HasSteps(s)) value.exceptions = s.except;
+                    return value;
+                  },
+                  "which checks `checks = \"all\"` leaves out, and why"});
   rows.push_back(PlainRow("", "plan", Form::kPlan,
                           "[[plan]] tables: the faults that happen, instead of drawing them by the "
                           "rules of [faults]; `norn-sim plan` prints those of a seed",

@@ -254,10 +254,8 @@ class ArchiveWatcher {
     }
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       const Reply list = restorer_.target().AskOne({"LRANGE", stage_.ListOf(tag), "0", "-1"});
-      const std::string wrong =
-          stage_.lists.ReadAtEndpoint(tag, ListRecorder::Source::kPrimary, NumbersOf(list), began);
-      site_.Judge(CheckId::kRepliesTrue,
-                  wrong.empty() ? "" : fmt::format("archive: in {}, {}", name, wrong));
+      stage_.lists.ReadAtEndpoint(tag, ListRecorder::Source::kPrimary, NumbersOf(list), began,
+                                  fmt::format("archive: in {}, ", name));
     }
     Expect(store, name, *before);
   }

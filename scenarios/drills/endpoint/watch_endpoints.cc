@@ -39,8 +39,7 @@ void ReadThrough(Stage& stage, PortClient& client, size_t tag, ListRecorder::Sou
   const Answer answer = client.Ask(commands);
   JudgeUndisturbed(stage, commands, answer);
   if (!answer.ok()) return;
-  stage.site.Judge(CheckId::kRepliesTrue,
-                   stage.lists.ReadAtEndpoint(tag, source, NumbersOf(answer.replies[0]), asked));
+  stage.lists.ReadAtEndpoint(tag, source, NumbersOf(answer.replies[0]), asked);
 }
 
 // One that is not patient leaves its commands behind.

@@ -104,10 +104,8 @@ class BackupRound {
   void CheckLists(Instant began) {
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       const Reply list = target_.AskOne({"LRANGE", stage_.ListOf(tag), "0", "-1"});
-      const std::string wrong =
-          stage_.lists.ReadAtEndpoint(tag, ListRecorder::Source::kPrimary, NumbersOf(list), began);
-      site_.Judge(CheckId::kRepliesTrue,
-                  wrong.empty() ? "" : fmt::format("backup: in {}, {}", Folder(), wrong));
+      stage_.lists.ReadAtEndpoint(tag, ListRecorder::Source::kPrimary, NumbersOf(list), began,
+                                  fmt::format("backup: in {}, ", Folder()));
     }
   }
 

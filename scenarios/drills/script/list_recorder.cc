@@ -42,41 +42,44 @@ bool ListRecorder::IsMember(size_t tag, size_t node) const {
          checker_.members().Is(static_cast<NodeNumber>(node), history_.keys[tag].slot);
 }
 
-std::string ListRecorder::Read(size_t tag, size_t node, std::span<const size_t> list,
-                               Instant asked) {
-  return Check({.key = static_cast<KeyNumber>(tag), .node = static_cast<NodeNumber>(node)}, list,
-               asked);
+void ListRecorder::Read(size_t tag, size_t node, std::span<const size_t> list, Instant asked) {
+  Check({.key = static_cast<KeyNumber>(tag), .node = static_cast<NodeNumber>(node)}, list, asked,
+        "");
 }
 
-std::string ListRecorder::ReadAtEndpoint(size_t tag, Source source, std::span<const size_t> list,
-                                         Instant asked) {
-  return Check({.key = static_cast<KeyNumber>(tag),
-                .node = kUnknownNode,
-                .of_replica = source == Source::kAnyMember},
-               list, asked);
+void ListRecorder::ReadAtEndpoint(size_t tag, Source source, std::span<const size_t> list,
+                                  Instant asked, std::string_view origin) {
+  Check({.key = static_cast<KeyNumber>(tag),
+         .node = kUnknownNode,
+         .of_replica = source == Source::kAnyMember},
+        list, asked, origin);
 }
 
-std::string ListRecorder::Check(ListRead read, std::span<const size_t> list, Instant asked) {
+void ListRecorder::Check(ListRead read, std::span<const size_t> list, Instant asked,
+                         std::string_view origin) {
   for (const size_t number : list) {
     if (number == 0 || number > history_.writes.size()) {
-      return checker_.MayBeCorrupt()
-                 ? ""
-                 : fmt::format("invented: nobody wrote {} to tag {}", number, read.key);
+      if (checker_.MayBeCorrupt()) return;
+      return site_.Judge(CheckId::kOneOrder, fmt::format("{}invented: nobody wrote {} to tag {}",
+                                                         origin, number, read.key));
     }
     read.list.push_back(static_cast<WriteId>(number));
   }
   read.invoke_ns = asked.ns;
   read.complete_ns = site_.Now().ns;
   history_.reads.push_back(std::move(read));
-  checker_.CheckNewReads();
-  return FirstFinding();
-}
-
-std::string ListRecorder::FirstFinding() const {
-  for (const CheckId check : {CheckId::kOneOrder, CheckId::kLossModel, CheckId::kWaitedSurvives}) {
-    if (At(findings_, check).failures > 0) return At(findings_, check).message;
+  std::vector<CheckTally*> passing;
+  for (const CheckId check : {CheckId::kOneOrder, CheckId::kLossModel}) {
+    CheckTally& tally = At(site_.checks(), check);
+    ++tally.examined;
+    if (tally.failures == 0) passing.push_back(&tally);
   }
-  return "";
+  checker_.CheckNewReads();
+  for (CheckTally* const tally : passing) {
+    if (tally->failures == 0) continue;
+    tally->message.insert(
+        0, fmt::format("at {:.6f} s {}", (site_.Now() - Instant{0}).seconds(), origin));
+  }
 }
 
 }  // namespace norn::scenarios::drills

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
-#include <string>
+#include <string_view>
 
 #include "scenarios/checks/write_checker.h"
 #include "scenarios/drills/site.h"
@@ -19,8 +19,8 @@ class ListRecorder {
   enum class Source : uint8_t { kPrimary, kAnyMember };
 
   // The references outlive this. The tags' lists are the first keys of `history`.
-  ListRecorder(Site& site, ClusterHistory& history, WriteChecker& checker, CheckTallies& findings)
-      : site_(site), history_(history), checker_(checker), findings_(findings) {}
+  ListRecorder(Site& site, ClusterHistory& history, WriteChecker& checker)
+      : site_(site), history_(history), checker_(checker) {}
 
   // Returns the number to append. `twin`: the one before it, in the same transaction.
   size_t Begin(size_t tag, Instant now, std::optional<size_t> twin = std::nullopt);
@@ -37,19 +37,17 @@ class ListRecorder {
   // Tells whether the node's shard owns or imports the tag's slot.
   bool IsMember(size_t tag, size_t node) const;
 
-  // These have a list checked that has just been read, and return the checker's first finding, or "".
-  std::string Read(size_t tag, size_t node, std::span<const size_t> list, Instant asked);
-  std::string ReadAtEndpoint(size_t tag, Source source, std::span<const size_t> list,
-                             Instant asked);
-  std::string FirstFinding() const;
+  // These check a list that has just been read. The message of a failure begins with `origin`.
+  void Read(size_t tag, size_t node, std::span<const size_t> list, Instant asked);
+  void ReadAtEndpoint(size_t tag, Source source, std::span<const size_t> list, Instant asked,
+                      std::string_view origin = "");
 
  private:
-  std::string Check(ListRead read, std::span<const size_t> list, Instant asked);
+  void Check(ListRead read, std::span<const size_t> list, Instant asked, std::string_view origin);
 
   Site& site_;
   ClusterHistory& history_;
   WriteChecker& checker_;
-  CheckTallies& findings_;
 };
 
 }  // namespace norn::scenarios::drills

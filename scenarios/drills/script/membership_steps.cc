@@ -1,7 +1,5 @@
 #include "scenarios/drills/script/membership_steps.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 #include <string>
@@ -52,7 +50,7 @@ bool ContinueJoin(Stage& stage, size_t node) {
   if (listed.size() >= site.PresentNodes().size()) {
     Mender(stage).Rejoin(node, listed);
   } else if (const size_t other = site.DrawNode(); other != node) {
-    caller.Ask(node, fmt::format("CLUSTER MEET {} {}", site.host(other).node()->ip(), kServerPort));
+    stage.Meet(caller, node, other);
   }
   return false;
 }

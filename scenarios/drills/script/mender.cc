@@ -42,8 +42,7 @@ void Mender::Reunite() {
           (known->myself || NodeAtAddress(site_, known->address) == other)) {
         continue;
       }
-      const std::string& ip = site_.host(other).node()->ip();
-      caller_.Ask(node, fmt::format("CLUSTER MEET {} {}", ip, kServerPort));
+      stage_.Meet(caller_, node, other);
     }
     for (const ListedNode& known : listed) {
       if (std::ranges::find(stage_.ids, known.id) != stage_.ids.end()) continue;
@@ -80,7 +79,7 @@ void Mender::Force(size_t node) {
                           caller_.Info(node, "replication", "role") == "master";
   if (state != "may-lack-writes" && !takes_over) return;
   Disruption& disruption = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
-  caller_.Ask(node, takes_over ? "CLUSTER FAILOVER TAKEOVER" : "CLUSTER FAILOVER FORCE");
+  stage_.Order(caller_, node, {"CLUSTER", "FAILOVER", takes_over ? "TAKEOVER" : "FORCE"});
   disruption.ended = site_.Now();
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -92,10 +93,6 @@ class ScriptDrill {
 
   // ---- before ----
 
-  void Meet(size_t node) {
-    caller_.Ask(0, fmt::format("CLUSTER MEET {} {}", site_.host(node).node()->ip(), kServerPort));
-  }
-
   void MakeWitness(size_t node) {
     const std::string forget = "CLUSTER FORGET " + stage_.ids[node];
     for (size_t other = 0; other < node; ++other) caller_.Ask(other, forget);
@@ -103,7 +100,7 @@ class ScriptDrill {
     site_.host(node).SetOption("cluster-witness", "yes");
     site_.Terminate(node);
     site_.Start(node);
-    Meet(node);
+    stage_.Meet(caller_, 0, node);
     Caller fresh(site_, kOrderTimeout);
     stage_.LearnId(fresh, node);
     stage_.witness = node;
@@ -115,7 +112,7 @@ class ScriptDrill {
     if (site_.scenario().drill.witness && has_spare)
       MakeWitness(site_.settings().layout.nodes() - 1);
     for (size_t node = 0; node < site_.nodes(); ++node) {
-      if (site_.is_proxy(node)) Meet(node);
+      if (site_.is_proxy(node)) stage_.Meet(caller_, 0, node);
     }
     site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return Disagreement(); });
     // Until the voter table and the in-sync sets have all nodes.
@@ -202,7 +199,6 @@ class ScriptDrill {
     const bool shows_ability = ShowsAbility(site_);
     for (; !stage_.ended; site_.Sleep(kWatchPause)) {
       const Instant now = site_.Now();
-      site_.Judge(CheckId::kRepliesTrue, stage_.lists.FirstFinding());
       if (shows_ability) stage_.observer.availability().LookForClients();
       for (NodeNumber node = 0; site_.is_cluster() && node < site_.nodes(); ++node) {
         if (!site_.is_present(node)) stage_.writes.members().Set(node, {}, now);
@@ -337,9 +333,10 @@ class ScriptDrill {
     CheckInitialData(stage_);
     // These may shorten a list within a term, or give a slot two primaries.
     if (!stage_.Happened(cost::kKeys | cost::kMending | cost::kOverrules | cost::kPromise)) {
-      stage_.writes.CheckTerms(stage_.observer.reigns(), [](auto...) { return true; });
+      stage_.writes.CheckTerms(
+          stage_.observer.reigns(),
+          std::bind_front(&LossBook::MayLeadOldData, &stage_.observer.losses()));
     }
-    site_.Judge(CheckId::kRepliesTrue, stage_.lists.FirstFinding());
   }
 
   Site& site_;

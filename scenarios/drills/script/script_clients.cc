@@ -59,7 +59,7 @@ bool ScriptClients::Audit(Seeker& seeker, size_t tag) {
   const Reply& last = answer.replies.back();
   if (!redirects && last.elements.size() != 2) return false;
   const Reply& list = redirects ? last : last.elements[1];
-  site_.Judge(CheckId::kRepliesTrue, stage_.lists.Read(tag, answer.node, NumbersOf(list), asked));
+  stage_.lists.Read(tag, answer.node, NumbersOf(list), asked);
   return true;
 }
 

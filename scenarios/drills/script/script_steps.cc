@@ -401,7 +401,7 @@ bool ScriptSteps::Send(size_t node, const Words& command) {
   // It may take effect before the reply is here.
   Disruption& disruption =
       stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
-  const Answer answer = caller.Ask(node, Commands{words});
+  const Answer answer = stage_.Order(caller, node, words);
   stage_.Tell(StepOutcome(words, answer));
   const bool may_run = answer.sent && answer.error().empty();
   if (!may_run) disruption.costs = cost::kNothing;

@@ -148,8 +148,14 @@ void ContinueMove(Stage& stage, size_t tag, Duration pause) {
   const std::optional<size_t> to =
       importer ? importer : mover.PrimaryOf(MemberInPlaceOf(stage, stage.open_moves.at(tag)));
   if (!from || !to) return;
-  stage.observer.MoveBegins(SlotId{stage.SlotOf(tag)}, true);
-  if (mover.Move(*from, *to, pause)) stage.open_moves.erase(tag);
+  const SlotId slot{stage.SlotOf(tag)};
+  stage.observer.MoveBegins(slot, true);
+  stage.observer.KeyMoveOpens({.slot = slot,
+                               .source = static_cast<NodeNumber>(*from),
+                               .target = static_cast<NodeNumber>(*to)});
+  if (!mover.Move(*from, *to, pause)) return;
+  stage.observer.KeyMoveCloses(slot);
+  stage.open_moves.erase(tag);
 }
 
 }  // namespace norn::scenarios::drills

@@ -87,13 +87,14 @@ Stage::Stage(Site& on)
       was_replica(on.nodes()),
       served_at(kScriptTags, on.Now()),
       secret(on.Option("cluster-secret", "")),
+      record(on.checks()),
       observer(on.world(), OwnHosts(on), {}, OutageBounds(on, promised, recovery), record.checks),
       disruptions(observer.disruptions()),
       writes(observer.CheckWrites(WriteSettings(on, promised, recovery), record.history)),
       outages(observer.outages()),
-      lists(on, record.history, writes, record.checks) {
+      lists(on, record.history, writes) {
   CHECK(site.Now() == site.world().now());
-  observer.LookOnlyAtChanges();
+  if (!site.is_cluster() || !Observer::NeedsPolling(site.scenario())) observer.LookOnlyAtChanges();
   site.SetObserver(&observer);
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
     const size_t shard = site.is_cluster() ? tag % site.settings().layout.shards : 0;
@@ -118,6 +119,21 @@ Disruption& Stage::Begin(size_t node, Costs costs) {
     NoteProbedAsReplicated(*this);
   }
   return disruption;
+}
+
+Answer Stage::Order(Caller& caller, size_t node, const Words& command) {
+  const OperatorCommands::Id id = observer.commands().Sent(static_cast<NodeNumber>(node), command);
+  Answer answer = caller.Ask(node, Commands{command});
+  if (answer.ok()) {
+    observer.commands().Accepted(id);
+  } else if (answer.answered() || !answer.sent) {
+    observer.commands().Refused(id);
+  }
+  return answer;
+}
+
+void Stage::Meet(Caller& caller, size_t node, size_t other) {
+  Order(caller, node, Args("CLUSTER MEET {} {}", site.host(other).node()->ip(), kServerPort));
 }
 
 std::optional<Duration> Stage::NextStepWithin(Duration span) const {

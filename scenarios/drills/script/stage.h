@@ -33,6 +33,10 @@ struct Stage {
 
   // Notes an action that begins now.
   Disruption& Begin(size_t node, Costs costs);
+  // Sends an operator's command, and tells the checkers of it and of its reply.
+  Answer Order(Caller& caller, size_t node, const Words& command);
+  // Orders `node` to meet `other`.
+  void Meet(Caller& caller, size_t node, size_t other);
   // A line for `norn-sim run --log`.
   void Tell(const std::string& line) const { site.env().Log(env::LogLevel::kNotice, line); }
   // Tells why a step does nothing, and returns false.
@@ -74,7 +78,6 @@ struct Stage {
   size_t steps_begun = 0;
   Instant unblocked_at = Instant::Past();  // when the last CLIENT UNBLOCK was drawn
   bool only_planned = true;  // none of them may disturb a client of an endpoint (IsPlanned)
-  // The history of the run. Its tallies hold what the observer's checkers find, until the drill reports that.
   ClusterRecord record;
   Observer observer;
   Disruptions& disruptions;

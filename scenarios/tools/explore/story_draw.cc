@@ -17,6 +17,7 @@
 #include "scenarios/drills/script/watchers.h"
 #include "scenarios/nodes/layout.h"
 #include "scenarios/nodes/server.h"
+#include "scenarios/spec/drill_rows.h"
 #include "scenarios/spec/steps.h"
 
 namespace norn::scenarios {
@@ -125,8 +126,7 @@ class StoryDrawer {
     story_.name = fmt::format("explored_{}", seed);
     story_.description = "drawn by norn-sim explore";
     story_.seed = static_cast<int64_t>(seed);
-    story_.checks = {"connection",   "replies_true", "copies_equal",
-                     "options_hold", "inner_rules",  "short_turns"};
+    story_.judges_all = true;
     story_.drill.kind = "script";
     story_.drill.events_max = kExploredEventsMax;
     for (const config::Row& row : config::OptionTable()) {
@@ -150,6 +150,7 @@ class StoryDrawer {
     DrawMemoryLimit();
     DrawSteps();
     if (!mixed_) AddWatchersOfSteps();
+    CompleteScript(&story_);
     DrawArchive();
     return std::move(story_);
   }

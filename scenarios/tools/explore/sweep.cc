@@ -12,6 +12,7 @@
 
 #include "engine/base/prng.h"
 #include "scenarios/nodes/server.h"
+#include "scenarios/spec/drill_rows.h"
 #include "scenarios/spec/steps.h"
 #include "scenarios/tools/explore/story_draw.h"
 #include "sim/seed.h"
@@ -231,8 +232,7 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   scenario.description = std::string(operation->summary);
   scenario.seed = static_cast<int64_t>(seed);
   scenario.duration_ns = Duration::Millis(operation->until_ms).ns;
-  scenario.checks = {"connection",   "replies_true", "copies_equal",
-                     "options_hold", "inner_rules",  "short_turns"};
+  scenario.judges_all = true;
   scenario.cluster.shards = {operation->shards, operation->shards};
   scenario.cluster.replicas = {operation->replicas, operation->replicas};
   scenario.cluster.node_timeout_ns = {kSweepNodeTimeout.ns, kSweepNodeTimeout.ns};
@@ -257,6 +257,7 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   for (const std::string_view line : operation->steps) {
     if (!line.empty()) scenario.drill.steps.emplace_back(line);
   }
+  CompleteScript(&scenario);
   return scenario;
 }
 

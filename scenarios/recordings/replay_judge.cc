@@ -1,4 +1,4 @@
-#include "scenarios/checks/replay_judge.h"
+#include "scenarios/recordings/replay_judge.h"
 
 #include <fmt/format.h>
 
