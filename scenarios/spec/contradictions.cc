@@ -8,6 +8,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "scenarios/spec/ignored_keys.h"
 #include "scenarios/spec/scenario_file.h"
 #include "scenarios/spec/shard_zones.h"
 #include "scenarios/spec/story_options.h"
@@ -102,11 +103,11 @@ void AddOfFaults(const Scenario& scenario, std::vector<std::string>& found) {
 }  // namespace
 
 std::vector<std::string> FindContradictions(const Scenario& scenario) {
-  std::vector<std::string> found;
+  std::vector<std::string> found = FindIgnoredKeys(scenario);
+  AddOfFaults(scenario, found);
   if (scenario.drill.enabled()) return found;  // its steps change options and add nodes
   AddOfOptions(scenario, found);
   AddOfTimes(scenario, found);
-  AddOfFaults(scenario, found);
   return found;
 }
 

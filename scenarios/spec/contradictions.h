@@ -8,7 +8,7 @@
 
 namespace norn::scenarios {
 
-// Returns a sentence for each contradiction that holds whatever the seed draws.
+// Returns a sentence for each contradiction that holds whatever the seed draws, and those of ignored_keys.h.
 std::vector<std::string> FindContradictions(const Scenario& scenario);
 
 }  // namespace norn::scenarios

@@ -28,9 +28,26 @@ TEST(Contradictions, NameBothSides) {
       {"[clients]\nthink_time = \"20s\"", "think_time is longer"},
       {"[faults.reset]\nevery = \"1s\"\n[[plan]]\nat = \"1s\"\nkind = \"crash\"",
        "[faults.reset] never happens"},
+      {"[clients]\npipeline = 3", "clients.pipeline is ignored for clusters without steps"},
+      {"[node]\nreplicas = 2", "node.replicas is ignored in a cluster"},
+      {"checks = \"all\"\n[drill]\nsteps = [\"1s send 0 PING\"]\n[ending]\nserve_within = \"1s\"",
+       "ending.serve_within is ignored for clusters with steps"},
   };
   for (const auto& [keys, warning] : kCases)
     EXPECT_THAT(ContradictionsOf(keys), testing::ElementsAre(testing::HasSubstr(warning))) << keys;
+}
+
+TEST(Contradictions, ShardsOfALayoutThatNoSeedRunsAreNamed) {
+  const auto with_shards = [](const std::string& shards) {
+    return FindContradictions(
+        ParseScenario(
+            "name = \"x\"\n[workload]\nwrite = 1\n[cluster]\nlayout = \"a b, b a\"\nshards = " +
+                shards,
+            "x.toml")
+            .value());
+  };
+  EXPECT_THAT(with_shards("1"), testing::ElementsAre(testing::HasSubstr("layout has 2 shards")));
+  EXPECT_THAT(with_shards("[1, 2]"), testing::IsEmpty());
 }
 
 TEST(Contradictions, WhatOnlySomeSeedsDrawIsNone) {

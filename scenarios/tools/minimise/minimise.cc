@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "scenarios/runner/drawn.h"
+#include "scenarios/spec/ignored_keys.h"
 #include "scenarios/spec/scenario_file.h"
 
 namespace norn::scenarios {
@@ -335,8 +336,10 @@ class Minimiser {
     if (range.low == range.high && range.low <= 1) return;
     const auto attempt = [&](int64_t value) {
       return Try(row.what, [&row, value](Scenario& s) {
+        const size_t ignored = FindIgnoredKeys(s).size();
         row.select(s) = {value, value};
-        return true;
+        // Setting a key that the run ignores only adds a warning. Fewer shards than the layout has do make the run smaller.
+        return &row.select(s) == &s.cluster.shards || FindIgnoredKeys(s).size() <= ignored;
       });
     };
     const int64_t lowest = std::min<int64_t>(range.low, 1);
