@@ -48,8 +48,8 @@ BusHeader Composer::Header(const NodeId& to) const {
       .norn_level = kNornLevel};
   header.flags = FlagsOf(self) | node_flag::kMyself | kAbilities;
   // A replica that only awaits its primary would replace it if that gave way, and the primary decides by the first message.
-  const bool awaits_other = self.told.no_failover && to != self.primary;
-  if (context_.options.no_failover || awaits_other) header.flags |= node_flag::kNoFailover;
+  if (to == self.primary) header.flags &= static_cast<NodeFlags>(~node_flag::kNoFailover);
+  if (context_.options.no_failover) header.flags |= node_flag::kNoFailover;
   if (context_.options.old_bus) {
     header.flags &= ~kAbilities;
     header.message_flags = 0;
