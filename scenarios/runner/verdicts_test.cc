@@ -42,6 +42,12 @@ TEST(Verdicts, AnExceptionCoversOnlyItsCheck) {
   EXPECT_EQ(RunWithFailure(scenario, CheckId::kVoteOnce).failed_check, "vote_once");
 }
 
+TEST(Verdicts, AnExceptionOfRepliesTrueStillCoversTheChecksOfWrites) {
+  const Scenario scenario = ClusterWithSteps("'0s send 0 PING'", "except.replies_true = 'a test'");
+  EXPECT_EQ(RunWithFailure(scenario, CheckId::kLossModel).failed_check, "");
+  EXPECT_EQ(RunWithFailure(scenario, CheckId::kOneWriter).failed_check, "one_writer");
+}
+
 TEST(Verdicts, EachSelectedCheckFailsARunWithoutSteps) {
   for (const char* const nodes :
        {"", "node.replicas = 1", "cluster = {shards = 1, replicas = 0, seed_config = true}"}) {

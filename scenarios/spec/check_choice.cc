@@ -94,7 +94,13 @@ std::string ScopeText(Scope kinds) {
 bool IsEnforced(CheckId check, const Scenario& scenario) {
   const std::string name(kChecks[static_cast<size_t>(check)].name);
   if (!HasSteps(scenario)) return scenario.Checks(name);
-  return std::ranges::count(scenario.except, name, &CheckException::check) == 0;
+  const auto is_excepted = [&scenario](std::string_view id) {
+    return std::ranges::count(scenario.except, id, &CheckException::check) > 0;
+  };
+  // Files of 0.5.0 know these by the name replies_true.
+  const bool checks_writes = check == CheckId::kOneOrder || check == CheckId::kLossModel ||
+                             check == CheckId::kWaitedSurvives;
+  return !is_excepted(name) && !(checks_writes && is_excepted("replies_true"));
 }
 
 const CheckRow* FirstFailedCheck(const CheckTallies& tallies, const Scenario& scenario) {
