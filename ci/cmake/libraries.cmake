@@ -71,3 +71,10 @@ if(NORN_MISSING)
   message(FATAL_ERROR "norn needs these libraries, which were not found:\n${NORN_MISSING}"
                       "On Debian, `ci/install test` installs them. If they are in another directory, name it in CMAKE_PREFIX_PATH.")
 endif()
+
+# The jemalloc of conda-forge has aligned_alloc only under this name.
+include(CheckLibraryExists)
+check_library_exists(${NORN_JEMALLOC_LIBRARY} __aligned_alloc "" NORN_JEMALLOC_RENAMES_ALIGNED_ALLOC)
+if(NORN_JEMALLOC_RENAMES_ALIGNED_ALLOC)
+  target_sources(norn::jemalloc INTERFACE ${CMAKE_CURRENT_LIST_DIR}/aligned_alloc.cc)
+endif()
