@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/work_pace.h"
 #include "engine/config/options.h"
 #include "engine/env/env.h"
 #include "engine/persist/byte_source.h"

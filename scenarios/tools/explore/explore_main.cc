@@ -146,7 +146,9 @@ class Explorer {
         command_.jobs != 0 ? command_.jobs : std::max(1U, std::thread::hardware_concurrency());
     for (std::deque<Worker> workers;;) {
       auto running = static_cast<uint64_t>(std::ranges::count_if(workers, &Worker::running));
-      for (std::optional<Job> job; running < jobs && (job = next()); ++running) {
+      for (; running < jobs; ++running) {
+        std::optional<Job> job = next();
+        if (!job) break;
         Worker& worker = workers.emplace_back(Worker{*std::move(job)});
         if (!worker.process.Start(worker.job.worker_words, {})) return "start a worker process";
       }
