@@ -529,7 +529,7 @@ constexpr Row kTable[] = {
     {"elastic-replace-after", "", kShared, Int(&O::elastic_replace_after, 120, 1, kIntMax), E::kNone, G::kCluster, "Seconds for which a node may stay away before the controller replaces and forgets it."},
     {"elastic-paused", "", kShared, Bool(&O::elastic_paused, false), E::kNone, G::kCluster, "The controller takes no steps; CLUSTER ELASTIC PAUSE and RESUME set it on all nodes."},
     {"elastic-drain", "", kShared, Unset(&O::elastic_drain), E::kNone, G::kCluster, "Names or ids of the nodes that the controller keeps free of roles; CLUSTER ELASTIC DRAIN and UNDRAIN set it on all nodes."},
-    {"cluster-replica-validity-factor", "cluster-slave-validity-factor", kMutable, Int(&O::cluster_replica_validity_factor, 10, 0, kIntMax), E::kCluster, G::kCluster, "How many node timeouts old a replica's data may be for it to stand for election; 0: any age."},
+    {"cluster-replica-validity-factor", "cluster-slave-validity-factor", kMutable, Int(&O::cluster_replica_validity_factor, 10, 0, kIntMax), E::kCluster, G::kCluster, "How many node timeouts old a replica's data may be for it to stand for election; 0: any age, even that of the files from which it has just restarted."},
     {"cluster-migration-barrier", "", kMutable, Int(&O::cluster_migration_barrier, 1, 0, kIntMax), E::kCluster, G::kCluster, "Replicas that a primary keeps before one may move to a primary without any."},
     {"cluster-allow-replica-migration", "", kMutable, Bool(&O::cluster_allow_replica_migration, true), E::kCluster, G::kCluster, "Let replicas move to primaries without any."},
     {"cluster-require-full-coverage", "", kShared, Bool(&O::cluster_require_full_coverage, true), E::kCluster, G::kCluster, "Serve nothing while a slot has no owner."},

@@ -55,7 +55,8 @@ std::string_view NameOf(Obstacle obstacle) {
       return "Disconnected from primary for longer than cluster-replica-validity-factor allows.";
     case Obstacle::kRestarted:
       return "Disconnected from primary since this node started, so its files may be older than "
-             "the primary's. If the primary is lost for good, send CLUSTER FAILOVER FORCE here.";
+             "the primary's. If the primary is lost for good, send CLUSTER FAILOVER FORCE to "
+             "the replica with the greatest master_repl_offset.";
     case Obstacle::kNone:
       break;
   }
