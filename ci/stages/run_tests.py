@@ -122,7 +122,7 @@ def stage_checks(run):
 
 
 def stage_lint(run):
-    """clang-tidy on every C++ file newer than 0.1.0 that has not passed yet; the stage checks has those of the next release"""
+    """clang-tidy on every C++ file newer than 0.1.0 that has not passed yet; the stage `checks` lints only what changed since the last release"""
     run.step("check lint", [sys.executable, "ci/checks/check_lint.py"], limit_s=3600)
 
 
@@ -379,7 +379,7 @@ def tsan_targets():
 
 
 def stage_tsan(run):
-    """thread sanitizer: unit tests of the rungs where threads meet, a mixed load, listeners and commands of every type on 4 threads"""
+    """thread sanitizer: unit tests of the directories where threads meet, a mixed load, listeners and commands of every type on 4 threads"""
     if build(run, "tsan", *tsan_targets()):
         unit_tests(run, "tsan", TSAN_RUNGS)
         process_tests(run, "tsan", "mixed_load_test.py", NORN_LOAD_S="60" if run.long else "12")

@@ -165,7 +165,7 @@ class Run:
         gentle: leaves the processor to steps beside it; advisory: its warnings are no defects, so a strict run passes with them."""
         log = self._next_log(title)
         started = time.monotonic()
-        print(f"   {title} ...", flush=True)
+        print(f"   {title} ...\n", end="", flush=True)
         code = _run_logged(argv, log, {**os.environ, **(env or {})}, limit_s, gentle or self.gentle)
         with open(log, encoding="utf-8", errors="replace") as handle:
             output = handle.read()
@@ -189,7 +189,7 @@ class Run:
         """Like step, for a function(out) -> list of problems, where out is an open text log."""
         log = self._next_log(title)
         started = time.monotonic()
-        print(f"   {title} ...", flush=True)
+        print(f"   {title} ...\n", end="", flush=True)
         with open(log, "w", encoding="utf-8") as out:
             problems = function(out)
             out.write("\n".join(problems) + "\n")
