@@ -16,7 +16,7 @@ SEED_GLOBS = {"scenario_file_fuzz": "scenarios/**/*.toml", "log_incident_fuzz": 
               "config_file_fuzz": "server/package/*.conf"}
 # The inputs that a run by count executes after its seeds.
 INPUTS_DEFAULT = 5000
-INPUTS = {"config_file_fuzz": 300, "log_incident_fuzz": 200, "scenario_file_fuzz": 200, "site_fuzz": 200}
+INPUTS = {"config_file_fuzz": 300, "log_incident_fuzz": 200, "scenario_file_fuzz": 200, "site_fuzz": 200, "stored_graph_fuzz": 500}
 
 
 def targets(simulator: bool = True) -> list[str]:
