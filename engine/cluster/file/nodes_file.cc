@@ -26,7 +26,11 @@ constexpr std::string_view kCurrentEpoch = "currentEpoch";
 constexpr std::string_view kLastVoteEpoch = "lastVoteEpoch";
 constexpr std::string_view kNorn = "norn";
 
-bool IsNornMemory(std::string_view word) { return ParseNornMemory(word).has_value(); }
+// The word is written back without quotes, with the parts of later releases that it may have.
+bool IsNornMemory(std::string_view word) {
+  const auto needs_quotes = [](unsigned char c) { return c <= ' ' || c == '"' || c == '\''; };
+  return std::ranges::none_of(word, needs_quotes) && ParseNornMemory(word).has_value();
+}
 
 bool IsMyself(const NodeLine& node) { return (node.flags & node_flag::kMyself) != 0; }
 
