@@ -297,7 +297,10 @@ struct StateFields {
           slots, hearing, spare_replicas, began_as_primary, with_peer, failover_log, stop,
           empty_start);
     if constexpr (Codec::kReads) {
-      if (codec.ok()) Relink(member, with_peer);
+      if (!codec.ok()) return;
+      const bool is_own_peer = peers.Find(context.view->self()) != nullptr;
+      if (is_own_peer) return codec.Fail(flight::Reader::Fault::kMalformed);
+      Relink(member, with_peer);
     }
   }
   static void Relink(Member& member, const std::vector<LinkId>& with_peer) {
