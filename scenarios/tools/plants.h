@@ -232,7 +232,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"lease-unawaited", "scenarios/cluster/handovers.toml", "none_refused"},
     {"fails-back", "scenarios/cluster/handovers.toml", "few_elections"},
     {"no-failover", "scenarios/cluster/lost_during_move.toml", "options_hold"},
-    {"epoch-unread", "scenarios/cluster/heal_quorum.toml", "epochs_never_fall", 8},
+    {"epoch-unread", "scenarios/cluster/heal_quorum.toml", "epochs_never_fall", 55},
     {"keys-stay", "scenarios/cluster/slot_migration.toml", "one_holder"},
     {"first-route", "scenarios/cluster/calm.toml", "redirects_reach"},
     {"budget-skips-replicas", "scenarios/production/memory_budget.toml", "exit"},
