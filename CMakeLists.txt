@@ -99,8 +99,8 @@ endif()
 set(NORN_ALONE engine/families/json/document_type.cc scenarios/tools/minimise/minimise_main.cc
     engine/structs/score_tree.cc engine/cluster/vote/fitting_voters.cc scenarios/tools/serve/served_cluster.cc
     scenarios/tools/explain/log_lines.cc scenarios/tools/explain/check/run_logs.cc
-    scenarios/checks/actions.cc scenarios/history/ledger.cc scenarios/history/model_commands.cc
-    scenarios/history/timeline.cc engine/base/slot_set_property_test.cc faults/injector_test.cc
+    scenarios/testbed/checkers/standalone/actions.cc scenarios/testbed/checkers/history/ledger.cc scenarios/testbed/checkers/history/model_commands.cc
+    scenarios/testbed/checkers/history/timeline.cc engine/base/slot_set_property_test.cc faults/injector_test.cc
     scenarios/tools/explain/clocks_test.cc engine/cluster/member/member_old_peers_test.cc
     engine/cluster/view/slot_orders_test.cc engine/cluster/view/topology_test.cc engine/families/geo/geo_model_test.cc
     engine/cluster/view/topology_property_test.cc engine/cluster/bus/norn_words_test.cc)
@@ -132,7 +132,7 @@ endfunction()
 norn_own_precompiled(commands "engine/command/command.h;engine/command/arguments.h;engine/command/errors.h;engine/command/typed_key.h"
                      engine_families engine_metrics engine_shard engine_node)
 norn_own_precompiled(services "engine/node/node.h;net/cluster/cluster_view.h;net/replication/replication.h" net server)
-norn_own_precompiled(simulation "scenarios/history/history.h;scenarios/spec/scenario.h;sim/world.h" scenarios)
+norn_own_precompiled(simulation "scenarios/testbed/checkers/history/history.h;scenarios/testbed/spec/scenario.h;sim/world.h" scenarios)
 # norn_use_precompiled_of(TARGET RUNG SOURCE...)
 function(norn_use_precompiled_of TARGET RUNG)
   if(NORN_PRECOMPILED_${RUNG})
@@ -172,13 +172,9 @@ set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/sea
 file(GLOB_RECURSE NORN_PARTS_net CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/net/*.md)
 list(FILTER NORN_PARTS_net EXCLUDE REGEX "\\.md$|/module$|/testdata$")
 set(NORN_PARTS_server server/local server/main)
-set(NORN_PARTS_scenarios scenarios/spec scenarios/history scenarios/recordings scenarios/clients scenarios/nodes
-    scenarios/trace scenarios/checks scenarios/drills scenarios/drills/cluster scenarios/drills/large scenarios/drills/script scenarios/drills/sync
-    scenarios/drills/archive scenarios/drills/endpoint scenarios/drills/fleet scenarios/drills/reference scenarios/drills/transcripts scenarios/runner scenarios/page scenarios/tests
-    scenarios/tools
-    scenarios/tools/campaign scenarios/tools/explain/entry scenarios/tools/explain scenarios/tools/explain/check
-    scenarios/tools/explore scenarios/tools/failover scenarios/tools/minimise
-    scenarios/tools/processes scenarios/tools/replay scenarios/tools/serve scenarios/tools/whatif)
+file(GLOB_RECURSE NORN_PARTS_scenarios CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/scenarios/*.cc)
+list(TRANSFORM NORN_PARTS_scenarios REPLACE "/[^/]+$" "")
+list(REMOVE_DUPLICATES NORN_PARTS_scenarios)
 # Which types and commands there are: lower rungs ask, and the list of all families knows. These objects go into each program that has
 # the families, so that no library names a higher one, and the test of a lower rung is built without them. NORN_TEST_LIBS_<name>: what
 # its tests need beyond their own rung.
@@ -346,7 +342,7 @@ norn_rung(server net Threads::Threads norn::uring)
 
 # The page of `norn-sim run --report` lies inside the program, with the library that draws it (Debian's node-d3). Without
 # that package norn-sim builds all the same, and says that it has no pages.
-set(PAGE ${PROJECT_SOURCE_DIR}/scenarios/page)
+set(PAGE ${PROJECT_SOURCE_DIR}/scenarios/testbed/trace/page)
 set(PAGE_PARTS ${PROJECT_BINARY_DIR}/page_parts.cc)
 find_file(NORN_D3 d3.min.js PATHS /usr/share/nodejs/d3/dist NO_DEFAULT_PATH)
 find_file(NORN_D3_LICENCE copyright PATHS /usr/share/doc/node-d3 NO_DEFAULT_PATH)

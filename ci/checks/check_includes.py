@@ -29,6 +29,11 @@ MAY_INCLUDE = {
 for _index, _rung in enumerate(LADDER):
     MAY_INCLUDE["engine/" + _rung] = ["engine/" + lower for lower in LADDER[:_index]]
 
+_TESTBED = ["spec", "checkers/history", "trace/recordings", "clients", "nodes", "trace", "checkers/standalone", "checkers/cluster", "checkers",
+            "checkers/recovery", "run", "operations", "operations/steps", "workloads/models", "workloads/concurrent", "workloads/server",
+            "workloads/queries", "workloads/cluster", "workloads/sync", "workloads/large", "workloads/reference", "workloads/archive",
+            "workloads/endpoint", "workloads/fleet", "workloads/transcripts", "workloads", "trace/page"]
+
 # The ladder inside other folders, "" being the files that lie in them directly. "NAME/*" stands for each folder in NAME, with all that it
 # holds; those may not include each other. Tests and what they share may climb it.
 ORDER = {
@@ -40,10 +45,9 @@ ORDER = {
     "net/services/elastic": ["provider", "kubernetes", ""],
     "net/tools/backup": ["", "stored"],
     "server": ["", "local", "main"],
-    "scenarios": ["spec", "history", "recordings", "clients", "nodes", "trace", "checks", "drills", "drills/cluster", "drills/sync",
-                  "drills/large", "drills/script", "drills/reference", "drills/archive", "drills/endpoint", "drills/fleet", "drills/transcripts", "runner", "page", "tools/processes", "tools/failover", "tools/minimise",
-                  "tools/explore", "tools/campaign", "tools/whatif", "tools/serve", "tools/explain/entry", "tools/explain", "tools/explain/check",
-                  "tools/replay", "tools"],
+    "scenarios": ["testbed/" + folder for folder in _TESTBED]
+                 + ["tools/processes", "tools/failover", "tools/minimise", "tools/campaign", "tools/whatif", "tools/serve", "tools/explain/entry",
+                    "tools/explain", "tools/explain/check", "tools/explore", "tools/replay", "tools"],
 }
 # Headers that include nothing else of their area, and which all of its folders may use.
 BELOW_ORDER = {"engine/search/doc_id.h", "engine/search/mover.h", "engine/search/pace.h", "engine/search/sparse_array.h",

@@ -178,7 +178,7 @@ MYPY = ["mypy", "--no-error-summary", "--follow-imports=silent", "--ignore-missi
 MYPY_PATH = "ci:ci/benchmarks:ci/checks:ci/process:ci/stages:ci/trials"
 SHELLCHECK = ["shellcheck", "--norc", "--external-sources", "--format=gcc"]
 ESLINT = ["eslint", "--no-eslintrc", "--no-ignore", "--config", os.path.join(CI, "checks", "eslint.json"), "--format=unix"]
-BROWSER_SCRIPTS = "scenarios/page/"
+BROWSER_SCRIPTS = "scenarios/testbed/trace/page/"
 # The modules of Debian's eslint. Only Debian's own build of node looks there by default.
 NODE_PATH = "/usr/share/nodejs"
 

@@ -114,7 +114,7 @@ class Includes(PlantedTree):
         self.plant("scenarios/checks/b.cc", '#include "scenarios/runner/a.h"\n')
         self.plant("scenarios/attic/b.cc", '#include "scenarios/runner/a.h"\n')
         self.assert_found(check_includes.check, "engine/cluster/view must not include engine/cluster/vote", "net/cluster must not include net",
-                          "scenarios/checks must not include scenarios/runner", "scenarios/attic is not in the order of scenarios")
+                          "scenarios/testbed/checkers must not include scenarios/testbed/run", "scenarios/attic is not in the order of scenarios")
 
     def test_a_family_sees_only_values_of_others(self):
         for header in ("table.h", "sets/set_value.h", "sets/set_ops.h"):

@@ -1,5 +1,5 @@
 """A command takes about as many instructions with 64 threads as with 4. Callgrind counts those of the thread that serves the client, so
-the load of the machine does not matter. scenarios/tests/thread_cost_test.cc counts what other threads are made to do."""
+the load of the machine does not matter. scenarios/testbed/tests/thread_cost_test.cc counts what other threads are made to do."""
 
 import glob
 import os

@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "scenarios/spec/checks.h"
+#include "scenarios/testbed/spec/checks.h"
 
 namespace norn::scenarios {
 namespace {

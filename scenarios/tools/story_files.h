@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "scenarios/spec/scenario.h"
+#include "scenarios/testbed/spec/scenario.h"
 
 namespace norn::scenarios {
 

@@ -8,10 +8,10 @@
 #include <sstream>
 #include <vector>
 
-#include "scenarios/nodes/load_engine.h"
-#include "scenarios/spec/contradictions.h"
-#include "scenarios/spec/scenario_file.h"
-#include "scenarios/spec/story_options.h"
+#include "scenarios/testbed/nodes/load_engine.h"
+#include "scenarios/testbed/spec/contradictions.h"
+#include "scenarios/testbed/spec/scenario_file.h"
+#include "scenarios/testbed/spec/story_options.h"
 
 namespace norn::scenarios {
 

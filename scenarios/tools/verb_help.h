@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 
 namespace norn::scenarios {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/spec/scenario.h"
+#include "scenarios/testbed/spec/scenario.h"
 
 namespace norn::scenarios {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/base/plain_text.h"
-#include "scenarios/page/json_text.h"
+#include "scenarios/testbed/trace/page/json_text.h"
 
 namespace norn::scenarios {
 namespace {

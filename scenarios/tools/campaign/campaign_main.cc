@@ -22,7 +22,7 @@
 
 #include "engine/base/hash.h"
 #include "engine/base/status.h"
-#include "scenarios/page/run_page.h"
+#include "scenarios/testbed/trace/page/run_page.h"
 #include "scenarios/tools/campaign/campaign_command.h"
 #include "scenarios/tools/campaign/campaign_summary.h"
 #include "scenarios/tools/campaign/result_files.h"

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "scenarios/runner/report.h"
+#include "scenarios/testbed/run/report.h"
 
 namespace norn::scenarios {
 

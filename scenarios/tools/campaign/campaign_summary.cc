@@ -7,7 +7,7 @@
 #include <map>
 #include <utility>
 
-#include "scenarios/page/json_text.h"
+#include "scenarios/testbed/trace/page/json_text.h"
 
 namespace norn::scenarios {
 namespace {

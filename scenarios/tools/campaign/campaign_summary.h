@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "scenarios/spec/scenario.h"
+#include "scenarios/testbed/spec/scenario.h"
 #include "scenarios/tools/campaign/campaign_state.h"
 
 namespace norn::scenarios {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "scenarios/page/json_text.h"
+#include "scenarios/testbed/trace/page/json_text.h"
 #include "scenarios/tools/processes/percentile.h"
 
 namespace norn::scenarios {

@@ -17,8 +17,8 @@
 
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
-#include "scenarios/page/run_page.h"
-#include "scenarios/recordings/recorded_files.h"
+#include "scenarios/testbed/trace/page/run_page.h"
+#include "scenarios/testbed/trace/recordings/recorded_files.h"
 #include "scenarios/tools/explain/clocks.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/explain_command.h"

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "scenarios/page/json_text.h"
-#include "scenarios/page/run_page.h"
+#include "scenarios/testbed/trace/page/json_text.h"
+#include "scenarios/testbed/trace/page/run_page.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/episodes.h"
 #include "scenarios/tools/explain/failovers.h"

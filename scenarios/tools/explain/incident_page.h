@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "scenarios/history/timeline.h"
+#include "scenarios/testbed/checkers/history/timeline.h"
 #include "scenarios/tools/explain/incident.h"
 
 namespace norn::scenarios {

@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/recordings/message_clocks.h"
-#include "scenarios/recordings/recorded_node.h"
-#include "scenarios/recordings/replay.h"
+#include "scenarios/testbed/trace/recordings/message_clocks.h"
+#include "scenarios/testbed/trace/recordings/recorded_node.h"
+#include "scenarios/testbed/trace/recordings/replay.h"
 #include "scenarios/tools/explain/incident.h"
 #include "scenarios/tools/explain/log_incident.h"
 

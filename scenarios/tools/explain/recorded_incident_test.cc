@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/recordings/recordings_testing.h"
+#include "scenarios/testbed/trace/recordings/recordings_testing.h"
 #include "scenarios/tools/explain/clocks.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/telling.h"

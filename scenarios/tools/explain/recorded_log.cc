@@ -11,7 +11,7 @@
 #include "engine/cluster/bus/bus_codec.h"
 #include "engine/cluster/bus/bus_wire.h"
 #include "engine/cluster/bus/norn_words.h"
-#include "scenarios/history/bus_words.h"
+#include "scenarios/testbed/checkers/history/bus_words.h"
 
 namespace norn::scenarios {
 namespace {

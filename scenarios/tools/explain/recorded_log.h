@@ -1,5 +1,5 @@
 #pragma once
-// What a recording tells of an incident (scenarios/recordings), in the form of a log: the lines that the node logged, at whatever level,
+// What a recording tells of an incident (scenarios/testbed/trace/recordings), in the form of a log: the lines that the node logged, at whatever level,
 // and what it never logs: each vote that it gave or denied, when it served its slots, when it stood still.
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 #include "engine/cluster/bus/bus_message.h"
 #include "engine/cluster/file/node_line.h"
-#include "scenarios/recordings/replay.h"
+#include "scenarios/testbed/trace/recordings/replay.h"
 #include "scenarios/tools/explain/log_source.h"
 
 namespace norn::scenarios {

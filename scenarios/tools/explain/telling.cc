@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "scenarios/page/json_text.h"
+#include "scenarios/testbed/trace/page/json_text.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/entry/log_entry.h"
 #include "scenarios/tools/explain/sentences.h"

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "scenarios/spec/scenario.h"
+#include "scenarios/testbed/spec/scenario.h"
 #include "scenarios/tools/explore/sweep.h"
 
 namespace norn::scenarios {

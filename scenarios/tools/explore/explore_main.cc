@@ -20,10 +20,10 @@
 #include <vector>
 
 #include "engine/base/check.h"
-#include "scenarios/nodes/load_engine.h"
-#include "scenarios/runner/runner.h"
-#include "scenarios/spec/scenario_file.h"
-#include "scenarios/spec/steps.h"
+#include "scenarios/testbed/nodes/load_engine.h"
+#include "scenarios/testbed/run/runner.h"
+#include "scenarios/testbed/spec/scenario_file.h"
+#include "scenarios/testbed/spec/steps.h"
 #include "scenarios/tools/explore/explore_command.h"
 #include "scenarios/tools/explore/findings.h"
 #include "scenarios/tools/explore/story_draw.h"

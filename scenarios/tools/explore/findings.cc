@@ -9,7 +9,7 @@
 #include <cctype>
 
 #include "engine/base/number.h"
-#include "scenarios/spec/steps.h"
+#include "scenarios/testbed/spec/steps.h"
 
 namespace norn::scenarios {
 namespace {

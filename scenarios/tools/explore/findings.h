@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "scenarios/runner/runner.h"
+#include "scenarios/testbed/run/runner.h"
 
 namespace norn::scenarios {
 

@@ -11,14 +11,14 @@
 
 #include "engine/base/number.h"
 #include "engine/config/table.h"
-#include "scenarios/drills/script/fault_costs.h"
-#include "scenarios/drills/script/orders.h"
-#include "scenarios/drills/script/stage.h"
-#include "scenarios/drills/script/watchers.h"
-#include "scenarios/nodes/layout.h"
-#include "scenarios/nodes/server.h"
-#include "scenarios/spec/drill_rows.h"
-#include "scenarios/spec/steps.h"
+#include "scenarios/testbed/nodes/layout.h"
+#include "scenarios/testbed/nodes/server.h"
+#include "scenarios/testbed/operations/steps/fault_costs.h"
+#include "scenarios/testbed/operations/steps/orders.h"
+#include "scenarios/testbed/operations/steps/stage.h"
+#include "scenarios/testbed/spec/drill_rows.h"
+#include "scenarios/testbed/spec/steps.h"
+#include "scenarios/testbed/workloads/concurrent/watchers.h"
 
 namespace norn::scenarios {
 namespace {
@@ -130,7 +130,7 @@ class StoryDrawer {
     story_.drill.kind = "script";
     story_.drill.events_max = kExploredEventsMax;
     for (const config::Row& row : config::OptionTable()) {
-      if (!drills::ValuesOf(row).empty()) options_.push_back(&row);
+      if (!workloads::ValuesOf(row).empty()) options_.push_back(&row);
     }
   }
 
@@ -266,8 +266,8 @@ class StoryDrawer {
   void DrawOptions() {
     for (int64_t count = mixed_ ? 0 : prng_.Between(0, 8); count > 0; --count) {
       const config::Row& option = *Pick(options_);
-      if (drills::CostOfOption(option.name) != cost::kNothing) continue;
-      SetOption(std::string(option.name), Pick(drills::ValuesOf(option)));
+      if (workloads::CostOfOption(option.name) != cost::kNothing) continue;
+      SetOption(std::string(option.name), Pick(workloads::ValuesOf(option)));
     }
     SetOption("repl-diskless-sync-delay", "0");
     const uint64_t files =
@@ -359,7 +359,7 @@ class StoryDrawer {
   void DrawArchive() {
     const bool can_archive = own_engine_ && !mixed_ && !tls_ && layout_.shards > 0;
     if (!can_archive || !prng_.OneIn(2) || !DrawWatcher(Watcher::kArchive, 1)) return;
-    for (const auto& [name, value] : drills::kArchiveOptions) {
+    for (const auto& [name, value] : workloads::kArchiveOptions) {
       SetOption(std::string(name), std::string(value));
     }
     if (prng_.OneIn(3)) SetOption("archive-buffer", "16kb");
@@ -370,7 +370,8 @@ class StoryDrawer {
     const int64_t proxies = Pick(std::array{0, 0, 1, 2});
     story_.drill.proxies = One(proxies);
     if (!fleet_) nodes_ += static_cast<size_t>(proxies);
-    if (proxies == 0 || prng_.OneIn(2)) SetOption("endpoint-port", std::string(drills::kProxyPort));
+    if (proxies == 0 || prng_.OneIn(2))
+      SetOption("endpoint-port", std::string(workloads::kProxyPort));
     if (prng_.OneIn(3)) SetOption("endpoint-read-port", "6381");
     if (prng_.OneIn(4)) SetOption("endpoint-strict-order", "yes");
     if (tls_) SetOption("endpoint-tls", "yes");
@@ -420,12 +421,12 @@ class StoryDrawer {
       if (of_cluster && !cluster) continue;
       if (kind.act == Act::kShutdown) kind.form = kShutdownForm;
       if (kind.act == Act::kSend) {
-        const drills::OrderForm& order = PickWeighted(drills::OrderForms());
-        using enum drills::OrderPlace;
+        const workloads::OrderForm& order = PickWeighted(workloads::OrderForms());
+        using enum workloads::OrderPlace;
         if (order.place == (cluster ? kNoCluster : kCluster)) continue;
         if (!FitsLayout(order.text) && (planned_ || !prng_.OneIn(kUnfitOneIn))) continue;
-        if (planned_ &&
-            drills::CostOfOrder(drills::DrawForm(order.text, prng_, nodes_)) != cost::kHandOver) {
+        if (planned_ && workloads::CostOfOrder(workloads::DrawForm(order.text, prng_, nodes_)) !=
+                            cost::kHandOver) {
           continue;
         }
         kind.form = order.text;
@@ -434,7 +435,7 @@ class StoryDrawer {
         // Those that cost something meet more.
         for (int draw = 0; draw < 6; ++draw) {
           kind.option = Pick(options_);
-          if (drills::CostOfOption(kind.option->name) != cost::kNothing) break;
+          if (workloads::CostOfOption(kind.option->name) != cost::kNothing) break;
         }
       }
       return kind;
@@ -459,15 +460,15 @@ class StoryDrawer {
     }
     if (row.lasts) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
     if (kind.act == Act::kMove) {
-      step.other = prng_.Below(drills::kScriptTags);
+      step.other = prng_.Below(workloads::kScriptTags);
       // Mostly away from where the tag begins; else it may come back.
       const size_t shards = fleet_ ? nodes_ : layout_.shards;
       const size_t further = prng_.OneIn(5) ? 0 : 1 + prng_.Below(shards - 1);
       step.node = (step.other + further) % shards;
     }
-    if (!kind.form.empty()) step.words = drills::DrawForm(kind.form, prng_, nodes_);
+    if (!kind.form.empty()) step.words = workloads::DrawForm(kind.form, prng_, nodes_);
     if (kind.option != nullptr) {
-      step.words = {std::string(kind.option->name), Pick(drills::ValuesOf(*kind.option))};
+      step.words = {std::string(kind.option->name), Pick(workloads::ValuesOf(*kind.option))};
     }
     return step;
   }
@@ -514,9 +515,9 @@ class StoryDrawer {
   // Of the kinds that no verb has, or has in that form, and that need no operator.
   void DrawInjectedFaults(std::vector<ScriptStep>& steps) {
     std::vector<FaultKind> kinds;
-    for (const drills::FaultCost& row : drills::kFaultCosts) {
+    for (const workloads::FaultCost& row : workloads::kFaultCosts) {
       const bool needs_operator = (row.costs & (cost::kRuin | cost::kMending)) != 0;
-      if (!needs_operator && row.scope != drills::FaultScope::kStep) kinds.push_back(row.kind);
+      if (!needs_operator && row.scope != workloads::FaultScope::kStep) kinds.push_back(row.kind);
     }
     for (int64_t count = prng_.Between(1, 3); count > 0; --count) {
       ScriptStep step = DrawStep({.act = Act::kFault}, DrawTimeNear(steps));

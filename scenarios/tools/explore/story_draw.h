@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "scenarios/spec/scenario.h"
+#include "scenarios/testbed/spec/scenario.h"
 
 namespace norn::scenarios {
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <set>
 
-#include "scenarios/spec/scenario_file.h"
-#include "scenarios/spec/steps.h"
+#include "scenarios/testbed/spec/scenario_file.h"
+#include "scenarios/testbed/spec/steps.h"
 
 namespace norn::scenarios {
 namespace {

@@ -11,9 +11,9 @@
 #include <utility>
 
 #include "engine/base/prng.h"
-#include "scenarios/nodes/server.h"
-#include "scenarios/spec/drill_rows.h"
-#include "scenarios/spec/steps.h"
+#include "scenarios/testbed/nodes/server.h"
+#include "scenarios/testbed/spec/drill_rows.h"
+#include "scenarios/testbed/spec/steps.h"
 #include "scenarios/tools/explore/story_draw.h"
 #include "sim/seed.h"
 

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "scenarios/spec/scenario.h"
+#include "scenarios/testbed/spec/scenario.h"
 
 namespace norn::scenarios {
 

@@ -8,9 +8,9 @@
 #include <tuple>
 #include <vector>
 
-#include "scenarios/nodes/norn_server.h"
-#include "scenarios/runner/runner.h"
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/nodes/norn_server.h"
+#include "scenarios/testbed/run/runner.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 
 namespace norn::scenarios {
 namespace {

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "scenarios/runner/drawn.h"
-#include "scenarios/spec/ignored_keys.h"
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/run/drawn.h"
+#include "scenarios/testbed/spec/ignored_keys.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 
 namespace norn::scenarios {
 namespace {

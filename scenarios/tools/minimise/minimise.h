@@ -16,7 +16,7 @@
 #include <string>
 #include <string_view>
 
-#include "scenarios/spec/scenario.h"
+#include "scenarios/testbed/spec/scenario.h"
 
 namespace norn::scenarios {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "scenarios/spec/scenario.h"
+#include "scenarios/testbed/spec/scenario.h"
 
 namespace norn::scenarios {
 

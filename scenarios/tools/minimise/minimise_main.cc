@@ -14,8 +14,8 @@
 #include <thread>
 #include <vector>
 
-#include "scenarios/runner/drawn.h"
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/run/drawn.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/tools/minimise/minimise.h"
 #include "scenarios/tools/minimise/minimise_command.h"
 #include "scenarios/tools/processes/own_process.h"

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "scenarios/runner/drawn.h"
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/run/drawn.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 
 namespace norn::scenarios {
 namespace {

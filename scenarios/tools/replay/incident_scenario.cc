@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "scenarios/nodes/layout.h"
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/nodes/layout.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/tools/explain/clocks.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/incident.h"

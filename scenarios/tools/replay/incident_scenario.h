@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/recordings/message_clocks.h"
-#include "scenarios/recordings/recorded_node.h"
+#include "scenarios/testbed/trace/recordings/message_clocks.h"
+#include "scenarios/testbed/trace/recordings/recorded_node.h"
 
 namespace norn::scenarios {
 

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "scenarios/recordings/recordings_testing.h"
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/spec/scenario_file.h"
+#include "scenarios/testbed/trace/recordings/recordings_testing.h"
 
 namespace norn::scenarios {
 namespace {

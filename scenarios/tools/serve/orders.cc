@@ -13,10 +13,10 @@
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
-#include "scenarios/clients/wire.h"
-#include "scenarios/nodes/logged_in.h"
-#include "scenarios/page/json_text.h"
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/clients/wire.h"
+#include "scenarios/testbed/nodes/logged_in.h"
+#include "scenarios/testbed/spec/scenario_file.h"
+#include "scenarios/testbed/trace/page/json_text.h"
 #include "scenarios/tools/serve/command_faults.h"
 
 namespace norn::scenarios {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "scenarios/checks/error_judge.h"
+#include "scenarios/testbed/checkers/error_judge.h"
 
 namespace norn::scenarios {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "engine/base/words.h"
-#include "scenarios/nodes/norn_server.h"
+#include "scenarios/testbed/nodes/norn_server.h"
 #include "scenarios/tools/serve/orders.h"
 #include "scenarios/tools/serve/served_cluster.h"
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/spec/scenario.h"
+#include "scenarios/testbed/spec/scenario.h"
 #include "scenarios/tools/serve/served_form.h"
 
 namespace norn::scenarios {

@@ -19,9 +19,9 @@
 
 #include "engine/base/status.h"
 #include "engine/base/words.h"
-#include "scenarios/nodes/load_engine.h"
-#include "scenarios/page/json_text.h"
-#include "scenarios/spec/story_options.h"
+#include "scenarios/testbed/nodes/load_engine.h"
+#include "scenarios/testbed/spec/story_options.h"
+#include "scenarios/testbed/trace/page/json_text.h"
 #include "scenarios/tools/processes/shell_word.h"
 #include "scenarios/tools/serve/command_faults.h"
 #include "scenarios/tools/serve/doors.h"

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/nodes/norn_server.h"
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/nodes/norn_server.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/tools/serve/control_session.h"
 #include "scenarios/tools/serve/orders.h"
 #include "scenarios/tools/serve/pace.h"

@@ -6,8 +6,8 @@
 #include <map>
 #include <utility>
 
-#include "scenarios/page/run_page.h"
-#include "scenarios/runner/fault_targets.h"
+#include "scenarios/testbed/run/fault_targets.h"
+#include "scenarios/testbed/trace/page/run_page.h"
 
 namespace norn::scenarios {
 namespace {

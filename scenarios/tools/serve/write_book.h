@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "scenarios/nodes/server.h"
+#include "scenarios/testbed/nodes/server.h"
 
 namespace norn::scenarios {
 

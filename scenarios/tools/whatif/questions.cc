@@ -9,9 +9,9 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/prng.h"
-#include "scenarios/nodes/server.h"
-#include "scenarios/spec/shard_zones.h"
-#include "scenarios/spec/story_options.h"
+#include "scenarios/testbed/nodes/server.h"
+#include "scenarios/testbed/spec/shard_zones.h"
+#include "scenarios/testbed/spec/story_options.h"
 #include "scenarios/tools/explore/story_draw.h"
 
 namespace norn::scenarios {

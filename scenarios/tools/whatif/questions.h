@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "scenarios/nodes/server_model.h"
-#include "scenarios/spec/scenario.h"
+#include "scenarios/testbed/nodes/server_model.h"
+#include "scenarios/testbed/spec/scenario.h"
 #include "scenarios/tools/whatif/site.h"
 #include "scenarios/tools/whatif/site_options.h"
 

@@ -14,8 +14,8 @@
 #include "engine/base/words.h"
 #include "engine/cluster/file/node_line.h"
 #include "engine/config/words.h"
-#include "scenarios/nodes/layout.h"
-#include "scenarios/spec/shard_zones.h"
+#include "scenarios/testbed/nodes/layout.h"
+#include "scenarios/testbed/spec/shard_zones.h"
 
 namespace norn::scenarios {
 namespace {

@@ -11,7 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/config/table.h"
 #include "engine/config/words.h"
-#include "scenarios/spec/story_options.h"
+#include "scenarios/testbed/spec/story_options.h"
 
 namespace norn::scenarios {
 namespace {

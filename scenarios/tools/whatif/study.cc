@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "engine/base/number.h"
-#include "scenarios/runner/report.h"
-#include "scenarios/runner/runner.h"
-#include "scenarios/spec/story_options.h"
+#include "scenarios/testbed/run/report.h"
+#include "scenarios/testbed/run/runner.h"
+#include "scenarios/testbed/spec/story_options.h"
 #include "scenarios/tools/processes/percentile.h"
 
 namespace norn::scenarios {

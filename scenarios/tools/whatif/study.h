@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "scenarios/nodes/server.h"
+#include "scenarios/testbed/nodes/server.h"
 #include "scenarios/tools/whatif/questions.h"
 
 namespace norn::scenarios {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "engine/base/version.h"
-#include "scenarios/page/json_text.h"
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/spec/scenario_file.h"
+#include "scenarios/testbed/trace/page/json_text.h"
 #include "scenarios/tools/campaign/campaign_junit.h"
 #include "scenarios/tools/explore/story_draw.h"
 

@@ -7,9 +7,9 @@
 
 #include <string>
 
-#include "scenarios/nodes/norn_server.h"
-#include "scenarios/nodes/releases.h"
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/nodes/norn_server.h"
+#include "scenarios/testbed/nodes/releases.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/tools/whatif/study_report.h"
 
 namespace norn::scenarios {

@@ -7,7 +7,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
-#include "scenarios/runner/runner.h"
+#include "scenarios/testbed/run/runner.h"
 #include "sim/node.h"
 
 namespace norn::scenarios {

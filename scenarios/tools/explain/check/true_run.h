@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/history/timeline.h"
-#include "scenarios/nodes/server.h"
-#include "scenarios/recordings/replay.h"
-#include "scenarios/spec/scenario.h"
+#include "scenarios/testbed/checkers/history/timeline.h"
+#include "scenarios/testbed/nodes/server.h"
+#include "scenarios/testbed/spec/scenario.h"
+#include "scenarios/testbed/trace/recordings/replay.h"
 
 namespace norn::scenarios {
 

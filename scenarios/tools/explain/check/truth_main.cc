@@ -7,7 +7,7 @@
 #include <map>
 #include <sstream>
 
-#include "scenarios/nodes/load_engine.h"
+#include "scenarios/testbed/nodes/load_engine.h"
 #include "scenarios/tools/explain/check/saved_run.h"
 #include "scenarios/tools/explain/check/truth_command.h"
 #include "scenarios/tools/explain/check/truth_judge.h"

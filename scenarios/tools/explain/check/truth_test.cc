@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/nodes/norn_server.h"
-#include "scenarios/spec/scenario_file.h"
+#include "scenarios/testbed/nodes/norn_server.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/tools/explain/check/run_logs.h"
 #include "scenarios/tools/explain/check/saved_run.h"
 #include "scenarios/tools/explain/check/truth_judge.h"

@@ -1,0 +1,329 @@
+#include "scenarios/testbed/checkers/cluster/availability.h"
+
+#include <algorithm>
+#include <optional>
+
+namespace norn::scenarios {
+namespace {
+
+// A slower link counts as cut.
+constexpr Duration kLatencyMax = Duration::Seconds(1);
+
+}  // namespace
+
+void Availability::Look() {
+  if (!begun_) return returned_.clear();
+  if (returned_.empty() && seen_.now_ns() < watch_.next_ns()) return;
+  for (NodeNumber i = 0; i < seen_.size(); ++i) {
+    NoteDataId(i);
+    NoteSynced(i);
+  }
+  std::vector<SlotService> services;
+  bool all_able = true;
+  bool some_old = false;
+  for (const SlotId slot : watched_) {
+    const SlotService& service = services.emplace_back(ServiceOf(slot));
+    all_able &= service.served || service.able || service.wait == SlotService::Wait::kReplicas;
+    some_old |= service.able && service.wait == SlotService::Wait::kLaterData;
+  }
+  // No node takes writes before all slots are covered: a primary that runs waits for the others' slots.
+  for (SlotService& service : services) {
+    if (service.served || service.wait != SlotService::Wait::kComeback) continue;
+    service.able &= all_able;
+    if (some_old) service.wait = SlotService::Wait::kLaterData;
+  }
+  watch_.Look(services, seen_.now_ns());
+  returned_.clear();
+}
+
+void Availability::Died(NodeNumber node, FilesKeep files) {
+  NoteDataId(node);
+  in_sync_.Died(node, files);
+  records_[node].replicated_at = Instant::Past();
+  records_[node].restarted = true;
+  records_[node].first_offset.reset();
+}
+
+void Availability::NoteSynced(NodeNumber node) {
+  NodeRecord& record = records_[node];
+  if (!record.restarted || !seen_.ReplicatedPrimaryOf(node)) return;
+  const int64_t offset = seen_.host(node).data().offset;
+  if (!record.first_offset) record.first_offset = offset;
+  record.restarted = offset == *record.first_offset;
+}
+
+// A restarted replica outside an in-sync set may decline to replace a silent primary (election.h).
+bool Availability::AwaitsPrimary(NodeNumber node) const {
+  const NodeView& view = *seen_.view(node);
+  return records_[node].restarted && view.self().told.no_failover &&
+         view.SyncSetOf(view.self().shard) == nullptr;
+}
+
+void Availability::NoteDataId(NodeNumber node) {
+  if (seen_.view(node) != nullptr) in_sync_.See(node, seen_.host(node).data().id);
+}
+
+void Availability::Refused(NodeNumber by, const std::string& error) {
+  const int64_t now_ns = seen_.now_ns();
+  const bool starts = by < seen_.size() && (seen_.view(by) == nullptr ||
+                                            now_ns - seen_[by].born_ns < SeenCluster::kToldAfterNs);
+  if (starts && error.starts_with("LOADING")) return;
+  watch_.Refused(by, error, now_ns);
+}
+
+SlotService Availability::ServiceOf(SlotId slot) const {
+  SlotService service;
+  for (NodeNumber i = 0; i < seen_.size() && !service.served; ++i) {
+    if (!seen_[i].primary_with_slots || !seen_[i].slots.Contains(slot) || !seen_.Runs(i)) continue;
+    service.by_hand |= seen_.view(i)->paused();
+    service.served = seen_.MayWrite(i);
+    if (service.served && seen_.view(i)->lacks_replicas()) return Shortage(i);
+  }
+  if (service.served) return service;
+  const std::optional<NodeNumber> owner = seen_.OwnerOf(slot);
+  // Voters that hear the owner again wait for it another node timeout, even if it stops before its start has ended.
+  if (!owner || (returned_.contains(*owner) && IsHeard(*owner))) return service;
+  if (seen_.Runs(*owner) && ReachesQuorum(*owner, Voters::kThatAdmitIt)) {
+    service.wait =
+        HasOldData(*owner) ? SlotService::Wait::kLaterData : SlotService::Wait::kComeback;
+    service.able = ReachesPrimaries(*owner);
+    service.node = *owner;
+    return service;
+  }
+  SlotService succession = Succession(*owner);
+  succession.by_hand = service.by_hand;
+  return succession;
+}
+
+SlotService Availability::Shortage(NodeNumber primary) const {
+  int64_t replicas = 0;
+  for (NodeNumber i = 0; i < seen_.size(); ++i) {
+    if (i != primary && seen_[i].shard == seen_[primary].shard && Reaches(primary, i)) ++replicas;
+  }
+  const bool enough = replicas >= seen_.view(primary)->min_sync_replicas();
+  return {.able = enough && ReachesQuorum(primary, Voters::kAll),
+          .wait = SlotService::Wait::kReplicas,
+          .node = primary};
+}
+
+SlotService Availability::Succession(NodeNumber owner) const {
+  // It would lead if the in-sync set let it.
+  const bool unfit = seen_.Runs(owner) && ReachesQuorum(owner, Voters::kAll);
+  SlotService service;
+  for (NodeNumber i = 0; i < seen_.size(); ++i) {
+    const bool sibling = !seen_[i].primary_with_slots && seen_[i].shard == seen_[owner].shard;
+    if (!sibling || !seen_.Runs(i)) continue;
+    const cluster::ClusterNode& self = seen_.view(i)->self();
+    if (!self.history.has_data || !self.hears_quorum) continue;
+    if (!ReachesQuorum(i, Voters::kThatAdmitIt)) continue;
+    if (unfit) return {.able = true, .wait = SlotService::Wait::kUnfit, .node = i};
+    if (seen_.Runs(owner) && !Outvotes(i, owner)) continue;
+    if (AwaitsPrimary(i)) continue;
+    const bool old = HasOldData(i);
+    if (service.able && old) continue;
+    service.able = true;
+    service.wait = old ? SlotService::Wait::kLaterData : SlotService::Wait::kNothing;
+    service.node = i;
+    if (!old) break;
+  }
+  return service;
+}
+
+bool Availability::Reaches(NodeNumber one, NodeNumber other) const {
+  return seen_.Reaches(one, other, kLatencyMax);
+}
+
+// Counts voters that started long enough ago to vote: what they promised in an earlier life is over.
+bool Availability::ReachesQuorum(NodeNumber from, Voters voters) const {
+  const NodeView& view = *seen_.view(from);
+  const int64_t born_by_ns = seen_.now_ns() - view.node_timeout().ns;
+  // A replica of 0.1.0 or 0.2.0 does not ask a primary that is back but still marked failed.
+  const std::string& release = seen_.host(from).release();
+  const bool skips_failed = !view.self().is_primary() && (release == "0.1.0" || release == "0.2.0");
+  uint32_t votes = 0;
+  for (const auto& [id, node] : view.nodes()) {
+    const std::optional<NodeNumber> number = seen_.NumberOf(id);
+    if (!number || seen_[*number].born_ns > born_by_ns) continue;
+    if (skips_failed && node.health == cluster::Health::kFailed) continue;
+    if (!Reaches(from, *number)) continue;
+    if (voters == Voters::kAll || Admits(*number, from)) votes += view.VotesOf(node);
+  }
+  return IsQuorum(votes, from);
+}
+
+// The votes are as the node counts them. But a controller owes the cluster a quorum after the first fault of one node (elastic.md).
+bool Availability::IsQuorum(uint32_t votes, NodeNumber of) const {
+  if (votes >= seen_.view(of)->electorate().quorum()) return true;
+  const auto is_fault = [](const Disruption& disruption) { return disruption.Has(cost::kFault); };
+  return was_fault_tolerant_ && votes > 0 && std::ranges::count_if(disruptions_, is_fault) == 1 &&
+         std::ranges::find_if(disruptions_, is_fault)->node != of;
+}
+
+// A voter goes by the later of its own in-sync set and the candidate's (V7 of voter.h).
+bool Availability::Admits(NodeNumber voter, NodeNumber candidate) const {
+  const SeenNode& node = seen_[candidate];
+  const cluster::SyncSet* set = seen_.view(voter)->SyncSetOf(node.shard);
+  const cluster::SyncSet* const own = seen_.view(candidate)->SyncSetOf(node.shard);
+  if (set == nullptr || (own != nullptr && own->IsAfter(*set))) set = own;
+  return set == nullptr || in_sync_.IsMember(candidate, node.id, *set);
+}
+
+// To a node that cannot hear of another primary the slots of that one are not covered, and it takes no writes.
+bool Availability::ReachesPrimaries(NodeNumber from) const {
+  return std::ranges::all_of(watched_, [&](SlotId slot) {
+    const std::optional<NodeNumber> owner = seen_.OwnerOf(slot);
+    return !owner || !seen_.Runs(*owner) || Reaches(from, *owner);
+  });
+}
+
+// Voters that hear the owner do not replace it: a candidate needs a quorum of the others within its own reach.
+bool Availability::Outvotes(NodeNumber candidate, NodeNumber owner) const {
+  const NodeView& view = *seen_.view(candidate);
+  uint32_t votes = 0;
+  for (const auto& [id, node] : view.nodes()) {
+    const std::optional<NodeNumber> voter = seen_.NumberOf(id);
+    if (!voter || Reaches(owner, *voter)) continue;
+    if (Reaches(candidate, *voter) && Admits(*voter, candidate)) votes += view.VotesOf(node);
+  }
+  return IsQuorum(votes, candidate);
+}
+
+bool Availability::IsHeard(NodeNumber node) const {
+  for (NodeNumber i = 0; i < seen_.size(); ++i) {
+    if (i != node && seen_.Runs(i) && seen_.Passes(node, i, kLatencyMax)) return true;
+  }
+  return false;
+}
+
+// Tells whether some voter that runs has granted a lease to a later term of the node's shard. A member of an in-sync set does not wait
+// for that term's data (V7 of voter.h).
+bool Availability::HasOldData(NodeNumber node) const {
+  const NodeView& view = *seen_.view(node);
+  const cluster::ClusterNode& self = view.self();
+  if (!view.electorate().norn_rules || view.SyncSetOf(self.shard) != nullptr) return false;
+  for (NodeNumber i = 0; i < seen_.size(); ++i) {
+    if (!seen_.Runs(i)) continue;
+    const auto& reigns = seen_.view(i)->reigns();
+    const auto latest = reigns.find(self.shard);
+    if (latest != reigns.end() && latest->second > self.history.reign) return true;
+  }
+  return false;
+}
+
+// ---- for clients ----
+
+void Availability::LookForClients() {
+  bool has_voter = false;
+  bool spares_any = true;
+  for (NodeNumber node = 0; node < seen_.size(); ++node) {
+    if (!seen_.Runs(node)) continue;
+    Record(node);
+    const NodeView& view = *seen_.view(node);
+    const uint32_t votes = view.VotesOf(view.self());
+    has_voter |= votes > 0;
+    spares_any &= votes == 0 || votes + view.electorate().quorum() <= view.electorate().size;
+  }
+  was_fault_tolerant_ |= watch_.bounds().keeps_quorum && has_voter && spares_any &&
+                         !Happened(disruptions_, cost::kFault);
+  const std::set<cluster::ClusterShardId> shards = ShardsThatNeedAPrimary();
+  watch_.NoteAble(
+      !shards.empty() && !MayBeRefusing() &&
+          std::ranges::all_of(shards, [this](const auto& shard) { return ShardIsAble(shard); }),
+      Instant{seen_.now_ns()});
+}
+
+void Availability::Record(NodeNumber node) {
+  NodeRecord& record = records_[node];
+  const Instant now{seen_.now_ns()};
+  NoteDataId(node);
+  if (seen_.view(node)->self().is_primary() && ReachesQuorum(node, Voters::kAll))
+    record.led_at = now;
+  const int64_t offset = seen_.host(node).data().offset;
+  const bool advanced = std::exchange(record.offset, offset) < offset;
+  const std::optional<NodeNumber> primary = seen_.ReplicatedPrimaryOf(node);
+  if (!primary || !Reaches(node, *primary)) return;
+  if (advanced || offset == seen_.host(*primary).data().offset) record.replicated_at = now;
+}
+
+// The true state shows the faults of one node and of links. All else that may stop writes counts while it lasts.
+bool Availability::MayBeRefusing() const {
+  if (Happened(disruptions_, cost::kRuin | cost::kVote | cost::kPromise)) return true;
+  if (Happened(disruptions_, cost::kMending) && !KnowEachOther()) return true;
+  return std::ranges::any_of(disruptions_, [this](const Disruption& disruption) {
+    return disruption.Overlaps(cost::kOutage, Instant{seen_.now_ns()}) &&
+           !disruption.Has(cost::kFault);
+  });
+}
+
+bool Availability::KnowEachOther() const {
+  for (NodeNumber node = 0; node < seen_.size(); ++node) {
+    for (NodeNumber other = 0; seen_.Runs(node) && other < seen_.size(); ++other) {
+      if (other == node || seen_[other].id == cluster::NodeId()) continue;
+      const cluster::ClusterNode* const known = seen_.view(node)->Find(seen_[other].id);
+      if (known == nullptr || known->endpoint.ip != seen_.host(other).node()->ip()) return false;
+    }
+  }
+  return true;
+}
+
+std::set<cluster::ClusterShardId> Availability::ShardsThatNeedAPrimary() const {
+  std::set<cluster::ClusterShardId> shards;
+  for (NodeNumber node = 0; node < seen_.size(); ++node) {
+    if (!seen_.Runs(node) || !ReachesQuorum(node, Voters::kAll)) continue;
+    const NodeView& view = *seen_.view(node);
+    if (!view.self().is_primary()) shards.insert(view.self().shard);
+    for (const auto& [id, known] : view.nodes()) {
+      if (known.owns_slots()) shards.insert(known.shard);
+    }
+    for (const auto& [slot, id] : view.migrating()) {
+      if (const cluster::ClusterNode* const target = view.Find(id)) shards.insert(target->shard);
+    }
+  }
+  return shards;
+}
+
+bool Availability::ShardIsAble(const cluster::ClusterShardId& shard) const {
+  std::vector<NodeNumber> members;
+  for (NodeNumber node = 0; node < seen_.size(); ++node) {
+    if (seen_.Runs(node) && seen_[node].shard == shard) members.push_back(node);
+  }
+  const auto is_primary = [this](NodeNumber node) { return seen_.view(node)->self().is_primary(); };
+  return std::ranges::any_of(members, [&](NodeNumber node) {
+    const auto reaches = [&](NodeNumber member) { return Reaches(node, member); };
+    // A primary that the voters hear is replaced only if it gives way, because it may not lead.
+    const auto stands_in_way = [&](NodeNumber member) {
+      if (is_primary(node) || !is_primary(member) || Outvotes(node, member)) return false;
+      return IsEligible(member) || !Reaches(node, member) || !ReachesQuorum(member, Voters::kAll);
+    };
+    return IsEligible(node) && HearsOtherShards(node) &&
+           std::ranges::count_if(members, reaches) > seen_.view(node)->min_sync_replicas() &&
+           std::ranges::none_of(members, stands_in_way);
+  });
+}
+
+// A primary without a quorum is about to be replaced, so it need not be heard.
+bool Availability::HearsOtherShards(NodeNumber node) const {
+  for (NodeNumber other = 0; other < seen_.size(); ++other) {
+    if (!seen_[other].primary_with_slots || seen_[other].shard == seen_[node].shard) continue;
+    if (seen_.Runs(other) && !Reaches(node, other) && ReachesQuorum(other, Voters::kAll))
+      return false;
+  }
+  return true;
+}
+
+bool Availability::IsEligible(NodeNumber node) const {
+  const NodeView& view = *seen_.view(node);
+  const cluster::ClusterNode& self = view.self();
+  if (!self.history.has_data || !ReachesQuorum(node, Voters::kThatAdmitIt)) return false;
+  if (self.is_primary()) return true;
+  const std::optional<NodeNumber> primary = seen_.LastNumberOf(self.primary);
+  if (self.told.no_failover || !primary || records_[*primary].led_at == Instant::Past())
+    return false;
+  // Outside an in-sync set, a replica whose data is too old is not elected (cluster-replica-validity-factor).
+  const Instant left = seen_[*primary].id == self.primary ? records_[*primary].led_at
+                                                          : Instant{seen_[*primary].died_ns};
+  return view.SyncSetOf(self.shard) != nullptr ||
+         records_[node].replicated_at >= left - view.node_timeout();
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,28 @@
+#include "scenarios/testbed/checkers/cluster/epochs_never_fall.h"
+
+#include <fmt/format.h>
+
+namespace norn::scenarios {
+
+void EpochsNeverFall::See(const Sighting& sighting) {
+  const cluster::ClusterNode& self = sighting.view->self();
+  Memory& memory = memory_[self.id];
+  ++tally_.examined;
+  Judge(sighting, "current", sighting.view->current_epoch(), memory.current);
+  // A replica shows its primary's.
+  if (self.is_primary()) Judge(sighting, "config", self.config_epoch, memory.config);
+}
+
+// Only those of the last moment may be forgotten, not the earlier ones below them.
+void EpochsNeverFall::Judge(const Sighting& sighting, std::string_view name, uint64_t epoch,
+                            Epochs& had) {
+  const auto above = had.upper_bound(epoch);
+  if (above != had.end() && !seen_.MayForget(sighting, above->second)) {
+    seen_.Fail(tally_, sighting.node,
+               fmt::format("{} epoch {} after {}", name, epoch, above->first));
+  }
+  had.erase(above, had.end());
+  had.try_emplace(epoch, seen_.now_ns());
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,198 @@
+#include "scenarios/testbed/checkers/cluster/observer.h"
+
+#include <utility>
+
+#include "scenarios/testbed/spec/check_choice.h"
+
+namespace norn::scenarios {
+namespace {
+
+constexpr int64_t kSuspicionsEveryNs = 1'000'000;
+constexpr int64_t kDataEveryNs = 10'000'000;
+// News over slower links may come too late for an election.
+constexpr Duration kPromptLink = Duration::Millis(10);
+
+}  // namespace
+
+Observer::Observer(sim::World& world, std::vector<ServerHost*> hosts, std::vector<SlotId> watched,
+                   const ServiceBounds& bounds, CheckTallies& tallies)
+    : seen_(world, std::move(hosts)),
+      tallies_(tallies),
+      epochs_never_fall_(seen_, tallies),
+      vote_once_(seen_, tallies),
+      forgotten_stays_(seen_, tallies),
+      one_claimant_(seen_, tallies),
+      copied_promotions_(seen_, copies_, tallies),
+      best_promotions_(seen_, data_, losses_, tallies),
+      backed_promotions_(seen_, vote_once_, tallies),
+      one_writer_(seen_, tallies),
+      ties_go_to_data_(seen_, tallies),
+      fail_by_quorum_(seen_, tallies),
+      verdicts_told_(seen_, data_, tallies),
+      outages_(bounds, disruptions_, tallies),
+      availability_(seen_, std::move(watched), disruptions_, outages_) {}
+
+bool Observer::NeedsPolling(const Scenario& scenario) {
+  return IsEnforced(CheckId::kFailByQuorum, scenario) ||
+         IsEnforced(CheckId::kVerdictsTold, scenario) ||
+         IsEnforced(CheckId::kBestPromotions, scenario);
+}
+
+WriteChecker& Observer::CheckWrites(const WriteChecker::Settings& settings,
+                                    const ClusterHistory& history) {
+  takeovers_.emplace(seen_, disruptions_,
+                     writes_.emplace(settings, history, disruptions_, tallies_));
+  return *writes_;
+}
+
+Disruption& Observer::Begin(size_t node, Costs costs) {
+  const NodeView* const view = seen_.view(static_cast<NodeNumber>(node));
+  Disruption& disruption =
+      disruptions_.emplace_back(Disruption{.node = node,
+                                           .costs = costs,
+                                           .began = Instant{seen_.now_ns()},
+                                           .led = view == nullptr || view->self().owns_slots()});
+  if (takeovers_) takeovers_->BeforeDisruption();
+  // NoticeDeaths comes too late to see what the node suspected last.
+  if (disruption.Has(cost::kDeath)) SeeSuspicions(static_cast<NodeNumber>(node));
+  return disruption;
+}
+
+void Observer::MayTakeOver(NodeNumber node) {
+  commands_.Sent(node, {"CLUSTER", "FAILOVER", "TAKEOVER"});
+  MayLackWrites(node);
+  disruptions_.back().costs |= cost::kWarned;
+}
+
+void Observer::MayLackWrites(NodeNumber node) {
+  const Costs loss = losses_.MayLackWrites(node) ? cost::kNoWait : cost::kOverrules;
+  Begin(node, loss).ended = Instant{seen_.now_ns()};
+}
+
+void Observer::NoticeDeaths() {
+  for (NodeNumber node = 0; node < seen_.size(); ++node) {
+    if (seen_[node].view != nullptr && seen_.view(node) == nullptr) Died(node);
+  }
+}
+
+void Observer::Look() {
+  bool changed = false;
+  for (NodeNumber i = 0; i < seen_.size(); ++i) {
+    const std::optional<Sighting> sighting = seen_.Refresh(i);
+    if (!sighting) continue;
+    See(*sighting);
+    changed = true;
+  }
+  if (changed) {
+    commands_.SettleSlots();
+    rivals_ = FindRivals(seen_, commands_.AssignedSlots());
+    ties_go_to_data_.See(rivals_);
+  }
+  one_writer_.Judge(rivals_);
+  if (takeovers_) takeovers_->Look();
+  if (writes_) writes_->CheckNewReads();
+  const int64_t now_ns = seen_.now_ns();
+  if (polls_ && now_ns >= data_at_ns_) SeeData();
+  availability_.Look();
+  if (!polls_) return;
+  if (now_ns < suspicions_at_ns_ && !fail_by_quorum_.has_pending()) return;
+  suspicions_at_ns_ = now_ns + kSuspicionsEveryNs;
+  for (NodeNumber by = 0; by < seen_.size(); ++by) SeeSuspicions(by);
+  fail_by_quorum_.JudgePending();
+}
+
+// A node that adopts the verdict of another logs other words.
+void Observer::Hear(NodeNumber node, std::string_view line) {
+  if (line.starts_with("Starting a full synchronization")) ++full_copies_;
+  if (line.starts_with("Node configuration loaded")) availability_.Returned(node);
+  copies_.Hear(node, line);
+  constexpr std::string_view kMarks = "Marking node ";
+  constexpr std::string_view kClears = "Clear FAIL state for node ";
+  const bool clears = line.starts_with(kClears);
+  const bool marks = line.starts_with(kMarks) && line.find("quorum reached") != line.npos;
+  if (!clears && !marks) return;
+  const size_t begin = clears ? kClears.size() : kMarks.size();
+  const auto id = cluster::NodeId::Parse(line.substr(begin, cluster::kNodeIdChars));
+  if (!id) return;
+  if (clears) {
+    fail_by_quorum_.Cleared(node, *id);
+    verdicts_told_.Cleared(*id);
+    return;
+  }
+  fail_by_quorum_.Declared(node, *id);
+  verdicts_told_.Declared(node, *id);
+}
+
+void Observer::Died(NodeNumber node, FilesKeep files) {
+  SeeSuspicions(node);  // it may have told those that began since the last look
+  seen_.Died(node);
+  reigns_.Ends(node, seen_.now_ns());
+  forgotten_stays_.Died(node);
+  best_promotions_.Died(node);
+  verdicts_told_.Cleared(seen_[node].id);
+  ties_go_to_data_.Died(node);
+  availability_.Died(node, files);
+  copies_.Died(node);
+  data_.Died(node);
+  commands_.Died(node);
+  rivals_ = FindRivals(seen_, commands_.AssignedSlots());
+}
+
+void Observer::See(const Sighting& sighting) {
+  epochs_never_fall_.See(sighting);
+  vote_once_.See(sighting);
+  for (const cluster::NodeId& id : commands_.NodesToMeet(sighting.node)) MayMeet(sighting.node, id);
+  forgotten_stays_.See(sighting);
+  one_claimant_.See(sighting, commands_.AssignedSlots());
+  if (takeovers_) takeovers_->See(sighting);
+  if (sighting.promoted) SeePromotion(sighting);
+  const SeenNode& node = seen_[sighting.node];
+  if (node.primary_with_slots) {
+    reigns_.Rules(sighting.node, node.config_epoch, node.slots, seen_.now_ns());
+  } else {
+    reigns_.Ends(sighting.node, seen_.now_ns());
+  }
+  const cluster::ClusterNode& self = sighting.view->self();
+  copies_.See(sighting.node, self.shard, self.is_primary(),
+              self.is_primary() ? std::string_view() : self.primary.view());
+}
+
+void Observer::SeePromotion(const Sighting& winner) {
+  ++promotions_;
+  if (!commands_.AllowsTakeover(winner.node)) {
+    copied_promotions_.Judge(winner.node);
+    if (!commands_.AllowsLessData(winner.node)) best_promotions_.Judge(winner.node);
+    backed_promotions_.Judge(winner);
+  }
+  commands_.Promoted(winner.node);
+}
+
+void Observer::SeeData() {
+  const int64_t now_ns = seen_.now_ns();
+  data_at_ns_ = now_ns + kDataEveryNs;
+  fail_by_quorum_.SeeLinks();
+  for (NodeNumber i = 0; i < seen_.size(); ++i) {
+    for (NodeNumber other = 0; other < i; ++other) {
+      if (!seen_.Reaches(other, i, kPromptLink)) data_.Apart(other, i, now_ns);
+    }
+    const NodeView* const view = seen_.view(i);
+    if (view == nullptr) continue;
+    const cluster::ClusterNode& self = view->self();
+    // One that started again writes only by a new term.
+    const bool leads = seen_[i].primary_with_slots && !view->needs_term();
+    if (leads) data_.Leads(seen_.host(i).data(), self.config_epoch);
+    const bool able = seen_.Runs(i) && !self.is_primary() && self.history.has_data &&
+                      self.hears_quorum && !self.told.no_failover &&
+                      !copies_.HasOthersData(i, self.shard);
+    data_.See(i, seen_.host(i).data(), {self.history.reign, able, !self.is_primary()}, now_ns);
+  }
+}
+
+void Observer::SeeSuspicions(NodeNumber by) {
+  const NodeView* const view = seen_.view(by);
+  if (view == nullptr) return;
+  fail_by_quorum_.See(by, *view);
+  verdicts_told_.See(*view);
+}
+
+}  // namespace norn::scenarios

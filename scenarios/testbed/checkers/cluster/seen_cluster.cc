@@ -1,0 +1,162 @@
+#include "scenarios/testbed/checkers/cluster/seen_cluster.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace norn::scenarios {
+
+SeenCluster::SeenCluster(sim::World& world, std::vector<ServerHost*> hosts)
+    : world_(world), hosts_(std::move(hosts)), nodes_(hosts_.size()), lives_(hosts_.size()) {}
+
+std::optional<Sighting> SeenCluster::Refresh(NodeNumber node) {
+  const NodeView* const view = hosts_[node]->view();
+  if (view == nullptr) return std::nullopt;
+  SeenNode& seen = nodes_[node];
+  Life& life = lives_[node];
+  while (!life.unsaved.empty() && life.unsaved.front().first <= view->saved_version()) {
+    life.unsaved.erase(life.unsaved.begin());
+  }
+  const bool same = seen.view == view && life.file_version == view->file_version() &&
+                    life.routes_version == view->routes_version();
+  if (same) return std::nullopt;
+  if (seen.view != view) {
+    life.was_replica = false;
+    seen.born_ns = now_ns();
+  }
+  if (life.file_version != view->file_version() && view->file_version() > view->saved_version()) {
+    life.unsaved.emplace_back(view->file_version(), now_ns());
+  }
+  seen.view = view;
+  life.file_version = view->file_version();
+  life.routes_version = view->routes_version();
+  return Read(node, *view);
+}
+
+Sighting SeenCluster::Read(NodeNumber node, const NodeView& view) {
+  SeenNode& seen = nodes_[node];
+  Life& life = lives_[node];
+  const cluster::ClusterNode& self = view.self();
+  Sighting sighting{.node = node, .view = &view, .first = std::exchange(life.unseen, false)};
+  seen.id = self.id;
+  seen.shard = self.shard;
+  numbers_[self.id] = node;
+  const bool was_replica = std::exchange(life.was_replica, !self.is_primary());
+  const bool ruled = std::exchange(seen.primary_with_slots, self.is_primary() && self.owns_slots());
+  if (!seen.primary_with_slots) return sighting;
+  cluster::SlotSet slots;
+  for (const cluster::SlotRange& range : self.slots) slots.SetRange(range);
+  sighting.new_claim = !ruled || seen.config_epoch != self.config_epoch || !(seen.slots == slots);
+  sighting.promoted = was_replica;
+  seen.slots = slots;
+  seen.leaving = view.held();
+  for (const auto& [slot, to] : view.migrating()) seen.leaving.Set(slot);
+  seen.config_epoch = self.config_epoch;
+  return sighting;
+}
+
+void SeenCluster::Died(NodeNumber node) {
+  Life& life = lives_[node];
+  nodes_[node].view = nullptr;
+  nodes_[node].died_ns = now_ns();
+  if (!std::exchange(life.unseen, true)) {
+    life.heard_until_ns = now_ns();
+    const bool late = !life.unsaved.empty() && hosts_[node]->disk().counters().slowed > 0;
+    life.unsaved_since_ns = late ? life.unsaved.front().second : INT64_MAX;
+  }
+  life.unsaved.clear();
+}
+
+std::optional<NodeNumber> SeenCluster::NumberOf(const cluster::NodeId& id) const {
+  const std::optional<NodeNumber> number = LastNumberOf(id);
+  return number && nodes_[*number].id == id ? number : std::nullopt;
+}
+
+std::optional<NodeNumber> SeenCluster::LastNumberOf(const cluster::NodeId& id) const {
+  const auto number = numbers_.find(id);
+  if (number == numbers_.end()) return std::nullopt;
+  return number->second;
+}
+
+std::optional<NodeNumber> SeenCluster::OwnerOf(SlotId slot) const {
+  std::optional<NodeNumber> owner;
+  for (NodeNumber i = 0; i < size(); ++i) {
+    if (!Rules(i) || !nodes_[i].slots.Contains(slot)) continue;
+    if (!owner || nodes_[i].config_epoch > nodes_[*owner].config_epoch) owner = i;
+  }
+  return owner;
+}
+
+std::optional<NodeNumber> SeenCluster::LeaderOf(NodeNumber node) const {
+  std::optional<NodeNumber> leader;
+  for (NodeNumber i = 0; i < size(); ++i) {
+    if (!Rules(i) || nodes_[i].shard != nodes_[node].shard) continue;
+    if (!leader || nodes_[i].config_epoch > nodes_[*leader].config_epoch) leader = i;
+  }
+  return leader;
+}
+
+uint64_t SeenCluster::MembersOf(SlotId slot) const {
+  const std::optional<NodeNumber> owner = OwnerOf(slot);
+  if (!owner || size() > 64) return 0;
+  uint64_t members = 0;
+  for (size_t i = 0; i < size(); ++i) {
+    if (nodes_[i].shard == nodes_[*owner].shard) members |= uint64_t{1} << i;
+  }
+  return members;
+}
+
+bool SeenCluster::Runs(NodeNumber node) const {
+  return view(node) != nullptr && hosts_[node]->node()->state() == sim::NodeState::kRunning;
+}
+
+std::optional<NodeNumber> SeenCluster::ReplicatedPrimaryOf(NodeNumber node) const {
+  if (!Runs(node)) return std::nullopt;
+  const cluster::ClusterNode& self = view(node)->self();
+  if (self.is_primary() || self.told.no_failover) return std::nullopt;
+  const std::optional<NodeNumber> primary = NumberOf(self.primary);
+  const bool has_copy = primary && Runs(*primary) && hosts_[node]->HasCopyFrom({hosts_[*primary]});
+  return has_copy ? primary : std::nullopt;
+}
+
+bool SeenCluster::HoldsLease(NodeNumber node) const {
+  const NodeView* const of_node = view(node);
+  return of_node != nullptr && !of_node->needs_term() &&
+         hosts_[node]->node()->sim_clock().Now() < of_node->writable_until();
+}
+
+bool SeenCluster::MayWrite(NodeNumber node) const {
+  const NodeView* const of_node = view(node);
+  if (of_node == nullptr || !of_node->ok()) return false;
+  return hosts_[node]->node()->sim_clock().Now() < of_node->writable_until();
+}
+
+bool SeenCluster::Reaches(NodeNumber one, NodeNumber other, Duration latency_max) const {
+  return Runs(one) && Runs(other) && Passes(one, other, latency_max);
+}
+
+bool SeenCluster::Passes(NodeNumber one, NodeNumber other, Duration latency_max) const {
+  const auto passes = [&](NodeNumber from, NodeNumber to) {
+    const sim::LinkOptions& link =
+        world_.fabric().GetLink(hosts_[from]->node()->index(), hosts_[to]->node()->index());
+    return !link.blocked && link.latency <= latency_max;
+  };
+  return one == other || (passes(one, other) && passes(other, one));
+}
+
+bool SeenCluster::HasHalfOpen(NodeNumber one, NodeNumber other) const {
+  return world_.fabric().HasHalfOpen(hosts_[one]->node()->index(), hosts_[other]->node()->index());
+}
+
+bool SeenCluster::MayForget(const Sighting& sighting, int64_t since_ns) const {
+  const Life& life = lives_[sighting.node];
+  return sighting.first &&
+         (life.heard_until_ns - since_ns < kToldAfterNs || since_ns >= life.unsaved_since_ns);
+}
+
+void SeenCluster::Fail(CheckTally& tally, NodeNumber node, std::string_view what) const {
+  tally.Fail(fmt::format("node {} ({}) at {:.6f} s: {}", node, nodes_[node].id.short_name(),
+                         static_cast<double>(now_ns()) / 1e9, what));
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,155 @@
+#include "scenarios/testbed/checkers/cluster/takeover_tracker.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+
+#include "engine/base/number.h"
+
+namespace norn::scenarios {
+namespace {
+
+// News over a slower link may come too late for an election.
+constexpr Duration kElectionLatencyMax = Duration::Millis(10);
+
+}  // namespace
+
+TakeoverTracker::TakeoverTracker(const SeenCluster& seen, const Disruptions& disruptions,
+                                 WriteChecker& checker)
+    : seen_(seen), disruptions_(disruptions), checker_(checker), records_(seen.size()) {}
+
+void TakeoverTracker::See(const Sighting& sighting) {
+  const cluster::ClusterNode& self = sighting.view->self();
+  NoteSlots(sighting.node, *sighting.view);
+  NodeRecord& record = records_[sighting.node];
+  const bool stays_in_shard = self.owns_slots() || record.shard == self.shard;
+  if (self.is_primary() && (sighting.first || !record.is_primary)) {
+    if (stays_in_shard) Open(sighting.node, sighting.first);
+    record.leads = true;
+  }
+  record.is_primary = self.is_primary();
+  record.leads &= self.is_primary();
+  record.shard = self.shard;
+  record.followed = self.is_primary() ? std::nullopt : seen_.LastNumberOf(self.primary);
+}
+
+void TakeoverTracker::NoteSlots(NodeNumber node, const NodeView& view) {
+  const cluster::ClusterNode& self = view.self();
+  cluster::SlotSet slots;
+  for (const auto& [id, known] : view.nodes()) {
+    if (known.shard != self.shard && id != self.primary) continue;
+    for (const cluster::SlotRange& range : known.slots) slots.SetRange(range);
+  }
+  for (const auto& [slot, source] : view.importing()) slots.Set(slot);
+  checker_.members().Set(node, slots, Now());
+}
+
+void TakeoverTracker::Open(NodeNumber node, bool restarted) {
+  NodeRecord& record = records_[node];
+  Takeover takeover{.node = node, .began = Now()};
+  NoteHeld(node);
+  for (NodeNumber other = 0; other < records_.size(); ++other) {
+    const bool member = other != node && records_[other].shard == seen_[node].shard;
+    if (other == node ? restarted : record.followed == other || (member && records_[other].leads)) {
+      takeover.former_primaries.push_back(other);
+    }
+    if (!member) continue;
+    takeover.members.push_back(other);
+    NoteHeld(other);
+  }
+  for (const NodeNumber member : takeover.members) {
+    if (IsCandidate(member, takeover)) takeover.candidates.push_back(member);
+  }
+  takeover.counts = !restarted || takeover.is_restart();
+  record.open = &checker_.Add(std::move(takeover));
+  record.elected = false;
+}
+
+void TakeoverTracker::Look() {
+  for (NodeNumber node = 0; node < records_.size(); ++node) {
+    if (records_[node].open != nullptr) Continue(node);
+  }
+}
+
+void TakeoverTracker::Continue(NodeNumber node) {
+  NodeRecord& record = records_[node];
+  Takeover& takeover = *record.open;
+  if (seen_.view(node) != nullptr && record.is_primary) {
+    if (!seen_.HoldsLease(node)) return;
+    if (!std::exchange(record.elected, true)) {
+      takeover.counts = true;
+      std::erase_if(takeover.candidates,
+                    [&](NodeNumber member) { return !IsCandidate(member, takeover); });
+    }
+    const auto is_rival = [this](NodeNumber member) {
+      return seen_[member].primary_with_slots && seen_.HoldsLease(member);
+    };
+    if (std::ranges::any_of(takeover.members, is_rival)) return;
+    for (const NodeNumber member : takeover.members) records_[member].leads = false;
+    record.leads = true;
+  }
+  takeover.ended = Now();
+  record.open = nullptr;
+}
+
+bool TakeoverTracker::IsCandidate(NodeNumber node, const Takeover& takeover) const {
+  if (!seen_.Runs(node)) return false;
+  const NodeView& view = *seen_.view(node);
+  const cluster::ClusterNode& self = view.self();
+  if (self.is_primary() || self.told.no_failover || !view.electorate().norn_rules) return false;
+  // Voters choose among the members of an in-sync set, whatever the others have.
+  if (view.SyncSetOf(self.shard) != nullptr) return false;
+  if (seen_[node].born_ns > takeover.began.ns - SeenCluster::kToldAfterNs) return false;
+  std::set<cluster::NodeId> reached;
+  for (NodeNumber other = 0; other < seen_.size(); ++other) {
+    if (seen_.Reaches(node, other, kElectionLatencyMax)) reached.insert(seen_[other].id);
+  }
+  return view.VotesOf(reached) >= view.electorate().quorum();
+}
+
+// ---- what the nodes hold ----
+
+void TakeoverTracker::BeforeDisruption() {
+  const Disruption& disruption = disruptions_.back();
+  if (disruption.Has(cost::kDeath | cost::kOlderCopy | cost::kCopy)) {
+    NoteHeld(static_cast<NodeNumber>(disruption.node));
+  }
+  if (!IsOnlyFault(disruptions_, disruptions_.size() - 1, checker_.settings().recovery)) return;
+  for (NodeNumber node = 0; node < records_.size(); ++node) {
+    if (const std::optional<NodeNumber> primary = seen_.ReplicatedPrimaryOf(node)) {
+      NoteReplicated(*primary, node);
+    }
+  }
+}
+
+std::vector<WriteId> TakeoverTracker::Peek(NodeNumber node, const ListKey& key) const {
+  if (!key.is_list || !checker_.members().Is(node, key.slot)) return {};
+  const std::vector<std::string> elements = seen_.host(node).PeekList(key.name);
+  if (!key.has_elements && !elements.empty()) {
+    return ParseList(elements[0], checker_.history().writes.size())
+        .value_or(std::vector<WriteId>());
+  }
+  std::vector<WriteId> list;
+  list.reserve(elements.size());
+  for (const std::string& element : elements) {
+    list.push_back(static_cast<WriteId>(ParseUint64(element).value_or(0)));
+  }
+  return list;
+}
+
+void TakeoverTracker::NoteHeld(NodeNumber node) {
+  for (const ListKey& key : checker_.history().keys)
+    checker_.NoteHeld(node, Peek(node, key), Now());
+}
+
+void TakeoverTracker::NoteReplicated(NodeNumber primary, NodeNumber replica) {
+  for (const ListKey& key : checker_.history().keys) {
+    std::vector<WriteId> at_primary = Peek(primary, key);
+    std::ranges::sort(at_primary);
+    for (const WriteId id : Peek(replica, key)) {
+      if (std::ranges::binary_search(at_primary, id)) checker_.NoteReplicated(id);
+    }
+  }
+}
+
+}  // namespace norn::scenarios

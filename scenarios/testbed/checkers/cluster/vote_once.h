@@ -1,0 +1,39 @@
+#pragma once
+// The check vote_once: a voter promises each ballot of a shard to one candidate, also across restarts. It may forget a promise that
+// it made just before it died, since that had not left yet.
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "scenarios/testbed/checkers/cluster/seen_cluster.h"
+
+namespace norn::scenarios {
+
+class VoteOnce {
+ public:
+  using Ballot = std::pair<cluster::ClusterShardId, uint64_t>;
+
+  VoteOnce(const SeenCluster& seen, CheckTallies& tallies)
+      : seen_(seen), tally_(At(tallies, CheckId::kVoteOnce)) {}
+
+  void See(const Sighting& sighting);
+  // Returns the voters that promised the ballot to the candidate.
+  std::set<cluster::NodeId> VotersOf(const Ballot& ballot, const cluster::NodeId& candidate) const;
+
+ private:
+  struct Memory {
+    std::map<cluster::ClusterShardId, cluster::ShardPromise> promises;
+    std::map<cluster::ClusterShardId, int64_t> promised_ns;
+  };
+
+  void JudgeForgotten(const Sighting& sighting, const Memory& memory);
+
+  const SeenCluster& seen_;
+  CheckTally& tally_;
+  std::map<cluster::NodeId, Memory> memory_;
+  std::map<Ballot, std::map<cluster::NodeId, std::set<cluster::NodeId>>> votes_;  // by candidate
+};
+
+}  // namespace norn::scenarios

@@ -1,0 +1,376 @@
+#include "scenarios/testbed/checkers/cluster/write_checker.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace norn::scenarios {
+namespace {
+
+// The voters know what a node has had for this long.
+constexpr Duration kGossipTime = Duration::Millis(300);
+// A manual failover ends by then, one way or the other (cluster-manual-failover-timeout).
+constexpr Duration kManualFailoverMax = Duration::Seconds(6);
+// A primary without data waits at least 10 s for a silent member (recovery.md). The checker sees the start of that a little late.
+constexpr Duration kSilentMemberWait = Duration::Millis(9700);
+
+std::string SourceName(NodeNumber node) {
+  return node == kUnknownNode ? "an endpoint" : fmt::format("node{}", node);
+}
+
+// Tells whether the new primary has waited its full time for a member that was away.
+bool WaitedInVain(const Disruptions& disruptions, const Takeover& takeover, NodeNumber member) {
+  return std::ranges::any_of(disruptions, [&](const Disruption& away) {
+    if (away.node != member || !away.Has(cost::kAway)) return false;
+    const Instant until = std::min(away.ended, takeover.ended);
+    return until != Instant::Never() &&
+           until >= std::max(away.began, takeover.began) + kSilentMemberWait;
+  });
+}
+
+}  // namespace
+
+bool IsOnlyFault(const Disruptions& disruptions, size_t index, Duration recovery) {
+  const Disruption& fault = disruptions[index];
+  return fault.Has(cost::kFault) && std::ranges::all_of(disruptions, [&](const Disruption& other) {
+           if (&other == &fault || !other.Has(~cost::kHandOver)) return true;
+           if (other.Has(cost::kFiles | cost::kMending)) return false;
+           if (other.node == fault.node && other.Has(cost::kStop)) return true;
+           return other.ended < fault.began - recovery;
+         });
+}
+
+WriteChecker::WriteChecker(const Settings& settings, const ClusterHistory& history,
+                           const Disruptions& disruptions, CheckTallies& tallies)
+    : settings_(settings),
+      history_(history),
+      disruptions_(disruptions),
+      tallies_(tallies),
+      members_(settings.nodes) {}
+
+void WriteChecker::CatchUp() {
+  writes_of_.resize(history_.keys.size());
+  while (states_.size() < history_.writes.size()) {
+    states_.emplace_back();
+    const auto id = static_cast<WriteId>(states_.size());
+    writes_of_[history_.Write(id).key].push_back(id);
+  }
+  for (; pairs_read_ < history_.write_pairs.size(); ++pairs_read_) {
+    const auto [first, second] = history_.write_pairs[pairs_read_];
+    if (history_.Write(first).key == history_.Write(second).key) StateOf(second).twin = first;
+  }
+  for (; pipelined_read_ < history_.pipelined.size(); ++pipelined_read_) {
+    const auto [first, second] = history_.pipelined[pipelined_read_];
+    StateOf(second).follows = first;
+  }
+}
+
+void WriteChecker::NoteHeld(NodeNumber node, std::span<const WriteId> writes, Instant at) {
+  CatchUp();
+  for (const WriteId id : writes) {
+    if (id == 0 || id > states_.size()) continue;
+    std::vector<Instant>& held_at = StateOf(id).held_at;
+    if (held_at.size() <= node) held_at.resize(size_t{node} + 1, Instant::Past());
+    held_at[node] = std::max(held_at[node], at);
+  }
+}
+
+void WriteChecker::NoteReplicated(WriteId id) {
+  CatchUp();
+  if (id != 0 && id <= states_.size()) StateOf(id).replicated_before = disruptions_.size() - 1;
+}
+
+// ---- reads ----
+
+void WriteChecker::CheckNewReads() {
+  while (reads_checked_ < history_.reads.size()) {
+    CatchUp();
+    const ListRead& read = history_.reads[reads_checked_++];
+    if (MayBeCorrupt()) continue;
+    const auto fail = [&](CheckId check, const std::string& wrong) {
+      if (wrong.empty()) return;
+      At(tallies_, check).Fail(fmt::format("{} (key {})", wrong, history_.keys[read.key].name));
+    };
+    fail(CheckId::kOneOrder, CheckElements(read));
+    fail(CheckId::kOneOrder, CheckSequence(read));
+    if (read.of_replica) continue;
+    if (read.node != kUnknownNode) NoteHeld(read.node, read.list, Instant{read.invoke_ns});
+    for (const WriteId id : writes_of_[read.key])
+      fail(CheckId::kLossModel, CheckPresence(read, id));
+  }
+}
+
+std::string WriteChecker::CheckElements(const ListRead& read) {
+  for (size_t place = 0; place < read.list.size(); ++place) {
+    const WriteId id = read.list[place];
+    const ListWrite& write = history_.Write(id);
+    if (history_.keys[write.key].name != history_.keys[read.key].name) {
+      return fmt::format("invented: write {} went to another key", id);
+    }
+    if (IsInRead(id)) return fmt::format("repeated: write {} is there twice", id);
+    StateOf(id).read = reads_checked_;
+    StateOf(id).place = place;
+    if (write.outcome == Outcome::kRefused) {
+      return fmt::format("refused: write {} was refused, and is there", id);
+    }
+  }
+  return "";
+}
+
+std::string WriteChecker::CheckSequence(const ListRead& read) const {
+  const auto acked = [this](WriteId id) { return history_.Write(id).outcome == Outcome::kAcked; };
+  for (const WriteId id : writes_of_[read.key]) {
+    const WriteState& state = StateOf(id);
+    if (state.twin != 0 && IsInRead(state.twin) != IsInRead(id)) {
+      return fmt::format("torn: a read shows half of the transaction of write {}", id);
+    }
+    // A write of unknown outcome may still have been under way.
+    WriteId earlier = state.follows;
+    while (earlier != 0 && !acked(earlier)) earlier = StateOf(earlier).follows;
+    if (earlier == 0 || !acked(id) || !IsInRead(id) || !IsInRead(earlier)) continue;
+    if (state.place < StateOf(earlier).place) {
+      return fmt::format("reordered: write {} ran before write {} of its pipeline", id, earlier);
+    }
+  }
+  return "";
+}
+
+// An endpoint does not say which node answered, so the checker learns nothing from its reads.
+std::string WriteChecker::CheckPresence(const ListRead& read, WriteId id) {
+  WriteState& state = StateOf(id);
+  const Instant asked{read.invoke_ns};
+  const Instant answered{read.complete_ns};
+  const bool direct = read.node != kUnknownNode;
+  if (IsInRead(id)) {
+    if (direct && KnownAt(id) == Instant::Never()) {
+      state.shown_at = answered;
+      state.shown_by = read.node;
+    }
+    if (state.lost_at >= asked || !IsSynchronous()) return "";
+    if (Happened(disruptions_, cost::kWarned | cost::kRuin)) return "";
+    return fmt::format("revived: {} shows write {}, which a read showed as deleted",
+                       SourceName(read.node), id);
+  }
+  if (state.lost_at != Instant::Never() || KnownAt(id) >= asked) return "";
+  // A stale read loses nothing, so later reads must have the write.
+  const bool stale = MayBeStale(id, read);
+  const std::string_view reason = stale ? "stale-read" : WhyLost(id);
+  if (reason.empty()) {
+    const ListWrite& write = history_.Write(id);
+    return fmt::format("lost: at {:.6f} s {} lacks write {}, which {} confirmed at {:.6f} s{}",
+                       static_cast<double>(answered.ns) / 1e9, SourceName(read.node), id,
+                       SourceName(write.outcome == Outcome::kAcked ? write.node : state.shown_by),
+                       static_cast<double>(KnownAt(id).ns) / 1e9,
+                       MustSurvive(id) ? ", and which two nodes had when one failed" : "");
+  }
+  if (!direct) return "";
+  if (!stale) state.lost_at = answered;
+  ++reasons_[reason];
+  return "";
+}
+
+WriteFate WriteChecker::CheckTerms(const Reigns& terms, OrderRules::NodeTest may_lead_old_data) {
+  CheckNewReads();
+  CatchUp();
+  const auto forgot = [this](NodeNumber node, int64_t from_ns, int64_t to_ns) {
+    return HappenedAt(disruptions_, node, cost::kDeath | cost::kOlderCopy | cost::kCopy,
+                      Instant{from_ns}, Instant{to_ns});
+  };
+  const auto may_be_lost = [this](WriteId id) {
+    return StateOf(id).lost_at != Instant::Never() || !WhyLost(id).empty();
+  };
+  return CheckWriteOrder(history_, terms,
+                         {.may_be_lost = may_be_lost,
+                          .forgot = forgot,
+                          .may_lead_old_data = std::move(may_lead_old_data),
+                          .restarts_lose = !settings_.restarts_keep,
+                          .synchronous = IsSynchronous() && !Happened(disruptions_, cost::kWarned)},
+                         tallies_);
+}
+
+// ---- facts ----
+
+// From then on the write must be there.
+Instant WriteChecker::KnownAt(WriteId id) const {
+  const ListWrite& write = history_.Write(id);
+  const bool acked = write.outcome == Outcome::kAcked;
+  return std::min(StateOf(id).shown_at, acked ? Instant{write.complete_ns} : Instant::Never());
+}
+
+// Past(): never, as far as is known.
+Instant WriteChecker::HeldAt(WriteId id, NodeNumber node) const {
+  const std::vector<Instant>& held_at = StateOf(id).held_at;
+  const Instant seen = node < held_at.size() ? held_at[node] : Instant::Past();
+  const ListWrite& write = history_.Write(id);
+  return write.outcome == Outcome::kAcked && write.node == node ? std::max(seen, SentAt(id)) : seen;
+}
+
+// Of the nodes whose shard has had the write's slot since it was sent.
+bool WriteChecker::AtMember(WriteId id, Costs costs, Instant since) const {
+  return std::ranges::any_of(disruptions_, [&](const Disruption& disruption) {
+    return disruption.Overlaps(costs, since) &&
+           members_.Was(static_cast<NodeNumber>(disruption.node), SlotOf(id), SentAt(id));
+  });
+}
+
+bool WriteChecker::IsSynchronous() const {
+  return settings_.synchronous && !Happened(disruptions_, cost::kPromise);
+}
+
+bool WriteChecker::Keeps(NodeNumber node, WriteId id) const {
+  const Instant held = HeldAt(id, node);
+  return held != Instant::Past() && !members_.WasNot(node, SlotOf(id), held) &&
+         !HappenedAt(disruptions_, node, cost::kCopy | cost::kOlderCopy, held);
+}
+
+// ---- reasons ----
+
+// Without synchronous replication a primary answers reads until it learns that it was replaced.
+bool WriteChecker::MayBeStale(WriteId id, const ListRead& read) const {
+  if (settled_ || IsSynchronous()) return false;
+  const Instant since = Instant{read.invoke_ns} - settings_.recovery;
+  if (read.node == kUnknownNode) return AtMember(id, cost::kAway | cost::kOverrules, since);
+  return HeldAt(id, read.node) == Instant::Past() &&
+         (HappenedAt(disruptions_, read.node, cost::kAway | cost::kSlow, since) ||
+          AtMember(id, cost::kOverrules | cost::kNoWait, since));
+}
+
+// W4
+bool WriteChecker::MustSurvive(WriteId id) const {
+  const std::optional<size_t> fault = StateOf(id).replicated_before;
+  return history_.Write(id).outcome == Outcome::kAcked && fault &&
+         IsOnlyFault(disruptions_, *fault, settings_.recovery);
+}
+
+std::string_view WriteChecker::WhyLost(WriteId id) const {
+  const ListWrite& write = history_.Write(id);
+  const Instant sent = SentAt(id);
+  if (Happened(disruptions_, cost::kRuin)) return "ruin";
+  if (AtMember(id, cost::kKeys, sent)) return "deleted";
+  if (MustSurvive(id)) return "";
+  if (IsSynchronous())
+    return AtMember(id, cost::kWarned, sent - settings_.recovery) ? "forced" : "";
+  // A read does not wait for the log.
+  if (write.outcome != Outcome::kAcked &&
+      HappenedAt(disruptions_, StateOf(id).shown_by, cost::kDeath, sent,
+                 sent + settings_.recovery)) {
+    return "unlogged";
+  }
+  for (const Takeover& takeover : takeovers_) {
+    if (!takeover.counts || takeover.ended < sent) continue;
+    const std::string_view reason = WhyLostAt(takeover, id);
+    if (!reason.empty()) return reason;
+  }
+  return "";
+}
+
+std::string_view WriteChecker::WhyLostAt(const Takeover& takeover, WriteId id) const {
+  const ListWrite& write = history_.Write(id);
+  const auto ordered = [&](Costs costs) {
+    return HappenedAt(disruptions_, takeover.node, costs, takeover.began - kManualFailoverMax,
+                      takeover.ended);
+  };
+  // This includes the writes of a node that takes over by force and then loses a tie of epochs.
+  if (ordered(cost::kOverrules) && members_.Was(takeover.node, SlotOf(id), takeover.began)) {
+    const bool inherited =
+        HeldAt(id, takeover.node) >= takeover.began && SentAt(id) < takeover.began;
+    if (!inherited) return "forced";
+  }
+  const bool forced = ordered(cost::kNoWait);
+  if (!PrimaryFailed(takeover, id, forced)) return "";
+  if (takeover.is_restart() && settings_.restarts_keep) return "";
+  // The source of an open slot never had what the target acknowledged. But its own copy counts once the target has restarted or failed
+  // over (cluster.md).
+  const bool target_changed = std::ranges::any_of(takeovers_, [&](const Takeover& other) {
+    return other.ended >= SentAt(id) && other.began <= takeover.ended &&
+           std::ranges::count(other.former_primaries, write.node) > 0;
+  });
+  if (write.imported && !target_changed && write.node != takeover.node &&
+      std::ranges::count(takeover.members, write.node) == 0 &&
+      !members_.WasNot(write.node, SlotOf(id), SentAt(id)) &&
+      !members_.WasNotBetween(takeover.node, SlotOf(id), SentAt(id), takeover.ended)) {
+    return "";
+  }
+  if (!forced && BetterReplicaHad(takeover, id)) return "";
+  return WhyLacking(takeover, id);
+}
+
+// W1. `forced`: the new primary did not wait for the last writes, so any trouble of either node counts.
+bool WriteChecker::PrimaryFailed(const Takeover& takeover, WriteId id, bool forced) const {
+  const Instant sent = SentAt(id);
+  const Instant recently = takeover.began - settings_.recovery;
+  const auto is_cause = [&](const Disruption& disruption, NodeNumber former) {
+    if (forced && (disruption.node == former || disruption.node == takeover.node) &&
+        disruption.Overlaps(cost::kOutage, recently)) {
+      return true;
+    }
+    if (disruption.node != former) return false;
+    if (disruption.Has(cost::kDeath)) return disruption.ended >= sent;
+    if (!disruption.Overlaps(cost::kStop, sent))
+      return disruption.Overlaps(cost::kAway | cost::kCopy, recently);
+    // An orderly stop waits for the replicas, but not for ever.
+    return former == takeover.node || HappenedAt(disruptions_, takeover.node, cost::kOutage,
+                                                 sent - settings_.recovery, takeover.ended);
+  };
+  return std::ranges::any_of(disruptions_, [&](const Disruption& disruption) {
+    const Instant since = std::max(sent, disruption.began);
+    return disruption.began <= takeover.ended &&
+           std::ranges::any_of(takeover.former_primaries, [&](NodeNumber former) {
+             return is_cause(disruption, former) &&
+                    (members_.Was(former, SlotOf(id), since) ||
+                     members_.Was(takeover.node, SlotOf(id), since));
+           });
+  });
+}
+
+// W2
+std::string_view WriteChecker::WhyLacking(const Takeover& takeover, WriteId id) const {
+  const NodeNumber node = takeover.node;
+  const Instant held =
+      std::max(HeldAt(id, node), takeover.is_restart() ? SentAt(id) : Instant::Past());
+  if (held >= takeover.began) return "";
+  if (held == Instant::Past() || members_.WasNotBetween(node, SlotOf(id), held, takeover.ended)) {
+    return "unreplicated";
+  }
+  for (const Disruption& disruption : disruptions_) {
+    if (disruption.node != node ||
+        !disruption.Overlaps(cost::kCopy | cost::kOlderCopy, held, takeover.began)) {
+      continue;
+    }
+    if (disruption.Has(cost::kCopy)) {
+      const auto keeps = [&](NodeNumber member) {
+        return Keeps(member, id) && !WaitedInVain(disruptions_, takeover, member);
+      };
+      if (std::ranges::none_of(takeover.members, keeps)) return "no-copy";
+      continue;
+    }
+    if (!disruption.Has(cost::kUnsynced) || history_.Write(id).node != node) return "older-copy";
+    // appendfsync: the log has the write after this time, unless something has held it up.
+    const Instant synced = KnownAt(id) + settings_.unsynced;
+    if (HappenedAt(disruptions_, node, cost::kOutage, SentAt(id), synced)) return "unsynced";
+  }
+  return "";
+}
+
+// W3. An election counts only if nothing was slow during it, and no link or candidate came or went.
+bool WriteChecker::BetterReplicaHad(const Takeover& takeover, WriteId id) const {
+  const Instant from = takeover.began - kGossipTime;
+  // After CLUSTER FORGET and the like, the voters may not know a candidate.
+  if (KnownAt(id) > from || Happened(disruptions_, cost::kMending)) return false;
+  const auto during = [&](Instant at) {
+    return at != Instant::Never() && from <= at && at <= takeover.ended;
+  };
+  return std::ranges::any_of(takeover.candidates, [&](NodeNumber candidate) {
+    const auto disturbs = [&](const Disruption& disruption) {
+      if (!disruption.Overlaps(cost::kOutage, from, takeover.ended)) return false;
+      if (!disruption.Has(cost::kFault) || disruption.Has(cost::kSlow)) return true;
+      if (disruption.node == takeover.node && disruption.Has(cost::kDeath | cost::kStop))
+        return false;
+      return during(disruption.began) || during(disruption.ended);
+    };
+    return HeldAt(id, candidate) >= takeover.began && std::ranges::none_of(disruptions_, disturbs);
+  });
+}
+
+}  // namespace norn::scenarios

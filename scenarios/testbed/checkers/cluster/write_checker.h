@@ -1,0 +1,131 @@
+#pragma once
+// The checker of writes, for every scenario with list-append clients (history/cluster_history.h).
+//
+// A write that was acknowledged, or that a primary has shown, is in every later read of a primary. A refused write is in none, none is
+// there twice, a transaction is there whole or not at all, and the acknowledged writes of a pipeline keep their order.
+//
+// With synchronous replication only an operator can lose a write. Otherwise a loss needs a takeover (takeover_tracker.h) at which
+//
+//   W1  the former primary had failed, or an operator forced the change;
+//   W2  the new primary never had the write, or lost it with files that did not have to keep it;
+//   W3  no other eligible member had it that was connected to a quorum throughout the election.
+//
+// Whatever these allow, a write that a primary and its replica both had survives the failure of one node (W4).
+//
+// Pure: it is told the true state, and reports into the tallies.
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "scenarios/testbed/checkers/cluster/disruption.h"
+#include "scenarios/testbed/checkers/cluster/takeover.h"
+#include "scenarios/testbed/checkers/cluster/write_order.h"
+#include "scenarios/testbed/checkers/history/cluster_history.h"
+#include "scenarios/testbed/spec/checks.h"
+
+namespace norn::scenarios {
+
+// Tells whether that disruption is a fault of one node that no other has come near, from `recovery` before it until now. Manual
+// failovers, slot moves and an orderly stop of the same node do not count.
+bool IsOnlyFault(const Disruptions& disruptions, size_t index, Duration recovery);
+
+class WriteChecker {
+ public:
+  struct Settings {
+    size_t nodes = 0;
+    bool synchronous = false;    // replies wait for the in-sync set
+    Duration recovery;           // from the end of a disruption until the nodes are in step again
+    Duration unsynced = {};      // the maximum age of a write that a log has not synced
+    bool restarts_keep = false;  // a primary that restarts and leads on must have all its writes
+  };
+
+  // The references outlive this.
+  WriteChecker(const Settings& settings, const ClusterHistory& history,
+               const Disruptions& disruptions, CheckTallies& tallies);
+
+  // ---- the true state ----
+
+  SlotMembers& members() { return members_; }
+  // The node had these writes at that time.
+  void NoteHeld(NodeNumber node, std::span<const WriteId> writes, Instant at);
+  // A primary and its replica both have the write, and the last disruption is a fault that has not struck yet.
+  void NoteReplicated(WriteId id);
+  // The caller keeps the result up to date until it has ended.
+  Takeover& Add(Takeover takeover) { return takeovers_.emplace_back(std::move(takeover)); }
+  // All nodes agree on the primaries, so no read is stale from now on.
+  void Settle() { settled_ = true; }
+
+  // ---- checking ----
+
+  // Checks the reads that were added to the history since the last call.
+  void CheckNewReads();
+  // Checks the whole history against the terms of the primaries (write_order.h). Call once, at the end.
+  WriteFate CheckTerms(const Reigns& terms, OrderRules::NodeTest may_lead_old_data);
+
+  // A disk has changed bytes of some file, so no read is checked any more.
+  bool MayBeCorrupt() const { return Happened(disruptions_, cost::kCorrupt); }
+  const Settings& settings() const { return settings_; }
+  const ClusterHistory& history() const { return history_; }
+  // How many missing writes each reason of costs.md has explained.
+  const std::map<std::string_view, uint64_t>& reasons() const { return reasons_; }
+
+ private:
+  struct WriteState {
+    WriteId twin = 0;                     // the other write of its transaction, to the same key
+    WriteId follows = 0;                  // the one before it in its pipeline
+    size_t read = 0;                      // the number of the last read that had it, from 1
+    size_t place = 0;                     // in that read
+    Instant shown_at = Instant::Never();  // first, by a primary
+    NodeNumber shown_by = kUnknownNode;
+    Instant lost_at = Instant::Never();       // a read lacked it for a valid reason
+    std::vector<Instant> held_at = {};        // by node: the last time; may be shorter
+    std::optional<size_t> replicated_before;  // the index of a disruption
+  };
+
+  void CatchUp();
+  WriteState& StateOf(WriteId id) { return states_[id - 1]; }
+  const WriteState& StateOf(WriteId id) const { return states_[id - 1]; }
+  bool IsInRead(WriteId id) const { return StateOf(id).read == reads_checked_; }
+  std::string CheckElements(const ListRead& read);
+  std::string CheckSequence(const ListRead& read) const;
+  std::string CheckPresence(const ListRead& read, WriteId id);
+
+  Instant SentAt(WriteId id) const { return Instant{history_.Write(id).invoke_ns}; }
+  Instant KnownAt(WriteId id) const;
+  Instant HeldAt(WriteId id, NodeNumber node) const;
+  SlotId SlotOf(WriteId id) const { return history_.keys[history_.Write(id).key].slot; }
+  bool AtMember(WriteId id, Costs costs, Instant since) const;
+  bool IsSynchronous() const;
+  bool MayBeStale(WriteId id, const ListRead& read) const;
+  bool MustSurvive(WriteId id) const;
+  // These return why the write may be missing, or "".
+  std::string_view WhyLost(WriteId id) const;
+  std::string_view WhyLostAt(const Takeover& takeover, WriteId id) const;
+  std::string_view WhyLacking(const Takeover& takeover, WriteId id) const;
+  bool PrimaryFailed(const Takeover& takeover, WriteId id, bool forced) const;
+  bool BetterReplicaHad(const Takeover& takeover, WriteId id) const;
+  bool Keeps(NodeNumber node, WriteId id) const;
+
+  const Settings settings_;
+  const ClusterHistory& history_;
+  const Disruptions& disruptions_;
+  CheckTallies& tallies_;
+  SlotMembers members_;
+  std::deque<Takeover> takeovers_;
+  std::vector<WriteState> states_;
+  std::vector<std::vector<WriteId>> writes_of_;  // by key
+  size_t pairs_read_ = 0;
+  size_t pipelined_read_ = 0;
+  size_t reads_checked_ = 0;
+  std::map<std::string_view, uint64_t> reasons_;
+  bool settled_ = false;
+};
+
+}  // namespace norn::scenarios

@@ -1,0 +1,267 @@
+// The checker of writes, told a true state that is written by hand.
+
+#include "scenarios/testbed/checkers/cluster/write_checker.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+namespace norn::scenarios {
+namespace {
+
+using ::testing::StartsWith;
+
+constexpr Costs kKilledWithLog = cost::kAbsence | cost::kDeath;
+constexpr Costs kKilledWithoutLog = kKilledWithLog | cost::kOlderCopy;
+constexpr Costs kWiped = kKilledWithLog | cost::kCopy;
+constexpr Costs kPowerFailed = kKilledWithoutLog | cost::kUnsynced;
+
+Instant AtSecond(int64_t second) { return Instant{0} + Duration::Seconds(second); }
+
+// Nodes 0 to 2 are a shard, and node 3 is of another. Node 0 has acknowledged write 1 in second 10.
+class OneWrite {
+ public:
+  explicit OneWrite(bool synchronous = false, bool restarts_keep = false)
+      : checker_({.nodes = 4,
+                  .synchronous = synchronous,
+                  .recovery = Duration::Seconds(3),
+                  .unsynced = Duration::Seconds(2),
+                  .restarts_keep = restarts_keep},
+                 history_, disruptions_, tallies_) {
+    history_.keys.push_back({"k", SlotId{7}});
+    for (const NodeNumber node : {0U, 1U, 2U}) HasSlot(node, true, 0);
+    Write(Outcome::kAcked);
+  }
+
+  WriteId Write(Outcome outcome) {
+    const int64_t at_ns = AtSecond(10).ns;
+    history_.writes.push_back({.invoke_ns = at_ns, .complete_ns = at_ns, .outcome = outcome});
+    return static_cast<WriteId>(history_.writes.size());
+  }
+  OneWrite& AcknowledgedBy(NodeNumber node, bool imported = false) {
+    history_.Write(1).node = node;
+    history_.Write(1).imported = imported;
+    return *this;
+  }
+  OneWrite& HasSlot(NodeNumber node, bool has, int64_t second) {
+    checker_.members().Set(node, has ? cluster::SlotSet::All() : cluster::SlotSet(),
+                           AtSecond(second));
+    return *this;
+  }
+  OneWrite& Held(NodeNumber node, int64_t second = 11) {
+    checker_.NoteHeld(node, std::vector<WriteId>{1}, AtSecond(second));
+    return *this;
+  }
+  OneWrite& Did(size_t node, Costs costs, int64_t second = 12, int64_t seconds = 1) {
+    disruptions_.push_back({node, costs, AtSecond(second), AtSecond(second + seconds)});
+    return *this;
+  }
+  OneWrite& Replicated() {
+    checker_.NoteReplicated(1);
+    return *this;
+  }
+  // In place of node 0, or as node 0 after a restart.
+  OneWrite& Leads(NodeNumber node, std::vector<NodeNumber> candidates = {}, int64_t second = 15,
+                  int64_t waits_seconds = 0) {
+    Takeover& takeover = checker_.Add({.node = node,
+                                       .began = AtSecond(second),
+                                       .ended = AtSecond(second + waits_seconds),
+                                       .former_primaries = {0},
+                                       .members = {0, 1, 2},
+                                       .candidates = std::move(candidates)});
+    std::erase(takeover.members, node);
+    return *this;
+  }
+
+  // Returns the new finding, or "".
+  std::string Read(std::vector<WriteId> list, int64_t second = 30, NodeNumber node = 1) {
+    tallies_ = {};
+    const int64_t at_ns = AtSecond(second).ns;
+    history_.reads.push_back(
+        {.node = node, .invoke_ns = at_ns, .complete_ns = at_ns, .list = std::move(list)});
+    checker_.CheckNewReads();
+    return At(tallies_, CheckId::kOneOrder).message + At(tallies_, CheckId::kLossModel).message;
+  }
+  // Returns the reason for a read without the write, or "lost".
+  std::string Verdict() {
+    const std::string wrong = Read({});
+    return wrong.empty() ? std::string(checker_.reasons().begin()->first) : wrong.substr(0, 4);
+  }
+
+  ClusterHistory& history() { return history_; }
+  WriteChecker& checker() { return checker_; }
+
+ private:
+  ClusterHistory history_;
+  Disruptions disruptions_;
+  CheckTallies tallies_;
+  WriteChecker checker_;
+};
+
+TEST(WriteChecker, FindsWhatMustNotBeThere) {
+  OneWrite one;
+  const WriteId refused = one.Write(Outcome::kRefused);
+  const WriteId first = one.Write(Outcome::kUnknown);
+  one.history().write_pairs.push_back({first, one.Write(Outcome::kUnknown)});
+  one.history().keys.push_back({"l", SlotId{7}});
+  const WriteId foreign = one.Write(Outcome::kUnknown);
+  one.history().Write(foreign).key = 1;
+  EXPECT_EQ(one.Read({1}), "");
+  EXPECT_THAT(one.Read({1, 1}), StartsWith("repeated"));
+  EXPECT_THAT(one.Read({1, refused}), StartsWith("refused"));
+  EXPECT_THAT(one.Read({1, first}), StartsWith("torn"));
+  EXPECT_THAT(one.Read({1, foreign}), StartsWith("invented"));
+}
+
+TEST(WriteChecker, AcknowledgedWritesOfAPipelineKeepTheirOrder) {
+  OneWrite one;
+  for (const Outcome outcome : {Outcome::kAcked, Outcome::kUnknown, Outcome::kAcked}) {
+    one.Write(outcome);
+  }
+  one.history().pipelined = {{2, 3}, {3, 4}};
+  EXPECT_EQ(one.Read({2, 1, 4, 3}), "");
+  EXPECT_THAT(one.Read({1, 4, 2, 3}), StartsWith("reordered"));
+}
+
+TEST(WriteChecker, ALossNeedsATakeoverAfterAFailureOfThePrimary) {
+  EXPECT_EQ(OneWrite().Did(0, kKilledWithLog).Leads(1).Verdict(), "unreplicated");
+  EXPECT_EQ(OneWrite().Did(0, cost::kAbsence).Leads(1).Verdict(), "unreplicated");
+  EXPECT_EQ(OneWrite().Did(0, kWiped).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, kKilledWithLog, 2).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, cost::kAbsence).Leads(1, {}, 20).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(2, kKilledWithLog).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, kKilledWithLog, 4).Leads(1, {}, 5).Verdict(), "lost");
+}
+
+TEST(WriteChecker, AnOrderlyStopLosesOnlyWhatATroubledReplicaLacks) {
+  const Costs stop = cost::kOutage | cost::kStop;
+  EXPECT_EQ(OneWrite().Did(0, stop).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, stop).Did(1, cost::kAbsence).Leads(1).Verdict(), "unreplicated");
+}
+
+TEST(WriteChecker, AConnectedReplicaWithTheWriteMustWin) {
+  const auto election = [](OneWrite& one, std::vector<NodeNumber> candidates) {
+    return one.Did(0, kKilledWithLog).Held(2, 15).Leads(1, std::move(candidates)).Verdict();
+  };
+  OneWrite connected;
+  EXPECT_EQ(election(connected, {2}), "lost");
+  OneWrite cut_off;
+  EXPECT_EQ(election(cut_off, {}), "unreplicated");
+  OneWrite just_back;
+  EXPECT_EQ(election(just_back.Did(2, cost::kAbsence, 14), {2}), "unreplicated");
+  OneWrite at_endpoint;
+  EXPECT_EQ(election(at_endpoint.AcknowledgedBy(kUnknownNode), {2}), "lost");
+}
+
+TEST(WriteChecker, ANewPrimaryKeepsWhatItHadUnlessItsFilesMayLackIt) {
+  EXPECT_EQ(OneWrite().Held(1).Did(0, kWiped).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Held(1).Did(0, kWiped).Did(1, kKilledWithLog).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Held(1).Did(0, kWiped).Did(1, kWiped).Leads(1).Verdict(), "no-copy");
+  EXPECT_EQ(OneWrite().Did(0, kKilledWithLog).Leads(0).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, kKilledWithoutLog).Leads(0).Verdict(), "older-copy");
+  EXPECT_EQ(OneWrite().Did(0, kKilledWithoutLog).Held(1, 15).Leads(0, {1}).Verdict(), "lost");
+  EXPECT_EQ(OneWrite(false, true).Did(0, kKilledWithoutLog).Leads(0).Verdict(), "lost");
+}
+
+TEST(WriteChecker, AnEmptyNodeDoesNotLeadWhileAMemberHasData) {
+  EXPECT_EQ(OneWrite().Did(0, kWiped).Leads(0).Verdict(), "no-copy");
+  EXPECT_EQ(OneWrite().Held(1).Did(0, kWiped).Did(1, cost::kAbsence).Leads(0).Verdict(), "lost");
+}
+
+TEST(WriteChecker, AnEmptyPrimaryWaitsTenSecondsForASilentMember) {
+  const auto verdict = [](int64_t away_seconds, int64_t waits_seconds) {
+    OneWrite one;
+    one.Held(1).Did(0, kWiped).Did(1, cost::kAbsence, 12, away_seconds);
+    return one.Leads(0, {}, 15, waits_seconds).Verdict();
+  };
+  EXPECT_EQ(verdict(20, 10), "no-copy");
+  EXPECT_EQ(verdict(20, 9), "lost");
+  EXPECT_EQ(verdict(12, 10), "lost");
+}
+
+TEST(WriteChecker, APowerFailureLosesOnlyWhatTheLogHadNotSynced) {
+  EXPECT_EQ(OneWrite().Did(0, kPowerFailed, 11).Leads(0).Verdict(), "unsynced");
+  EXPECT_EQ(OneWrite().Did(0, kPowerFailed, 13).Leads(0).Verdict(), "lost");
+}
+
+TEST(WriteChecker, AWriteThatTwoNodesHadSurvivesTheFailureOfOne) {
+  EXPECT_EQ(OneWrite().Did(0, kWiped).Replicated().Did(1, cost::kHandOver).Leads(1).Verdict(),
+            "lost");
+  EXPECT_EQ(OneWrite().Did(2, kWiped, 2).Did(0, kWiped).Replicated().Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, kWiped).Replicated().Did(2, kWiped).Leads(1).Verdict(),
+            "unreplicated");
+}
+
+TEST(WriteChecker, ForceLosesWhatTheNodeLacked) {
+  EXPECT_EQ(OneWrite().Did(1, cost::kOverrules).Leads(1).Verdict(), "forced");
+  EXPECT_EQ(OneWrite().Did(1, cost::kOverrules).Held(1, 15).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(1, cost::kNoWait).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(1, cost::kNoWait).Did(1, cost::kOutage).Leads(1).Verdict(),
+            "unreplicated");
+}
+
+TEST(WriteChecker, OnlyTheTargetsOwnWritesSurviveASourceThatGoesBack) {
+  const auto verdict = [](NodeNumber acknowledged_by, int64_t closed_in) {
+    OneWrite one;
+    one.HasSlot(3, true, 9).AcknowledgedBy(acknowledged_by, acknowledged_by == 3);
+    return one.HasSlot(0, false, closed_in).Did(0, kKilledWithoutLog).Leads(0).Verdict();
+  };
+  EXPECT_EQ(verdict(0, 20), "older-copy");
+  EXPECT_EQ(verdict(3, 20), "lost");
+  EXPECT_EQ(verdict(0, 11), "lost");
+}
+
+TEST(WriteChecker, TheSourcesOlderCopyCountsAfterARestartOfTheTarget) {
+  const auto verdict = [](int64_t restarted_in) {
+    OneWrite one;
+    one.HasSlot(3, true, 9).AcknowledgedBy(3, /*imported=*/true).Held(3, 20);
+    const Instant at = AtSecond(restarted_in);
+    one.checker().Add({.node = 3, .began = at, .ended = at, .former_primaries = {3}});
+    return one.Did(0, kKilledWithoutLog).Leads(0).Verdict();
+  };
+  EXPECT_EQ(verdict(13), "older-copy");
+  EXPECT_EQ(verdict(5), "lost");
+  EXPECT_EQ(verdict(18), "lost");
+}
+
+TEST(WriteChecker, WhatAPrimaryHasShownStaysUnlessItWasNotLogged) {
+  for (const bool synchronous : {false, true}) {
+    OneWrite one(synchronous);
+    const WriteId shown = one.Write(Outcome::kUnknown);
+    EXPECT_EQ(one.Read({1, shown}, 11, 0), "");
+    EXPECT_THAT(one.Read({1}), StartsWith("lost"));
+    EXPECT_EQ(one.Did(0, cost::kDeath).Read({1}).empty(), !synchronous);
+  }
+}
+
+TEST(WriteChecker, AReplacedPrimaryMayAnswerOldDataUntilAllAgree) {
+  OneWrite one;
+  EXPECT_EQ(one.Did(1, cost::kAway, 28).Verdict(), "stale-read");
+  one.checker().Settle();
+  EXPECT_EQ(one.Verdict(), "lost");
+  EXPECT_EQ(OneWrite(true).Did(1, cost::kAway, 28).Verdict(), "lost");
+}
+
+TEST(WriteChecker, SynchronousReplicationLosesOnlyByAWarningOrAnOption) {
+  EXPECT_EQ(OneWrite(true).Did(0, kWiped).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite(true).Did(1, cost::kOverrules).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite(true).Did(1, cost::kWarned).Verdict(), "forced");
+  EXPECT_EQ(OneWrite(true).Did(3, cost::kWarned).Verdict(), "lost");
+  EXPECT_EQ(OneWrite(true).Did(0, cost::kPromise | kWiped).Leads(1).Verdict(), "unreplicated");
+  EXPECT_EQ(OneWrite(true).Did(0, cost::kKeys).Verdict(), "deleted");
+  EXPECT_EQ(OneWrite(true).Did(0, cost::kKeys, 5).Verdict(), "lost");
+}
+
+TEST(WriteChecker, WithSynchronousReplicationADeletedWriteStaysDeleted) {
+  for (const bool synchronous : {false, true}) {
+    OneWrite one(synchronous);
+    EXPECT_EQ(one.Did(0, cost::kKeys).Verdict(), "deleted");
+    EXPECT_EQ(one.Read({1}, 31).substr(0, 7), synchronous ? "revived" : "");
+  }
+}
+
+}  // namespace
+}  // namespace norn::scenarios

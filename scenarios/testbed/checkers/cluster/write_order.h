@@ -1,0 +1,38 @@
+#pragma once
+// The part of WriteChecker that needs the whole history and the terms of the primaries.
+//
+// Within a term all replies show one order (one_order). Between terms only the last writes are lost (loss_model), not those that WAIT
+// found on every replica (waited_survives), and for good (no_resurrection). No two nodes take writes of a slot by turns (one_writer).
+// With synchronous replication the whole run is as one term, for replicas too (loss_model).
+
+#include <cstdint>
+#include <functional>
+
+#include "scenarios/testbed/checkers/history/cluster_history.h"
+#include "scenarios/testbed/checkers/history/reigns.h"
+#include "scenarios/testbed/spec/checks.h"
+
+namespace norn::scenarios {
+
+// What became of acknowledged writes.
+struct WriteFate {
+  uint64_t survived = 0;  // in the last list that was seen of their key
+  uint64_t lost = 0;
+};
+
+struct OrderRules {
+  using NodeTest = std::function<bool(NodeNumber node, int64_t from_ns, int64_t to_ns)>;
+
+  std::function<bool(WriteId id)> may_be_lost = nullptr;
+  // Whether the node may have lost its data in that time.
+  NodeTest forgot = nullptr;
+  // Whether the node was allowed in that time to lead with old data, by order or as the last one left.
+  NodeTest may_lead_old_data = nullptr;
+  bool restarts_lose = false;  // a primary may restart with less data and lead on
+  bool synchronous = false;
+};
+
+WriteFate CheckWriteOrder(const ClusterHistory& history, const Reigns& reigns,
+                          const OrderRules& rules, CheckTallies& tallies);
+
+}  // namespace norn::scenarios

@@ -1,0 +1,35 @@
+#pragma once
+// A server whose engine was loaded from a shared object.
+
+#include <memory>
+#include <optional>
+
+#include "engine/env/abi/abi.h"
+#include "scenarios/testbed/nodes/loaded_view.h"
+#include "scenarios/testbed/nodes/server.h"
+
+namespace norn::scenarios {
+
+class LoadedServer final : public Server {
+ public:
+  // `engine` outlives it.
+  LoadedServer(const abi::Engine& engine, env::Env& env, ServerOptions options);
+  ~LoadedServer() override;
+
+  absl::Status Start() override;
+  void Stop(std::function<void()> refused) override;
+  bool keeps_all_at_end() const override;
+  std::string_view release() const override { return {engine_.release.data, engine_.release.size}; }
+  const NodeView* view() override;
+  DataPlace data() override;
+
+ private:
+  const abi::Engine& engine_;
+  const ServerOptions options_;
+  const abi::World world_;
+  void* node_ = nullptr;
+  std::function<void()> refused_;
+  std::optional<LoadedView> view_;  // once it is started, in a cluster
+};
+
+}  // namespace norn::scenarios

@@ -1,0 +1,145 @@
+#include "scenarios/testbed/nodes/server_host.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "scenarios/testbed/checkers/resume_checker.h"
+
+namespace norn::scenarios {
+namespace {
+
+constexpr size_t kLogLinesKept = 12;
+constexpr Duration kLookEvery = Duration::Millis(2);
+
+}  // namespace
+
+ServerHost::ServerHost(sim::World& world, sim::Node* node, const ServerFactory& factory,
+                       ServerOptions options)
+    : world_(world), node_(node), factory_(factory), options_(std::move(options)) {
+  if (factory_.onlooker != nullptr) factory_.onlooker->Sees(world_, *node_);
+  if (factory_.resumes != nullptr) factory_.resumes->Add(world_, *this);
+}
+
+void ServerHost::SetOption(const std::string& name, const std::string& value) {
+  std::erase_if(options_, [&](const auto& option) { return option.first == name; });
+  if (!value.empty()) options_.emplace_back(name, value);
+}
+
+void ServerHost::Start() {
+  started_ = false;
+  start_error_.clear();
+  log_.clear();
+  world_.Start(node_, [this](env::Env& env) {
+    preparing_ = true;
+    if (prepare_) std::exchange(prepare_, nullptr)(env);
+    preparing_ = false;
+    server_ = factory_(env, options_);
+    if (!release_.empty() && release_ != server_->release()) ++release_changes_;
+    release_ = server_->release();
+    const absl::Status status = server_->Start();
+    started_ = status.ok();
+    if (!status.ok()) start_error_ = std::string(status.message());
+  });
+}
+
+void ServerHost::Crash(const sim::CrashOptions& options) {
+  const sim::DiskCounters before = disk().counters();
+  disk().CrashAtOperation(UINT64_MAX, sim::CrashSide::kBefore, {});
+  world_.Crash(node_, options);
+  NoteDeath(options.unsynced, before);
+  server_.reset();
+}
+
+void ServerHost::Stop(std::function<void(bool ended)> done) {
+  told_ = Told::kToEnd;
+  server_->Stop([this] { told_ = Told::kRefused; });
+  AwaitEnd(std::move(done));
+}
+
+void ServerHost::AwaitEnd(std::function<void(bool ended)> done) {
+  world_.After(kLookEvery, [this, done = std::move(done), life = deaths_] {
+    if (deaths_ != life) return done(false);
+    if (told_ == Told::kRefused) {
+      told_ = Told::kNothing;
+      return done(false);
+    }
+    if (node_->state() != sim::NodeState::kDown) return AwaitEnd(done);
+    if (failed()) return;
+    Bury();
+    done(true);
+  });
+}
+
+void ServerHost::Bury() {
+  const sim::DiskCounters before = disk().counters();
+  disk().CrashAtOperation(UINT64_MAX, sim::CrashSide::kBefore, {});
+  if (node_->state() != sim::NodeState::kDown) world_.Stop(node_);
+  NoteDeath(sim::UnsyncedFate::kAll, before);
+  server_.reset();
+}
+
+void ServerHost::NoteDeath(sim::UnsyncedFate fate, const sim::DiskCounters& before) {
+  const bool machine = fate != sim::UnsyncedFate::kAll;
+  const sim::DiskCounters& after = disk().counters();
+  if (machine && after.lies > 0) lied_to_ = true;
+  if (machine && failed_syncs_of_earlier_lives_ > 0) lost_syncs_ = true;
+  if (started_) holes_ = false;  // it has read what was there
+  const bool odd =
+      after.writes_reordered > before.writes_reordered || after.writes_torn > before.writes_torn;
+  if (fate == sim::UnsyncedFate::kRandom && odd) holes_ = true;
+  failed_syncs_of_earlier_lives_ = after.failed_syncs;
+  started_ = false;
+  told_ = Told::kNothing;
+  start_error_.clear();
+  ++deaths_;
+  machine_died_ = machine;
+  died_at_ = world_.now();
+  if (factory_.onlooker != nullptr) factory_.onlooker->Ended(*node_);
+  if (factory_.resumes != nullptr) factory_.resumes->OnEnd(*this);
+}
+
+bool ServerHost::serving() const { return started_ && node_->state() != sim::NodeState::kDown; }
+
+bool ServerHost::TakesWrites() const {
+  if (!serving() || node_->state() != sim::NodeState::kRunning) return false;
+  if (server_->refuses_writes()) return false;
+  const NodeView* const member = view();
+  return member == nullptr || (member->ok() && !member->lacks_replicas() &&
+                               node_->sim_clock().Now() < member->writable_until());
+}
+
+bool ServerHost::HasCopyFrom(const std::vector<ServerHost*>& hosts) const {
+  if (view() == nullptr) return false;
+  const cluster::ClusterNode& self = view()->self();
+  return self.history.has_data && std::ranges::any_of(hosts, [&](const ServerHost* other) {
+           return other->view() != nullptr && other->data().history == data().history &&
+                  other->view()->self().id == self.primary;
+         });
+}
+
+bool ServerHost::EndedUntold() const {
+  return server_ != nullptr && (told_ != Told::kToEnd || node_->exit_code() != 0);
+}
+
+bool ServerHost::Unreliable() const {
+  return lied_to_ || lost_syncs_ || disk().counters().bits_flipped > 0;
+}
+
+std::string ServerHost::LastWords() const {
+  std::string words = start_error_;
+  for (const std::string& line : log_) words += (words.empty() ? "" : "\n  ") + line;
+  return words;
+}
+
+void ServerHost::Hear(env::LogLevel level, std::string_view line) {
+  if (factory_.onlooker != nullptr) factory_.onlooker->Hears(*node_, line);
+  if (factory_.resumes != nullptr) factory_.resumes->OnLogLine(*this, line);
+  ++lines_logged_;
+  last_line_ = line;
+  if (line.starts_with("Elastic: ")) ++controller_lines_;
+  if (level < env::LogLevel::kWarning) return;
+  log_.emplace_back(line);
+  if (log_.size() > kLogLinesKept) log_.pop_front();
+}
+
+}  // namespace norn::scenarios

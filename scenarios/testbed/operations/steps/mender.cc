@@ -1,0 +1,100 @@
+#include "scenarios/testbed/operations/steps/mender.h"
+
+#include <algorithm>
+#include <string>
+
+#include "scenarios/testbed/operations/steps/slot_mover.h"
+
+namespace norn::scenarios::workloads {
+namespace {
+
+// The wait for a member with later data, and an election.
+constexpr Duration kForceAfter = Duration::Seconds(14);
+
+}  // namespace
+
+void Mender::Round() {
+  if (!site_.is_cluster()) return RestoreRoles();
+  Reunite();
+  for (size_t tag = 0; tag < kScriptTags; ++tag) {
+    if (stage_.open_moves.contains(tag)) ContinueMove(stage_, tag);
+    const bool waits = site_.Now() - std::max(began_, stage_.served_at[tag]) > kForceAfter;
+    for (size_t node = 0; waits && stage_.outages.NeedsOperator() && node < site_.nodes(); ++node) {
+      if (stage_.lists.IsMember(tag, node)) Force(node);
+    }
+  }
+  // No client misses a shard whose tags have all moved away.
+  if (site_.Now() - began_ <= kForceAfter || !stage_.outages.NeedsOperator()) return;
+  for (const size_t node : site_.PresentNodes()) {
+    if (caller_.Info(node, "replication", "sync_state") == "may-lack-writes") Force(node);
+  }
+}
+
+// After FORGET and RESET, and when nodes have lost each other's addresses.
+void Mender::Reunite() {
+  for (const size_t node : site_.PresentNodes()) stage_.LearnId(caller_, node);
+  for (const size_t node : site_.PresentNodes()) {
+    const std::vector<ListedNode> listed = ListNodes(caller_, node);
+    if (listed.empty() || !stage_.Happened(cost::kMending)) continue;
+    for (const size_t other : site_.PresentNodes()) {
+      const auto known = std::ranges::find(listed, stage_.ids[other], &ListedNode::id);
+      if (known != listed.end() &&
+          (known->myself || NodeAtAddress(site_, known->address) == other)) {
+        continue;
+      }
+      stage_.Meet(caller_, node, other);
+    }
+    for (const ListedNode& known : listed) {
+      if (std::ranges::find(stage_.ids, known.id) != stage_.ids.end()) continue;
+      caller_.Ask(node, "CLUSTER FORGET " + known.id);
+    }
+    if (stage_.fleet == nullptr) Rejoin(node, listed);  // a controller gives roles itself
+  }
+}
+
+void Mender::Rejoin(size_t node, const std::vector<ListedNode>& listed) {
+  const ListedNode& self = listed[0];
+  const bool follows_nobody = self.primary
+                                  ? self.slots.empty()
+                                  : std::ranges::find(stage_.ids, self.follows) == stage_.ids.end();
+  if (!follows_nobody || stage_.witness == node || site_.is_proxy(node)) return;
+  const ListedNode* best = nullptr;
+  const auto replicas = [&](const ListedNode& of) {
+    return std::ranges::count(listed, of.id, &ListedNode::follows);
+  };
+  for (const ListedNode& known : listed) {
+    if (known.slots.empty()) continue;
+    if (best == nullptr || replicas(known) < replicas(*best)) best = &known;
+  }
+  if (best != nullptr) caller_.Ask(node, "CLUSTER REPLICATE " + best->id);
+}
+
+// "A majority is lost for good", "No write commits" and "No member has all writes" of recovery.md.
+void Mender::Force(size_t node) {
+  if (stage_.WasAbleRecently()) return;  // it must recover by itself
+  const std::string state = caller_.Info(node, "replication", "sync_state");
+  if (state == "too-few-replicas") caller_.Ask(node, "CONFIG SET min-sync-replicas 0");
+  // Only a primary without a majority accepts that.
+  const bool takes_over = stage_.Happened(cost::kVote) && state != "may-lack-writes" &&
+                          caller_.Info(node, "replication", "role") == "master";
+  if (state != "may-lack-writes" && !takes_over) return;
+  Disruption& disruption = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
+  stage_.Order(caller_, node, {"CLUSTER", "FAILOVER", takes_over ? "TAKEOVER" : "FORCE"});
+  disruption.ended = site_.Now();
+}
+
+// Outside a cluster the configuration files say who leads.
+void Mender::RestoreRoles() {
+  if (!stage_.Happened(cost::kMending)) return;
+  for (size_t node = 0; node < site_.nodes(); ++node) {
+    const std::string& first = site_.host(0).node()->ip();
+    if (caller_.Info(node, "replication", "master_host") == (node == 0 ? "" : first)) continue;
+    Disruption& disruption = stage_.Begin(node, cost::kKeys | cost::kOutage);
+    caller_.Ask(node, "FAILOVER ABORT");
+    caller_.Ask(node, node == 0 ? std::string("REPLICAOF NO ONE")
+                                : fmt::format("REPLICAOF {} {}", first, kServerPort));
+    disruption.ended = site_.Now();
+  }
+}
+
+}  // namespace norn::scenarios::workloads

@@ -1,0 +1,16 @@
+#pragma once
+// Moves a tag's slot key by key, as redis-cli does, and goes on with a move that was broken off.
+
+#include <cstddef>
+
+#include "scenarios/testbed/operations/steps/stage.h"
+
+namespace norn::scenarios::workloads {
+
+// To the shard of node `to`, with a pause after the first keys. The first refusal breaks it off, and it stays in Stage::open_moves.
+// False: no move began.
+bool BeginMove(Stage& stage, size_t tag, size_t to, Duration pause);
+// One more attempt at a move that is open.
+void ContinueMove(Stage& stage, size_t tag, Duration pause = {});
+
+}  // namespace norn::scenarios::workloads

@@ -1,0 +1,65 @@
+#include "scenarios/testbed/operations/steps/true_state.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace norn::scenarios::workloads {
+
+const NodeView* RunningView(const Site& site, size_t node) {
+  const ServerHost& host = site.host(node);
+  const bool runs = site.is_present(node) && host.node()->state() == sim::NodeState::kRunning;
+  return runs ? host.view() : nullptr;
+}
+
+std::optional<size_t> RunningNodeWithId(const Site& site, const cluster::NodeId& id) {
+  for (size_t node = 0; node < site.nodes(); ++node) {
+    const NodeView* const view = RunningView(site, node);
+    if (view != nullptr && view->self().id == id) return node;
+  }
+  return std::nullopt;
+}
+
+bool LinkPasses(Site& site, size_t from, size_t to) {
+  const sim::NodeIndex sender = site.host(from).node()->index();
+  return from == to ||
+         !site.world().fabric().GetLink(sender, site.host(to).node()->index()).blocked;
+}
+
+std::vector<size_t> ConnectedNodes(Site& site) {
+  std::vector<size_t> nodes;
+  for (size_t node = 0; node < site.nodes(); ++node) {
+    if (!site.is_proxy(node) && RunningView(site, node) != nullptr) nodes.push_back(node);
+  }
+  const auto rank = [&](size_t node) {
+    const auto cuts = std::ranges::count_if(nodes, [&](size_t other) {
+      return !LinkPasses(site, node, other) || !LinkPasses(site, other, node);
+    });
+    return std::pair(cuts, !RunningView(site, node)->self().owns_slots());
+  };
+  while (!nodes.empty()) {
+    const auto worst = std::ranges::max_element(nodes, {}, rank);
+    if (rank(*worst).first == 0) break;
+    nodes.erase(worst);
+  }
+  return nodes;
+}
+
+std::vector<ReplicationPair> ReplicationPairs(const Site& site) {
+  std::vector<ReplicationPair> pairs;
+  for (size_t node = 0; node < site.nodes(); ++node) {
+    const NodeView* const view = RunningView(site, node);
+    if (view == nullptr || view->self().is_primary() || view->self().told.no_failover) continue;
+    const std::optional<size_t> primary = RunningNodeWithId(site, view->self().primary);
+    if (!primary || !site.host(node).HasCopyFrom({&site.host(*primary)})) continue;
+    pairs.push_back({.primary = *primary, .replica = node});
+  }
+  return pairs;
+}
+
+bool ServesSlot(const Site& site, size_t primary, SlotId slot) {
+  const NodeView& view = *RunningView(site, primary);
+  const cluster::ClusterNode* const owner = view.OwnerOf(slot);
+  return (owner != nullptr && owner->id == view.self().id) || view.importing().contains(slot);
+}
+
+}  // namespace norn::scenarios::workloads

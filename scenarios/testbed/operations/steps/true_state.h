@@ -1,0 +1,32 @@
+#pragma once
+// What the simulator knows of a cluster and no client could: which nodes run, which links pass, and which nodes replicate.
+//
+// These functions send nothing and draw nothing, so they do not change a run.
+
+#include <cstddef>
+#include <optional>
+#include <vector>
+
+#include "scenarios/testbed/operations/steps/stage.h"
+
+namespace norn::scenarios::workloads {
+
+// Returns the node's view if its process serves and is not paused; else null.
+const NodeView* RunningView(const Site& site, size_t node);
+// Returns the running node with that id.
+std::optional<size_t> RunningNodeWithId(const Site& site, const cluster::NodeId& id);
+bool LinkPasses(Site& site, size_t from, size_t to);
+// Returns running data nodes and witnesses that all reach each other. Where links are cut, it drops the nodes with the most cuts, and
+// among those a replica.
+std::vector<size_t> ConnectedNodes(Site& site);
+
+// A running primary, and a running replica of it that has its copy and may be elected.
+struct ReplicationPair {
+  size_t primary = 0;
+  size_t replica = 0;
+};
+std::vector<ReplicationPair> ReplicationPairs(const Site& site);
+// Tells whether the running primary owns or imports the slot.
+bool ServesSlot(const Site& site, size_t primary, SlotId slot);
+
+}  // namespace norn::scenarios::workloads

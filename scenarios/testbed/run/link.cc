@@ -1,0 +1,133 @@
+#include "scenarios/testbed/run/link.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/replication/handshake.h"
+
+namespace norn::scenarios::workloads {
+namespace {
+
+constexpr Duration kReplyWithin = Duration::Seconds(10);
+
+}  // namespace
+
+Words SplitArgs(std::string_view line) {
+  Words args;
+  for (size_t at = 0; at < line.size();) {
+    const size_t end = std::min(line.find(' ', at), line.size());
+    args.emplace_back(line.substr(at, end - at));
+    at = end + 1;
+  }
+  return args;
+}
+
+std::string Shown(const Words& command) {
+  constexpr size_t kArgsMax = 14;
+  constexpr size_t kBytesMax = 40;
+  std::string text;
+  for (size_t i = 0; i < std::min(command.size(), kArgsMax); ++i) {
+    text += (i == 0 ? "" : " ") + command[i].substr(0, kBytesMax);
+  }
+  return command.size() > kArgsMax ? text + " ..." : text;
+}
+
+std::string FlatText(const Reply& reply) {
+  std::string text = reply.text;
+  for (const Reply& element : reply.elements) text += (text.empty() ? "" : " ") + FlatText(element);
+  return text;
+}
+
+Words DatabasesInInfo(const std::string& text) {
+  Words databases = {"0"};
+  for (size_t at = text.find("\ndb"); at != std::string::npos; at = text.find("\ndb", at)) {
+    at += 3;
+    if (text[at] != '0') databases.push_back(text.substr(at, text.find(':', at) - at));
+  }
+  return databases;
+}
+
+void Link::Connect() {
+  ServerHost& host = site_->host(node_);
+  if (client_.connected() && deaths_ == host.deaths()) return;
+  deaths_ = host.deaths();
+  auto stream = site_->env().network().Connect(fmt::format("{}:{}", host.node()->ip(), kServerPort),
+                                               site_->Now() + kReplyWithin);
+  if (!stream.ok()) {
+    site_->Abort(CheckId::kConnection, fmt::format("node{} accepts no connection", node_));
+  }
+  client_ = net::RespClient(*std::move(stream));
+  if (logs_in_ && site_->settings().users) Call("AUTH admin admin-password");
+}
+
+void Link::SendBytes(std::string_view bytes) {
+  Connect();
+  if (client_.Send(bytes, site_->Now() + kReplyWithin)) return;
+  site_->Abort(CheckId::kConnection, fmt::format("node{} does not take what is sent", node_));
+}
+
+void Link::Send(const Commands& commands) {
+  std::string bytes;
+  for (const Words& command : commands) bytes += RespCommand(command);
+  SendBytes(bytes);
+}
+
+std::optional<Reply> Link::TryRead(Duration within) {
+  std::optional<Reply> reply = client_.Read(site_->Now() + within);
+  if (!reply) return reply;
+  site_->CountCommand();
+  JudgeErrors(*reply);
+  return reply;
+}
+
+Reply Link::Read(const Words& waited_for) {
+  std::optional<Reply> reply = TryRead(kReplyWithin);
+  if (!reply) {
+    site_->Abort(CheckId::kConnection,
+                 fmt::format("node{} does not reply to {}", node_, Shown(waited_for)));
+  }
+  return *std::move(reply);
+}
+
+std::vector<Reply> Link::Pipeline(const Commands& commands) {
+  Send(commands);
+  std::vector<Reply> replies;
+  for (const Words& command : commands) replies.push_back(Read(command));
+  site_->Judge(CheckId::kConnection, "");
+  return replies;
+}
+
+std::optional<Reply> Link::TryCall(const Words& command) {
+  if (!client_.connected()) Connect();
+  if (!client_.Send(RespCommand(command), site_->Now() + kReplyWithin)) return std::nullopt;
+  return TryRead(kReplyWithin);
+}
+
+std::string Link::Info(std::string_view section, std::string_view field) {
+  return InfoField(Call(Args("INFO {}", section)).text, field);
+}
+
+std::string InfoField(const std::string& text, std::string_view field) {
+  const std::string start = fmt::format("\n{}:", field);
+  const size_t at = text.find(start);
+  if (at == std::string::npos) return "";
+  const size_t begin = at + start.size();
+  return text.substr(begin, text.find('\r', begin) - begin);
+}
+
+void Link::JudgeErrors(const Reply& reply) {
+  if (errors_ == Errors::kAllPass) return;
+  for (const Reply& element : reply.elements) JudgeErrors(element);
+  if (!reply.IsError()) return;
+  if (errors_ == Errors::kOfDataPass && !IsRefusalCode(ErrorCode(reply.text))) return;
+  site_->JudgeError(node_, reply.text);
+}
+
+std::vector<Link> LinksToEveryThread(Site& site, size_t node, Link::Errors errors) {
+  const size_t threads = site.host(node).node()->executors().Count();
+  std::vector<Link> links;
+  while (links.size() < 2 * threads) links.emplace_back(site, node, errors);
+  return links;
+}
+
+}  // namespace norn::scenarios::workloads

@@ -1,0 +1,155 @@
+#include "scenarios/testbed/spec/check_choice.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+namespace norn::scenarios {
+namespace {
+
+bool HasWeight(const Scenario& scenario, Family family) {
+  return scenario.weights[static_cast<size_t>(family)] > 0;
+}
+
+bool HasAnyFault(const Scenario& scenario) {
+  return std::ranges::any_of(kFaultRows,
+                             [&](const FaultRow& row) { return scenario.HasFault(row.kind); });
+}
+
+bool CanJudgeNodes(CheckId check, const Scenario& scenario) {
+  const bool keeps_data = HasWeight(scenario, Family::kLedger);
+  const bool replicates = scenario.node.replicas.high > 0;
+  switch (check) {
+    case CheckId::kConnection:
+    case CheckId::kExactModel:
+    case CheckId::kLinearizability:
+    case CheckId::kModelEquality:
+      return !keeps_data && !replicates;
+    case CheckId::kStartOrReason:
+      return keeps_data || replicates;
+    case CheckId::kExpiredNeverSeen:
+      return replicates && scenario.replication.witnesses.high > 0;
+    case CheckId::kSameHistorySameData:
+    case CheckId::kContinueAlongHistory:
+    case CheckId::kBoundedFullSyncs:
+    case CheckId::kReplicasConverge:
+      return replicates;
+    default:
+      return true;  // or refused, where its section of the file is missing
+  }
+}
+
+bool HasOccasionAmongNodes(CheckId check, const Scenario& scenario) {
+  switch (check) {
+    case CheckId::kReplyOrder:
+      return HasWeight(scenario, Family::kToken);
+    case CheckId::kStartOrReason:
+      return HasWeight(scenario, Family::kLedger);
+    case CheckId::kContinueAlongHistory:
+      return scenario.HasFault(FaultKind::kLinkKill);
+    default:
+      return true;
+  }
+}
+
+// The occasions of the other checks depend on the steps and watchers.
+constexpr std::array kExaminedWithAnySteps = {
+    CheckId::kConnection,  CheckId::kOneClaimant, CheckId::kEpochsNeverFall,
+    CheckId::kOneOrder,    CheckId::kLossModel,   CheckId::kCopiesEqual,
+    CheckId::kOptionsHold, CheckId::kInnerRules,  CheckId::kShortTurns};
+
+// A set comes before its parts.
+constexpr auto kScopeNames = std::to_array<std::pair<Scope, std::string_view>>({
+    {scope::kAll, "all scenarios"},
+    {scope::kSteps, "scenarios with steps"},
+    {scope::kAnyCluster, "clusters"},
+    {scope::kStandalone, "standalone nodes without steps"},
+    {scope::kCluster, "clusters without steps"},
+    {scope::kStandaloneSteps, "standalone nodes with steps"},
+    {scope::kClusterSteps, "clusters with steps"},
+    {scope::kDrill, "fixed drills"},
+});
+
+}  // namespace
+
+Scope ScopeOf(const Scenario& scenario) {
+  const bool cluster = scenario.cluster.enabled();
+  if (scenario.drill.kind == "script")
+    return cluster ? scope::kClusterSteps : scope::kStandaloneSteps;
+  if (scenario.drill.enabled()) return scope::kDrill;
+  return cluster ? scope::kCluster : scope::kStandalone;
+}
+
+std::string ScopeText(Scope kinds) {
+  std::string text;
+  for (const auto& [set, name] : kScopeNames) {
+    if ((kinds & set) != set) continue;
+    kinds &= ~set;
+    text.append(text.empty() ? "" : ", ").append(name);
+  }
+  return text;
+}
+
+bool IsEnforced(CheckId check, const Scenario& scenario) {
+  const std::string name(kChecks[static_cast<size_t>(check)].name);
+  if (!HasSteps(scenario)) return scenario.Checks(name);
+  const auto is_excepted = [&scenario](std::string_view id) {
+    return std::ranges::count(scenario.except, id, &CheckException::check) > 0;
+  };
+  // Files of 0.5.0 know these by the name replies_true.
+  const bool checks_writes = check == CheckId::kOneOrder || check == CheckId::kLossModel ||
+                             check == CheckId::kWaitedSurvives;
+  return !is_excepted(name) && !(checks_writes && is_excepted("replies_true"));
+}
+
+const CheckRow* FirstFailedCheck(const CheckTallies& tallies, const Scenario& scenario) {
+  for (size_t i = 0; i < kCheckCount; ++i) {
+    if (tallies[i].failures > 0 && IsEnforced(kChecks[i].id, scenario)) return &kChecks[i];
+  }
+  return nullptr;
+}
+
+bool CanJudge(CheckId check, const Scenario& scenario) {
+  if (scenario.drill.enabled()) return true;  // or refused, where it is not of that drill
+  if (!scenario.cluster.enabled()) return CanJudgeNodes(check, scenario);
+  return check != CheckId::kServiceLevel || scenario.ending.kind == Ending::kSlo;
+}
+
+bool HasOccasion(CheckId check, const Scenario& scenario) {
+  const ClusterSection& cluster = scenario.cluster;
+  if (check == CheckId::kErrorsJustified) return false;  // a run without errors is a good one
+  if (HasSteps(scenario)) return std::ranges::count(kExaminedWithAnySteps, check) > 0;
+  if (scenario.drill.enabled()) return true;
+  if (!cluster.enabled()) return HasOccasionAmongNodes(check, scenario);
+  const bool hands_over = cluster.failover_every_ns.high > 0;
+  const bool primaries_die = scenario.HasFault(FaultKind::kKPrimaries);
+  switch (check) {
+    case CheckId::kFailByQuorum:
+    case CheckId::kVerdictsTold:
+      return primaries_die;
+    case CheckId::kBackedPromotions:
+    case CheckId::kCopiedPromotions:
+    case CheckId::kBestPromotions:
+      return (hands_over || primaries_die) && cluster.old_nodes.high == 0;
+    case CheckId::kLossModel:
+    case CheckId::kNoResurrection:
+    case CheckId::kBoundedOutage:
+      return hands_over || primaries_die;
+    case CheckId::kWaitedSurvives:
+      return (hands_over || primaries_die) && cluster.wait_percent > 0;
+    case CheckId::kForgottenStays:
+      return cluster.membership_every_ns.high > 0;
+    case CheckId::kTiesGoToData:
+      return cluster.takeover_percent > 0 && cluster.replicas.low > 1;
+    case CheckId::kShortPause:
+    case CheckId::kNoneRefused:
+      return hands_over && !HasAnyFault(scenario);
+    case CheckId::kOneHolder:
+      return cluster.moves_slots();
+    default:
+      return true;
+  }
+}
+
+}  // namespace norn::scenarios

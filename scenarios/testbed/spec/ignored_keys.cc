@@ -1,0 +1,100 @@
+#include "scenarios/testbed/spec/ignored_keys.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <string_view>
+
+#include "scenarios/testbed/spec/check_choice.h"
+#include "scenarios/testbed/spec/shard_zones.h"
+#include "scenarios/testbed/spec/vocabulary.h"
+
+namespace norn::scenarios {
+namespace {
+
+enum class Needs : uint8_t { kNothing, kWorkload, kNoCluster };
+
+struct KeyScope {
+  std::string_view name;  // a key, or a whole section
+  Scope read_by;
+  Needs needs = Needs::kNothing;
+};
+
+// Any other key is read wherever the parser accepts it.
+constexpr auto kKeyScopes = std::to_array<KeyScope>({
+    {"duration", scope::kAll & ~scope::kDrill},
+    {"clients.count", scope::kAll & ~scope::kDrill},
+    {"node.replicas", scope::kAll, Needs::kNoCluster},
+    {"node.replica_options", scope::kAll, Needs::kNoCluster},
+    {"replication", scope::kStandalone},
+    {"clients.pipeline", scope::kStandalone},
+    {"clients.keys_per_group", scope::kStandalone},
+    {"clients.databases", scope::kStandalone},
+    {"clients.value_bytes", scope::kStandalone},
+    {"clients.resp3_percent", scope::kStandalone},
+    {"clients.think_time", scope::kStandalone | scope::kAnyCluster, Needs::kWorkload},
+    {"clients.timeout", scope::kStandalone | scope::kAnyCluster, Needs::kWorkload},
+    {"clients.groups", scope::kStandalone | scope::kAnyCluster, Needs::kWorkload},
+    {"clients.newer_commands", scope::kStandalone | scope::kAnyCluster, Needs::kWorkload},
+    {"clients.module_commands", scope::kStandalone | scope::kAnyCluster, Needs::kWorkload},
+    {"cluster.replica_reads_percent", scope::kAnyCluster, Needs::kWorkload},
+    {"cluster.wait_percent", scope::kAnyCluster, Needs::kWorkload},
+    {"cluster.failover_every", scope::kAnyCluster},
+    {"cluster.takeover_percent", scope::kAnyCluster},
+    {"cluster.membership_every", scope::kAnyCluster},
+    {"cluster.move_every", scope::kAnyCluster},
+    {"cluster.bump_every", scope::kAnyCluster},
+    {"cluster.reshard_every", scope::kAnyCluster},
+    {"cluster.migrate_slots_every", scope::kAnyCluster},
+    {"cluster.begins_in_step", scope::kCluster},
+    {"cluster.old_nodes", scope::kCluster},
+    {"cluster.form_in_trouble", scope::kCluster},
+    {"cluster.restarts_keep", scope::kCluster},
+    {"cluster.outage_timeouts", scope::kCluster},
+    {"cluster.outage_extra", scope::kCluster},
+    {"cluster.drain_percent", scope::kCluster},
+    {"ending", scope::kCluster},
+    {"drill.rounds", scope::kDrill},
+});
+
+bool HasDefaultValue(const Row& row, const Scenario& scenario) {
+  const Value value = row.get(scenario);
+  const Value usual = row.get(Scenario());
+  return value.flag == usual.flag && value.ending == usual.ending && value.options.empty() &&
+         value.range.low == usual.range.low && value.range.high == usual.range.high;
+}
+
+// Returns "" if the key is read.
+std::string WhereIgnored(const KeyScope& key, const Scenario& scenario) {
+  if ((key.read_by & ScopeOf(scenario)) == 0) return "for " + ScopeText(ScopeOf(scenario));
+  if (key.needs == Needs::kNoCluster && scenario.cluster.enabled()) return "in a cluster";
+  const bool lacks_workload = HasSteps(scenario) && std::ranges::max(scenario.weights) == 0;
+  return key.needs == Needs::kWorkload && lacks_workload ? "without [workload]" : "";
+}
+
+}  // namespace
+
+std::vector<std::string> FindIgnoredKeys(const Scenario& scenario) {
+  std::vector<std::string> found;
+  for (const Row& row : Vocabulary()) {
+    const std::string name = row.section.empty() ? row.key : row.section + "." + row.key;
+    for (const KeyScope& key : kKeyScopes) {
+      if ((key.name != name && key.name != row.section) || HasDefaultValue(row, scenario)) continue;
+      const std::string where = WhereIgnored(key, scenario);
+      if (!where.empty()) found.push_back(fmt::format("{} is ignored {}", name, where));
+    }
+  }
+  const ClusterSection& cluster = scenario.cluster;
+  const int64_t listed = cluster.layout.empty() ? 0 : std::ssize(ParseShardZones(cluster.layout));
+  if (listed > cluster.shards.high) {
+    found.push_back(
+        fmt::format("cluster.layout has {} shards, but cluster.shards uses only the first {}: "
+                    "remove cluster.shards to run all",
+                    listed, cluster.shards.high));
+  }
+  return found;
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,56 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+
+#include "engine/base/check.h"
+#include "scenarios/testbed/nodes/load_engine.h"
+#include "scenarios/testbed/run/runner.h"
+#include "scenarios/testbed/trace/page/run_page.h"
+#include "scenarios/testbed/trace/page/write_page.h"
+
+namespace norn::scenarios {
+namespace {
+
+bool WriteText(const std::string& path, const std::string& text) {
+  std::ofstream out(path, std::ios::binary);
+  out << text;
+  out.close();
+  return static_cast<bool>(out);
+}
+
+// What may be part of a file's name.
+std::string FileNameOf(std::string text) {
+  const auto bad = [](char c) {
+    return !std::isalnum(static_cast<unsigned char>(c)) && c != '_' && c != '-' && c != '.';
+  };
+  std::replace_if(text.begin(), text.end(), bad, '_');
+  return text;
+}
+
+}  // namespace
+
+std::string WritePage(const Scenario& scenario, const std::string& folder,
+                      const std::string& command, uint64_t seed, std::optional<uint64_t> hash) {
+  Timeline timeline;
+  RunOptions options;
+  options.seed = seed;
+  options.timeline = &timeline;
+  const RunResult result = RunScenario(scenario, ServersOfAllReleases(), options);
+  CHECK(!hash || result.hash == *hash);  // who is watched does the same
+  const std::string name = fmt::format("{}-{}.html", FileNameOf(scenario.name), seed);
+  const std::string path = (std::filesystem::path(folder) / name).string();
+  std::error_code ignored;
+  std::filesystem::create_directories(folder, ignored);
+  if (!WriteText(path, RunPage(timeline, scenario, result, command))) {
+    fmt::print(stderr, "norn-sim: {}: cannot be written\n", path);
+    return "";
+  }
+  fmt::print(stderr, "  page: {}\n", path);
+  return name;
+}
+
+}  // namespace norn::scenarios

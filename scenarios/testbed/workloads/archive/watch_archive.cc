@@ -1,0 +1,319 @@
+// A client adds numbers to one set for each hash tag, each after the last is acknowledged and on the next tag, and makes marks. The marks
+// are restored into a single server, from a copy of the store as it is at one instant: at once, and again when they are the oldest.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/base/check.h"
+#include "engine/base/status.h"
+#include "engine/config/table.h"
+#include "engine/node/node.h"
+#include "net/archive/catalog.h"
+#include "net/archive/sealed_store.h"
+#include "net/store/utc_time.h"
+#include "net/tools/backup/restore.h"
+#include "net/tools/backup/stored/archive_restore.h"
+#include "scenarios/testbed/workloads/archive/simulated_s3.h"
+#include "scenarios/testbed/workloads/concurrent/list_writes.h"
+#include "scenarios/testbed/workloads/concurrent/watchers.h"
+#include "scenarios/testbed/workloads/reference/dataset.h"
+#include "scenarios/testbed/workloads/reference/loss_window.h"
+
+namespace norn::scenarios::workloads {
+namespace {
+
+constexpr size_t kNumbersInRound = 24;
+constexpr size_t kNumbersBeforeMark = 2;
+constexpr int kAddTriesMax = 20;
+constexpr Duration kArchiveRoundPause = Duration::Millis(150);
+constexpr Duration kArchiveSurelyKept = Duration::Seconds(1);  // well below archive-keep
+constexpr Duration kMarkRefusedWithin = Duration::Seconds(8);
+constexpr Duration kArchiveIdleWrites = Duration::Millis(300);
+
+using ArchivedNumbers = std::set<size_t>;
+
+class BucketCopy final : public net::store::ObjectStore {
+ public:
+  explicit BucketCopy(SimulatedS3::Objects objects) : objects_(std::move(objects)) {}
+
+  absl::Status Put(const std::string&, std::string_view) override { return ReadOnly(); }
+  absl::Status Remove(const std::string&) override { return ReadOnly(); }
+  absl::StatusOr<std::string> Get(const std::string& name) override {
+    const auto found = objects_.find(name);
+    if (found == objects_.end()) return absl::NotFoundError(name);
+    return *found->second;
+  }
+  absl::Status List(const std::string& directory, std::string_view after, Visit visit) override {
+    const std::string prefix = directory + "/";
+    for (auto at = objects_.upper_bound(prefix + std::string(after));
+         at != objects_.end() && at->first.starts_with(prefix); ++at) {
+      if (!visit(std::string_view(at->first).substr(prefix.size()))) break;
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  static absl::Status ReadOnly() { return absl::PermissionDeniedError("a restore must not write"); }
+
+  const SimulatedS3::Objects objects_;
+};
+
+// norn-server --restore, into the reference server.
+class ArchiveRestorer {
+ public:
+  explicit ArchiveRestorer(Site& site)
+      : site_(site),
+        target_(site),
+        tool_(std::make_unique<Node>(site.env(), ToolConfig(), HostFacts{})) {
+    CHECK(site.env().disk().MakeDir(kFolder).ok());
+  }
+
+  ReferenceServer& target() { return target_; }
+
+  void Restore(net::store::ObjectStore& store, const std::string& at) {
+    const net::backup::Tell tell = [](const std::string&) {};
+    const auto backup =
+        net::backup::ExtractArchive(tool_->states(), store, {.at = at}, {}, kFolder, tell);
+    absl::Status status = backup.status();
+    if (status.ok()) {
+      target_.Ask({{"FLUSHALL"}, {"FUNCTION", "FLUSH"}, {"SELECT", "0"}});
+      status = net::backup::RestoreVerified(site_.env(), AccessToReference(site_, target_), *backup,
+                                            tell, {});
+    }
+    site_.Judge(CheckId::kRepliesTrue,
+                status.ok()
+                    ? ""
+                    : fmt::format("archive: {} cannot be restored: {}", at, MessageOf(status)));
+  }
+
+ private:
+  static constexpr char kFolder[] = "extracted";
+
+  static config::Config ToolConfig() {
+    config::Config config{};
+    config.options = config::Defaults();
+    config.options.save.clear();  // as in RunWithIdleNode
+    config::Settle(config.options);
+    return config;
+  }
+
+  Site& site_;
+  ReferenceServer target_;
+  const std::unique_ptr<Node> tool_;
+};
+
+class ArchiveWatcher {
+ public:
+  explicit ArchiveWatcher(Stage& stage)
+      : stage_(stage),
+        site_(stage.site),
+        s3_(StartStore(site_)),
+        restorer_(site_),
+        seeker_(site_, Duration::Seconds(1)),
+        caller_(site_, kOrderTimeout) {}
+
+  void Run() {
+    for (size_t round = 0; !stage_.calm && !stage_.Happened(cost::kRuin); ++round) {
+      MarkDuringWrites(round);
+      MarkAtRest(round);
+      CheckOldest();
+      // Writes without a mark behind them are those that a failover leaves to the next primary.
+      for (const Instant until = site_.Now() + kArchiveIdleWrites; site_.Now() < until;) {
+        Add(next_++);
+        site_.Sleep(kArchiveRoundPause / 10);
+      }
+    }
+    s3_->EndTrouble();
+  }
+
+ private:
+  static std::shared_ptr<SimulatedS3> StartStore(Site& site) {
+    auto s3 = std::make_shared<SimulatedS3>(site.prng().Fork());
+    site.Outside([&] {
+      sim::Node* const machine = site.world().AddNode({.name = "s3", .ip = std::string(kS3Ip)});
+      site.world().Start(machine, [s3](env::Env& env) { s3->Serve(env); });
+    });
+    return s3;
+  }
+
+  std::string SetOf(size_t tag) const { return stage_.tags[tag] + "archived"; }
+
+  net::archive::SealedStore CopyOfStore() {
+    return {site_.env(), std::make_unique<BucketCopy>(s3_->objects()), ""};
+  }
+
+  bool Add(size_t number) {
+    const size_t tag = number % kScriptTags;
+    for (int tries = 0; tries < kAddTriesMax && !stage_.calm; ++tries) {
+      if (seeker_.Try(tag, {{"SADD", SetOf(tag), std::to_string(number)}}).ok()) return true;
+    }
+    return false;
+  }
+
+  bool Mark(const std::string& name) {
+    const Answer answer = caller_.Ask(site_.DrawNode(), Commands{{"ARCHIVE", "MARK", name}});
+    stage_.Tell(fmt::format("mark {}: {}", name, answer.text()));
+    return answer.ok();
+  }
+
+  std::optional<ArchivedNumbers> ReadCluster() {
+    ArchivedNumbers numbers;
+    for (size_t tag = 0; tag < kScriptTags; ++tag) {
+      const Answer answer = seeker_.Try(tag, {{"SMEMBERS", SetOf(tag)}});
+      if (!answer.ok()) return std::nullopt;
+      for (const size_t number : NumbersOf(answer.replies.back())) numbers.insert(number);
+    }
+    return numbers;
+  }
+
+  // Returns nullopt if retention has removed the mark, or an action has voided all guarantees.
+  std::optional<ArchivedNumbers> Restored(net::store::ObjectStore& store, const std::string& at) {
+    const std::vector<net::archive::MarkName> marks = net::archive::ListMarks(store).value();
+    const bool is_gone = net::archive::IsMarkLabel(at) &&
+                         std::ranges::count(marks, at, &net::archive::MarkName::label) == 0;
+    if (is_gone || stage_.Happened(cost::kRuin | cost::kCorrupt)) return std::nullopt;
+    restorer_.Restore(store, at);
+    ArchivedNumbers numbers;
+    for (size_t tag = 0; tag < kScriptTags; ++tag) {
+      const Reply set = restorer_.target().AskOne({"SMEMBERS", SetOf(tag)});
+      for (const size_t number : NumbersOf(set)) numbers.insert(number);
+    }
+    return numbers;
+  }
+
+  void Expect(net::store::ObjectStore& store, const std::string& at, const ArchivedNumbers& shown) {
+    const std::optional<ArchivedNumbers> restored = Restored(store, at);
+    if (!restored) return;
+    std::vector<size_t> differing;
+    std::ranges::set_symmetric_difference(*restored, shown, std::back_inserter(differing));
+    site_.Judge(CheckId::kRepliesTrue,
+                differing.empty()
+                    ? ""
+                    : fmt::format("archive: {} {} the number {}, unlike the cluster then", at,
+                                  shown.contains(differing[0]) ? "lacks" : "has", differing[0]));
+  }
+
+  void MarkDuringWrites(size_t round) {
+    const LossWindow window(stage_);
+    const size_t first = std::exchange(next_, next_ + kNumbersInRound);
+    const size_t end = next_;
+    size_t added = first;
+    while (added < first + kNumbersBeforeMark) {
+      if (!Add(added++)) return;
+    }
+    const std::string name = fmt::format("moving{}", round);
+    bool marked = false;
+    site_.Together(2, [&](size_t part) {
+      if (part == 0) marked = Mark(name);
+      if (part == 0) return;
+      site_.Sleep(Duration::Micros(site_.prng().Between(0, 3000)));
+      while (added < end && Add(added)) ++added;
+    });
+    const bool may_have_lost = window.MayHaveLostWrites();
+    net::archive::SealedStore store = CopyOfStore();
+    const std::optional<ArchivedNumbers> restored = marked ? Restored(store, name) : std::nullopt;
+    if (!restored || may_have_lost) return;
+    size_t whole = first;
+    while (restored->contains(whole)) ++whole;
+    const bool is_prefix =
+        whole >= first + kNumbersBeforeMark && restored->upper_bound(whole) == restored->end();
+    site_.Judge(CheckId::kRepliesTrue,
+                is_prefix ? ""
+                          : fmt::format("archive: {} lacks the number {}, which was added before",
+                                        name, whole));
+  }
+
+  void MarkAtRest(size_t round) {
+    const LossWindow window(stage_);
+    const std::string name = fmt::format("still{}", round);
+    const std::optional<ArchivedNumbers> before = ReadCluster();
+    const Instant began = site_.Now();
+    if (!before || !Mark(name)) return;
+    net::archive::SealedStore store = CopyOfStore();
+    const bool is_known = ReadCluster() == before && !window.OwnersChanged() &&
+                          !window.MayHaveLostWrites() && !window.MayHaveHadTwoWriters();
+    if (!is_known) return;
+    shown_[name] = *before;
+    // Only the clocks tell which history is the latest.
+    if (!stage_.Happened(cost::kPromise | cost::kOverrules | cost::kMending))
+      Expect(store, "latest", *before);
+    if (!Restored(store, name)) {
+      const bool may_be_gone = site_.Now() - began > kArchiveSurelyKept ||
+                               stage_.Happened(cost::kPromise | cost::kRuin | cost::kCorrupt);
+      site_.Judge(CheckId::kRepliesTrue,
+                  may_be_gone ? "" : fmt::format("archive: the mark {} is not in the store", name));
+      return;
+    }
+    for (size_t tag = 0; tag < kScriptTags; ++tag) {
+      const Reply list = restorer_.target().AskOne({"LRANGE", stage_.ListOf(tag), "0", "-1"});
+      stage_.lists.ReadAtEndpoint(tag, ListRecorder::Source::kPrimary, NumbersOf(list), began,
+                                  fmt::format("archive: in {}, ", name));
+    }
+    Expect(store, name, *before);
+  }
+
+  void CheckOldest() {
+    net::archive::SealedStore store = CopyOfStore();
+    const std::vector<net::archive::MarkName> marks = net::archive::ListMarks(store).value();
+    if (marks.empty()) return;
+    Restored(store, net::store::IsoTime(marks.front().unix_ms));
+    const auto known = std::ranges::find_if(
+        marks, [this](const auto& mark) { return shown_.contains(mark.label); });
+    if (known != marks.end()) Expect(store, known->label, shown_[known->label]);
+  }
+
+  Stage& stage_;
+  Site& site_;
+  const std::shared_ptr<SimulatedS3> s3_;
+  ArchiveRestorer restorer_;
+  Seeker seeker_;
+  Caller caller_;
+  size_t next_ = 0;
+  std::map<std::string, ArchivedNumbers> shown_;  // by the name of a mark
+};
+
+bool HasSimulatedArchive(const Site& site) {
+  return site.is_cluster() && !site.settings().tls && !site.Option("archive-url", "").empty();
+}
+
+}  // namespace
+
+void WatchArchive(Stage& stage) {
+  if (HasSimulatedArchive(stage.site)) ArchiveWatcher(stage).Run();
+}
+
+void CheckFinalArchive(Stage& stage) {
+  Site& site = stage.site;
+  if (!HasSimulatedArchive(site) || stage.Happened(cost::kCorrupt)) return;
+  config::Options options = config::Defaults();
+  options.s3_endpoint = site.Option("s3-endpoint", "");
+  options.s3_access_key = kS3OperatorKey;
+  options.s3_secret_key = kS3Secret;
+  const auto store = net::archive::SealedStore::Open(site.env(), site.Option("archive-url", ""),
+                                                     options, kOrderTimeout);
+  ArchiveRestorer restorer(site);
+  std::optional<Dataset> before;
+  std::optional<Dataset> after;
+  site.Await(CheckId::kRepliesTrue, kRecoveredWithin, [&]() -> std::string {
+    before = ReadClusterDataset(site);
+    const Answer marked =
+        Caller(site, kMarkRefusedWithin).Ask(site.DrawNode(), "ARCHIVE MARK final");
+    if (!marked.ok()) return "archive: no mark: " + marked.text();
+    restorer.Restore(*store, "final");
+    after = ReadClusterDataset(site);
+    return before && after ? "" : "archive: a primary does not show its keys";
+  });
+  const std::string wrong =
+      WhatIsNotRestored(*before, ReadReferenceDataset(site, restorer.target()), *after);
+  site.Judge(CheckId::kRepliesTrue, wrong.empty() ? "" : "archive: as a " + wrong);
+}
+
+}  // namespace norn::scenarios::workloads

@@ -1,0 +1,192 @@
+#include "scenarios/testbed/workloads/fleet/load.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/key_slot.h"
+#include "scenarios/testbed/operations/steps/true_state.h"
+
+namespace norn::scenarios::workloads {
+namespace {
+
+constexpr Duration kLoadPause = Duration::Millis(100);
+constexpr Duration kLoadTimeout = Duration::Seconds(1);
+// So that a client's buffer is no great part of a small maxmemory.
+constexpr size_t kFillBatchBytes = 64 * 1024;
+constexpr int kFillBatchesMax = 16;
+
+std::string ValueKey(uint64_t number) { return fmt::format("value:{}", number); }
+
+std::vector<std::string> KeyOfEachSlot() {
+  std::vector<std::string> keys(kSlotCount);
+  for (size_t number = 0, left = kSlotCount; left > 0; ++number) {
+    std::string key = std::to_string(number);
+    std::string& known = keys[KeySlot(key).value];
+    if (!known.empty()) continue;
+    known = std::move(key);
+    --left;
+  }
+  return keys;
+}
+
+}  // namespace
+
+Load::Load(Stage& stage)
+    : stage_(stage),
+      site_(stage.site),
+      value_(static_cast<size_t>(site_.scenario().fleet.value_bytes), '\0') {
+  // Bytes that a snapshot cannot compress, or a copy would take no time.
+  for (char& byte : value_) byte = static_cast<char>(site_.prng().Below(256));
+}
+
+int64_t Load::Ramp::At(Instant now) const {
+  if (now - began >= lasts || lasts.millis() == 0) return to;
+  return from + (to - from) * (now - began).millis() / lasts.millis();
+}
+
+void Load::Aim(Ramp& ramp, uint64_t to, Duration lasts) {
+  ramp = {ramp.At(site_.Now()), static_cast<int64_t>(to), site_.Now(), lasts};
+}
+
+SlotSet Load::SlotsOf(size_t node) const {
+  SlotSet slots;
+  const NodeView* const view = site_.is_present(node) ? site_.host(node).view() : nullptr;
+  if (view == nullptr) return slots;
+  for (const SlotRange& range : view->self().slots) slots.SetRange(range);
+  return slots;
+}
+
+void Load::Run(size_t node) {
+  Caller caller(site_, kLoadTimeout);
+  for (Instant last = site_.Now(); !ended_; site_.Sleep(kLoadPause)) {
+    const Duration span = site_.Now() - std::exchange(last, site_.Now());
+    const SlotSet slots = SlotsOf(node);
+    if (slots.empty()) continue;
+    SendWork(caller, node, slots, std::min(span, kLoadTimeout));
+    PlanValues();
+    SendValues(caller, node, slots);
+  }
+}
+
+// ---- bytes ----
+
+void Load::PlanValues() {
+  const uint64_t wanted = static_cast<uint64_t>(bytes_.At(site_.Now())) / value_.size();
+  for (; next_ - first_ < wanted; ++next_) unwritten_[next_] = KeySlot(ValueKey(next_));
+  for (; next_ - first_ > wanted; ++first_) {
+    unwritten_.erase(first_);
+    undeleted_[first_] = KeySlot(ValueKey(first_));
+  }
+}
+
+void Load::SendValues(Caller& caller, size_t node, const SlotSet& slots) {
+  for (int batch = 0; batch < kFillBatchesMax; ++batch) {
+    Commands commands;
+    std::vector<uint64_t> numbers;
+    for (const auto& [number, slot] : undeleted_) {
+      if (!slots.Contains(slot)) continue;
+      commands.push_back({"DEL", ValueKey(number)});
+      numbers.push_back(number);
+    }
+    const size_t deletions = numbers.size();
+    for (const auto& [number, slot] : unwritten_) {
+      if ((numbers.size() - deletions) * value_.size() >= kFillBatchBytes) break;
+      if (!slots.Contains(slot)) continue;
+      commands.push_back({"SET", ValueKey(number), value_});
+      numbers.push_back(number);
+    }
+    if (commands.empty()) return;
+    const Answer answer = caller.Ask(node, commands);
+    for (size_t i = 0; i < answer.replies.size(); ++i) {
+      if (!answer.replies[i].IsError()) (i < deletions ? undeleted_ : unwritten_).erase(numbers[i]);
+    }
+    if (ErrorCode(answer.error()) == "OOM") {
+      // The load that the story asked for is then the cause of refusals to other clients.
+      ++oom_replies_;
+      stage_.only_planned = false;
+      stage_.Begin(node, cost::kOutage).ended = site_.Now();
+    }
+    if (!answer.answered() || !answer.error().empty()) return;
+  }
+}
+
+void Load::NoteReplicated() {
+  replicated_.clear();
+  for (const ReplicationPair& pair : ReplicationPairs(site_)) {
+    for (uint64_t number = first_; number < next_; ++number) {
+      const std::string key = ValueKey(number);
+      const auto has = [&](size_t node) { return site_.host(node).Peek(0, key) != KeyState{}; };
+      if (ServesSlot(site_, pair.primary, KeySlot(key)) && has(pair.primary) && has(pair.replica)) {
+        replicated_.insert(number);
+      }
+    }
+  }
+}
+
+std::string Load::Audit(Scope scope) {
+  std::vector<std::string> keys;
+  for (uint64_t number = first_; number < next_; ++number) {
+    const bool wanted = scope == Scope::kAll || replicated_.contains(number);
+    if (wanted && !unwritten_.contains(number)) keys.push_back(ValueKey(number));
+  }
+  uint64_t read = 0;
+  Caller caller(site_, kOrderTimeout);
+  for (const size_t node : site_.PresentNodes()) {
+    const SlotSet slots = SlotsOf(node);
+    Commands commands;
+    for (const std::string& key : keys) {
+      if (slots.Contains(KeySlot(key))) commands.push_back({"STRLEN", key});
+    }
+    if (commands.empty()) continue;
+    const Answer answer = caller.Ask(node, commands);
+    for (size_t i = 0; i < answer.replies.size(); ++i, ++read) {
+      if (answer.replies[i].text == std::to_string(value_.size())) continue;
+      return fmt::format("lost: {} was acknowledged, and node{} replies {} to its STRLEN",
+                         commands[i][1], node, answer.replies[i].text);
+    }
+  }
+  const uint64_t written = keys.size();
+  return read == written ? "" : fmt::format("unread: {} of {} values were read", read, written);
+}
+
+// ---- time ----
+
+// Returns how many commands that part of all slots gets, rounded by chance.
+size_t Load::DrawCount(int64_t percent, int64_t slots, Duration span) {
+  const int64_t busy_ns = span.ns / 100 * percent / kSlotCount * slots;
+  return static_cast<size_t>((busy_ns + site_.prng().Between(0, kCommandCost.ns - 1)) /
+                             kCommandCost.ns);
+}
+
+void Load::SendWork(Caller& caller, size_t node, const SlotSet& slots, Duration span) {
+  Commands commands;
+  for (const auto& [tag, ramp] : heat_) {
+    if (!slots.Contains(SlotId{stage_.SlotOf(tag)})) continue;
+    const size_t count = DrawCount(ramp.At(site_.Now()), kSlotCount, span);
+    commands.insert(commands.end(), count, {"GET", stage_.tags[tag] + "hot"});
+    if (count > 0) commands.back() = {"SET", stage_.tags[tag] + "hot", "x"};
+  }
+  if (const size_t count = DrawCount(work_.At(site_.Now()), slots.count(), span); count > 0) {
+    if (keys_.empty()) keys_ = KeyOfEachSlot();
+    const std::vector<SlotRange> ranges = slots.Ranges();
+    for (size_t i = 0; i < count; ++i) {
+      uint64_t place = site_.prng().Below(slots.count());
+      const SlotRange* range = ranges.data();
+      for (; range->first.value + place > range->last.value; ++range) {
+        place -= range->last.value - range->first.value + 1U;
+      }
+      commands.push_back({"GET", keys_[range->first.value + place]});
+    }
+  }
+  // A saturated node answers no more than it has time for.
+  while (static_cast<int64_t>(commands.size()) > span.ns / kCommandCost.ns) {
+    std::swap(commands[site_.prng().Below(commands.size())], commands.back());
+    commands.pop_back();
+  }
+  if (commands.empty()) return;
+  const Answer answer = caller.Ask(node, commands);
+  const int64_t ran = std::ranges::count(answer.replies, false, &Reply::IsError);
+  site_.host(node).node()->executors().Charge(kCommandCost * ran);
+}
+
+}  // namespace norn::scenarios::workloads

@@ -1,0 +1,144 @@
+// A primary and a replica are nearly full under `memory-limit`, and then meet what makes buffers grow. The simulator ends a node that
+// exceeds its limit (scenarios/testbed/nodes/memory_limit.h). The drill checks that the right holder was disconnected, and that a replica which
+// dropped its data serves nothing, is not promoted and keeps its files.
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <string>
+
+#include "engine/base/number.h"
+#include "scenarios/testbed/workloads/models/copies.h"
+#include "scenarios/testbed/workloads/models/drills.h"
+
+namespace norn::scenarios::workloads {
+namespace {
+
+constexpr int64_t kBudgetValueBytes = 8000;
+constexpr int64_t kWritesAtOnce = 8;
+constexpr Duration kBudgetPatience = Duration::Seconds(60);
+
+class MemoryBudgetDrill {
+ public:
+  explicit MemoryBudgetDrill(Site& site)
+      : site_(site), primary_(site, 0), replica_(site, 1, Link::Errors::kAllPass) {
+    if (Number("memory", "memory_budget") == 0 || site.Option("memory-limit", "").empty()) {
+      site.Abort(CheckId::kOptionsHold, "the drill needs memory-limit, and maxmemory below it");
+    }
+    keys_ = Number("memory", "maxmemory") / 100 * 90 / (kBudgetValueBytes + 300);
+    for (char& byte : value_) byte = static_cast<char>('0' + site.prng().Below(64));
+    AwaitReplica(site_, 0, 1);
+    Overwrite();
+  }
+
+  void Round() {
+    AwaitReplica(site_, 0, 1);
+    StallReader();
+    SaveToSlowDisk();
+    StallReplica();
+    InterruptFullSync();
+    CompareReplicas(site_);
+  }
+
+ private:
+  int64_t Number(std::string_view section, std::string_view field) {
+    return ParseInt64(primary_.Info(section, field)).value_or(0);
+  }
+  int64_t Disconnections() { return Number("stats", "memory_budget_disconnections"); }
+  void Expect(bool holds, std::string_view otherwise) {
+    site_.Judge(CheckId::kOptionsHold, holds ? "" : std::string(otherwise));
+  }
+
+  // Writes every key once.
+  void Overwrite() {
+    value_[0] = static_cast<char>('a' + ++generation_ % 26);
+    for (int64_t first = 0; first < keys_; first += kWritesAtOnce) {
+      Commands writes;
+      for (int64_t i = first; i < first + kWritesAtOnce && i < keys_; ++i) {
+        writes.push_back({"SET", fmt::format("k{}", i), value_});
+      }
+      primary_.Pipeline(writes);
+      site_.Sleep(Duration::Millis(1));
+    }
+  }
+
+  void StallReader() {
+    const int64_t before = Disconnections();
+    Link reader(site_, 0);
+    reader.Send(Commands(static_cast<size_t>(keys_), Words{"GET", "k0"}));
+    site_.Await(CheckId::kOptionsHold, kBudgetPatience, [&] {
+      primary_.Call("SET other 1");
+      return Disconnections() > before ? "" : "a client that reads nothing stays connected";
+    });
+    Expect(Disconnections() == before + 1, "others were disconnected with the slow reader");
+    reader.Close();
+  }
+
+  void SaveToSlowDisk() {
+    Link& link = primary_;
+    AwaitFiles(link, site_);
+    site_.Outside([this] { site_.host(0).disk().SlowDown(Duration::Millis(20)); });
+    link.Call("BGSAVE SCHEDULE");
+    Overwrite();
+    site_.Outside([this] { site_.host(0).disk().SlowDown(Duration()); });
+    AwaitFiles(link, site_);
+    Expect(link.Info("persistence", "rdb_last_bgsave_status") == "ok", "the snapshot failed");
+  }
+
+  // Leaves the replica blocked, and too far behind to resume.
+  void StallReplica() {
+    AwaitReplica(site_, 0, 1);
+    AwaitFiles(replica_, site_);
+    replica_.Call("SAVE");
+    const int64_t before = Disconnections();
+    site_.Block(0, 1, true);
+    Overwrite();
+    Expect(Disconnections() > before, "a replica that reads nothing stays connected");
+  }
+
+  void InterruptFullSync() {
+    const sim::LinkOptions usual = site_.ChangeLink(0, 1, [](sim::LinkOptions& link) {
+      link.blocked = false;
+      link.bytes_per_second = 1'000'000;
+    });
+    site_.Await(CheckId::kOptionsHold, kBudgetPatience, [this] {
+      return replica_.Info("memory", "dataset_dropped") == "1" ? "" : "the replica keeps its data";
+    });
+    site_.Block(0, 1, true);
+    site_.Sleep(Duration::Millis(site_.Pick({10, 1500})));
+    for (const std::string_view line :
+         {"GET k0", "DBSIZE", "SAVE", "BGSAVE", "BGREWRITEAOF", "REPLICAOF NO ONE"}) {
+      Expect(replica_.Call(line).IsError(), fmt::format("a replica without data ran {}", line));
+    }
+    if (site_.prng().OneIn(2)) {
+      site_.Kill(1);
+    } else {
+      Expect(site_.Terminate(1), "a replica without data does not stop");
+    }
+    site_.Start(1);
+    site_.Await(CheckId::kOptionsHold, kBudgetPatience, [this] {
+      const std::string size = replica_.Call("DBSIZE").text;
+      return ParseInt64(size).value_or(0) >= keys_ ? "" : "the replica's files have " + size;
+    });
+    site_.ChangeLink(0, 1, [&usual](sim::LinkOptions& link) {
+      link = usual;
+      link.blocked = false;
+    });
+  }
+
+  Site& site_;
+  Link primary_;
+  Link replica_;
+  std::string value_ = std::string(kBudgetValueBytes, '\0');
+  int64_t keys_ = 0;
+  int generation_ = 0;
+};
+
+}  // namespace
+
+void MemoryBudget(Site& site) {
+  MemoryBudgetDrill drill(site);
+  for (int64_t round = 0; round < site.settings().rounds; ++round) drill.Round();
+}
+
+}  // namespace norn::scenarios::workloads

@@ -1,0 +1,69 @@
+#include "scenarios/testbed/workloads/reference/loss_window.h"
+
+#include <algorithm>
+
+#include "engine/base/check.h"
+
+namespace norn::scenarios::workloads {
+
+LossWindow::LossWindow(const Stage& stage, std::optional<size_t> tag)
+    : stage_(&stage), tag_(tag), began_(stage.site.Now()) {
+  CHECK(stage.site.is_cluster());
+  owners_ = Owners();
+}
+
+std::optional<LossWindow::Owner> LossWindow::OwnerOf(size_t tag) const {
+  const Site& site = stage_->site;
+  const SlotId slot{stage_->SlotOf(tag)};
+  std::optional<Owner> owner;
+  for (size_t node = 0; node < site.nodes(); ++node) {
+    const ServerHost& host = site.host(node);
+    const NodeView* const view = host.view();
+    if (view == nullptr || !view->self().is_primary()) continue;
+    if (view->migrating().contains(slot) || view->importing().contains(slot)) return std::nullopt;
+    const cluster::ClusterNode* const believed = view->OwnerOf(slot);
+    if (believed == nullptr || believed->id != view->self().id) continue;
+    if (owner) return std::nullopt;
+    owner = {node, host.deaths(), view->self().config_epoch, std::string(host.data().history)};
+  }
+  return owner;
+}
+
+std::vector<LossWindow::Owner> LossWindow::Owners() const {
+  std::vector<Owner> owners;
+  for (size_t tag = 0; tag < stage_->tags.size(); ++tag) {
+    if (tag != tag_.value_or(tag)) continue;
+    const std::optional<Owner> owner = OwnerOf(tag);
+    if (!owner) return {};
+    owners.push_back(*owner);
+  }
+  return owners;
+}
+
+bool LossWindow::HappenedSince(Costs costs, Instant since) const {
+  return std::ranges::any_of(stage_->disruptions, [&](const Disruption& disruption) {
+    return disruption.Overlaps(costs, since);
+  });
+}
+
+bool LossWindow::OwnersChanged() const { return owners_.empty() || owners_ != Owners(); }
+
+bool LossWindow::MayHaveLostWrites() const {
+  const Stage& stage = *stage_;
+  if (stage.Happened(cost::kRuin | cost::kCorrupt) || HappenedSince(cost::kKeys, began_)) {
+    return true;
+  }
+  if (!OwnersChanged()) return false;
+  if (stage.promised && !stage.Happened(cost::kPromise | cost::kWarned)) return false;
+  constexpr Costs kLossy = cost::kAway | cost::kStop | cost::kCopy | cost::kOverrules;
+  return stage.Happened(cost::kMending) ||
+         HappenedSince(kLossy, began_ - stage.recovery - kWaitOfSeveral);
+}
+
+bool LossWindow::MayHaveHadTwoWriters() const {
+  // kPromise includes the faults of clocks, which break leases.
+  constexpr Costs kUnfenced = cost::kOverrules | cost::kMending | cost::kPromise;
+  return stage_->Happened(cost::kRuin) || (stage_->Happened(kUnfenced) && OwnersChanged());
+}
+
+}  // namespace norn::scenarios::workloads

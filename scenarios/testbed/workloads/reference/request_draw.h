@@ -1,0 +1,46 @@
+#pragma once
+// Draws the requests whose replies are compared: commands of all families, split and cluster-wide commands, and transactions.
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "engine/families/drawn/random_commands.h"
+#include "scenarios/testbed/operations/steps/stage.h"
+
+namespace norn::scenarios::workloads {
+
+// One command, or one transaction.
+struct DrawnRequest {
+  Commands commands;
+  bool unordered = false;  // the order within its replies is free
+};
+
+class RequestDrawer {
+ public:
+  // Each key has a hash tag and then `infix`. `own_database`: no other client uses the selected database.
+  RequestDrawer(Stage& stage, std::string infix, bool own_database);
+
+  DrawnRequest Next();
+  // Returns a string key of that tag.
+  std::string Key(size_t tag);
+  // Matches all of its keys, and no others.
+  std::string pattern() const { return "*" + infix_ + "*"; }
+
+ private:
+  DrawnRequest OfOneSlot(size_t tag);
+  DrawnRequest Transaction(size_t tag);
+  Words Split();
+  DrawnRequest OfAllShards();
+
+  Stage& stage_;
+  Prng& prng_;
+  const std::string infix_;
+  const bool own_database_;
+  // Nodes whose options differ reply differently to many commands, and may evict keys with a TTL.
+  const bool only_strings_;
+  std::vector<RandomCommands> families_;  // by tag
+  std::vector<RandomCommands> scripts_;   // by tag
+};
+
+}  // namespace norn::scenarios::workloads

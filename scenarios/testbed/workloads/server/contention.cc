@@ -1,0 +1,243 @@
+// Many connections on several threads at the same few keys, so that executors meet at tokens, posts and wake-ups all the time.
+//
+// The writes do not commute, so a replica or log that gets two of them in another order than they ran holds other data.
+
+#include <algorithm>
+#include <map>
+
+#include "engine/base/number.h"
+#include "scenarios/testbed/workloads/models/copies.h"
+#include "scenarios/testbed/workloads/models/drills.h"
+
+namespace norn::scenarios::workloads {
+namespace {
+
+// $ is a text that no other command has. x and y are always equal; elements of `queue` and `urgent` are counted.
+constexpr std::string_view kHotCommands[] = {
+    "RPUSH a $",
+    "RPUSH b $",
+    "APPEND s $",
+    "LMOVE a b LEFT RIGHT",
+    "LMOVE b a RIGHT RIGHT",
+    "MSET x $ y $",
+    "MGET x y",
+    "EVAL redis.call('RPUSH',KEYS[1],ARGV[1]);redis.call('APPEND',KEYS[2],ARGV[1]) 2 a s $",
+    "MULTI",
+    "RPUSH queue $",
+    "RPUSH urgent $",
+    "BLPOP queue 0.001",
+    "BLPOP urgent queue 0.001",
+};
+
+class ContentionDrill {
+ public:
+  explicit ContentionDrill(Site& site) : site_(site), links_(LinksToEveryThread(site, 0)) {}
+
+  void HotKeys() {
+    constexpr int kPipelines = 12;
+    site_.Together(links_.size(), [this](size_t client) {
+      for (int i = 0; i < kPipelines; ++i) RunPipeline(links_[client]);
+    });
+    for (const char* const key : {"queue", "urgent"}) {
+      const Reply rest = links_[0].Call(Args("LPOP {} 99999", key));
+      for (const Reply& element : rest.elements) --unpopped_[element.text];
+    }
+    for (const auto& element : std::exchange(unpopped_, {})) {
+      site_.Judge(CheckId::kRepliesTrue, element.second == 0
+                                             ? ""
+                                             : fmt::format("{} was pushed once and popped {} times",
+                                                           element.first, 1 - element.second));
+    }
+    CompareReplicas(site_);
+  }
+
+  // Has one push serve many clients that wait, in the order in which they came.
+  void DeepQueue() {
+    const Words pop = SplitArgs("BLPOP deep 0");
+    Words push = SplitArgs("RPUSH deep");
+    std::vector<Link> waiters;
+    for (const auto count = site_.Pick<size_t>({3, 20, 70, 140}); waiters.size() < count;) {
+      push.push_back(std::to_string(waiters.size()));
+      waiters.emplace_back(site_, 0).Send({pop});
+      AwaitBlocked(waiters.size());
+    }
+    const Reply left = links_[0].Pipeline({push, SplitArgs("LLEN deep")})[1];
+    site_.Judge(CheckId::kRepliesTrue,
+                left.text == "0" ? "" : "elements are left in a list for which clients wait");
+    for (size_t i = 0; i < waiters.size(); ++i) {
+      const Reply reply = waiters[i].Read(pop);
+      const bool in_turn = reply.elements.size() == 2 && reply.elements[1].text == push[2 + i];
+      site_.Judge(CheckId::kRepliesTrue,
+                  in_turn ? "" : fmt::format("waiter {} did not get element {}", i, i));
+    }
+  }
+
+  // Cuts the power at the moment when a client that waited hears of its write. Requires: appendfsync always.
+  void PowerLossAfterReply() {
+    const std::string element = NextText();
+    const Words move = SplitArgs("BLMOVE source moved LEFT RIGHT 0");
+    Link& waiter = links_[site_.prng().Below(links_.size())];
+    Link pusher(site_, 0);
+    waiter.Send({move});
+    AwaitBlocked(1, pusher);
+    pusher.Send({{"RPUSH", "source", element}});
+    waiter.Read(move);
+    site_.CutPower(0);
+    site_.Start(0);
+    const bool kept = pusher.Call("LINDEX moved -1").text == element;
+    site_.Judge(CheckId::kCopiesEqual, kept ? "" : "a power loss undid a BLMOVE that had replied");
+  }
+
+ private:
+  std::string NextText() { return fmt::format("e{}", ++texts_); }
+
+  void AwaitBlocked(size_t clients) { AwaitBlocked(clients, links_[0]); }
+  void AwaitBlocked(size_t clients, Link& link) {
+    site_.Await(CheckId::kConnection, Duration::Seconds(1), [&] {
+      const std::string blocked = link.Info("clients", "blocked_clients");
+      if (blocked == std::to_string(clients)) return std::string();
+      return fmt::format("{} clients are blocked instead of {}", blocked, clients);
+    });
+  }
+
+  void RunPipeline(Link& link) {
+    Commands commands;
+    for (int64_t count = site_.prng().Between(1, 4); count > 0; --count) {
+      const std::string text = NextText();
+      Words command = SplitArgs(kHotCommands[site_.prng().Below(std::size(kHotCommands))]);
+      std::ranges::replace(command, std::string("$"), text);
+      commands.push_back(command);
+      if (command[0] == "MULTI") {
+        commands.insert(commands.end(), {{"RPUSH", "a", text}, {"RPUSH", "b", text}, {"EXEC"}});
+      } else if (command[0] == "RPUSH" && command[1].size() > 1) {
+        ++unpopped_[text];
+      }
+    }
+    const std::vector<Reply> replies = link.Pipeline(commands);
+    for (size_t i = 0; i < replies.size(); ++i) {
+      const std::vector<Reply>& pair = replies[i].elements;
+      if (pair.size() != 2) continue;
+      if (commands[i][0] == "BLPOP") --unpopped_[pair[1].text];
+      if (commands[i][0] != "MGET") continue;
+      site_.Judge(CheckId::kRepliesTrue, pair[0] == pair[1] ? "" : "MGET saw half of an MSET");
+    }
+  }
+
+  Site& site_;
+  std::vector<Link> links_;
+  std::map<std::string, int> unpopped_;  // by element: pushes less pops
+  uint64_t texts_ = 0;
+};
+
+// Moves one unit from the account ARGV[1] to each of the other arguments, and records the order of its runs in a list.
+constexpr const char* kPay =
+    "for i = 2, #ARGV do redis.call('DECR', ARGV[1]) redis.call('INCR', ARGV[i]) end "
+    "return redis.call('RPUSH', 'log:' .. ARGV[1], ARGV[2])";
+constexpr const char* kSumBackwards =
+    "local sum = 0 for i = ARGV[1] - 1, 0, -1 do sum = sum + redis.call('GET', 'account:' .. i) "
+    "end return sum";
+constexpr const char* kSumByPattern =
+    "local sum = 0 for _, key in ipairs(redis.call('KEYS', 'account:*')) do "
+    "sum = sum + redis.call('GET', key) end return sum";
+
+// Scripts that find their keys while they run, in any order, beside commands that collect theirs in advance. Every write keeps the sum
+// of the accounts at 0, so a reader that sees another sum has seen half of one. A deadlock fails `connection`.
+class UndeclaredKeysDrill {
+ public:
+  explicit UndeclaredKeysDrill(Site& site) : site_(site), links_(LinksToEveryThread(site, 0)) {
+    for (size_t i = 0; i < kAccounts; ++i) {
+      read_all_.push_back(fmt::format("account:{}", i));
+      links_[0].Call(Words{"SET", read_all_.back(), "0"});
+    }
+    links_[0].Call(Words{"FUNCTION", "LOAD",
+                         fmt::format("#!lua name=bank\nredis.register_function('pay', "
+                                     "function(keys, ARGV) {} end)",
+                                     kPay)});
+  }
+
+  // Rewrites the log meanwhile, so that a restart shows whether the snapshot has cut a script in two.
+  void Round() {
+    constexpr int kRequests = 16;
+    AwaitFiles(links_[0], site_);
+    const auto rewrite_at = static_cast<int>(site_.prng().Below(kRequests));
+    site_.Together(links_.size(), [&](size_t client) {
+      for (int i = 0; i < kRequests; ++i) {
+        if (client == 0 && i == rewrite_at) links_[0].Call("BGREWRITEAOF");
+        site_.prng().OneIn(3) ? Read(links_[client]) : Write(links_[client]);
+      }
+    });
+    CompareReplicas(site_);
+  }
+
+ private:
+  static constexpr size_t kAccounts = 10;
+
+  std::string DrawAccount() { return read_all_[1 + site_.prng().Below(kAccounts)]; }
+
+  // Appends the number of keys, up to one declared key, and the accounts.
+  Words Payment(Words command) {
+    const bool declares = site_.prng().OneIn(2);
+    command.emplace_back(declares ? "1" : "0");
+    for (int64_t left = site_.prng().Between(2, 4) + (declares ? 1 : 0); left > 0; --left) {
+      command.push_back(DrawAccount());
+    }
+    return command;
+  }
+
+  void Write(Link& link) {
+    const std::string from = DrawAccount();
+    const std::string to = DrawAccount();
+    const Words script = Payment({"EVAL", kPay});
+    const Words function = Payment({"FCALL", "pay"});
+    const Words declared = {"EVAL", "redis.call('DECR', KEYS[1]) redis.call('INCR', KEYS[2])", "2",
+                            from, to};
+    link.Pipeline(site_.Pick<Commands>({
+        Commands{script},
+        Commands{script, function},
+        Commands{declared},
+        Commands{Words{"MULTI"}, Words{"DECR", from}, Words{"INCR", to}, Words{"EXEC"}},
+        Commands{Words{"MULTI"}, Words{"DECR", from}, script, Words{"INCR", to}, Words{"EXEC"}},
+        Commands{Words{"BLPOP", "log:" + from, "log:" + to, "0.001"}},
+    }));
+  }
+
+  void Read(Link& link) {
+    const Words command = site_.Pick<Words>({
+        read_all_,
+        Words{"EVAL_RO", kSumBackwards, "0", std::to_string(kAccounts)},
+        Words{"EVAL", kSumByPattern, "0"},
+    });
+    const Reply reply = link.Call(command);
+    int64_t sum = reply.elements.empty() ? ParseInt64(reply.text).value_or(1) : 0;
+    for (const Reply& element : reply.elements) sum += ParseInt64(element.text).value_or(0);
+    site_.Judge(CheckId::kRepliesTrue,
+                sum == 0 ? "" : fmt::format("{} saw half of a payment: {}", command[0], sum));
+  }
+
+  Site& site_;
+  std::vector<Link> links_;
+  Words read_all_ = {"MGET"};
+};
+
+}  // namespace
+
+void UndeclaredKeys(Site& site) {
+  AwaitReplica(site, 0, 1);
+  UndeclaredKeysDrill drill(site);
+  for (int64_t round = 0; round < site.settings().rounds; ++round) drill.Round();
+  CompareAfterRestart(site);
+}
+
+void Contention(Site& site) {
+  constexpr int kPowerLosses = 3;
+  AwaitReplica(site, 0, 1);
+  ContentionDrill drill(site);
+  for (int64_t round = 0; round < site.settings().rounds; ++round) drill.HotKeys();
+  drill.DeepQueue();
+  CompareAfterRestart(site);
+  if (site.Option("appendonly", "no") != "yes" || site.Option("appendfsync", "") != "always")
+    return;
+  for (int i = 0; i < kPowerLosses; ++i) drill.PowerLossAfterReply();
+}
+
+}  // namespace norn::scenarios::workloads
