@@ -35,6 +35,7 @@ class DiskFile {
 
   uint64_t id() const { return id_; }
   uint64_t size() const { return live_.size(); }
+  const std::string& durable() const { return durable_; }
 
   size_t Read(uint64_t offset, std::span<char> out) const;
   void Write(uint64_t offset, std::span<const char> data);

@@ -437,6 +437,11 @@ void ExecutorSet::Step(size_t index) {
   }
 }
 
+bool ExecutorSet::HasPendingTasks() const {
+  return std::ranges::any_of(
+      lanes_, [](const Lane& lane) { return !lane.inbox.empty() || !lane.inbound.tasks.empty(); });
+}
+
 Duration ExecutorSet::RunOne(size_t index) {
   Lane& lane = lanes_[index];
   const Duration cost = options_.step_cost.Draw(step_prng_);
@@ -445,6 +450,7 @@ Duration ExecutorSet::RunOne(size_t index) {
   if (lane.preempted) run_task = false;
   current_ = index;
   ++lane.steps;
+  ++steps_;
   const WorkMeter work(lane.preempted ? lane.preempted_work : 0);
   if (run_task) {
     trace_.Add(TraceKind::kTaskStep, node_, static_cast<uint16_t>(index),

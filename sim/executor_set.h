@@ -106,6 +106,10 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   bool in_step() const { return current_ != kNone; }
   uint32_t incarnation() const { return incarnation_; }
   size_t FiberCount() const;
+  // Of all executors and incarnations.
+  uint64_t steps() const { return steps_; }
+  // Tells whether a task has been posted and has not run yet.
+  bool HasPendingTasks() const;
   // What executors have written for each other so far. Each is a cache line that changes its core on a real machine.
   struct SharedWrites {
     uint64_t words = 0;  // changes of a SharedWord
@@ -219,6 +223,7 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   Turn longest_turn_;
   size_t current_ = kNone;
   uint32_t incarnation_ = 0;
+  uint64_t steps_ = 0;
   bool running_ = false;
   bool paused_ = false;
   bool killing_ = false;

@@ -332,7 +332,14 @@ absl::Status SimDisk::Begin(Op op, std::string_view path, uint64_t bytes, uint64
   const bool sync = op == Op::kSync || op == Op::kSyncDir;
   const Duration latency =
       sync ? options_.sync_latency.Draw(latency_prng_) : options_.latency.Draw(latency_prng_);
-  executors_.SleepWorld(latency + extra_latency_);
+  const bool delayed =
+      op == Op::kRead && std::ranges::any_of(delayed_suffixes_, [path](const std::string& suffix) {
+        return path.ends_with(suffix);
+      });
+  executors_.SleepWorld(latency + extra_latency_ +
+                        (delayed ? std::exchange(read_delay_, {}) : Duration()));
+  if (hung_) ++counters_.slowed;
+  while (hung_) executors_.SleepWorld(Duration::Millis(20));
   if (dying_ || die_after_) Die();
   if (extra_latency_ > Duration{0}) ++counters_.slowed;
   ++counters_.operations;
@@ -454,6 +461,11 @@ bool SimDisk::FlipBit(std::string_view path, uint64_t offset, int bit) {
 }
 
 bool SimDisk::Exists(std::string_view path) const { return FindFile(Normal(path)) != nullptr; }
+
+std::string SimDisk::SyncedContents(std::string_view path) const {
+  const std::shared_ptr<DiskFile> file = FindFile(Normal(path));
+  return file == nullptr ? "" : file->durable();
+}
 
 std::string SimDisk::Contents(std::string_view path) const {
   const std::shared_ptr<DiskFile> file = FindFile(Normal(path));

@@ -21,6 +21,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace norn::sim {
@@ -83,6 +84,14 @@ class SimDisk final : public env::Disk {
   void SetOptions(const DiskOptions& options) { options_ = options; }
   // Every operation that begins takes that much longer. 0: as before.
   void SlowDown(Duration extra) { extra_latency_ = extra; }
+  // While the disk hangs, no operation returns.
+  void SetHung(bool hung) { hung_ = hung; }
+  bool hung() const { return hung_; }
+  // The next read of a file whose name ends in one of `suffixes` takes that much longer.
+  void DelayNextRead(std::vector<std::string> suffixes, Duration delay) {
+    delayed_suffixes_ = std::move(suffixes);
+    read_delay_ = delay;
+  }
   // The process dies at the operation that will be number `operation` by counters().operations.
   // `reached` is called once, in the step of that operation, and has the node crashed from outside
   // of it (World::After). Until Crash no operation returns or has an effect any more.
@@ -101,6 +110,7 @@ class SimDisk final : public env::Disk {
   // What a process would read, and what a crash now would surely leave. For checkers; no latency.
   bool Exists(std::string_view path) const;
   std::string Contents(std::string_view path) const;
+  std::string SyncedContents(std::string_view path) const;
   // Paths of the files in a directory, sorted.
   std::vector<std::string> FilesIn(std::string_view directory) const;
 
@@ -168,6 +178,9 @@ class SimDisk final : public env::Disk {
   uint64_t capacity_bytes_ = kUnlimited;
   uint64_t short_read_one_in_ = 0;
   Duration extra_latency_{0};
+  bool hung_ = false;
+  std::vector<std::string> delayed_suffixes_;
+  Duration read_delay_{0};
   uint64_t crash_at_ = UINT64_MAX;
   CrashSide crash_side_ = CrashSide::kBefore;
   std::function<void()> crash_reached_;

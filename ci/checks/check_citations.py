@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What a comment cites can be looked up here. `I3`, `G2`, `B41` are invariants that a header of the same folder lists, that the
 header named beside them lists (`executor.h, O1`), or planted mistakes (engine/base/plant_table.h). A promise of the whole system is
-cited by the name of its check (scenarios/testbed/spec/checks.h): `vote_once`. Each id in a NORN_PLANTED has a row in that table.
+cited by the name of its check (scenarios/testbed/checkers/table.cc): `vote_once`. Each id in a NORN_PLANTED has a row in that table.
 
 Usage: check_citations.py [ROOT]
 """
@@ -47,7 +47,7 @@ def check(root: str) -> tuple[list[str], int]:
                     problems.append(f"{path}:{number}: {PLANTS} has no row for {row}")
             # The texts of the checks are read without their code.
             comment = _COMMENT.search(line)
-            text = line if path == "scenarios/testbed/spec/checks.h" else comment.group(1) if comment else ""
+            text = line if path == "scenarios/testbed/checkers/table.cc" else comment.group(1) if comment else ""
             for cited in _CITED.findall(text):
                 examined += 1
                 if cited not in plants and cited not in known_to(path, line, lists):

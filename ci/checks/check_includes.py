@@ -46,8 +46,8 @@ ORDER = {
     "net/tools/backup": ["", "stored"],
     "server": ["", "local", "main"],
     "scenarios": ["testbed/" + folder for folder in _TESTBED]
-                 + ["tools/processes", "tools/failover", "tools/minimise", "tools/campaign", "tools/whatif", "tools/serve", "tools/explain/entry",
-                    "tools/explain", "tools/explain/check", "tools/explore", "tools/replay", "tools"],
+                 + ["tools/processes", "tools/failover", "tools/minimise", "tools/campaign", "tools/explain/entry",
+                    "tools/explain", "tools/explain/check", "tools/explore", "tools/whatif", "tools/serve", "tools/replay", "tools"],
 }
 # Headers that include nothing else of their area, and which all of its folders may use.
 BELOW_ORDER = {"engine/search/doc_id.h", "engine/search/mover.h", "engine/search/pace.h", "engine/search/sparse_array.h",

@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include <utility>
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
 #include "engine/base/number.h"
@@ -41,6 +42,7 @@
 #include "scenarios/tools/campaign/run_results.h"
 #include "scenarios/tools/drawn_lines.h"
 #include "scenarios/tools/explain/check/truth_command.h"
+#include "scenarios/tools/explain/diagnosis.h"
 #include "scenarios/tools/explain/explain_command.h"
 #include "scenarios/tools/explore/explore_command.h"
 #include "scenarios/tools/failover/failover_command.h"
@@ -154,6 +156,8 @@ Played PlaySeed(const Scenario& scenario, const Arguments& arguments, const RunO
   const double wall_s = Now() - begun;
   if (!result.passed()) {
     fmt::print(stderr, "{}", FailureText(result, arguments.program, arguments.Again()));
+    static bool diagnosed = false;  // of many seeds that fail, only a process's first
+    if (!std::exchange(diagnosed, true)) fmt::print(stderr, "{}", Diagnosis(result));
   }
   return {ResultLine(result, wall_s), result.hash, Finished(result, wall_s)};
 }

@@ -31,6 +31,7 @@ struct ClusterRecord {
   ClusterHistory history;
   CheckTallies& checks;
   std::vector<Group> groups;
+  std::vector<SlotId> moved;  // the slots that the operator has tried to move
   uint64_t operations = 0;
   uint64_t operations_unknown = 0;
   uint64_t operations_refused = 0;

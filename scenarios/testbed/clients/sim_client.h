@@ -25,6 +25,8 @@ namespace norn::scenarios {
 
 // What all clients of a run share.
 struct RunRecord {
+  explicit RunRecord(CheckTallies& of_run) : checks(of_run) {}
+
   History history;
   PrefixChecker ledger;
   // A node has crashed and not been read back yet: clients stay away.
@@ -35,7 +37,9 @@ struct RunRecord {
   std::string primary;
   // Hears every error reply, without its dash, and the address that it came from.
   std::function<void(std::string_view server, std::string_view error)> on_error;
-  CheckTallies checks;
+  CheckTallies& checks;
+  std::string undecided;  // where the search for a linearization was given up
+  uint64_t search_steps = 0;
   uint64_t commands = 0;  // answered
   uint64_t operations = 0;
   uint64_t operations_unknown = 0;

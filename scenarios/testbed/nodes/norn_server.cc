@@ -166,6 +166,9 @@ class NornServer : public Server {
   std::optional<uint64_t> DataDigest(uint64_t bytes_max) override {
     return DataDigestOf(*host_, bytes_max);
   }
+  std::optional<KeyDigests> DigestsOfSlots(const cluster::SlotSet& slots) override {
+    return DigestsOfSlotsOf(*host_, slots);
+  }
 
  private:
   EntryRef FindEntry(int64_t db, std::string_view name) {

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include <map>
 #include "absl/status/status.h"
 #include "engine/env/env.h"
 #include "scenarios/testbed/nodes/node_view.h"
@@ -58,12 +59,17 @@ struct KeyState {
   bool operator==(const KeyState&) const = default;
 };
 
+using KeyDigests = std::map<std::string, uint64_t>;
+
 // Where a node stands in its replication stream, for resume_checker.h.
 struct StreamState {
   std::string id;  // PrimaryStream::resume_point
   int64_t offset = 0;
   std::string previous_id;
-  bool settled = false;   // its data is that of the offset: no command is under way
+  int64_t previous_end = -1;  // the last offset that it shares with that history
+  bool following = false;
+  bool settled =
+      false;  // no command is under way; a primary may still have posted some to its stream
   bool diverged = false;  // PrimaryStream::diverged
 };
 
@@ -102,6 +108,10 @@ class Server {
   virtual std::string StreamBytes(int64_t /*begin*/, int64_t /*end*/) { return {}; }
   // Of all keys with their values and TTLs. Nullopt: they take more than `bytes_max`.
   virtual std::optional<uint64_t> DataDigest(uint64_t /*bytes_max*/) { return std::nullopt; }
+  // The digests of the keys without a TTL in those slots, by "DATABASE KEY". Nullopt: a loaded engine.
+  virtual std::optional<KeyDigests> DigestsOfSlots(const cluster::SlotSet& /*slots*/) {
+    return std::nullopt;
+  }
 };
 
 // Options as (name, value); their count of executors is the env's.
@@ -118,13 +128,10 @@ class Onlooker {
   virtual void Ended(const sim::Node& machine) = 0;
 };
 
-class ResumeChecker;
-
 struct ServerFactory
     : std::function<std::unique_ptr<Server>(env::Env& env, const ServerOptions& options)> {
   using function::function;
-  Onlooker* onlooker = nullptr;      // null: none
-  ResumeChecker* resumes = nullptr;  // likewise
+  Onlooker* onlooker = nullptr;  // null: none
 };
 
 }  // namespace norn::scenarios

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "scenarios/testbed/checkers/resume_checker.h"
-
 namespace norn::scenarios {
 namespace {
 
@@ -17,7 +15,6 @@ ServerHost::ServerHost(sim::World& world, sim::Node* node, const ServerFactory& 
                        ServerOptions options)
     : world_(world), node_(node), factory_(factory), options_(std::move(options)) {
   if (factory_.onlooker != nullptr) factory_.onlooker->Sees(world_, *node_);
-  if (factory_.resumes != nullptr) factory_.resumes->Add(world_, *this);
 }
 
 void ServerHost::SetOption(const std::string& name, const std::string& value) {
@@ -95,7 +92,6 @@ void ServerHost::NoteDeath(sim::UnsyncedFate fate, const sim::DiskCounters& befo
   machine_died_ = machine;
   died_at_ = world_.now();
   if (factory_.onlooker != nullptr) factory_.onlooker->Ended(*node_);
-  if (factory_.resumes != nullptr) factory_.resumes->OnEnd(*this);
 }
 
 bool ServerHost::serving() const { return started_ && node_->state() != sim::NodeState::kDown; }
@@ -133,7 +129,7 @@ std::string ServerHost::LastWords() const {
 
 void ServerHost::Hear(env::LogLevel level, std::string_view line) {
   if (factory_.onlooker != nullptr) factory_.onlooker->Hears(*node_, line);
-  if (factory_.resumes != nullptr) factory_.resumes->OnLogLine(*this, line);
+
   ++lines_logged_;
   last_line_ = line;
   if (line.starts_with("Elastic: ")) ++controller_lines_;

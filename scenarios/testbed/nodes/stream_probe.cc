@@ -3,12 +3,20 @@
 #include <algorithm>
 #include <span>
 
+#include <fmt/format.h>
 #include "engine/base/hash.h"
+#include "engine/base/key_slot.h"
+#include "engine/shard/shard.h"
 #include "engine/types/dataset_digest.h"
 #include "net/node_host.h"
 
 namespace norn::scenarios {
 namespace {
+
+bool AllTokensAreFree(const ExecutorState& state) {
+  return std::ranges::all_of(std::span(state.shards, state.shard_count),
+                             [](Shard* shard) { return shard->token().IsFreeAtRest(); });
+}
 
 // Does not depend on the order of the keys.
 uint64_t DigestOfDatabase(const Db& db, uint32_t index) {
@@ -28,14 +36,18 @@ std::optional<StreamState> StreamStateOf(net::NodeHost& host) {
   net::Replication& replication = host.replication();
   const PrimaryStream& stream = replication.stream();
   if (!stream.active()) return std::nullopt;
-  // A primary's data is ahead of its stream while a command runs on any executor, so it counts only before the first.
+  // A primary's data is ahead of its stream while a command runs on any executor.
   const bool busy = host.node().replication_host().applying() ||
                     replication.link().status().state == LinkState::kTransfer;
   const ResumePoint point = stream.resume_point();
   return StreamState{.id = point.id,
                      .offset = point.offset,
                      .previous_id = stream.lineage().id2(),
-                     .settled = stream.following() ? !busy : host.node().IsLoading(),
+                     .previous_end = stream.lineage().second_end(),
+                     .following = stream.following(),
+                     .settled = stream.following() ? !busy
+                                                   : host.node().IsLoading() ||
+                                                         AllTokensAreFree(host.node().state(0)),
                      .diverged = stream.diverged()};
 }
 
@@ -63,6 +75,24 @@ std::optional<uint64_t> DataDigestOf(net::NodeHost& host, uint64_t bytes_max) {
     }
   }
   return digest;
+}
+
+KeyDigests DigestsOfSlotsOf(net::NodeHost& host, const cluster::SlotSet& slots) {
+  const ExecutorState& state = host.node().state(0);
+  KeyDigests digests;
+  for (const Keyspace* keyspace : std::span(state.keyspaces, state.shard_count)) {
+    for (uint32_t i = 0; i < keyspace->database_count(); ++i) {
+      const Db* const db = keyspace->FindDb(DbIndex{i});
+      if (db == nullptr) continue;
+      db->ForEach([&](const Entry& entry) {
+        if (entry.deadline_ms() >= 0 || !slots.Contains(KeySlot(entry.key()))) return;
+        DatasetDigest value;
+        value.MixValue(entry);
+        digests[fmt::format("{} {}", i, entry.key())] = HashBytes(value.bytes(), 0);
+      });
+    }
+  }
+  return digests;
 }
 
 }  // namespace norn::scenarios

@@ -13,9 +13,10 @@ class NodeHost;
 
 namespace norn::scenarios {
 
-// As the methods of Server: stream_state, StreamBytes, DataDigest.
+// As the methods of Server: stream_state, StreamBytes, DataDigest, DigestsOfSlots.
 std::optional<StreamState> StreamStateOf(net::NodeHost& host);
 std::string BacklogBytesOf(net::NodeHost& host, int64_t begin, int64_t end);
 std::optional<uint64_t> DataDigestOf(net::NodeHost& host, uint64_t bytes_max);
+KeyDigests DigestsOfSlotsOf(net::NodeHost& host, const cluster::SlotSet& slots);
 
 }  // namespace norn::scenarios

@@ -40,6 +40,8 @@ struct Drawn {
   size_t ZoneOf(size_t node) const;
   // The value that all nodes have; "": none is set.
   std::string Option(std::string_view name) const;
+  // The cluster and its clients speak TLS only.
+  bool SpeaksTls() const { return Option("tls-cluster") == "yes"; }
   std::string Text() const;   // all but the faults, in one line
   std::string Kinds() const;  // their names, each with a blank before it
 };

@@ -3,13 +3,12 @@
 namespace norn::scenarios {
 
 faults::Targets TargetsOf(sim::World& world, const Scenario& scenario, const Drawn& drawn,
-                          const std::vector<std::unique_ptr<ServerHost>>& hosts,
-                          const ServerOrders& orders) {
+                          const std::vector<ServerHost*>& hosts, const ServerOrders& orders) {
   faults::Targets targets;
   targets.world = &world;
   targets.client_patience = Duration::Nanos(scenario.clients.timeout_ns.high);
   for (size_t i = 0; i < hosts.size(); ++i) {
-    ServerHost* const host = hosts[i].get();
+    ServerHost* const host = hosts[i];
     targets.machines.push_back({.node = host->node(),
                                 .serving = [host] { return host->serving(); },
                                 .crash = std::bind_front(orders.kill, i),

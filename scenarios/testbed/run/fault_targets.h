@@ -2,7 +2,6 @@
 // The servers of a run as faults see them.
 
 #include <functional>
-#include <memory>
 #include <vector>
 
 #include "faults/injector.h"
@@ -21,7 +20,6 @@ struct ServerOrders {
 
 // Returns targets with a machine for each host. The caller adds the clients, and the roles in a cluster.
 faults::Targets TargetsOf(sim::World& world, const Scenario& scenario, const Drawn& drawn,
-                          const std::vector<std::unique_ptr<ServerHost>>& hosts,
-                          const ServerOrders& orders);
+                          const std::vector<ServerHost*>& hosts, const ServerOrders& orders);
 
 }  // namespace norn::scenarios

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/words.h"
 #include "engine/replication/handshake.h"
+#include "scenarios/testbed/run/run.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -66,9 +68,19 @@ void Link::SendBytes(std::string_view bytes) {
   site_->Abort(CheckId::kConnection, fmt::format("node{} does not take what is sent", node_));
 }
 
+// Some commands override a rule of the cluster, so the checkers must know of them.
+void Link::Announce(const Words& command) {
+  if (command.empty() || !WordIs(command[0], "cluster") || node_ >= site_->nodes()) return;
+  announced_.push_back(
+      site_->run().observer().commands().Sent(static_cast<NodeNumber>(node_), command));
+}
+
 void Link::Send(const Commands& commands) {
   std::string bytes;
-  for (const Words& command : commands) bytes += RespCommand(command);
+  for (const Words& command : commands) {
+    Announce(command);
+    bytes += RespCommand(command);
+  }
   SendBytes(bytes);
 }
 
@@ -93,12 +105,15 @@ std::vector<Reply> Link::Pipeline(const Commands& commands) {
   Send(commands);
   std::vector<Reply> replies;
   for (const Words& command : commands) replies.push_back(Read(command));
+  for (const uint64_t id : std::exchange(announced_, {}))
+    site_->run().observer().commands().Accepted(id);
   site_->Judge(CheckId::kConnection, "");
   return replies;
 }
 
 std::optional<Reply> Link::TryCall(const Words& command) {
   if (!client_.connected()) Connect();
+  Announce(command);
   if (!client_.Send(RespCommand(command), site_->Now() + kReplyWithin)) return std::nullopt;
   return TryRead(kReplyWithin);
 }

@@ -69,6 +69,7 @@ class Link {
 
  private:
   void Connect();
+  void Announce(const Words& command);
   void JudgeErrors(const Reply& reply);
 
   Site* site_;
@@ -77,6 +78,7 @@ class Link {
   bool logs_in_ = true;
   uint32_t deaths_ = 0;  // of the node, when it connected
   net::RespClient client_;
+  std::vector<uint64_t> announced_;  // OperatorCommands::Id of the commands that await a reply
 };
 
 // Returns so many connections to one node that each of its threads is likely to have one.

@@ -30,7 +30,7 @@ struct RunOptions {
   std::function<void(std::string_view)> log = {};  // the nodes' log lines
   uint64_t search_steps_max = 2'000'000;           // of a partition
   Timeline* timeline = nullptr;                    // filled, if there is one
-  // For tests of the runners: the run begins with a failure in this check's tally.
+  // For tests of Run: the run begins with a failure in this check's tally.
   std::optional<CheckId> injected_failure = std::nullopt;
 };
 
@@ -82,6 +82,9 @@ struct RunResult : RunCounts {
   CoverCounts covers{};  // marks passed in this run, if they are counted
   InterruptionCounts interruptions{};
   ScriptCounts script;
+  // Only after a failure: a line for each node, and the log of all machines.
+  std::string node_states;
+  std::string log;
 
   bool passed() const { return failed_check.empty(); }
 };

@@ -15,6 +15,7 @@
 #include "scenarios/testbed/checkers/cluster/observer.h"
 #include "scenarios/testbed/clients/router.h"
 #include "scenarios/testbed/nodes/norn_server.h"
+#include "scenarios/testbed/run/run.h"
 #include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/testbed/trace/message_tap.h"
@@ -28,17 +29,17 @@ constexpr Duration kEndWithin = Duration::Seconds(20);
 
 }  // namespace
 
-Site::Site(SiteSettings settings, const Scenario& scenario, sim::World& world, env::Env& env,
-           CheckTallies& checks)
+Site::Site(SiteSettings settings, Run& run, env::Env& env)
     : settings_(std::move(settings)),
-      scenario_(scenario),
-      world_(world),
+      run_(run),
+      scenario_(run.scenario()),
+      world_(run.world()),
       env_(env),
-      checks_(checks),
-      errors_(At(checks, CheckId::kErrorsJustified)),
-      prng_(world.PrngOf("drill")),
-      present_(settings_.hosts.size() - static_cast<size_t>(scenario.fleet.neighbours), true) {
-  const bool counts_steps = std::ranges::any_of(scenario.drill.steps, [](const std::string& line) {
+      checks_(run.tallies()),
+      errors_(At(checks_, CheckId::kErrorsJustified)),
+      prng_(world_.PrngOf("drill")),
+      present_(run.observer().seen().size(), true) {
+  const bool counts_steps = std::ranges::any_of(scenario_.drill.steps, [](const std::string& line) {
     const absl::StatusOr<ScriptStep> step = ParseStep(line);
     return step.ok() && step->at_protocol_step;
   });
@@ -131,10 +132,6 @@ bool Site::AwaitStep(Instant deadline, const std::function<bool()>& has_come) {
 }
 
 void Site::Look() {
-  if (observer_ != nullptr) {
-    observer_->NoticeDeaths();
-    observer_->Look();
-  }
   for (StepWaiter* const waiter : step_waiters_) {
     if (waiter->came || !waiter->has_come()) continue;
     waiter->came = true;
@@ -144,11 +141,6 @@ void Site::Look() {
       }
     });
   }
-}
-
-void Site::Hear(size_t server, std::string_view line) {
-  if (observer_ != nullptr && server < nodes())
-    observer_->Hear(static_cast<NodeNumber>(server), line);
 }
 
 // ---- machines ----
@@ -163,11 +155,17 @@ void Site::Outside(const std::function<void()>& call) {
 }
 
 void Site::Kill(size_t node) {
-  Outside([&] { host(node).Crash({.host_alive = true, .unsynced = sim::UnsyncedFate::kAll}); });
+  Outside([&] {
+    run_.observer().NoteSuspicions(static_cast<NodeNumber>(node));
+    host(node).Crash({.host_alive = true, .unsynced = sim::UnsyncedFate::kAll});
+  });
 }
 
 void Site::CutPower(size_t node) {
-  Outside([&] { host(node).Crash({.host_alive = true, .unsynced = sim::UnsyncedFate::kNone}); });
+  Outside([&] {
+    run_.observer().NoteSuspicions(static_cast<NodeNumber>(node));
+    host(node).Crash({.host_alive = true, .unsynced = sim::UnsyncedFate::kNone});
+  });
 }
 
 bool Site::Terminate(size_t node) {

@@ -1,8 +1,8 @@
 #pragma once
-// What a drill works with: the servers, their machines, time, and the checks. A drill runs in fibers of one client machine, and every
-// function here that waits parks the calling fiber.
+// What an exclusive workload works with: the servers, their machines, time, and the checks. It runs in fibers of one client machine, and
+// every function here that waits parks the calling fiber.
 //
-// The first check that fails ends the drill: the call that noticed it never returns.
+// The first check that fails ends the workload: the call that noticed it never returns.
 
 #include <algorithm>
 #include <cstddef>
@@ -30,7 +30,7 @@
 
 namespace norn::scenarios {
 class MessageTap;
-class Observer;
+class Run;
 struct RouterSettings;
 }  // namespace norn::scenarios
 
@@ -60,9 +60,8 @@ struct SiteSettings {
 
 class Site {
  public:
-  // `checks` and `scenario` outlive it. Only the checks that `scenario` enforces end the drill.
-  Site(SiteSettings settings, const Scenario& scenario, sim::World& world, env::Env& env,
-       CheckTallies& checks);
+  // `run` outlives it. Only the checks that its scenario enforces end the workload.
+  Site(SiteSettings settings, Run& run, env::Env& env);
   // Requires: all nodes are down.
   ~Site();
 
@@ -92,6 +91,7 @@ class Site {
     return !scenario_.fleet.enabled() || node < founders() || is_proxy(node);
   }
   ServerHost& host(size_t node) const { return *settings_.hosts[node]; }
+  Run& run() const { return run_; }
   env::Env& env() { return env_; }
   Prng& prng() { return prng_; }
   // Returns the value that the scenario gave the option, else `otherwise`.
@@ -120,10 +120,6 @@ class Site {
   MessageTap& messages() { return *messages_; }
   // Call between all steps.
   void Look();
-  // Call with each line that a server logs.
-  void Hear(size_t server, std::string_view line);
-  // It sees every step from now on. Null: none.
-  void SetObserver(Observer* observer) { observer_ = observer; }
 
   // ---- machines ----
   // Runs `call` between two steps of the world, as its hooks require.
@@ -189,6 +185,7 @@ class Site {
   [[noreturn]] void Stop();
 
   const SiteSettings settings_;
+  Run& run_;
   const Scenario& scenario_;
   sim::World& world_;
   env::Env& env_;
@@ -201,7 +198,7 @@ class Site {
   uint64_t commands_ = 0;  // answered
   ScriptCounts script_counts_;
   faults::FaultCounts fault_counts_ = {};
-  Observer* observer_ = nullptr;
+
   std::vector<StepWaiter*> step_waiters_;
   std::unique_ptr<MessageTap> messages_;
   std::vector<std::unique_ptr<ServerHost>> spare_hosts_;

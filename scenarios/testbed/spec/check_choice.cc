@@ -4,17 +4,13 @@
 #include <array>
 #include <string_view>
 #include <utility>
+#include "scenarios/testbed/spec/workload_row.h"
 
 namespace norn::scenarios {
 namespace {
 
 bool HasWeight(const Scenario& scenario, Family family) {
   return scenario.weights[static_cast<size_t>(family)] > 0;
-}
-
-bool HasAnyFault(const Scenario& scenario) {
-  return std::ranges::any_of(kFaultRows,
-                             [&](const FaultRow& row) { return scenario.HasFault(row.kind); });
 }
 
 bool CanJudgeNodes(CheckId check, const Scenario& scenario) {
@@ -55,20 +51,40 @@ bool HasOccasionAmongNodes(CheckId check, const Scenario& scenario) {
 
 // The occasions of the other checks depend on the steps and watchers.
 constexpr std::array kExaminedWithAnySteps = {
-    CheckId::kConnection,  CheckId::kOneClaimant, CheckId::kEpochsNeverFall,
-    CheckId::kOneOrder,    CheckId::kLossModel,   CheckId::kCopiesEqual,
-    CheckId::kOptionsHold, CheckId::kInnerRules,  CheckId::kShortTurns};
+    CheckId::kConnection,    CheckId::kOneClaimant, CheckId::kEpochsNeverFall,
+    CheckId::kOneOrder,      CheckId::kLossModel,   CheckId::kCopiesEqual,
+    CheckId::kBoundedOutage, CheckId::kInnerRules,  CheckId::kShortTurns};
+
+// Files of 0.5.0 with steps know the first check by the second name.
+constexpr auto kFormerNames = std::to_array<std::pair<CheckId, std::string_view>>({
+    {CheckId::kOneOrder, "replies_true"},
+    {CheckId::kLossModel, "replies_true"},
+    {CheckId::kWaitedSurvives, "replies_true"},
+    {CheckId::kBoundedOutage, "options_hold"},
+    {CheckId::kSlotsServed, "options_hold"},
+});
+
+// A list of checks need not name these.
+bool IsImplied(CheckId check, const Scenario& scenario) {
+  if (check == CheckId::kBoundedFullSyncs) return scenario.resume.forbids_full_syncs;
+  return check == CheckId::kContinueAlongHistory &&
+         (scenario.resume.samples || scenario.resume.forbids_full_syncs ||
+          scenario.Checks("same_history_same_data"));
+}
 
 // A set comes before its parts.
 constexpr auto kScopeNames = std::to_array<std::pair<Scope, std::string_view>>({
     {scope::kAll, "all scenarios"},
     {scope::kSteps, "scenarios with steps"},
-    {scope::kAnyCluster, "clusters"},
+    {scope::kEveryCluster, "clusters"},
+    {scope::kAnyCluster, "clusters without a fixed drill"},
     {scope::kStandalone, "standalone nodes without steps"},
     {scope::kCluster, "clusters without steps"},
     {scope::kStandaloneSteps, "standalone nodes with steps"},
     {scope::kClusterSteps, "clusters with steps"},
     {scope::kDrill, "fixed drills"},
+    {scope::kStandaloneDrill, "fixed drills outside a cluster"},
+    {scope::kClusterDrill, "fixed drills in a cluster"},
 });
 
 }  // namespace
@@ -77,7 +93,7 @@ Scope ScopeOf(const Scenario& scenario) {
   const bool cluster = scenario.cluster.enabled();
   if (scenario.drill.kind == "script")
     return cluster ? scope::kClusterSteps : scope::kStandaloneSteps;
-  if (scenario.drill.enabled()) return scope::kDrill;
+  if (scenario.drill.enabled()) return cluster ? scope::kClusterDrill : scope::kStandaloneDrill;
   return cluster ? scope::kCluster : scope::kStandalone;
 }
 
@@ -91,23 +107,38 @@ std::string ScopeText(Scope kinds) {
   return text;
 }
 
+bool Applies(const CheckRow& row, const Scenario& scenario) {
+  return row.AppliesTo(ScopeOf(scenario)) &&
+         (scenario.strict_recovery || !row.needs_strict_recovery);
+}
+
+const FaultRow* FirstFaultOutside(FaultSet set, const Scenario& scenario) {
+  for (const FaultRow& row : kFaultRows) {
+    if (!HasKind(set, row.kind) && scenario.HasFault(row.kind)) return &row;
+  }
+  return nullptr;
+}
+
 bool IsEnforced(CheckId check, const Scenario& scenario) {
   const std::string name(kChecks[static_cast<size_t>(check)].name);
-  if (!HasSteps(scenario)) return scenario.Checks(name);
   const auto is_excepted = [&scenario](std::string_view id) {
     return std::ranges::count(scenario.except, id, &CheckException::check) > 0;
   };
-  // Files of 0.5.0 know these by the name replies_true.
-  const bool checks_writes = check == CheckId::kOneOrder || check == CheckId::kLossModel ||
-                             check == CheckId::kWaitedSurvives;
-  return !is_excepted(name) && !(checks_writes && is_excepted("replies_true"));
+  if (is_excepted(name)) return false;
+  if (!HasSteps(scenario)) return scenario.Checks(name) || IsImplied(check, scenario);
+  return std::ranges::none_of(kFormerNames, [&](const auto& former) {
+    return former.first == check && is_excepted(former.second);
+  });
 }
 
 const CheckRow* FirstFailedCheck(const CheckTallies& tallies, const Scenario& scenario) {
+  const CheckRow* first = nullptr;
   for (size_t i = 0; i < kCheckCount; ++i) {
-    if (tallies[i].failures > 0 && IsEnforced(kChecks[i].id, scenario)) return &kChecks[i];
+    if (tallies[i].failures == 0 || !IsEnforced(kChecks[i].id, scenario)) continue;
+    if (!kChecks[i].AppliesTo(scope::kStandalone)) return &kChecks[i];
+    if (first == nullptr) first = &kChecks[i];
   }
-  return nullptr;
+  return first;
 }
 
 bool CanJudge(CheckId check, const Scenario& scenario) {
@@ -120,7 +151,10 @@ bool HasOccasion(CheckId check, const Scenario& scenario) {
   const ClusterSection& cluster = scenario.cluster;
   if (check == CheckId::kErrorsJustified) return false;  // a run without errors is a good one
   if (HasSteps(scenario)) return std::ranges::count(kExaminedWithAnySteps, check) > 0;
-  if (scenario.drill.enabled()) return true;
+  if (const WorkloadRow* const row = FindExclusiveWorkload(scenario.drill.kind)) {
+    return check == CheckId::kConnection || check == CheckId::kShortTurns ||
+           row->examines.find(kChecks[static_cast<size_t>(check)].name) != std::string_view::npos;
+  }
   if (!cluster.enabled()) return HasOccasionAmongNodes(check, scenario);
   const bool hands_over = cluster.failover_every_ns.high > 0;
   const bool primaries_die = scenario.HasFault(FaultKind::kKPrimaries);
@@ -144,7 +178,13 @@ bool HasOccasion(CheckId check, const Scenario& scenario) {
       return cluster.takeover_percent > 0 && cluster.replicas.low > 1;
     case CheckId::kShortPause:
     case CheckId::kNoneRefused:
-      return hands_over && !HasAnyFault(scenario);
+      return hands_over && FirstFaultOutside(kNoFaults, scenario) == nullptr;
+      // The engine of an earlier release does not show what these examine.
+    case CheckId::kContinueAlongHistory:
+    case CheckId::kInnerRules:
+      return scenario.NotedForms() == 0 && cluster.replicas.high > 0;
+    case CheckId::kMovedKeysEqual:
+      return scenario.NotedForms() == 0 && cluster.migrate_slots_every_ns.high > 0;
     case CheckId::kOneHolder:
       return cluster.moves_slots();
     default:

@@ -14,10 +14,15 @@ inline bool HasSteps(const Scenario& scenario) { return (ScopeOf(scenario) & sco
 // For messages: "clusters without steps, fixed drills".
 std::string ScopeText(Scope kinds);
 
+// Tells whether the check is for that kind of scenario.
+bool Applies(const CheckRow& row, const Scenario& scenario);
+// Returns a kind of fault that the scenario has and the set has not, or null.
+const FaultRow* FirstFaultOutside(FaultSet set, const Scenario& scenario);
+
 // Tells whether a failure of the check fails the run. With steps that holds for every check outside `[except]`, whatever `checks`
 // and the check's row say, so that no verdict is lost for want of an entry.
 bool IsEnforced(CheckId check, const Scenario& scenario);
-// Returns the first enforced check that has failed, or null.
+// Returns the first enforced check that has failed, or null. Those of clusters come first: nodes that disagree cause what their data shows.
 const CheckRow* FirstFailedCheck(const CheckTallies& tallies, const Scenario& scenario);
 
 // The check is made for that kind of scenario: one node whose data goes with its process, one that keeps it, nodes that replicate

@@ -8,26 +8,10 @@
 
 #include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/testbed/spec/workload_row.h"
 
 namespace norn::scenarios {
 namespace {
-
-const DrillRow* FindDrillRow(std::string_view name) {
-  const auto* const row = std::ranges::find(kDrillRows, name, &DrillRow::name);
-  return row == kDrillRows.end() ? nullptr : row;
-}
-
-std::string MissingNodes(const DrillRow& row, const Scenario& scenario) {
-  const bool cluster = scenario.cluster.enabled();
-  if (cluster && row.shards_min == 0) return "is not for a cluster";
-  if ((cluster || row.needs_cluster) && scenario.cluster.shards.low < row.shards_min) {
-    return fmt::format("needs cluster.shards of at least {}", row.shards_min);
-  }
-  const Range& replicas = cluster ? scenario.cluster.replicas : scenario.node.replicas;
-  if (replicas.low >= row.replicas_min) return "";
-  return fmt::format("needs {}.replicas of at least {}", cluster ? "cluster" : "node",
-                     row.replicas_min);
-}
 
 std::string FleetContradiction(const Scenario& scenario) {
   if (!scenario.fleet.enabled()) {
@@ -61,8 +45,7 @@ std::string MixContradiction(const Scenario& scenario) {
   const bool has_workload = std::ranges::any_of(scenario.weights, [](int64_t w) { return w > 0; });
   if (!has_faults && !has_workload) return "";
   if (scenario.drill.kind != "script") {
-    return has_faults ? "faults: a drill causes its own; only the drill script allows others"
-                      : "workload: this drill has its own clients";
+    return has_workload ? "workload: this drill has its own clients" : "";
   }
   if (has_workload && !scenario.cluster.enabled()) return "workload: with steps it needs a cluster";
   if (scenario.ending.kind != Ending::kHealAll) return "ending.kind: after steps everything heals";
@@ -75,8 +58,7 @@ std::string MixContradiction(const Scenario& scenario) {
 // The script reports what these checks find under names of its own.
 constexpr auto kScriptAliases = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"waited_survives", "loss_model"},  // outside a cluster
-    {"bounded_outage", "options_hold"},
-    {"slots_served", "options_hold"},
+
     {"views_converge", "copies_equal"},
     {"replicas_converge", "copies_equal"},
     {"same_history_same_data", "copies_equal"},
@@ -96,7 +78,7 @@ void CompleteScript(Scenario* scenario) {
   if (scenario->checks.empty() && !scenario->judges_all) return;
   std::vector<std::string> all;
   for (const CheckRow& row : kChecks) {
-    const bool applies = JudgesDrill(row.id, *scenario);
+    const bool applies = Applies(row, *scenario);
     if (!applies && scenario->Checks(std::string(row.name))) return;
     if (applies && IsEnforced(row.id, *scenario)) all.emplace_back(row.name);
   }
@@ -104,27 +86,13 @@ void CompleteScript(Scenario* scenario) {
   scenario->judges_all = true;
 }
 
-bool JudgesDrill(CheckId check, const Scenario& scenario) {
-  if (!kChecks[static_cast<size_t>(check)].AppliesTo(ScopeOf(scenario))) return false;
-  if (HasSteps(scenario)) return true;
-  if (check == CheckId::kConnection || check == CheckId::kErrorsJustified) return true;
-  if (check == CheckId::kShortTurns) return true;
-  const DrillRow* const row = FindDrillRow(scenario.drill.kind);
-  const std::string_view name = kChecks[static_cast<size_t>(check)].name;
-  return row != nullptr && row->checks.find(name) != std::string_view::npos;
-}
-
 std::string DrillContradiction(const Scenario& scenario) {
-  const DrillRow* const row = FindDrillRow(scenario.drill.kind);
+  const WorkloadRow* const row = FindExclusiveWorkload(scenario.drill.kind);
   if (row == nullptr) {
-    std::string names;
-    for (const DrillRow& known : kDrillRows) {
-      names += fmt::format("{}{}", names.empty() ? "" : ", ", known.name);
-    }
-    return fmt::format("drill.kind: no such drill: {}; there are {}", scenario.drill.kind, names);
+    return fmt::format("drill.kind: no such drill: {}; there are {}", scenario.drill.kind,
+                       ExclusiveWorkloadNames());
   }
-  const std::string missing = MissingNodes(*row, scenario);
-  if (!missing.empty()) return fmt::format("drill: {} {}", row->name, missing);
+  if (std::string unmet = UnmetRequirement(scenario); !unmet.empty()) return unmet;
   const DrillSection& drill = scenario.drill;
   if (row->name != "script" && (!drill.steps.empty() || !drill.watchers.empty() || drill.witness)) {
     return "drill: steps, watchers and witness are for the drill script";
@@ -139,7 +107,7 @@ std::string DrillContradiction(const Scenario& scenario) {
   if (std::string mixed = MixContradiction(scenario); !mixed.empty()) return mixed;
   if (scenario.upgrade.enabled()) return "upgrade: is not for a drill";
   for (const CheckRow& check : kChecks) {
-    if (!scenario.Checks(std::string(check.name)) || JudgesDrill(check.id, scenario)) continue;
+    if (!scenario.Checks(std::string(check.name)) || Applies(check, scenario)) continue;
     return fmt::format("checks: {} does not judge the drill {}", check.name, row->name);
   }
   return "";

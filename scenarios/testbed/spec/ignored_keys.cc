@@ -14,33 +14,34 @@
 namespace norn::scenarios {
 namespace {
 
-enum class Needs : uint8_t { kNothing, kWorkload, kNoCluster };
+enum class KeyNeeds : uint8_t { kNothing, kWorkload, kNoCluster, kFaultsOfDrill };
 
 struct KeyScope {
   std::string_view name;  // a key, or a whole section
   Scope read_by;
-  Needs needs = Needs::kNothing;
+  KeyNeeds needs = KeyNeeds::kNothing;
 };
 
 // Any other key is read wherever the parser accepts it.
 constexpr auto kKeyScopes = std::to_array<KeyScope>({
-    {"duration", scope::kAll & ~scope::kDrill},
+    {"duration", scope::kAll, KeyNeeds::kFaultsOfDrill},
+    {"strict_recovery", scope::kClusterSteps},
     {"clients.count", scope::kAll & ~scope::kDrill},
-    {"node.replicas", scope::kAll, Needs::kNoCluster},
-    {"node.replica_options", scope::kAll, Needs::kNoCluster},
+    {"node.replicas", scope::kAll, KeyNeeds::kNoCluster},
+    {"node.replica_options", scope::kAll, KeyNeeds::kNoCluster},
     {"replication", scope::kStandalone},
     {"clients.pipeline", scope::kStandalone},
     {"clients.keys_per_group", scope::kStandalone},
     {"clients.databases", scope::kStandalone},
     {"clients.value_bytes", scope::kStandalone},
     {"clients.resp3_percent", scope::kStandalone},
-    {"clients.think_time", scope::kStandalone | scope::kAnyCluster, Needs::kWorkload},
-    {"clients.timeout", scope::kStandalone | scope::kAnyCluster, Needs::kWorkload},
-    {"clients.groups", scope::kStandalone | scope::kAnyCluster, Needs::kWorkload},
-    {"clients.newer_commands", scope::kStandalone | scope::kAnyCluster, Needs::kWorkload},
-    {"clients.module_commands", scope::kStandalone | scope::kAnyCluster, Needs::kWorkload},
-    {"cluster.replica_reads_percent", scope::kAnyCluster, Needs::kWorkload},
-    {"cluster.wait_percent", scope::kAnyCluster, Needs::kWorkload},
+    {"clients.think_time", scope::kStandalone | scope::kAnyCluster, KeyNeeds::kWorkload},
+    {"clients.timeout", scope::kStandalone | scope::kAnyCluster, KeyNeeds::kWorkload},
+    {"clients.groups", scope::kStandalone | scope::kAnyCluster, KeyNeeds::kWorkload},
+    {"clients.newer_commands", scope::kStandalone | scope::kAnyCluster, KeyNeeds::kWorkload},
+    {"clients.module_commands", scope::kStandalone | scope::kAnyCluster, KeyNeeds::kWorkload},
+    {"cluster.replica_reads_percent", scope::kAnyCluster, KeyNeeds::kWorkload},
+    {"cluster.wait_percent", scope::kAnyCluster, KeyNeeds::kWorkload},
     {"cluster.failover_every", scope::kAnyCluster},
     {"cluster.takeover_percent", scope::kAnyCluster},
     {"cluster.membership_every", scope::kAnyCluster},
@@ -69,9 +70,12 @@ bool HasDefaultValue(const Row& row, const Scenario& scenario) {
 // Returns "" if the key is read.
 std::string WhereIgnored(const KeyScope& key, const Scenario& scenario) {
   if ((key.read_by & ScopeOf(scenario)) == 0) return "for " + ScopeText(ScopeOf(scenario));
-  if (key.needs == Needs::kNoCluster && scenario.cluster.enabled()) return "in a cluster";
+  if (key.needs == KeyNeeds::kNoCluster && scenario.cluster.enabled()) return "in a cluster";
+  if (key.needs == KeyNeeds::kFaultsOfDrill && (ScopeOf(scenario) & scope::kDrill) != 0 &&
+      FirstFaultOutside(kNoFaults, scenario) == nullptr)
+    return "for fixed drills without faults";
   const bool lacks_workload = HasSteps(scenario) && std::ranges::max(scenario.weights) == 0;
-  return key.needs == Needs::kWorkload && lacks_workload ? "without [workload]" : "";
+  return key.needs == KeyNeeds::kWorkload && lacks_workload ? "without [workload]" : "";
 }
 
 }  // namespace

@@ -206,6 +206,7 @@ struct Scenario {
   std::vector<std::string> checks;  // what is judged
   // The file says `checks = "all"`: those are what applies (check_choice.h) without `except`.
   bool judges_all = false;
+  bool strict_recovery = false;  // checkers/recovery
   std::vector<CheckException> except;
   NodeSection node;
   ClientSection clients;

@@ -532,11 +532,9 @@ std::string Contradiction(const Scenario& scenario) {
   if (scenario.clients.count.high > 0 && !any_weight) {
     return "workload: clients need at least one weight above 0";
   }
-  const bool any_fault =
-      std::any_of(kFaultRows.begin(), kFaultRows.end(),
-                  [&](const FaultRow& fault) { return scenario.HasFault(fault.kind); });
+  const bool any_fault = FirstFaultOutside(kNoFaults, scenario) != nullptr;
   const std::string lone = std::string(kChecks[static_cast<size_t>(CheckId::kExactModel)].name);
-  if (scenario.Checks(lone) && (any_fault || scenario.clients.count.high != 1)) {
+  if (scenario.Checks(lone) && scenario.clients.count.high != 1) {
     return "checks: exact_model needs clients.count = 1 and no faults";
   }
   if (scenario.weights[static_cast<size_t>(Family::kTyped)] > 0 ||
@@ -557,22 +555,19 @@ std::string Contradiction(const Scenario& scenario) {
                            other);
       }
     }
-    if (scenario.HasFault(FaultKind::kWipe) || scenario.HasFault(FaultKind::kDiskSwap)) {
-      return "checks: durable_prefix needs disks that stay, wipe and disk_swap take them away";
-    }
+
     if (scenario.weights[static_cast<size_t>(Family::kLedger)] == 0) {
       return "checks: durable_prefix needs workload.ledger above 0";
     }
   }
   const std::string lost = ReplicationContradiction(scenario);
   if (!lost.empty()) return lost;
-  const bool clocks_lie =
-      std::any_of(kFaultRows.begin(), kFaultRows.end(), [&scenario](const FaultRow& fault) {
-        return fault.name.starts_with("clock_") && scenario.HasFault(fault.kind);
-      });
-  if (clocks_lie && scenario.Checks("expired_never_seen")) {
-    return "checks: expired_never_seen goes by the clocks, which clock faults make wrong";
+  for (const CheckRow& row : kChecks) {
+    const FaultRow* const fault = FirstFaultOutside(row.tolerates, scenario);
+    if (fault != nullptr && scenario.Checks(std::string(row.name)))
+      return fmt::format("checks: {} does not tolerate the fault {}", row.name, fault->name);
   }
+  const bool clocks_lie = FirstFaultOutside(~kClockFaults, scenario) != nullptr;
   const bool expiry = scenario.weights[static_cast<size_t>(Family::kExpiry)] > 0;
   if (clocks_lie && expiry && scenario.Checks("linearizability")) {
     return "checks: linearizability judges workload.expiry by the clocks, which clock faults make "

@@ -18,6 +18,8 @@ struct ScriptCounts {
   std::string figures;  // of a fleet, for the seed's line: " NAME=VALUE" for each
   // Those that a step with '#' has counted, one line each: "node1 sends bus ballot-vote".
   std::vector<std::string> protocol_steps = {};
+  // The steps and faults as they were carried out, each with its time.
+  std::vector<std::string> performed = {};
 
   bool operator==(const ScriptCounts&) const = default;
 };

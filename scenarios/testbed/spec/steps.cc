@@ -9,6 +9,7 @@
 
 #include "engine/base/number.h"
 #include "scenarios/testbed/spec/scenario_file.h"
+#include "scenarios/testbed/spec/workload_row.h"
 
 namespace norn::scenarios {
 namespace {
@@ -148,15 +149,6 @@ std::string StepText(const ScriptStep& step) {
   return text;
 }
 
-std::string WatcherNames() { return fmt::format("{}", fmt::join(kWatcherNames, ", ")); }
-
-absl::StatusOr<Watcher> ParseWatcher(std::string_view line) {
-  const auto* const name = std::ranges::find(kWatcherNames, line);
-  if (name != kWatcherNames.end()) return static_cast<Watcher>(name - kWatcherNames.begin());
-  return absl::InvalidArgumentError(
-      fmt::format("\"{}\": expected one of {}", line, WatcherNames()));
-}
-
 std::string KnobNames() {
   std::string names;
   for (const KnobRow& row : KnobTable()) names += (names.empty() ? "" : ", ") + std::string(row.id);
@@ -184,7 +176,10 @@ absl::StatusOr<KnobSettings> ParseKnobs(std::span<const std::string> lines) {
 
 absl::Status CheckDrillLine(std::string_view key, const std::string& line) {
   if (key == "knobs") return ParseKnobs({&line, 1}).status();
-  return key == "watchers" ? ParseWatcher(line).status() : ParseStep(line).status();
+  if (key != "watchers") return ParseStep(line).status();
+  if (FindConcurrentWorkload(line) != nullptr) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      fmt::format("\"{}\": expected one of {}", line, ConcurrentWorkloadNames()));
 }
 
 }  // namespace norn::scenarios

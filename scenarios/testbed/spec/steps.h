@@ -45,6 +45,9 @@ enum class Act : uint8_t {
   kRemove,
   kJoin,
   kUser,
+  kHangDisk,
+  kSlowStart,
+  kRestoreVolume,
   // The rest need a fleet.
   kFill,
   kWork,
@@ -104,6 +107,9 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"remove", false, false, 0, 0, "remove NODE"},
     {"join", false, false, 0, 0, "join NODE"},
     {"user", false, false, 0, 0, "user NODE"},
+    {"hang-disk", false, true, 0, 0, "hang-disk NODE LASTS"},
+    {"slow-start", false, true, 0, 0, "slow-start NODE LASTS"},
+    {"restore-volume", false, true, 0, 0, "restore-volume NODE AGE"},
     {"fill", false, true, 1, 1, "fill LASTS BYTES", false},
     {"work", false, true, 1, 1, "work LASTS PERCENT", false},
     {"heat", false, true, 1, 1, "heat TAG LASTS PERCENT"},
@@ -151,36 +157,6 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line);
 std::string StepText(const ScriptStep& step);
 // All forms, for help.
 std::string StepForms();
-
-enum class Watcher : uint8_t {
-  kCommits,
-  kDocuments,
-  kJobs,
-  kStatus,
-  kBackups,
-  kPrometheus,
-  kEndpoints,
-  kPipelines,
-  kCaches,
-  kRights,
-  kScans,
-  kSessions,
-  kChannels,
-  kSentinels,
-  kReplies,
-  kShared,
-  kRestore,
-  kInitial,
-  kMoving,
-  kArchive
-};
-// By Watcher.
-inline constexpr auto kWatcherNames = std::to_array<std::string_view>(
-    {"commits",   "documents", "jobs",    "status",  "backups",  "prometheus", "endpoints",
-     "pipelines", "caches",    "rights",  "scans",   "sessions", "channels",   "sentinels",
-     "replies",   "shared",    "restore", "initial", "moving",   "archive"});
-absl::StatusOr<Watcher> ParseWatcher(std::string_view line);
-std::string WatcherNames();
 
 absl::StatusOr<KnobSettings> ParseKnobs(std::span<const std::string> lines);
 std::string KnobNames();

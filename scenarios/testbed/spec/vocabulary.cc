@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "scenarios/testbed/spec/check_choice.h"
-#include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/names.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/testbed/spec/workload_row.h"
 
 namespace norn::scenarios {
 namespace {
@@ -77,6 +77,10 @@ void AddTopRows(std::vector<Row>& rows) {
   rows.push_back(NumberRow("", "duration", Form::kDuration, {1'000'000, kDay},
                            "virtual time in which clients are busy and faults happen",
                            [](S s) -> int64_t& { return s.duration_ns; }));
+  rows.push_back(
+      PlainRow("", "strict_recovery", Form::kFlag,
+               "also check the four invariants of recovery, which the engine does not keep yet",
+               &Value::flag, [](S s) -> bool& { return s.strict_recovery; }));
   rows.push_back(PlainRow("", "swarm", Form::kFlag,
                           "each seed switches a random subset of the fault kinds off", &Value::flag,
                           [](S s) -> bool& { return s.swarm; }));
@@ -373,9 +377,7 @@ void AddEndingRows(std::vector<Row>& rows) {
 
 void AddDrillRows(std::vector<Row>& rows) {
   using S = Scenario&;
-  std::string kinds;
-  for (const DrillRow& row : kDrillRows)
-    kinds += (kinds.empty() ? "" : ", ") + std::string(row.name);
+  const std::string kinds = ExclusiveWorkloadNames();
   rows.push_back(PlainRow("drill", "kind", Form::kText,
                           "an exercise with its own clients and faults: " + kinds, &Value::text,
                           [](S s) -> std::string& { return s.drill.kind; }));
@@ -398,10 +400,10 @@ void AddDrillRows(std::vector<Row>& rows) {
       "drill", "knobs", Form::kLines,
       "thresholds of the engine that are lowered; each a number after one of " + KnobNames(),
       &Value::words, [](S s) -> std::vector<std::string>& { return s.drill.knobs; }));
-  rows.push_back(PlainRow("drill", "watchers", Form::kLines,
-                          "drill `script`: clients with a rule of their own: " + WatcherNames(),
-                          &Value::words,
-                          [](S s) -> std::vector<std::string>& { return s.drill.watchers; }));
+  rows.push_back(
+      PlainRow("drill", "watchers", Form::kLines,
+               "drill `script`: clients with a rule of their own: " + ConcurrentWorkloadNames(),
+               &Value::words, [](S s) -> std::vector<std::string>& { return s.drill.watchers; }));
   rows.push_back(PlainRow("drill", "steps", Form::kLines,
                           "drill `script`: what happens; each a time and one of " + StepForms(),
                           &Value::words,

@@ -24,6 +24,7 @@
 #include "scenarios/testbed/run/runner.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/tools/explain/diagnosis.h"
 #include "scenarios/tools/explore/explore_command.h"
 #include "scenarios/tools/explore/findings.h"
 #include "scenarios/tools/explore/story_draw.h"
@@ -51,7 +52,7 @@ class Explorer {
       }
       if (!IsWanted(seed)) return std::nullopt;
       const uint64_t drawn = seed++;
-      return Job{DrawStory(drawn, command_.release), WorkerWords(drawn)};
+      return Job{DrawStory(drawn, command_.release, command_.strict_recovery), WorkerWords(drawn)};
     };
     return Play(next, [this](const Job&, StoryOutcome&) { TellProgress(); });
   }
@@ -135,6 +136,7 @@ class Explorer {
                                       fmt::format("{0}..{0}", seed)};
     if (!command_.release.empty()) words.insert(words.end(), {"--release", command_.release});
     if (!command_.plant.empty()) words.insert(words.end(), {"--plant", command_.plant});
+    if (command_.strict_recovery) words.emplace_back("--strict-recovery");
     return words;
   }
 
@@ -288,6 +290,7 @@ class Explorer {
     if (!file) return false;
     fmt::print("seed={} result=FAIL check={} after={:.0f}s file={}\n  {}\n", story.seed,
                outcome.Kind(), Elapsed(), path, outcome.message);
+    if (!failed_.contains(outcome.Kind())) fmt::print("{}", outcome.diagnosis);
     std::fflush(stdout);
     // Each run that still failed in one of these ways would take a minute or more.
     const bool is_slow = outcome.check == kCpuLimitCheck || outcome.check == "work";
@@ -331,12 +334,16 @@ StoryOutcome PlayOneStory(const Scenario& story) {
   constexpr rlimit kCpuSeconds{.rlim_cur = kCpuLimitS, .rlim_max = kCpuLimitS + 10};
   ::setrlimit(RLIMIT_CPU, &kCpuSeconds);
   const RunOptions options{.seed = static_cast<uint64_t>(story.seed)};
-  return StoryOutcome::Of(RunScenario(story, ServersOfAllReleases(), options));
+  const RunResult result = RunScenario(story, ServersOfAllReleases(), options);
+  StoryOutcome outcome = StoryOutcome::Of(result);
+  if (!result.passed()) outcome.diagnosis = Diagnosis(result);
+  return outcome;
 }
 
 // The first scenario that the options choose. Of a sweep it has a fault only if they name a step.
 Scenario FirstStory(const ExploreCommand& command) {
-  if (!command.sweeps) return DrawStory(command.first_seed, command.release);
+  if (!command.sweeps)
+    return DrawStory(command.first_seed, command.release, command.strict_recovery);
   const SweepChoice& sweep = command.sweep;
   const SweepCase first = sweep.Cases(command.first_seed).front();
   const SweepRun run = sweep.step == 0 ? first.clean : sweep.RunsOf(first, sweep.step).front();
@@ -436,6 +443,9 @@ CLI::App* ExploreCommand::AddTo(CLI::App& app, std::string& seeds) {
   verb->add_flag("--print", prints, "print the scenario of the first seed, and play nothing");
   verb->add_flag("--worker", works)->group("");
   AddSweepOptions(*verb, *this);
+  verb->add_flag("--strict-recovery", strict_recovery,
+                 "also check the invariants of recovery, which the engine does not keep yet")
+      ->excludes("--sweep");
   return verb;
 }
 

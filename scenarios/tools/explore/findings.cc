@@ -37,14 +37,18 @@ std::string StoryOutcome::Encode() const {
     for (const auto& [name, count] : counts.*line) text += fmt::format("{} {} ", name, count);
     text += "\n";
   }
-  return fmt::format("{}{}\n{}", text, fmt::join(counts.protocol_steps, "\t"), message);
+  return fmt::format("{}{}\n{}\f{}", text, fmt::join(counts.protocol_steps, "\t"), message,
+                     diagnosis);
 }
 
 StoryOutcome StoryOutcome::Decode(std::string_view text) {
   std::vector<std::string> parts =
       absl::StrSplit(std::string(text), absl::MaxSplits('\n', kCountLines.size() + 2));
   parts.resize(kCountLines.size() + 3);
-  StoryOutcome outcome{.check = parts.front(), .message = parts.back()};
+  const size_t message_end = parts.back().rfind('\f');
+  StoryOutcome outcome{.check = parts.front(),
+                       .message = parts.back().substr(0, message_end),
+                       .diagnosis = parts.back().substr(message_end + 1)};
   for (size_t line = 0; line < kCountLines.size(); ++line) {
     const std::vector<std::string> words = absl::StrSplit(parts[line + 1], ' ', absl::SkipEmpty());
     for (size_t i = 0; i + 1 < words.size(); i += 2) {

@@ -14,6 +14,7 @@ struct StoryOutcome {
   std::string check;  // "": it passed
   std::string message;
   ScriptCounts counts = {};
+  std::string diagnosis = {};  // explain/diagnosis.h
 
   static StoryOutcome Of(const RunResult& result);
   std::string Encode() const;

@@ -9,16 +9,19 @@
 #include <utility>
 #include <vector>
 
+#include <iterator>
 #include "engine/base/number.h"
 #include "engine/config/table.h"
 #include "scenarios/testbed/nodes/layout.h"
 #include "scenarios/testbed/nodes/server.h"
-#include "scenarios/testbed/operations/steps/fault_costs.h"
 #include "scenarios/testbed/operations/steps/orders.h"
 #include "scenarios/testbed/operations/steps/stage.h"
+#include "scenarios/testbed/run/fault_costs.h"
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/steps.h"
-#include "scenarios/testbed/workloads/concurrent/watchers.h"
+#include "scenarios/tools/explore/fault_patterns.h"
+#include "scenarios/tools/explore/plan_draw.h"
+#include "scenarios/tools/explore/settings.h"
 
 namespace norn::scenarios {
 namespace {
@@ -43,13 +46,13 @@ constexpr auto kActWeights = std::to_array<ActWeight>({
     {Act::kSplit, 4},     {Act::kRekey, 12}, {Act::kSwitch, 30},
 });
 static_assert(kActWeights.size() == static_cast<size_t>(Act::kFault),
-              "all but `fault`, and those of the sweep and of a fleet");
+              "all but `fault`, and those of the sweep, of patterns and of a fleet");
 
 constexpr std::array kLinkActs = {Act::kIsolate, Act::kCut, Act::kBlock, Act::kLag, Act::kSplit};
 
 // An earlier release keeps its faults, which would hide new ones. So stories with mixed releases have only what may happen during an
 // upgrade: nodes that keep their files, no change of options, and no orders but failovers.
-constexpr uint64_t kMixedOneIn = 16;
+constexpr uint64_t kMixedOneIn = 32;
 constexpr auto kMixedActWeights = std::to_array<ActWeight>({
     {Act::kKill, 10},
     {Act::kTerm, 20},
@@ -73,7 +76,7 @@ constexpr auto kPlannedActWeights = std::to_array<ActWeight>({
 });
 
 // Stories with the controller on. They last three times as long as others, so there are few. No step in them needs an operator.
-constexpr uint64_t kFleetOneIn = 16;
+constexpr uint64_t kFleetOneIn = 64;
 constexpr uint64_t kFleetRest = 7;
 constexpr auto kFleetActWeights = std::to_array<ActWeight>({
     {Act::kKill, 10}, {Act::kPower, 5},    {Act::kWipe, 3},      {Act::kTerm, 8},
@@ -116,9 +119,20 @@ constexpr auto kTlsOptions = std::to_array<std::pair<const char*, const char*>>(
     {"tls-session-caching", "no"},
 });
 
+// What a seed draws, unless it mixes releases or has a fleet. Most are lean: two clients, one thread, and no endpoints.
+enum class Profile : uint8_t { kRich, kLean, kPatterns, kPhased, kExclusive };
+
+Profile ProfileOf(uint64_t seed) {
+  using enum Profile;
+  constexpr std::array kCycle = {kLean,     kPatterns, kPhased,   kRich,     kPatterns,  kExclusive,
+                                 kPatterns, kLean,     kPhased,   kPatterns, kExclusive, kRich,
+                                 kPatterns, kPhased,   kPatterns, kExclusive};
+  return kCycle[seed % kCycle.size()];
+}
+
 class StoryDrawer {
  public:
-  StoryDrawer(uint64_t seed, std::string_view release)
+  StoryDrawer(uint64_t seed, std::string_view release, bool strict_recovery)
       : prng_(seed ^ 0x6578706c6f7265ULL),
         mixed_(MixesReleases(seed, release)),
         fleet_((release.empty() || HasServices(release)) && seed % kFleetOneIn == kFleetRest),
@@ -127,31 +141,37 @@ class StoryDrawer {
     story_.description = "drawn by norn-sim explore";
     story_.seed = static_cast<int64_t>(seed);
     story_.judges_all = true;
-    story_.drill.kind = "script";
-    story_.drill.events_max = kExploredEventsMax;
+    story_.strict_recovery = strict_recovery;
+    profile_ = fleet_ ? Profile::kRich : ProfileOf(seed);
+    // The rows describe this release, and the invariants of recovery need steps.
+    if (profile_ > Profile::kPatterns && (!own_engine_ || strict_recovery))
+      profile_ = Profile::kPatterns;
     for (const config::Row& row : config::OptionTable()) {
       if (!workloads::ValuesOf(row).empty()) options_.push_back(&row);
     }
   }
 
   Scenario Draw() {
+    if (profile_ > Profile::kPatterns) {
+      const WorkloadRow* const row = DrawWorkload(prng_, [this](const WorkloadRow& one) {
+        return profile_ == Profile::kPhased ? one.make != nullptr : one.exclusive != nullptr;
+      });
+      return DrawPlannedScenario(story_, *row, prng_);
+    }
+    story_.drill.kind = "script";
+    story_.drill.events_max = kExploredEventsMax;
+    story_.clients.count = One(2);
+    story_.duration_ns = Duration::Millis(prng_.Between(2000, 4000)).ns;
     DrawLayout();
     DrawOptions();
-    DrawKnobs();
-    DrawAccess();
-    if (!mixed_) DrawWatchers();
-    if (has_services_ && layout_.shards > 0) DrawService();
+    if (profile_ == Profile::kRich) DrawRichSettings();
+    if (profile_ != Profile::kRich && prng_.OneIn(2))
+      story_.network.latency_ns = One(Span(Duration::Micros(300), Duration::Millis(8)).ns);
     if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
-    story_.clients.count = One(prng_.OneIn(10) ? prng_.Between(13, 60) : prng_.Between(3, 12));
-    // Every fourth client opens a connection for each command, and with TLS that takes minutes.
-    if (tls_) story_.clients.count = One(std::min<int64_t>(story_.clients.count.low, 4));
-    story_.duration_ns = Duration::Millis(prng_.Between(3000, 6000)).ns;
-    if (fleet_) DrawFleet();
-    DrawMemoryLimit();
     DrawSteps();
-    if (!mixed_) AddWatchersOfSteps();
+    if (!mixed_) DrawConcurrentWorkloads();
+    story_.strict_recovery &= layout_.shards > 0;
     CompleteScript(&story_);
-    DrawArchive();
     return std::move(story_);
   }
 
@@ -184,25 +204,42 @@ class StoryDrawer {
 
   void SetOption(std::string name, std::string value) {
     std::ranges::replace(value, '~', ' ');
-    std::erase_if(story_.node.options, [&](const OptionChoice& set) { return set.name == name; });
-    story_.node.options.push_back({std::move(name), {std::move(value)}, 0});
+    scenarios::SetOption(std::move(name), std::move(value), &story_.node.options);
+  }
+
+  void DrawRichSettings() {
+    story_.node.threads = {1, prng_.OneIn(20) ? 16 : prng_.Between(1, 3)};
+    DrawKnobs();
+    DrawAccess();
+    if (has_services_ && layout_.shards > 0) DrawService();
+    // Every fourth client opens a connection for each command, and with TLS that takes minutes.
+    story_.clients.count = One(tls_              ? 4
+                               : prng_.OneIn(10) ? prng_.Between(13, 60)
+                                                 : prng_.Between(3, 8));
+    if (fleet_) DrawFleet();
+    DrawMemoryLimit();
   }
 
   void DrawLayout() {
-    story_.node.threads = {1, prng_.Between(1, 3)};
+    const bool patterns = profile_ == Profile::kPatterns;
     if (fleet_) return DrawFleetLayout();
-    const uint64_t shape = mixed_ ? 2 + prng_.Below(10) : prng_.Below(12);
+    const uint64_t shape = mixed_ || patterns ? 2 + prng_.Below(10) : prng_.Below(12);
     if (shape < 2) {
       story_.node.replicas = One(prng_.Between(0, 2));
       nodes_ = 1 + static_cast<size_t>(story_.node.replicas.low);
       return;
     }
     story_.drill.witness = shape < 4;
-    const int64_t shards = story_.drill.witness ? 1 : Pick(std::array{1, 2, 2, 3, 3, 3, 4});
-    const int64_t replicas = story_.drill.witness ? 2 : Pick(std::array{0, 1, 1, 1, 1, 2, 2});
+    const int64_t shards = story_.drill.witness ? 1
+                           : patterns           ? Pick(std::array{1, 1, 2, 2, 3})
+                                                : Pick(std::array{1, 2, 2, 3, 3, 3, 4});
+    int64_t replicas = story_.drill.witness ? 2 : Pick(std::array{0, 1, 1, 1, 1, 2, 2});
+    if (patterns && !story_.drill.witness)
+      replicas = shards == 1 ? Pick(std::array{2, 2, 4}) : shards == 2 ? Pick(std::array{1, 2}) : 1;
     story_.cluster.shards = One(shards);
     story_.cluster.replicas = One(replicas);
-    story_.cluster.node_timeout_ns = One(Duration::Millis(Pick(std::array{500, 700, 1500})).ns);
+    story_.cluster.node_timeout_ns =
+        One(Duration::Millis(Pick(std::array{500, 500, 700, 1500})).ns);
     layout_ = {static_cast<size_t>(shards), static_cast<size_t>(replicas)};
     nodes_ = layout_.nodes();
   }
@@ -301,35 +338,37 @@ class StoryDrawer {
   void DrawAccess() {
     story_.drill.users_percent = prng_.OneIn(6) ? 100 : 0;
     // Its handshakes make a story cost as much as thirty others, which is too much for a short exploration.
-    tls_ = layout_.shards > 0 && prng_.OneIn(150) && own_engine_ && !fleet_ && story_.seed > 100;
+    tls_ = layout_.shards > 0 && prng_.OneIn(60) && own_engine_ && !fleet_ && story_.seed > 100;
     if (!tls_) return;
     for (const auto& [name, value] : kTlsOptions) SetOption(name, value);
   }
 
-  bool DrawWatcher(Watcher watcher, uint64_t quarters) {
-    if (prng_.Below(4) >= quarters) return false;
-    story_.drill.watchers.emplace_back(kWatcherNames[static_cast<size_t>(watcher)]);
-    return true;
-  }
-
-  void DrawWatchers() {
-    if (promised_ && DrawWatcher(Watcher::kCommits, 2) && prng_.OneIn(2)) {
-      SetOption("cluster-databases", "2");
-    }
-    DrawWatcher(Watcher::kDocuments, 1);
-    DrawWatcher(Watcher::kJobs, 1);
-    if (fleet_) return;  // the next two expect every node to be there
-    const bool status = layout_.shards > 0 && DrawWatcher(Watcher::kStatus, 2);
-    const bool prometheus = own_engine_ && !tls_ && DrawWatcher(Watcher::kPrometheus, 1);
-    if ((status || prometheus) && !tls_) SetOption("metrics-port", "9121");
-  }
-
-  void AddWatchersOfSteps() {
-    if (layout_.shards > 0 && !tls_) DrawWatcher(Watcher::kInitial, 2);
+  Needs MetNeeds() const {
     const bool moves = std::ranges::any_of(story_.drill.steps, [](const std::string& line) {
       return ParseStep(line).value().act == Act::kMove;
     });
-    if (moves && endpoints_) DrawWatcher(Watcher::kMoving, 4);
+    const auto given = [](bool is_met, Needs need) { return is_met ? need : needs::kNothing; };
+    return (layout_.shards > 0 ? needs::kCluster : needs::kStandalone) |
+           given(promised_, needs::kSynchronous) | given(endpoints_, needs::kEndpoints) |
+           given(sentinel_, needs::kSentinel) | given(!tls_, needs::kPlaintext) |
+           given(!fleet_, needs::kFixedNodes) | given(has_services_, needs::kServices) |
+           given(own_engine_, needs::kOwnEngine) | given(moves, needs::kKeyMove);
+  }
+
+  // A lean scenario gets at most one, and only a cheap one.
+  void DrawConcurrentWorkloads() {
+    const bool rich = profile_ == Profile::kRich;
+    const Needs met = MetNeeds() | (rich ? needs::kRichRun : needs::kNothing);
+    std::vector<std::string>& names = story_.drill.watchers;
+    for (int64_t count = !rich ? prng_.Between(0, 1) : endpoints_ ? 3 : 2; count > 0; --count) {
+      const WorkloadRow* const row = DrawWorkload(prng_, [&](const WorkloadRow& one) {
+        return one.concurrent != nullptr && (one.needs & ~met) == 0 &&
+               std::ranges::count(names, one.name) == 0;
+      });
+      if (row == nullptr) return;
+      names.emplace_back(row->name);
+      ApplySettings(row->settings, prng_, &story_);
+    }
   }
 
   // What releases before 0.4.0 lack: the secret, one shard as a single server, and endpoints.
@@ -338,31 +377,12 @@ class StoryDrawer {
     if (secret_) SetOption("cluster-secret", "the secret of this story");
     if (layout_.shards == 1 && !fleet_ && !prng_.OneIn(3)) {
       SetOption("cluster-single-shard", "yes");
-      sentinel_ = DrawWatcher(Watcher::kSentinels, 3);
+      sentinel_ = !prng_.OneIn(4);
       if (sentinel_) SetOption(tls_ ? "sentinel-tls-port" : "sentinel-port", "26379");
     }
-    if (prng_.OneIn(2)) DrawEndpoints();
+    if (!prng_.OneIn(3)) DrawEndpoints();
     const bool can_plan = layout_.shards > 1 || layout_.replicas > 0;
     planned_ = can_plan && (endpoints_ || sentinel_) && prng_.OneIn(4);
-    if (tls_) return;  // the others connect often, or use a server without TLS
-    DrawWatcher(Watcher::kBackups, 1);
-    if (!fleet_ && prng_.OneIn(3)) DrawWatcher(Watcher::kRestore, 1);
-    if (!endpoints_) return;
-    DrawWatcher(Watcher::kScans, planned_ ? 3 : 1);
-    for (const Watcher watcher : {Watcher::kSessions, Watcher::kChannels, Watcher::kShared}) {
-      DrawWatcher(watcher, planned_ ? 3 : 2);
-    }
-    if (DrawWatcher(Watcher::kReplies, 3) && !prng_.OneIn(4)) SetOption("cluster-databases", "8");
-    if (prng_.OneIn(4)) SetOption("notify-keyspace-events", "KEA");
-  }
-
-  void DrawArchive() {
-    const bool can_archive = own_engine_ && !mixed_ && !tls_ && layout_.shards > 0;
-    if (!can_archive || !prng_.OneIn(2) || !DrawWatcher(Watcher::kArchive, 1)) return;
-    for (const auto& [name, value] : workloads::kArchiveOptions) {
-      SetOption(std::string(name), std::string(value));
-    }
-    if (prng_.OneIn(3)) SetOption("archive-buffer", "16kb");
   }
 
   void DrawEndpoints() {
@@ -375,11 +395,6 @@ class StoryDrawer {
     if (prng_.OneIn(3)) SetOption("endpoint-read-port", "6381");
     if (prng_.OneIn(4)) SetOption("endpoint-strict-order", "yes");
     if (tls_) SetOption("endpoint-tls", "yes");
-    DrawWatcher(Watcher::kPipelines, 3);
-    DrawWatcher(Watcher::kCaches, 2);
-    if (tls_) return;  // the others connect often
-    DrawWatcher(Watcher::kEndpoints, 4);
-    if (!fleet_) DrawWatcher(Watcher::kRights, 1);
   }
 
   Kind DrawFleetKind() {
@@ -539,7 +554,7 @@ class StoryDrawer {
     steps.push_back(std::move(step));
   }
 
-  void DrawSteps() {
+  std::vector<ScriptStep> DrawBursts() {
     std::vector<Kind> kinds(static_cast<size_t>(prng_.Between(2, 5)));
     for (Kind& kind : kinds) kind = DrawKind();
     std::vector<ScriptStep> steps;
@@ -567,6 +582,33 @@ class StoryDrawer {
       const bool may_fail_over = layout_.replicas > 0 && layout_.nodes() >= 3;
       if (may_fail_over && prng_.OneIn(fleet_ ? 8 : 2)) DrawLongFault(steps);
     }
+    return steps;
+  }
+
+  // One pattern or two that overlap, and now and then a step of any kind in between.
+  std::vector<ScriptStep> DrawPatterns() {
+    const PatternContext context{
+        .layout = layout_,
+        .has_witness = story_.drill.witness,
+        .node_timeout = Duration::Nanos(story_.cluster.node_timeout_ns.low),
+        .strict_recovery = story_.strict_recovery};
+    std::vector<ScriptStep> steps =
+        DrawFaultPattern(context, Span(Duration::Millis(200), Duration::Millis(1500)), prng_);
+    if (prng_.OneIn(3)) {
+      const Duration start = steps.back().at + Span(Duration::Millis(10), context.node_timeout * 4);
+      std::ranges::copy(DrawFaultPattern(context, start, prng_), std::back_inserter(steps));
+    }
+    story_.duration_ns = (steps.back().at + context.node_timeout * 3).ns;
+    if (prng_.OneIn(3)) steps.push_back(DrawStep(DrawKind(), DrawTimeNear(steps)));
+    return steps;
+  }
+
+  void DrawSteps() {
+    std::vector<ScriptStep> steps = profile_ == Profile::kPatterns ? DrawPatterns() : DrawBursts();
+    // The engine counts a time without a quorum as the age of a replica's data, which only strict_recovery reports.
+    const auto is_long = [](const ScriptStep& step) { return step.lasts > Duration::Seconds(10); };
+    if (!story_.strict_recovery && std::ranges::count_if(steps, is_long) > 1)
+      SetOption("cluster-replica-validity-factor", "0");
     std::ranges::stable_sort(steps, {}, &ScriptStep::at);
     for (const ScriptStep& step : steps) story_.drill.steps.push_back(StepText(step));
   }
@@ -579,6 +621,7 @@ class StoryDrawer {
       release_.empty();  // a loaded one shows no marks, and gets no certificates
   const bool has_services_ = own_engine_ || HasServices(release_);
   Scenario story_;
+  Profile profile_ = Profile::kRich;
   ClusterLayout layout_;
   size_t nodes_ = 1;
   bool promised_ = false;
@@ -592,8 +635,8 @@ class StoryDrawer {
 
 }  // namespace
 
-Scenario DrawStory(uint64_t seed, std::string_view release) {
-  return StoryDrawer(seed, release).Draw();
+Scenario DrawStory(uint64_t seed, std::string_view release, bool strict_recovery) {
+  return StoryDrawer(seed, release, strict_recovery).Draw();
 }
 
 bool MixesReleases(uint64_t seed, std::string_view release) {

@@ -14,6 +14,7 @@
 #include "scenarios/testbed/nodes/server.h"
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/tools/explore/settings.h"
 #include "scenarios/tools/explore/story_draw.h"
 #include "sim/seed.h"
 
@@ -40,6 +41,8 @@ constexpr auto kSweepOperations = std::to_array<SweepOperation>({
     {"failover-forced", "CLUSTER FAILOVER FORCE", 2, 1, kPlain, 400, 1400, {"400ms send 2 CLUSTER FAILOVER FORCE"}},
     {"failover-takeover", "CLUSTER FAILOVER TAKEOVER", 2, 1, kPlain, 400, 1400, {"400ms send 2 CLUSTER FAILOVER TAKEOVER"}},
     {"failover-automatic", "a primary with two replicas is killed for good", 2, 2, kPlain, 400, 1600, {"400ms kill 0 forever"}},
+    {"failover-isolated", "a primary is cut off, and is replaced while it runs", 2, 1, kPlain, 400, 1600, {"400ms isolate 0 2s"}},
+    {"failover-contested", "two replicas that cannot reach each other stand at once", 2, 2, kPlain, 400, 1400, {"390ms cut 2 3 1500ms", "400ms send 2 CLUSTER FAILOVER FORCE", "400ms send 3 CLUSTER FAILOVER FORCE"}},
     {"failover-sentinel", "SENTINEL FAILOVER of one shard with a witness", 1, 2, kSentinel, 400, 800, {"400ms switch 1"}},
     {"stop", "a primary gets SIGTERM", 2, 1, kPlain, 400, 800, {"400ms term 0 1s"}},
     {"stop-endpoint", "a node with endpoint-only gets SIGTERM", 2, 1, kProxy, 400, 700, {"400ms term 4 200ms"}},
@@ -82,7 +85,7 @@ constexpr auto kSweepFaults = std::to_array<SweepFault>({
 });
 
 void AddSweepOption(Scenario& scenario, std::string name, std::string value) {
-  scenario.node.options.push_back({std::move(name), {std::move(value)}, 0});
+  SetOption(std::move(name), std::move(value), &scenario.node.options);
 }
 
 void ApplyVariant(const SweepVariant& variant, bool has_endpoints, Scenario& scenario) {
@@ -98,9 +101,9 @@ void ApplyVariant(const SweepVariant& variant, bool has_endpoints, Scenario& sce
   if (variant.sync) AddSweepOption(scenario, "target-sync-replicas", "1");
   if (variant.endpoints || has_endpoints) AddSweepOption(scenario, "endpoint-port", "6380");
   if (!variant.endpoints) return;
-  scenario.drill.watchers.insert(scenario.drill.watchers.end(), {"pipelines", "caches", "moving"});
+  for (const char* const name : {"pipelines", "caches", "moving"})
+    scenario.drill.watchers.emplace_back(name);
   scenario.drill.watchers.emplace_back(variant.watcher);
-  if (variant.watcher == "replies") AddSweepOption(scenario, "cluster-databases", "8");
 }
 
 void ApplySetup(const SweepOperation& operation, Scenario& scenario) {
@@ -248,8 +251,15 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   ApplyVariant(*variant, setup == kEndpoints || setup == kSharedConfig || setup == kProxy,
                scenario);
   ApplySetup(*operation, scenario);
-  // As the reader of a file has them, so that a failure replays from its file.
-  std::ranges::sort(scenario.node.options, {}, &OptionChoice::name);
+  Prng prng = sim::PrngFor(seed, fmt::format("{} {} workloads", operation->name, variant->name));
+  const Needs met =
+      needs::kCluster | needs::kPlaintext | (variant->sync ? needs::kSynchronous : needs::kNothing);
+  const auto fits = [met](const WorkloadRow& row) {
+    return row.concurrent != nullptr && row.name != "initial" && (row.needs & ~met) == 0;
+  };
+  if (!variant->endpoints) scenario.drill.watchers.emplace_back(DrawWorkload(prng, fits)->name);
+  for (const WorkloadRow* const row : WorkloadsOf(scenario))
+    ApplySettings(row->settings, prng, &scenario);
   // A further step would change the whole run. So the run without faults has one too, which waits for more steps than there are.
   scenario.drill.steps.push_back(
       fmt::format("{}ms#{} {}", operation->from_ms, fault != nullptr ? step : kStepNumberMax,

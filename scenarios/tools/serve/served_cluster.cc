@@ -209,8 +209,11 @@ bool ServedCluster::ShowsReplicas() const {
 // ---- faults of the scenario ----
 
 faults::Targets ServedCluster::FaultTargets() {
+  std::vector<ServerHost*> servers;
+  servers.reserve(hosts_.size());
+  for (const auto& host : hosts_) servers.push_back(host.get());
   faults::Targets targets = TargetsOf(
-      world_, scenario_, drawn_, hosts_,
+      world_, scenario_, drawn_, servers,
       {.kill = [this](size_t i, const sim::CrashOptions& how) { Kill(i, how); },
        .restart = [this](size_t i) { Restart(i); },
        .stop = [this](size_t i,

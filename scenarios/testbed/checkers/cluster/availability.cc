@@ -224,7 +224,7 @@ void Availability::LookForClients() {
     spares_any &= votes == 0 || votes + view.electorate().quorum() <= view.electorate().size;
   }
   was_fault_tolerant_ |= watch_.bounds().keeps_quorum && has_voter && spares_any &&
-                         !Happened(disruptions_, cost::kFault);
+                         !AnyAppliesSince(disruptions_, cost::kFault, Instant::Past());
   const std::set<cluster::ClusterShardId> shards = ShardsThatNeedAPrimary();
   watch_.NoteAble(
       !shards.empty() && !MayBeRefusing() &&
@@ -247,8 +247,10 @@ void Availability::Record(NodeNumber node) {
 
 // The true state shows the faults of one node and of links. All else that may stop writes counts while it lasts.
 bool Availability::MayBeRefusing() const {
-  if (Happened(disruptions_, cost::kRuin | cost::kVote | cost::kPromise)) return true;
-  if (Happened(disruptions_, cost::kMending) && !KnowEachOther()) return true;
+  const Instant recently = Instant{seen_.now_ns()} - watch_.bounds().recovery;
+  if (AnyAppliesSince(disruptions_, cost::kRuin | cost::kVote | cost::kPromise, recently))
+    return true;
+  if (AnyAppliesSince(disruptions_, cost::kMending, recently) && !KnowEachOther()) return true;
   return std::ranges::any_of(disruptions_, [this](const Disruption& disruption) {
     return disruption.Overlaps(cost::kOutage, Instant{seen_.now_ns()}) &&
            !disruption.Has(cost::kFault);

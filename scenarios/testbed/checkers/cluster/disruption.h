@@ -7,6 +7,7 @@
 #include <deque>
 
 #include "engine/base/time.h"
+#include "engine/cluster/names/node_id.h"
 
 namespace norn::scenarios {
 
@@ -41,6 +42,12 @@ inline constexpr Costs kCorrupt = 1U << 21;   // values may change in the node's
 inline constexpr Costs kAbsence = kOutage | kAway | kFault;
 // The node answers late or not always, so the others may or may not replace it.
 inline constexpr Costs kLate = kOutage | kAway | kSlow;
+// These may shorten a list within a term, or bring an earlier term's data back.
+inline constexpr Costs kBreaksTerms = kKeys | kMending | kOverrules | kPromise | kRuin;
+
+// These outlast their disruption: until an operator has repaired the cluster, and for good.
+inline constexpr Costs kUntilRepaired = kMending | kVote;
+inline constexpr Costs kPermanent = kRuin | kCorrupt | kFiles | kRoles;
 }  // namespace cost
 
 // A fault or an action at one node.
@@ -49,19 +56,27 @@ struct Disruption {
   Costs costs = cost::kNothing;
   Instant began = {};
   Instant ended = Instant::Never();
-  bool led = true;  // the node may have been a primary when it began
+  bool led = true;                     // the node may have been a primary when it began
+  cluster::ClusterShardId shard = {};  // of the node, at that time
+  Instant repaired = Instant::Never();
 
   bool Has(Costs any) const { return (costs & any) != 0; }
   bool Overlaps(Costs any, Instant from, Instant to = Instant::Never()) const {
     return Has(any) && ended >= from && began <= to;
+  }
+  // Tells whether one of these costs has applied at some moment since then.
+  bool AppliesSince(Costs any, Instant since) const {
+    return Overlaps(any, since) || Has(any & cost::kPermanent) ||
+           (Has(any & cost::kUntilRepaired) && repaired >= since);
   }
 };
 
 // References stay valid while it grows.
 using Disruptions = std::deque<Disruption>;
 
-inline bool Happened(const Disruptions& disruptions, Costs any) {
-  return std::ranges::any_of(disruptions, [any](const Disruption& one) { return one.Has(any); });
+inline bool AnyAppliesSince(const Disruptions& disruptions, Costs any, Instant since) {
+  return std::ranges::any_of(disruptions,
+                             [&](const Disruption& one) { return one.AppliesSince(any, since); });
 }
 
 inline bool HappenedAt(const Disruptions& disruptions, size_t node, Costs any, Instant from,

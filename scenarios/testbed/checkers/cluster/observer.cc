@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <algorithm>
+#include <functional>
 #include "scenarios/testbed/spec/check_choice.h"
 
 namespace norn::scenarios {
@@ -45,13 +47,32 @@ WriteChecker& Observer::CheckWrites(const WriteChecker::Settings& settings,
   return *writes_;
 }
 
+WriteFate Observer::CheckTerms(Costs exempting) {
+  return writes().CheckTerms(reigns_, std::bind_front(&LossBook::MayLeadOldData, &losses_),
+                             exempting);
+}
+
+std::vector<WriteId> Observer::HeldWrites(NodeNumber node) const {
+  const ClusterHistory& history = writes_->history();
+  std::vector<WriteId> held;
+  for (const ListKey& key : history.keys) {
+    for (const WriteId id : takeovers_->Peek(node, key)) {
+      if (id != 0 && id <= history.writes.size() && history.Write(id).outcome == Outcome::kAcked)
+        held.push_back(id);
+    }
+  }
+  std::ranges::sort(held);
+  return held;
+}
+
 Disruption& Observer::Begin(size_t node, Costs costs) {
   const NodeView* const view = seen_.view(static_cast<NodeNumber>(node));
   Disruption& disruption =
       disruptions_.emplace_back(Disruption{.node = node,
                                            .costs = costs,
                                            .began = Instant{seen_.now_ns()},
-                                           .led = view == nullptr || view->self().owns_slots()});
+                                           .led = view == nullptr || view->self().owns_slots(),
+                                           .shard = seen_[static_cast<NodeNumber>(node)].shard});
   if (takeovers_) takeovers_->BeforeDisruption();
   // NoticeDeaths comes too late to see what the node suspected last.
   if (disruption.Has(cost::kDeath)) SeeSuspicions(static_cast<NodeNumber>(node));
@@ -84,6 +105,7 @@ void Observer::Look() {
     changed = true;
   }
   if (changed) {
+    ++changes_;
     commands_.SettleSlots();
     rivals_ = FindRivals(seen_, commands_.AssignedSlots());
     ties_go_to_data_.See(rivals_);

@@ -81,7 +81,19 @@ class Observer {
   // The node answered a client with that error.
   void Refused(NodeNumber by, const std::string& error) { availability_.Refused(by, error); }
 
+  // The node is about to be killed, and Died comes too late to see whom it suspects.
+  void NoteSuspicions(NodeNumber node) { SeeSuspicions(node); }
+  // As WriteChecker::CheckTerms.
+  WriteFate CheckTerms(Costs exempting);
+
   // ---- what is known ----
+
+  // These three require CheckWrites. HeldWrites returns the acknowledged writes in the node's lists, ascending.
+  WriteChecker& writes() { return *writes_; }
+  const Allowances& allowances() const { return writes_->allowances(); }
+  std::vector<WriteId> HeldWrites(NodeNumber node) const;
+  // Grows whenever a node's view has changed.
+  uint64_t changes() const { return changes_; }
 
   const SeenCluster& seen() const { return seen_; }
   Disruptions& disruptions() { return disruptions_; }
@@ -119,6 +131,7 @@ class Observer {
   int64_t data_at_ns_ = 0;
   int64_t suspicions_at_ns_ = 0;
   uint64_t promotions_ = 0;
+  uint64_t changes_ = 0;
   uint64_t full_copies_ = 0;
 
   EpochsNeverFall epochs_never_fall_;

@@ -258,7 +258,7 @@ TEST_F(ObserverTest, AnOrderToLeadWithoutDataEmptiesTheShard) {
   const NodeNumber replica = ReplicaOf(0);
   ASSERT_FALSE(members_[replica]->view().self().history.has_data);
   observer_->MayLackWrites(replica);
-  EXPECT_TRUE(Happened(observer_->disruptions(), cost::kOverrules));
+  EXPECT_TRUE(AnyAppliesSince(observer_->disruptions(), cost::kOverrules, Instant::Past()));
   EXPECT_TRUE(observer_->losses().MayLeadOldData(replica, 0, now().ns));
   EXPECT_FALSE(observer_->losses().MayLeadOldData(ReplicaOf(1), 0, now().ns));
 }

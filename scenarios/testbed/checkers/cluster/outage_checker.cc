@@ -32,34 +32,50 @@ Instant Later(Instant at, Duration by) { return at == Instant::Never() ? at : at
 
 void OutageChecker::NoteAble(bool able, Instant now) {
   able_since_ = able ? std::min(able_since_, now) : Instant::Never();
-  if (able) able_at_ = now;
+  if (!able) return;
+  able_at_ = now;
+  for (const Disruption& disruption : disruptions_) {
+    if (disruption.Has(cost::kDataId) && disruption.ended < now - bounds_.recovery)
+      able_after_.emplace(&disruption, now);
+  }
 }
 
 Instant OutageChecker::DueAt(absl::FunctionRef<bool(size_t node)> in_shard) const {
-  Instant explained = NeedsOperator() ? Instant::Never() : Instant::Past();
+  Instant explained = Instant::Past();
   Instant steady_since = able_since_;
   for (const Disruption& disruption : disruptions_) {
     if (disruption.costs == cost::kNothing) continue;
     // A short disruption may lie between two looks, and a manual failover begins a wait of its own.
     steady_since = std::max(steady_since, disruption.began);
     if (disruption.ended <= able_at_) steady_since = std::max(steady_since, disruption.ended);
+    explained = std::max(explained, EndOfWaitForOperator(disruption));
     if (!disruption.Has(cost::kOutage)) continue;
     explained = std::max(explained, EndOfOutage(disruption, in_shard(disruption.node)));
   }
   return std::min(explained, Later(steady_since, bounds_.recovery + kWaitOfSeveral));
 }
 
+// Past(): the disruption needs no operator.
+Instant OutageChecker::EndOfWaitForOperator(const Disruption& disruption) const {
+  if (disruption.Has(cost::kMending | cost::kRuin)) return disruption.repaired;
+  if (!disruption.Has(cost::kDataId)) return Instant::Past();
+  // Another member of its shard keeps its data id, unless that was in trouble too.
+  if (bounds_.survives_one && IsAlone(disruption, Among::kItsShard)) return Instant::Past();
+  const auto able = able_after_.find(&disruption);
+  return able == able_after_.end() ? disruption.repaired
+                                   : able->second + bounds_.recovery + kWaitOfSeveral;
+}
+
 bool OutageChecker::NeedsOperator() const {
   return std::ranges::any_of(disruptions_, [this](const Disruption& disruption) {
-    if (disruption.Has(cost::kMending | cost::kRuin)) return true;
-    // Some other member keeps its data id, unless that was in trouble too.
-    return disruption.Has(cost::kDataId) && !(bounds_.survives_one && IsAlone(disruption));
+    return EndOfWaitForOperator(disruption) != Instant::Past();
   });
 }
 
-bool OutageChecker::IsAlone(const Disruption& disruption) const {
+bool OutageChecker::IsAlone(const Disruption& disruption, Among among) const {
   return std::ranges::none_of(disruptions_, [&](const Disruption& other) {
     if (&other == &disruption || other.costs == cost::kNothing) return false;
+    if (among == Among::kItsShard && other.shard != disruption.shard) return false;
     const bool same_replica = other.node == disruption.node && !other.led && !disruption.led &&
                               other.Has(disruption.costs & cost::kFault);
     return !same_replica && other.began <= Later(disruption.ended, bounds_.recovery) &&
@@ -70,7 +86,8 @@ bool OutageChecker::IsAlone(const Disruption& disruption) const {
 Instant OutageChecker::EndOfOutage(const Disruption& disruption, bool in_shard) const {
   const bool fault = disruption.Has(cost::kFault);
   if (fault && !disruption.led && !bounds_.cluster) return Instant::Past();
-  if (!IsAlone(disruption)) return Later(disruption.ended, bounds_.recovery + kWaitOfSeveral);
+  if (!IsAlone(disruption, Among::kAllShards))
+    return Later(disruption.ended, bounds_.recovery + kWaitOfSeveral);
   if (!fault || !bounds_.survives_one) return Later(disruption.ended, bounds_.recovery);
   if (disruption.led) return disruption.began + bounds_.recovery;
   return bounds_.synchronous && in_shard ? disruption.began + kRemovalWithin : Instant::Past();

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include <absl/functional/function_ref.h>
+#include <map>
 #include "scenarios/testbed/checkers/cluster/disruption.h"
 #include "scenarios/testbed/spec/checks.h"
 
@@ -105,7 +106,10 @@ class OutageChecker {
     int64_t from_ns = 0;
     std::string cause;
   };
-  bool IsAlone(const Disruption& disruption) const;
+  enum class Among : uint8_t { kItsShard, kAllShards };
+
+  bool IsAlone(const Disruption& disruption, Among among) const;
+  Instant EndOfWaitForOperator(const Disruption& disruption) const;
   Instant EndOfOutage(const Disruption& disruption, bool in_shard) const;
   int64_t BoundOf(SlotService::Wait wait) const;
   void NoteOverdue(size_t index, const SlotService& service, int64_t now_ns);
@@ -119,6 +123,7 @@ class OutageChecker {
   CheckTallies& tallies_;
   Instant able_at_ = Instant::Past();
   Instant able_since_ = Instant::Never();
+  std::map<const Disruption*, Instant> able_after_;  // the first time after the loss of a data id
   std::vector<Slot> slots_;
   std::optional<Overdue> overdue_;  // until it ends
   int64_t trouble_ns_ = INT64_MIN / 2;

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include <utility>
 #include "engine/base/number.h"
 
 namespace norn::scenarios {
@@ -11,6 +12,7 @@ namespace {
 
 // News over a slower link may come too late for an election.
 constexpr Duration kElectionLatencyMax = Duration::Millis(10);
+constexpr Duration kFollowingPeriod = Duration::Millis(100);
 
 }  // namespace
 
@@ -28,6 +30,7 @@ void TakeoverTracker::See(const Sighting& sighting) {
     record.leads = true;
   }
   record.is_primary = self.is_primary();
+  record.is_empty_replica = !self.is_primary() && !self.history.has_data;
   record.leads &= self.is_primary();
   record.shard = self.shard;
   record.followed = self.is_primary() ? std::nullopt : seen_.LastNumberOf(self.primary);
@@ -46,7 +49,8 @@ void TakeoverTracker::NoteSlots(NodeNumber node, const NodeView& view) {
 
 void TakeoverTracker::Open(NodeNumber node, bool restarted) {
   NodeRecord& record = records_[node];
-  Takeover takeover{.node = node, .began = Now()};
+  Takeover takeover{
+      .node = node, .began = Now(), .was_empty = !restarted && record.is_empty_replica};
   NoteHeld(node);
   for (NodeNumber other = 0; other < records_.size(); ++other) {
     const bool member = other != node && records_[other].shard == seen_[node].shard;
@@ -67,8 +71,29 @@ void TakeoverTracker::Open(NodeNumber node, bool restarted) {
 
 void TakeoverTracker::Look() {
   for (NodeNumber node = 0; node < records_.size(); ++node) {
-    if (records_[node].open != nullptr) Continue(node);
+    NodeRecord& record = records_[node];
+    if (record.open != nullptr) Continue(node);
+    if (record.is_empty_replica && seen_.view(node) != nullptr)
+      record.is_empty_replica = !seen_.view(node)->self().history.has_data;
   }
+  if (Now() < following_due_at_) return;
+  following_due_at_ = Now() + kFollowingPeriod;
+  for (NodeNumber node = 0; node < records_.size(); ++node) NoteFollowing(node);
+}
+
+void TakeoverTracker::NoteFollowing(NodeNumber node) {
+  std::optional<NodeNumber> primary = seen_.ReplicatedPrimaryOf(node);
+  const auto is_disturbed = [this](NodeNumber one) {
+    return checker_.allowances().ForNode(~cost::kHandOver, one, Now());
+  };
+  if (primary &&
+      (is_disturbed(node) || is_disturbed(*primary) || seen_.HasHalfOpen(node, *primary) ||
+       !seen_.Reaches(node, *primary, kFollowingPeriod)))
+    primary.reset();
+  NodeRecord& record = records_[node];
+  if (std::exchange(record.undisturbed_primary, primary) != primary)
+    record.undisturbed_since = Now();
+  if (primary) checker_.NoteFollowing(node, *primary, record.undisturbed_since, Now());
 }
 
 void TakeoverTracker::Continue(NodeNumber node) {

@@ -22,6 +22,8 @@ class TakeoverTracker {
   void Look();
   // The last disruption has just been added, and has not struck yet.
   void BeforeDisruption();
+  // Returns the writes that the node has of a list of its shard.
+  std::vector<WriteId> Peek(NodeNumber node, const ListKey& key) const;
 
  private:
   struct NodeRecord {
@@ -31,14 +33,18 @@ class TakeoverTracker {
     std::optional<NodeNumber> followed = std::nullopt;
     Takeover* open = nullptr;
     bool elected = false;  // in `open`
+    bool is_empty_replica = false;
+    std::optional<NodeNumber> undisturbed_primary = std::nullopt;
+    Instant undisturbed_since = {};
   };
 
   Instant Now() const { return Instant{seen_.now_ns()}; }
   void NoteSlots(NodeNumber node, const NodeView& view);
   void Open(NodeNumber node, bool restarted);
   void Continue(NodeNumber node);
+  void NoteFollowing(NodeNumber node);
   bool IsCandidate(NodeNumber node, const Takeover& takeover) const;
-  std::vector<WriteId> Peek(NodeNumber node, const ListKey& key) const;
+
   void NoteHeld(NodeNumber node);
   void NoteReplicated(NodeNumber primary, NodeNumber replica);
 
@@ -46,6 +52,7 @@ class TakeoverTracker {
   const Disruptions& disruptions_;
   WriteChecker& checker_;
   std::vector<NodeRecord> records_;
+  Instant following_due_at_{0};
 };
 
 }  // namespace norn::scenarios

@@ -1,6 +1,7 @@
 #include "scenarios/testbed/checkers/cluster/vote_once.h"
 
 #include <fmt/format.h>
+#include <optional>
 
 namespace norn::scenarios {
 
@@ -8,6 +9,7 @@ void VoteOnce::See(const Sighting& sighting) {
   const cluster::NodeId voter = sighting.view->self().id;
   Memory& memory = memory_[voter];
   JudgeForgotten(sighting, memory);
+  if (sighting.first) memory.file_versions.clear();
   const auto& promises = sighting.view->promises();
   for (const auto& [shard, promise] : promises) {
     ++tally_.examined;
@@ -21,6 +23,8 @@ void VoteOnce::See(const Sighting& sighting) {
     const auto before = memory.promises.find(shard);
     if (before != memory.promises.end() && before->second == promise) continue;
     memory.promised_ns[shard] = seen_.now_ns();
+    const bool is_new = before == memory.promises.end() || before->second.ballot != promise.ballot;
+    if (is_new && !sighting.first) memory.file_versions[shard] = sighting.view->file_version();
   }
   memory.promises = promises;
 }
@@ -47,7 +51,21 @@ std::set<cluster::NodeId> VoteOnce::VotersOf(const Ballot& ballot,
   if (candidates == votes_.end()) return {};
   const auto voters = candidates->second.find(candidate);
   if (voters == candidates->second.end()) return {};
-  return voters->second;
+  std::set<cluster::NodeId> saved = voters->second;
+  std::erase_if(saved, [&](const cluster::NodeId& voter) {
+    // A winner saves its own vote with its win, before it tells either.
+    if (voter == candidate) return false;
+    const Memory& memory = memory_.at(voter);
+    const std::optional<NodeNumber> node = seen_.NumberOf(voter);
+    const auto promise = memory.promises.find(ballot.first);
+    const auto version = memory.file_versions.find(ballot.first);
+    if (!node || seen_.view(*node) == nullptr || promise == memory.promises.end() ||
+        version == memory.file_versions.end())
+      return false;
+    return promise->second.ballot == ballot.second &&
+           seen_.view(*node)->saved_version() < version->second;
+  });
+  return saved;
 }
 
 }  // namespace norn::scenarios

@@ -19,13 +19,15 @@ class VoteOnce {
       : seen_(seen), tally_(At(tallies, CheckId::kVoteOnce)) {}
 
   void See(const Sighting& sighting);
-  // Returns the voters that promised the ballot to the candidate.
+  // Returns the voters that promised the ballot to the candidate, without those that have not saved the promise yet.
   std::set<cluster::NodeId> VotersOf(const Ballot& ballot, const cluster::NodeId& candidate) const;
 
  private:
   struct Memory {
     std::map<cluster::ClusterShardId, cluster::ShardPromise> promises;
     std::map<cluster::ClusterShardId, int64_t> promised_ns;
+    std::map<cluster::ClusterShardId, uint64_t>
+        file_versions;  // that hold the promises of this life
   };
 
   void JudgeForgotten(const Sighting& sighting, const Memory& memory);

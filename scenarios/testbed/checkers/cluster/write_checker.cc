@@ -8,6 +8,8 @@
 namespace norn::scenarios {
 namespace {
 
+// An undisturbed replica has a write within this time.
+constexpr Duration kReplicationLagMax = Duration::Seconds(1);
 // The voters know what a node has had for this long.
 constexpr Duration kGossipTime = Duration::Millis(300);
 // A manual failover ends by then, one way or the other (cluster-manual-failover-timeout).
@@ -81,13 +83,25 @@ void WriteChecker::NoteReplicated(WriteId id) {
   if (id != 0 && id <= states_.size()) StateOf(id).replicated_before = disruptions_.size() - 1;
 }
 
+void WriteChecker::NoteFollowing(NodeNumber replica, NodeNumber primary, Instant from,
+                                 Instant now) {
+  std::vector<Following>& spans = following_[replica];
+  if (spans.empty() || spans.back().from != from) spans.push_back({primary, from, now});
+  spans.back().until = now;
+}
+
 // ---- reads ----
+
+std::string_view WriteChecker::WhyMissing(WriteId id, const ListRead& read) {
+  CatchUp();
+  return MayBeStale(id, read) ? "stale-read" : WhyLost(id);
+}
 
 void WriteChecker::CheckNewReads() {
   while (reads_checked_ < history_.reads.size()) {
     CatchUp();
     const ListRead& read = history_.reads[reads_checked_++];
-    if (MayBeCorrupt()) continue;
+    if (MayBeCorrupt(read.key)) continue;
     const auto fail = [&](CheckId check, const std::string& wrong) {
       if (wrong.empty()) return;
       At(tallies_, check).Fail(fmt::format("{} (key {})", wrong, history_.keys[read.key].name));
@@ -147,8 +161,8 @@ std::string WriteChecker::CheckPresence(const ListRead& read, WriteId id) {
       state.shown_at = answered;
       state.shown_by = read.node;
     }
-    if (state.lost_at >= asked || !IsSynchronous()) return "";
-    if (Happened(disruptions_, cost::kWarned | cost::kRuin)) return "";
+    if (state.lost_at >= asked || !IsSynchronous(id)) return "";
+    if (Allows(cost::kWarned | cost::kRuin, id)) return "";
     return fmt::format("revived: {} shows write {}, which a read showed as deleted",
                        SourceName(read.node), id);
   }
@@ -170,7 +184,8 @@ std::string WriteChecker::CheckPresence(const ListRead& read, WriteId id) {
   return "";
 }
 
-WriteFate WriteChecker::CheckTerms(const Reigns& terms, OrderRules::NodeTest may_lead_old_data) {
+WriteFate WriteChecker::CheckTerms(const Reigns& terms, OrderRules::NodeTest may_lead_old_data,
+                                   Costs exempting) {
   CheckNewReads();
   CatchUp();
   const auto forgot = [this](NodeNumber node, int64_t from_ns, int64_t to_ns) {
@@ -180,12 +195,18 @@ WriteFate WriteChecker::CheckTerms(const Reigns& terms, OrderRules::NodeTest may
   const auto may_be_lost = [this](WriteId id) {
     return StateOf(id).lost_at != Instant::Never() || !WhyLost(id).empty();
   };
+  const auto first_ns = [this](Costs costs) {
+    return
+        [this, costs](SlotId slot) { return allowances_.StartForSlot(costs, slot, Instant{0}).ns; };
+  };
   return CheckWriteOrder(history_, terms,
                          {.may_be_lost = may_be_lost,
                           .forgot = forgot,
                           .may_lead_old_data = std::move(may_lead_old_data),
                           .restarts_lose = !settings_.restarts_keep,
-                          .synchronous = IsSynchronous() && !Happened(disruptions_, cost::kWarned)},
+                          .synchronous = settings_.synchronous,
+                          .checked_until_ns = first_ns(exempting),
+                          .synchronous_until_ns = first_ns(cost::kPromise | cost::kWarned)},
                          tallies_);
 }
 
@@ -214,8 +235,8 @@ bool WriteChecker::AtMember(WriteId id, Costs costs, Instant since) const {
   });
 }
 
-bool WriteChecker::IsSynchronous() const {
-  return settings_.synchronous && !Happened(disruptions_, cost::kPromise);
+bool WriteChecker::IsSynchronous(WriteId id) const {
+  return settings_.synchronous && !Allows(cost::kPromise, id);
 }
 
 bool WriteChecker::Keeps(NodeNumber node, WriteId id) const {
@@ -224,11 +245,29 @@ bool WriteChecker::Keeps(NodeNumber node, WriteId id) const {
          !HappenedAt(disruptions_, node, cost::kCopy | cost::kOlderCopy, held);
 }
 
+// Returns the last time before the takeover at which the new primary had to have the write; Past(): none.
+Instant WriteChecker::DueAtReplica(const Takeover& takeover, WriteId id) const {
+  const ListWrite& write = history_.Write(id);
+  Instant due = Instant::Past();
+  if (write.outcome != Outcome::kAcked) return due;
+  for (const Following& span : following_[takeover.node]) {
+    if (span.primary != write.node || span.until >= takeover.began) continue;
+    if (span.until >= std::max(span.from, KnownAt(id)) + kReplicationLagMax) due = span.until;
+  }
+  return due;
+}
+
+bool WriteChecker::AnotherKeeps(const Takeover& takeover, WriteId id) const {
+  return std::ranges::any_of(takeover.members, [&](NodeNumber member) {
+    return Keeps(member, id) && !WaitedInVain(disruptions_, takeover, member);
+  });
+}
+
 // ---- reasons ----
 
 // Without synchronous replication a primary answers reads until it learns that it was replaced.
 bool WriteChecker::MayBeStale(WriteId id, const ListRead& read) const {
-  if (settled_ || IsSynchronous()) return false;
+  if (settled_ || IsSynchronous(id)) return false;
   const Instant since = Instant{read.invoke_ns} - settings_.recovery;
   if (read.node == kUnknownNode) return AtMember(id, cost::kAway | cost::kOverrules, since);
   return HeldAt(id, read.node) == Instant::Past() &&
@@ -246,10 +285,10 @@ bool WriteChecker::MustSurvive(WriteId id) const {
 std::string_view WriteChecker::WhyLost(WriteId id) const {
   const ListWrite& write = history_.Write(id);
   const Instant sent = SentAt(id);
-  if (Happened(disruptions_, cost::kRuin)) return "ruin";
+  if (Allows(cost::kRuin, id)) return "ruin";
   if (AtMember(id, cost::kKeys, sent)) return "deleted";
   if (MustSurvive(id)) return "";
-  if (IsSynchronous())
+  if (IsSynchronous(id))
     return AtMember(id, cost::kWarned, sent - settings_.recovery) ? "forced" : "";
   // A read does not wait for the log.
   if (write.outcome != Outcome::kAcked &&
@@ -328,10 +367,11 @@ bool WriteChecker::PrimaryFailed(const Takeover& takeover, WriteId id, bool forc
 std::string_view WriteChecker::WhyLacking(const Takeover& takeover, WriteId id) const {
   const NodeNumber node = takeover.node;
   const Instant held =
-      std::max(HeldAt(id, node), takeover.is_restart() ? SentAt(id) : Instant::Past());
+      std::max(HeldAt(id, node), takeover.is_restart() ? SentAt(id) : DueAtReplica(takeover, id));
   if (held >= takeover.began) return "";
   if (held == Instant::Past() || members_.WasNotBetween(node, SlotOf(id), held, takeover.ended)) {
-    return "unreplicated";
+    if (!takeover.was_empty) return "unreplicated";
+    return AnotherKeeps(takeover, id) ? "" : "no-copy";
   }
   for (const Disruption& disruption : disruptions_) {
     if (disruption.node != node ||
@@ -339,10 +379,7 @@ std::string_view WriteChecker::WhyLacking(const Takeover& takeover, WriteId id) 
       continue;
     }
     if (disruption.Has(cost::kCopy)) {
-      const auto keeps = [&](NodeNumber member) {
-        return Keeps(member, id) && !WaitedInVain(disruptions_, takeover, member);
-      };
-      if (std::ranges::none_of(takeover.members, keeps)) return "no-copy";
+      if (!AnotherKeeps(takeover, id)) return "no-copy";
       continue;
     }
     if (!disruption.Has(cost::kUnsynced) || history_.Write(id).node != node) return "older-copy";
@@ -357,7 +394,7 @@ std::string_view WriteChecker::WhyLacking(const Takeover& takeover, WriteId id) 
 bool WriteChecker::BetterReplicaHad(const Takeover& takeover, WriteId id) const {
   const Instant from = takeover.began - kGossipTime;
   // After CLUSTER FORGET and the like, the voters may not know a candidate.
-  if (KnownAt(id) > from || Happened(disruptions_, cost::kMending)) return false;
+  if (KnownAt(id) > from || allowances_.ForAnyShard(cost::kMending, from)) return false;
   const auto during = [&](Instant at) {
     return at != Instant::Never() && from <= at && at <= takeover.ended;
   };

@@ -8,6 +8,7 @@
 //
 //   W1  the former primary had failed, or an operator forced the change;
 //   W2  the new primary never had the write, or lost it with files that did not have to keep it;
+//       "never" is no excuse for a replica that followed undisturbed for a second after the write, nor for one without any copy;
 //   W3  no other eligible member had it that was connected to a quorum throughout the election.
 //
 // Whatever these allow, a write that a primary and its replica both had survives the failure of one node (W4).
@@ -24,6 +25,7 @@
 #include <string_view>
 #include <vector>
 
+#include "scenarios/testbed/checkers/cluster/allowances.h"
 #include "scenarios/testbed/checkers/cluster/disruption.h"
 #include "scenarios/testbed/checkers/cluster/takeover.h"
 #include "scenarios/testbed/checkers/cluster/write_order.h"
@@ -57,6 +59,8 @@ class WriteChecker {
   void NoteHeld(NodeNumber node, std::span<const WriteId> writes, Instant at);
   // A primary and its replica both have the write, and the last disruption is a fault that has not struck yet.
   void NoteReplicated(WriteId id);
+  // The replica has followed that primary from `from` until `now`, and nothing has disturbed either.
+  void NoteFollowing(NodeNumber replica, NodeNumber primary, Instant from, Instant now);
   // The caller keeps the result up to date until it has ended.
   Takeover& Add(Takeover takeover) { return takeovers_.emplace_back(std::move(takeover)); }
   // All nodes agree on the primaries, so no read is stale from now on.
@@ -67,10 +71,17 @@ class WriteChecker {
   // Checks the reads that were added to the history since the last call.
   void CheckNewReads();
   // Checks the whole history against the terms of the primaries (write_order.h). Call once, at the end.
-  WriteFate CheckTerms(const Reigns& terms, OrderRules::NodeTest may_lead_old_data);
+  // The history of a slot ends where one of `exempting` first applies to its shard.
+  WriteFate CheckTerms(const Reigns& terms, OrderRules::NodeTest may_lead_old_data,
+                       Costs exempting = cost::kNothing);
+  // Returns why that read of a primary need not show the write, or "". For keys that are no lists.
+  std::string_view WhyMissing(WriteId id, const ListRead& read);
 
-  // A disk has changed bytes of some file, so no read is checked any more.
-  bool MayBeCorrupt() const { return Happened(disruptions_, cost::kCorrupt); }
+  // A disk of the key's shard has changed bytes of some file, so its reads are not checked any more.
+  bool MayBeCorrupt(KeyNumber key) const {
+    return allowances_.ForSlot(cost::kCorrupt, history_.keys[key].slot, Instant{0});
+  }
+  const Allowances& allowances() const { return allowances_; }
   const Settings& settings() const { return settings_; }
   const ClusterHistory& history() const { return history_; }
   // How many missing writes each reason of costs.md has explained.
@@ -89,6 +100,12 @@ class WriteChecker {
     std::optional<size_t> replicated_before;  // the index of a disruption
   };
 
+  struct Following {
+    NodeNumber primary = 0;
+    Instant from;
+    Instant until;
+  };
+
   void CatchUp();
   WriteState& StateOf(WriteId id) { return states_[id - 1]; }
   const WriteState& StateOf(WriteId id) const { return states_[id - 1]; }
@@ -102,7 +119,12 @@ class WriteChecker {
   Instant HeldAt(WriteId id, NodeNumber node) const;
   SlotId SlotOf(WriteId id) const { return history_.keys[history_.Write(id).key].slot; }
   bool AtMember(WriteId id, Costs costs, Instant since) const;
-  bool IsSynchronous() const;
+  bool Allows(Costs any, WriteId id) const {
+    return allowances_.ForSlot(any, SlotOf(id), SentAt(id));
+  }
+  bool IsSynchronous(WriteId id) const;
+  Instant DueAtReplica(const Takeover& takeover, WriteId id) const;
+  bool AnotherKeeps(const Takeover& takeover, WriteId id) const;
   bool MayBeStale(WriteId id, const ListRead& read) const;
   bool MustSurvive(WriteId id) const;
   // These return why the write may be missing, or "".
@@ -118,6 +140,8 @@ class WriteChecker {
   const Disruptions& disruptions_;
   CheckTallies& tallies_;
   SlotMembers members_;
+  Allowances allowances_{disruptions_, members_, settings_.recovery};
+  std::vector<std::vector<Following>> following_{settings_.nodes};  // by replica
   std::deque<Takeover> takeovers_;
   std::vector<WriteState> states_;
   std::vector<std::vector<WriteId>> writes_of_;  // by key

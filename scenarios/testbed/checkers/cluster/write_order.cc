@@ -55,7 +55,8 @@ class KeyOrder {
   }
 
   void AddRead(const ListRead& read) {
-    if (read.of_replica && read.node != kUnknownNode) copies_.push_back(&read);
+    if (read.of_replica && read.node != kUnknownNode && read.complete_ns < checked_until_ns_)
+      copies_.push_back(&read);
     Add(read.of_replica ? kUnknownNode : read.node,
         {read.invoke_ns, read.complete_ns, read.list.size(), 0, &read});
   }
@@ -82,7 +83,9 @@ class KeyOrder {
 
  private:
   void Add(NodeNumber primary, const Sight& sight) {
-    if (rules_.synchronous) committed_.sights.push_back(sight);
+    if (sight.complete_ns >= checked_until_ns_) return;
+    if (rules_.synchronous && sight.complete_ns < synchronous_until_ns_)
+      committed_.sights.push_back(sight);
     const auto reign = reigns_.Of(primary, key_.slot, sight.invoke_ns, sight.complete_ns);
     if (reign) seen_[*reign].sights.push_back(sight);
   }
@@ -298,6 +301,8 @@ class KeyOrder {
   const Reigns& reigns_;
   const OrderRules& rules_;
   const ListKey& key_;
+  const int64_t checked_until_ns_ = rules_.checked_until_ns(key_.slot);
+  const int64_t synchronous_until_ns_ = rules_.synchronous_until_ns(key_.slot);
   CheckTallies& tallies_;
   std::map<ReignNumber, KeyReign> seen_;
   KeyReign committed_;          // all replies, with synchronous replication
@@ -334,10 +339,13 @@ void CheckPairs(const ClusterHistory& history, CheckTallies& tallies) {
 }
 
 // Within a reign counts only grow, and no two replies are one. Without `reigns` the whole run is one.
-void CheckCounts(const ClusterHistory& history, const Reigns* reigns, CheckTally& tally) {
+void CheckCounts(const ClusterHistory& history, const Reigns* reigns, const OrderRules& rules,
+                 CheckTally& tally) {
   std::map<std::pair<KeyNumber, ReignNumber>, std::vector<const Count*>> groups;
   for (const Count& count : history.counts) {
     const SlotId slot = history.keys[count.key].slot;
+    if (count.complete_ns >= rules.checked_until_ns(slot)) continue;
+    if (reigns == nullptr && count.complete_ns >= rules.synchronous_until_ns(slot)) continue;
     const std::optional<ReignNumber> reign =
         reigns != nullptr ? reigns->Of(count.node, slot, count.invoke_ns, count.complete_ns) : 0;
     if (reign) groups[{count.key, *reign}].push_back(&count);
@@ -369,14 +377,15 @@ struct Span {
   int64_t to_ns = -1;          // the beginning of the last
 };
 
-void CheckTurns(const ClusterHistory& history, const Reigns& reigns, CheckTallies& tallies) {
+void CheckTurns(const ClusterHistory& history, const Reigns& reigns, const OrderRules& rules,
+                CheckTallies& tallies) {
   // A primary that wins a tie of epochs leads again by a new one, after its rival.
   std::map<uint16_t, std::map<std::pair<ReignNumber, uint64_t>, Span>> slots;
   for (const ListWrite& write : history.writes) {
     if (write.outcome != Outcome::kAcked) continue;
     const SlotId slot = history.keys[write.key].slot;
     const auto reign = reigns.Of(write.node, slot, write.invoke_ns, write.complete_ns);
-    if (!reign) continue;
+    if (!reign || write.complete_ns >= rules.checked_until_ns(slot)) continue;
     Span& span = slots[slot.value][{*reign, reigns.EpochOf(write.node, write.complete_ns)}];
     span.from_ns = std::min(span.from_ns, write.complete_ns);
     span.to_ns = std::max(span.to_ns, write.invoke_ns);
@@ -419,9 +428,9 @@ WriteFate CheckWriteOrder(const ClusterHistory& history, const Reigns& reigns,
     order.Check(fate);
   }
   CheckPairs(history, tallies);
-  CheckCounts(history, &reigns, At(tallies, CheckId::kOneOrder));
-  if (rules.synchronous) CheckCounts(history, nullptr, At(tallies, CheckId::kLossModel));
-  CheckTurns(history, reigns, tallies);
+  CheckCounts(history, &reigns, rules, At(tallies, CheckId::kOneOrder));
+  if (rules.synchronous) CheckCounts(history, nullptr, rules, At(tallies, CheckId::kLossModel));
+  CheckTurns(history, reigns, rules, tallies);
   return fate;
 }
 

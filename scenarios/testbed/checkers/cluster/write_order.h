@@ -30,6 +30,9 @@ struct OrderRules {
   NodeTest may_lead_old_data = nullptr;
   bool restarts_lose = false;  // a primary may restart with less data and lead on
   bool synchronous = false;
+  // By slot: later replies are left out; they are not held to the rule of synchronous replication.
+  std::function<int64_t(SlotId)> checked_until_ns = [](SlotId) { return kNeverNs; };
+  std::function<int64_t(SlotId)> synchronous_until_ns = [](SlotId) { return kNeverNs; };
 };
 
 WriteFate CheckWriteOrder(const ClusterHistory& history, const Reigns& reigns,

@@ -43,6 +43,7 @@ struct ListWrite {
   uint64_t holders = 0;
   int64_t held_ns = 0;
   bool imported = false;  // the target of an open slot acknowledged it
+  bool deletes = false;   // of a key that is overwritten
 };
 
 struct ListRead {
@@ -77,8 +78,9 @@ struct ReadPair {
 struct ListKey {
   std::string name;
   SlotId slot;
-  bool is_list = true;        // else a count
+  bool is_list = true;        // else a count, or a value that is overwritten
   bool has_elements = false;  // it is a list of numbers, and no string of tokens
+  int64_t database = 0;
 };
 
 struct ClusterHistory {

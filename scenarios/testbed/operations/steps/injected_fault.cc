@@ -98,7 +98,7 @@ bool InjectedFault::PlayInjected() {
     End();
   }
   for (const size_t node : claimed_) {
-    if (!stage_.Happened(cost::kRuin)) site_.SetMayFail(node, false);
+    if (!stage_.CannotHeal()) site_.SetMayFail(node, false);
     stage_.stopped.erase(node);
   }
   lasts_ = false;
@@ -340,7 +340,7 @@ void InjectedFault::Recover(size_t node) {
   ServerHost& host = site_.host(node);
   const Instant until = site_.Now() + kRecoversWithin;
   for (int starts = 0; !host.serving(); site_.Sleep(kFaultLook)) {
-    if (!site_.is_present(node) || site_.Now() > until || stage_.Happened(cost::kRuin)) return;
+    if (!site_.is_present(node) || site_.Now() > until || stage_.CannotHeal()) return;
     if (!host.failed()) continue;
     // A process that died in the fault has had its first start from the injector.
     const int allowed = host.MayRefuse() ? 2 : row_.scope == FaultScope::kDisk ? 1 : 0;

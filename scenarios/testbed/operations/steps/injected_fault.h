@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "faults/injector.h"
-#include "scenarios/testbed/operations/steps/fault_costs.h"
 #include "scenarios/testbed/operations/steps/stage.h"
+#include "scenarios/testbed/run/fault_costs.h"
 #include "scenarios/testbed/spec/steps.h"
 
 namespace norn::scenarios::workloads {

@@ -35,7 +35,7 @@ void Mender::Reunite() {
   for (const size_t node : site_.PresentNodes()) stage_.LearnId(caller_, node);
   for (const size_t node : site_.PresentNodes()) {
     const std::vector<ListedNode> listed = ListNodes(caller_, node);
-    if (listed.empty() || !stage_.Happened(cost::kMending)) continue;
+    if (listed.empty() || !stage_.Awaits(cost::kMending)) continue;
     for (const size_t other : site_.PresentNodes()) {
       const auto known = std::ranges::find(listed, stage_.ids[other], &ListedNode::id);
       if (known != listed.end() &&
@@ -75,7 +75,7 @@ void Mender::Force(size_t node) {
   const std::string state = caller_.Info(node, "replication", "sync_state");
   if (state == "too-few-replicas") caller_.Ask(node, "CONFIG SET min-sync-replicas 0");
   // Only a primary without a majority accepts that.
-  const bool takes_over = stage_.Happened(cost::kVote) && state != "may-lack-writes" &&
+  const bool takes_over = stage_.Awaits(cost::kVote) && state != "may-lack-writes" &&
                           caller_.Info(node, "replication", "role") == "master";
   if (state != "may-lack-writes" && !takes_over) return;
   Disruption& disruption = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
@@ -85,7 +85,7 @@ void Mender::Force(size_t node) {
 
 // Outside a cluster the configuration files say who leads.
 void Mender::RestoreRoles() {
-  if (!stage_.Happened(cost::kMending)) return;
+  if (!stage_.Awaits(cost::kMending)) return;
   for (size_t node = 0; node < site_.nodes(); ++node) {
     const std::string& first = site_.host(0).node()->ip();
     if (caller_.Info(node, "replication", "master_host") == (node == 0 ? "" : first)) continue;

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include <string_view>
 #include "engine/base/cover.h"
 #include "engine/base/words.h"
 #include "scenarios/testbed/operations/steps/fleet.h"
@@ -87,7 +88,12 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
       return Stop(step);
     case Act::kWipe:
       return Replace(step, {});
+    case Act::kHangDisk:
+      return HangDisk(step);
+    case Act::kSlowStart:
+      return StartSlowly(step);
     case Act::kRestore:
+    case Act::kRestoreVolume:
       return Restore(step);
     case Act::kRepair:
       return Stop(step, [&] { DamageAndRepairLog(site_, step.node); });
@@ -173,10 +179,12 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
   const bool hurried = !in_order || HasFlag(step, "now") || HasFlag(step, "force");
   Costs costs = cost::kOutage | cost::kFault | (hurried ? cost::kAway : cost::kStop);
   if (!in_order) costs |= cost::kDeath;
-  const bool edited = step.act == Act::kRestore || step.act == Act::kRepair;
+  const bool edited =
+      step.act == Act::kRestore || step.act == Act::kRestoreVolume || step.act == Act::kRepair;
   if (step.act == Act::kWipe) {
     costs |= cost::kCopy;
-  } else if (edited || stage_.Happened(cost::kFiles) || !(has_log || saves)) {
+  } else if (edited || stage_.allowances.ForNode(cost::kFiles, step.node, site_.Now()) ||
+             !(has_log || saves)) {
     // Any node may have saved a snapshot on order.
     costs |= cost::kOlderCopy;
   } else if (has_log && !in_order && stage_.was_replica[step.node]) {
@@ -187,13 +195,13 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
   }
   const bool loses = (costs & (cost::kCopy | cost::kOlderCopy)) != 0;
   if (!site_.is_cluster()) {
-    if (stage_.Happened(cost::kRoles)) return costs | cost::kKeys | cost::kMending;
+    if (stage_.Awaits(cost::kRoles)) return costs | cost::kKeys | cost::kMending;
     return costs | (loses && step.node == 0 ? cost::kKeys : cost::kNothing);
   }
   // A shard whose members have all lost their data ids waits for an operator. A node stores its id only with target-sync-replicas,
   // which a restart ends if only a step has set it.
   const bool keeps_id = !loses && (in_order || synced) && stage_.promised;
-  const bool has_set = stage_.promised || stage_.Happened(cost::kPromise);
+  const bool has_set = stage_.promised || stage_.allowances.ForAnyShard(cost::kPromise, Instant{0});
   return costs | (has_set && !keeps_id ? cost::kDataId : cost::kNothing);
 }
 
@@ -315,7 +323,7 @@ bool ScriptSteps::StaysDown(Disruption& disruption) {
 
 void ScriptSteps::RestartNeededNodes() {
   // The manual's recipes that Mender follows begin with "start the lost nodes if you can".
-  if (!stage_.Happened(cost::kMending) && stage_.WasAbleRecently()) return;
+  if (!stage_.Awaits(cost::kMending) && stage_.WasAbleRecently()) return;
   for (Disruption* const disruption : std::exchange(endless_, {})) {
     stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", disruption->node));
     site_.SetPresent(disruption->node, true);
@@ -333,9 +341,38 @@ bool ScriptSteps::Replace(const ScriptStep& step, const DataFiles& files) {
 
 bool ScriptSteps::Restore(ScriptStep step) {
   if (!site_.host(step.node).serving()) return stage_.Idle("there are no files to copy");
-  const DataFiles files = CopyDataFiles(site_.host(step.node).disk());
+  const sim::SimDisk& disk = site_.host(step.node).disk();
+  DataFiles files = CopyDataFiles(disk);
+  constexpr std::string_view kDataIdPath = "nodes.conf.data-id";
+  if (step.act == Act::kRestoreVolume && disk.Exists(kDataIdPath))
+    files.emplace_back(kDataIdPath, disk.Contents(kDataIdPath));
   site_.Sleep(std::exchange(step.lasts, kRestoreTakes));
   return Replace(step, files);
+}
+
+bool ScriptSteps::HangDisk(const ScriptStep& step) {
+  sim::SimDisk& disk = site_.host(step.node).disk();
+  if (disk.hung()) return stage_.Idle("the node has that fault already");
+  Disruption& disruption = stage_.Begin(step.node, cost::kLate);
+  disk.SetHung(true);
+  site_.Sleep(step.lasts);
+  disk.SetHung(false);
+  disruption.ended = site_.Now();
+  return true;
+}
+
+bool ScriptSteps::StartSlowly(const ScriptStep& step) {
+  sim::SimDisk& disk = site_.host(step.node).disk();
+  const size_t death = stage_.disruptions.size();
+  const auto delay = [&] { disk.DelayNextRead({".rdb", ".aof"}, step.lasts); };
+  if (!Stop({.act = Act::kKill, .node = step.node}, delay)) return false;
+  // The node is away until it has loaded. One without files starts at once.
+  Disruption& disruption = stage_.disruptions[death];
+  const Instant until = site_.Now() + step.lasts;
+  disruption.ended = std::max(disruption.ended, until);
+  while (!site_.host(step.node).serving() && site_.Now() < until) site_.Sleep(kStopLook);
+  disk.DelayNextRead({}, Duration());
+  return true;
 }
 
 // A node tells the others its new address, as long as it finds one of them at the old one.

@@ -54,6 +54,8 @@ class ScriptSteps {
   bool StaysDown(Disruption& disruption);
   bool Replace(const ScriptStep& step, const DataFiles& files);
   bool Restore(ScriptStep step);
+  bool HangDisk(const ScriptStep& step);
+  bool StartSlowly(const ScriptStep& step);
   bool Readdress(const ScriptStep& step);
   bool EndProcess(const ScriptStep& step);
   bool Shutdown(const ScriptStep& step);

@@ -44,7 +44,7 @@ class SlotMover {
     // Otherwise a primary without slots may be a witness, a proxy, a spare node, or outside the cluster.
     const bool of_shard = stage_.fleet == nullptr && stage_.witness != node &&
                           !stage_.site.is_proxy(node) && !stage_.joining.contains(node) &&
-                          !stage_.Happened(cost::kMending | cost::kRuin);
+                          !stage_.Awaits(cost::kMending | cost::kRuin);
     return Find([&](const ListedNode& self) {
       return self.primary && self.id == id && (of_shard || !self.slots.empty());
     });

@@ -2,39 +2,16 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
 #include "scenarios/testbed/operations/steps/fleet.h"
 #include "scenarios/testbed/operations/steps/orders.h"
 #include "scenarios/testbed/operations/steps/true_state.h"
-#include "scenarios/testbed/workloads/concurrent/watchers.h"
+#include "scenarios/testbed/run/run.h"
 
 namespace norn::scenarios::workloads {
 namespace {
-
-WriteChecker::Settings WriteSettings(const Site& site, bool promised, Duration recovery) {
-  // A sync a second, and one that is under way; else the kernel's own pace.
-  const bool each_second = site.Option("appendfsync", "everysec") == "everysec";
-  return {.nodes = site.nodes(),
-          .synchronous = promised,
-          .recovery = recovery,
-          .unsynced = each_second ? Duration::Millis(2500) : Duration::Seconds(3600)};
-}
-
-ServiceBounds OutageBounds(const Site& site, bool promised, Duration recovery) {
-  const bool has_replicas = site.is_cluster() && site.settings().layout.replicas > 0;
-  return {.recovery = recovery,
-          .cluster = site.is_cluster(),
-          .synchronous = promised,
-          .survives_one = has_replicas && site.Option("min-sync-replicas", "0") == "0" &&
-                          site.settings().layout.nodes() >= 3,
-          .keeps_quorum = has_replicas && site.scenario().fleet.enabled()};
-}
-
-std::vector<ServerHost*> OwnHosts(const Site& site) {
-  return {site.settings().hosts.begin(),
-          site.settings().hosts.begin() + static_cast<std::ptrdiff_t>(site.nodes())};
-}
 
 std::string TagOfShard(const Site& site, size_t shard, const std::vector<std::string>& taken) {
   for (int i = 0;; ++i) {
@@ -79,23 +56,20 @@ void NoteProbedAsReplicated(Stage& stage) {
 
 Stage::Stage(Site& on)
     : site(on),
-      promised(on.is_cluster() && on.Option("target-sync-replicas", "0") != "0" &&
-               on.Option("durability-max-lag", "0") == "0"),
-      // A start (2 s), a lease that must run out, an election, and a full copy.
-      recovery(on.settings().node_timeout * 2 + Duration::Seconds(4)),
+      promised(on.run().observer().writes().settings().synchronous),
+      recovery(on.run().observer().writes().settings().recovery),
       ids(on.nodes()),
       was_replica(on.nodes()),
       served_at(kScriptTags, on.Now()),
       secret(on.Option("cluster-secret", "")),
-      record(on.checks()),
-      observer(on.world(), OwnHosts(on), {}, OutageBounds(on, promised, recovery), record.checks),
+      record(on.run().lists()),
+      observer(on.run().observer()),
       disruptions(observer.disruptions()),
-      writes(observer.CheckWrites(WriteSettings(on, promised, recovery), record.history)),
+      writes(observer.writes()),
       outages(observer.outages()),
       lists(on, record.history, writes) {
   CHECK(site.Now() == site.world().now());
-  if (!site.is_cluster() || !Observer::NeedsPolling(site.scenario())) observer.LookOnlyAtChanges();
-  site.SetObserver(&observer);
+
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
     const size_t shard = site.is_cluster() ? tag % site.settings().layout.shards : 0;
     tags.push_back(TagOfShard(site, shard, tags));
@@ -113,12 +87,18 @@ Disruption& Stage::Begin(size_t node, Costs costs) {
     costs = cost::kAway | (costs & cost::kStop);
   if (fleet != nullptr && (costs & cost::kFault) != 0) fleet->NoteReplicatedValues();
   Disruption& disruption = observer.Begin(node, costs);
-  if (!site.is_cluster()) disruption.led = node == 0 || Happened(cost::kRoles);
+  if (!site.is_cluster()) disruption.led = node == 0 || Awaits(cost::kRoles);
   if (site.is_cluster() && (costs & cost::kFault) != 0) {
     struck_only_copy |= IsOnlyCopy(*this, node);
     NoteProbedAsReplicated(*this);
   }
   return disruption;
+}
+
+void Stage::Tell(const std::string& line) const {
+  site.env().Log(env::LogLevel::kNotice, line);
+  site.script_counts().performed.push_back(
+      fmt::format("{:.6f} s {}", (site.Now() - Instant{0}).seconds(), line));
 }
 
 Answer Stage::Order(Caller& caller, size_t node, const Words& command) {
@@ -145,8 +125,6 @@ std::optional<Duration> Stage::NextStepWithin(Duration span) const {
 bool Stage::HappenedAt(size_t node, Costs costs, Instant since) const {
   return scenarios::HappenedAt(disruptions, node, costs, since);
 }
-
-bool Stage::Happened(Costs costs) const { return scenarios::Happened(disruptions, costs); }
 
 uint16_t Stage::SlotOf(size_t tag) const { return KeySlot(tags[tag]).value; }
 
@@ -176,7 +154,7 @@ Words Stage::NextChatter() {
   Words words = Expand(DrawChatter(site.prng(), site.nodes()));
   // On the normal port a flush overrides the shared libraries and scripts of one node.
   const bool flushes = words.size() > 1 && words[1] == "FLUSH";
-  if (flushes && HasWatcher(site, Watcher::kShared)) words[1] = "HELP";
+  if (flushes && HasWatcher(site, "shared")) words[1] = "HELP";
   // An earlier release would not start with such a user, or with a role, in its files.
   if (!site.Option(kReleaseOption, "").empty()) {
     if (words.back().starts_with("rate=")) words.pop_back();

@@ -10,6 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include <algorithm>
+#include <string_view>
+#include "scenarios/testbed/checkers/cluster/allowances.h"
 #include "scenarios/testbed/checkers/cluster/disruption.h"
 #include "scenarios/testbed/checkers/cluster/observer.h"
 #include "scenarios/testbed/clients/cluster_client.h"
@@ -25,11 +28,14 @@ inline constexpr size_t kWatchedTag = kScriptTags;
 // An operator waits so long for a reply.
 inline constexpr Duration kOrderTimeout = Duration::Seconds(4);
 
+inline bool HasWatcher(const Site& site, std::string_view name) {
+  return std::ranges::count(site.scenario().drill.watchers, name) > 0;
+}
+
 class Fleet;
 
 struct Stage {
   explicit Stage(Site& on);
-  ~Stage() { site.SetObserver(nullptr); }
 
   // Notes an action that begins now.
   Disruption& Begin(size_t node, Costs costs);
@@ -37,14 +43,20 @@ struct Stage {
   Answer Order(Caller& caller, size_t node, const Words& command);
   // Orders `node` to meet `other`.
   void Meet(Caller& caller, size_t node, size_t other);
-  // A line for `norn-sim run --log`.
-  void Tell(const std::string& line) const { site.env().Log(env::LogLevel::kNotice, line); }
+  // A line for `norn-sim run --log`, and for the report of a failure.
+  void Tell(const std::string& line) const;
   // Tells why a step does nothing, and returns false.
   bool Idle(const std::string& why) const {
     Tell(why);
     return false;
   }
-  bool Happened(Costs costs) const;
+  // An action that the manual has no recipe for keeps the cluster from healing, so no client may wait for that.
+  bool CannotHeal() const { return Awaits(cost::kRuin); }
+  // Tells whether a cost that outlasts its disruption still applies to some node. For an operator's decisions; checks ask `allowances`.
+  bool Awaits(Costs costs) const { return AnyAppliesSince(disruptions, costs, site.Now()); }
+  bool AllowsForTag(Costs costs, size_t tag, Instant since) const {
+    return allowances.ForSlot(costs, SlotId{SlotOf(tag)}, since);
+  }
   // At that node, at some moment since then.
   bool HappenedAt(size_t node, Costs costs, Instant since) const;
   // Tells whether the true state has let the cluster serve within the last two seconds.
@@ -78,10 +90,11 @@ struct Stage {
   size_t steps_begun = 0;
   Instant unblocked_at = Instant::Past();  // when the last CLIENT UNBLOCK was drawn
   bool only_planned = true;  // none of them may disturb a client of an endpoint (IsPlanned)
-  ClusterRecord record;
-  Observer observer;
+  ClusterRecord& record;
+  Observer& observer;
   Disruptions& disruptions;
   WriteChecker& writes;
+  const Allowances& allowances = writes.allowances();
   OutageChecker& outages;
   ListRecorder lists;
   bool calm = false;   // the trouble is over, and so is the work of most clients

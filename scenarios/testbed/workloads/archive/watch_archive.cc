@@ -121,7 +121,7 @@ class ArchiveWatcher {
         caller_(site_, kOrderTimeout) {}
 
   void Run() {
-    for (size_t round = 0; !stage_.calm && !stage_.Happened(cost::kRuin); ++round) {
+    for (size_t round = 0; !stage_.calm && !stage_.CannotHeal(); ++round) {
       MarkDuringWrites(round);
       MarkAtRest(round);
       CheckOldest();
@@ -179,7 +179,7 @@ class ArchiveWatcher {
     const std::vector<net::archive::MarkName> marks = net::archive::ListMarks(store).value();
     const bool is_gone = net::archive::IsMarkLabel(at) &&
                          std::ranges::count(marks, at, &net::archive::MarkName::label) == 0;
-    if (is_gone || stage_.Happened(cost::kRuin | cost::kCorrupt)) return std::nullopt;
+    if (is_gone || stage_.CannotHeal()) return std::nullopt;
     restorer_.Restore(store, at);
     ArchivedNumbers numbers;
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
@@ -243,11 +243,12 @@ class ArchiveWatcher {
     if (!is_known) return;
     shown_[name] = *before;
     // Only the clocks tell which history is the latest.
-    if (!stage_.Happened(cost::kPromise | cost::kOverrules | cost::kMending))
+    if (!stage_.allowances.ForAnyShard(cost::kPromise | cost::kOverrules | cost::kMending, began))
       Expect(store, "latest", *before);
     if (!Restored(store, name)) {
-      const bool may_be_gone = site_.Now() - began > kArchiveSurelyKept ||
-                               stage_.Happened(cost::kPromise | cost::kRuin | cost::kCorrupt);
+      const bool may_be_gone =
+          site_.Now() - began > kArchiveSurelyKept ||
+          stage_.allowances.ForAnyShard(cost::kPromise | cost::kRuin | cost::kCorrupt, began);
       site_.Judge(CheckId::kRepliesTrue,
                   may_be_gone ? "" : fmt::format("archive: the mark {} is not in the store", name));
       return;
@@ -292,7 +293,7 @@ void WatchArchive(Stage& stage) {
 
 void CheckFinalArchive(Stage& stage) {
   Site& site = stage.site;
-  if (!HasSimulatedArchive(site) || stage.Happened(cost::kCorrupt)) return;
+  if (!HasSimulatedArchive(site)) return;
   config::Options options = config::Defaults();
   options.s3_endpoint = site.Option("s3-endpoint", "");
   options.s3_access_key = kS3OperatorKey;

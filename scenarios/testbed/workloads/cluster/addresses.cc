@@ -6,8 +6,8 @@
 
 #include "engine/base/check.h"
 #include "engine/fiber/spawn.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 #include "scenarios/testbed/workloads/models/moving_cluster.h"
 
 namespace norn::scenarios::workloads {

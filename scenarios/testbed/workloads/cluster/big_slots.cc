@@ -6,8 +6,8 @@
 
 #include "engine/base/key_slot.h"
 #include "engine/cluster/view/topology.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "engine/base/check.h"
 #include "scenarios/testbed/run/link.h"
-#include "scenarios/testbed/workloads/models/drills.h"
+#include "scenarios/testbed/run/site.h"
 
 namespace norn::scenarios::workloads {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "engine/replication/handshake.h"
 #include "scenarios/testbed/run/link.h"
-#include "scenarios/testbed/workloads/models/drills.h"
+#include "scenarios/testbed/run/site.h"
 
 namespace norn::scenarios::workloads {
 namespace {

@@ -5,8 +5,8 @@
 #include <set>
 
 #include "engine/base/key_slot.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 #include "scenarios/testbed/workloads/models/moving_cluster.h"
 
 namespace norn::scenarios::workloads {

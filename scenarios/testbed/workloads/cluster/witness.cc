@@ -1,8 +1,8 @@
 // One of a shard's two replicas leaves the cluster, and joins again without slots. When the primary then dies, the other replica must
 // take over exactly if that node has `cluster-witness yes`: the three are the whole cluster.
 
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include <functional>
+#include <string_view>
 #include "scenarios/testbed/operations/steps/true_state.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 
@@ -21,8 +23,7 @@ constexpr Duration kSavesEndWithin = Duration::Millis(1500);
 
 // A restore needs an empty cluster.
 bool HasInitialData(const Site& site) {
-  return site.is_cluster() && HasWatcher(site, Watcher::kInitial) &&
-         !HasWatcher(site, Watcher::kRestore);
+  return site.is_cluster() && HasWatcher(site, "initial") && !HasWatcher(site, "restore");
 }
 
 std::string InitialKey(const Stage& stage, size_t tag, size_t number) {
@@ -52,10 +53,28 @@ std::vector<Costs> UnplannedCosts(const Stage& stage) {
   return all;
 }
 
-void ReadInitialKeys(Stage& stage, std::string_view label) {
+// The tag's shard has had at most one disruption, which has left it a copy.
+bool MustKeep(const Stage& stage, size_t tag) {
+  constexpr Costs kDeleting = cost::kKeys | cost::kMending | cost::kRuin | cost::kOverrules;
+  constexpr Costs kLossy = cost::kCopy | cost::kOlderCopy | cost::kAway;
+  size_t count = 0;
+  for (const Disruption& disruption : stage.disruptions) {
+    const auto node = static_cast<NodeNumber>(disruption.node);
+    if (!disruption.Has(~cost::kHandOver) ||
+        !stage.writes.members().Was(node, SlotId{stage.SlotOf(tag)}, Instant{0}))
+      continue;
+    if (++count > 1 || disruption.Has(kDeleting) || stage.struck_only_copy) return false;
+    if (disruption.Has(kLossy) && !disruption.Has(cost::kFault)) return false;
+  }
+  return true;
+}
+
+void ReadInitialKeys(Stage& stage, std::string_view label,
+                     const std::function<bool(size_t tag)>& is_due) {
   Site& site = stage.site;
   Seeker seeker(site, kOrderTimeout);
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
+    if (!is_due(tag)) continue;
     // Only a primary runs the transaction.
     Commands commands = {{"MULTI"}, {"DEL", stage.tags[tag] + "none"}, {"MGET"}, {"EXEC"}};
     for (size_t i = 0; i < kInitialKeysOfTag; ++i) commands[2].push_back(InitialKey(stage, tag, i));
@@ -80,8 +99,8 @@ void ReadInitialKeys(Stage& stage, std::string_view label) {
 void ReadInitialLibrary(Stage& stage) {
   Site& site = stage.site;
   // No replica takes over from a wiped primary without slots, and a move key by key copies no library.
-  const bool may_lack =
-      site.script_counts().steps.contains("move") && stage.Happened(cost::kCopy | cost::kOlderCopy);
+  const bool may_lack = site.script_counts().steps.contains("move") &&
+                        stage.allowances.ForAnyShard(cost::kCopy | cost::kOlderCopy, Instant{0});
   if (MayFlushLibraries(site) || may_lack) return;
   Caller caller(site, kOrderTimeout);
   for (const size_t node : SlotOwners(site)) {
@@ -136,14 +155,10 @@ void SaveInitialData(Stage& stage) {
 
 void CheckInitialData(Stage& stage) {
   if (!HasInitialData(stage.site)) return;
-  constexpr Costs kDeleting = cost::kKeys | cost::kMending | cost::kRuin | cost::kCorrupt;
-  constexpr Costs kLossy = cost::kCopy | cost::kOlderCopy | cost::kAway;
-  const std::vector<Costs> costs = UnplannedCosts(stage);
-  if (costs.size() > 1 || stage.Happened(kDeleting | cost::kOverrules)) return;
-  if (stage.struck_only_copy) return;
-  if (stage.Happened(kLossy) && !stage.Happened(cost::kFault)) return;
-  ReadInitialKeys(stage, "initial");
-  ReadInitialLibrary(stage);
+  bool all = true;
+  for (size_t tag = 0; tag < kScriptTags; ++tag) all &= MustKeep(stage, tag);
+  ReadInitialKeys(stage, "initial", [&stage](size_t tag) { return MustKeep(stage, tag); });
+  if (all && UnplannedCosts(stage).size() <= 1) ReadInitialLibrary(stage);
 }
 
 void CheckInitialDataAfterCrash(Stage& stage) {
@@ -160,7 +175,7 @@ void CheckInitialDataAfterCrash(Stage& stage) {
     site.Kill(node);
   }
   site.Together(nodes.size(), [&](size_t i) { site.Start(nodes[i]); });
-  ReadInitialKeys(stage, "unsaved");
+  ReadInitialKeys(stage, "unsaved", [](size_t) { return true; });
   ReadInitialLibrary(stage);
 }
 

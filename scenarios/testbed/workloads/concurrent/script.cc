@@ -1,10 +1,9 @@
-// The drill `script`: the steps happen while clients work. Then everything heals, and all nodes must come to agree.
+// The workload `script`: the steps happen while clients work. Then everything heals, and all nodes must come to agree.
 
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,10 +15,11 @@
 #include "scenarios/testbed/operations/steps/mender.h"
 #include "scenarios/testbed/operations/steps/orders.h"
 #include "scenarios/testbed/operations/steps/script_steps.h"
+#include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/spec/workload_row.h"
 #include "scenarios/testbed/workloads/concurrent/initial_data.h"
 #include "scenarios/testbed/workloads/concurrent/script_clients.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -46,9 +46,9 @@ bool ShowsAbility(const Site& site) {
   });
 }
 
-class ScriptDrill {
+class StepsWorkload {
  public:
-  explicit ScriptDrill(Site& site)
+  explicit StepsWorkload(Site& site)
       : site_(site), stage_(site), clients_(stage_), steps_(stage_), caller_(site, kOrderTimeout) {}
 
   void Play() {
@@ -75,15 +75,16 @@ class ScriptDrill {
     const size_t first_watcher = 2 + kScriptTags + nodes + workers;
     site_.Together(first_watcher + watchers.size(), [&](size_t i) {
       const bool restores = i >= first_watcher && watchers[i - first_watcher] == "restore";
-      if (i > 1 && !restores && HasWatcher(site_, Watcher::kRestore)) AwaitRestoredKeys(stage_);
-      if (i >= first_watcher) return Watch(ParseWatcher(watchers[i - first_watcher]).value());
+      if (i > 1 && !restores && HasWatcher(site_, "restore")) AwaitRestoredKeys(stage_);
+      if (i >= first_watcher)
+        return FindConcurrentWorkload(watchers[i - first_watcher])->concurrent(stage_);
       if (i == 0) return Direct();
       if (i == 1) return WatchOutages();
       if (i < 2 + kScriptTags) return clients_.KeepWriting(i - 2);
       if (i < 2 + kScriptTags + nodes) return clients_.Probe(i - 2 - kScriptTags);
       clients_.Work(i - 2 - kScriptTags - nodes);
     });
-    if (!stage_.Happened(cost::kRuin)) Conclude();
+    if (!stage_.CannotHeal()) Conclude();
     ScriptCounts::ByName& excuses = site_.script_counts().excuses;
     for (const auto& [excuse, count] : stage_.writes.reasons())
       excuses[std::string(excuse)] += count;
@@ -140,57 +141,12 @@ class ScriptDrill {
       if (!step.at_protocol_step) stage_.only_planned &= IsPlanned(step);
       if (!steps_.Perform(step, steps[i].fault)) ++site_.script_counts().idle_steps[verb];
     });
-    if (!stage_.Happened(cost::kRuin)) {
+    if (!stage_.CannotHeal()) {
       if (stage_.fleet != nullptr) stage_.fleet->EndTrouble();
       Heal();
       if (stage_.fleet != nullptr) stage_.fleet->AwaitRest();
     }
     stage_.ended = true;
-  }
-
-  void Watch(Watcher watcher) {
-    switch (watcher) {
-      case Watcher::kCommits:
-        return WatchCommits(stage_);
-      case Watcher::kDocuments:
-        return WatchDocuments(stage_);
-      case Watcher::kJobs:
-        return WatchJobs(stage_);
-      case Watcher::kStatus:
-        return WatchStatus(stage_);
-      case Watcher::kBackups:
-        return WatchBackups(stage_);
-      case Watcher::kPrometheus:
-        return WatchPrometheus(stage_);
-      case Watcher::kEndpoints:
-        return WatchEndpoints(stage_);
-      case Watcher::kPipelines:
-        return WatchPipelines(stage_);
-      case Watcher::kCaches:
-        return WatchCaches(stage_);
-      case Watcher::kRights:
-        return WatchRights(stage_);
-      case Watcher::kScans:
-        return WatchScans(stage_);
-      case Watcher::kSessions:
-        return WatchSessions(stage_);
-      case Watcher::kChannels:
-        return WatchChannels(stage_);
-      case Watcher::kSentinels:
-        return WatchSentinels(stage_);
-      case Watcher::kReplies:
-        return WatchReplies(stage_);
-      case Watcher::kShared:
-        return WatchSharedConfig(stage_);
-      case Watcher::kRestore:
-        return WatchRestore(stage_);
-      case Watcher::kArchive:
-        return WatchArchive(stage_);
-      case Watcher::kMoving:
-        return WatchMovingSlots(stage_);
-      case Watcher::kInitial:
-        return;  // it acts before and after the steps
-    }
   }
 
   void WatchOutages() {
@@ -213,7 +169,7 @@ class ScriptDrill {
           (stage_.outages.NeedsOperator() ? mended_ : interrupted_) = true;
         }
         const Duration gap = now - std::max(explained_at[tag], stage_.served_at[tag]);
-        site_.Judge(CheckId::kOptionsHold, gap <= kUnexplainedOutageMax ? "" : Outage(tag));
+        site_.Judge(CheckId::kBoundedOutage, gap <= kUnexplainedOutageMax ? "" : Outage(tag));
       }
     }
   }
@@ -255,7 +211,7 @@ class ScriptDrill {
       if (undone && joined && served && stage_.open_moves.empty() && ViewsDiffer().empty()) return;
       if (site_.Now() < until) continue;
       const auto tag = static_cast<size_t>(least - stage_.served_at.begin());
-      site_.Abort(CheckId::kOptionsHold,
+      site_.Abort(served ? CheckId::kOptionsHold : CheckId::kSlotsServed,
                   !served   ? "unhealed: " + Unserved(tag)
                   : !undone ? "option: it cannot be set back"
                   : !joined ? "members: a node cannot join, or cannot be forgotten"
@@ -318,24 +274,20 @@ class ScriptDrill {
       site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return SharedUserDiffers(stage_); });
     }
     site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return SharedConfigDiffers(stage_); });
-    if (HasWatcher(site_, Watcher::kBackups)) CheckFinalBackup(stage_);
-    if (HasWatcher(site_, Watcher::kArchive)) CheckFinalArchive(stage_);
+
+    for (Disruption& disruption : stage_.disruptions) disruption.repaired = site_.Now();
     stage_.writes.Settle();
     Seeker seeker(site_, kOrderTimeout);
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
-      site_.Await(CheckId::kOptionsHold, kHealWithin, [&] {
+      site_.Await(CheckId::kSlotsServed, kHealWithin, [&] {
         if (clients_.Audit(seeker, tag)) return std::string();
         mender.Round();
         return "unread: " + Unserved(tag);
       });
     }
     clients_.AuditWorkload();
-    CheckInitialData(stage_);
-    // These may shorten a list within a term, or give a slot two primaries.
-    if (!stage_.Happened(cost::kKeys | cost::kMending | cost::kOverrules | cost::kPromise)) {
-      stage_.writes.CheckTerms(
-          stage_.observer.reigns(),
-          std::bind_front(&LossBook::MayLeadOldData, &stage_.observer.losses()));
+    for (const WorkloadRow* const row : WorkloadsOf(site_.scenario())) {
+      if (row->final_check != nullptr) row->final_check(stage_);
     }
   }
 
@@ -351,6 +303,6 @@ class ScriptDrill {
 
 }  // namespace
 
-void Script(Site& site) { ScriptDrill(site).Play(); }
+void Script(Site& site) { StepsWorkload(site).Play(); }
 
 }  // namespace norn::scenarios::workloads

@@ -90,7 +90,9 @@ class CommitWatch {
     }
     const std::optional<int64_t> committed = ParseInt64(InfoField(now, "sync_committed_offset"));
     const std::optional<int64_t> there = ParseInt64(InfoField(then, "master_repl_offset"));
-    if (!committed || !there || stage_.Happened(cost::kPromise | cost::kRuin)) return;
+    if (!committed || !there ||
+        stage_.AllowsForTag(cost::kPromise | cost::kRuin, kWatchedTag, site_.Now()))
+      return;
     site_.Judge(
         CheckId::kRepliesTrue,
         *committed > *there

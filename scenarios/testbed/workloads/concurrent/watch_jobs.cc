@@ -34,7 +34,8 @@ void OfferJob(Stage& stage, Seeker& seeker, const std::string& key) {
   // MIGRATE holds its partition until the target answers, so the worker's command may run only after the push.
   if (migrates && site.Now() - push_sent > kLeftSince) return;
   const Answer left = seeker.Try(kWatchedTag, {{"LPOP", key}});
-  if (!left.ok() || left.node != found.node || stage.Happened(cost::kRuin)) return;
+  if (!left.ok() || left.node != found.node || stage.AllowsForTag(cost::kRuin, kWatchedTag, began))
+    return;
   // A node that stood still learns of the end and of the job at once.
   if (stage.HappenedAt(found.node, cost::kKeys | cost::kAway | cost::kStop, began)) return;
   site.Judge(CheckId::kRepliesTrue,

@@ -31,7 +31,7 @@ class StatusWatch {
     if (wrong != wrong_ || stage_.HappenedAt(node_, cost::kSlow, asked)) since_ = site_.Now();
     wrong_ = wrong;
     const bool lasts = !wrong.empty() && asked - since_ > kContradictionMax;
-    site_.Judge(CheckId::kOptionsHold, lasts && !stage_.Happened(cost::kRuin)
+    site_.Judge(CheckId::kOptionsHold, lasts && !stage_.CannotHeal()
                                            ? fmt::format("status: node{} {}", node_, wrong)
                                            : "");
   }

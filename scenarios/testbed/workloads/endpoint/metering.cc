@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "engine/replication/handshake.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/endpoint/port_client.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 #include "scenarios/testbed/workloads/models/moving_cluster.h"
 
 namespace norn::scenarios::workloads {

@@ -123,7 +123,7 @@ class CacheWatch {
       if (!reader_.Ask({{"PING"}}).answered()) return;
       const auto invalidates = [this](const Reply& push) { return IsInvalidation(push); };
       if (std::ranges::any_of(reader_.TakePushes(), invalidates)) break;
-      if (stage_.Happened(cost::kRuin)) return;
+      if (stage_.CannotHeal()) return;
       if (!IsPrompt() && age <= kCacheDroppedWithin) continue;
       return site_.Judge(
           CheckId::kRepliesTrue,

@@ -97,7 +97,7 @@ void KeepSendingAnything(Stage& stage, const Door& door) {
 void AwaitService(Stage& stage, const Door& door) {
   Site& site = stage.site;
   while (!stage.ended) GuestThinks(site);
-  if (stage.Happened(cost::kRuin)) return;
+  if (stage.CannotHeal()) return;
   for (const size_t node : door.nodes) {
     if (!site.is_present(node)) continue;
     PortClient client(site, door.At(node), kPatientTimeout);

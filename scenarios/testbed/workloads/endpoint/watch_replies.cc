@@ -225,7 +225,8 @@ class ReplyGeneration {
     const std::optional<Reply> reply = written.ok() ? Read(wait) : std::nullopt;
     if (!reply || since_write.OwnersChanged() || Deaths() != deaths) return;
     if (!in_step_ || window_.MayHaveLostWrites()) return;
-    if (stage_.Happened(cost::kCopy | cost::kMending)) return;  // a replica may have been emptied
+    if (stage_.allowances.ForAnyShard(cost::kCopy | cost::kMending, site_.Now()))
+      return;  // a replica may have been emptied
     const int64_t counted = ParseInt64(reply->text).value_or(replicas + 1);
     for (size_t at = 1; at < words.size(); at += 2) {
       const std::vector<size_t> nodes = NodesThatHave(words[at]);

@@ -70,7 +70,7 @@ class RightsWatch {
     if (site_.is_proxy(node)) return false;
     const ClusterLayout& layout = site_.settings().layout;
     return layout.ShardOf(static_cast<NodeNumber>(node)) == 0 ||
-           stage_.Happened(cost::kMending | cost::kRuin) ||
+           stage_.allowances.ForNode(cost::kMending | cost::kRuin, node, Instant{0}) ||
            (!layout.IsPrimary(static_cast<NodeNumber>(node)) && !stage_.only_planned);
   }
 

@@ -75,7 +75,7 @@ class SentinelWriter {
       if (answer.ok()) served_at_ = site_.Now();
       const std::string_view code = ErrorCode(answer.error());
       if (code != "READONLY") led_at = site_.Now();
-      const bool stuck = sent - led_at > kSentinelLagMax && !stage_.Happened(cost::kRuin);
+      const bool stuck = sent - led_at > kSentinelLagMax && !stage_.CannotHeal();
       site_.Judge(CheckId::kOptionsHold,
                   code == "CROSSSLOT" ? fmt::format("slots: node{} has rules for them", node)
                   : stuck ? fmt::format("stuck: node{} stepped down, and keeps its client", node)
@@ -110,7 +110,8 @@ void ListenToSentinel(Stage& stage, const Door& door) {
   for (Instant agreed_at = site.Now(); !stage.ended; site.Sleep(kSentinelPause * 4)) {
     const Instant asked = site.Now();
     const std::optional<std::string> named = AskForHost(site, asker);
-    if (!listener.Ask({{"PING"}}).answered() || stage.Happened(cost::kMending | cost::kRuin))
+    if (!listener.Ask({{"PING"}}).answered() ||
+        stage.AllowsForTag(cost::kMending | cost::kRuin, kWatchedTag, agreed_at))
       return;
     for (const Reply& push : listener.TakePushes()) {
       const Words words = SplitArgs(push.elements.back().text);
@@ -152,7 +153,7 @@ void WatchSentinels(Stage& stage) {
       ListenToSentinel(stage, door.At(door.nodes[site.prng().Below(door.nodes.size())]));
     }
   });
-  if (!stage.Happened(cost::kRuin)) AwaitSentinels(stage, door);
+  if (!stage.CannotHeal()) AwaitSentinels(stage, door);
 }
 
 }  // namespace norn::scenarios::workloads

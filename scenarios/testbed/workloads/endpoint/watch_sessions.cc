@@ -72,7 +72,7 @@ class QueueRound {
       const Commands pop = {{"BLPOP", key_, site_.Pick<std::string>({"0", "60"})}};
       const Instant began = site_.Now();
       Answer answer = worker_.AskWhile(pop, [this] { return KeepsWaiting(); });
-      if (!stage_.Happened(cost::kRuin)) JudgeUndisturbed(stage_, pop, answer);
+      if (!stage_.CannotHeal()) JudgeUndisturbed(stage_, pop, answer);
       if (!answer.ok() || !answer.replies[0].IsNull()) return answer;
       // A node that stands still may run another client's CLIENT UNBLOCK at any later time.
       const bool unblocked = stage_.only_planned
@@ -89,7 +89,7 @@ class QueueRound {
   bool KeepsWaiting() {
     // A machine without power closes no connection. A real client notices that by TCP keepalive.
     if (site_.host(node_).deaths() != life_) return false;
-    if (stage_.Happened(cost::kRuin)) return !stage_.calm;
+    if (stage_.CannotHeal()) return !stage_.calm;
     if (stage_.ended) healed_at_ = std::min(healed_at_, site_.Now());
     if (healed_at_ >= site_.Now() - kRecoveredWithin) return true;
     site_.Judge(CheckId::kRepliesTrue,
@@ -217,7 +217,7 @@ void KeepWaitingForJobs(Stage& stage, const Door& door, size_t tag, bool until_h
     const std::string name = fmt::format("queue{}:{}", until_healed ? "-long" : "", rounds++);
     return QueueRound(stage, door, node, tag, name).Run(until_healed);
   };
-  while (until_healed ? !stage.ended && !stage.Happened(cost::kRuin) : !stage.calm) round();
+  while (until_healed ? !stage.ended && !stage.CannotHeal() : !stage.calm) round();
   if (until_healed || !AwaitHealing(stage)) return;
   site.Await(CheckId::kOptionsHold, kRecoveredWithin, round);
 }

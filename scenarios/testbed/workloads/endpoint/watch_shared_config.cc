@@ -78,8 +78,8 @@ class SharedConfigChecker {
 
   // A node that is reset or replaced drops its copy, and recovery by an operator may overrule a majority.
   bool MayLoseChanges() const {
-    return stage_.Happened(cost::kRuin | cost::kVote | cost::kMending) ||
-           (stage_.fleet != nullptr && stage_.Happened(cost::kCopy));
+    return stage_.allowances.ForAnyShard(cost::kRuin | cost::kVote | cost::kMending, Instant{0}) ||
+           (stage_.fleet != nullptr && stage_.allowances.ForAnyShard(cost::kCopy, Instant{0}));
   }
 
   void ChangeItem(SharedItem item) {
@@ -160,7 +160,8 @@ class SharedConfigChecker {
     const std::optional<uint64_t> version = VersionAt(door_.At(node), item);
     // A library is read at a primary, which need not have caught up. A lease or a timeout is only as good as the clocks.
     const bool is_promised =
-        stage_.only_planned || (item != SharedItem::kLibrary && !stage_.Happened(cost::kPromise));
+        stage_.only_planned ||
+        (item != SharedItem::kLibrary && !stage_.allowances.ForAnyShard(cost::kPromise, asked));
     if (!version || !is_promised || MayLoseChanges()) return;
     const bool may_show = std::ranges::any_of(ChangesOf(item), [&](const Change& change) {
       if (change.version != version) return false;

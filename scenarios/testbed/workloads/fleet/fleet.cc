@@ -62,7 +62,7 @@ class SimulatedFleet final : public Fleet {
       if (i == 2 * count) return WatchHoldings();
       site_.Await(CheckId::kOptionsHold, kFleetFormsWithin, [this] { return Unsettled(); });
       story();
-      if (!stage_.Happened(cost::kRuin)) Audit();
+      if (!stage_.CannotHeal()) Audit();
       load_.End();
       CheckInitialDataAfterCrash(stage_);
       machines_.End();
@@ -203,7 +203,7 @@ class SimulatedFleet final : public Fleet {
     const int64_t allowed_s = ParseInt64(site_.Option("elastic-replace-after", "120")).value_or(0);
     if (fault->ended != Instant::Never() || lasts >= Duration::Seconds(allowed_s) * 3 / 4)
       return "";
-    if (!site_.stays(away) || !site_.is_present(away) || stage_.Happened(cost::kMending)) return "";
+    if (!site_.stays(away) || !site_.is_present(away) || stage_.Awaits(cost::kMending)) return "";
     const std::optional<cluster::NodeId> id = cluster::NodeId::Parse(stage_.ids[away]);
     for (size_t node = 0; id && node < site_.founders(); ++node) {
       const NodeView* const view = RunningView(site_, node);
@@ -224,8 +224,7 @@ class SimulatedFleet final : public Fleet {
 
   void JudgeRelease(size_t first) {
     LookAtAll();
-    if (!stage_.Happened(cost::kRuin))
-      site_.Judge(CheckId::kRepliesTrue, book_.JudgeRelease(first));
+    if (!stage_.CannotHeal()) site_.Judge(CheckId::kRepliesTrue, book_.JudgeRelease(first));
   }
 
   // ---- what the controller says ----
@@ -497,9 +496,12 @@ class SimulatedFleet final : public Fleet {
   void Audit() {
     constexpr Costs kLosing = cost::kAway | cost::kStop | cost::kCopy | cost::kOverrules;
     const bool evicts = site_.Option("maxmemory-policy", "noeviction") != "noeviction";
-    const bool excused =
-        stage_.Happened(cost::kKeys | cost::kWarned) ||
-        ((!stage_.promised || stage_.Happened(cost::kPromise)) && stage_.Happened(kLosing));
+    // The load is in every shard, from the start on.
+    const auto allows = [this](Costs costs) {
+      return stage_.allowances.ForAnyShard(costs, Instant{0});
+    };
+    const bool excused = allows(cost::kKeys | cost::kWarned) ||
+                         ((!stage_.promised || allows(cost::kPromise)) && allows(kLosing));
     const bool one_fault =
         last_fault_ && IsOnlyFault(stage_.disruptions, *last_fault_, stage_.recovery);
     if (evicts || (excused && !one_fault)) return;

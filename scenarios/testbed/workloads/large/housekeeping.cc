@@ -7,8 +7,8 @@
 #include "absl/functional/function_ref.h"
 #include "engine/base/number.h"
 #include "engine/base/work.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 namespace {

@@ -9,7 +9,7 @@
 #include <cmath>
 #include <map>
 
-#include "scenarios/testbed/workloads/models/drills.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/moving_cluster.h"
 
 namespace norn::scenarios::workloads {

@@ -10,8 +10,8 @@
 
 #include <map>
 
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 #include "scenarios/testbed/workloads/models/moving_cluster.h"
 
 namespace norn::scenarios::workloads {

@@ -5,7 +5,7 @@
 
 #include <set>
 
-#include "scenarios/testbed/workloads/models/drills.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/moving_cluster.h"
 
 namespace norn::scenarios::workloads {

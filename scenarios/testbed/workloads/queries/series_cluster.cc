@@ -14,7 +14,7 @@
 #include <map>
 
 #include "engine/base/number.h"
-#include "scenarios/testbed/workloads/models/drills.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/moving_cluster.h"
 #include "scenarios/testbed/workloads/models/remote_storage.h"
 

@@ -14,8 +14,8 @@
 #include <limits>
 
 #include "engine/base/number.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 #include "scenarios/testbed/workloads/models/remote_storage.h"
 #include "scenarios/testbed/workloads/models/series_answers.h"
 

@@ -40,30 +40,28 @@ std::vector<LossWindow::Owner> LossWindow::Owners() const {
   return owners;
 }
 
-bool LossWindow::HappenedSince(Costs costs, Instant since) const {
-  return std::ranges::any_of(stage_->disruptions, [&](const Disruption& disruption) {
-    return disruption.Overlaps(costs, since);
-  });
+bool LossWindow::Allows(Costs costs, Instant since) const {
+  return tag_ ? stage_->AllowsForTag(costs, *tag_, since)
+              : stage_->allowances.ForAnyShard(costs, since);
 }
 
 bool LossWindow::OwnersChanged() const { return owners_.empty() || owners_ != Owners(); }
 
 bool LossWindow::MayHaveLostWrites() const {
   const Stage& stage = *stage_;
-  if (stage.Happened(cost::kRuin | cost::kCorrupt) || HappenedSince(cost::kKeys, began_)) {
-    return true;
-  }
+  // A flush needs no time to recover from.
+  if (Allows(cost::kRuin | cost::kKeys, began_ + stage.recovery)) return true;
   if (!OwnersChanged()) return false;
-  if (stage.promised && !stage.Happened(cost::kPromise | cost::kWarned)) return false;
+  if (stage.promised && !Allows(cost::kPromise | cost::kWarned, began_)) return false;
   constexpr Costs kLossy = cost::kAway | cost::kStop | cost::kCopy | cost::kOverrules;
-  return stage.Happened(cost::kMending) ||
-         HappenedSince(kLossy, began_ - stage.recovery - kWaitOfSeveral);
+  return Allows(cost::kMending | kLossy, began_ - kWaitOfSeveral);
 }
 
 bool LossWindow::MayHaveHadTwoWriters() const {
   // kPromise includes the faults of clocks, which break leases.
   constexpr Costs kUnfenced = cost::kOverrules | cost::kMending | cost::kPromise;
-  return stage_->Happened(cost::kRuin) || (stage_->Happened(kUnfenced) && OwnersChanged());
+  return Allows(cost::kRuin, began_) ||
+         (Allows(kUnfenced, began_ - kWaitOfSeveral) && OwnersChanged());
 }
 
 }  // namespace norn::scenarios::workloads

@@ -38,7 +38,7 @@ class LossWindow {
   std::optional<Owner> OwnerOf(size_t tag) const;
   // Returns none unless each tag has exactly one.
   std::vector<Owner> Owners() const;
-  bool HappenedSince(Costs costs, Instant since) const;
+  bool Allows(Costs costs, Instant since) const;
 
   const Stage* stage_;
   std::optional<size_t> tag_;

@@ -63,7 +63,7 @@ class BackupRound {
     if (stage_.steps_begun == 0 && stage_.fleet == nullptr && !taken.ok()) {
       site_.Judge(CheckId::kRepliesTrue, fmt::format("backup: {}", MessageOf(taken)));
     }
-    if (taken.ok() && !stage_.Happened(cost::kRuin)) {
+    if (taken.ok() && !stage_.CannotHeal()) {
       RestoreIntoReference(site_, target_, Folder());
       if (!window.MayHaveLostWrites()) site_.Judge(CheckId::kRepliesTrue, WhatIsWrongWithChain());
       CheckLists(began);

@@ -4,8 +4,8 @@
 #include <map>
 #include <optional>
 
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 namespace {

@@ -9,8 +9,8 @@
 #include "engine/replication/handshake.h"
 #include "engine/tls/issuer.h"
 #include "engine/tls/stream.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 namespace {

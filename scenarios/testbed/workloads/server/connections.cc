@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "scenarios/testbed/run/link.h"
-#include "scenarios/testbed/workloads/models/drills.h"
+#include "scenarios/testbed/run/site.h"
 
 namespace norn::scenarios::workloads {
 namespace {

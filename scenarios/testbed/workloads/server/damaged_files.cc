@@ -7,8 +7,8 @@
 
 #include "engine/base/check.h"
 #include "engine/node/file_check.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 namespace {

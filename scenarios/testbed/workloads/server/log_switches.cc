@@ -2,8 +2,8 @@
 // clients append to lists. Then one node loses power. Its files must hold every write that WAITAOF, or SAVE without a log, has
 // confirmed, and none that was refused.
 
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 namespace {

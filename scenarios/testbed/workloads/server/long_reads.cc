@@ -9,7 +9,7 @@
 #include <array>
 
 #include "scenarios/testbed/run/link.h"
-#include "scenarios/testbed/workloads/models/drills.h"
+#include "scenarios/testbed/run/site.h"
 
 namespace norn::scenarios::workloads {
 namespace {

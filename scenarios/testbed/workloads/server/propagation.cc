@@ -10,8 +10,8 @@
 
 #include "engine/command/table.h"
 #include "engine/families/drawn/random_commands.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 namespace {

@@ -2,8 +2,8 @@
 // must refuse as its options promise; soon after it has gone, every thread must serve again. In the end a node with a full disk is told to
 // shut down.
 
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 namespace {

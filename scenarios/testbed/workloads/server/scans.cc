@@ -3,8 +3,8 @@
 
 #include <set>
 
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 namespace {

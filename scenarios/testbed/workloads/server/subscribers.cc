@@ -5,8 +5,8 @@
 #include <map>
 #include <set>
 
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 
 namespace norn::scenarios::workloads {
 namespace {

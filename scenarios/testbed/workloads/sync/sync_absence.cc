@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/number.h"
-#include "scenarios/testbed/workloads/models/drills.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/sync/sync_shard.h"
 
 namespace norn::scenarios::workloads {

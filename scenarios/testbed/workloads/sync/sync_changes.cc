@@ -8,7 +8,7 @@
 #include <array>
 #include <optional>
 
-#include "scenarios/testbed/workloads/models/drills.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/sync/sync_shard.h"
 
 namespace norn::scenarios::workloads {

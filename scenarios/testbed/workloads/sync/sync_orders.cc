@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "scenarios/testbed/workloads/models/drills.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/sync/sync_shard.h"
 
 namespace norn::scenarios::workloads {

@@ -3,7 +3,7 @@
 //
 // One shard of five nodes, which keep their data ids across restarts. No replica is eligible until the drill says so.
 
-#include "scenarios/testbed/workloads/models/drills.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/sync/sync_shard.h"
 
 namespace norn::scenarios::workloads {

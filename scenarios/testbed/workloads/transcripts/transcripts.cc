@@ -9,8 +9,8 @@
 #include "engine/base/key_slot.h"
 #include "engine/base/words.h"
 #include "engine/command/table.h"
+#include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
-#include "scenarios/testbed/workloads/models/drills.h"
 #include "scenarios/testbed/workloads/transcripts/transcript_texts.h"
 
 namespace norn::scenarios::workloads {

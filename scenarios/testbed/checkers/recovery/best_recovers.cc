@@ -1,0 +1,69 @@
+// `best_recovers` (I2): no recovering node leads while an eligible member that answers is ahead, unless it was forced or has yielded in
+// vain. A member is ahead if it holds all acknowledged writes of the winner, and more.
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <memory>
+#include <vector>
+#include "scenarios/testbed/checkers/checker.h"
+#include "scenarios/testbed/checkers/recovery/recovery_tracker.h"
+
+namespace norn::scenarios {
+namespace {
+
+constexpr Duration kYieldMax = Duration::Seconds(10);
+constexpr Duration kAnswersWithin = Duration::Millis(300);
+
+class BestRecoversChecker final : public Checker {
+ public:
+  using Checker::Checker;
+
+  void OnStep() override {
+    if (!IsDue(RecoveryTracker::kPeriod)) return;
+    const SeenCluster& seen = context_.observer.seen();
+    for (const RecoveryTracker::Win& win : tracker_.Look()) {
+      for (NodeNumber member = 0; win.recovering && !win.forced && member < seen.size(); ++member) {
+        if (member != win.node && seen[member].shard == seen[win.node].shard &&
+            ComesFirst(member, win.node))
+          Compare(member, win.node);
+      }
+    }
+  }
+
+ private:
+  bool ComesFirst(NodeNumber member, NodeNumber winner) const {
+    const SeenCluster& seen = context_.observer.seen();
+    const Instant now = context_.world.now();
+    if (!seen.Reaches(member, winner, kAnswersWithin / 10) ||
+        Instant{seen[member].born_ns} > now - kAnswersWithin)
+      return false;
+    if (HappenedAt(context_.observer.disruptions(), member, cost::kOutage, now - kAnswersWithin))
+      return false;
+    const cluster::SyncSet* const set = seen.view(member)->SyncSetOf(seen[member].shard);
+    if (set != nullptr && !set->Has({seen[member].id, seen.host(member).data().id})) return false;
+    return Instant{std::max(seen[member].born_ns, seen[winner].born_ns)} > now - kYieldMax;
+  }
+
+  void Compare(NodeNumber member, NodeNumber winner) const {
+    const std::vector<WriteId> won = context_.observer.HeldWrites(winner);
+    const std::vector<WriteId> had = context_.observer.HeldWrites(member);
+    const bool ahead = had.size() > won.size() && std::ranges::includes(had, won);
+    context_.Examine(
+        CheckId::kBestRecovers,
+        !ahead
+            ? ""
+            : fmt::format(
+                  "node{} leads after its restart with {} acknowledged writes, and node{} has {}",
+                  winner, won.size(), member, had.size()));
+  }
+
+  RecoveryTracker tracker_{context_.observer};
+};
+
+}  // namespace
+
+std::unique_ptr<Checker> MakeBestRecoversChecker(const CheckerContext& context) {
+  return std::make_unique<BestRecoversChecker>(context);
+}
+
+}  // namespace norn::scenarios

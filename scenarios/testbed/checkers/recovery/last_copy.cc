@@ -1,0 +1,103 @@
+// `last_copy_kept` (I3): no unclean election erases the last durable copy of an acknowledged write. A node that has such writes when a
+// full sync begins has set files aside by the time when the writes are gone.
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+#include "scenarios/testbed/checkers/checker.h"
+#include "scenarios/testbed/checkers/recovery/recovery_tracker.h"
+
+namespace norn::scenarios {
+namespace {
+
+class LastCopyChecker final : public Checker {
+ public:
+  using Checker::Checker;
+
+  void OnStep() override {
+    if (!IsDue(RecoveryTracker::kPeriod)) return;
+    tracker_.Look();
+    const SeenCluster& seen = context_.observer.seen();
+    for (NodeNumber node = 0; node < seen.size(); ++node) {
+      if (!seen.Runs(node)) continue;
+      Copy& copy = copies_[node];
+      if (std::exchange(copy.life, seen.host(node).deaths()) != seen.host(node).deaths())
+        copy.loaded = context_.observer.HeldWrites(node);
+      if (copy.only_here.empty() || !seen.ReplicatedPrimaryOf(node)) continue;
+      const bool kept = FilesAside(node) > copy.files_aside ||
+                        std::ranges::includes(context_.observer.HeldWrites(node), copy.only_here);
+      context_.Examine(CheckId::kLastCopyKept,
+                       kept ? ""
+                            : fmt::format("a full sync after an unclean election has erased {} "
+                                          "acknowledged writes that only the files of node{} had",
+                                          copy.only_here.size(), node));
+      copy.only_here.clear();
+      copy.files_aside = FilesAside(node);
+    }
+  }
+
+  void OnLogLine(size_t number, std::string_view line) override {
+    const SeenCluster& seen = context_.observer.seen();
+    const auto node = static_cast<NodeNumber>(number);
+    const bool syncs =
+        line.starts_with("Full resync from primary") ||
+        line.starts_with("The primary sends the snapshot over a separate connection");
+    if (!syncs || node >= seen.size()) return;
+    const RecoveryTracker::Win* const win = tracker_.LastWinOfShard(node);
+    if (win == nullptr || !win->unclean) return;
+    Copy& copy = copies_[node];
+    copy.only_here = context_.observer.HeldWrites(node);
+    std::erase_if(copy.only_here, [&](WriteId id) { return !MustKeep(copy, id); });
+    for (NodeNumber other = 0; other < seen.size(); ++other) {
+      if (other == node) continue;
+      // The files of a member that is down may have them too.
+      if (seen.view(other) == nullptr && seen[other].shard == seen[node].shard)
+        copy.only_here.clear();
+      const std::vector<WriteId> held = context_.observer.HeldWrites(other);
+      std::erase_if(copy.only_here,
+                    [&held](WriteId id) { return std::ranges::binary_search(held, id); });
+    }
+  }
+
+ private:
+  struct Copy {
+    uint32_t life = 0;
+    std::vector<WriteId> loaded;  // from its files, when this life began
+    std::vector<WriteId> only_here;
+    std::ptrdiff_t files_aside = 0;
+  };
+
+  bool MustKeep(const Copy& copy, WriteId id) const {
+    const ClusterHistory& history = context_.observer.writes().history();
+    const ListWrite& write = history.Write(id);
+    return (context_.has_log || std::ranges::binary_search(copy.loaded, id)) &&
+           !context_.observer.allowances().ForSlot(cost::kKeys | cost::kRuin | cost::kFiles,
+                                                   history.keys[write.key].slot,
+                                                   Instant{write.invoke_ns});
+  }
+
+  std::ptrdiff_t FilesAside(NodeNumber node) const {
+    const sim::SimDisk& disk = context_.hosts[node]->disk();
+    const auto is_aside = [](const std::string& path) {
+      return path.find(".aside-") != std::string::npos;
+    };
+    return std::ranges::count_if(disk.FilesIn("."), is_aside) +
+           std::ranges::count_if(disk.FilesIn("appendonlydir"), is_aside);
+  }
+
+  RecoveryTracker tracker_{context_.observer};
+  std::map<NodeNumber, Copy> copies_;
+};
+
+}  // namespace
+
+std::unique_ptr<Checker> MakeLastCopyChecker(const CheckerContext& context) {
+  return std::make_unique<LastCopyChecker>(context);
+}
+
+}  // namespace norn::scenarios

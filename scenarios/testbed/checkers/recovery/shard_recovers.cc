@@ -1,0 +1,128 @@
+// `shard_recovers` (I4): with a quorum and an eligible member whose disk works, each shard serves within a bound.
+//
+// bounded_outage excuses a hung disk, and a shard whose members have all lost their data ids. This check decides from its own history
+// which members are current: those that were in step with the last primary, and whose process or log has kept all since.
+
+#include <fmt/format.h>
+#include <map>
+#include <memory>
+#include <set>
+#include "scenarios/testbed/checkers/checker.h"
+#include "scenarios/testbed/checkers/recovery/recovery_tracker.h"
+
+namespace norn::scenarios {
+namespace {
+
+class ShardRecoversChecker final : public Checker {
+ public:
+  using Checker::Checker;
+
+  void OnStep() override {
+    if (!IsDue(Duration::Millis(10))) return;
+    tracker_.Look();
+    const Instant now = context_.world.now();
+    const ClusterHistory& history = context_.observer.writes().history();
+    for (NodeNumber node = 0; node < seen_.size(); ++node) NoteCurrent(node);
+    if (!AllShardsAreAble()) able_since_ = now;
+    // An operator steps in before bounded_outage's longest wait is over.
+    const Duration bound = context_.observer.outages().bounds().recovery + Duration::Seconds(6);
+    if (now - able_since_ < bound) return;
+    std::map<KeyNumber, bool> served;
+    for (const ListWrite& write : history.writes) {
+      if (Instant{write.invoke_ns} > able_since_ && history.keys[write.key].has_elements)
+        served[write.key] |= write.outcome == Outcome::kAcked;
+    }
+    for (const auto& [key, is_served] : served) {
+      context_.Examine(CheckId::kShardRecovers,
+                       is_served
+                           ? ""
+                           : fmt::format("slot {} has taken no write for {} s, although each shard "
+                                         "has a quorum and a current member whose disk works",
+                                         history.keys[key].slot.value, bound.seconds()));
+    }
+    able_since_ = now;
+  }
+
+  void OnNodeEnd(size_t node) override {
+    if (!context_.has_log || context_.hosts[node]->machine_died())
+      current_.erase(static_cast<NodeNumber>(node));
+  }
+
+ private:
+  void NoteCurrent(NodeNumber node) {
+    const RecoveryTracker::Win* const win = tracker_.LastWinOfShard(node);
+    if (win == nullptr || !IsHealthy(win->node) || !seen_.HoldsLease(win->node)) return;
+    const cluster::SyncSet* const set = seen_.view(win->node)->SyncSetOf(seen_[node].shard);
+    const bool follows = seen_.ReplicatedPrimaryOf(node) == win->node && Reaches(node, win->node) &&
+                         !tracker_.IsRecovering(node) &&
+                         (set == nullptr || set->Has({seen_[node].id, seen_.host(node).data().id}));
+    if (node == win->node || follows) {
+      current_[node] = context_.world.now();
+    } else {
+      current_.erase(node);
+    }
+  }
+
+  bool IsHealthy(NodeNumber node) const {
+    return seen_.Runs(node) && !seen_.host(node).disk().hung();
+  }
+
+  bool Reaches(NodeNumber one, NodeNumber other) const {
+    return IsHealthy(one) && IsHealthy(other) && seen_.Passes(one, other, Duration::Millis(100));
+  }
+
+  bool CanLead(NodeNumber node) const {
+    const auto current = current_.find(node);
+    if (current == current_.end() || !IsHealthy(node)) return false;
+    const RecoveryTracker::Win* const win = tracker_.LastWinOfShard(node);
+    if (win == nullptr || HappenedAt(context_.observer.disruptions(), node,
+                                     cost::kCopy | cost::kOlderCopy, current->second))
+      return false;
+    // A restarted replica awaits the last primary.
+    if (tracker_.IsRecovering(node) && !seen_.Runs(win->node)) return false;
+    std::set<cluster::NodeId> reached;
+    int64_t members = 0;
+    for (NodeNumber other = 0; other < seen_.size(); ++other) {
+      if (!IsHealthy(other)) continue;
+      if (!Reaches(node, other)) return false;
+      reached.insert(seen_[other].id);
+      members += seen_[other].shard == seen_[node].shard ? 1 : 0;
+    }
+    const NodeView& view = *seen_.view(node);
+    return members > view.min_sync_replicas() &&
+           view.VotesOf(reached) >= view.electorate().quorum();
+  }
+
+  bool AllShardsAreAble() const {
+    const Instant now = context_.world.now();
+    for (const Disruption& disruption : context_.observer.disruptions()) {
+      if (disruption.began > able_since_ ||
+          disruption.AppliesSince(cost::kMending | cost::kRuin, now))
+        return false;
+      if (disruption.Overlaps(cost::kOutage, now) &&
+          IsHealthy(static_cast<NodeNumber>(disruption.node)))
+        return false;
+    }
+    std::set<cluster::ClusterShardId> able;
+    for (NodeNumber node = 0; node < seen_.size(); ++node) {
+      if (CanLead(node)) able.insert(seen_[node].shard);
+    }
+    for (NodeNumber node = 0; node < seen_.size(); ++node) {
+      if (seen_[node].primary_with_slots && !able.contains(seen_[node].shard)) return false;
+    }
+    return !able.empty();
+  }
+
+  const SeenCluster& seen_ = context_.observer.seen();
+  RecoveryTracker tracker_{context_.observer};
+  std::map<NodeNumber, Instant> current_;  // when each was last in step
+  Instant able_since_{0};
+};
+
+}  // namespace
+
+std::unique_ptr<Checker> MakeShardRecoversChecker(const CheckerContext& context) {
+  return std::make_unique<ShardRecoversChecker>(context);
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,152 @@
+#include "scenarios/testbed/run/node_set.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string_view>
+#include "engine/base/check.h"
+#include "scenarios/testbed/run/site.h"
+
+namespace norn::scenarios {
+namespace {
+
+std::string StateOfHost(const ServerHost& host) {
+  const sim::NodeState state = host.node()->state();
+  if (state == sim::NodeState::kDown) return "down";
+  if (!host.serving()) return "starting";
+  std::string text = state == sim::NodeState::kPaused ? "paused, " : "";
+  if (const NodeView* const view = host.view()) {
+    const cluster::ClusterNode& self = view->self();
+    text += self.is_primary() ? fmt::format("primary of {} slots", self.slot_count)
+                              : fmt::format("replica of {}", self.primary.view());
+    text += fmt::format(", term {}, offset {}, {}", self.history.reign, host.data().offset,
+                        self.history.has_data ? "" : "no data, ");
+  } else if (const std::optional<StreamState> stream = host.server()->stream_state()) {
+    text +=
+        fmt::format("{}, offset {}, ", stream->following ? "replica" : "primary", stream->offset);
+  }
+  return text + (host.TakesWrites() ? "takes writes" : "takes no writes");
+}
+
+}  // namespace
+
+void NodeSet::Create(const Scenario& scenario, const Drawn& drawn, const ServerFactory& factory) {
+  CHECK(world_.nodes().empty());
+  has_users_ = scenario.drill.kind == "users" ||
+               world_.PrngOf("users").Between(0, 99) < scenario.drill.users_percent;
+  const size_t nodes = drawn.replicas + 1;
+  Prng prng = world_.PrngOf("old nodes");
+  const auto old = static_cast<size_t>(scenario.cluster.old_nodes.Draw(prng));
+  while (!scenario.drill.enabled() && old_bus_nodes_.size() < std::min(old, nodes)) {
+    old_bus_nodes_.insert(static_cast<NodeNumber>(prng.Below(nodes)));
+  }
+  for (size_t node = 0; node < nodes; ++node) {
+    hosts_.push_back(&owned_.emplace_back(world_, AddMachine(node, drawn), factory,
+                                          OptionsOf(node, scenario, drawn)));
+  }
+  if (scenario.drill.enabled() || scenario.cluster.seed_config) PrepareFiles(scenario, drawn);
+}
+
+sim::Node* NodeSet::AddMachine(size_t node, const Drawn& drawn) {
+  sim::NodeOptions machine{.name = fmt::format("node{}", node)};
+  machine.executors.executors = node == 0 ? drawn.threads : drawn.replica_threads[node - 1];
+  machine.executors.policy = drawn.pct ? sim::SchedulePolicy::kPct : sim::SchedulePolicy::kRandom;
+  // Frequent overtaking finds races within two steps; rare overtaking keeps the usual schedules.
+  constexpr std::array<uint64_t, 4> kMeetings = {4, 16, 64, 256};
+  machine.executors.meetings_per_overtaking =
+      kMeetings[world_.PrngOf("overtaking").Below(kMeetings.size())];
+  machine.clock.drift_ppm = drawn.shards > 0 && node % 2 == 1 ? -drawn.drift_ppm : drawn.drift_ppm;
+  return world_.AddNode(machine);
+}
+
+// The data nodes come first, then the proxies, then the nodes of a fleet's other cluster.
+ServerOptions NodeSet::OptionsOf(size_t node, const Scenario& scenario, const Drawn& drawn) const {
+  const auto has = [&drawn](std::string_view name) { return !drawn.Option(name).empty(); };
+  const bool cluster = drawn.shards > 0;
+  ServerOptions options = node == 0 || cluster ? drawn.options : drawn.replica_options;
+  if (cluster) {
+    options.emplace_back("cluster-enabled", "yes");
+    options.emplace_back("cluster-node-timeout", std::to_string(drawn.node_timeout.millis()));
+  } else if (node > 0) {
+    options.emplace_back("replicaof", fmt::format("{} {}", hosts_[0]->node()->ip(), kServerPort));
+  }
+  if (old_bus_nodes_.contains(static_cast<NodeNumber>(node)))
+    options.emplace_back("cluster-old-bus", "yes");
+  const size_t data_nodes =
+      std::max(drawn.layout().nodes(), static_cast<size_t>(scenario.fleet.machines));
+  if (cluster && node >= data_nodes &&
+      node + static_cast<size_t>(scenario.fleet.neighbours) <= drawn.replicas) {
+    options.emplace_back("endpoint-only", "yes");
+    // The release of the other nodes may then have no endpoints.
+    if (!has("endpoint-port")) {
+      options.emplace_back(kReleaseOption, kThisRelease);
+      options.emplace_back("endpoint-port", workloads::kProxyPort);
+    }
+  }
+  if (has_users_) {
+    // Without a secret, only a user with all rights may speak for others, or hold their writes for a mark.
+    const bool needs_links =
+        has("endpoint-port") || scenario.drill.proxies.high > 0 || has("archive-url");
+    const std::string user = needs_links && !has("cluster-secret") ? "admin" : "link";
+    options.emplace_back("aclfile", workloads::kAclFile);
+    options.emplace_back("primaryuser", user);
+    options.emplace_back("primaryauth", user + "-password");
+  }
+  return options;
+}
+
+void NodeSet::PrepareFiles(const Scenario& scenario, const Drawn& drawn) {
+  std::vector<std::string> ips;
+  ips.reserve(hosts_.size());
+  for (const ServerHost* const host : hosts_) ips.push_back(host->node()->ip());
+  const bool mixed = !scenario.drill.enabled() &&
+                     (scenario.upgrade.enabled() || !drawn.Option(kReleaseOption).empty());
+  const ClusterLayout layout = drawn.layout();
+  const SeededConfig config(layout, ips, old_bus_nodes_, world_.PrngOf("cluster names"),
+                            drawn.SpeaksTls(), mixed ? uint16_t{1} : cluster::kNornLevel);
+  for (NodeNumber node = 0; node < hosts_.size(); ++node) {
+    const bool is_new = node >= layout.nodes() || scenario.fleet.founds;
+    const std::string nodes_conf = is_new ? "" : cluster::NodesFileText(config.FileOf(node));
+    hosts_[node]->PrepareWith([this, nodes_conf](env::Env& env) {
+      if (has_users_) CHECK(env.disk().Replace(workloads::kAclFile, workloads::kAclText).ok());
+      if (nodes_conf.empty()) return;
+      CHECK(cluster::SaveNodesFile(env.disk(), {"nodes.conf", "nodes.conf.tmp"}, nodes_conf).ok());
+    });
+  }
+}
+
+std::string NodeSet::DrawnText() const {
+  if (!old_bus_nodes_.empty()) return fmt::format(" old_nodes={}", old_bus_nodes_.size());
+  return has_users_ ? " users" : "";
+}
+
+bool NodeSet::AllSlotsTakeWrites() {
+  own_slots_.resize(hosts_.size());
+  size_t slots = 0;
+  for (size_t i = 0; i < hosts_.size(); ++i) {
+    if (!hosts_[i]->TakesWrites()) continue;
+    const NodeView* const view = hosts_[i]->view();
+    if (view == nullptr) return true;
+    const std::pair version(hosts_[i]->deaths(), view->routes_version());
+    if (own_slots_[i].version != version) own_slots_[i] = {version, view->self().slot_count};
+    slots += own_slots_[i].count;
+  }
+  return slots >= kSlotCount;
+}
+
+std::string NodeSet::StateText() const {
+  std::string text;
+  for (const ServerHost* const host : hosts_) {
+    if (host->node()->incarnation() == 0) continue;
+    text += fmt::format("{}: {}", host->node()->name(), StateOfHost(*host));
+    const std::string warnings = host->LastWords();
+    const size_t last = warnings.rfind("\n  ");
+    if (!warnings.empty())
+      text += "; last warning: " + warnings.substr(last == std::string::npos ? 0 : last + 3);
+    text += '\n';
+  }
+  return text;
+}
+
+}  // namespace norn::scenarios

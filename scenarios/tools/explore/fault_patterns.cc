@@ -1,0 +1,159 @@
+#include "scenarios/tools/explore/fault_patterns.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <array>
+#include <numeric>
+#include <string>
+#include <string_view>
+#include "absl/strings/str_split.h"
+#include "engine/base/check.h"
+#include "scenarios/testbed/operations/steps/orders.h"
+#include "scenarios/testbed/spec/scenario_file.h"
+
+namespace norn::scenarios {
+namespace {
+
+// Each step begins with its time, counted from the step before:
+//   NOW; SOON, within 0.1 s; LATER, during a failover or after it; AFTER a failover; STEP, at a protocol step, whose node is 0.
+// Nodes: P, the primary; R and Q, its replicas; V, another voter; each of SHARD, OTHERS (outside it) or ALL, with lengths of their own.
+// Lengths: BRIEF, unnoticed; NOTICED, around the node timeout; REPLACED, beyond a failover; LONG, beyond every wait; LONGER, twice that.
+struct FaultPattern {
+  int weight;
+  std::string_view steps;
+  size_t replicas_min = 1;
+  bool needs_strict_recovery = false;
+};
+
+// clang-format off
+constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
+    // A primary that lives is replaced, while voters forget what they have granted.
+    {20, "NOW pause|isolate P REPLACED"},
+    {10, "NOW isolate P REPLACED, SOON kill|power OTHERS BRIEF, SOON|LATER send R CLUSTER FAILOVER FORCE"},
+    {10, "NOW cut|block P R REPLACED, SOON|LATER send R CLUSTER FAILOVER |FORCE|FORCE|TAKEOVER"},
+    {6, "NOW lag OTHERS P REPLACED, LATER isolate P REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
+    {6, "NOW isolate P REPLACED, SOON|LATER kill P BRIEF"},
+    // Two candidates.
+    {15, "NOW cut R Q REPLACED, SOON kill|pause|isolate P REPLACED", 2},
+    {25, "NOW cut|lag R Q REPLACED, SOON send R CLUSTER FAILOVER FORCE, NOW send Q CLUSTER FAILOVER FORCE", 2},
+    {6, "NOW cut P R REPLACED, NOW cut R Q NOTICED, SOON send R CLUSTER FAILOVER TAKEOVER, NOW send Q CLUSTER FAILOVER TAKEOVER", 2},
+    // A fault inside an election or a handover.
+    {15, "NOW kill|isolate P REPLACED, STEP kill|power|pause|isolate 0 BRIEF|REPLACED"},
+    {15, "NOW send R CLUSTER FAILOVER |FORCE, STEP kill|power|pause|isolate 0 BRIEF|REPLACED, LATER kill|isolate V|P NOTICED"},
+    {8, "NOW slow-disk OTHERS|SHARD REPLACED, SOON kill|isolate P REPLACED, STEP power 0 BRIEF"},
+    {6, "NOW lag P V REPLACED, SOON send R CLUSTER FAILOVER, LATER send P CLUSTER FAILOVER"},
+    // A replica that lags.
+    {20, "NOW lag|block|cut P R REPLACED, SOON|LATER kill|power|wipe|term|isolate P BRIEF|REPLACED"},
+    {8, "NOW pause|kill|isolate R NOTICED, AFTER|LATER kill|power|isolate P REPLACED"},
+    {6, "NOW cut P R NOTICED, STEP power|isolate 0 BRIEF|NOTICED, LATER power P REPLACED"},
+    // Two failovers.
+    {8, "NOW kill|isolate P REPLACED, AFTER kill|power|isolate R REPLACED"},
+    {1, "NOW kill|isolate P REPLACED, AFTER kill|power R LONG"},
+    // A power failure, after which nodes return in any order.
+    {10, "NOW power|kill|term SHARD|ALL BRIEF|NOTICED|REPLACED"},
+    {1, "NOW power|kill SHARD|ALL NOTICED|REPLACED|LONG"},
+    // A long time without a quorum.
+    {1, "NOW kill|isolate OTHERS LONG, NOW|LATER kill P LONG|LONGER"},
+    // Disks and files.
+    {6, "NOW hang-disk P|R|V NOTICED|REPLACED, LATER kill|isolate P|R BRIEF|REPLACED"},
+    {1, "NOW hang-disk P LONG"},
+    {6, "NOW slow-start P NOTICED|REPLACED, NOW|LATER kill|wipe R BRIEF"},
+    {6, "NOW wipe|restore P BRIEF|NOTICED, NOW|SOON pause|isolate R|OTHERS NOTICED"},
+    {10, "NOW restore-volume P|R NOTICED", 1, true},
+    {10, "NOW hang-disk P LONG", 1, true},
+    {10, "NOW kill OTHERS LONG, NOW kill P LONGER", 1, true},
+});
+// clang-format on
+
+class PatternDrawer {
+ public:
+  PatternDrawer(const PatternContext& context, Duration start, Prng& prng)
+      : context_(context), prng_(prng), at_(start) {
+    for (NodeNumber node = 0; node < context.layout.nodes(); ++node) {
+      const bool is_witness = context.has_witness && node + 1 == context.layout.nodes();
+      (context.layout.ShardOf(node) == 0 && !is_witness ? shard_ : others_).push_back(node);
+    }
+    CHECK(shard_.size() > 1);
+    if (prng.OneIn(2)) std::swap(shard_[1], shard_.back());
+    if (others_.empty()) others_ = {shard_.back()};
+  }
+
+  std::vector<ScriptStep> Draw() {
+    std::string_view drawn;
+    int64_t total = 0;
+    for (const FaultPattern& pattern : kFaultPatterns) {
+      if (pattern.replicas_min >= shard_.size() ||
+          (pattern.needs_strict_recovery && !context_.strict_recovery))
+        continue;
+      total += pattern.weight;
+      if (prng_.Between(1, total) <= pattern.weight) drawn = pattern.steps;
+    }
+    const std::vector<std::string> forms = absl::StrSplit(std::string(drawn), ", ");
+    std::vector<ScriptStep> steps;
+    for (const std::string& form : forms) {
+      const Words head = workloads::DrawForm(form, prng_, 1);
+      const std::string time = DrawTime(head[0]);
+      for (const size_t node : NodesOf(head[2])) {
+        std::string line = fmt::format("{} {} {}", time, head[1], node);
+        const Words words = workloads::DrawForm(form, prng_, 1);
+        for (size_t i = 3; i < words.size(); ++i) line += " " + DrawArgument(words[i]);
+        steps.push_back(ParseStep(line).value());
+      }
+    }
+    return steps;
+  }
+
+ private:
+  Duration Between(Duration low, Duration high) {
+    return Duration::Micros(prng_.Between(low.ns / 1000, high.ns / 1000));
+  }
+
+  std::string DrawTime(std::string_view word) {
+    const Duration timeout = context_.node_timeout;
+    if (word == "SOON") at_ = at_ + Between(Duration::Micros(10), Duration::Millis(100));
+    if (word == "LATER") at_ = at_ + Between(timeout / 4, timeout * 2);
+    if (word == "AFTER") at_ = at_ + Between(timeout * 2, timeout * 3);
+    return FormatDuration(at_.ns) +
+           (word == "STEP" ? fmt::format("#{}", prng_.Between(1, 50)) : "");
+  }
+
+  std::vector<size_t> NodesOf(std::string_view word) {
+    if (word == "SHARD") return shard_;
+    if (word == "OTHERS") return others_;
+    if (word == "V") return {others_[prng_.Below(others_.size())]};
+    if (word != "ALL") return {word == "R" ? shard_[1] : word == "Q" ? shard_.back() : 0};
+    std::vector<size_t> all(context_.layout.nodes());
+    std::iota(all.begin(), all.end(), 0);
+    return all;
+  }
+
+  std::string DrawArgument(const std::string& word) {
+    const Duration timeout = context_.node_timeout;
+    // The longest wait is that of cluster-replica-validity-factor.
+    const Duration longest = timeout * 11 + Duration::Seconds(10);
+    const auto length = [this](Duration low, Duration high) {
+      return FormatDuration(std::min(Between(low, high), Duration::Seconds(60)).ns);
+    };
+    if (word == "BRIEF") return length(Duration::Millis(1), Duration::Millis(50));
+    if (word == "NOTICED") return length(timeout / 2, timeout * 2);
+    if (word == "REPLACED") return length(timeout * 3, timeout * 6);
+    if (word == "LONG") return length(longest + timeout * 2, longest + Duration::Seconds(5));
+    if (word == "LONGER") return length(longest * 2 + Duration::Seconds(9), longest * 3);
+    return word.size() == 1 ? std::to_string(NodesOf(word)[0]) : word;
+  }
+
+  const PatternContext& context_;
+  Prng& prng_;
+  Duration at_;
+  std::vector<size_t> shard_;  // the primary first
+  std::vector<size_t> others_;
+};
+
+}  // namespace
+
+std::vector<ScriptStep> DrawFaultPattern(const PatternContext& context, Duration start,
+                                         Prng& prng) {
+  return PatternDrawer(context, start, prng).Draw();
+}
+
+}  // namespace norn::scenarios
