@@ -12,6 +12,7 @@ import subprocess
 import sys
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+import drawn_plants
 import tree
 
 _LINE = re.compile(r"^seed=(\d+) .* result=(pass|FAIL check=(\S+))$")
@@ -88,6 +89,9 @@ def parse_arguments():
     parser.add_argument("--only", action="append", metavar="ID", help="try this mistake (repeatable)")
     parser.add_argument("--sample", dest="only", action="store_const", const=list(SAMPLE), help="try one cheap mistake of each kind")
     parser.add_argument("--simulator", metavar="PATH", help="a norn-sim with planted mistakes (default: build the preset plants)")
+    parser.add_argument("--drawn", type=float, nargs="?", const=60, metavar="CPU_SECONDS",
+                        help="without their scenarios: which bugs of the cluster and of replication explore and the sweep find, "
+                             "within so many CPU seconds each (default 60)")
     return parser.parse_args()
 
 
@@ -100,6 +104,9 @@ def main():
     unknown = set(arguments.only or []) - {story.plant for story in stories}
     if unknown:
         sys.exit(f"ci/plants: no such mistake: {', '.join(sorted(unknown))}")
+    if arguments.drawn is not None:
+        plants = arguments.only or drawn_plants.of_cluster([story.plant for story in stories])
+        sys.exit(drawn_plants.report(simulator, plants, arguments.drawn, arguments.jobs))
     stories = [story for story in stories if not arguments.only or story.plant in arguments.only]
     for story in stories:
         if not story.scenario:

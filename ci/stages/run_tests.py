@@ -195,8 +195,8 @@ NIGHT_STORIES = {"scenarios/throughput.toml", "scenarios/elastic/capacity.toml",
                  *(f"scenarios/cluster/{name}.toml" for name in (
                      "asymmetric_partition", "clock_steps", "disk_loss", "flapping_link", "k_of_n", "manual_timeout", "old_nodes_k_of_n",
                      "old_nodes_replicas_lost", "primary_and_replica", "regions", "rolling_restarts", "service_level"))}
-EXPLORE_SEEDS = "1..80"
-SWEEP_SAMPLE = 125  # each fault once in each operation
+EXPLORE_SEEDS = "1..300"
+SWEEP_SAMPLE = 135  # each fault once in each operation
 
 
 def seeds_of(scenario, long):

@@ -22,6 +22,11 @@ void ServerHost::SetOption(const std::string& name, const std::string& value) {
   if (!value.empty()) options_.emplace_back(name, value);
 }
 
+std::string ServerHost::Option(std::string_view name) const {
+  const auto option = std::ranges::find(options_, name, &ServerOptions::value_type::first);
+  return option == options_.end() ? "" : option->second;
+}
+
 void ServerHost::Start() {
   started_ = false;
   start_error_.clear();

@@ -28,6 +28,8 @@ class ServerHost {
 
   // An option of the next life; it replaces an earlier one of that name. Value "": no such option.
   void SetOption(const std::string& name, const std::string& value);
+  // "": it is not set.
+  std::string Option(std::string_view name) const;
 
   // Done once, by the next life before anything else.
   void PrepareWith(std::function<void(env::Env&)> prepare) { prepare_ = std::move(prepare); }

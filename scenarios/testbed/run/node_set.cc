@@ -142,8 +142,10 @@ std::string NodeSet::StateText() const {
     text += fmt::format("{}: {}", host->node()->name(), StateOfHost(*host));
     const std::string warnings = host->LastWords();
     const size_t last = warnings.rfind("\n  ");
-    if (!warnings.empty())
-      text += "; last warning: " + warnings.substr(last == std::string::npos ? 0 : last + 3);
+    const std::string warning = warnings.substr(last == std::string::npos ? 0 : last + 3);
+    // Every node without TLS starts with that one.
+    if (!warning.empty() && !warning.starts_with("The cluster bus (port"))
+      text += "; last warning: " + warning;
     text += '\n';
   }
   return text;

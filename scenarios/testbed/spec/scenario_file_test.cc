@@ -106,7 +106,7 @@ TEST(ScenarioFile, RefusesContradictions) {
   const std::string wrong_clocks =
       "[workload]\nexpiry=1\n[faults.clock_drift]\nevery=\"1s\"\nlasts=\"1s\"\n";
   EXPECT_THAT(ErrorOf("name=\"x\"\nchecks=[\"expired_never_seen\"]\n" + wrong_clocks),
-              HasSubstr("expired_never_seen goes by the clocks"));
+              HasSubstr("expired_never_seen does not tolerate the fault clock_"));
   EXPECT_THAT(ErrorOf("name=\"x\"\nchecks=[\"linearizability\"]\n" + wrong_clocks),
               HasSubstr("linearizability judges workload.expiry by the clocks"));
   EXPECT_THAT(ErrorOf("name=\"x\"\nchecks=[\"connection\"]\n[workload]\nread=1\n[faults.reset]"
@@ -121,17 +121,20 @@ TEST(ScenarioFile, AllChecksAreThoseThatCanJudgeIt) {
     return scenario.ok() ? scenario->checks : std::vector<std::string>();
   };
   const std::string work = "[workload]\nread=1\n";
-  EXPECT_THAT(checks(work), ElementsAre("no_extra_reply", "reply_order", "connection",
-                                        "linearizability", "model_equality", "errors_justified"));
+  EXPECT_THAT(checks(work),
+              ElementsAre("no_extra_reply", "reply_order", "connection", "linearizability",
+                          "model_equality", "errors_justified", "short_turns"));
   EXPECT_THAT(checks("[workload]\nledger=1\n[faults.kill]\nevery=\"1s\"\n"),
               ElementsAre("no_extra_reply", "reply_order", "start_or_reason", "durable_prefix",
-                          "errors_justified"));
+                          "errors_justified", "short_turns"));
   EXPECT_THAT(checks("[node]\nreplicas=1\n" + work),
               ElementsAre("no_extra_reply", "reply_order", "start_or_reason",
                           "same_history_same_data", "continue_along_history", "bounded_full_syncs",
-                          "replicas_converge", "errors_justified"));
-  EXPECT_THAT(checks("[drill]\nkind=\"long_reads\"\n"),
-              ElementsAre("connection", "errors_justified", "replies_true", "short_turns"));
+                          "replicas_converge", "errors_justified", "short_turns"));
+  EXPECT_THAT(
+      checks("[drill]\nkind=\"long_reads\"\n"),
+      ElementsAre("connection", "continue_along_history", "errors_justified", "replies_true",
+                  "copies_equal", "options_hold", "inner_rules", "short_turns"));
   const std::string cluster = "[cluster]\nshards=3\n[workload]\nread=1\n";
   EXPECT_THAT(checks(cluster), Contains("views_converge"));
   EXPECT_THAT(checks(cluster), Not(Contains("service_level")));
@@ -146,7 +149,7 @@ TEST(ScenarioFile, ADrillNeedsItsNodesAndNothingElse) {
   EXPECT_THAT(ErrorOf(drill + "\"memory\"\n"), HasSubstr("needs node.replicas of at least 1"));
   EXPECT_THAT(ErrorOf(drill + "\"big_slots\"\n"), HasSubstr("needs cluster.shards of at least 2"));
   EXPECT_THAT(ErrorOf(drill + "\"long_reads\"\n[faults.kill]\nevery=\"1s\"\n"),
-              HasSubstr("a drill causes its own"));
+              HasSubstr("long_reads does not tolerate kill"));
   const std::string mixed = "[drill]\nsteps=[\"1s kill 0 1s\"]\n[faults.kill]\nevery=\"1s\"\n";
   const auto script = ParseScenario("name=\"x\"\nchecks=[\"loss_model\"]\n" + mixed, "x.toml");
   ASSERT_TRUE(script.ok()) << script.status();

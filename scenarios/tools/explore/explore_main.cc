@@ -24,7 +24,7 @@
 #include "scenarios/testbed/run/runner.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/spec/steps.h"
-#include "scenarios/tools/explain/diagnosis.h"
+#include "scenarios/tools/explore/diagnosis.h"
 #include "scenarios/tools/explore/explore_command.h"
 #include "scenarios/tools/explore/findings.h"
 #include "scenarios/tools/explore/story_draw.h"

@@ -15,9 +15,12 @@ namespace norn::scenarios {
 namespace {
 
 // Each step begins with its time, counted from the step before:
-//   NOW; SOON, within 0.1 s; LATER, during a failover or after it; AFTER a failover; STEP, at a protocol step, whose node is 0.
+//   NOW; SOON, within 0.1 s; LATER, during a failover or after it; AFTER a failover; STEP, at a protocol step, whose node is 0;
+//   MARK, at the first rare branch after a failover.
 // Nodes: P, the primary; R and Q, its replicas; V, another voter; each of SHARD, OTHERS (outside it) or ALL, with lengths of their own.
-// Lengths: BRIEF, unnoticed; NOTICED, around the node timeout; REPLACED, beyond a failover; LONG, beyond every wait; LONGER, twice that.
+//   EACH repeats a command with the id of each other node.
+// Lengths: BRIEF and SHORT, unnoticed; NOTICED, around the node timeout; REPLACED, beyond a failover; REMOVED from the voters; LONG, beyond
+//   every wait; LONGER, twice that.
 struct FaultPattern {
   int weight;
   std::string_view steps;
@@ -28,7 +31,7 @@ struct FaultPattern {
 // clang-format off
 constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     // A primary that lives is replaced, while voters forget what they have granted.
-    {20, "NOW pause|isolate P REPLACED"},
+    {12, "NOW pause|isolate P REPLACED"},
     {10, "NOW isolate P REPLACED, SOON kill|power OTHERS BRIEF, SOON|LATER send R CLUSTER FAILOVER FORCE"},
     {10, "NOW cut|block P R REPLACED, SOON|LATER send R CLUSTER FAILOVER |FORCE|FORCE|TAKEOVER"},
     {6, "NOW lag OTHERS P REPLACED, LATER isolate P REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
@@ -36,7 +39,13 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     // Two candidates.
     {15, "NOW cut R Q REPLACED, SOON kill|pause|isolate P REPLACED", 2},
     {25, "NOW cut|lag R Q REPLACED, SOON send R CLUSTER FAILOVER FORCE, NOW send Q CLUSTER FAILOVER FORCE", 2},
-    {6, "NOW cut P R REPLACED, NOW cut R Q NOTICED, SOON send R CLUSTER FAILOVER TAKEOVER, NOW send Q CLUSTER FAILOVER TAKEOVER", 2},
+    {20, "NOW cut P R REPLACED, LATER send R CLUSTER FAILOVER TAKEOVER, NOW send Q CLUSTER FAILOVER TAKEOVER", 2},
+    {6, "NOW isolate R REPLACED, SOON send R CLUSTER FAILOVER FORCE, LATER kill|power R BRIEF"},
+    // Messages from before a change of roles arrive after it.
+    {20, "NOW block R P SHORT, SOON send R CLUSTER FAILOVER TAKEOVER"},
+    // The voters change.
+    {8, "NOW isolate P REPLACED, SOON|LATER send P CLUSTER FORGET EACH"},
+    {12, "NOW kill P|R|V REMOVED, MARK kill|isolate ALL BRIEF|NOTICED|REPLACED"},
     // A fault inside an election or a handover.
     {15, "NOW kill|isolate P REPLACED, STEP kill|power|pause|isolate 0 BRIEF|REPLACED"},
     {15, "NOW send R CLUSTER FAILOVER |FORCE, STEP kill|power|pause|isolate 0 BRIEF|REPLACED, LATER kill|isolate V|P NOTICED"},
@@ -44,6 +53,7 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     {6, "NOW lag P V REPLACED, SOON send R CLUSTER FAILOVER, LATER send P CLUSTER FAILOVER"},
     // A replica that lags.
     {20, "NOW lag|block|cut P R REPLACED, SOON|LATER kill|power|wipe|term|isolate P BRIEF|REPLACED"},
+    {15, "NOW cut P R REPLACED, LATER kill|power P REPLACED", 2},
     {8, "NOW pause|kill|isolate R NOTICED, AFTER|LATER kill|power|isolate P REPLACED"},
     {6, "NOW cut P R NOTICED, STEP power|isolate 0 BRIEF|NOTICED, LATER power P REPLACED"},
     // Two failovers.
@@ -57,6 +67,8 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     // Disks and files.
     {6, "NOW hang-disk P|R|V NOTICED|REPLACED, LATER kill|isolate P|R BRIEF|REPLACED"},
     {1, "NOW hang-disk P LONG"},
+    {6, "NOW send P|R SAVE, LATER shutdown SHARD BRIEF NOSAVE|SAVE |NOW"},
+    {4, "NOW set P NOTICED appendonly no, SOON kill P BRIEF"},
     {6, "NOW slow-start P NOTICED|REPLACED, NOW|LATER kill|wipe R BRIEF"},
     {6, "NOW wipe|restore P BRIEF|NOTICED, NOW|SOON pause|isolate R|OTHERS NOTICED"},
     {10, "NOW restore-volume P|R NOTICED", 1, true},
@@ -97,13 +109,21 @@ class PatternDrawer {
         std::string line = fmt::format("{} {} {}", time, head[1], node);
         const Words words = workloads::DrawForm(form, prng_, 1);
         for (size_t i = 3; i < words.size(); ++i) line += " " + DrawArgument(words[i]);
-        steps.push_back(ParseStep(line).value());
+        Add(ParseStep(line).value(), &steps);
       }
     }
     return steps;
   }
 
  private:
+  void Add(ScriptStep step, std::vector<ScriptStep>* steps) const {
+    if (step.words.empty() || step.words.back() != "EACH") return steps->push_back(step);
+    for (size_t node = 0; node < context_.layout.nodes(); ++node) {
+      step.words.back() = fmt::format("$id({})", node);
+      if (node != step.node) steps->push_back(step);
+    }
+  }
+
   Duration Between(Duration low, Duration high) {
     return Duration::Micros(prng_.Between(low.ns / 1000, high.ns / 1000));
   }
@@ -112,7 +132,8 @@ class PatternDrawer {
     const Duration timeout = context_.node_timeout;
     if (word == "SOON") at_ = at_ + Between(Duration::Micros(10), Duration::Millis(100));
     if (word == "LATER") at_ = at_ + Between(timeout / 4, timeout * 2);
-    if (word == "AFTER") at_ = at_ + Between(timeout * 2, timeout * 3);
+    if (word == "AFTER" || word == "MARK") at_ = at_ + Between(timeout * 2, timeout * 3);
+    if (word == "MARK") return FormatDuration(at_.ns) + "@1";
     return FormatDuration(at_.ns) +
            (word == "STEP" ? fmt::format("#{}", prng_.Between(1, 50)) : "");
   }
@@ -135,6 +156,8 @@ class PatternDrawer {
       return FormatDuration(std::min(Between(low, high), Duration::Seconds(60)).ns);
     };
     if (word == "BRIEF") return length(Duration::Millis(1), Duration::Millis(50));
+    if (word == "SHORT") return length(timeout / 4, timeout / 2);
+    if (word == "REMOVED") return length(timeout * 7, timeout * 9);
     if (word == "NOTICED") return length(timeout / 2, timeout * 2);
     if (word == "REPLACED") return length(timeout * 3, timeout * 6);
     if (word == "LONG") return length(longest + timeout * 2, longest + Duration::Seconds(5));

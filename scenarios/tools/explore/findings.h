@@ -14,7 +14,7 @@ struct StoryOutcome {
   std::string check;  // "": it passed
   std::string message;
   ScriptCounts counts = {};
-  std::string diagnosis = {};  // explain/diagnosis.h
+  std::string diagnosis = {};  // diagnosis.h
 
   static StoryOutcome Of(const RunResult& result);
   std::string Encode() const;

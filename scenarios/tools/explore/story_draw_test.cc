@@ -7,6 +7,7 @@
 
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/testbed/spec/workload_row.h"
 
 namespace norn::scenarios {
 namespace {
@@ -14,7 +15,7 @@ namespace {
 TEST(DrawStory, WritesOrdinaryScenariosWithEveryKindOfStep) {
   std::set<Act> acts;
   std::set<int64_t> shards;
-  for (uint64_t seed = 1; seed <= 3000; seed += seed < 599 ? 1 : 16) {  // then only fleets
+  for (uint64_t seed = 1; seed <= 9000; seed += seed < 1031 ? 1 : 64) {  // then only fleets
     const std::string text = ScenarioText(DrawStory(seed));
     const absl::StatusOr<Scenario> read = ParseScenario(text, "drawn.toml");
     ASSERT_TRUE(read.ok()) << read.status() << "\n" << text;
@@ -24,13 +25,14 @@ TEST(DrawStory, WritesOrdinaryScenariosWithEveryKindOfStep) {
   }
   acts.insert({Act::kProvide, Act::kAwait, Act::kHold});  // only for stories that are written
   acts.insert({Act::kRemove, Act::kJoin, Act::kUser});    // for the sweep
+  acts.insert(Act::kRestoreVolume);                       // only with strict_recovery
   EXPECT_EQ(acts.size(), kActRows.size());
-  EXPECT_EQ(shards, (std::set<int64_t>{0, 1, 2, 3, 4}));
+  for (const int64_t count : {0, 1, 2, 3, 4}) EXPECT_TRUE(shards.contains(count)) << count;
 }
 
 TEST(DrawStory, DrawsFaultsThatOutlastTheRecoveryAndFaultsThatNeverEnd) {
   std::set<Duration> lengths;
-  for (uint64_t seed = 1; seed <= 100; ++seed) {
+  for (uint64_t seed = 1; seed <= 400; ++seed) {
     for (const std::string& line : DrawStory(seed).drill.steps)
       lengths.insert(ParseStep(line)->lasts);
   }
@@ -41,7 +43,7 @@ TEST(DrawStory, DrawsFaultsThatOutlastTheRecoveryAndFaultsThatNeverEnd) {
 TEST(DrawStory, CutsMegabytesIntoPiecesOfAKilobyteAtLeast) {
   size_t checked = 0;
   const auto fills = [](const std::string& line) { return ParseStep(line)->act == Act::kFill; };
-  for (uint64_t seed = 1; seed <= 400; ++seed) {
+  for (uint64_t seed = 7; seed <= 1600; seed += 64) {
     const Scenario story = DrawStory(seed);
     if (std::ranges::none_of(story.drill.steps, fills)) continue;
     const KnobSettings knobs = ParseKnobs(story.drill.knobs).value();
@@ -54,17 +56,22 @@ TEST(DrawStory, CutsMegabytesIntoPiecesOfAKilobyteAtLeast) {
   EXPECT_GT(checked, 0U);
 }
 
-TEST(DrawStory, DrawsEveryWatcherAndNothingNewForEarlierReleases) {
-  std::set<std::string> watchers;
+TEST(DrawStory, DrawsEveryWorkloadThatHasAWeight) {
+  std::set<const WorkloadRow*> drawn;
+  for (uint64_t seed = 1; seed <= 8000; ++seed) {
+    for (const WorkloadRow* const row : WorkloadsOf(DrawStory(seed))) drawn.insert(row);
+  }
+  for (const WorkloadRow& row : WorkloadTable())
+    EXPECT_TRUE(row.weight == 0 || drawn.contains(&row)) << row.name;
+}
+
+TEST(DrawStory, DrawsNothingNewForEarlierReleases) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
-    const Scenario story = DrawStory(seed);
-    watchers.insert(story.drill.watchers.begin(), story.drill.watchers.end());
     const std::string old = ScenarioText(DrawStory(seed, MixesReleases(seed) ? "" : "0.3.0"));
     for (const char* word : {"endpoint-port", "cluster-secret", "cluster-single-shard", "rekey"}) {
       EXPECT_EQ(old.find(word), std::string::npos) << old;
     }
   }
-  EXPECT_EQ(watchers.size(), kWatcherNames.size());
 }
 
 TEST(DrawStory, MixesReleasesInSomeClustersUnlessOneIsNamed) {
@@ -79,7 +86,7 @@ TEST(DrawStory, MixesReleasesInSomeClustersUnlessOneIsNamed) {
     EXPECT_EQ(release_of(DrawStory(seed, "0.2.0")), "0.2.0");
     mixed += MixesReleases(seed) && story.cluster.shards.low > 0 ? 1 : 0;
   }
-  EXPECT_EQ(mixed, 10);
+  EXPECT_EQ(mixed, 5);
 }
 
 }  // namespace

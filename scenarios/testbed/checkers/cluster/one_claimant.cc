@@ -11,6 +11,8 @@ namespace norn::scenarios {
 void OneClaimant::See(const Sighting& sighting, const cluster::SlotSet& assigned) {
   JudgeOwners(sighting);
   if (sighting.new_claim) JudgeClaim(sighting, assigned);
+  if (!sighting.view->self().is_primary() || seen_.HoldsLease(sighting.node))
+    unelected_.erase(sighting.node);
 }
 
 void OneClaimant::MoveOpens(const KeyMove& move) {
@@ -46,9 +48,13 @@ void OneClaimant::JudgeClaim(const Sighting& sighting, const cluster::SlotSet& a
   ++tally_.examined;
   auto& claims = claims_[claimant.config_epoch];
   Claim& own = claims[claimant.id];
+  own.cluster_name = claimant.cluster_name;
+  own.unelected |= unelected_.contains(sighting.node);
   const int64_t since_ns = seen_.now_ns() - sighting.view->node_timeout().ns;
   for (const auto& [id, other] : claims) {
     if (id == claimant.id || !other.slots.Intersects(claimant.slots)) continue;
+    if (other.cluster_name != own.cluster_name) continue;
+    if (other.shard == claimant.shard && (own.unelected || other.unelected)) continue;
     // A slot that this node claimed before was judged then, and is settled unless the other still claims it too.
     cluster::SlotSet settled = own.slots;
     settled -= PresentClaim(id, claimant.config_epoch);

@@ -1,15 +1,17 @@
 #pragma once
 // The check one_claimant: no two nodes ever claim a slot with the same config epoch, and no node gives slots to a replica.
 //
-// One excuse: SETSLOT takes an epoch without asking, and the source may have taken the same unheard (T8 of topology.h). So the two
+// Two excuses. SETSLOT takes an epoch without asking, and the source may have taken the same unheard (T8 of topology.h). So the two
 // shards between which a slot moves key by key may share an epoch for that slot, while the move is open and for one node timeout
-// after it: within that time every node has heard from every other.
+// after it: within that time every node has heard from every other. And TAKEOVER takes an epoch without asking, which another member
+// of that shard may share until the node has been elected or has yielded.
 
 #include <cstdint>
 #include <map>
 #include <set>
 #include <vector>
 
+#include <string>
 #include "scenarios/testbed/checkers/cluster/seen_cluster.h"
 
 namespace norn::scenarios {
@@ -32,6 +34,9 @@ class OneClaimant {
   // The slot is open at no primary any more.
   void MoveCloses(SlotId slot);
 
+  // Call before See.
+  void TookOverWithoutVotes(NodeNumber node) { unelected_.insert(node); }
+
  private:
   using Shards = std::set<cluster::ClusterShardId>;
   // What one node saw of another at the last look.
@@ -44,6 +49,8 @@ class OneClaimant {
   struct Claim {
     cluster::ClusterShardId shard;
     cluster::SlotSet slots;
+    std::string cluster_name;
+    bool unelected = false;
   };
 
   void JudgeOwners(const Sighting& sighting);
@@ -53,6 +60,7 @@ class OneClaimant {
 
   const SeenCluster& seen_;
   CheckTally& tally_;
+  std::set<NodeNumber> unelected_;
   std::vector<std::map<cluster::NodeId, Owner>> owners_;         // by the node that sees them
   std::map<uint64_t, std::map<cluster::NodeId, Claim>> claims_;  // by epoch
   // When the last move of a slot between two shards was closed; kNeverNs: it is open.

@@ -229,6 +229,12 @@ TEST(OutageOfClients, OneLostDataIdNeedsNoOperator) {
   EXPECT_EQ(OutagesOfAShard(true, /*survives_one=*/false).Did(0, lost).Until(), kForEver);
 }
 
+TEST(OutageOfClients, LostDataIdsExcuseNothingOnceTheClusterHasBeenAble) {
+  const Costs lost = kAbsent | cost::kDataId;
+  EXPECT_EQ(OutagesOfAShard(true).Did(0, lost).Did(1, lost).Able(true, 30).Able(false, 31).Until(),
+            44);
+}
+
 TEST(OutageOfClients, AClusterThatIsAbleServesWhateverItMayCost) {
   OutagesOfAShard outages(false);
   EXPECT_EQ(outages.Did(0, cost::kMending).Until(), kForEver);

@@ -10,6 +10,7 @@ Rivals FindRivals(const SeenCluster& seen, const cluster::SlotSet& assigned) {
     if (seen[i].view == nullptr || !seen[i].primary_with_slots) continue;
     for (NodeNumber j = i + 1; j < seen.size(); ++j) {
       if (seen[j].view == nullptr || !seen[j].primary_with_slots) continue;
+      if (seen[i].cluster_name != seen[j].cluster_name) continue;
       cluster::SlotSet both = seen[i].slots;
       both &= seen[j].slots;
       // A node that moves a slot away takes no new keys of it, and its keys have gone when another claims it.

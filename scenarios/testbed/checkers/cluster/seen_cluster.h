@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include <string>
 #include "scenarios/testbed/checkers/history/cluster_history.h"
 #include "scenarios/testbed/nodes/server_host.h"
 #include "scenarios/testbed/spec/checks.h"
@@ -22,6 +23,7 @@ struct SeenNode {
   const NodeView* view = nullptr;  // of the present life; only compared
   cluster::NodeId id;
   cluster::ClusterShardId shard;
+  std::string cluster_name;  // nodes with different names are of different clusters
   bool primary_with_slots = false;
   cluster::SlotSet slots;    // while it is one
   cluster::SlotSet leaving;  // those on their way to another shard: served as far as keys are here

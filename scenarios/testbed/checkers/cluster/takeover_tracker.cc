@@ -125,6 +125,9 @@ bool TakeoverTracker::IsCandidate(NodeNumber node, const Takeover& takeover) con
   // Voters choose among the members of an in-sync set, whatever the others have.
   if (view.SyncSetOf(self.shard) != nullptr) return false;
   if (seen_[node].born_ns > takeover.began.ns - SeenCluster::kToldAfterNs) return false;
+  // A primary that restarts compares its data itself, and waits only briefly for a member that it cannot hear (recovery.md).
+  if (takeover.is_restart() && !seen_.Reaches(node, takeover.node, kElectionLatencyMax))
+    return false;
   std::set<cluster::NodeId> reached;
   for (NodeNumber other = 0; other < seen_.size(); ++other) {
     if (seen_.Reaches(node, other, kElectionLatencyMax)) reached.insert(seen_[other].id);

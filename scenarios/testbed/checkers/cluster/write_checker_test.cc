@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace norn::scenarios {
@@ -123,6 +124,37 @@ TEST(WriteChecker, AcknowledgedWritesOfAPipelineKeepTheirOrder) {
   one.history().pipelined = {{2, 3}, {3, 4}};
   EXPECT_EQ(one.Read({2, 1, 4, 3}), "");
   EXPECT_THAT(one.Read({1, 4, 2, 3}), StartsWith("reordered"));
+}
+
+TEST(WriteChecker, AnAllowanceCoversOneShardAndOneSpanOfTime) {
+  EXPECT_EQ(OneWrite().Did(2, cost::kRuin).Verdict(), "ruin");
+  EXPECT_EQ(OneWrite().Did(3, cost::kRuin).Verdict(), "lost");
+  EXPECT_EQ(OneWrite(true).Did(2, cost::kPromise, 9).Did(0, kWiped).Leads(1).Verdict(),
+            "unreplicated");
+  EXPECT_EQ(OneWrite(true).Did(3, cost::kPromise, 9).Did(0, kWiped).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite(true).Did(2, cost::kPromise, 2).Did(0, kWiped).Leads(1).Verdict(), "lost");
+}
+
+TEST(WriteChecker, OnlyARecentWriteIsUnreplicated) {
+  for (const auto& [until, verdict] : {std::pair(10, "unreplicated"), std::pair(11, "lost")}) {
+    OneWrite one;
+    one.checker().NoteFollowing(1, 0, AtSecond(5), AtSecond(until));
+    EXPECT_EQ(one.Did(0, kKilledWithLog).Leads(1).Verdict(), verdict);
+  }
+}
+
+TEST(WriteChecker, AReplicaWithoutACopyLosesNothingThatAMemberKeeps) {
+  for (const auto& [costs, verdict] :
+       {std::pair(kWiped, "no-copy"), std::pair(kKilledWithLog, "lost")}) {
+    OneWrite one;
+    one.checker().Add({.node = 1,
+                       .began = AtSecond(15),
+                       .ended = AtSecond(15),
+                       .former_primaries = {0},
+                       .members = {0},
+                       .was_empty = true});
+    EXPECT_EQ(one.Did(0, costs).Verdict(), verdict);
+  }
 }
 
 TEST(WriteChecker, ALossNeedsATakeoverAfterAFailureOfThePrimary) {

@@ -37,10 +37,16 @@ class KeyspaceClient {
   void Work() {
     const std::string option = site_.is_cluster() ? site_.Option("cluster-databases", "1")
                                                   : site_.Option("databases", "16");
-    const int64_t databases = std::min<int64_t>(ParseInt64(option).value_or(1), 3);
+    // Other clients flush database 1.
+    const int64_t count = ParseInt64(option).value_or(1);
+    const auto draw_database = [&] {
+      return count < 2 + kKeyspaceDatabases
+                 ? 0
+                 : (count - site_.prng().Between(0, kKeyspaceDatabases)) % count;
+    };
     std::vector<KeyNumber> keys;
     for (size_t i = 0; i < 2 * kScriptTags; ++i)
-      keys.push_back(AddKey(i % kScriptTags, site_.prng().Between(0, databases - 1)));
+      keys.push_back(AddKey(i % kScriptTags, draw_database()));
     for (; !stage_.calm; site_.Sleep(Duration::Millis(site_.prng().Between(1, 30)))) {
       const size_t index = site_.prng().Below(keys.size());
       KeyNumber& key = keys[index];
@@ -170,7 +176,8 @@ class KeyspaceClient {
       return;
     int64_t holders = 0;
     for (size_t node = 0; node < site_.nodes(); ++node) {
-      if (node == write.node || !site_.host(node).serving()) continue;
+      if (node == write.node || site_.host(node).server() == nullptr) continue;
+      // A node that is still starting may replicate already, and does not show its keys.
       const bool holds =
           of_logs ? HasSynced(node, RegisterValue(id))
                   : site_.host(node).Peek(key.database, key.name).value_or(*state) == *state;

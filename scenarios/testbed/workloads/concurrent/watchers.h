@@ -26,6 +26,9 @@ inline bool MayFlushLibraries(const Site& site) {
 // Waits until the workload `restore` has found the cluster empty. Other clients may write from then on.
 void AwaitRestoredKeys(Stage& stage);
 
+// The workload `keyspace` uses database 0, and so many of the last.
+inline constexpr int64_t kKeyspaceDatabases = 2;
+
 // The user that the workload `shared` changes.
 inline constexpr std::string_view kSharedUserName = "rotated";
 // Returns how the nodes differ in the version of the shared configuration, or a replica from its primary in libraries; "": they agree.

@@ -1,4 +1,4 @@
-#include "scenarios/tools/explain/diagnosis.h"
+#include "scenarios/tools/explore/diagnosis.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -27,7 +27,9 @@ std::string AccountOfLog(const std::string& log) {
   Incident incident = IncidentFromLogs({{"nodes.log", log}}, &unread);
   if (incident.events.empty()) return "";
   AlignClocks(incident);
-  return Telling(incident, {.width = 100}).Text();
+  // The list of all events follows; `run --log` and `explain` print it.
+  const std::string text = Telling(incident, {.width = 100}).Text();
+  return text.substr(0, text.find("\nWhat happened\n"));
 }
 
 }  // namespace

@@ -1,0 +1,83 @@
+"""`ci/plants --drawn`: which planted bugs `norn-sim explore` and its sweep find without the scenarios that were written for them."""
+
+import itertools
+import pathlib
+import re
+import resource
+import subprocess
+import tempfile
+from typing import NamedTuple, Optional
+
+DIRECTORIES = ("engine/cluster", "engine/replication", "net/cluster", "net/replication", "net/migration")
+# These let two primaries claim or write a slot, or a node vote twice. Missing one is a failure; the rest is a figure.
+REQUIRED = ("long-lease", "votes-twice", "forget-outvotes", "voters-ignore-accepted", "sync-unfenced-read", "B03", "B27", "B28")
+SEEDS_IN_BATCH = 32
+SWEEP_RUNS_IN_BATCH = 10
+SWEEP_ONE_IN = 5  # batches
+
+_FAILURE = re.compile(r"^seed=\d+ result=FAIL check=(\S+) .*file=(.+)$", re.M)
+
+
+class Finding(NamedTuple):
+    check: str
+    scenario: str
+    cpu_s: float
+
+
+def of_cluster(plants: list[str]) -> list[str]:
+    """Returns the bugs that are required, or planted in DIRECTORIES."""
+    planted = set(REQUIRED)
+    for directory in DIRECTORIES:
+        for path in pathlib.Path(directory).rglob("*"):
+            if path.suffix in (".cc", ".h", ".plants"):
+                planted.update(re.findall(r'NORN_PLANTED\("([^"]+)"\)', path.read_text(encoding="utf-8")))
+    return [plant for plant in plants if plant in planted]
+
+
+def batch_options(number: int) -> list[str]:
+    sweeps, rest = divmod(number + 1, SWEEP_ONE_IN)
+    if rest == 0:
+        return ["--sweep", "--sample", str(SWEEP_RUNS_IN_BATCH), "--seeds", f"{sweeps}..{sweeps}"]
+    first = (number - sweeps) * SEEDS_IN_BATCH + 1
+    return ["--seeds", f"{first}..{first + SEEDS_IN_BATCH - 1}"]
+
+
+def children_cpu_s() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def search(simulator: str, plant: str, limit_s: float, jobs: int, out: str) -> Optional[Finding]:
+    """A scenario counts only if it passes without the bug."""
+    began = children_cpu_s()
+    for number in itertools.count():
+        explored = subprocess.run([simulator, "explore", "--plant", plant, "--first-failure", "--minimise", "0", "--jobs", str(jobs),
+                                   "--out", out, *batch_options(number)], capture_output=True, text=True, check=False)
+        failure = _FAILURE.search(explored.stdout)
+        if explored.returncode != 0 and not failure:
+            raise SystemExit(explored.stderr)
+        cpu_s = children_cpu_s() - began
+        if cpu_s > limit_s:
+            break
+        if failure:
+            healthy = subprocess.run([simulator, "run", failure[2]], capture_output=True, text=True, check=False)
+            if healthy.returncode != 0:
+                raise SystemExit(f"explore {' '.join(batch_options(number))} fails without a planted bug:\n{healthy.stderr}")
+            return Finding(failure[1], pathlib.Path(failure[2]).stem, cpu_s)
+    return None
+
+
+def report(simulator: str, plants: list[str], limit_s: float, jobs: int) -> int:
+    """Prints a line for each bug, and the share that was found. Returns the exit code."""
+    missed = []
+    for plant in plants:
+        with tempfile.TemporaryDirectory() as out:
+            finding = search(simulator, plant, limit_s, jobs, out)
+        if finding:
+            print(f"{plant:<24} {finding.check:<30} {finding.cpu_s:5.1f} s CPU  {finding.scenario}", flush=True)
+        else:
+            missed.append(plant)
+            print(f"{plant:<24} {'MISSED, and required' if plant in REQUIRED else 'missed'}", flush=True)
+    found = len(plants) - len(missed)
+    print(f"{found}/{len(plants)} found ({found / len(plants):.0%}), within {limit_s:g} CPU seconds each")
+    return 1 if set(missed) & set(REQUIRED) else 0
