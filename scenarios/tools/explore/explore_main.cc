@@ -27,7 +27,7 @@
 #include "scenarios/tools/explore/diagnosis.h"
 #include "scenarios/tools/explore/explore_command.h"
 #include "scenarios/tools/explore/findings.h"
-#include "scenarios/tools/explore/story_draw.h"
+#include "scenarios/tools/explore/scenario_draw.h"
 #include "scenarios/tools/minimise/minimise_command.h"
 #include "scenarios/tools/processes/own_process.h"
 #include "scenarios/tools/processes/progress.h"
@@ -52,7 +52,8 @@ class Explorer {
       }
       if (!IsWanted(seed)) return std::nullopt;
       const uint64_t drawn = seed++;
-      return Job{DrawStory(drawn, command_.release, command_.strict_recovery), WorkerWords(drawn)};
+      return Job{DrawScenario(drawn, command_.release, command_.strict_recovery),
+                 WorkerWords(drawn)};
     };
     return Play(next, [this](const Job&, StoryOutcome&) { TellProgress(); });
   }
@@ -343,7 +344,7 @@ StoryOutcome PlayOneStory(const Scenario& story) {
 // The first scenario that the options choose. Of a sweep it has a fault only if they name a step.
 Scenario FirstStory(const ExploreCommand& command) {
   if (!command.sweeps)
-    return DrawStory(command.first_seed, command.release, command.strict_recovery);
+    return DrawScenario(command.first_seed, command.release, command.strict_recovery);
   const SweepChoice& sweep = command.sweep;
   const SweepCase first = sweep.Cases(command.first_seed).front();
   const SweepRun run = sweep.step == 0 ? first.clean : sweep.RunsOf(first, sweep.step).front();

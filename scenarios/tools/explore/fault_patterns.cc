@@ -16,7 +16,7 @@ namespace {
 
 // Each step begins with its time, counted from the step before:
 //   NOW; SOON, within 0.1 s; LATER, during a failover or after it; AFTER a failover; STEP, at a protocol step, whose node is 0;
-//   MARK, at the first rare branch after a failover.
+//   MARK, at the first rare branch after a failover; END, just before the pattern's first step ends.
 // Nodes: P, the primary; R and Q, its replicas; V, another voter; each of SHARD, OTHERS (outside it) or ALL, with lengths of their own.
 //   EACH repeats a command with the id of each other node.
 // Lengths: BRIEF and SHORT, unnoticed; NOTICED, around the node timeout; REPLACED, beyond a failover; REMOVED from the voters; LONG, beyond
@@ -32,9 +32,13 @@ struct FaultPattern {
 constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     // A primary that lives is replaced, while voters forget what they have granted.
     {12, "NOW pause|isolate P REPLACED"},
-    {10, "NOW isolate P REPLACED, SOON kill|power OTHERS BRIEF, SOON|LATER send R CLUSTER FAILOVER FORCE"},
+    {15, "NOW cut P R REMOVED, AFTER isolate P REPLACED, NOW kill|power OTHERS BRIEF, SOON send R CLUSTER FAILOVER FORCE"},
     {10, "NOW cut|block P R REPLACED, SOON|LATER send R CLUSTER FAILOVER |FORCE|FORCE|TAKEOVER"},
-    {6, "NOW lag OTHERS P REPLACED, LATER isolate P REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
+    {12, "NOW lag ALL P REPLACED, LATER block P ALL REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
+    {10, "NOW cut R OTHERS REPLACED, SOON send R CLUSTER FAILOVER, SOON cut P R REMOVED"},
+    // A primary without a quorum writes while its replicas are down.
+    {6, "NOW kill R REPLACED, SOON cut P OTHERS REMOVED, END cut P R REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
+    {8, "NOW cut P SHARD REPLACED, NOW cut P OTHERS REMOVED, AFTER kill R REMOVED"},
     {6, "NOW isolate P REPLACED, SOON|LATER kill P BRIEF"},
     // Two candidates.
     {15, "NOW cut R Q REPLACED, SOON kill|pause|isolate P REPLACED", 2},
@@ -104,12 +108,18 @@ class PatternDrawer {
     std::vector<ScriptStep> steps;
     for (const std::string& form : forms) {
       const Words head = workloads::DrawForm(form, prng_, 1);
+      if (head[0] == "END") at_ = steps.front().at + steps.front().lasts - Duration::Millis(1);
       const std::string time = DrawTime(head[0]);
+      const bool of_link = std::ranges::find(kActRows, head[1], &ActRow::name)->other;
       for (const size_t node : NodesOf(head[2])) {
-        std::string line = fmt::format("{} {} {}", time, head[1], node);
-        const Words words = workloads::DrawForm(form, prng_, 1);
-        for (size_t i = 3; i < words.size(); ++i) line += " " + DrawArgument(words[i]);
-        Add(ParseStep(line).value(), &steps);
+        for (const size_t other : of_link ? NodesOf(head[3]) : std::vector{SIZE_MAX}) {
+          std::string line =
+              fmt::format("{} {} {} {}", time, head[1], node, of_link ? std::to_string(other) : "");
+          const Words words = workloads::DrawForm(form, prng_, 1);
+          for (size_t i = of_link ? 4 : 3; i < words.size(); ++i)
+            line += " " + DrawArgument(words[i]);
+          if (other != node) Add(ParseStep(line).value(), &steps);
+        }
       }
     }
     return steps;
@@ -162,7 +172,7 @@ class PatternDrawer {
     if (word == "REPLACED") return length(timeout * 3, timeout * 6);
     if (word == "LONG") return length(longest + timeout * 2, longest + Duration::Seconds(5));
     if (word == "LONGER") return length(longest * 2 + Duration::Seconds(9), longest * 3);
-    return word.size() == 1 ? std::to_string(NodesOf(word)[0]) : word;
+    return word;
   }
 
   const PatternContext& context_;

@@ -14,8 +14,8 @@
 #include "scenarios/testbed/nodes/server.h"
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/tools/explore/scenario_draw.h"
 #include "scenarios/tools/explore/settings.h"
-#include "scenarios/tools/explore/story_draw.h"
 #include "sim/seed.h"
 
 namespace norn::scenarios {

@@ -12,7 +12,7 @@
 #include "scenarios/testbed/nodes/server.h"
 #include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/story_options.h"
-#include "scenarios/tools/explore/story_draw.h"
+#include "scenarios/tools/explore/scenario_draw.h"
 
 namespace norn::scenarios {
 namespace {

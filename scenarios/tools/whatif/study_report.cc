@@ -12,7 +12,7 @@
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/trace/page/json_text.h"
 #include "scenarios/tools/campaign/campaign_junit.h"
-#include "scenarios/tools/explore/story_draw.h"
+#include "scenarios/tools/explore/scenario_draw.h"
 
 namespace norn::scenarios {
 namespace {

@@ -17,7 +17,7 @@
 #include "scenarios/testbed/trace/page/run_page.h"
 #include "scenarios/testbed/trace/page/write_page.h"
 #include "scenarios/tools/campaign/result_files.h"
-#include "scenarios/tools/explore/story_draw.h"
+#include "scenarios/tools/explore/scenario_draw.h"
 #include "scenarios/tools/processes/progress.h"
 #include "scenarios/tools/processes/seed_jobs.h"
 #include "scenarios/tools/whatif/study_report.h"

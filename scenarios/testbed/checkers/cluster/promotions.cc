@@ -36,11 +36,12 @@ void BestPromotions::Judge(NodeNumber winner) {
   data_.See(winner, seen_.host(winner).data(), {}, now_ns);
   for (NodeNumber i = 0; i < seen_.size(); ++i) {
     if (i == winner || seen_[i].shard != seen_[winner].shard) continue;
-    // Its files lack the later term that it had.
-    if (seen_.view(i) != nullptr &&
-        died_in_reign_[i] >
-            std::max(seen_.view(i)->self().history.reign, data_.PlaceOf(winner).reign))
-      losses_.Outlives(winner);
+    if (const NodeView* const view = seen_.view(i);
+        view != nullptr && died_in_reign_[i] > data_.PlaceOf(winner).reign) {
+      // It is back, and its files lack the later term that it had.
+      const cluster::History& history = view->self().history;
+      if (!history.has_data || history.reign < died_in_reign_[i]) losses_.Outlives(winner);
+    }
     // The votes may have been given before a node came back.
     if (seen_.Runs(i) && seen_[i].born_ns <= now_ns - DataBook::kToldAfterNs) {
       Compare(winner, i);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include <algorithm>
 #include "scenarios/testbed/checkers/cluster/copy_book.h"
 #include "scenarios/testbed/checkers/cluster/data_book.h"
 #include "scenarios/testbed/checkers/cluster/loss_book.h"
@@ -53,7 +54,9 @@ class BestPromotions {
 
   void Judge(NodeNumber winner);
   // Called while the book still has the node's data.
-  void Died(NodeNumber node) { died_in_reign_[node] = data_.PlaceOf(node).reign; }
+  void Died(NodeNumber node) {
+    died_in_reign_[node] = std::max(died_in_reign_[node], data_.PlaceOf(node).reign);
+  }
 
  private:
   void Compare(NodeNumber winner, NodeNumber sibling);

@@ -1,7 +1,7 @@
 #pragma once
-// Draws a whole story from a seed: a layout, options, clients, and bursts of faults and orders for the drill `script`.
+// Draws a whole scenario from a seed: a layout, options, clients, and bursts of faults and orders for the drill `script`.
 //
-// Each story has only a few kinds of steps, and most strike one shard, so that they meet.
+// Each scenario has only a few kinds of steps, and most strike one shard, so that they meet.
 
 #include <cstdint>
 #include <string_view>
@@ -13,11 +13,11 @@ namespace norn::scenarios {
 // The last row of ci/releases.txt.
 inline constexpr std::string_view kLastRelease = "0.5.0";
 
-// The events that a drawn story or a run of the sweep may take. A usual one takes 100,000.
+// The events that a drawn scenario or a run of the sweep may take. A usual one takes 100,000.
 inline constexpr int64_t kExploredEventsMax = 20'000'000;
 
 // `release`: the value of the nodes' option of that name; "": as the seed draws it.
-Scenario DrawStory(uint64_t seed, std::string_view release = "", bool strict_recovery = false);
+Scenario DrawScenario(uint64_t seed, std::string_view release = "", bool strict_recovery = false);
 // Whether the seed draws a cluster in which each start takes this release or the last one.
 bool MixesReleases(uint64_t seed, std::string_view release = "");
 

@@ -1,4 +1,4 @@
-#include "scenarios/tools/explore/story_draw.h"
+#include "scenarios/tools/explore/scenario_draw.h"
 
 #include <gtest/gtest.h>
 
@@ -12,41 +12,41 @@
 namespace norn::scenarios {
 namespace {
 
-TEST(DrawStory, WritesOrdinaryScenariosWithEveryKindOfStep) {
+TEST(DrawScenario, WritesOrdinaryScenariosWithEveryKindOfStep) {
   std::set<Act> acts;
   std::set<int64_t> shards;
   for (uint64_t seed = 1; seed <= 9000; seed += seed < 1031 ? 1 : 64) {  // then only fleets
-    const std::string text = ScenarioText(DrawStory(seed));
+    const std::string text = ScenarioText(DrawScenario(seed));
     const absl::StatusOr<Scenario> read = ParseScenario(text, "drawn.toml");
     ASSERT_TRUE(read.ok()) << read.status() << "\n" << text;
-    EXPECT_EQ(read->drill.steps, DrawStory(seed).drill.steps);
+    EXPECT_EQ(read->drill.steps, DrawScenario(seed).drill.steps);
     for (const std::string& line : read->drill.steps) acts.insert(ParseStep(line)->act);
     shards.insert(read->cluster.shards.low);
   }
-  acts.insert({Act::kProvide, Act::kAwait, Act::kHold});  // only for stories that are written
+  acts.insert({Act::kProvide, Act::kAwait, Act::kHold});  // only for scenarios that are written
   acts.insert({Act::kRemove, Act::kJoin, Act::kUser});    // for the sweep
   acts.insert(Act::kRestoreVolume);                       // only with strict_recovery
   EXPECT_EQ(acts.size(), kActRows.size());
   for (const int64_t count : {0, 1, 2, 3, 4}) EXPECT_TRUE(shards.contains(count)) << count;
 }
 
-TEST(DrawStory, DrawsFaultsThatOutlastTheRecoveryAndFaultsThatNeverEnd) {
+TEST(DrawScenario, DrawsFaultsThatOutlastTheRecoveryAndFaultsThatNeverEnd) {
   std::set<Duration> lengths;
   for (uint64_t seed = 1; seed <= 400; ++seed) {
-    for (const std::string& line : DrawStory(seed).drill.steps)
+    for (const std::string& line : DrawScenario(seed).drill.steps)
       lengths.insert(ParseStep(line)->lasts);
   }
   EXPECT_EQ(lengths.erase(kForever), 1U);
   EXPECT_GT(*lengths.rbegin(), Duration::Seconds(20));
 }
 
-TEST(DrawStory, CutsMegabytesIntoPiecesOfAKilobyteAtLeast) {
+TEST(DrawScenario, CutsMegabytesIntoPiecesOfAKilobyteAtLeast) {
   size_t checked = 0;
   const auto fills = [](const std::string& line) { return ParseStep(line)->act == Act::kFill; };
   for (uint64_t seed = 7; seed <= 1600; seed += 64) {
-    const Scenario story = DrawStory(seed);
-    if (std::ranges::none_of(story.drill.steps, fills)) continue;
-    const KnobSettings knobs = ParseKnobs(story.drill.knobs).value();
+    const Scenario scenario = DrawScenario(seed);
+    if (std::ranges::none_of(scenario.drill.steps, fills)) continue;
+    const KnobSettings knobs = ParseKnobs(scenario.drill.knobs).value();
     for (const auto& [id, value] : knobs) {
       if (!id.ends_with("-bytes")) continue;
       EXPECT_GE(value, 1024U) << id;
@@ -56,35 +56,35 @@ TEST(DrawStory, CutsMegabytesIntoPiecesOfAKilobyteAtLeast) {
   EXPECT_GT(checked, 0U);
 }
 
-TEST(DrawStory, DrawsEveryWorkloadThatHasAWeight) {
+TEST(DrawScenario, DrawsEveryWorkloadThatHasAWeight) {
   std::set<const WorkloadRow*> drawn;
   for (uint64_t seed = 1; seed <= 8000; ++seed) {
-    for (const WorkloadRow* const row : WorkloadsOf(DrawStory(seed))) drawn.insert(row);
+    for (const WorkloadRow* const row : WorkloadsOf(DrawScenario(seed))) drawn.insert(row);
   }
   for (const WorkloadRow& row : WorkloadTable())
     EXPECT_TRUE(row.weight == 0 || drawn.contains(&row)) << row.name;
 }
 
-TEST(DrawStory, DrawsNothingNewForEarlierReleases) {
+TEST(DrawScenario, DrawsNothingNewForEarlierReleases) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
-    const std::string old = ScenarioText(DrawStory(seed, MixesReleases(seed) ? "" : "0.3.0"));
+    const std::string old = ScenarioText(DrawScenario(seed, MixesReleases(seed) ? "" : "0.3.0"));
     for (const char* word : {"endpoint-port", "cluster-secret", "cluster-single-shard", "rekey"}) {
       EXPECT_EQ(old.find(word), std::string::npos) << old;
     }
   }
 }
 
-TEST(DrawStory, MixesReleasesInSomeClustersUnlessOneIsNamed) {
-  const auto release_of = [](const Scenario& story) {
-    const auto found = std::ranges::find(story.node.options, "release", &OptionChoice::name);
-    return found == story.node.options.end() ? "" : found->values[0];
+TEST(DrawScenario, MixesReleasesInSomeClustersUnlessOneIsNamed) {
+  const auto release_of = [](const Scenario& scenario) {
+    const auto found = std::ranges::find(scenario.node.options, "release", &OptionChoice::name);
+    return found == scenario.node.options.end() ? "" : found->values[0];
   };
   int mixed = 0;
   for (uint64_t seed = 1; seed <= 160; ++seed) {
-    const Scenario story = DrawStory(seed);
-    EXPECT_EQ(release_of(story), MixesReleases(seed) ? std::string(kLastRelease) + " this" : "");
-    EXPECT_EQ(release_of(DrawStory(seed, "0.2.0")), "0.2.0");
-    mixed += MixesReleases(seed) && story.cluster.shards.low > 0 ? 1 : 0;
+    const Scenario scenario = DrawScenario(seed);
+    EXPECT_EQ(release_of(scenario), MixesReleases(seed) ? std::string(kLastRelease) + " this" : "");
+    EXPECT_EQ(release_of(DrawScenario(seed, "0.2.0")), "0.2.0");
+    mixed += MixesReleases(seed) && scenario.cluster.shards.low > 0 ? 1 : 0;
   }
   EXPECT_EQ(mixed, 5);
 }

@@ -1,4 +1,4 @@
-#include "scenarios/tools/explore/story_draw.h"
+#include "scenarios/tools/explore/scenario_draw.h"
 
 #include <fmt/format.h>
 
@@ -50,7 +50,7 @@ static_assert(kActWeights.size() == static_cast<size_t>(Act::kFault),
 
 constexpr std::array kLinkActs = {Act::kIsolate, Act::kCut, Act::kBlock, Act::kLag, Act::kSplit};
 
-// An earlier release keeps its faults, which would hide new ones. So stories with mixed releases have only what may happen during an
+// An earlier release keeps its faults, which would hide new ones. So scenarios with mixed releases have only what may happen during an
 // upgrade: nodes that keep their files, no change of options, and no orders but failovers.
 constexpr uint64_t kMixedOneIn = 32;
 constexpr auto kMixedActWeights = std::to_array<ActWeight>({
@@ -67,7 +67,7 @@ constexpr auto kMixedActWeights = std::to_array<ActWeight>({
 });
 constexpr std::string_view kMixedOrder = "CLUSTER FAILOVER";
 
-// Stories in which no client of an endpoint may see an error.
+// Scenarios in which no client of an endpoint may see an error.
 constexpr auto kPlannedActWeights = std::to_array<ActWeight>({
     {Act::kMove, 10},
     {Act::kSend, 20},
@@ -75,7 +75,7 @@ constexpr auto kPlannedActWeights = std::to_array<ActWeight>({
     {Act::kSwitch, 20},
 });
 
-// Stories with the controller on. They last three times as long as others, so there are few. No step in them needs an operator.
+// Scenarios with the controller on. They last three times as long as others, so there are few. No step in them needs an operator.
 constexpr uint64_t kFleetOneIn = 64;
 constexpr uint64_t kFleetRest = 7;
 constexpr auto kFleetActWeights = std::to_array<ActWeight>({
@@ -130,18 +130,18 @@ Profile ProfileOf(uint64_t seed) {
   return kCycle[seed % kCycle.size()];
 }
 
-class StoryDrawer {
+class ScenarioDrawer {
  public:
-  StoryDrawer(uint64_t seed, std::string_view release, bool strict_recovery)
+  ScenarioDrawer(uint64_t seed, std::string_view release, bool strict_recovery)
       : prng_(seed ^ 0x6578706c6f7265ULL),
         mixed_(MixesReleases(seed, release)),
         fleet_((release.empty() || HasServices(release)) && seed % kFleetOneIn == kFleetRest),
         release_(mixed_ ? fmt::format("{} {}", kLastRelease, kThisRelease) : std::string(release)) {
-    story_.name = fmt::format("explored_{}", seed);
-    story_.description = "drawn by norn-sim explore";
-    story_.seed = static_cast<int64_t>(seed);
-    story_.judges_all = true;
-    story_.strict_recovery = strict_recovery;
+    scenario_.name = fmt::format("explored_{}", seed);
+    scenario_.description = "drawn by norn-sim explore";
+    scenario_.seed = static_cast<int64_t>(seed);
+    scenario_.judges_all = true;
+    scenario_.strict_recovery = strict_recovery;
     profile_ = fleet_ ? Profile::kRich : ProfileOf(seed);
     // The rows describe this release, and the invariants of recovery need steps.
     if (profile_ > Profile::kPatterns && (!own_engine_ || strict_recovery))
@@ -156,23 +156,23 @@ class StoryDrawer {
       const WorkloadRow* const row = DrawWorkload(prng_, [this](const WorkloadRow& one) {
         return profile_ == Profile::kPhased ? one.make != nullptr : one.exclusive != nullptr;
       });
-      return DrawPlannedScenario(story_, *row, prng_);
+      return DrawPlannedScenario(scenario_, *row, prng_);
     }
-    story_.drill.kind = "script";
-    story_.drill.events_max = kExploredEventsMax;
-    story_.clients.count = One(2);
-    story_.duration_ns = Duration::Millis(prng_.Between(2000, 4000)).ns;
+    scenario_.drill.kind = "script";
+    scenario_.drill.events_max = kExploredEventsMax;
+    scenario_.clients.count = One(2);
+    scenario_.duration_ns = Duration::Millis(prng_.Between(2000, 4000)).ns;
     DrawLayout();
     DrawOptions();
     if (profile_ == Profile::kRich) DrawRichSettings();
     if (profile_ != Profile::kRich && prng_.OneIn(2))
-      story_.network.latency_ns = One(Span(Duration::Micros(300), Duration::Millis(8)).ns);
+      scenario_.network.latency_ns = One(Span(Duration::Micros(300), Duration::Millis(8)).ns);
     if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
     DrawSteps();
     if (!mixed_) DrawConcurrentWorkloads();
-    story_.strict_recovery &= layout_.shards > 0;
-    CompleteScript(&story_);
-    return std::move(story_);
+    scenario_.strict_recovery &= layout_.shards > 0;
+    CompleteScript(&scenario_);
+    return std::move(scenario_);
   }
 
  private:
@@ -204,18 +204,18 @@ class StoryDrawer {
 
   void SetOption(std::string name, std::string value) {
     std::ranges::replace(value, '~', ' ');
-    scenarios::SetOption(std::move(name), std::move(value), &story_.node.options);
+    scenarios::SetOption(std::move(name), std::move(value), &scenario_.node.options);
   }
 
   void DrawRichSettings() {
-    story_.node.threads = {1, prng_.OneIn(20) ? 16 : prng_.Between(1, 3)};
+    scenario_.node.threads = {1, prng_.OneIn(20) ? 16 : prng_.Between(1, 3)};
     DrawKnobs();
     DrawAccess();
     if (has_services_ && layout_.shards > 0) DrawService();
     // Every fourth client opens a connection for each command, and with TLS that takes minutes.
-    story_.clients.count = One(tls_              ? 4
-                               : prng_.OneIn(10) ? prng_.Between(13, 60)
-                                                 : prng_.Between(3, 8));
+    scenario_.clients.count = One(tls_              ? 4
+                                  : prng_.OneIn(10) ? prng_.Between(13, 60)
+                                                    : prng_.Between(3, 8));
     if (fleet_) DrawFleet();
     DrawMemoryLimit();
   }
@@ -225,20 +225,20 @@ class StoryDrawer {
     if (fleet_) return DrawFleetLayout();
     const uint64_t shape = mixed_ || patterns ? 2 + prng_.Below(10) : prng_.Below(12);
     if (shape < 2) {
-      story_.node.replicas = One(prng_.Between(0, 2));
-      nodes_ = 1 + static_cast<size_t>(story_.node.replicas.low);
+      scenario_.node.replicas = One(prng_.Between(0, 2));
+      nodes_ = 1 + static_cast<size_t>(scenario_.node.replicas.low);
       return;
     }
-    story_.drill.witness = shape < 4;
-    const int64_t shards = story_.drill.witness ? 1
-                           : patterns           ? Pick(std::array{1, 1, 2, 2, 3})
-                                                : Pick(std::array{1, 2, 2, 3, 3, 3, 4});
-    int64_t replicas = story_.drill.witness ? 2 : Pick(std::array{0, 1, 1, 1, 1, 2, 2});
-    if (patterns && !story_.drill.witness)
+    scenario_.drill.witness = shape < 4;
+    const int64_t shards = scenario_.drill.witness ? 1
+                           : patterns              ? Pick(std::array{1, 1, 2, 2, 3})
+                                                   : Pick(std::array{1, 2, 2, 3, 3, 3, 4});
+    int64_t replicas = scenario_.drill.witness ? 2 : Pick(std::array{0, 1, 1, 1, 1, 2, 2});
+    if (patterns && !scenario_.drill.witness)
       replicas = shards == 1 ? Pick(std::array{2, 2, 4}) : shards == 2 ? Pick(std::array{1, 2}) : 1;
-    story_.cluster.shards = One(shards);
-    story_.cluster.replicas = One(replicas);
-    story_.cluster.node_timeout_ns =
+    scenario_.cluster.shards = One(shards);
+    scenario_.cluster.replicas = One(replicas);
+    scenario_.cluster.node_timeout_ns =
         One(Duration::Millis(Pick(std::array{500, 500, 700, 1500})).ns);
     layout_ = {static_cast<size_t>(shards), static_cast<size_t>(replicas)};
     nodes_ = layout_.nodes();
@@ -246,22 +246,22 @@ class StoryDrawer {
 
   void DrawFleetLayout() {
     layout_ = {1 + prng_.Below(2), Pick(std::array<size_t, 6>{0, 1, 1, 1, 1, 2})};
-    story_.cluster.shards = One(static_cast<int64_t>(layout_.shards));
-    story_.cluster.replicas = One(static_cast<int64_t>(layout_.replicas));
-    story_.cluster.node_timeout_ns = One(Duration::Millis(Pick(std::array{700, 1500})).ns);
+    scenario_.cluster.shards = One(static_cast<int64_t>(layout_.shards));
+    scenario_.cluster.replicas = One(static_cast<int64_t>(layout_.replicas));
+    scenario_.cluster.node_timeout_ns = One(Duration::Millis(Pick(std::array{700, 1500})).ns);
     nodes_ = 3 * (1 + layout_.replicas);
   }
 
   // Memory is plentiful and the threshold low, so that a provider in trouble causes no OOM.
   void DrawFleet() {
-    FleetSection& fleet = story_.fleet;
+    FleetSection& fleet = scenario_.fleet;
     fleet.machines = 3 * static_cast<int64_t>(1 + layout_.replicas) + 12;
     fleet.arrival_ns = {0, Duration::Millis(Pick(std::array{200, 2000})).ns};
     // Each new controller waits 30 s again before it gives a retired node a role.
     fleet.rest_within_ns = Duration::Seconds(120).ns;
     fleet.founds = prng_.OneIn(4);
     // Knobs cut a slot's copy into pieces so small that it would take minutes.
-    fleet.link_bytes_per_second = story_.drill.knobs.empty() ? 1'000'000 : 0;
+    fleet.link_bytes_per_second = scenario_.drill.knobs.empty() ? 1'000'000 : 0;
     SetOption("maxmemory", "16mb");
     SetOption("elastic-grow-memory", "10");
     SetOption("elastic-shards", fmt::format("{}..3", prng_.OneIn(4) ? layout_.shards : 1));
@@ -269,12 +269,12 @@ class StoryDrawer {
     SetOption("elastic-shrink-after", "2");
     SetOption("cluster-blacklist-ttl", "3");  // a forgotten node that returns waits so long
     SetOption("elastic-replace-after", Pick(std::array{"2", "4", "120"}));
-    story_.clients.count = One(prng_.Between(2, 4));
-    story_.duration_ns = Duration::Millis(prng_.Between(7000, 11'000)).ns;
+    scenario_.clients.count = One(prng_.Between(2, 4));
+    scenario_.duration_ns = Duration::Millis(prng_.Between(7000, 11'000)).ns;
     const bool bytes = prng_.OneIn(2);
     if (bytes) ScaleKnobsToFill();
     const auto change = [&](Duration at, int64_t tenths_of_shard) {
-      story_.drill.steps.push_back(
+      scenario_.drill.steps.push_back(
           StepText({.at = at,
                     .act = bytes ? Act::kFill : Act::kWork,
                     .lasts = Span(Duration::Millis(100), Duration::Seconds(2)),
@@ -288,11 +288,11 @@ class StoryDrawer {
     change(Duration::Millis(prng_.Between(3000, 6000) + (bytes ? 0 : 3000)), tenths);
   }
 
-  // `fill` writes megabytes where other stories have kilobytes. Pieces of a few bytes would then take millions of events.
+  // `fill` writes megabytes where other scenarios have kilobytes. Pieces of a few bytes would then take millions of events.
   void ScaleKnobsToFill() {
     constexpr uint64_t kScale = 64;
     constexpr uint64_t kBytesMin = 1024;
-    for (std::string& line : story_.drill.knobs) {
+    for (std::string& line : scenario_.drill.knobs) {
       const size_t blank = line.find(' ');
       if (!line.substr(0, blank).ends_with("-bytes")) continue;
       const uint64_t bytes = ParseUint64(line.substr(blank + 1)).value();
@@ -321,7 +321,7 @@ class StoryDrawer {
 
   // By the seed alone, so that the other draws stay as they are.
   void DrawMemoryLimit() {
-    if (!own_engine_ || mixed_ || story_.seed % 5 != 3) return;
+    if (!own_engine_ || mixed_ || scenario_.seed % 5 != 3) return;
     SetOption("memory-limit", fleet_ ? "22mb" : "8mb");
     if (!fleet_) SetOption("maxmemory", "75%");
   }
@@ -331,20 +331,20 @@ class StoryDrawer {
     for (const KnobRow& knob : KnobTable()) {
       if (prng_.Below(4) >= quarters) continue;
       const size_t value = knob.least * Pick(std::array<size_t, 4>{1, 1, 2, 7});
-      story_.drill.knobs.push_back(fmt::format("{} {}", knob.id, value));
+      scenario_.drill.knobs.push_back(fmt::format("{} {}", knob.id, value));
     }
   }
 
   void DrawAccess() {
-    story_.drill.users_percent = prng_.OneIn(6) ? 100 : 0;
-    // Its handshakes make a story cost as much as thirty others, which is too much for a short exploration.
-    tls_ = layout_.shards > 0 && prng_.OneIn(60) && own_engine_ && !fleet_ && story_.seed > 100;
+    scenario_.drill.users_percent = prng_.OneIn(6) ? 100 : 0;
+    // Its handshakes make a scenario cost as much as thirty others, which is too much for a short exploration.
+    tls_ = layout_.shards > 0 && prng_.OneIn(60) && own_engine_ && !fleet_ && scenario_.seed > 100;
     if (!tls_) return;
     for (const auto& [name, value] : kTlsOptions) SetOption(name, value);
   }
 
   Needs MetNeeds() const {
-    const bool moves = std::ranges::any_of(story_.drill.steps, [](const std::string& line) {
+    const bool moves = std::ranges::any_of(scenario_.drill.steps, [](const std::string& line) {
       return ParseStep(line).value().act == Act::kMove;
     });
     const auto given = [](bool is_met, Needs need) { return is_met ? need : needs::kNothing; };
@@ -359,7 +359,7 @@ class StoryDrawer {
   void DrawConcurrentWorkloads() {
     const bool rich = profile_ == Profile::kRich;
     const Needs met = MetNeeds() | (rich ? needs::kRichRun : needs::kNothing);
-    std::vector<std::string>& names = story_.drill.watchers;
+    std::vector<std::string>& names = scenario_.drill.watchers;
     for (int64_t count = !rich ? prng_.Between(0, 1) : endpoints_ ? 3 : 2; count > 0; --count) {
       const WorkloadRow* const row = DrawWorkload(prng_, [&](const WorkloadRow& one) {
         return one.concurrent != nullptr && (one.needs & ~met) == 0 &&
@@ -367,14 +367,14 @@ class StoryDrawer {
       });
       if (row == nullptr) return;
       names.emplace_back(row->name);
-      ApplySettings(row->settings, prng_, &story_);
+      ApplySettings(row->settings, prng_, &scenario_);
     }
   }
 
   // What releases before 0.4.0 lack: the secret, one shard as a single server, and endpoints.
   void DrawService() {
     secret_ = prng_.OneIn(3) || fleet_;
-    if (secret_) SetOption("cluster-secret", "the secret of this story");
+    if (secret_) SetOption("cluster-secret", "the secret of this scenario");
     if (layout_.shards == 1 && !fleet_ && !prng_.OneIn(3)) {
       SetOption("cluster-single-shard", "yes");
       sentinel_ = !prng_.OneIn(4);
@@ -388,7 +388,7 @@ class StoryDrawer {
   void DrawEndpoints() {
     endpoints_ = true;
     const int64_t proxies = Pick(std::array{0, 0, 1, 2});
-    story_.drill.proxies = One(proxies);
+    scenario_.drill.proxies = One(proxies);
     if (!fleet_) nodes_ += static_cast<size_t>(proxies);
     if (proxies == 0 || prng_.OneIn(2))
       SetOption("endpoint-port", std::string(workloads::kProxyPort));
@@ -559,7 +559,7 @@ class StoryDrawer {
     for (Kind& kind : kinds) kind = DrawKind();
     std::vector<ScriptStep> steps;
     for (int64_t bursts = prng_.Between(1, 3); bursts > 0; --bursts) {
-      Duration at = Duration::Millis(prng_.Between(300, story_.duration_ns / 1'000'000 - 1000));
+      Duration at = Duration::Millis(prng_.Between(300, scenario_.duration_ns / 1'000'000 - 1000));
       std::optional<Duration> cause;
       for (int64_t count = prng_.Between(2, 4); count > 0; --count) {
         ScriptStep step = DrawStep(Pick(kinds), at);
@@ -589,16 +589,16 @@ class StoryDrawer {
   std::vector<ScriptStep> DrawPatterns() {
     const PatternContext context{
         .layout = layout_,
-        .has_witness = story_.drill.witness,
-        .node_timeout = Duration::Nanos(story_.cluster.node_timeout_ns.low),
-        .strict_recovery = story_.strict_recovery};
+        .has_witness = scenario_.drill.witness,
+        .node_timeout = Duration::Nanos(scenario_.cluster.node_timeout_ns.low),
+        .strict_recovery = scenario_.strict_recovery};
     std::vector<ScriptStep> steps =
         DrawFaultPattern(context, Span(Duration::Millis(200), Duration::Millis(1500)), prng_);
     if (prng_.OneIn(3)) {
       const Duration start = steps.back().at + Span(Duration::Millis(10), context.node_timeout * 4);
       std::ranges::copy(DrawFaultPattern(context, start, prng_), std::back_inserter(steps));
     }
-    story_.duration_ns = (steps.back().at + context.node_timeout * 3).ns;
+    scenario_.duration_ns = (steps.back().at + context.node_timeout * 3).ns;
     if (prng_.OneIn(3)) steps.push_back(DrawStep(DrawKind(), DrawTimeNear(steps)));
     return steps;
   }
@@ -607,10 +607,10 @@ class StoryDrawer {
     std::vector<ScriptStep> steps = profile_ == Profile::kPatterns ? DrawPatterns() : DrawBursts();
     // The engine counts a time without a quorum as the age of a replica's data, which only strict_recovery reports.
     const auto is_long = [](const ScriptStep& step) { return step.lasts > Duration::Seconds(10); };
-    if (!story_.strict_recovery && std::ranges::count_if(steps, is_long) > 1)
+    if (!scenario_.strict_recovery && std::ranges::count_if(steps, is_long) > 1)
       SetOption("cluster-replica-validity-factor", "0");
     std::ranges::stable_sort(steps, {}, &ScriptStep::at);
-    for (const ScriptStep& step : steps) story_.drill.steps.push_back(StepText(step));
+    for (const ScriptStep& step : steps) scenario_.drill.steps.push_back(StepText(step));
   }
 
   Prng prng_;
@@ -620,7 +620,7 @@ class StoryDrawer {
   const bool own_engine_ =
       release_.empty();  // a loaded one shows no marks, and gets no certificates
   const bool has_services_ = own_engine_ || HasServices(release_);
-  Scenario story_;
+  Scenario scenario_;
   Profile profile_ = Profile::kRich;
   ClusterLayout layout_;
   size_t nodes_ = 1;
@@ -635,8 +635,8 @@ class StoryDrawer {
 
 }  // namespace
 
-Scenario DrawStory(uint64_t seed, std::string_view release, bool strict_recovery) {
-  return StoryDrawer(seed, release, strict_recovery).Draw();
+Scenario DrawScenario(uint64_t seed, std::string_view release, bool strict_recovery) {
+  return ScenarioDrawer(seed, release, strict_recovery).Draw();
 }
 
 bool MixesReleases(uint64_t seed, std::string_view release) {
