@@ -5,6 +5,8 @@ norn runs with target-sync-replicas 1. A peer meets the same faults at the same 
 returns 1. Each cluster runs in namespaces of its own, which an ordinary user may create.
 
 Exit 0: norn lost nothing, took back nothing that a client saw, answered no stale read, and always started from its own files.
+
+`ci/durability --control --help` describes the other mode, which compares asynchronous replication with Valkey's.
 """
 
 import argparse
