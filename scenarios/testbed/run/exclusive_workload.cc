@@ -6,6 +6,7 @@
 #include "engine/base/check.h"
 #include "scenarios/testbed/nodes/tls_room.h"
 #include "scenarios/testbed/run/link.h"
+#include "scenarios/testbed/run/site_faults.h"
 #include "scenarios/testbed/spec/check_choice.h"
 
 namespace norn::scenarios {
@@ -80,7 +81,7 @@ class ExclusiveWorkload final : public Workload {
                       run_, env);
     if (!scenario.fleet.enabled()) StartNodes(site);  // a fleet starts its own
     // With steps, each fault of the plan becomes a step.
-    if (!HasSteps(scenario) && !drawn.plan.empty()) site.Outside([this] { run_.StartFaults(); });
+    if (!HasSteps(scenario) && !drawn.plan.empty()) workloads::StartFaults(site);
     row_.exclusive(site);
     done_ = true;
   }

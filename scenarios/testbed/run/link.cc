@@ -6,11 +6,19 @@
 #include "engine/base/words.h"
 #include "engine/replication/handshake.h"
 #include "scenarios/testbed/run/run.h"
+#include "scenarios/testbed/run/site_faults.h"
 
 namespace norn::scenarios::workloads {
 namespace {
 
-constexpr Duration kReplyWithin = Duration::Seconds(10);
+constexpr Duration kDeathPollPeriod = Duration::Millis(20);
+
+Duration ReplyTimeout(const Site& site) { return Duration::Seconds(10) + FaultDelayMax(site); }
+
+// Tells whether a fault has killed the node since it had died so often.
+bool WasKilled(const Site& site, size_t node, uint32_t deaths) {
+  return MayReload(site, node) && site.host(node).deaths() != deaths;
+}
 
 }  // namespace
 
@@ -52,9 +60,15 @@ Words DatabasesInInfo(const std::string& text) {
 void Link::Connect() {
   ServerHost& host = site_->host(node_);
   if (client_.connected() && deaths_ == host.deaths()) return;
+  if (MayReload(*site_, node_)) {
+    Close();
+    site_->Await(CheckId::kConnection, kNodeStartMax,
+                 [&] { return host.serving() ? "" : fmt::format("node{} does not start", node_); });
+  }
   deaths_ = host.deaths();
   auto stream = site_->env().network().Connect(fmt::format("{}:{}", host.node()->ip(), kServerPort),
-                                               site_->Now() + kReplyWithin);
+                                               site_->Now() + ReplyTimeout(*site_));
+  if (WasKilled(*site_, node_, deaths_)) return;
   if (!stream.ok()) {
     site_->Abort(CheckId::kConnection, fmt::format("node{} accepts no connection", node_));
   }
@@ -64,7 +78,8 @@ void Link::Connect() {
 
 void Link::SendBytes(std::string_view bytes) {
   Connect();
-  if (client_.Send(bytes, site_->Now() + kReplyWithin)) return;
+  if (client_.connected() && client_.Send(bytes, site_->Now() + ReplyTimeout(*site_))) return;
+  if (WasKilled(*site_, node_, deaths_)) return;
   site_->Abort(CheckId::kConnection, fmt::format("node{} does not take what is sent", node_));
 }
 
@@ -76,6 +91,7 @@ void Link::Announce(const Words& command) {
 }
 
 void Link::Send(const Commands& commands) {
+  Connect();  // first, or the reply to AUTH would count as that to an announced command
   std::string bytes;
   for (const Words& command : commands) {
     Announce(command);
@@ -85,7 +101,13 @@ void Link::Send(const Commands& commands) {
 }
 
 std::optional<Reply> Link::TryRead(Duration within) {
-  std::optional<Reply> reply = client_.Read(site_->Now() + within);
+  if (WasKilled(*site_, node_, deaths_)) return std::nullopt;
+  const Instant deadline = site_->Now() + within;
+  // A machine without power does not close its connections.
+  const auto next_poll = [&] { return std::min(deadline, site_->Now() + kDeathPollPeriod); };
+  const auto waits = [&] { return site_->Now() < deadline && !WasKilled(*site_, node_, deaths_); };
+  std::optional<Reply> reply =
+      MayReload(*site_, node_) ? client_.Read(next_poll, waits) : client_.Read(deadline);
   if (!reply) return reply;
   site_->CountCommand();
   JudgeErrors(*reply);
@@ -93,7 +115,12 @@ std::optional<Reply> Link::TryRead(Duration within) {
 }
 
 Reply Link::Read(const Words& waited_for) {
-  std::optional<Reply> reply = TryRead(kReplyWithin);
+  std::optional<Reply> reply = TryRead(ReplyTimeout(*site_));
+  if (!reply && WasKilled(*site_, node_, deaths_)) {
+    return {.type = net::ReplyType::kError,
+            .text = "LOADING a fault has killed the node",
+            .elements = {}};
+  }
   if (!reply) {
     site_->Abort(CheckId::kConnection,
                  fmt::format("node{} does not reply to {}", node_, Shown(waited_for)));
@@ -114,8 +141,8 @@ std::vector<Reply> Link::Pipeline(const Commands& commands) {
 std::optional<Reply> Link::TryCall(const Words& command) {
   if (!client_.connected()) Connect();
   Announce(command);
-  if (!client_.Send(RespCommand(command), site_->Now() + kReplyWithin)) return std::nullopt;
-  return TryRead(kReplyWithin);
+  if (!client_.Send(RespCommand(command), site_->Now() + ReplyTimeout(*site_))) return std::nullopt;
+  return TryRead(ReplyTimeout(*site_));
 }
 
 std::string Link::Info(std::string_view section, std::string_view field) {
@@ -135,6 +162,7 @@ void Link::JudgeErrors(const Reply& reply) {
   for (const Reply& element : reply.elements) JudgeErrors(element);
   if (!reply.IsError()) return;
   if (errors_ == Errors::kOfDataPass && !IsRefusalCode(ErrorCode(reply.text))) return;
+  if (MayReload(*site_, node_) && ErrorCode(reply.text) == "LOADING") return;
   site_->JudgeError(node_, reply.text);
 }
 

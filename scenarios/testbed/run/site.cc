@@ -16,6 +16,7 @@
 #include "scenarios/testbed/clients/router.h"
 #include "scenarios/testbed/nodes/norn_server.h"
 #include "scenarios/testbed/run/run.h"
+#include "scenarios/testbed/run/site_faults.h"
 #include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/testbed/trace/message_tap.h"
@@ -26,6 +27,11 @@ namespace {
 constexpr Duration kStartWithin = Duration::Seconds(10);
 // shutdown-timeout for replicas that lag, and as much again for a disk that fails.
 constexpr Duration kEndWithin = Duration::Seconds(20);
+
+// At its end a fault restores the link as it found it, which would undo a change by the workload.
+void EndFaults(Site& site) {
+  if (HasFaults(site) && !site.run().faults()->quiet()) site.run().faults()->Heal();
+}
 
 }  // namespace
 
@@ -113,7 +119,7 @@ void Site::Together(size_t count, const std::function<void(size_t)>& body) {
 }
 
 void Site::Await(CheckId check, Duration within, const std::function<std::string()>& obstacle) {
-  const Instant deadline = Now() + within;
+  const Instant deadline = Now() + within + FaultDelayMax(*this);
   Duration pause = Duration::Micros(200);
   for (std::string why = obstacle(); !why.empty(); why = obstacle()) {
     if (Now() >= deadline) Abort(check, fmt::format("after {} s: {}", within.seconds(), why));
@@ -156,6 +162,7 @@ void Site::Outside(const std::function<void()>& call) {
 
 void Site::Kill(size_t node) {
   Outside([&] {
+    if (MayReload(*this, node) && host(node).node()->state() == sim::NodeState::kDown) return;
     run_.observer().NoteSuspicions(static_cast<NodeNumber>(node));
     host(node).Crash({.host_alive = true, .unsynced = sim::UnsyncedFate::kAll});
   });
@@ -179,7 +186,10 @@ bool Site::Terminate(size_t node) {
 }
 
 void Site::Start(size_t node) {
-  Outside([&] { host(node).Start(); });
+  Outside([&] {
+    if (!MayReload(*this, node) || host(node).node()->state() == sim::NodeState::kDown)
+      host(node).Start();
+  });
   Await(CheckId::kConnection, kStartWithin,
         [&] { return host(node).serving() ? "" : fmt::format("node{} does not start", node); });
 }
@@ -234,6 +244,7 @@ Site::ToolRun Site::CheckFiles(size_t node, const std::string& path, bool repair
 
 void Site::Block(size_t from, size_t to, bool blocked) {
   Outside([&] {
+    EndFaults(*this);
     world_.fabric().SetBlocked(host(from).node()->index(), host(to).node()->index(), blocked);
   });
 }
@@ -244,6 +255,7 @@ sim::LinkOptions Site::ChangeLink(size_t from, size_t to,
   const sim::NodeIndex receiver = host(to).node()->index();
   sim::LinkOptions before;
   Outside([&] {
+    EndFaults(*this);
     sim::LinkOptions options = before = world_.fabric().GetLink(sender, receiver);
     change(options);
     world_.fabric().SetLink(sender, receiver, options);

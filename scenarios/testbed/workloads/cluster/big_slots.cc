@@ -7,6 +7,7 @@
 #include "engine/base/key_slot.h"
 #include "engine/cluster/view/topology.h"
 #include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/run/site_faults.h"
 #include "scenarios/testbed/workloads/models/copies.h"
 
 namespace norn::scenarios::workloads {
@@ -70,7 +71,7 @@ class BigSlotDrill {
     auto replica = static_cast<NodeNumber>(site_.settings().layout.shards);
     while (site_.settings().layout.ShardOf(replica) != source) ++replica;
     AwaitReplicas();
-    deadline_ = site_.Now() + Duration::Seconds(5);
+    deadline_ = site_.Now() + MoveTimeout();
     Link(site_, source).Call(Order());
     site_.Together(2, [&](size_t part) {
       if (part == 0) return LoseAnswer(source, target);
@@ -90,7 +91,7 @@ class BigSlotDrill {
     const size_t target = 1 - source;
     AwaitReplicas();
     const Duration silence = site_.prng().OneIn(4) ? kLongSilence : Duration{};
-    deadline_ = site_.Now() + silence + Duration::Seconds(5);
+    deadline_ = site_.Now() + silence + MoveTimeout();
     Link(site_, source).Call(Order());
     site_.Together(kSlotWriters + 1, [&](size_t writer) {
       if (writer < kSlotWriters) return WriteUntilMoved(writer, source);
@@ -116,7 +117,7 @@ class BigSlotDrill {
     const Instant began = site_.Now();
     for (Reply reply; (reply = source.Call(reopen)).IsError();) {
       const Duration waited = site_.Now() - began;
-      if (waited > Duration::Seconds(5)) site_.Abort(CheckId::kErrorsJustified, reply.text);
+      if (waited > MoveTimeout()) site_.Abort(CheckId::kErrorsJustified, reply.text);
       site_.Sleep(waited / 50);
     }
     AwaitEmpty(owner_);
@@ -125,6 +126,7 @@ class BigSlotDrill {
   }
 
  private:
+  Duration MoveTimeout() const { return Duration::Seconds(5) + FaultDelayMax(site_); }
   std::string KeyName(size_t writer, size_t i) const {
     return fmt::format("{}{}:{}", tag_, writer, i);
   }

@@ -7,6 +7,7 @@
 
 #include "engine/replication/handshake.h"
 #include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/run/site_faults.h"
 #include "scenarios/testbed/workloads/endpoint/port_client.h"
 #include "scenarios/testbed/workloads/models/moving_cluster.h"
 
@@ -20,6 +21,7 @@ constexpr size_t kLongValueUnits = 4;
 constexpr Duration kRateSettles = Duration::Seconds(9);
 constexpr Duration kRateSpan = Duration::Seconds(5);
 constexpr Duration kUnslowedReplyMax = Duration::Millis(100);
+constexpr Duration kStalledReplyMax = Duration::Seconds(1);
 
 struct MeteredForm {
   std::string_view
@@ -185,7 +187,7 @@ class MeteringDrill {
       Run(client, Fill("GET #a;GET %a"));
       const Duration took = site_.Now() - began;
       site_.Judge(CheckId::kOptionsHold,
-                  took < kUnslowedReplyMax
+                  took < (HasFaults(site_) ? kStalledReplyMax : kUnslowedReplyMax)
                       ? ""
                       : fmt::format("a user without a rate waits {} ms", took.millis()));
       site_.Sleep(Duration::Millis(100));

@@ -1,11 +1,16 @@
 // Few, large values of every type on all the ways that data takes: the replication stream, full copies, snapshots, logs with and without
 // an RDB preamble, COPY, DUMP and RESTORE. Sizes lie around those at which the engine changes encodings or cuts work into batches.
+//
+// The concurrent form builds and changes smaller ones under any fault. Between its writes a value must keep its digest, whichever node
+// serves it. The checkers continue_along_history and moved_keys_equal compare the other copies.
 
 #include <algorithm>
+#include <functional>
 
 #include "engine/families/drawn/random_commands.h"
 #include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
+#include "scenarios/testbed/workloads/reference/tagged_keys.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -45,23 +50,33 @@ std::string Replaced(std::string_view pattern, char mark, std::string_view by) {
 
 class BigValue {
  public:
-  BigValue(Site& site, Link& link)
+  using Sender = std::function<void(const Commands&)>;
+  struct Limits {
+    int64_t elements;
+    int64_t bytes;
+  };
+
+  BigValue(Site& site, Limits limits, Sender send)
       : site_(site),
-        link_(link),
+        send_(std::move(send)),
         type_(kBigTypes[site.prng().Below(std::size(kBigTypes))]),
-        count_(site.Pick<int64_t>({5, 64, 65, 129, 200, 513, 1100, 2100})),
-        element_bytes_(std::min(site.Pick<int64_t>({0, 8, 70, 9'000, 70'000}), 300'000 / count_)) {}
+        count_(
+            std::min(site.Pick<int64_t>({5, 64, 65, 129, 200, 513, 1100, 2100}), limits.elements)),
+        element_bytes_(
+            std::min(site.Pick<int64_t>({0, 8, 70, 9'000, 70'000}), limits.bytes / count_)) {}
+
+  std::string key() const { return std::string(type_.key); }
 
   void Build() {
-    link_.Call(Args("DEL {}", type_.key));
+    send_({Args("DEL {}", type_.key)});
     if (type_.key == "j0") {
-      link_.Call(Words{"JSON.SET", "j0", "$", Document(site_.prng().Between(1, 3))});
+      send_({Words{"JSON.SET", "j0", "$", Document(site_.prng().Between(1, 3))}});
     } else {
       AddElements();
     }
     if (type_.key == "h0" && !site_.prng().OneIn(3)) AddFieldDeadlines();
     if (type_.key == "r0") AddGroup();
-    if (site_.prng().OneIn(3)) link_.Call(Args("PEXPIREAT {} {}", type_.key, kFarUnixMs));
+    if (site_.prng().OneIn(3)) send_({Args("PEXPIREAT {} {}", type_.key, kFarUnixMs)});
   }
 
   void Change() {
@@ -72,27 +87,7 @@ class BigValue {
     }
     const std::string_view change = changes[site_.prng().Below(changes.size())];
     const int64_t number = site_.prng().Between(1, count_);
-    link_.Call(Replaced(change, '#', std::to_string(number)));
-  }
-
-  // Copies the value within its node, and compares.
-  void Duplicate() {
-    const std::string key(type_.key);
-    const Contents original = ReadKeys(link_, {key});
-    if (original.empty()) return;
-    const bool is_filter = key == "b0" || key == "c0";
-    if (is_filter && site_.prng().OneIn(2)) {
-      CopyInChunks(key == "b0" ? "BF" : "CF");
-    } else if (site_.prng().OneIn(2)) {
-      const std::string deadline = link_.Call(Words{"PEXPIRETIME", key}).text;
-      const std::string payload = link_.Call(Words{"DUMP", key}).text;
-      link_.Call(Words{"RESTORE", "twin", deadline == "-1" ? "0" : deadline, payload, "REPLACE",
-                       "ABSTTL"});
-    } else {
-      link_.Call(Words{"COPY", key, "twin", "REPLACE"});
-    }
-    const std::string difference = Difference(original, {{key, ReadKeys(link_, {"twin"})["twin"]}});
-    site_.Judge(CheckId::kCopiesEqual, difference.empty() ? "" : "in a copy " + difference);
+    send_({SplitArgs(Replaced(change, '#', std::to_string(number)))});
   }
 
  private:
@@ -101,21 +96,6 @@ class BigValue {
     std::string text = std::to_string(number * 7919);
     if (element_bytes_ > 0) text.resize(text.size() + static_cast<size_t>(element_bytes_), 'e');
     return text;
-  }
-
-  // Copies a filter of that family to "twin".
-  void CopyInChunks(std::string_view family) {
-    link_.Call("DEL twin");
-    for (std::string position = "0";;) {
-      const Reply chunk = link_.Call(Args("{}.SCANDUMP {} {}", family, type_.key, position));
-      position = chunk.elements.at(0).text;
-      if (position == "0") break;
-      Words load = Args("{}.LOADCHUNK twin {}", family, position);
-      load.push_back(chunk.elements.at(1).text);
-      link_.Call(load);
-    }
-    const std::string deadline = link_.Call(Args("PEXPIRETIME {}", type_.key)).text;
-    if (deadline != "-1") link_.Call(Args("PEXPIREAT twin {}", deadline));
   }
 
   void AddElements() {
@@ -127,9 +107,9 @@ class BigValue {
       for (std::string& arg : SplitArgs(Replaced(type_.add, '#', std::to_string(i + 1)))) {
         commands.back().push_back(arg == "$" ? Element(i) : std::move(arg));
       }
-      if (commands.size() == kCommandsAtOnce) link_.Pipeline(std::exchange(commands, {}));
+      if (commands.size() == kCommandsAtOnce) send_(std::exchange(commands, {}));
     }
-    if (!commands.empty()) link_.Pipeline(commands);
+    if (!commands.empty()) send_(commands);
   }
 
   void AddFieldDeadlines() {
@@ -137,13 +117,13 @@ class BigValue {
       Words command = Args("HPEXPIREAT h0 {} FIELDS n", kFarUnixMs + third);
       for (int64_t i = 1 + third; i <= count_; i += 3) command.push_back(fmt::format("f{}", i));
       command[4] = std::to_string(command.size() - 5);
-      link_.Call(command);
+      send_({command});
     }
   }
 
   void AddGroup() {
-    link_.Pipeline({SplitArgs("XGROUP CREATE r0 g 0"), SplitArgs("XGROUP CREATECONSUMER r0 g idle"),
-                    Args("XREADGROUP GROUP g c0 COUNT {} STREAMS r0 >", count_ / 2)});
+    send_({SplitArgs("XGROUP CREATE r0 g 0"), SplitArgs("XGROUP CREATECONSUMER r0 g idle"),
+           Args("XREADGROUP GROUP g c0 COUNT {} STREAMS r0 >", count_ / 2)});
   }
 
   // Returns arrays and objects within each other, `depth` levels of them above those that hold the elements.
@@ -163,11 +143,45 @@ class BigValue {
   }
 
   Site& site_;
-  Link& link_;
+  Sender send_;
   const BigType& type_;
   const int64_t count_;
   const int64_t element_bytes_;
 };
+
+// Copies a filter of that family to "twin".
+void CopyInChunks(Link& link, const std::string& key, std::string_view family) {
+  link.Call("DEL twin");
+  for (std::string position = "0";;) {
+    const Reply chunk = link.Call(Args("{}.SCANDUMP {} {}", family, key, position));
+    position = chunk.elements.at(0).text;
+    if (position == "0") break;
+    Words load = Args("{}.LOADCHUNK twin {}", family, position);
+    load.push_back(chunk.elements.at(1).text);
+    link.Call(load);
+  }
+  const std::string deadline = link.Call(Args("PEXPIRETIME {}", key)).text;
+  if (deadline != "-1") link.Call(Args("PEXPIREAT twin {}", deadline));
+}
+
+// Copies the value within its node, and compares.
+void DuplicateValue(Site& site, Link& link, const std::string& key) {
+  const Contents original = ReadKeys(link, {key});
+  if (original.empty()) return;
+  const bool is_filter = key == "b0" || key == "c0";
+  if (is_filter && site.prng().OneIn(2)) {
+    CopyInChunks(link, key, key == "b0" ? "BF" : "CF");
+  } else if (site.prng().OneIn(2)) {
+    const std::string deadline = link.Call(Words{"PEXPIRETIME", key}).text;
+    const std::string payload = link.Call(Words{"DUMP", key}).text;
+    link.Call(
+        Words{"RESTORE", "twin", deadline == "-1" ? "0" : deadline, payload, "REPLACE", "ABSTTL"});
+  } else {
+    link.Call(Words{"COPY", key, "twin", "REPLACE"});
+  }
+  const std::string difference = Difference(original, {{key, ReadKeys(link, {"twin"})["twin"]}});
+  site.Judge(CheckId::kCopiesEqual, difference.empty() ? "" : "in a copy " + difference);
+}
 
 // Starts something that reads all data while clients go on writing.
 void BeginCopy(Site& site, Link& link) {
@@ -180,12 +194,45 @@ void BeginCopy(Site& site, Link& link) {
   }
 }
 
+// Returns "" unless the key's owner has answered.
+std::string DigestAtOwner(const TaggedKeys& keys, Seeker& seeker, const std::string& key) {
+  // DEBUG is never redirected, but EXISTS is.
+  const Answer answer =
+      keys.Ask(seeker, {{"MULTI"}, {"EXISTS", key}, {"DEBUG", "DIGEST-VALUE", key}, {"EXEC"}});
+  return answer.ok() && ErrorOf(answer.replies).empty() ? FlatText(answer.replies.back()) : "";
+}
+
+void BuildAndObserve(Stage& stage, const TaggedKeys& keys, Seeker& seeker) {
+  constexpr int kChanges = 3;
+  Site& site = stage.site;
+  bool answered = true;  // otherwise a write may still run
+  BigValue value(site, {.elements = 513, .bytes = 40'000}, [&](const Commands& commands) {
+    answered = answered && keys.Ask(seeker, commands).answered();
+  });
+  value.Build();
+  for (int i = 0; i < kChanges && answered && !stage.calm; ++i) {
+    const std::string before = DigestAtOwner(keys, seeker, value.key());
+    site.Sleep(Duration::Millis(site.prng().Between(10, 600)));
+    const std::string after = DigestAtOwner(keys, seeker, value.key());
+    if (!before.empty() && !after.empty() && !keys.MayBeLost()) {
+      site.Judge(CheckId::kRepliesTrue,
+                 before == after
+                     ? ""
+                     : fmt::format("changed: the large value {} went from {} to {} without a write",
+                                   value.key(), before, after));
+    }
+    value.Change();
+  }
+}
+
 }  // namespace
 
 void BigValues(Site& site) {
   constexpr size_t kValues = 3;
   constexpr int kDrawnWrites = 30;
+  constexpr BigValue::Limits kLimits = {.elements = 2100, .bytes = 300'000};
   Link link(site, 0, Link::Errors::kOfDataPass);
+  const auto send = [&link](const Commands& commands) { link.Pipeline(commands); };
   RandomCommands drawn(
       {.keys_of_type = 2, .only_writes = true, .modules = true, .short_lives = false},
       site.prng().Fork());
@@ -193,9 +240,9 @@ void BigValues(Site& site) {
     link.Call("FLUSHALL");
     AwaitReplica(site, 0, 1);
     std::vector<BigValue> values;
-    while (values.size() < kValues) values.emplace_back(site, link).Build();
+    while (values.size() < kValues) values.emplace_back(site, kLimits, send).Build();
     for (BigValue& value : values) value.Change();
-    values[0].Duplicate();
+    DuplicateValue(site, link, values[0].key());
     CompareReplicas(site);
     BeginCopy(site, link);
     for (BigValue& value : values) value.Change();
@@ -208,6 +255,19 @@ void BigValues(Site& site) {
       CompareReplicas(site);
     }
     CompareAfterRestart(site);
+  }
+}
+
+void RunBigValuesClient(Stage& stage) {
+  Words names;
+  for (const BigType& type : kBigTypes)
+    names.insert(names.end(), {std::string(type.key), Replaced(type.key, '0', "1")});
+  Seeker seeker(stage.site, Duration::Seconds(1));
+  for (uint64_t round = 0; !stage.calm; ++round) {
+    const TaggedKeys keys(stage, fmt::format("big{}", round), names);
+    BuildAndObserve(stage, keys, seeker);
+    // The last value stays for the final comparison of the replicas.
+    if (!stage.calm) keys.Delete(seeker);
   }
 }
 

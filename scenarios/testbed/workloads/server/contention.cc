@@ -1,13 +1,19 @@
 // Many connections on several threads at the same few keys, so that executors meet at tokens, posts and wake-ups all the time.
 //
 // The writes do not commute, so a replica or log that gets two of them in another order than they ran holds other data.
+//
+// The concurrent form sends the same commands under any fault, also from scripts, and its pops block for longer. Unless an allowance
+// applies, no element is popped twice, and each pop without a reply explains one missing element.
 
 #include <algorithm>
 #include <map>
+#include <span>
 
 #include "engine/base/number.h"
 #include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/workloads/concurrent/list_writes.h"
 #include "scenarios/testbed/workloads/models/copies.h"
+#include "scenarios/testbed/workloads/reference/tagged_keys.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -29,6 +35,115 @@ constexpr std::string_view kHotCommands[] = {
     "BLPOP urgent queue 0.001",
 };
 
+constexpr size_t kQueueCommands = 4;  // the last of those
+
+// Returns one command, or a transaction.
+Commands DrawHotRequest(Prng& prng, std::span<const std::string_view> among,
+                        const std::string& text) {
+  Words command = SplitArgs(among[prng.Below(among.size())]);
+  std::ranges::replace(command, std::string("$"), text);
+  if (command[0] != "MULTI") return {command};
+  return {command, {"RPUSH", "a", text}, {"RPUSH", "b", text}, {"EXEC"}};
+}
+
+class HotKeysModel {
+ public:
+  // `reply` is null if the command may or may not have run.
+  void Record(const Words& command, const Reply* reply) {
+    if (command[0] == "RPUSH" && command[1].size() > 1) {
+      elements_[command[2]].sent = true;
+      elements_[command[2]].acknowledged = reply != nullptr;
+    }
+    if (command[0] == "BLPOP" && reply == nullptr) ++unknown_pops_;
+    if (reply == nullptr || reply->elements.size() != 2) return;
+    if (command[0] == "BLPOP") ++elements_[reply->elements[1].text].pops;
+    if (command[0] == "MGET") torn_ |= reply->elements[0] != reply->elements[1];
+  }
+
+  // Takes what a queue holds at the end.
+  void RecordRest(const Reply& list) {
+    for (const Reply& element : list.elements) ++elements_[element.text].pops;
+  }
+
+  std::string WhatIsWrong() const {
+    int missing = 0;
+    for (const auto& [text, element] : elements_) {
+      if (!element.sent) return fmt::format("queue: {} was popped, but no push of it ran", text);
+      if (element.pops > 1 ||
+          (element.pops == 0 && element.acknowledged && ++missing > unknown_pops_))
+        return fmt::format("queue: {} was pushed once and popped {} times", text, element.pops);
+    }
+    return torn_ ? "torn: MGET saw half of an MSET" : "";
+  }
+
+ private:
+  struct Element {
+    bool sent = false;
+    bool acknowledged = false;
+    int pops = 0;
+  };
+
+  std::map<std::string, Element> elements_;
+  int unknown_pops_ = 0;
+  bool torn_ = false;
+};
+
+class ContentionClients {
+ public:
+  explicit ContentionClients(Stage& stage) : stage_(stage), site_(stage.site) {}
+
+  void Round() {
+    constexpr int kRequests = 8;
+    const TaggedKeys keys(stage_, fmt::format("hot{}", ++rounds_),
+                          SplitArgs("a b s x y queue urgent"));
+    model_ = {};
+    site_.Together(std::size(seekers_), [&](size_t client) {
+      for (int i = 0; i < kRequests && !stage_.calm; ++i) Request(keys, seekers_[client]);
+    });
+    if (ReadRest(keys, "queue") && ReadRest(keys, "urgent") && !keys.MayBeLost())
+      site_.Judge(CheckId::kRepliesTrue, model_.WhatIsWrong());
+    if (!stage_.calm) keys.Delete(seekers_[0]);
+  }
+
+ private:
+  static constexpr Duration kTimeout = Duration::Seconds(1);
+
+  void Request(const TaggedKeys& keys, Seeker& seeker) {
+    Prng& prng = site_.prng();
+    site_.Sleep(Duration::Millis(prng.Between(0, 40)));
+    const bool of_queue = !prng.OneIn(3);
+    const std::span<const std::string_view> all = kHotCommands;
+    Commands request = DrawHotRequest(prng, of_queue ? all.last(kQueueCommands) : all,
+                                      fmt::format("e{}", ++texts_));
+    if (request[0][0] == "BLPOP") request[0].back() = "0.15";
+    const Words command = request[0];
+    if (of_queue && prng.OneIn(3)) {
+      request[0] = Args("EVAL return(redis.call(unpack(ARGV))) {}", command.size() - 2);
+      request[0].insert(request[0].end(), command.begin() + 1, command.end() - 1);
+      request[0].insert(request[0].end(), command.begin(), command.end());
+    }
+    const Answer answer = keys.Ask(seeker, request);
+    if (FateOf(answer) == ListRecorder::Fate::kRefused) return;
+    model_.Record(command, answer.ok() ? &answer.replies.back() : nullptr);
+  }
+
+  // Returns false if no primary has answered before the end of the run.
+  bool ReadRest(const TaggedKeys& keys, std::string_view queue) {
+    for (;; site_.Sleep(Duration::Millis(100))) {
+      const Answer answer = keys.Ask(seekers_[0], {Args("LRANGE {} 0 -1", queue)});
+      if (answer.ok()) model_.RecordRest(answer.replies[0]);
+      if (answer.ok() || stage_.ended) return answer.ok();
+    }
+  }
+
+  Stage& stage_;
+  Site& site_;
+  Seeker seekers_[3] = {{site_, kTimeout}, {site_, kTimeout}, {site_, kTimeout}};
+  HotKeysModel model_;
+  uint64_t rounds_ = 0;
+  uint64_t texts_ = 0;
+};
+
 class ContentionDrill {
  public:
   explicit ContentionDrill(Site& site) : site_(site), links_(LinksToEveryThread(site, 0)) {}
@@ -39,15 +154,9 @@ class ContentionDrill {
       for (int i = 0; i < kPipelines; ++i) RunPipeline(links_[client]);
     });
     for (const char* const key : {"queue", "urgent"}) {
-      const Reply rest = links_[0].Call(Args("LPOP {} 99999", key));
-      for (const Reply& element : rest.elements) --unpopped_[element.text];
+      model_.RecordRest(links_[0].Call(Args("LPOP {} 99999", key)));
     }
-    for (const auto& element : std::exchange(unpopped_, {})) {
-      site_.Judge(CheckId::kRepliesTrue, element.second == 0
-                                             ? ""
-                                             : fmt::format("{} was pushed once and popped {} times",
-                                                           element.first, 1 - element.second));
-    }
+    site_.Judge(CheckId::kRepliesTrue, std::exchange(model_, {}).WhatIsWrong());
     CompareReplicas(site_);
   }
 
@@ -103,29 +212,16 @@ class ContentionDrill {
   void RunPipeline(Link& link) {
     Commands commands;
     for (int64_t count = site_.prng().Between(1, 4); count > 0; --count) {
-      const std::string text = NextText();
-      Words command = SplitArgs(kHotCommands[site_.prng().Below(std::size(kHotCommands))]);
-      std::ranges::replace(command, std::string("$"), text);
-      commands.push_back(command);
-      if (command[0] == "MULTI") {
-        commands.insert(commands.end(), {{"RPUSH", "a", text}, {"RPUSH", "b", text}, {"EXEC"}});
-      } else if (command[0] == "RPUSH" && command[1].size() > 1) {
-        ++unpopped_[text];
-      }
+      const Commands request = DrawHotRequest(site_.prng(), kHotCommands, NextText());
+      commands.insert(commands.end(), request.begin(), request.end());
     }
     const std::vector<Reply> replies = link.Pipeline(commands);
-    for (size_t i = 0; i < replies.size(); ++i) {
-      const std::vector<Reply>& pair = replies[i].elements;
-      if (pair.size() != 2) continue;
-      if (commands[i][0] == "BLPOP") --unpopped_[pair[1].text];
-      if (commands[i][0] != "MGET") continue;
-      site_.Judge(CheckId::kRepliesTrue, pair[0] == pair[1] ? "" : "MGET saw half of an MSET");
-    }
+    for (size_t i = 0; i < replies.size(); ++i) model_.Record(commands[i], &replies[i]);
   }
 
   Site& site_;
   std::vector<Link> links_;
-  std::map<std::string, int> unpopped_;  // by element: pushes less pops
+  HotKeysModel model_;
   uint64_t texts_ = 0;
 };
 
@@ -238,6 +334,11 @@ void Contention(Site& site) {
   if (site.Option("appendonly", "no") != "yes" || site.Option("appendfsync", "") != "always")
     return;
   for (int i = 0; i < kPowerLosses; ++i) drill.PowerLossAfterReply();
+}
+
+void RunContentionClients(Stage& stage) {
+  ContentionClients clients(stage);
+  while (!stage.calm) clients.Round();
 }
 
 }  // namespace norn::scenarios::workloads

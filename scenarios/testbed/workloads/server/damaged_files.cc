@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/node/file_check.h"
 #include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/run/site_faults.h"
 #include "scenarios/testbed/workloads/models/copies.h"
 
 namespace norn::scenarios::workloads {
@@ -99,14 +100,14 @@ class DamagedFilesDrill {
 
   FileCheck::Result Check() {
     const Files before = ReadFiles();
-    const FileCheck::Result result = *RunTool(false, Duration::Seconds(10));
+    const FileCheck::Result result = *RunTool(false, Duration::Seconds(10) + FaultDelayMax(site_));
     Judge(ReadFiles() == before ? "" : "the check changes a file");
     return result;
   }
 
   FileCheck::Result Repair() {
     if (site_.prng().OneIn(2)) RunTool(true, Duration::Micros(site_.prng().Between(1, 20'000)));
-    return *RunTool(true, Duration::Seconds(10));
+    return *RunTool(true, Duration::Seconds(10) + FaultDelayMax(site_));
   }
 
   // Returns nullopt if it had not ended.

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/run/site_faults.h"
 #include "scenarios/testbed/workloads/models/copies.h"
 
 namespace norn::scenarios::workloads {
@@ -124,6 +125,11 @@ return redis.status_reply('DONE'))lua",
   }
 
   void JudgeNode(size_t node) {
+    if (!MayReload(site_, node)) return site_.Judge(CheckId::kRepliesTrue, WhatIsWrong(node));
+    site_.Await(CheckId::kRepliesTrue, Duration(), [&] { return WhatIsWrong(node); });
+  }
+
+  std::string WhatIsWrong(size_t node) {
     std::vector<Link> links = LinksToEveryThread(site_, node, Link::Errors::kOfDataPass);
     size_t loaded = 0;
     for (size_t library = 0; library < versions_.size(); ++library) {
@@ -135,14 +141,13 @@ return redis.status_reply('DONE'))lua",
         const Reply reply = link.Call(Args("FCALL_RO get{} 1 document", library));
         std::string text = reply.text;
         for (const Reply& element : reply.elements) text += " " + element.text;
-        site_.Judge(CheckId::kRepliesTrue,
-                    text == expected ? ""
-                                     : fmt::format("get{} on node{} replies {:?} instead of {:?}",
-                                                   library, node, text, expected));
+        if (text == expected) continue;
+        return fmt::format("get{} on node{} replies {:?} instead of {:?}", library, node, text,
+                           expected);
       }
     }
     const size_t listed = links[0].Call("FUNCTION LIST LIBRARYNAME lib* WITHCODE").elements.size();
-    site_.Judge(CheckId::kRepliesTrue, listed == loaded ? "" : "FUNCTION LIST has other libraries");
+    return listed == loaded ? "" : "FUNCTION LIST has other libraries";
   }
 
   Site& site_;

@@ -3,6 +3,7 @@
 // confirmed, and none that was refused.
 
 #include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/run/site_faults.h"
 #include "scenarios/testbed/workloads/models/copies.h"
 
 namespace norn::scenarios::workloads {
@@ -84,6 +85,11 @@ class LogSwitchesDrill {
     site_.Sleep(Duration::Millis(site_.Pick<int64_t>({0, 1'200})));
     site_.SetDiskFull(node, false);
     site_.Sleep(Duration::Millis(2'500));  // the log is tried again once a second
+    if (HasFaults(site_)) {                // a paused node has not tried yet
+      site_.Await(CheckId::kOptionsHold, Duration(), [&] {
+        return admin.Call("PING").IsError() ? "MISCONF outlasts the full disk" : "";
+      });
+    }
     site_.SetCause(node, "MISCONF", false);
   }
 
@@ -102,7 +108,9 @@ class LogSwitchesDrill {
     Append(links[0], 0);
     const bool local = logs_[0] && node == 0;
     const bool remote = logs_[1] && node == 1;
-    const Reply counts = links[0].Call(Args("WAITAOF {:d} {:d} 5000", local, remote));
+    const Duration timeout = Duration::Seconds(5) + FaultDelayMax(site_);
+    const Reply counts =
+        links[0].Call(Args("WAITAOF {:d} {:d} {}", local, remote, timeout.millis()));
     const bool confirmed =
         (!local || counts.elements[0].text == "1") && (!remote || counts.elements[1].text == "1");
     site_.Judge(CheckId::kOptionsHold, confirmed ? "" : "WAITAOF replies " + FlatText(counts));

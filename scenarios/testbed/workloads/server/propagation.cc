@@ -82,6 +82,7 @@ class PropagationDrill {
     if (site.prng().OneIn(2)) return;
     primary_.Call("HELLO 3");
     replica_.Call("HELLO 3");
+    resp3_ = true;
   }
 
   void Round() {
@@ -112,6 +113,13 @@ class PropagationDrill {
   }
 
  private:
+  // After a restart of the replica, the new connection needs the primary's protocol too.
+  Link& Replica() {
+    const uint32_t deaths = site_.host(1).deaths();
+    if (std::exchange(replica_deaths_, deaths) != deaths && resp3_) replica_.Call("HELLO 3");
+    return replica_;
+  }
+
   // Spoils an arg behind the first, or adds or removes the last one. The count of args stays possible.
   void Mistype(Words* command) {
     if (command->size() < 3) return;
@@ -140,7 +148,7 @@ class PropagationDrill {
     // What has just expired may be gone on one node and hidden on the other for a moment.
     site_.Await(CheckId::kCopiesEqual, Duration::Seconds(1), [&] {
       const Contents original = ReadKeys(primary_, keys);
-      const std::string difference = Difference(original, ReadKeys(replica_, keys));
+      const std::string difference = Difference(original, ReadKeys(Replica(), keys));
       if (difference.empty()) return std::string();
       return fmt::format("on the replica {}, after {}", difference, Shown(command));
     });
@@ -149,7 +157,7 @@ class PropagationDrill {
   void Read(const Words& command, uint8_t form_flags) {
     site_.Await(CheckId::kCopiesEqual, Duration::Seconds(1), [&] {
       Reply original = primary_.Call(command);
-      Reply copy = replica_.Call(command);
+      Reply copy = Replica().Call(command);
       if ((form_flags & kUnordered) != 0) {
         std::ranges::sort(original.elements, {}, &Reply::text);
         std::ranges::sort(copy.elements, {}, &Reply::text);
@@ -204,6 +212,8 @@ class PropagationDrill {
   Link replica_;
   RandomCommands drawn_;
   RandomCommands scripts_;
+  bool resp3_ = false;
+  uint32_t replica_deaths_ = 0;
 };
 
 }  // namespace

@@ -1,13 +1,51 @@
 // SCAN, HSCAN, SSCAN and ZSCAN walk a table that grows and shrinks by thousands of elements between their steps. A whole walk returns every
 // element that was there all the time, and none that never was.
+//
+// The concurrent form:
+// A SCAN takes its cursor from one endpoint to another. While slots move, primaries hand over and nodes fail, it must return every
+// key that is there throughout.
 
 #include <set>
+#include <string>
 
 #include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/workloads/concurrent/watchers.h"
+#include "scenarios/testbed/workloads/endpoint/port_client.h"
 #include "scenarios/testbed/workloads/models/copies.h"
+#include "scenarios/testbed/workloads/reference/loss_window.h"
 
 namespace norn::scenarios::workloads {
 namespace {
+
+// One scan, and the elements that it still has to return.
+class ScanProgress {
+ public:
+  void Expect(std::string element) { unseen_.insert(std::move(element)); }
+  const std::string& cursor() const { return cursor_; }
+  bool ended() const { return cursor_ == "0"; }
+
+  // Takes the reply to a step. Returns its elements, which lie `stride` apart.
+  Words Advance(const Reply& reply, size_t stride) {
+    cursor_ = reply.elements.at(0).text;
+    const std::vector<Reply>& found = reply.elements.at(1).elements;
+    Words elements;
+    for (size_t i = 0; i < found.size(); i += stride)
+      unseen_.erase(elements.emplace_back(found[i].text));
+    return elements;
+  }
+
+  std::string WhatIsMissed(std::string_view command) const {
+    if (unseen_.empty()) return "";
+    return fmt::format("scan: {} missed {} elements that never left, such as {}", command,
+                       unseen_.size(), *unseen_.begin());
+  }
+
+ private:
+  std::string cursor_ = "0";
+  std::set<std::string> unseen_;
+};
+
+// ---- the exclusive form ----
 
 struct ScannedType {
   std::string_view scan;
@@ -34,19 +72,16 @@ class ScanWalk {
   void Play() {
     constexpr int kChanges = 4;
     link_.Call("FLUSHALL");
-    const auto staying = site_.Pick<int64_t>({20, 300, 1500});
-    Add("stays", 0, staying);
+    staying_ = site_.Pick<int64_t>({20, 300, 1500});
+    Add("stays", 0, staying_);
+    for (int64_t i = 0; i < staying_; ++i) scan_.Expect(fmt::format("stays{}", i));
     Resize();
     int changes = 0;
     do {
       Step();
       if (site_.prng().OneIn(4) && changes++ < kChanges) Resize();
-    } while (cursor_ != "0");
-    const auto returned = static_cast<int64_t>(stayed_.size());
-    site_.Judge(CheckId::kRepliesTrue,
-                returned == staying ? ""
-                                    : fmt::format("{} returned {} of {} elements that never left",
-                                                  type_.scan, returned, staying));
+    } while (!scan_.ended());
+    site_.Judge(CheckId::kRepliesTrue, scan_.WhatIsMissed(type_.scan));
   }
 
  private:
@@ -73,15 +108,12 @@ class ScanWalk {
   void Step() {
     const bool filters = site_.prng().OneIn(2);
     const Reply reply =
-        link_.Call(Args("{} {} COUNT {}{}", type_.scan, cursor_, site_.Pick({1, 10, 100, 400}),
-                        filters ? " MATCH st?[x-z]s*" : ""));
-    cursor_ = reply.elements.at(0).text;
-    const std::vector<Reply>& found = reply.elements.at(1).elements;
-    for (size_t i = 0; i < found.size(); i += type_.stride) {
-      const std::string& name = found[i].text;
-      if (name.starts_with("stays")) {
-        stayed_.insert(name);
-      } else if (filters || !name.starts_with("comes") || std::stoll(name.substr(5)) >= passing_) {
+        link_.Call(Args("{} {} COUNT {}{}", type_.scan, scan_.cursor(),
+                        site_.Pick({1, 10, 100, 400}), filters ? " MATCH st?[x-z]s*" : ""));
+    for (const std::string& name : scan_.Advance(reply, type_.stride)) {
+      const bool stays = name.starts_with("stays");
+      const bool matches = stays || (!filters && name.starts_with("comes"));
+      if (!matches || std::stoll(name.substr(5)) >= (stays ? staying_ : passing_)) {
         site_.Judge(CheckId::kRepliesTrue, fmt::format("{} returned {}", type_.scan, name));
       }
     }
@@ -91,14 +123,56 @@ class ScanWalk {
   Link link_;
   const ScannedType& type_;
   int64_t passing_ = 0;  // elements that come and go
-  std::string cursor_ = "0";
-  std::set<std::string> stayed_;
+  int64_t staying_ = 0;
+  ScanProgress scan_;
 };
+
+// ---- the concurrent form ----
+
+constexpr size_t kScannedKeysOfTag = 6;
+constexpr int kScanCallsMax = 2000;
+constexpr Duration kScanPause = Duration::Millis(100);
+
+// Returns "" also if the scan was broken off.
+std::string MissedByScan(Stage& stage, PortClient& client, ScanProgress scan) {
+  Site& site = stage.site;
+  const std::string count = site.Pick<std::string>({"5", "30", "1000"});
+  for (int calls = 0; calls < kScanCallsMax; ++calls) {
+    const Commands commands = {{"SCAN", scan.cursor(), "MATCH", "*scanned*", "COUNT", count}};
+    const Answer answer = client.Ask(commands);
+    JudgeUndisturbed(stage, commands, answer);
+    if (!answer.ok() || answer.replies[0].elements.size() != 2) return {};
+    scan.Advance(answer.replies[0], 1);
+    if (scan.ended()) return scan.WhatIsMissed("SCAN");
+    if (site.prng().OneIn(4)) client.Close();
+    site.Sleep(Duration::Micros(site.prng().Between(0, 10'000)));
+  }
+  if (stage.only_planned) site.Judge(CheckId::kRepliesTrue, "scan: it does not end");
+  return {};
+}
 
 }  // namespace
 
 void Scans(Site& site) {
   for (int64_t round = 0; round < site.settings().rounds; ++round) ScanWalk(site).Play();
+}
+
+void WatchScans(Stage& stage) {
+  Site& site = stage.site;
+  const Door door = EndpointDoor(site);
+  if (door.nodes.empty()) return;
+  PortClient client(site, door, kPatientTimeout);
+  const LossWindow window(stage);
+  ScanProgress scan;
+  for (size_t i = 0; i < kScriptTags * kScannedKeysOfTag; ++i) {
+    const std::string key = fmt::format("{}scanned{}", stage.tags[i % kScriptTags], i);
+    if (client.Ask({{"SET", key, "x"}}).ok()) scan.Expect(key);
+  }
+  for (; !stage.calm; site.Sleep(kScanPause)) {
+    const std::string missed = MissedByScan(stage, client, scan);
+    if (!stage.only_planned && window.MayHaveLostWrites()) continue;
+    site.Judge(CheckId::kRepliesTrue, missed);
+  }
 }
 
 }  // namespace norn::scenarios::workloads

@@ -1,0 +1,41 @@
+#include "scenarios/testbed/workloads/reference/tagged_keys.h"
+
+#include <algorithm>
+#include <utility>
+#include "scenarios/testbed/workloads/concurrent/list_writes.h"
+
+namespace norn::scenarios::workloads {
+
+TaggedKeys::TaggedKeys(Stage& stage, const std::string& round, Words names)
+    : stage_(stage),
+      tag_(stage.site.prng().Below(kScriptTags)),
+      prefix_(stage.tags[tag_] + round + ":"),
+      names_(std::move(names)) {
+  if (stage.site.is_cluster()) window_.emplace(stage, tag_);
+}
+
+Answer TaggedKeys::Ask(Seeker& seeker, Commands commands) const {
+  constexpr int kAttemptsMax = 4;
+  for (Words& command : commands) {
+    for (std::string& arg : command) {
+      if (std::ranges::count(names_, arg) > 0) arg.insert(0, prefix_);
+    }
+  }
+  for (int attempt = 1;; ++attempt) {
+    Answer answer = seeker.Try(tag_, commands);
+    if (FateOf(answer) != ListRecorder::Fate::kRefused || attempt == kAttemptsMax) return answer;
+  }
+}
+
+void TaggedKeys::Delete(Seeker& seeker) const {
+  Words command = names_;
+  command.insert(command.begin(), "UNLINK");
+  Ask(seeker, {command});
+}
+
+bool TaggedKeys::MayBeLost() const {
+  if (!window_) return !stage_.disruptions.empty();
+  return window_->MayHaveLostWrites() || window_->MayHaveHadTwoWriters();
+}
+
+}  // namespace norn::scenarios::workloads

@@ -1,0 +1,31 @@
+#pragma once
+// The keys of one round of a concurrent workload, all under one drawn hash tag. Each round has new names, so a command without a reply
+// cannot change the keys of a later round.
+
+#include <optional>
+#include <string>
+#include "scenarios/testbed/workloads/reference/loss_window.h"
+
+namespace norn::scenarios::workloads {
+
+class TaggedKeys {
+ public:
+  // `names`: the arguments that stand for keys in the commands below.
+  TaggedKeys(Stage& stage, const std::string& round, Words names);
+
+  // Repeats the commands a few times while the last one is redirected or refused.
+  Answer Ask(Seeker& seeker, Commands commands) const;
+  // A key that cannot be reached stays.
+  void Delete(Seeker& seeker) const;
+  // Tells whether an allowance excuses a lost write or a stale read since the round began.
+  bool MayBeLost() const;
+
+ private:
+  Stage& stage_;
+  const size_t tag_;
+  const std::string prefix_;
+  const Words names_;
+  std::optional<LossWindow> window_;  // in a cluster
+};
+
+}  // namespace norn::scenarios::workloads
