@@ -130,6 +130,15 @@ TEST(Verdicts, TheClusterCheckersCountInTheTalliesOfARunWithSteps) {
   }
 }
 
+TEST(Verdicts, AMovedSlotIsCompared) {
+  RunResult result = RunWithFailure(
+      ClusterWithSteps(
+          "'500ms send 0 CLUSTER MIGRATESLOTS SLOTSRANGE $slot(0) $slot(0) NODE $id(1)'"),
+      std::nullopt);
+  EXPECT_TRUE(result.passed()) << result.message;
+  EXPECT_EQ(At(result.checks, CheckId::kMovedKeysEqual).examined, 1U);
+}
+
 TEST(Verdicts, TheCommandsOfStepsReachTheCheckers) {
   for (const char* const steps : {"'0s send 2 CLUSTER FAILOVER TAKEOVER'", "'0s forget 5'",
                                   "'0s send 1 CLUSTER SETSLOT $slot(0) NODE $id(1)'"}) {

@@ -10,6 +10,11 @@
 namespace norn::scenarios {
 namespace {
 
+// `checks` is written as "all" with steps, and before the parser has selected them. Otherwise it is written name by name.
+bool WritesAll(const Scenario& scenario) {
+  return HasSteps(scenario) || (scenario.judges_all && scenario.checks.empty());
+}
+
 // A row whose value is a Range of the scenario.
 template <typename Select>
 Row RangeRow(std::string section, std::string key, Form form, Range allowed, std::string doc,
@@ -92,7 +97,7 @@ void AddTopRows(std::vector<Row>& rows) {
                   [](const Scenario& s) {
                     Value value;
                     value.words = s.checks;
-                    value.flag = HasSteps(s);
+                    value.flag = WritesAll(s);
                     return value;
                   },
                   "what is judged; \"all\": everything that can judge such a scenario. With steps, "
@@ -101,8 +106,8 @@ void AddTopRows(std::vector<Row>& rows) {
                   [](S s, const Value& v) { s.except = v.exceptions; },
                   [](const Scenario& s) {
                     Value value;
-                    // Without steps, `checks` is written name by name and lacks these already.
-                    if (HasSteps(s)) value.exceptions = s.except;
+                    // A list of names lacks these already.
+                    if (WritesAll(s)) value.exceptions = s.except;
                     return value;
                   },
                   "which checks `checks = \"all\"` leaves out, and why"});
