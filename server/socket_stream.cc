@@ -216,7 +216,7 @@ IoResult SocketStream::WriteBy(Send send, Instant deadline) {
 
 IoResult SocketStream::Write(std::span<const char> buf, Instant deadline) {
   CHECK(!buf.empty());
-  if (!reset_ && !write_ended_ && loop_->QueueSend(watch_, buf))
+  if (!reset_ && !write_ended_ && !writes_through_ && loop_->QueueSend(watch_, buf))
     return IoResult{IoCode::kOk, buf.size()};
   return WriteBy([&] { return send(watch_.fd, buf.data(), buf.size(), MSG_NOSIGNAL); }, deadline);
 }

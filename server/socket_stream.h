@@ -45,6 +45,7 @@ class SocketStream : public env::QuietStream {
   bool CancelPost() override;
   bool Detach() override;
   void Attach() override;
+  void SetWriteThrough() override { writes_through_ = true; }
   int Number() const override { return watch_.closed ? -1 : watch_.fd; }
 
  private:
@@ -67,6 +68,7 @@ class SocketStream : public env::QuietStream {
   std::string peer_;          // of one that was accepted
   uint32_t short_reads_ = 0;  // in a row
   bool reset_ = false;
+  bool writes_through_ = false;
   bool write_ended_ = false;
 };
 

@@ -22,7 +22,7 @@ ROWS = [*LONG, "installed-set-logged", "set-p16-replicated", "executor-0-share",
 LOGGED = {"appendonly": "yes", "auto-aof-rewrite-percentage": "0"}
 # A sample of the first thread with one of these on its stack is work that no other thread can do: all that was posted to it, the
 # log's writer and syncer, and the reading of the backlog.
-SERIAL_FRAMES = ("EventLoop::RunTasks", "AofLog::RunWriter", "AofLog::RunSyncer", "AnswerGate::Run", "Replication::Pull")
+SERIAL_FRAMES = ("EventLoop::RunTasks", "AofLog::RunWriter", "AofLog::RunSyncer", "AnswerGate::Run", "FeedDirectory::Pull")
 # The writer makes short writes itself. Those of a busier log are long, and go to the I/O threads.
 FILE_WRITE_FRAME = "pwrite"
 

@@ -24,6 +24,10 @@ class QuietStream : public Stream {
   virtual bool Detach() = 0;
   // Gives a detached stream to the current executor. Never parks.
   virtual void Attach() = 0;
+
+  // From now on, bytes that Write reports as moved have left the process. Otherwise a socket may queue short writes until the end of
+  // its executor's round. Never parks.
+  virtual void SetWriteThrough() {}
 };
 
 }  // namespace norn::env

@@ -154,15 +154,11 @@ class Node : public NodeControl {
 
   // Parks until what ran here so far is as safe as appendfsync promises before a reply. Any executor; cheap without a log.
   void AwaitAnswerable() {
-    if (Here().state.logs_writes) answers_->Await();
+    if (Here().state.logs_writes) answers_->Await({.log = true});
   }
-  // The same for a client's replies. Those of many clients share a write to the log.
-  void AwaitAnswerableInBatch() {
-    const auto& here = Here();
-    if (!here.state.logs_writes) return;
-    balancer().FavorBatches(here.state);
-    answers_->Await();
-  }
+  // The same for a client's replies, which also wait until the replicas' sockets have it. Those of many clients share a write.
+  void AwaitAnswerableInBatch();
+  AnswerGate& answer_gate() { return *answers_; }
   NodeAccess& access() override { return *access_; }
   SharedConfigControl* shared_config() override { return parts_.shared_config; }
   BackupControl* backup() override { return parts_.backup; }

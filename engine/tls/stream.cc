@@ -257,6 +257,10 @@ void Stream::Attach() { env::QuietStream::Of(*transport_)->Attach(); }
 
 // ---- writing ----
 
+void Stream::SetWriteThrough() {
+  if (env::QuietStream* const quiet = env::QuietStream::Of(*transport_)) quiet->SetWriteThrough();
+}
+
 // T3: what left before counts as the beginning of this write.
 IoResult Stream::PayOwed(size_t asked_bytes) {
   const size_t paid = std::min(owed_bytes_, asked_bytes);

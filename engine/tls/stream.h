@@ -57,6 +57,7 @@ class Stream : public env::QuietStream {
   bool CancelPost() override;
   bool Detach() override;
   void Attach() override;
+  void SetWriteThrough() override;
 
   // Names in the peer's certificate, which was checked; none: it showed none.
   std::vector<std::string> PeerNames(config::TlsUserField field) const;

@@ -128,21 +128,25 @@ Connection::Outcome Connection::Run() {
   return Outcome::kOver;
 }
 
-// What listens, tracks or replicates is known to others by its executor.
+// What listens or tracks is known to others by its executor. A replica is not until it asks for the stream.
 bool Connection::MayMove() const {
   const bool is_known = session_.pinned || session_.subscriptions != nullptr || session_.monitors ||
-                        session_.replica != nullptr || state_->HoldsMessageOf(session_);
+                        state_->HoldsMessageOf(session_);
   const bool ends = closing_ || session_.close_after_reply;
   return keeper_ != nullptr && quiet_ != nullptr && !is_known && !ends && UnsentBytes() == 0 &&
-         session_.commands_processed >= kCommandsBeforeMove &&
+         (session_.commands_processed >= kCommandsBeforeMove || session_.replica != nullptr) &&
          (extension_ == nullptr || extension_->MayMove());
 }
 
 bool Connection::Departs() {
   const uint32_t here = state_->index;
-  const bool returns = here != home_ && state_->options().io_threads_always_active;
-  if (__builtin_expect(!returns && !node_.balancer().has_plan(here), 1) || !MayMove()) return false;
-  const std::optional<uint32_t> to = returns ? home_ : node_.balancer().Judge(here, &judged_by_);
+  const bool spreads = state_->options().io_threads_always_active;
+  // Replies wait for a replica's feed. On executor 0, where clients gather, it needs no other thread to be woken for each batch.
+  const bool is_fixed = spreads || session_.replica != nullptr;
+  const uint32_t fixed = spreads ? home_ : 0;
+  const bool is_due = is_fixed ? here != fixed : node_.balancer().has_plan(here);
+  if (__builtin_expect(!is_due, 1) || !MayMove()) return false;
+  const std::optional<uint32_t> to = is_fixed ? fixed : node_.balancer().Judge(here, &judged_by_);
   if (!to || !node_.clients().BeginMove()) return false;
   if (!quiet_->Detach()) {
     node_.clients().EndMove();
@@ -543,7 +547,10 @@ bool Connection::SendNow(ByteBuffer& bytes) {
 
 std::vector<std::string> Connection::Converse() {
   constexpr ParseLimits kLimits{.bulk_bytes_max = 1024 * 1024, .authenticated = true};
+  // The script that is being debugged may write after these replies have left.
+  const bool wrote = session_.wrote;
   if (!Drain()) return {};
+  session_.wrote = wrote;
   RespParser parser;
   ByteBuffer input;
   CommandBatch batch;

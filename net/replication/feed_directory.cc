@@ -18,10 +18,25 @@ namespace {
 // A replica that was refused has so long to read why.
 constexpr Duration kFarewell = Duration::Seconds(1);
 
+// The port lives until the answer to Leave, which comes behind this.
+void DeliverPiece(env::Executor& executor, FeedPort* port, size_t bytes) {
+  const auto deliver = [&executor, port, bytes] {
+    port->piece_bytes = bytes;
+    executor.Wake(port->fiber);
+  };
+  if (port->executor == 0) return deliver();
+  PostCall(executor, port->executor, deliver);
+}
+
 }  // namespace
 
-FeedDirectory::FeedDirectory(Node& node, ReplicationHost& host, PrimaryStream& stream)
-    : node_(node), host_(host), stream_(stream), marks_(node.env().entropy().Next()) {
+FeedDirectory::FeedDirectory(Node& node, ReplicationHost& host, PrimaryStream& stream,
+                             PullTrailer pull_trailer)
+    : node_(node),
+      host_(host),
+      stream_(stream),
+      pull_trailer_(std::move(pull_trailer)),
+      marks_(node.env().entropy().Next()) {
   state().memory->buffers().holders.emplace_back(
       [this](std::vector<HeldBuffer>* held) { ListHeld(held); });
 }
@@ -52,6 +67,7 @@ Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const Syn
   if (answer.kind == SyncAnswer::Kind::kDualChannel) return {false, answer.line};
   const Instant now = Now();
   Entry& entry = entries_[id.value];
+  entry.id = id;
   entry.port = port;
   entry.since = entry.last_progress = now;
   const bool resumes = answer.kind == SyncAnswer::Kind::kContinue;
@@ -68,6 +84,7 @@ Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const Syn
   entry.phase = Phase::kStream;
   stream_.replicas().SetState(
       id, main_channel ? ReplicaState::kLoadsInParallel : ReplicaState::kOnline, now);
+  UpdateAnswerGate();
   log.Notice("Partial resynchronization of replica {} accepted, {} bytes of backlog from offset {}",
              Describe(id), stream_.Unread(id), request.at);
   return {true, answer.line};
@@ -88,6 +105,7 @@ void FeedDirectory::Leave(ClientId id) {
   state().log.Notice("Connection with replica {} lost.", Describe(id));
   ReleaseCopy(found->second);
   entries_.erase(found);
+  UpdateAnswerGate();
   stream_.StopFeed(id);
   stream_.replicas().Remove(id, Now());
 }
@@ -101,6 +119,7 @@ void FeedDirectory::ReleaseCopy(Entry& entry) {
 void FeedDirectory::Drop(ClientId id, Entry& entry) {
   if (entry.gone) return;
   entry.gone = true;
+  UpdateAnswerGate();
   ReleaseCopy(entry);
   stream_.StopFeed(id);
   stream_.replicas().Remove(id, Now());
@@ -108,7 +127,7 @@ void FeedDirectory::Drop(ClientId id, Entry& entry) {
   PostCall(node_.env().executor(), entry.port->executor,
            [&executor = node_.env().executor(), port = entry.port] {
              port->stream->Close();
-             port->woken = true;
+             port->gone = true;
              executor.Wake(port->fiber);
            });
 }
@@ -135,11 +154,7 @@ bool FeedDirectory::AllSent() const {
 void FeedDirectory::Wake(Entry& entry) {
   if (!entry.idle) return;
   entry.idle = false;
-  PostCall(node_.env().executor(), entry.port->executor,
-           [&executor = node_.env().executor(), port = entry.port] {
-             port->woken = true;
-             executor.Wake(port->fiber);
-           });
+  PostCall(node_.env().executor(), 0, [this, id = entry.id] { Pull(id); });
 }
 
 void FeedDirectory::WakeStreams() {
@@ -148,12 +163,49 @@ void FeedDirectory::WakeStreams() {
   }
 }
 
+// ---- replies that wait for feeds ----
+
+void FeedDirectory::OnSocketFull(ClientId id) {
+  const auto found = entries_.find(id.value);
+  if (found != entries_.end() && std::exchange(found->second.caught_up, false)) UpdateAnswerGate();
+}
+
+// Executors begin to ask the gate before a replica is caught up, so that F1 takes effect at once.
+void FeedDirectory::UpdateAnswerGate() {
+  bool streams = false;
+  StreamOffset sent = AnswerGate::kAllSent;
+  for (const auto& [id, entry] : entries_) {
+    if (entry.gone || entry.phase != Phase::kStream) continue;
+    streams = true;
+    if (entry.caught_up) sent = std::min(sent, entry.sent);
+  }
+  node_.answer_gate().SetStream(streams ? &stream_ : nullptr);
+  node_.answer_gate().SetSent(sent);
+}
+
 // ---- what a feed gets ----
 
-FeedPull FeedDirectory::Pull(ClientId id, std::span<char> out) {
+void FeedDirectory::Pull(ClientId id) {
   const auto found = entries_.find(id.value);
-  if (found == entries_.end() || found->second.gone) return {0, true};
+  if (found == entries_.end() || found->second.gone) return;
   Entry& entry = found->second;
+  entry.sent = stream_.offset() - static_cast<StreamOffset>(stream_.Unread(id));
+  const std::span<char> out = entry.port->piece;
+  size_t bytes = PullPiece(id, entry, out);
+  if (entry.gone) return;
+  bytes += pull_trailer_(id, out.subspan(bytes));
+  counters_.sent_bytes += bytes;
+  entry.idle = bytes == 0;
+  if (bytes > 0) DeliverPiece(node_.env().executor(), entry.port, bytes);
+  if (entry.phase != Phase::kStream) return;
+  if (!entry.caught_up && stream_.Unread(id) == 0) {  // F1
+    const Replica* const replica = stream_.replicas().Find(id);
+    entry.caught_up = replica != nullptr && replica->state == ReplicaState::kOnline;
+  }
+  UpdateAnswerGate();
+}
+
+size_t FeedDirectory::PullPiece(ClientId id, Entry& entry, std::span<char> out) {
   size_t bytes = 0;
   if (entry.phase == Phase::kCopy) bytes = PullCopy(id, entry, out);
   if (entry.phase == Phase::kRefused) bytes = PullPreamble(entry, out);
@@ -165,10 +217,8 @@ FeedPull FeedDirectory::Pull(ClientId id, std::span<char> out) {
     out[bytes++] = '\n';
     entry.keep_alive_due = false;
   }
-  entry.idle = bytes == 0;
   if (bytes > 0) entry.last_progress = Now();
-  counters_.sent_bytes += bytes;
-  return {bytes, entry.gone};
+  return bytes;
 }
 
 size_t FeedDirectory::PullStream(ClientId id, Entry& entry, std::span<char> out) {
@@ -215,6 +265,7 @@ void FeedDirectory::EndCopy(ClientId id, Entry& entry) {
 void FeedDirectory::BeginStream(ClientId id, Entry& entry) {
   entry.phase = Phase::kStream;
   stream_.replicas().SetState(id, ReplicaState::kOnline, Now());
+  UpdateAnswerGate();
   state().log.Notice("Synchronization with replica {} succeeded", Describe(id));
 }
 

@@ -6,6 +6,11 @@
 //   resumes ------------------------------------------------------------------------^
 //
 // Replicas that ask within repl-diskless-sync-delay of each other share one snapshot.
+//
+// The reply to a write waits until the sockets of all replicas that are caught up have it (engine/node/answer_gate.h).
+//
+//   F1  An online replica is caught up from the moment that its feed takes the end of the stream.
+//   F2  That ends before its feed waits for room in the socket. So replies wait for this node's threads, never for a replica.
 
 #include <functional>
 #include <map>
@@ -30,11 +35,6 @@ struct Admission {
   std::string line = {};
 };
 
-struct FeedPull {
-  size_t bytes = 0;   // written to the buffer; 0: the port will be woken when there is more
-  bool gone = false;  // the connection must end
-};
-
 class FeedDirectory {
  public:
   struct Counters {
@@ -44,13 +44,18 @@ class FeedDirectory {
     uint64_t sent_bytes = 0;
   };
 
-  FeedDirectory(Node& node, ReplicationHost& host, PrimaryStream& stream);
+  // Writes what a replica is told behind its piece of the stream (SyncReplication::PullCommit), and returns the size.
+  using PullTrailer = std::function<size_t(ClientId id, std::span<char> out)>;
+
+  FeedDirectory(Node& node, ReplicationHost& host, PrimaryStream& stream, PullTrailer pull_trailer);
 
   Admission Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request,
                   FeedPort* port);
   // As log lines name it.
   std::string Describe(ClientId id) const;
-  FeedPull Pull(ClientId id, std::span<char> out);
+  // The feed has written all that it got. Its port gets the next piece as soon as there is one. Never parks.
+  void Pull(ClientId id);
+  void OnSocketFull(ClientId id);
   void Leave(ClientId id);
   void OnAlive(ClientId id);
   void OnAck(ClientId id, StreamOffset acked, StreamOffset on_disk);
@@ -69,8 +74,6 @@ class FeedDirectory {
   bool KnowsCopyClient(ClientId id) const;
   size_t waiting_for_main_channel() const;
   const Counters& counters() const { return counters_; }
-  // Counts bytes that a feed sends beside those of Pull.
-  void CountSent(size_t bytes) { counters_.sent_bytes += bytes; }
   void ResetCounters() { counters_ = {}; }
 
   // Asked about replicas whose version says that they cannot read fields with deadlines: whether they are norn nodes, which all
@@ -82,9 +85,12 @@ class FeedDirectory {
  private:
   enum class Phase : uint8_t { kWaitCopy, kCopy, kAwaitAck, kStream, kRefused };
   struct Entry {
+    ClientId id;
     FeedPort* port = nullptr;
     Phase phase = Phase::kWaitCopy;
-    bool idle = false;  // the feed waits to be woken
+    bool idle = false;       // the feed waits for a piece, and there was none
+    bool caught_up = false;  // F1, F2
+    StreamOffset sent = 0;   // while caught up: its socket has the stream up to here
     bool gone = false;
     bool keep_alive_due = false;
     bool marked =
@@ -99,12 +105,15 @@ class FeedDirectory {
     FieldDeadlineWatch watch;  // of the stream of a replica that cannot read them
   };
 
+  size_t PullPiece(ClientId id, Entry& entry, std::span<char> out);
   size_t PullPreamble(Entry& entry, std::span<char> out);
   size_t PullCopy(ClientId id, Entry& entry, std::span<char> out);
   size_t PullStream(ClientId id, Entry& entry, std::span<char> out);
   void BeginStream(ClientId id, Entry& entry);
   void EndCopy(ClientId id, Entry& entry);
   void Wake(Entry& entry);
+  // Required after a feed has begun or ended to take the stream, and after a change of `caught_up` or `sent`.
+  void UpdateAnswerGate();
   void Drop(ClientId id, Entry& entry);
   void ReleaseCopy(Entry& entry);
   bool CopyIsDue(Instant now) const;
@@ -136,6 +145,7 @@ class FeedDirectory {
   Node& node_;
   ReplicationHost& host_;
   PrimaryStream& stream_;
+  const PullTrailer pull_trailer_;
   std::map<uint64_t, Entry> entries_;
   std::function<bool(const ReplicaFacts&)> is_norn_;  // null: not known
   bool copying_ = false;

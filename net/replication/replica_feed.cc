@@ -1,6 +1,7 @@
 #include "net/replication/replica_feed.h"
 
 #include "engine/base/knob.h"
+#include "engine/env/quiet_stream.h"
 #include "engine/fiber/spawn.h"
 #include "engine/replication/replica.h"
 #include "net/replication/replication.h"
@@ -10,9 +11,6 @@ namespace norn::net {
 namespace {
 
 constexpr Knob kPieceBytes("feed-piece-bytes", 64 * 1024);
-// Under load the stream goes out this often: a send costs more than what a few commands of the stream cost, and a write that
-// comes alone still goes at once.
-constexpr Duration kGather = Duration::Micros(200);
 constexpr size_t kReadBytes = 1024;
 // A replica says little; more than this without a whole command is no replica.
 constexpr size_t kInputBytesMax = 64 * 1024;
@@ -24,12 +22,23 @@ void PassToZero(ExecutorState& state, Call call) {
   PostCall(state.env.executor(), 0, std::move(call));
 }
 
+// Runs `call` on executor 0, at once if that is here. Never parks.
+template <typename Call>
+void RunOrPostAtZero(ExecutorState& state, Call call) {
+  if (state.index == 0) return call();
+  PostCall(state.env.executor(), 0, std::move(call));
+}
+
 }  // namespace
 
 ReplicaFeed::Outcome ReplicaFeed::Run(std::string_view unread) {
   env::Executor& executor = state_.env.executor();
   const SyncRequest request = *std::exchange(session_.replica->request, std::nullopt);
-  port_ = FeedPort{state_.index, executor.Self(), false, &stream_};
+  piece_ = std::make_unique_for_overwrite<char[]>(kPieceBytes.value());
+  port_ = {.executor = state_.index,
+           .fiber = executor.Self(),
+           .stream = &stream_,
+           .piece = {piece_.get(), kPieceBytes.value()}};
   Admission admission;
   if (request.failover) {
     OnFiberAtZero(executor, [&] { admission.line = replication_.TakeOver(request.id); });
@@ -43,6 +52,7 @@ ReplicaFeed::Outcome ReplicaFeed::Run(std::string_view unread) {
     return WriteAll(admission.line) ? Outcome::kAnswered : Outcome::kEnded;
   }
   session_.client_class = ClientClass::kReplica;
+  if (env::QuietStream* const quiet = env::QuietStream::Of(stream_)) quiet->SetWriteThrough();
   input_.Append(unread);
   reader_runs_ = true;
   SpawnFiber(executor, [this] { ReadUntilEnd(); });
@@ -57,26 +67,12 @@ ReplicaFeed::Outcome ReplicaFeed::Run(std::string_view unread) {
 
 void ReplicaFeed::FeedUntilEnd() {
   env::Executor& executor = state_.env.executor();
-  const std::unique_ptr<char[]> piece = std::make_unique_for_overwrite<char[]>(kPieceBytes.value());
-  Instant sent = Instant::Past();
-  bool small = false;
-  while (!closing_) {
-    FeedPull pull;
-    const Instant next = sent + kGather;
-    while (small && !closing_ && state_.env.clock().Now() < next) executor.Park(next);
-    port_.woken = false;
-    AtZero(executor, [&] {
-      pull = replication_.Pull(session_.id, {piece.get(), kPieceBytes.value()});
-    });
-    if (pull.gone || closing_) return;
-    if (pull.bytes > 0) {
-      if (!WriteAll({piece.get(), pull.bytes})) return;
-      // Clients wait for the acknowledgement of a synchronous replica.
-      small = pull.bytes < kPieceBytes.value() && state_.options().target_sync_replicas == 0;
-      sent = state_.env.clock().Now();
-      continue;
-    }
-    while (!port_.woken && !closing_) executor.Park(Instant::Never());
+  const auto ends = [this] { return closing_ || port_.gone; };
+  while (!ends()) {
+    RunOrPostAtZero(state_,
+                    [&replication = replication_, id = session_.id] { replication.Pull(id); });
+    while (port_.piece_bytes == 0 && !ends()) executor.Park(Instant::Never());
+    if (ends() || !WriteAll({piece_.get(), std::exchange(port_.piece_bytes, 0)})) return;
   }
 }
 
@@ -123,8 +119,17 @@ void ReplicaFeed::OnCommand(const CommandBatch& batch, const ParsedCommand& comm
 }
 
 bool ReplicaFeed::WriteAll(std::string_view bytes) {
+  Instant deadline = Instant::Past();
   while (!bytes.empty()) {
-    const env::IoResult result = stream_.Write({bytes.data(), bytes.size()}, Instant::Never());
+    const env::IoResult result = stream_.Write({bytes.data(), bytes.size()}, deadline);
+    if (result.code == env::IoCode::kDeadline && deadline == Instant::Past()) {
+      // F2 of feed_directory.h
+      RunOrPostAtZero(state_, [&replication = replication_, id = session_.id] {
+        replication.OnSocketFull(id);
+      });
+      deadline = Instant::Never();
+      continue;
+    }
     if (!result.ok()) return false;
     session_.net_output_bytes += result.bytes;
     state_.stats.net_output_bytes += result.bytes;

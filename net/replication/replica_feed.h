@@ -5,6 +5,7 @@
 // Runs on the connection's executor.
 
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -18,12 +19,15 @@ namespace norn::net {
 
 class Replication;
 
-// Where executor 0 reaches a feed. Only code on the feed's executor touches its fields.
+// Where executor 0 reaches a feed. Only code on the feed's executor changes its fields.
 struct FeedPort {
   uint32_t executor = 0;
   env::FiberId fiber;
-  bool woken = false;
   env::Stream* stream = nullptr;
+  // Its bytes belong to executor 0 from FeedDirectory::Pull until `piece_bytes` is set, or until Leave.
+  std::span<char> piece;
+  size_t piece_bytes = 0;
+  bool gone = false;  // the connection must end
 };
 
 class ReplicaFeed {
@@ -50,6 +54,7 @@ class ReplicaFeed {
   ExecutorState& state_;
   env::Stream& stream_;
   Session& session_;
+  std::unique_ptr<char[]> piece_;
   FeedPort port_;
   ByteBuffer input_;
   RespParser parser_;

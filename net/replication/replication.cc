@@ -58,7 +58,10 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
       host_(host),
       stream_(static_cast<size_t>(node.state(0).options().repl_backlog_size),
               Prng(node.env().entropy().Next())),
-      feeds_(node, host, stream_),
+      feeds_(node, host, stream_,
+             [this](ClientId id, std::span<char> out) {
+               return sync_.enabled() ? sync_.PullCommit(id, out) : 0;
+             }),
       waits_(node.env().executor(), stream_),
       sync_(
           node, stream_, [this] { feeds_.WakeStreams(); },
@@ -150,15 +153,6 @@ Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncR
     return {false, "-NOMASTERLINK Can't SYNC while this node may lack acknowledged writes\r\n"};
   }
   return feeds_.Admit(id, facts, request, port);
-}
-
-FeedPull Replication::Pull(ClientId id, std::span<char> out) {
-  FeedPull pull = feeds_.Pull(id, out);
-  if (!sync_.enabled() || pull.gone) return pull;
-  const size_t commit_bytes = sync_.PullCommit(id, out.subspan(pull.bytes));
-  feeds_.CountSent(commit_bytes);
-  pull.bytes += commit_bytes;
-  return pull;
 }
 
 void Replication::Leave(ClientId id) {
@@ -493,6 +487,10 @@ void Replication::FinishFeeds() {
   for (uint64_t sent = 0; !feeds_.AllSent() && Now() < std::min(latest, deadline);) {
     if (feeds_.counters().sent_bytes != sent) deadline = Now() + kFarewellStuck;
     sent = feeds_.counters().sent_bytes;
+    node_.env().executor().Park(Now() + Duration::Millis(1));
+  }
+  // The replies to the last writes leave.
+  while (node_.answer_gate().HoldsReplies() && Now() < deadline) {
     node_.env().executor().Park(Now() + Duration::Millis(1));
   }
   feeds_.DropCopies();

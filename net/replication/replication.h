@@ -66,7 +66,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   // ---- for feeds, on executor 0 ----
   Admission Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request,
                   FeedPort* port);
-  FeedPull Pull(ClientId id, std::span<char> out);
+  void Pull(ClientId id) { feeds_.Pull(id); }
+  void OnSocketFull(ClientId id) { feeds_.OnSocketFull(id); }
   void Leave(ClientId id);
   void OnAlive(ClientId id) { feeds_.OnAlive(id); }
   void OnAck(ClientId id, const Ack& ack);

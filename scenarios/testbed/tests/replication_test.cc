@@ -1,5 +1,5 @@
 // Replication between whole nodes in the simulated world, over a host whose dataset is a map: links, feeds, copies, histories,
-// acknowledgements and roles, without what engine/node does with them.
+// acknowledgements and roles, without what engine/node does with them. The order of stream and replies is tested on real data.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -17,6 +17,7 @@
 #include "engine/replication/handshake.h"
 #include "net/node_host.h"
 #include "net/wire/reply_parser.h"
+#include "scenarios/testbed/tests/server_testing.h"
 #include "sim/world.h"
 
 namespace norn {
@@ -557,6 +558,126 @@ TEST_P(ReplicationStorm, NodesAgreeInTheEnd) {
     CheckSameHistorySameData();
   });
 }
+
+// Reads every line at the moment that a socket takes it, and counts the replies that are ahead of a replica's stream. An integer
+// reply is a value of the key "counter", and "element" is the reply to a pop.
+class ReplyOrderTap : public sim::Tap {
+ public:
+  void Sent(const sim::Connection& connection, sim::End end, std::string_view bytes) override {
+    Sender& sender = senders_[{&connection, end}];
+    for (const char byte : bytes) {
+      if (byte == '\n') OnLine(sender, std::exchange(sender.line, {}));
+      if (byte != '\n' && byte != '\r') sender.line += byte;
+    }
+  }
+  void Arrived(const sim::Connection&, sim::End, size_t) override {}
+
+  bool checks = false;
+  int in_order = 0;  // both count a reply once for each replica
+  int early = 0;
+
+ private:
+  struct Sender {
+    std::string line;
+    bool is_feed = false;
+    int increments = 0;
+    int pops = 0;
+  };
+
+  void OnLine(Sender& sender, const std::string& line) {
+    sender.is_feed |= line.starts_with("+FULLRESYNC");
+    if (line == "counter") ++sender.increments;
+    if (line == "LPOP") ++sender.pops;
+    if (!checks || sender.is_feed) return;
+    if (line.starts_with(':')) Check(&Sender::increments, std::stoi(line.substr(1)));
+    if (line == "element") Check(&Sender::pops, ++pops_);
+  }
+  void Check(int Sender::*sent, int replied) {
+    for (const auto& [key, sender] : senders_) {
+      if (sender.is_feed) ++(sender.*sent >= replied ? in_order : early);
+    }
+  }
+
+  std::map<std::pair<const sim::Connection*, sim::End>, Sender> senders_;
+  int pops_ = 0;
+};
+
+// A primary with two replicas that are caught up. The seed decides about its threads and its log.
+class StreamBeforeReply : public scenarios::SeededWorldTest {
+ protected:
+  static constexpr int kRounds = 40;
+
+  void SetUp() override {
+    world_.fabric().SetTap(&tap_);
+    for (const char* name : {"primary", "replica1", "replica2"}) {
+      scenarios::ServerHost& host =
+          AddServer(name, 1 + GetParam() % 4,
+                    {{"repl-diskless-sync-delay", "0"},
+                     {"repl-timeout", "3600"},
+                     {"io-threads-always-active", GetParam() > 4 ? "yes" : "no"},
+                     {"appendonly", GetParam() % 3 == 0 ? "yes" : "no"}});
+      host.Start();
+      ASSERT_TRUE(Await([&host] { return host.serving(); }));
+    }
+    for (const size_t i : {1, 2}) StartClient({{"REPLICAOF", node(0)->ip(), "6379"}}, 1, i);
+    StartClient({{"SET", "first", "write"}, {"WAIT", "2", "0"}}, 2);
+    ASSERT_TRUE(AwaitClients());
+  }
+  void TearDown() override { world_.fabric().SetTap(nullptr); }
+
+  // The client expects replies to each round of the pipeline.
+  void StartClient(const std::vector<scenarios::Words>& pipeline, int rounds = kRounds,
+                   size_t server = 0) {
+    sim::Node* const client = world_.AddNode({.name = fmt::format("client{}", started_++)});
+    world_.Start(client, [this, pipeline, rounds, server](env::Env& env) {
+      scenarios::Wire wire(Address(server));
+      ASSERT_TRUE(wire.Connect(env, kPatience));
+      for (int i = 0; i < rounds; ++i) ASSERT_TRUE(wire.Call(env, pipeline, kPatience));
+      ++ended_;
+    });
+  }
+  bool AwaitClients() {
+    return Await([this] { return ended_ == started_; });
+  }
+  sim::Node* node(size_t server) const { return hosts_[server]->node(); }
+
+  ReplyOrderTap tap_;
+  int started_ = 0;
+  int ended_ = 0;
+};
+
+TEST_P(StreamBeforeReply, EveryReplicasSocketHasAWriteBeforeItsReplyLeaves) {
+  tap_.checks = true;
+  StartClient({{"INCR", "counter"}});
+  StartClient({{"INCR", "counter"}, {"INCR", "counter"}});
+  StartClient({{"MULTI"}, {"INCR", "counter"}, {"EXEC"}});
+  StartClient({{"BLPOP", "queue", "0"}});
+  StartClient(
+      {{"EVAL", "redis.call('RPUSH', 'queue', 'element') return redis.call('INCR', 'counter')",
+        "0"}});
+  ASSERT_TRUE(AwaitClients());
+  EXPECT_EQ(tap_.early, 0);
+  EXPECT_EQ(tap_.in_order, 2 * 6 * kRounds);
+}
+
+TEST_P(StreamBeforeReply, RepliesGoOnWhenReplicasStallOrDie) {
+  world_.Pause(node(1));
+  StartClient({{"SET", "long", std::string(20'000, 'x')}});
+  StartClient({{"INCR", "counter"}});
+  world_.RunFor(Duration::Millis(3));
+  hosts_[2]->Crash({});
+  EXPECT_TRUE(AwaitClients());
+}
+
+TEST_P(StreamBeforeReply, RepliesGoOnWhenThePrimaryBecomesAReplica) {
+  for (int i = 0; i < 4; ++i) StartClient({{"INCR", "counter"}});
+  StartClient({{"REPLICAOF", "NO", "ONE"}}, 1, 1);
+  world_.RunFor(Duration::Millis(3));
+  StartClient({{"REPLICAOF", node(1)->ip(), "6379"}}, 1);
+  EXPECT_TRUE(AwaitClients());
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, StreamBeforeReply, ::testing::Range<uint64_t>(1, 13));
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ReplicationStorm, ::testing::Range<size_t>(1, 101));
 
