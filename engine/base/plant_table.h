@@ -270,6 +270,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"long-lease", "a primary counts on its lease for twice as long as the voters promised"},
     {"votes-twice", "a voter takes another candidate with the same ballot for a repeated request"},
     {"old-data-wins", "voters do not wait for the data of a later reign"},
+    {"stale-release", "a voter accepts the release of a lease although it has granted a later one"},
+    {"waitaof-early", "WAITAOF replies before the client's writes are on any disk"},
     {"release-unheard",
      "a manual failover waits for the end of the lease that the primary gave up"},
     {"lease-unawaited", "a winner refuses clients until its first lease is granted"},

@@ -432,9 +432,11 @@ void Persistence::Tick() {
   if (loading_) return;
   TellProgress();
   MindReplicasDisk();
-  if (logs_writes() != told_logs_writes_ || log_broken() != told_log_broken_) {
+  // Any change of the condition publishes log_broken(), so it is compared with what the executors have.
+  const bool published_broken = states_[0]->condition.log_broken;
+  if (logs_writes() != told_logs_writes_ || log_broken() != published_broken) {
     told_logs_writes_ = logs_writes();
-    const bool healed = std::exchange(told_log_broken_, log_broken()) && !log_broken();
+    const bool healed = published_broken && !log_broken();
     if (!(healed && NORN_PLANTED("log-misconf-stays"))) hooks_.on_condition();
   }
   if (data_dropped_) return;

@@ -222,7 +222,7 @@ class Persistence : private JournalListener {
   bool switching_ = false;  // the log, on or off
   bool cancel_rewrite_ = false;
   bool told_logs_writes_ = false;
-  bool told_log_broken_ = false;
+
   int64_t last_save_unix_s_ = 0;
   int64_t last_try_unix_s_ = 0;
   int64_t save_began_unix_s_ = 0;

@@ -228,6 +228,8 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"long-lease", "scenarios/cluster/paused_primary.toml", "one_writer"},
     {"votes-twice", "scenarios/cluster/reparented_logs.toml", "vote_once", 15},
     {"old-data-wins", "scenarios/regress/old-data-wins.script.toml", "no_resurrection"},
+    {"stale-release", "scenarios/regress/stale-release.script.toml", "one_writer"},
+    {"waitaof-early", "scenarios/production/keyspace.toml", "keyspace_model"},
     {"release-unheard", "scenarios/cluster/handovers.toml", "short_pause"},
     {"lease-unawaited", "scenarios/cluster/handovers.toml", "none_refused"},
     {"fails-back", "scenarios/cluster/handovers.toml", "few_elections"},

@@ -172,8 +172,9 @@ bool Voter::WasReleased(const BallotRequest& request) const {
   if (NORN_PLANTED("release-unheard")) return false;
   const auto given = given_.find(request.shard);
   if (!request.manual || given == given_.end()) return false;
+  const uint64_t last_released = request.released.number & ~LeaseStamp::kWasHeld;
   const bool released = given->second.stamp.boot == request.released.boot &&
-                        given->second.stamp.number <= request.released.number;
+                        given->second.stamp.number <= last_released;
   if (released) NORN_COVER("vote_released");
   return released;
 }
@@ -182,8 +183,10 @@ bool Voter::WasReleased(const BallotRequest& request) const {
 bool Voter::MayHold(const NodeId& leader, const BallotRequest& request) const {
   if (leader.empty()) return true;
   const ClusterNode* primary = view_.PrimaryOfShard(request.shard);
+  // A primary that resumed after its release requests leases again, which only a node that it reaches can notice.
+  const bool is_connected = leader == view_.self().id || detector_.AnswersOnLink(leader);
   const bool released = request.manual && request.released != LeaseStamp() && primary != nullptr &&
-                        leader == primary->id;
+                        leader == primary->id && is_connected;
   return leader != request.candidate && !released && !detector_.IsGone(leader);
 }
 

@@ -116,6 +116,9 @@ TEST_F(VoterTest, NeedNotBeQuietWhereTheHolderGaveUp) {
   by_hand.manual = true;
   EXPECT_EQ(Request(by_hand, 100), DenialReason::kNotReady);
   by_hand.released = {7, 5};
+  EXPECT_EQ(Request(by_hand, 100), DenialReason::kNotReady);  // it may have resumed unheard
+  detector_.OnLinkUp(Node(2), At(100));
+  detector_.OnData(Node(2), At(100));
   EXPECT_EQ(Request(by_hand, 100), std::nullopt);
 }
 
@@ -274,6 +277,8 @@ TEST_F(VoterTest, AReleaseCoversOnlyEarlierGrants) {
   BallotRequest by_hand = Ask(3, 5);
   by_hand.manual = true;
   by_hand.released = {7, 4};
+  EXPECT_EQ(Request(by_hand, kStart + 1), DenialReason::kLeaseHeld);
+  by_hand.released = {7, 4 | LeaseStamp::kWasHeld};
   EXPECT_EQ(Request(by_hand, kStart + 1), DenialReason::kLeaseHeld);
   by_hand.released = {8, 5};
   EXPECT_EQ(Request(by_hand, kStart + 1), DenialReason::kLeaseHeld);

@@ -70,7 +70,7 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "duration=1s clients.count=6 workload.read=8 workload.write=8 workload.expiry=3 workload.multi_key=4 workload.watch=2 workload.token=2 clients.think_time=0s..30ms ; "
                  "duration=2s appendonly=yes node.replicas=0|1|1 clients.think_time=1ms..20ms workload.ledger=30 workload.select=3 workload.rewrite=1 workload.typed=6"},
     {.name = "replication", .make = MakeReplicationWorkload, .is_selected = Replicates, .needs = kStandalone, .tolerates = kLinkFaults | kRestarts | FaultsOf({kLinkKill, kPromote, kRefollow}), .weight = 8,
-     .settings = "duration=2s node.replicas=2 clients.think_time=1ms..20ms clients.databases=3 workload.write=6 workload.counter=6 workload.expiry=4 workload.transaction=4 workload.select=1 workload.typed=|8 clients.value_bytes=1..400|1..20000 appendonly=yes|no save=|1~1 replication.chained_percent=30 replication.witnesses=0|1 replication.rewrites=||true replica.rename-command=||||getset"},
+     .settings = "duration=2s node.replicas=2 clients.think_time=1ms..20ms clients.databases=3 workload.write=6 workload.counter=6 workload.expiry=4 workload.transaction=4 workload.select=1 workload.typed=|8 clients.value_bytes=1..400|1..20000 appendonly=yes|no save=|1~1 replication.chained_percent=30 replication.witnesses=0|1 replication.rewrites=||true replica.rename-command=||||getset except.reply_order=a~demoted~node~refuses~queued~commands"},
     {.name = "administration", .make = MakeAdministrationWorkload, .is_selected = IsCluster, .needs = kCluster, .tolerates = kClusterFaults, .weight = 12,
      .settings = "cluster.failover_every=200ms..1s ; "
                  "cluster.bump_every=50ms..200ms cluster.failover_every=|300ms..2s ; "

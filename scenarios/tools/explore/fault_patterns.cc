@@ -34,7 +34,7 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     {12, "NOW pause|isolate P REPLACED"},
     {15, "NOW cut P R REMOVED, AFTER isolate P REPLACED, NOW kill|power OTHERS BRIEF, SOON send R CLUSTER FAILOVER FORCE"},
     {10, "NOW cut|block P R REPLACED, SOON|LATER send R CLUSTER FAILOVER |FORCE|FORCE|TAKEOVER"},
-    {12, "NOW lag ALL P REPLACED, LATER block P ALL REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
+    {12, "NOW lag ALL P REPLACED, LATER block P ALL REPLACED, NOW cut P R REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
     {10, "NOW cut R OTHERS REPLACED, SOON send R CLUSTER FAILOVER, SOON cut P R REMOVED"},
     // A primary without a quorum writes while its replicas are down.
     {6, "NOW kill R REPLACED, SOON cut P OTHERS REMOVED, END cut P R REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
