@@ -11,7 +11,7 @@ from typing import NamedTuple, Optional
 DIRECTORIES = ("engine/cluster", "engine/replication", "net/cluster", "net/replication", "net/migration")
 # These let two primaries claim or write a slot, or a node vote twice. Missing one is a failure; the rest is a figure.
 REQUIRED = ("long-lease", "stale-release", "votes-twice", "forget-outvotes", "voters-ignore-accepted", "sync-unfenced-read",
-            "B03", "B27", "B28")
+            "B03", "B27", "B28", "B58")
 SEEDS_IN_BATCH = 32
 SWEEP_RUNS_IN_BATCH = 10
 SWEEP_ONE_IN = 5  # batches

@@ -128,6 +128,7 @@ void Observer::Hear(NodeNumber node, std::string_view line) {
   if (line.starts_with("Starting a full synchronization")) ++full_copies_;
   if (line.starts_with("Node configuration loaded")) availability_.Returned(node);
   copies_.Hear(node, line);
+  vote_once_.Hear(node, line);
   constexpr std::string_view kMarks = "Marking node ";
   constexpr std::string_view kClears = "Clear FAIL state for node ";
   const bool clears = line.starts_with(kClears);

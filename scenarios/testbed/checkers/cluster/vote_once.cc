@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <optional>
 
+#include "engine/base/number.h"
+
 namespace norn::scenarios {
 
 void VoteOnce::See(const Sighting& sighting) {
@@ -12,14 +14,7 @@ void VoteOnce::See(const Sighting& sighting) {
   if (sighting.first) memory.file_versions.clear();
   const auto& promises = sighting.view->promises();
   for (const auto& [shard, promise] : promises) {
-    ++tally_.examined;
-    auto& candidates = votes_[{shard, promise.ballot}];
-    for (const auto& [candidate, voters] : candidates) {
-      if (candidate == promise.candidate || !voters.contains(voter)) continue;
-      seen_.Fail(tally_, sighting.node,
-                 fmt::format("two candidates have its promise of ballot {}", promise.ballot));
-    }
-    candidates[promise.candidate].insert(voter);
+    Count(sighting.node, {shard, promise.ballot}, promise.candidate);
     const auto before = memory.promises.find(shard);
     if (before != memory.promises.end() && before->second == promise) continue;
     memory.promised_ns[shard] = seen_.now_ns();
@@ -27,6 +22,29 @@ void VoteOnce::See(const Sighting& sighting) {
     if (is_new && !sighting.first) memory.file_versions[shard] = sighting.view->file_version();
   }
   memory.promises = promises;
+}
+
+void VoteOnce::Hear(NodeNumber node, std::string_view line) {
+  constexpr std::string_view kVote = "Failover auth granted to ";
+  if (!line.starts_with(kVote) || seen_.view(node) != nullptr || !memory_.contains(seen_[node].id))
+    return;
+  line.remove_prefix(kVote.size());
+  const cluster::NodeId candidate = cluster::NodeId::Parse(line.substr(0, line.find(' '))).value();
+  const uint64_t ballot = ParseUint64(line.substr(line.rfind(' ') + 1)).value();
+  if (const std::optional<NodeNumber> number = seen_.NumberOf(candidate))
+    Count(node, {seen_[*number].shard, ballot}, candidate);
+}
+
+void VoteOnce::Count(NodeNumber node, const Ballot& ballot, const cluster::NodeId& candidate) {
+  ++tally_.examined;
+  const cluster::NodeId& voter = seen_[node].id;
+  auto& candidates = votes_[ballot];
+  for (const auto& [other, voters] : candidates) {
+    if (other == candidate || !voters.contains(voter)) continue;
+    seen_.Fail(tally_, node,
+               fmt::format("two candidates have its promise of ballot {}", ballot.second));
+  }
+  candidates[candidate].insert(voter);
 }
 
 void VoteOnce::JudgeForgotten(const Sighting& sighting, const Memory& memory) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "scenarios/testbed/checkers/cluster/seen_cluster.h"
@@ -19,6 +20,8 @@ class VoteOnce {
       : seen_(seen), tally_(At(tallies, CheckId::kVoteOnce)) {}
 
   void See(const Sighting& sighting);
+  // A node that is still starting shows no view, but votes. Its log tells for whom.
+  void Hear(NodeNumber node, std::string_view line);
   // Returns the voters that promised the ballot to the candidate, without those that have not saved the promise yet.
   std::set<cluster::NodeId> VotersOf(const Ballot& ballot, const cluster::NodeId& candidate) const;
 
@@ -26,10 +29,11 @@ class VoteOnce {
   struct Memory {
     std::map<cluster::ClusterShardId, cluster::ShardPromise> promises;
     std::map<cluster::ClusterShardId, int64_t> promised_ns;
-    std::map<cluster::ClusterShardId, uint64_t>
-        file_versions;  // that hold the promises of this life
+    // The versions of nodes.conf that hold the promises made since the last start.
+    std::map<cluster::ClusterShardId, uint64_t> file_versions;
   };
 
+  void Count(NodeNumber node, const Ballot& ballot, const cluster::NodeId& candidate);
   void JudgeForgotten(const Sighting& sighting, const Memory& memory);
 
   const SeenCluster& seen_;

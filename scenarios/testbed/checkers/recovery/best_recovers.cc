@@ -1,4 +1,4 @@
-// `best_recovers` (I2): no recovering node leads while an eligible member that answers is ahead, unless it was forced or has yielded in
+// `best_recovers`: no recovering node leads while an eligible member that answers is ahead, unless it was forced or has yielded in
 // vain. A member is ahead if it holds all acknowledged writes of the winner, and more.
 
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-// `last_copy_kept` (I3): no unclean election erases the last durable copy of an acknowledged write. A node that has such writes when a
+// `last_copy_kept`: no unclean election erases the last durable copy of an acknowledged write. A node that has such writes when a
 // full sync begins has set files aside by the time when the writes are gone.
 
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-// `position_true` (I1): a node that reports a term and an offset holds that term's stream up to that offset, and so do its files.
+// `position_true`: a node that reports a term and an offset holds that term's stream up to that offset, and so do its files.
 //
 // continue_along_history checks the data against the offset. This checks the offset against the term: it has reached the term's start,
 // and a node that starts from its files has no write of a later term.

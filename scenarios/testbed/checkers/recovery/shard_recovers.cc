@@ -1,4 +1,4 @@
-// `shard_recovers` (I4): with a quorum and an eligible member whose disk works, each shard serves within a bound.
+// `shard_recovers`: with a quorum and an eligible member whose disk works, each shard serves within a bound.
 //
 // bounded_outage excuses a hung disk, and a shard whose members have all lost their data ids. This check decides from its own history
 // which members are current: those that were in step with the last primary, and whose process or log has kept all since.
