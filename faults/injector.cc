@@ -268,7 +268,10 @@ void Injector::EndPause(Patient& patient) {
   patient.paused = false;
   const bool noticed = std::any_of(targets_.clients.begin(), targets_.clients.end(),
                                    [](const Bystander& client) { return client.waiting(); });
-  if (noticed) Effect(FaultKind::kPause);
+  // A workload that registers no clients notices a pause through its connections.
+  const bool is_connected =
+      targets_.clients.empty() && targets_.world->fabric().IsConnected(patient.index());
+  if (noticed || is_connected) Effect(FaultKind::kPause);
   sim::Node* const node = patient.machine->node;
   if (node->state() == sim::NodeState::kPaused) targets_.world->Resume(node);
 }

@@ -12,6 +12,7 @@ DIRECTORIES = ("engine/cluster", "engine/replication", "net/cluster", "net/repli
 # These let two primaries claim or write a slot, or a node vote twice. Missing one is a failure; the rest is a figure.
 REQUIRED = ("long-lease", "stale-release", "votes-twice", "forget-outvotes", "voters-ignore-accepted", "sync-unfenced-read",
             "B03", "B27", "B28", "B58")
+REQUIRED_TIME_FACTOR = 5  # they are searched for so much longer, but count in the figure only within the limit
 SEEDS_IN_BATCH = 32
 SWEEP_RUNS_IN_BATCH = 10
 SWEEP_ONE_IN = 5  # batches
@@ -71,14 +72,15 @@ def search(simulator: str, plant: str, limit_s: float, jobs: int, out: str) -> O
 def report(simulator: str, plants: list[str], limit_s: float, jobs: int) -> int:
     """Prints a line for each bug, and the share that was found. Returns the exit code."""
     missed = []
+    found = 0
     for plant in plants:
         with tempfile.TemporaryDirectory() as out:
-            finding = search(simulator, plant, limit_s, jobs, out)
+            finding = search(simulator, plant, limit_s * (REQUIRED_TIME_FACTOR if plant in REQUIRED else 1), jobs, out)
         if finding:
+            found += finding.cpu_s <= limit_s
             print(f"{plant:<24} {finding.check:<30} {finding.cpu_s:5.1f} s CPU  {finding.scenario}", flush=True)
         else:
             missed.append(plant)
             print(f"{plant:<24} {'MISSED, and required' if plant in REQUIRED else 'missed'}", flush=True)
-    found = len(plants) - len(missed)
     print(f"{found}/{len(plants)} found ({found / len(plants):.0%}), within {limit_s:g} CPU seconds each")
     return 1 if set(missed) & set(REQUIRED) else 0

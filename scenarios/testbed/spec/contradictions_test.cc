@@ -29,6 +29,7 @@ TEST(Contradictions, NameBothSides) {
       {"[faults.reset]\nevery = \"1s\"\n[[plan]]\nat = \"1s\"\nkind = \"crash\"",
        "[faults.reset] never happens"},
       {"[clients]\npipeline = 3", "clients.pipeline is ignored for clusters without steps"},
+      {"checks = \"all\"\n[drill]\nwatchers = [\"commits\"]", "commits is ignored without"},
       {"[node]\nreplicas = 2", "node.replicas is ignored in a cluster"},
       {"checks = \"all\"\n[drill]\nsteps = [\"1s send 0 PING\"]\n[ending]\nserve_within = \"1s\"",
        "ending.serve_within is ignored for clusters with steps"},

@@ -8,8 +8,10 @@
 #include <string_view>
 
 #include "scenarios/testbed/spec/check_choice.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/vocabulary.h"
+#include "scenarios/testbed/spec/workload_row.h"
 
 namespace norn::scenarios {
 namespace {
@@ -78,10 +80,29 @@ std::string WhereIgnored(const KeyScope& key, const Scenario& scenario) {
   return key.needs == KeyNeeds::kWorkload && lacks_workload ? "without [workload]" : "";
 }
 
+// A step may set the option too, so the whole text is searched.
+std::vector<std::string> FindIdleWatchers(const Scenario& scenario) {
+  const std::string text = ScenarioText(scenario);
+  const auto lacks = [&text](std::string_view option) {
+    return text.find(option) == std::string::npos;
+  };
+  std::vector<std::string> found;
+  for (const std::string& name : scenario.drill.watchers) {
+    const WorkloadRow* const row = FindConcurrentWorkload(name);
+    if (row == nullptr) continue;
+    if ((row->needs & needs::kSynchronous) != 0 && lacks("-sync-replicas"))
+      found.push_back(fmt::format("the watcher {} is ignored without target-sync-replicas", name));
+    if ((row->needs & needs::kSentinel) != 0 && lacks("sentinel-port") &&
+        lacks("sentinel-tls-port"))
+      found.push_back(fmt::format("the watcher {} is ignored without sentinel-port", name));
+  }
+  return found;
+}
+
 }  // namespace
 
 std::vector<std::string> FindIgnoredKeys(const Scenario& scenario) {
-  std::vector<std::string> found;
+  std::vector<std::string> found = FindIdleWatchers(scenario);
   for (const Row& row : Vocabulary()) {
     const std::string name = row.section.empty() ? row.key : row.section + "." + row.key;
     for (const KeyScope& key : kKeyScopes) {

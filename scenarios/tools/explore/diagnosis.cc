@@ -41,7 +41,7 @@ std::string Diagnosis(const RunResult& result) {
                                 ? "steps"
                                 : fmt::format("the last {} of {} steps", shown.size(), all.size());
   return DiagnosisSection(title, fmt::format("{}", fmt::join(shown, "\n"))) +
-         DiagnosisSection("nodes", result.node_states) +
+         DiagnosisSection("nodes at the end of the run", result.node_states) +
          DiagnosisSection("explain", AccountOfLog(result.log));
 }
 

@@ -26,6 +26,7 @@ struct FaultPattern {
   std::string_view steps;
   size_t replicas_min = 1;
   bool needs_strict_recovery = false;
+  size_t shards = 0;  // 0: any number
 };
 
 // clang-format off
@@ -35,7 +36,7 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     {15, "NOW cut P R REMOVED, AFTER isolate P REPLACED, NOW kill|power OTHERS BRIEF, SOON send R CLUSTER FAILOVER FORCE"},
     {10, "NOW cut|block P R REPLACED, SOON|LATER send R CLUSTER FAILOVER |FORCE|FORCE|TAKEOVER"},
     {12, "NOW lag ALL P REPLACED, LATER block P ALL REPLACED, NOW cut P R REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
-    {10, "NOW cut R OTHERS REPLACED, SOON send R CLUSTER FAILOVER, SOON cut P R REMOVED"},
+    {20, "NOW cut R OTHERS REPLACED, SOON send R CLUSTER FAILOVER, SOON cut P R REMOVED"},
     // A primary without a quorum writes while its replicas are down.
     {6, "NOW kill R REPLACED, SOON cut P OTHERS REMOVED, END cut P R REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
     {8, "NOW cut P SHARD REPLACED, NOW cut P OTHERS REMOVED, AFTER kill R REMOVED"},
@@ -49,7 +50,7 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     {20, "NOW block R P SHORT, SOON send R CLUSTER FAILOVER TAKEOVER"},
     // The voters change.
     {8, "NOW isolate P REPLACED, SOON|LATER send P CLUSTER FORGET EACH"},
-    {12, "NOW kill P|R|V REMOVED, MARK kill|isolate ALL BRIEF|NOTICED|REPLACED"},
+    {.weight = 50, .steps = "NOW kill P|P|R|V REMOVED, MARK kill|kill|power|isolate ALL BRIEF|NOTICED|REPLACED", .shards = 2},
     // A fault inside an election or a handover.
     {15, "NOW kill|isolate P REPLACED, STEP kill|power|pause|isolate 0 BRIEF|REPLACED"},
     {15, "NOW send R CLUSTER FAILOVER |FORCE, STEP kill|power|pause|isolate 0 BRIEF|REPLACED, LATER kill|isolate V|P NOTICED"},
@@ -99,6 +100,7 @@ class PatternDrawer {
     int64_t total = 0;
     for (const FaultPattern& pattern : kFaultPatterns) {
       if (pattern.replicas_min >= shard_.size() ||
+          (pattern.shards != 0 && pattern.shards != context_.layout.shards) ||
           (pattern.needs_strict_recovery && !context_.strict_recovery))
         continue;
       total += pattern.weight;
