@@ -195,7 +195,7 @@ TEST(Runner, ANodeThatDoesNotStartIsAFailure) {
   const RunResult result = RunScenario(
       *scenario, [](env::Env&, const ServerOptions&) { return std::make_unique<Broken>(); }, {});
   EXPECT_EQ(result.failed_check, "start");
-  EXPECT_EQ(result.message, "port taken");
+  EXPECT_EQ(result.message, "node0: port taken");
 }
 
 }  // namespace

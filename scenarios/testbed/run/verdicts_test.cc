@@ -90,9 +90,9 @@ TEST(Verdicts, TheRowsAreInTheOrderOfTheirIds) {
 TEST(Verdicts, TheClusterCheckersSeeAnExclusiveWorkload) {
   const Scenario scenario = ParseScenario(R"(name = "x"
 checks = "all"
-node.options = {repl-diskless-sync-delay = 0, appendonly = true}
-cluster = {shards = 1, replicas = 2, node_timeout = "500ms"}
-drill.kind = "witness")",
+node.options = {repl-diskless-sync-delay = 0, appendonly = false, save = ""}
+cluster = {shards = 3, replicas = 1, node_timeout = "500ms"}
+drill.kind = "empty_primaries")",
                                           "x.toml")
                                 .value();
   RunResult result = RunWithFailure(scenario, std::nullopt);

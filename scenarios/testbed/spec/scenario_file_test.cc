@@ -221,7 +221,7 @@ TEST(ScenarioFile, DurabilityIsNotForNodesThatRestartEmpty) {
               HasSubstr("linearizability is for a node that restarts empty"));
   EXPECT_THAT(ErrorOf("name=\"x\"\nchecks=[\"durable_prefix\"]\n[workload]\nledger=1\n"
                       "[faults.wipe]\nevery=\"1s\"\n"),
-              HasSubstr("durable_prefix needs disks that stay"));
+              HasSubstr("durable_prefix does not tolerate the fault wipe"));
 }
 
 TEST(ScenarioFile, APlanIsReadInItsOrder) {

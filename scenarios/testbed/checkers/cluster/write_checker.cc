@@ -297,7 +297,10 @@ std::string_view WriteChecker::WhyLost(WriteId id) const {
     return "unlogged";
   }
   for (const Takeover& takeover : takeovers_) {
-    if (!takeover.counts || takeover.ended < sent) continue;
+    // A restarted primary that is forced to keep its files serves reads before it has a lease.
+    const bool counts = takeover.counts || HappenedAt(disruptions_, takeover.node, cost::kOverrules,
+                                                      takeover.began, takeover.ended);
+    if (!counts || takeover.ended < sent) continue;
     const std::string_view reason = WhyLostAt(takeover, id);
     if (!reason.empty()) return reason;
   }
