@@ -102,17 +102,17 @@ class Includes(PlantedTree):
                           "net/services/elastic/kubernetes must not include net/services/elastic")
 
     def test_climbing_the_order_of_folders_is_found(self):
-        for header in ("engine/cluster/view/a.h", "engine/cluster/vote/a.h", "net/a.h", "net/cluster/a.h", "scenarios/runner/a.h"):
+        for header in ("engine/cluster/view/a.h", "engine/cluster/vote/a.h", "net/a.h", "net/cluster/a.h", "scenarios/testbed/run/a.h"):
             self.plant(header, "#pragma once\n")
         self.plant("engine/cluster/vote/b.cc", '#include "engine/cluster/view/a.h"\n#include "engine/cluster/vote/a.h"\n')
         self.plant("net/b.cc", '#include "net/cluster/a.h"\n')
-        self.plant("scenarios/checks/b_test.cc", '#include "scenarios/runner/a.h"\n')
-        self.plant("scenarios/checks/testing_b.h", '#include "scenarios/runner/a.h"\n')
+        self.plant("scenarios/testbed/checkers/b_test.cc", '#include "scenarios/testbed/run/a.h"\n')
+        self.plant("scenarios/testbed/checkers/testing_b.h", '#include "scenarios/testbed/run/a.h"\n')
         self.assert_clean(check_includes.check)
         self.plant("engine/cluster/view/b.cc", '#include "engine/cluster/vote/a.h"\n')
         self.plant("net/cluster/b.cc", '#include "net/a.h"\n')
-        self.plant("scenarios/checks/b.cc", '#include "scenarios/runner/a.h"\n')
-        self.plant("scenarios/attic/b.cc", '#include "scenarios/runner/a.h"\n')
+        self.plant("scenarios/testbed/checkers/b.cc", '#include "scenarios/testbed/run/a.h"\n')
+        self.plant("scenarios/attic/b.cc", '#include "scenarios/testbed/run/a.h"\n')
         self.assert_found(check_includes.check, "engine/cluster/view must not include engine/cluster/vote", "net/cluster must not include net",
                           "scenarios/testbed/checkers must not include scenarios/testbed/run", "scenarios/attic is not in the order of scenarios")
 

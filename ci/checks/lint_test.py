@@ -28,7 +28,7 @@ class Lint(checks_test.PlantedTree):
         self.plant("ci/a.py", "def half(size: int) -> int:\n    return size // 2\n")
         self.plant("ci/a", '#!/bin/sh\nls "$1"\n')
         self.plant("ci/a.js", "console.log(process.argv[2]?.length ?? 0);\n")
-        self.plant("scenarios/page/a.js", "document.title = 'a';\n")
+        self.plant("scenarios/testbed/trace/page/a.js", "document.title = 'a';\n")
         self.assert_clean(check_lint.check)
 
     def test_a_bug_in_cxx_is_found(self):
@@ -74,7 +74,7 @@ class Lint(checks_test.PlantedTree):
 
     def test_a_name_that_the_javascript_runtime_lacks_is_found(self):
         self.plant("ci/a.js", "document.title = 'a';\n")
-        self.plant("scenarios/page/a.js", "process.exit();\n")
+        self.plant("scenarios/testbed/trace/page/a.js", "process.exit();\n")
         self.assert_found(check_lint.check, "ci/a.js:1:1: 'document' is not defined", "page/a.js:1:1: 'process' is not defined")
 
     def test_a_missing_linter_fails_the_check(self):
