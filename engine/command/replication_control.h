@@ -26,7 +26,8 @@ struct ReplicationView {
   std::vector<ReplicaAddress> replicas;  // online
   std::string info;                      // INFO's lines, without the title
   std::string upstream = {};  // "host port" of the outside server that this node's shard copies
-  std::string origin = {};    // of the shard's data (net/cluster/shard_origin.h)
+  std::string origin = {};    // for replicas before 0.6.0: TermHistory::Origin and OriginStart
+  std::string terms = {};     // "<replication id> <TermHistory::text>"
 };
 
 // Counters and memory of INFO.

@@ -245,6 +245,7 @@ struct Options : DataOptions, ArchiveOptions {
   PropagationError propagation_error_behavior{};
   int64_t min_sync_replicas = 0;
   bool sync_eligible = false;
+  bool sync_unclean_recovery = false;
   int64_t durability_max_lag = 0;  // seconds
 
   // Cluster

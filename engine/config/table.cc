@@ -497,6 +497,7 @@ constexpr Row kTable[] = {
     {"target-sync-replicas", "", kShared, Int(&O::target_sync_replicas, 0, -1, kIntMax), E::kCluster, G::kReplication, "In a cluster, answer a write only when this many replicas have it; 0: off, -1: all that are eligible. Set it on every node."},
     {"min-sync-replicas", "", kShared, Int(&O::min_sync_replicas, 0, 0, kIntMax), E::kCluster, G::kReplication, "Refuse writes with fewer synchronous replicas than this; 0: a primary may continue alone."},
     {"sync-eligible", "", kMutable, Bool(&O::sync_eligible, true), E::kNone, G::kReplication, "This replica may join the in-sync set; no: it never slows a write, and is not elected."},
+    {"sync-unclean-recovery", "", kMutable, Bool(&O::sync_unclean_recovery, false), E::kCluster, G::kReplication, "When no member of the in-sync set can prove that it has all writes, the furthest node takes over once all have reported; writes may be lost."},
     {"durability-max-lag", "", kShared, Int(&O::durability_max_lag, 0, 0, 86400), E::kCluster, G::kReplication, "Answer writes at once, but refuse new ones while a member of the in-sync set is this many seconds behind; 0: every reply waits for the commit."},
     {"propagation-error-behavior", "", kMutable, Enum<&O::propagation_error_behavior>(kPropagationErrors, PropagationError::kIgnore), E::kNone, G::kReplication, "What a replica does when it cannot apply a write: ignore fetches a new copy, or keeps the link down until REPLICAOF is sent again (INFO has master_link_error); panic and panic-on-replicas end the process."},
 

@@ -177,6 +177,9 @@ constexpr Row kRows[] = {
     {"cluster_links_refused", "norn_cluster_links_refused", kCounter, "Links between nodes that were refused for want of the right cluster-secret."},
     {"cluster_links_to_renew", "norn_cluster_links_to_renew", kGauge, "Bus links that have not logged in with the current cluster-secret."},
     {"cluster_elections_won", "norn_cluster_elections_won", kCounter, "Elections that made this node the primary of its shard."},
+    {"cluster_data_term", "norn_cluster_data_term", kGauge, "The term in which this node's last write was made."},
+    {"cluster_disk_stalled", "norn_cluster_disk_stalled", kGauge, "1 while the disk keeps writes from being acknowledged."},
+    {"cluster_aside_files", "norn_cluster_aside_files", kGauge, "Files that were set aside because they may be the last copy of writes."},
     {"cluster_lease_milliseconds", "norn_cluster_lease_seconds", kGauge, "How long this primary may take writes without hearing from voters.", 1e-3},
     {"cluster_follows_outside", "norn_cluster_follows_outside", kGauge, "1: this single shard copies a server outside its cluster."},
     {"sentinel_names_primary", "norn_sentinel_names_primary", kGauge, "1: sentinel-port names the primary; 0: it knows none, or hears no majority."},
@@ -462,6 +465,7 @@ std::string WhyNotInStep(const Readiness& node) {
         fmt::format("{} is stopped next, and is the last copy of its shard or a needed voter\n",
                     node.indispensable_next);
   }
+  if (node.disk_stalled) reasons += "its disk takes no writes\n";
   if (Says(replication, "sync_state", "may-lack-writes")) reasons += "its data may lack writes\n";
   if (Says(replication, "sync_state", "replica") && Says(replication, "sync_member", "0")) {
     const auto members = replication.find("sync_replicas");

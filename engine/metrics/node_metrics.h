@@ -24,6 +24,7 @@ struct Readiness {
   bool loading = false;
   bool rebuilding = false;  // a search index does not answer yet
   bool behind = false;      // an endpoint lacks users and settings of its cluster
+  bool disk_stalled = false;
   bool shutting_down = false;
   std::string replication = {};    // the lines of INFO replication
   std::string cluster = {};        // of CLUSTER INFO; empty: the node is in no cluster

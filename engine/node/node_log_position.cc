@@ -29,7 +29,9 @@ void NodeReplication::RestoreHistory() {
   const absl::StatusOr<ResumePoint> point = LoadedResumePoint();
   if (!point.ok()) {
     if (loaded_snapshot_) {
-      stream_->StartAt(std::max<StreamOffset>(loaded_snapshot_->replication_offset.value_or(0), 0));
+      const persist::RdbInfo& info = *loaded_snapshot_;
+      stream_->StartAt(std::max<StreamOffset>(
+          info.replication_offset.value_or(info.terms_offset.value_or(0)), 0));
     }
     return states_[0]->log.Notice(
         "Replication cannot resume from the {}: {}. {}", source, MessageOf(point.status()),
@@ -52,6 +54,7 @@ void NodeReplication::StartLogPositions() {
     NoteLogPosition(StreamPosition());
     return false;
   });
+  if (term_hooks_.of_files) RestoreTerms();
   const std::optional<persist::AofEnd>& end = log().loaded_end();
   if (!states_[0]->options().cluster_enabled || !end) return;
   if (!end->position || !end->position->term) {
@@ -60,27 +63,48 @@ void NodeReplication::StartLogPositions() {
   const persist::AofPosition& at = *end->position;
   states_[0]->log.Notice("The append-only log ends {} offset {} of replication ID {}, in term {}.",
                          end->exact ? "at" : "after", at.offset, at.replication_id, *at.term);
-  if (!stream_->active()) stream_->StartAt(at.offset);
 }
 
-void NodeReplication::SetDataOrigin(std::function<DataOrigin()> origin,
-                                    std::function<void()> on_copy) {
-  data_origin_ = std::move(origin);
-  on_copy_ = std::move(on_copy);
-  // Until the position changes, the log keeps the one that it was loaded with, or stays without one. A link may have moved it already.
-  if (stream_ != nullptr && !gates_.link_up) noted_position_ = StreamPosition();
+LoadedFiles NodeReplication::DescribeLoadedFiles() {
+  LoadedFiles files{.has_keys = persistence_.found_keys()};
+  if (loaded_snapshot_) {
+    const persist::RdbInfo& info = *loaded_snapshot_;
+    files.offset = info.replication_offset ? info.replication_offset : info.terms_offset;
+    if (info.diverged == persist::kDivergedByRepair || files.offset < 0) files.offset.reset();
+    files.history = info.terms;
+    files.shard = info.cluster_shard;
+    files.term = info.cluster_reign;
+  } else if (const auto& end = log().loaded_end(); end && end->position && end->position->term) {
+    files.offset = end->position->offset;
+    files.history = end->position->terms;
+    files.term = end->position->term;
+  }
+  return files;
+}
+
+void NodeReplication::RestoreTerms() {
+  const LoadedFiles files = DescribeLoadedFiles();
+  if (files.offset && !stream_->active()) stream_->StartAt(*files.offset);
+  TermHistory terms = term_hooks_.of_files(files);
+  if (!gates_.following) terms.Seal(files.offset.value_or(stream_->offset()));
+  stream_->SetTerms(std::move(terms));
+  // Until the position changes, the log keeps the one that it was loaded with, or stays without one.
+  noted_position_ = StreamPosition();
 }
 
 std::optional<persist::AofPosition> NodeReplication::StreamPosition() const {
   const bool in_cluster = states_[0]->options().cluster_enabled;
-  if (stream_ == nullptr || (in_cluster ? !data_origin_ : !stream_->active())) return std::nullopt;
+  if (stream_ == nullptr || (!in_cluster && !stream_->active())) return std::nullopt;
   ResumePoint point = stream_->resume_point();
   if (stream_->diverged()) point.id = persist::AofPosition::kDiverged;
   if (!stream_->active()) point.id = persist::AofPosition::kNoHistory;
-  return persist::AofPosition{.replication_id = std::move(point.id),
-                              .offset = point.offset,
-                              .db = point.db.value,
-                              .term = in_cluster ? data_origin_().reign : std::nullopt};
+  persist::AofPosition position{
+      .replication_id = std::move(point.id), .offset = point.offset, .db = point.db.value};
+  if (in_cluster) {
+    position.term = stream_->terms().TermAt(point.offset);
+    position.terms = stream_->terms().text();
+  }
+  return position;
 }
 
 bool NodeReplication::LogMatchesStream() const { return !applying_ && positions_in_flight_ == 0; }

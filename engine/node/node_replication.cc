@@ -119,22 +119,21 @@ SnapshotFields NodeReplication::HistoryFields() const {
       fields.emplace_back(persist::kDivergedField, persist::kDivergedByWrites);
     }
   }
-  // Whose the data is does not depend on who listens.
-  if (data_origin_) {
-    const DataOrigin origin = data_origin_();
-    fields.emplace_back("norn-shard", origin.shard);
-    if (origin.reign) fields.emplace_back("norn-reign", std::to_string(*origin.reign));
-  }
+  AddTermFields(fields);
   return fields;
 }
 
-void NodeReplication::OnLoaded(const persist::RdbInfo& info) {
-  if (info.cluster_shard) {
-    loaded_origin_ = {.shard = *info.cluster_shard, .reign = info.cluster_reign};
-    // What the log has behind it may be of later reigns.
-    if (info.aof_base) loaded_origin_->reign.reset();
-  }
-  loaded_snapshot_ = info;
+void NodeReplication::AddTermFields(SnapshotFields& fields) const {
+  if (!term_hooks_.of_files) return;
+  const TermHistory& terms = stream_->terms();
+  fields.emplace_back("norn-terms", terms.text());
+  fields.emplace_back("norn-offset", std::to_string(stream_->offset()));
+  // For releases before 0.6.0.
+  fields.emplace_back("norn-shard", std::string(terms.shard()));
+  fields.emplace_back("norn-reign", std::to_string(terms.TermAt(stream_->offset())));
+  if (terms.Origin() == 0) return;
+  fields.emplace_back("norn-origin", std::to_string(terms.Origin()));
+  fields.emplace_back("norn-origin-start", terms.OriginStart());
 }
 
 void NodeReplication::NoteUnreplicatedChange() {
@@ -147,12 +146,6 @@ void NodeReplication::NoteUnreplicatedChange() {
   };
   if (executor.Current() == 0) return mark();
   PostCall(executor, 0, mark);  // it arrives before the effects (J1)
-}
-
-std::string NodeReplication::ShardOriginText() const {
-  if (!copy_hooks_.origin) return "";
-  const uint64_t origin = copy_hooks_.origin();
-  return fmt::format("{} {}", origin, copy_hooks_.origin_start());
 }
 
 // ---- what clients may do ----
@@ -191,9 +184,7 @@ absl::Status NodeReplication::WriteSnapshot(
             if (content != CopyContent::kAll || (stream_->following() && stream_->diverged())) {
               fields.emplace_back(persist::kDivergedField, persist::kDivergedByWrites);
             }
-            const uint64_t origin = copy_hooks_.origin ? copy_hooks_.origin() : 0;
-            if (origin != 0) fields.emplace_back("norn-origin", std::to_string(origin));
-            if (origin != 0) fields.emplace_back("norn-origin-start", copy_hooks_.origin_start());
+            if (content == CopyContent::kAll) AddTermFields(fields);
             return fields;
           },
       .content = content,
@@ -251,10 +242,10 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
     return read;
   }
 
-  // Runs CopyHooks::before_swap, which must see the old data, once.
+  // Runs TermHooks::before_swap, which must see the old data, once.
   absl::Status BeforeOldDataGoes(const persist::RdbInfo& info) {
-    if (std::exchange(told_hooks_, true) || !host_.copy_hooks_.before_swap) return absl::OkStatus();
-    return host_.copy_hooks_.before_swap(info);
+    if (std::exchange(told_hooks_, true) || !host_.term_hooks_.before_swap) return absl::OkStatus();
+    return host_.term_hooks_.before_swap(info);
   }
 
  private:
@@ -366,6 +357,7 @@ absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
   persistence_.BeforeSwap();
   dataset.Adopt([&] {
     at_swap(loaded);
+    if (term_hooks_.of_copy) stream_->SetTerms(term_hooks_.of_copy(read->info));
     if (stream_ != nullptr && !read->info.diverged.empty()) stream_->MarkDiverged();
     // Offsets of the old stream say nothing about this one. The log is on again only once its base has the copy.
     marks_.clear();
@@ -373,7 +365,7 @@ absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
     if (stream_ != nullptr) marks_.push_back({persistence_.log().appended(), stream_->offset()});
     persistence_.AtSwap();
   });
-  if (on_copy_) on_copy_();
+
   persistence_.AfterSwap();
   if (was_dropped) hooks_.publish_condition(false);
   return loaded;

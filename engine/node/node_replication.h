@@ -20,13 +20,6 @@
 
 namespace norn {
 
-// Whose data this is, in a cluster.
-struct DataOrigin {
-  std::string shard;  // "": of none
-  std::optional<uint64_t> reign =
-      std::nullopt;  // History::reign of engine/cluster; nullopt: not known
-};
-
 class NodeReplication : public ReplicationHost,
                         private JournalListener,
                         private ReplySink,
@@ -51,24 +44,20 @@ class NodeReplication : public ReplicationHost,
 
   const ReplicationGates& gates() const { return gates_; }
   PrimaryStream* stream() const { return stream_; }  // null before Attach
-  // repl-id, repl-offset and repl-stream-db, when there is a history to tell of; in a cluster, norn-shard and norn-reign.
+  // repl-id, repl-offset and repl-stream-db, when there is a history to tell of; in a cluster, the term history.
   SnapshotFields HistoryFields() const;
   // The node will follow somebody from the start, though `replicaof` does not say so. Before the data is read.
   void SetStartsAsReplica() { starts_as_replica_ = true; }
-  // `origin` is asked for each snapshot: (RdbInfo::cluster_shard, cluster_reign). `on_copy` is called when a full sync has replaced the
-  // data, before a snapshot of it can begin.
-  void SetDataOrigin(std::function<DataOrigin()> origin, std::function<void()> on_copy);
-  // What the file that was loaded at the start said there.
-  const std::optional<DataOrigin>& loaded_origin() const { return loaded_origin_; }
-  struct CopyHooks {
-    // RdbInfo::shard_origin of a copy that is given. Never parks.
-    std::function<uint64_t()> origin;
-    // RdbInfo::shard_origin_start of that copy. Never parks.
-    std::function<std::string()> origin_start;
-    // A copy has arrived whole, and is about to replace the data. An error drops it. Parks.
+  // For a cluster, which decides about the term history. Set them before the data is loaded.
+  struct TermHooks {
+    // Returns the history of the data that the start has loaded. Never parks.
+    std::function<TermHistory(const LoadedFiles&)> of_files;
+    // Returns the history of a full sync. Never parks.
+    std::function<TermHistory(const persist::RdbInfo&)> of_copy;
+    // A full sync is about to displace the data. An error drops it. Parks.
     std::function<absl::Status(const persist::RdbInfo&)> before_swap;
   };
-  void SetCopyHooks(CopyHooks hooks) { copy_hooks_ = std::move(hooks); }
+  void SetTermHooks(TermHooks hooks) { term_hooks_ = std::move(hooks); }
   // For dropping the data from memory, to make room for a full sync. Neither parks.
   struct DropHooks {
     // Is asked once data_dropped() is true. False: the node is being promoted, and the data stays.
@@ -83,16 +72,12 @@ class NodeReplication : public ReplicationHost,
   void AbandonDroppedData();
   // The full sync that is being loaded, or null.
   const StagedDataset* staged() const { return staged_; }
-  // "<origin> <origin start>" of those hooks; empty without them.
-  std::string ShardOriginText() const;
-  absl::StatusOr<std::string> SaveAside() { return persistence_.SaveAside(); }
+
   // The node started from files, be there no key in them.
   bool found_data() const { return persistence_.found_data(); }
-  bool found_ended_log() const { return persistence_.found_ended_log(); }
-  // False: the file that the next start would load is still that of other data (Persistence::BeforeSwap).
-  bool DataIsKept() const { return persistence_.data_is_kept(); }
+
   // The start has read a snapshot with these aux fields.
-  void OnLoaded(const persist::RdbInfo& info);
+  void OnLoaded(const persist::RdbInfo& info) { loaded_snapshot_ = info; }
   // nullopt: it has read none.
   const std::optional<persist::RdbInfo>& loaded_snapshot() const { return loaded_snapshot_; }
   // NodeControl::NoteUnreplicatedChange. Any executor.
@@ -166,6 +151,9 @@ class NodeReplication : public ReplicationHost,
   bool LogMatchesStream() const;
   void NoteLogPosition(std::optional<persist::AofPosition> position);
   absl::StatusOr<ResumePoint> LoadedResumePoint();
+  LoadedFiles DescribeLoadedFiles();
+  void RestoreTerms();
+  void AddTermFields(SnapshotFields& fields) const;
 
   ExecutorState* const* states_;
   SnapshotWriter& snapshots_;
@@ -176,11 +164,9 @@ class NodeReplication : public ReplicationHost,
   std::function<void()> on_log_synced_;
   ReplicationGates gates_;
   bool starts_as_replica_ = false;
-  std::function<DataOrigin()> data_origin_;  // null: no cluster
-  std::function<void()> on_copy_;            // likewise
-  std::optional<DataOrigin> loaded_origin_;
+
   std::optional<persist::RdbInfo> loaded_snapshot_;
-  CopyHooks copy_hooks_;  // null: no cluster
+  TermHooks term_hooks_;  // null: no cluster
   DropHooks drop_hooks_;
   bool asks_to_drop_ = false;
   const StagedDataset* staged_ = nullptr;

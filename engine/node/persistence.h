@@ -54,8 +54,7 @@ class Persistence : private JournalListener {
   absl::Status Load();
   // Load found files, be there no key in them.
   bool found_data() const { return found_data_; }
-  // Load read a log that the server had gone on without.
-  bool found_ended_log() const { return found_ended_log_; }
+  bool found_keys() const { return found_keys_; }
   // Ten times a second. Never parks.
   void Tick();
   // Before the node ends: the data is safe as the options and the request want it, which may become more urgent meanwhile. An error:
@@ -82,6 +81,8 @@ class Persistence : private JournalListener {
   // ---- data whose other durable copy is about to be given up ----
   // What the next start loads.
   bool keeps_files() const { return options().appendonly || !options().save.empty(); }
+  // That, or it has loaded or saved some all the same.
+  bool has_files() const { return keeps_files() || found_data_ || committed_save_ > 0; }
   bool restarts_from_snapshot() const { return !options().appendonly && !options().save.empty(); }
   // Has a snapshot of all that has run so far saved, if restarts_from_snapshot(). A pause follows each such save, so that many
   // requests share few saves. A save that fails is retried. Never parks.
@@ -134,6 +135,7 @@ class Persistence : private JournalListener {
   }
 
   bool loading() const { return loading_; }
+  uint64_t loaded_bytes() const { return loaded_bytes_; }
   bool disk_broken() const { return !last_bgsave_ok_; }
   bool log_broken() const;
   // `changes_now`: summed over the shards.
@@ -260,7 +262,7 @@ class Persistence : private JournalListener {
   Instant next_disk_line_;
   uint64_t last_load_keys_ = 0;
   bool found_data_ = false;
-  bool found_ended_log_ = false;
+  bool found_keys_ = false;
   uint64_t last_load_expired_ = 0;
 };
 

@@ -194,8 +194,7 @@ absl::Status Persistence::Load() {
   if (status.ok()) status = dataset.CheckDatabases();
   if (!status.ok()) return status;
   found_data_ = from_snapshot || !no_log;
-  found_ended_log_ = log.manifest.ended;
-  if (found_ended_log_) {
+  if (log.manifest.ended) {
     log_lines().Warning(
         "The server has run with appendonly no since the append-only log was written: writes of "
         "that time are missing. {} may have them.",
@@ -203,6 +202,7 @@ absl::Status Persistence::Load() {
   }
   if (!options().appendonly) MarkLogEnded();
   const uint64_t keys = dataset.KeyCount();
+  found_keys_ = keys > 0;
   const bool forgets = NORN_PLANTED("B50") && options().replicaof.host.empty();
   if (!forgets) dataset.Adopt([] {});
   const double seconds = static_cast<double>((env().clock().Now() - loading_began_).ns) / 1e9;

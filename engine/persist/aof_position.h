@@ -2,8 +2,8 @@
 // Where the log stands in the replication stream. The stream has bytes that the log lacks (PING, REPLCONF, PUBLISH), so no offset may
 // be derived from the log's length (B42). The node writes it down, in annotations that all other readers skip:
 //
-//   #S:<offset>:<db>:<replication id>:[<term>]:<check>\r\n   the commands before this line are the stream up to that offset
-//   #S:<offset>:<db>\r\n                                     likewise, with the id and term of the line before
+//   #S:<offset>:<db>:<replication id>:[<term>]:<check>[:<terms>]\r\n   the commands before this line are the stream up to that offset
+//   #S:<offset>:<db>\r\n                                               likewise, with the id and terms of the line before
 //
 // <check> ties the line to all that precedes it (AofContent), so that a load notices a base that was replaced, a file that is missing,
 // and a repair or an edit of what an earlier process wrote.
@@ -49,11 +49,13 @@ struct AofPosition {
   uint32_t db = 0;                     // that the stream has selected there
   std::optional<uint64_t> term = {};   // in a cluster: History::reign of engine/cluster
   std::optional<uint64_t> check = {};  // AofContent::Check; only the long form has it
+  std::string terms = {};              // in a cluster: TermHistory::text
 
   static bool HasLongForm(std::string_view line) { return std::ranges::count(line, ':') > 2; }
   // `previous`, here and below: the last one that this process wrote to the same file.
   bool NeedsLongForm(const std::optional<AofPosition>& previous) const {
-    return !previous || previous->replication_id != replication_id || previous->term != term;
+    return !previous || previous->replication_id != replication_id || previous->term != term ||
+           previous->terms != terms;
   }
   // Returns the line, with its end.
   std::string Format(const std::optional<AofPosition>& previous) const;
@@ -77,8 +79,8 @@ struct AofEnd {
 inline std::string AofPosition::Format(const std::optional<AofPosition>& previous) const {
   if (!NeedsLongForm(previous)) return fmt::format("{}{}:{}\r\n", kPrefix, offset, db);
   const auto text = [](std::optional<uint64_t> n) { return n ? std::to_string(*n) : ""; };
-  return fmt::format("{}{}:{}:{}:{}:{}\r\n", kPrefix, offset, db, replication_id, text(term),
-                     text(check));
+  return fmt::format("{}{}:{}:{}:{}:{}{}{}\r\n", kPrefix, offset, db, replication_id, text(term),
+                     text(check), terms.empty() ? "" : ":", terms);
 }
 
 inline std::optional<AofPosition> AofPosition::Parse(std::string_view line,
@@ -100,7 +102,8 @@ inline std::optional<AofPosition> AofPosition::Parse(std::string_view line,
     position->term = ParseUint64(term);
     if (!position->term) return std::nullopt;
   }
-  position->check = ParseUint64(take());  // later releases may add fields
+  position->check = ParseUint64(take());
+  if (!line.empty()) position->terms = line;
   position->offset = *offset;
   position->db = static_cast<uint32_t>(*db);
   return position;

@@ -64,8 +64,10 @@ absl::Status RdbLoader::OnAux(std::string_view key, std::string_view value) {
     info_.cluster_reign = ParseUint64(value);
   } else if (key == "norn-origin") {
     info_.shard_origin = ParseUint64(value).value_or(0);
-  } else if (key == "norn-origin-start") {
-    info_.shard_origin_start = value;
+  } else if (key == "norn-terms") {
+    info_.terms = value;
+  } else if (key == "norn-offset") {
+    info_.terms_offset = ParseInt64(value);
   } else if (key == "aof-base" || key == "aof-preamble") {
     info_.aof_base = value == "1";
   }

@@ -67,8 +67,9 @@ struct RdbInfo {
   // Which shard's data it is ("": no shard's any more); Valkey and earlier versions do not say.
   std::optional<std::string> cluster_shard;
   std::optional<uint64_t> cluster_reign;  // of the data (History::reign of engine/cluster)
-  uint64_t shard_origin = 0;              // of a copy (net/cluster/shard_origin.h); 0: none
-  std::string shard_origin_start;         // of the same copy: the data that its origin began with
+  uint64_t shard_origin = 0;              // TermHistory::Origin
+  std::string terms;                      // TermHistory::text
+  std::optional<int64_t> terms_offset;    // the stream's, also where no replica can resume
   bool aof_base = false;
   std::string open_slots;  // Valkey's cluster-slot-states, which only its full copies have
 };

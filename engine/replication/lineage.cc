@@ -28,6 +28,11 @@ void Lineage::Promote(std::string id, StreamOffset at) {
   second_end_ = at;
 }
 
+void Lineage::Rename(std::string id) {
+  CHECK(id.size() == kReplicationIdChars);
+  id_ = std::move(id);
+}
+
 void Lineage::Adopt(std::string primary_id) { Renew(std::move(primary_id)); }
 
 void Lineage::FollowRename(std::string primary_id, StreamOffset at) {

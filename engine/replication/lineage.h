@@ -41,6 +41,8 @@ class Lineage {
   void Renew(std::string id);
   // This node goes on from `at` as a primary: the history so far becomes the second.
   void Promote(std::string id, StreamOffset at);
+  // Replaces an id that no other node follows.
+  void Rename(std::string id);
   // A full copy was loaded: the data is the primary's. Where it stands is the backlog's matter.
   void Adopt(std::string primary_id);
   // +CONTINUE with another id: our primary changed its id at or before `at`, which is where we stand.

@@ -112,6 +112,8 @@ void PrimaryStream::Promote() {
   CHECK(following_);
   following_ = false;
   lineage_.Promote(NewId(), offset());
+  terms_.Seal(offset());
+  id_is_unused_ = true;
   // Valkey: so too; replicas that resume here may stand in another database than the next effect.
   stream_db_.reset();
 }
@@ -141,6 +143,7 @@ void PrimaryStream::LeaveHistory() {
   CHECK(following_);
   CHECK(feeds_.empty());
   lineage_.Renew(NewId());
+  terms_.Invalidate();
   backlog_.Start(offset());
 }
 
@@ -148,6 +151,15 @@ bool PrimaryStream::AdoptContinue(std::string_view primary_id) {
   if (primary_id.empty() || primary_id == lineage_.id()) return false;
   lineage_.FollowRename(std::string(primary_id), offset());
   return true;
+}
+
+void PrimaryStream::BeginTerm(std::string_view shard, TermEntry entry) {
+  entry.first_offset = offset();
+  terms_.Append(shard, entry);
+  if (following_ || !active_) return;
+  // The second id stays that which replicas have.
+  if (std::exchange(id_is_unused_, false) || IsAtRestoredPoint()) return lineage_.Rename(NewId());
+  lineage_.Promote(NewId(), offset());
 }
 
 // ---- replicas ----

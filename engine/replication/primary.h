@@ -18,6 +18,7 @@
 #include <string>
 #include <string_view>
 
+#include <utility>
 #include "engine/base/ids.h"
 #include "engine/base/prng.h"
 #include "engine/base/time.h"
@@ -26,6 +27,7 @@
 #include "engine/replication/offset.h"
 #include "engine/replication/replica_table.h"
 #include "engine/replication/resume.h"
+#include "engine/replication/term_history.h"
 
 namespace norn {
 
@@ -98,6 +100,14 @@ class PrimaryStream {
   // +CONTINUE from this node's primary. True: the id changed, so replicas must be disconnected.
   bool AdoptContinue(std::string_view primary_id);
 
+  // ---- terms; in a cluster only ----
+
+  const TermHistory& terms() const { return terms_; }
+  // Call at the moment when the data is loaded or replaced, or a primary lets it resume.
+  void SetTerms(TermHistory terms) { terms_ = std::move(terms); }
+  // This node leads from the present offset on. Its own stream gets a new id. Replicas must be disconnected to learn the entry.
+  void BeginTerm(std::string_view shard, TermEntry entry);
+
   // ---- replicas ----
   // Requires: active for kContinue, which it checks itself. Never changes anything.
   SyncAnswer Answer(const SyncRequest& request, const ReplicaFacts& facts) const;
@@ -142,6 +152,8 @@ class PrimaryStream {
   std::optional<ResumePoint> restored_;  // by RestoreAsPrimary, while no replica knows the new id
   Backlog backlog_;
   Lineage lineage_;
+  TermHistory terms_;
+  bool id_is_unused_ = false;  // Promote drew it, and no term has begun since
   ReplicaTable replicas_;
   std::optional<DbIndex> stream_db_;
   std::map<uint64_t, Backlog::HoldId> feeds_;

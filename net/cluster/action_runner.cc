@@ -94,7 +94,7 @@ void ActionRunner::RunActions() {
     parts_.routes.PublishRoutes();
   }
   acting_ = false;
-  context_.migrations.imports().OnRoutes();
+  if (context_.loaded) context_.migrations.imports().OnRoutes();
 }
 
 bool ActionRunner::DoNow(const cluster::MemberAction& next) {
@@ -134,10 +134,10 @@ bool ActionRunner::DoNow(const cluster::MemberAction& next) {
 
 void ActionRunner::DoParking(const cluster::MemberAction& next) {
   const auto turn = [&] {
-    const bool short_wait =
-        std::holds_alternative<action::BecomePrimary>(next) ||
-        (turns_.empty() && context_.node.write_holds().AwaitEvents(context_.Now() + kShortEvent));
-    if (turns_.empty() && short_wait) return DoInTurn(next);
+    const bool short_wait = std::holds_alternative<action::BecomePrimary>(next) ||
+                            (turns_.empty() && context_.loaded &&
+                             context_.node.write_holds().AwaitEvents(context_.Now() + kShortEvent));
+    if (turns_.empty() && short_wait && context_.loaded) return DoInTurn(next);
     turns_.push_back(next);
     if (turns_.size() == 1) SpawnFiber(context_.node.env().executor(), [this] { RunTurns(); });
   };
@@ -159,6 +159,7 @@ void ActionRunner::DoParking(const cluster::MemberAction& next) {
 }
 
 void ActionRunner::RunTurns() {
+  while (!context_.loaded && !context_.ended) parts_.timer.Wait(Instant::Never());
   while (!turns_.empty() && !context_.ended) {
     context_.node.write_holds().AwaitEvents(Instant::Never());
     DoInTurn(turns_.front());

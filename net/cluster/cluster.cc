@@ -46,16 +46,17 @@ Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
       replication_(replication),
       bus_(node.env(), node.state(0).log, tls, logins_, *this),
       flight_(node),
-      origin_(node, member_),
+
       migrations_(node, replication, tls, peers_, *this),
       saver_(node.state(0), member_, [this] { routes_.PublishRoutes(); }),
       clock_(node.env().executor()) {
   replication.SetCopyListener([this](const LoadedSnapshot& copy) {
+    StepSoon();
     told_slots_.OnCopy(copy.open_slots, Now());
     if (member_ != nullptr) Pump();
   });
-  replication.SetResumeListener([this](std::string_view origin, bool new_id) {
-    origin_.OnResume(origin);
+  replication.SetResumeListener([this](bool new_id) {
+    StepSoon();
     if (new_id) told_slots_.OnNewHistory(Now());
     if (member_ != nullptr) Pump();
   });
@@ -104,37 +105,45 @@ absl::Status Cluster::ApplySecrets(const config::Options& options) {
 }
 
 absl::Status Cluster::LoadFiles() {
-  if (absl::Status applied = ApplySecrets(options()); !applied.ok()) return applied;
-  if (absl::Status locked = startup_.Lock(); !locked.ok()) return locked;
-  if (absl::Status loaded = origin_.Load(); !loaded.ok()) return loaded;
-  if (absl::Status loaded = upstream_.Load(); !loaded.ok()) return loaded;
-  if (absl::Status loaded = startup_.Load(); !loaded.ok()) return loaded;
-  if (startup_.file()) logins_.SetRememberedId(startup_.file()->Myself().id.str());
-  startup_.SetFirstPrimary(peers_);
-  return absl::OkStatus();
-}
-
-absl::Status Cluster::Start() {
   constexpr int64_t kPortMax = 65535;
   if (options().cluster_port == 0 && ClientPort(options()) + kBusPortOffset > kPortMax) {
     return absl::InvalidArgumentError(
         "Cluster bus port number is too high: set port to at most 55535 or cluster-port.");
   }
-  actions_.NoteTls();
-  replication_.SetAdmission([this] { return member_ != nullptr && Leads(); });
+  if (absl::Status applied = ApplySecrets(options()); !applied.ok()) return applied;
+  if (absl::Status locked = startup_.Lock(); !locked.ok()) return locked;
+
+  if (absl::Status loaded = upstream_.Load(); !loaded.ok()) return loaded;
+  if (absl::Status loaded = startup_.Load(); !loaded.ok()) return loaded;
+  if (startup_.file()) logins_.SetRememberedId(startup_.file()->Myself().id.str());
+  startup_.SetFirstPrimary(peers_);
+  if (absl::Status loaded = terms_.Load(startup_.file()); !loaded.ok()) return loaded;
+  WireReplication();
+  if (startup_.MayJoinWhileLoading())
+    SpawnFiber(node_.env().executor(), [this] { JoinBusDuringLoad(); });
+  return absl::OkStatus();
+}
+
+void Cluster::WireReplication() {
+  replication_.SetAdmission([this] { return loaded_ && Leads(); });
   replication_.SetResetStatsListener([this] {
     bus_.ResetStats();
     if (member_ != nullptr) messages_at_reset_ = member_->counters();
   });
   replication_.SetKinship(
       [this](const ReplicaFacts& replica) { return NornLevelOf(member_, replica) > 0; });
-  replication_.SetCopyPermission([this] { return member_ != nullptr && sync_.MayGiveCopy(); });
+  replication_.SetCopyPermission([this] { return terms_.MayGiveSync() && sync_.MayGiveCopy(); });
   replication_.SetDropPermission([this] { return MayDropData(); });
-  replication_.SetResumePermission(
-      [this] { return member_ != nullptr && !member_->election().holds_back(); });
-  if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
-  if (absl::Status empty = startup_.CheckEndpointOnly(keys_); !empty.ok()) return empty;
-  startup_.HandleLostData(saver_);
+  replication_.SetResumePermission([this] { return terms_.MayGiveSync(); });
+  const auto on_gap = [this] {
+    ++replica_gaps_;
+    StepSoon();
+  };
+  replication_.SetStreamListeners({.on_promoted = [this] { terms_.Update(); }, .on_gap = on_gap});
+}
+
+absl::Status Cluster::JoinBus() {
+  actions_.NoteTls();
   startup_.DropOldAddress();
   if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();
@@ -142,9 +151,8 @@ absl::Status Cluster::Start() {
   const cluster::ClusterShardId shard = cluster::ClusterShardId::Random(entropy);
   const uint64_t boot = entropy.Next();
   const uint64_t seed = entropy.Next();
-  const std::optional<uint64_t> log_term = origin_.TermOfLog(startup_.file());
   member_ = cluster::RecordedMember({.options = OptionsFrom(options()),
-                                     .file = startup_.Take(),
+                                     .file = startup_.file(),
                                      .fresh_id = id,
                                      .fresh_shard = shard,
                                      .boot = boot,
@@ -152,22 +160,40 @@ absl::Status Cluster::Start() {
                                      .now = Now(),
                                      .wall = Wall()},
                                     &flight_.log());
-  // A snapshot may be older than the order to follow another shard's primary.
-  std::optional<DataOrigin> loaded = node_.replication_host().loaded_origin();
-  if (log_term) loaded = {.shard = member_->view().self().shard.str(), .reign = log_term};
-  if (loaded) {
-    member_.Do(input::DataLoaded{.shard = loaded->shard, .reign = loaded->reign, .now = Now()});
-  }
-  node_.replication_host().SetDataOrigin(
-      [this] {
-        return DataOrigin{.shard = member_->DataShard().str(), .reign = member_->DataReign()};
-      },
-      [this] { OnFullSyncLoaded(); });
-  JoinSync();
+  member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
   env::Executor& executor = node_.env().executor();
   saver_.Start();
   SpawnFiber(executor, [this] { RunClock(); });
   SpawnFiber(executor, [this, boot] { flight_.Run(member_, boot); });
+  return absl::OkStatus();
+}
+
+// The node with the most data loads for the longest time, and must not look dead meanwhile. A start that fails at once, or needs only a
+// moment, tells nothing.
+void Cluster::JoinBusDuringLoad() {
+  const Persistence& persistence = node_.replication_host().persistence();
+  while (!ended_ && member_ == nullptr) {
+    node_.env().executor().Park(Now() + kTick);
+    if (ended_ || !persistence.loading()) continue;
+    if (JoinBus().ok()) return state().log.Notice("Joined the cluster bus while loading.");
+    return bus_.StopListening();  // Start tries again, and reports it
+  }
+}
+
+absl::Status Cluster::Start() {
+  if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
+  if (absl::Status empty = startup_.CheckEndpointOnly(keys_); !empty.ok()) return empty;
+  if (member_ == nullptr) startup_.HandleLostData(saver_);
+  loaded_ = true;
+  if (member_ != nullptr) {
+    member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
+    StepSoon();
+  } else if (absl::Status joined = JoinBus(); !joined.ok()) {
+    loaded_ = false;
+    return joined;
+  }
+  startup_.Release();
+  JoinSync();
   Pump();
   // A client that comes before the first view would be told nonsense.
   while (!routes_.has_routes() || saver_.saved_version() == 0) saver_.AwaitProgress(Now() + kTick);
@@ -223,30 +249,37 @@ void Cluster::SetDuty(NodeDuty duty) {
 // ---- time ----
 
 cluster::DataFacts Cluster::Data() {
+  Persistence& persistence = node_.replication_host().persistence();
+  if (!loaded_)
+    return {.loading = true,
+            .keeps_files = true,
+            .disk_stalled_for = disk_watch_.StallOfLoad(persistence, Now())};
+  terms_.Update();
   const Replication::DataPosition data = replication_.Position();
   // Until an order to follow is carried out, replication speaks of the primary before: its data is not the new shard's (copied_promotions).
   const bool turns = actions_.ChangesPrimary();
   bool rebuilds = node_.state(0).indexes->Rebuilding();
   if (NORN_PLANTED("search-early-failover")) rebuilds = false;
-  return {.has_data = data.has_data,
-          .offset = data.offset,
-          .data_age = data.age.value_or(cluster::kUnknownDataAge),
-          .synced_since = catch_up_.IsReached(member_->view(), replication_.stream().lineage(),
-                                              data.synced && !turns, data.offset),
-          .link_up = data.link_up && !turns,
-          .survives_restart = node_.replication_host().DataIsKept(),
-          .sync = sync_.Facts(),
-          .may_join_set = MayJoinSyncSet(),
-          .rebuilds_indexes = rebuilds};
+  return {
+      .has_data = !node_.replication_host().data_dropped(),
+      .offset = data.offset,
+      .data_age = data.age.value_or(cluster::kUnknownDataAge),
+      .synced_since = data.synced && !turns,
+      .link_up = data.link_up && !turns,
+      .files_are_current = persistence.data_is_kept(),
+      .sync = sync_.Facts(),
+      .may_join_set = MayJoinSyncSet(),
+      .rebuilds_indexes = rebuilds,
+      .position = cluster::ShardRecovery::PositionOf(replication_.stream().terms(), data.offset),
+      .keeps_files = persistence.has_files(),
+      .keeps_log = options().appendonly,
+      .disk_stalled_for = disk_watch_.StallOfWrites(persistence, options(), Now()),
+      .replica_gaps = replica_gaps_};
 }
 
-// The snapshot after a full sync begins before the next tick, and must name the shard and the term of the new data.
-void Cluster::OnFullSyncLoaded() {
-  if (ended_ || actions_.ChangesPrimary()) return;
-  cluster::DataFacts data = Data();
-  data.synced_since = data.link_up = true;
-  member_.Do(input::Step{.data = data, .now = Now(), .wall = Wall()});
-  Pump();
+void Cluster::StepSoon() {
+  step_due_ = true;
+  clock_.WakeAll();
 }
 
 void Cluster::RunClock() {
@@ -254,17 +287,19 @@ void Cluster::RunClock() {
   while (!ended_) {
     const Instant now = Now();
     if (std::exchange(step_due_, false) || now >= next || now >= member_->next_at()) {
-      told_slots_.Tick(now);
+      if (loaded_) told_slots_.Tick(now);
       bus_.GiveUpOldAddresses(member_->view());
       member_.Do(input::Step{.data = Data(), .now = now, .wall = Wall()});
       Pump();
-      if (state().routes.is_primary && TakesWrites()) replication_.NoteDataIsCurrent();
-      actions_.FollowAtOtherPort();
-      slot_orders_.TellOpenSlots();
-      origin_.Tick();
-      plain_clients_.Tick(now);
-      migrations_.Tick();
-      next = now + (catch_up_.pending() && replication_.Position().link_up ? kCatchUpTick : kTick);
+      if (loaded_) {
+        if (state().routes.is_primary && TakesWrites()) replication_.NoteDataIsCurrent();
+        actions_.FollowAtOtherPort();
+        slot_orders_.TellOpenSlots();
+        terms_.Tick(now);
+        plain_clients_.Tick(now);
+        migrations_.Tick();
+      }
+      next = now + kTick;
     }
     // A deadline that has passed already must not make this spin.
     clock_.Wait(
@@ -278,7 +313,7 @@ void Cluster::RunClock() {
 // offset of the last tick.
 static void RefreshReplicaOffset(cluster::RecordedMember& member, const input::Step& step) {
   const cluster::ClusterNode& self = member->view().self();
-  if (!self.is_primary() && self.history.offset != step.data.offset) member.Do(step);
+  if (!self.is_primary() && member->data().offset != step.data.offset) member.Do(step);
 }
 
 void Cluster::OnAccepted(cluster::LinkId link, const cluster::LinkFacts& facts) {
@@ -318,10 +353,7 @@ void Cluster::OnMessage(cluster::LinkId link, const cluster::BusMessage& message
 // ---- what the member and replication ask ----
 
 void Cluster::JoinSync() {
-  replication_.sync().Join(member_->view().self().id, [this] {
-    step_due_ = true;
-    clock_.WakeAll();
-  });
+  replication_.sync().Join(member_->view().self().id, [this] { StepSoon(); });
   replication_.sync().SetInfoSource([this] { return sync_.Info(routes_.fence()); });
 }
 
@@ -359,9 +391,9 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
       if (extension->RunClusterCommand(order, words, session, writer)) return;
     }
     // The start needs every token, so it is not waited for with one.
-    if (member_ == nullptr && HoldsTokens(words, session)) return writer.Error(kStillLoading);
+    if (!loaded_ && HoldsTokens(words, session)) return writer.Error(kStillLoading);
     // Clients are let in a moment before.
-    while (member_ == nullptr) saver_.AwaitProgress(Now() + kTick);
+    while (!loaded_) saver_.AwaitProgress(Now() + kTick);
     cluster::AnswerWhen answer = cluster::AnswerWhen::kSaved;
     const uint64_t before = member_->file_versions().now;
     const uint64_t routes_before = member_->routes_version();
@@ -464,11 +496,17 @@ ClusterLinks Cluster::Links() {
 std::string Cluster::Info() {
   std::string info;
   AtZero(node_.env().executor(), [&] {
-    if (member_ == nullptr) return;  // clients are let in a moment before
+    if (!loaded_) return;  // clients are let in a moment before
     info = migrations_.Info() + flight_.Info() + logins_.Info(bus_.CountLinksToRenew());
     info += discovery_.Info() + EndpointOnlyInfo();
     for (ClusterExtension* extension : extensions_) info += extension->ClusterInfoLines();
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
+    const cluster::ShardRecovery& recovery = member_->recovery();
+    info += fmt::format(
+        "cluster_data_term:{}\r\ncluster_data_offset:{}\r\ncluster_recovery_wait:{}\r\ncluster_"
+        "disk_stalled:{:d}\r\ncluster_aside_files:{}\r\n",
+        recovery.Position().reign, recovery.Position().offset, recovery.WaitName(),
+        recovery.State().disk_stalled, terms_.aside_files());
     info += node_.shared_config()->Info();
     if (options().cluster_single_shard) {
       info += fmt::format("cluster_single_shard:1\r\ncluster_follows_outside:{:d}\r\n",
@@ -500,7 +538,7 @@ std::string Cluster::EndpointOnlyInfo() {
 std::string Cluster::State() {
   std::string lines;
   AtZero(node_.env().executor(), [&] {
-    if (member_ != nullptr) lines = cluster::ClusterInfo(*member_, *this);
+    if (loaded_) lines = cluster::ClusterInfo(*member_, *this);
   });
   return lines;
 }

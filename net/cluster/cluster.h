@@ -15,16 +15,16 @@
 #include "engine/node/node_slot_keys.h"
 #include "net/cluster/action_runner.h"
 #include "net/cluster/bus_links.h"
-#include "net/cluster/catch_up_point.h"
 #include "net/cluster/cluster_extension.h"
 #include "net/cluster/cluster_peers.h"
 #include "net/cluster/cluster_view.h"
 #include "net/cluster/discovery.h"
+#include "net/cluster/disk_watch.h"
 #include "net/cluster/flight_recorder.h"
 #include "net/cluster/nodes_file_saver.h"
 #include "net/cluster/plain_clients.h"
-#include "net/cluster/shard_origin.h"
 #include "net/cluster/startup_file.h"
+#include "net/cluster/term_recorder.h"
 #include "net/cluster/upstream.h"
 #include "net/migration/slot_migration.h"
 #include "net/migration/told_slots.h"
@@ -49,8 +49,8 @@ class Cluster : public ClusterView,
   absl::Status PrepareSync() { return sync_.Prepare(startup_.file()); }
   // The same for CONFIG SET; the error says why it cannot be switched on. Parks.
   absl::Status SwitchSync(const config::Options& after) { return sync_.Switch(after); }
-  // Restores or creates the node's identity, opens the bus port and starts the timer. Errors: the port is taken. Requires: a fiber; Remember
-  // returned Ok; the data is loaded. Parks.
+  // Joins the bus, unless a long load has done so, and lets the member act on the data. Errors: the port is taken. Requires: a fiber;
+  // LoadFiles returned Ok; the data is loaded. Parks.
   absl::Status Start();
   // Saves the latest state to nodes.conf, unless the disk hangs. Call it before a planned stop. Parks.
   void SettleFile();
@@ -66,9 +66,7 @@ class Cluster : public ClusterView,
   void AddExtension(ClusterExtension& extension) { extensions_.push_back(&extension); }
 
   // ---- ClusterView ----
-  const cluster::Member* started_member() const override {
-    return member_ == nullptr ? nullptr : &*member_;
-  }
+  const cluster::Member* started_member() const override { return loaded_ ? &*member_ : nullptr; }
   PeerDirectory& peers() override { return peers_; }
   SlotMigrations& migrations() override { return migrations_; }
   cluster::RecordedMember& member() override { return member_; }
@@ -87,7 +85,6 @@ class Cluster : public ClusterView,
 
  private:
   static constexpr Duration kTick = Duration::Millis(100);
-  static constexpr Duration kCatchUpTick = Duration::Millis(5);
 
   // ---- BusOwner ----
   void OnAccepted(cluster::LinkId link, const cluster::LinkFacts& facts) override;
@@ -121,7 +118,11 @@ class Cluster : public ClusterView,
   absl::Status Listen();
   cluster::MemberOptions OptionsFrom(const config::Options& options);
   cluster::DataFacts Data();
-  void OnFullSyncLoaded();
+  // Restores or creates the node's identity, opens the bus port and starts the timer. Never parks.
+  absl::Status JoinBus();
+  void JoinBusDuringLoad();
+  void WireReplication();
+  void StepSoon();
   void RunClock();
   void JoinSync();
   std::string EndpointOnlyInfo();
@@ -154,8 +155,8 @@ class Cluster : public ClusterView,
                        [this] { dropper_.DropAllKeys(); }};
   ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;
-  ShardOrigin origin_;
-  CatchUpPoint catch_up_;
+  DiskWatch disk_watch_;
+  uint64_t replica_gaps_ = 0;
   PlainClients plain_clients_{node_};
   Upstream upstream_{node_, replication_, *this, [this] { OnOptions(options()); }};
   std::vector<ClusterExtension*> extensions_;
@@ -165,14 +166,17 @@ class Cluster : public ClusterView,
   uint16_t bus_port_ = 0;  // by BusPort
   cluster::BusCounters messages_at_reset_;
   bool ended_ = false;
+  bool loaded_ = false;
   bool step_due_ = false;  // replication has news for the member
   WaitQueue clock_;
-  const ClusterContext context_{node_, replication_, member_, migrations_, upstream_, ended_};
+  const ClusterContext context_{node_,     replication_, member_, migrations_,
+                                upstream_, ended_,       loaded_};
+  TermRecorder terms_{context_};
   StartupFile startup_{context_};
   SlotDropper dropper_{context_, keys_};
   SlotOrdersRelay slot_orders_{context_, told_slots_};
   ClusterSync sync_{context_, slot_orders_};
-  RoutePublisher routes_{context_, sync_, plain_clients_};
+  RoutePublisher routes_{context_, sync_, terms_, plain_clients_};
   ActionRunner actions_{context_,
                         {.bus = bus_,
                          .peers = peers_,

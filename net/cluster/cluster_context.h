@@ -19,10 +19,12 @@ struct ClusterContext {
 
   Node& node;
   Replication& replication;
-  cluster::RecordedMember& member;  // null until the cluster has started
+  cluster::RecordedMember&
+      member;  // null until the node joins the bus, which may be during the load
   SlotMigrations& migrations;
   Upstream& upstream;
-  const bool& ended;  // the node is stopping
+  const bool& ended;   // the node is stopping
+  const bool& loaded;  // the member has started, and has its data
 };
 
 }  // namespace norn::net

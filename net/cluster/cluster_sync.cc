@@ -29,7 +29,7 @@ absl::Status ClusterSync::Switch(const config::Options& after) {
   if (after.target_sync_replicas == 0 || context_.options().target_sync_replicas != 0) {
     return absl::OkStatus();
   }
-  if (context_.member == nullptr) return absl::UnavailableError("the node is still starting");
+  if (!context_.loaded) return absl::UnavailableError("the node is still starting");
   if (!context_.member->election().AllKnowSets()) {
     return absl::FailedPreconditionError(
         "synchronous replication needs every node of the cluster to be norn 0.3.0 or later");
@@ -85,7 +85,7 @@ void ClusterSync::PublishCommitRule(cluster::WriteFence& fence) {
 bool ClusterSync::MayGiveCopy() {
   if (NORN_PLANTED("sync-unfit-copy")) return true;
   const cluster::Election& election = context_.member->election();
-  if (election.holds_back()) return false;
+
   return !election.KeepsSet() || (context_.member->view().self().is_primary() && !election.unfit());
 }
 
@@ -107,6 +107,8 @@ std::string_view ClusterSync::State(const cluster::WriteFence& fence) {
     case FenceRefusal::kNone:
       break;
   }
+  if (context_.member->view().self().data.disk_stalled) return "disk-stalled";
+  if (context_.member->election().holds_back()) return "recovering";
   return context_.Now() < fence.until ? "ok" : "no-quorum";
 }
 

@@ -36,6 +36,7 @@ cluster::MemberOptions MemberOptionsFrom(const config::Options& o, uint16_t bus_
   result.no_failover = o.cluster_replica_no_failover == config::NoFailover::kYes;
   result.election.sync = {.target = o.target_sync_replicas, .minimum = o.min_sync_replicas};
   if (!upstream.host.empty()) result.election.sync = {};  // that server acknowledges the writes
+  result.election.unclean_recovery = o.sync_unclean_recovery;
   result.single_shard = o.cluster_single_shard;
   result.sentinel = {.port = static_cast<uint16_t>(o.sentinel_port),
                      .tls_port = static_cast<uint16_t>(o.sentinel_tls_port),

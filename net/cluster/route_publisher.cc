@@ -9,6 +9,7 @@
 namespace norn::net {
 
 void RoutePublisher::PublishRoutes() {
+  if (!context_.loaded) return;
   if (routes_posted_ && routes_version_ == context_.member->routes_version()) return;
   routes_posted_ = true;
   routes_version_ = context_.member->routes_version();
@@ -38,6 +39,8 @@ void RoutePublisher::RouteByNow() {
 // A lease that was given up for a failover by hand is taken back only once all writes are held: they wait, and are not refused.
 // What a replica thinks of leases is no matter: its routes refuse.
 void RoutePublisher::PublishFence() {
+  if (!context_.loaded) return;
+  terms_.Update();  // before the first write of a term
   cluster::WriteFence fence = context_.member->Fence();
   if (context_.replication.sync().enabled()) sync_.PublishCommitRule(fence);
   if (fence == fence_ || !context_.member->view().self().is_primary()) return;

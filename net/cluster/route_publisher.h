@@ -8,13 +8,15 @@
 #include "net/cluster/cluster_context.h"
 #include "net/cluster/cluster_sync.h"
 #include "net/cluster/plain_clients.h"
+#include "net/cluster/term_recorder.h"
 
 namespace norn::net {
 
 class RoutePublisher {
  public:
-  RoutePublisher(const ClusterContext& context, ClusterSync& sync, PlainClients& plain_clients)
-      : context_(context), sync_(sync), plain_clients_(plain_clients) {}
+  RoutePublisher(const ClusterContext& context, ClusterSync& sync, TermRecorder& terms,
+                 PlainClients& plain_clients)
+      : context_(context), sync_(sync), terms_(terms), plain_clients_(plain_clients) {}
 
   // Both do nothing if nothing has changed, and never park.
   void PublishRoutes();
@@ -29,6 +31,7 @@ class RoutePublisher {
  private:
   const ClusterContext& context_;
   ClusterSync& sync_;
+  TermRecorder& terms_;
   PlainClients& plain_clients_;
   bool routes_posted_ = false;
   uint64_t routes_version_ = 0;

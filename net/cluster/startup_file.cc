@@ -7,6 +7,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/cluster/file/norn_memory.h"
+#include "engine/cluster/names/features.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"
 #include "net/wire/address_text.h"
@@ -16,16 +17,6 @@ namespace {
 
 // Since a node was missed: an election, with a margin.
 constexpr Duration kReplacedWithin = Duration::Seconds(2);
-
-// The next start would take the empty log of this one for the data. After an error the member saves again, and reports it.
-void SaveAsUncopied(const ClusterContext& context, NodesFileSaver& saver,
-                    cluster::NodesFile& file) {
-  cluster::NornMemory memory = cluster::ParseNornMemory(file.norn).value_or(cluster::NornMemory());
-  if (std::exchange(memory.uncopied, true)) return;
-  file.norn = cluster::NornMemoryText(memory);
-  cluster::SaveNodesFile(context.node.env().disk(), saver.FileName(), cluster::NodesFileText(file))
-      .IgnoreError();
-}
 
 }  // namespace
 
@@ -97,23 +88,16 @@ absl::Status StartupFile::CheckEndpointOnly(NodeSlotKeys& keys) {
 
 // B50: a primary that comes back before anybody missed it, and without its data, would have its replicas copy that. Its process is
 // missed at once where all are norn nodes (their connections are refused), and after the timeout elsewhere. Staying away is the
-// quickest way to be replaced, and the only one among Valkey nodes; what is safe after that: engine/cluster/member/empty_start.h.
+// quickest way to be replaced, and the only one among Valkey nodes; what is safe after that: engine/cluster/member/shard_recovery.h.
 void StartupFile::HandleLostData(NodesFileSaver& saver) {
   if (!file_ || NORN_PLANTED("B50-cluster")) return;
   const cluster::NodeLine& mine = file_->Myself();
   const cluster::NornMemory memory =
       cluster::ParseNornMemory(file_->norn).value_or(cluster::NornMemory());
-  if (!mine.replica_of.empty()) {
-    // An empty replica is no candidate before its next full sync, also after a further start that finds this one's empty log.
-    const bool has_run = memory.record != cluster::ElectionRecord();
-    if (!has_run || context_.node.replication_host().found_data()) return;
-    return SaveAsUncopied(context_, saver, *file_);
-  }
-  if (mine.slots.empty() && mine.open_slots.empty()) return;
+  if (!mine.replica_of.empty() || (mine.slots.empty() && mine.open_slots.empty())) return;
   // Nor does it give way by a file that no life of a norn node wrote: a cluster begins, and has no data.
   if (!cluster::IsOfEarlierLife(*file_)) return;
-  if (context_.node.replication_host().found_data() && !memory.uncopied) return;
-  SaveAsUncopied(context_, saver, *file_);
+  if (context_.replication.stream().terms().shard() == mine.shard_id.view()) return;
   size_t replicas = 0;
   bool all_norn = true;
   for (const cluster::NodeLine& line : file_->nodes) {
@@ -130,6 +114,20 @@ void StartupFile::HandleLostData(NodesFileSaver& saver) {
       "cluster for {:.1f} s so that one of them can take over",
       replicas, static_cast<double>(wait.ns) / 1e9);
   while (!context_.ended && context_.Now() < until) saver.AwaitProgress(until);
+}
+
+// Earlier releases would take a primary that loads for an empty one.
+bool StartupFile::MayJoinWhileLoading() const {
+  if (!file_ || file_->nodes.size() == 1 || context_.options().cluster_old_bus ||
+      context_.options().endpoint_only)
+    return false;
+  const cluster::NornMemory memory =
+      cluster::ParseNornMemory(file_->norn).value_or(cluster::NornMemory());
+  const auto is_norn = [&](const cluster::NodeLine& line) {
+    return memory.norn_nodes.contains(line.id);
+  };
+  return memory.norn_level >= LevelOf(cluster::Feature::kRecovery) &&
+         std::ranges::all_of(file_->nodes, is_norn);
 }
 
 // The file has the address of the last life. If clients cannot reach this node there any more, it names none until a peer has

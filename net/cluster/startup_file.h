@@ -26,13 +26,14 @@ class StartupFile {
   void SetFirstPrimary(PeerDirectory& peers);
   // FailedPrecondition: endpoint-only is set, and the node has slots, a primary or keys.
   absl::Status CheckEndpointOnly(NodeSlotKeys& keys);
-  // If the data was lost with the last process, notes that in the file. A primary then parks while the cluster may replace it.
+  // A primary that has lost its data parks while the cluster may replace it.
   void HandleLostData(NodesFileSaver& saver);
   void DropOldAddress();
+  bool MayJoinWhileLoading() const;
 
   // Nullopt: this is the node's first start.
   const std::optional<cluster::NodesFile>& file() const { return file_; }
-  std::optional<cluster::NodesFile> Take() { return std::exchange(file_, {}); }
+  void Release() { file_.reset(); }
 
  private:
   const ClusterContext& context_;

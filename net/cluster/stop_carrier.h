@@ -28,7 +28,7 @@ class StopCarrier : public ClusterExit {
   void Enter(cluster::StopPhase phase, Instant until);
   // Returns null if no node that follows this one has the replica's address.
   const cluster::ClusterNode* NodeOf(const ReplicaFacts& replica);
-  bool started() { return cluster_.member() != nullptr; }
+  bool started() { return cluster_.started_member() != nullptr; }
   const cluster::Topology& view() { return cluster_.member()->view(); }
   Instant Now() { return node_.env().clock().Now(); }
 

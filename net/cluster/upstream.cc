@@ -118,8 +118,8 @@ void Upstream::Resume() {
 
 bool Upstream::Leads() {
   const cluster::RecordedMember& member = cluster_.member();
-  return member != nullptr && member->view().self().slot_count == kSlotCount &&
-         !member->election().paused();
+  return member != nullptr && !member->data().loading &&
+         member->view().self().slot_count == kSlotCount && !member->election().paused();
 }
 
 bool Upstream::HasKeys() {

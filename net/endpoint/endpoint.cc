@@ -44,7 +44,7 @@ void Endpoint::KeepMap() {
   auto map = std::make_shared<const ClusterMap>();
   OwnerStatus own{.life = env.entropy().Next()};
   for (;; around_.node.state(0).held_fibers.Wait(env.clock().Now() + kLinkTick)) {
-    if (member_ == nullptr) continue;
+    if (member_ == nullptr || member_->data().loading) continue;
     const OwnerStatus before = own;
     Update(&own);
     std::vector<MapNode> nodes = ClusterMap::NodesOf(member_->view());

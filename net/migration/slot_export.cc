@@ -414,7 +414,7 @@ const ClusterNode* SlotExports::LeaderFor(const NodeId& target) {
   // The successor of a new shard's primary has no slots.
   for (const ClusterNode* member : view.MembersOf(node->shard)) {
     if (!member->is_primary()) continue;
-    if (leader == nullptr || member->history.reign > leader->history.reign) leader = member;
+    if (leader == nullptr || member->term() > leader->term()) leader = member;
   }
   return leader;
 }

@@ -277,8 +277,7 @@ void SlotMigrations::RejoinShard() {
   if (!self.owns_slots()) return;
   for (const cluster::ClusterNode* other : view.MembersOf(self.shard)) {
     const bool leads = other != &self && other->is_primary() &&
-                       (other->owns_slots() || !context_.MayWrite()) &&
-                       other->history.reign > self.history.reign;
+                       (other->owns_slots() || !context_.MayWrite()) && other->term() > self.term();
     if (!leads || other->health != cluster::Health::kUp || other->told.norn_level == 0) continue;
     rejoin_from_ = context_.Now() + Duration::Millis(context_.options().cluster_node_timeout) * 2;
     MigrationRow row{.name = NewName(), .exports = true, .slots = cluster::ToSet(self.slots)};

@@ -69,6 +69,8 @@ void FeedDirectory::StartCopy() {
 void FeedDirectory::RunCopy(std::vector<ClientId> ids, bool on_disk, CopyContent content) {
   if (!stream_.active()) {
     stream_.Activate();
+    // Writes so far may not have moved the offset, and the replica must be ahead of an earlier snapshot.
+    if (state().options().cluster_enabled && !state().options().appendonly) stream_.AppendPing();
     host_.SetJournaling(true);
     state().log.Notice("Replication backlog created, my new replication IDs are '{}' and '{}'",
                        stream_.lineage().id(), stream_.lineage().id2());

@@ -52,6 +52,7 @@ void ReplicaLink::Stop() {
 
 void ReplicaLink::Run(uint64_t generation) {
   while (!Stopped(generation)) {
+    retries_soon_ = false;
     Course course;
     RunOnce(generation, &course);
     if (Stopped(generation)) return;
@@ -64,7 +65,7 @@ void ReplicaLink::Run(uint64_t generation) {
     }
     status_.state = LinkState::kConnect;
     const Instant again = course.had_taken_over ? now : now + policy_.delay();
-    while (!Stopped(generation) && Now() < again) pause_.Wait(again);
+    while (!Stopped(generation) && Now() < again && !retries_soon_) pause_.Wait(again);
     while (!Stopped(generation) && waits_for_order_) pause_.Wait(Instant::Never());
   }
 }
@@ -134,6 +135,12 @@ bool ReplicaLink::TryAgain() {
   return true;
 }
 
+void ReplicaLink::RetrySoon() {
+  if (status_.state >= LinkState::kTransfer) return;
+  retries_soon_ = true;
+  pause_.WakeAll();
+}
+
 // ---- handshake ----
 
 void ReplicaLink::Serve(Link& link, Course* course) {
@@ -144,7 +151,7 @@ void ReplicaLink::Serve(Link& link, Course* course) {
   if (failover_ && !JudgeFailover(action, course)) return;
   switch (action.verdict) {
     case Verdict::kContinue:
-      Resume(action.text);
+      if (!Resume(action.text)) return RetrySoon();
       break;
     case Verdict::kFull:
       course->copied = true;
@@ -172,7 +179,9 @@ void ReplicaLink::Serve(Link& link, Course* course) {
   ApplyStream(link, course);
 }
 
-void ReplicaLink::Resume(const std::string& primary_id) {
+bool ReplicaLink::Resume(const std::string& primary_id) {
+  if (told_terms_ && told_id_ != primary_id) return false;
+  if (told_terms_) stream_.SetTerms(*told_terms_);
   log().Notice("Successful partial resynchronization with primary.");
   if (progress_.in_transaction()) NORN_COVER("resume_in_transaction");
   const bool new_id = stream_.AdoptContinue(primary_id);
@@ -180,7 +189,8 @@ void ReplicaLink::Resume(const std::string& primary_id) {
     log().Notice("Primary replication ID changed to {}", primary_id);
     owner_.OnHistoryChanged();
   }
-  if (on_resume_ && expected_) on_resume_(origin_, new_id);
+  if (on_resume_ && expected_) on_resume_(new_id);
+  return true;
 }
 
 bool ReplicaLink::JudgeFailover(const Handshake::Action& action, Course* course) {
@@ -231,7 +241,7 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
       if (!LearnUpstream(link)) {
         return {Handshake::Verdict::kFailed, "could not learn which server the shard copies", -1};
       }
-      if (!LearnOrigin(link)) return {Handshake::Verdict::kFailed, "the connection was lost", -1};
+      if (!LearnTerms(link)) return {Handshake::Verdict::kFailed, "the connection was lost", -1};
     }
     if (action.verdict == Handshake::Verdict::kSend && !Send(link, action.text)) {
       return {Handshake::Verdict::kFailed, "the connection was lost", -1};
@@ -288,13 +298,17 @@ bool ReplicaLink::LearnUpstream(Link& link) {
   return line && line->starts_with('+') && on_upstream_(std::string_view(*line).substr(1));
 }
 
-// A full sync carries the shard's origin (net/cluster/shard_origin.h), and the stream does not.
-bool ReplicaLink::LearnOrigin(Link& link) {
-  if (!on_resume_ || !expected_ || &link != link_) return true;
-  if (!Send(link, RespCommand({"REPLCONF", "ORIGIN", "?"}))) return false;
+// A full sync carries the term history, and the stream does not.
+bool ReplicaLink::LearnTerms(Link& link) {
+  told_terms_.reset();
+  if (!expected_) return true;
+  if (!Send(link, RespCommand({"REPLCONF", "TERMS", "?"}))) return false;
   const std::optional<std::string> line = link.reader.ReadLine();
   if (!line) return false;
-  origin_ = line->starts_with('+') ? line->substr(1) : "";  // other releases and servers refuse it
+  // Earlier releases and other servers refuse it.
+  if (!line->starts_with('+') || line->size() < kReplicationIdChars + 2) return true;
+  told_id_ = line->substr(1, kReplicationIdChars);
+  told_terms_ = TermHistory::Parse(std::string_view(*line).substr(kReplicationIdChars + 2));
   return true;
 }
 

@@ -52,6 +52,10 @@ class ReplicaLink {
   void Expect(PeerDirectory& directory, std::string id) {
     expected_ = ExpectedNode{.directory = &directory, .id = std::move(id)};
   }
+  // Empty: none.
+  std::string_view expected_id() const { return expected_ ? std::string_view(expected_->id) : ""; }
+  // The member of the last handshake keeps a term history.
+  bool primary_has_terms() const { return told_terms_.has_value(); }
   // The next primary is a server outside the cluster.
   void ExpectNoMember() { expected_.reset(); }
   // `listener` gets each member's answer to REPLCONF UPSTREAM before any of its data is taken. It may park. False: the link ends.
@@ -62,9 +66,9 @@ class ReplicaLink {
   void SetCopyListener(std::function<void(const LoadedSnapshot&)> listener) {
     on_copy_ = std::move(listener);
   }
-  // `listener` is called when a member accepts a partial resync, and must not park. `origin`: its answer to REPLCONF ORIGIN, or empty.
+  // `listener` is called when a member accepts a partial resync, and must not park.
   // `new_id`: it has restarted or was promoted since this node's last byte.
-  using ResumeListener = std::function<void(std::string_view origin, bool new_id)>;
+  using ResumeListener = std::function<void(bool new_id)>;
   void SetResumeListener(ResumeListener listener) { on_resume_ = std::move(listener); }
   // While paused, the link stays up and begins no batch of commands. Never parks.
   void SetPaused(bool paused);
@@ -78,6 +82,8 @@ class ReplicaLink {
 
   // After a write that this node cannot do the link waits for an order, which is this. False: it does not wait.
   bool TryAgain();
+  // Cuts the next pause between two attempts short.
+  void RetrySoon();
 
   const LinkStatus& status() const { return status_; }
   // What this link has acknowledged for the in-sync set; -1: nothing.
@@ -126,8 +132,9 @@ class ReplicaLink {
   // Returns why no data may be taken from the server.
   std::optional<std::string> LogInAs(Link& link, Credentials credentials);
   bool LearnUpstream(Link& link);
-  bool LearnOrigin(Link& link);
-  void Resume(const std::string& primary_id);
+  bool LearnTerms(Link& link);
+  // False: the primary has begun a term since LearnTerms.
+  bool Resume(const std::string& primary_id);
   bool LoadCopy(Link& link, std::string primary_id, StreamOffset offset);
   bool LoadDualChannel(Link& link);
   void GatherStream(Link& link, const bool& gathering);
@@ -169,7 +176,9 @@ class ReplicaLink {
   std::function<void(const LoadedSnapshot&)> on_copy_;
   std::function<bool(std::string_view)> on_upstream_;
   ResumeListener on_resume_;
-  std::string origin_;  // of the last handshake
+  std::optional<TermHistory> told_terms_;  // in the last handshake
+  std::string told_id_;                    // the replication id that they end with
+  bool retries_soon_ = false;
   bool paused_ = false;
   uint64_t generation_ = 0;
   uint64_t link_generation_ = 0;  // in which the main link was made

@@ -86,7 +86,7 @@ void Replication::Start() {
   const config::ReplicaOf& configured = state().options().replicaof;
   const config::ReplicaOf& first = configured.host.empty() ? first_primary_ : configured;
   if (!first.host.empty()) BecomeReplica(first.host, first.port, false);
-  has_copy_ = node_.replication_host().found_data();  // no primary that becomes a replica
+
   next_second_ = Now() + Duration::Seconds(1);
   SpawnFiber(node_.env().executor(), [this] { RunCron(); });
 }
@@ -94,13 +94,8 @@ void Replication::Start() {
 void Replication::OnLogSynced() { waits_.Check(host_.LogSyncedOffset()); }
 
 Replication::DataPosition Replication::Position() {
-  // The cluster announces a demotion before the role changes here. A former primary has data from its first heartbeat on.
-  const bool has_copy = has_copy_ || primary_host_.empty();
-  DataPosition position{.has_data = has_copy && !node_.replication_host().data_dropped(),
-                        .synced = synced_,
-                        .link_up = link_up_,
-                        .offset = stream_.offset(),
-                        .age = Duration()};
+  DataPosition position{
+      .synced = synced_, .link_up = link_up_, .offset = stream_.offset(), .age = Duration()};
   if (primary_host_.empty()) return position;
   const Instant since = LastCurrent();
   position.age = since == Instant::Past() ? std::nullopt : std::optional(Now() - since);
@@ -131,6 +126,7 @@ void Replication::OnMaxLag(int64_t seconds) {
 // All appends of a turn share one wake.
 void Replication::WakeFeedsSoon() {
   PostCall(node_.env().executor(), 0, [this] { feeds_.WakeStreams(); });
+  if (std::exchange(replica_left_, false) && !stream_.following()) listeners_.on_gap();
 }
 
 // ---- feeds ----
@@ -158,10 +154,12 @@ Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncR
 void Replication::Leave(ClientId id) {
   feeds_.Leave(id);
   sync_.OnLeave(id);
+  replica_left_ = true;
+  stream_.ArmWake();
 }
 
 void Replication::OnDataMissed() {
-  has_copy_ = synced_ = false;
+  synced_ = false;
   sync_.data_id().Renew();
   sync_.OnOtherData();
 }
@@ -231,6 +229,8 @@ void Replication::EverySecond(Instant now) {
   // A backlog that was restored from a snapshot has been without replicas only since the start.
   if (std::cmp_less_equal(seconds_, options.repl_backlog_ttl)) return;
   if (!primary_host_.empty() || sync_.enabled() || !stream_.BacklogExpired(ttl, now)) return;
+  // From now on writes may not move the offset, so it must be ahead of every replica's.
+  if (options.cluster_enabled) stream_.AppendPing();
   stream_.Deactivate();
   host_.SetJournaling(false);
   state().log.Notice("Replication backlog freed after {} seconds without connected replicas.",
@@ -388,7 +388,8 @@ ReplicationView Replication::ViewHere() {
   view.primary_host = primary_host_;
   view.primary_port = primary_port_;
   if (keeper_ != nullptr) view.upstream = keeper_->UpstreamText();
-  view.origin = node_.replication_host().ShardOriginText();
+  view.origin = fmt::format("{} {}", stream_.terms().Origin(), stream_.terms().OriginStart());
+  view.terms = fmt::format("{} {}", stream_.lineage().id(), stream_.terms().text());
   view.link_state = link_.status().RoleName();
   view.offset = view.following && !link_up_ ? -1 : stream_.offset();
   for (const auto& [id, replica] : stream_.replicas().all()) {

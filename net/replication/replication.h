@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include <utility>
 #include "engine/command/replication_control.h"
 #include "engine/node/node.h"
 #include "engine/replication/host.h"
@@ -77,8 +78,6 @@ class Replication : public ReplicationControl, private LinkOwner {
   // ---- for the cluster, which decides about roles; on executor 0 ----
   // Where the data here stands.
   struct DataPosition {
-    bool has_data =
-        false;  // of a replica: had a whole copy once in this life, was a primary, or started from files
     bool synced = false;   // of a replica: the link to the present primary has been up
     bool link_up = false;  // it is up now
     StreamOffset offset = 0;
@@ -98,6 +97,15 @@ class Replication : public ReplicationControl, private LinkOwner {
     link_.SetResumeListener(std::move(listener));
   }
   uint64_t streams_followed() const { return link_.streams(); }
+  // PrimaryStream::BeginTerm. Never parks.
+  void BeginTerm(std::string_view shard, const TermEntry& entry);
+  void RetryLinkSoon() { link_.RetrySoon(); }
+  // Neither may park.
+  struct StreamListeners {
+    std::function<void()> on_promoted = [] {};  // before the first write as a primary
+    std::function<void()> on_gap = [] {};  // after the first write since a replica has disconnected
+  };
+  void SetStreamListeners(StreamListeners listeners) { listeners_ = std::move(listeners); }
   void BecomePrimaryOfShard() { ChangeRole("", 0, kCluster); }
   // Once, before Start. `keeper` outlives this.
   void SetRoleKeeper(RoleKeeper& keeper);
@@ -196,9 +204,9 @@ class Replication : public ReplicationControl, private LinkOwner {
   std::string primary_host_;  // empty: this node is a primary
   int64_t primary_port_ = 0;
   bool link_up_ = false;
-  bool synced_ = false;    // link_up_ was true since this primary is followed
-  bool has_copy_ = false;  // ... or since some other was
-  int64_t max_lag_s_;      // min-replicas-max-lag
+  bool synced_ = false;        // link_up_ was true since this primary is followed
+  bool replica_left_ = false;  // and nothing was written since
+  int64_t max_lag_s_;          // min-replicas-max-lag
   ReplicationGates gates_;
   bool setting_gates_ = false;
   std::vector<char> following_;  // by executor, each touched there
@@ -210,6 +218,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   std::function<bool()> may_copy_;    // null: it may
   std::function<bool()> may_resume_;  // likewise
   std::function<void()> on_reset_stats_;
+  StreamListeners listeners_;
   // A shutdown has begun to write the final files. Replicas can resume only at their offset, so the stream stands still.
   bool finishing_ = false;
   WaitQueue role_turn_;

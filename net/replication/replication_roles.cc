@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include <string_view>
 #include "engine/base/plant.h"
 #include "engine/fiber/spawn.h"
 #include "net/replication/replication.h"
@@ -95,7 +96,7 @@ std::string Replication::ChangeRole(const std::string& host, int64_t port, std::
 
 void Replication::BecomeReplica(const std::string& host, int64_t port, bool failover) {
   const bool was_primary = primary_host_.empty();
-  has_copy_ |= was_primary;
+
   current_at_ = LastCurrent();
   if (!was_primary) link_.Stop();
   primary_host_ = host;
@@ -125,6 +126,7 @@ void Replication::BecomePrimary() {
   link_up_ = false;
   NoteDataIsCurrent();
   stream_.Promote();
+  listeners_.on_promoted();
   sync_.OnPromoted();
   host_.SetJournaling(true);
   // They may resume, and learn the new id by it.
@@ -136,10 +138,15 @@ void Replication::BecomePrimary() {
   if (!NORN_PLANTED("B50-role")) node_.NoteReplicaOf({});
 }
 
+void Replication::BeginTerm(std::string_view shard, const TermEntry& entry) {
+  stream_.BeginTerm(shard, entry);
+  feeds_.DropAll();
+}
+
 void Replication::OnLinkUp(bool up) {
   link_up_ = up;
   synced_ |= up;
-  has_copy_ |= up;
+
   if (up) NoteDataIsCurrent();
   RefreshGates();
 }

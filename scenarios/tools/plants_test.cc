@@ -20,8 +20,6 @@ TEST(PlantStories, EveryCheckHasAMistakeToFind) {
     proved.merge(std::set<std::string>(absl::StrSplit(std::string(story.checks), " or ")));
   }
   for (const CheckRow& check : kChecks) {
-    // The engine itself fails these, in checkers/recovery/recovery_test.cc.
-    if (check.needs_strict_recovery) continue;
     EXPECT_THAT(proved, ::testing::Contains(std::string(check.name)));
   }
 }

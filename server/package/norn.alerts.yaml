@@ -51,6 +51,15 @@ groups:
         expr: increase(norn_cluster_elections_won_total[15m]) > 2
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} took its shard over {{ $value }} times in 15 minutes"}
+      - alert: NornFilesSetAside
+        expr: norn_cluster_aside_files > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} keeps writes that its shard has lost, in files named *.aside-*"}
+      - alert: NornDiskStalled
+        expr: norn_cluster_disk_stalled == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The disk of {{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} takes no writes"}
       - alert: NornElasticNearMost
         expr: norn_elastic_capacity_ratio >= 0.8
         for: 1m

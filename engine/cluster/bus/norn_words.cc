@@ -2,6 +2,8 @@
 
 #include <type_traits>
 
+#include <algorithm>
+#include <array>
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/cluster/bus/bus_wire.h"
@@ -25,6 +27,7 @@ enum class Kind : uint8_t {
   kTableNews = 12,
   kGivenSlots = 13,
   kLaterClaim = 14,
+  kLastReport = 15,
 };
 
 // Precedes the fields of synchronous replication, which a message has only where a shard uses it.
@@ -428,6 +431,7 @@ std::optional<ElectionMessage> ReadMessage(Kind kind, Reader& in) {
     case Kind::kVerdicts:
     case Kind::kGivenSlots:
     case Kind::kLaterClaim:
+    case Kind::kLastReport:
       break;  // DecodeNornNews
   }
   return std::nullopt;
@@ -440,6 +444,41 @@ constexpr size_t kNewsBytesUsual = 48;
 constexpr uint8_t kIsPong = 1;
 constexpr uint8_t kHearsQuorum = 2;
 
+// One bit each, from the lowest. The next bit says that `won_term` follows.
+constexpr std::array kDataStateFlags = {&DataState::has_data,    &DataState::loading,
+                                        &DataState::eligible,    &DataState::never_led,
+                                        &DataState::keeps_files, &DataState::disk_stalled};
+constexpr unsigned kHasWonTerm = 1U << kDataStateFlags.size();
+
+// At the end of a message. Earlier releases send none.
+void WriteDataState(const DataState& data, Writer& out) {
+  if (data == DataState()) return;
+  unsigned bits = data.won_term != 0 ? kHasWonTerm : 0;
+  for (size_t i = 0; i < kDataStateFlags.size(); ++i)
+    bits |= data.*kDataStateFlags[i] ? 1U << i : 0;
+  out.Byte(static_cast<uint8_t>(bits));
+  if (data.won_term != 0) out.Number(data.won_term);
+}
+
+DataState ReadDataState(Reader& in) {
+  DataState data;
+  const unsigned bits = in.AtEnd() ? 0U : in.Byte();
+  for (size_t i = 0; i < kDataStateFlags.size(); ++i)
+    data.*kDataStateFlags[i] = (bits >> i & 1) != 0;
+  if ((bits & kHasWonTerm) != 0) data.won_term = in.Number();
+  return data;
+}
+
+LastReport ReadLastReport(Reader& in) {
+  constexpr uint64_t kAgeMaxNs = uint64_t{1} << 60;
+  LastReport report;
+  in.Name(report.primary);
+  report.position = in.Data();
+  report.age = Duration::Nanos(static_cast<int64_t>(std::min(in.Number(), kAgeMaxNs)));
+  report.keeps_files = in.Byte() != 0;
+  return report;
+}
+
 struct NewsWriter {
   Writer out;
 
@@ -449,6 +488,14 @@ struct NewsWriter {
                                   (beat.hears_quorum ? kHearsQuorum : 0)));
     out.Number(beat.current_epoch);
     out.Data(beat.history);
+    WriteDataState(beat.data, out);
+  }
+  void operator()(const LastReport& report) {
+    out.Byte(static_cast<uint8_t>(Kind::kLastReport));
+    out.Name(report.primary);
+    out.Data(report.position);
+    out.Number(static_cast<uint64_t>(report.age.ns));
+    out.Byte(report.keeps_files ? 1 : 0);
   }
   void operator()(const Suspicions& suspicions) {
     out.Byte(static_cast<uint8_t>(Kind::kSuspicions));
@@ -543,6 +590,7 @@ std::optional<NornNews> DecodeNornNews(std::string_view payload) {
       beat.hears_quorum = (bits & kHearsQuorum) != 0;
       beat.current_epoch = in.Number();
       beat.history = in.Data();
+      beat.data = ReadDataState(in);
       news = beat;
       break;
     }
@@ -561,6 +609,9 @@ std::optional<NornNews> DecodeNornNews(std::string_view payload) {
       break;
     case Kind::kLaterClaim:
       if (auto later = ReadLaterClaim(in)) news = *std::move(later);
+      break;
+    case Kind::kLastReport:
+      news = ReadLastReport(in);
       break;
     default:
       break;
@@ -582,14 +633,16 @@ std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts) {
   const uint8_t duty = facts.witness         ? kWitnessDuty
                        : facts.endpoint_only ? kEndpointDuty
                                              : uint8_t{0};
-  if (duty != 0 || sentinel != SentinelFacts()) out.Byte(duty);
-  if (sentinel == SentinelFacts()) return payload;
+  const bool has_more = sentinel != SentinelFacts() || facts.data != DataState();
+  if (duty != 0 || has_more) out.Byte(duty);
+  if (!has_more) return payload;
   CHECK(sentinel.upstream_host.size() <= UINT8_MAX);
   for (const uint16_t port : {sentinel.port, sentinel.tls_port, sentinel.upstream_port}) {
     wire::Append(port, payload);
   }
   out.Byte(static_cast<uint8_t>(sentinel.upstream_host.size()));
   payload += sentinel.upstream_host;
+  WriteDataState(facts.data, out);
   return payload;
 }
 
@@ -612,6 +665,7 @@ std::optional<HeartbeatFacts> DecodeHeartbeatFacts(std::string_view payload) {
       sentinel.upstream_host += static_cast<char>(in.Byte());
     }
   }
+  facts.data = ReadDataState(in);
   if (!in.ok()) return std::nullopt;
   return facts;
 }

@@ -27,6 +27,7 @@ struct HeartbeatFacts {
   bool witness = false;
   bool endpoint_only = false;  // never with `witness`
   SentinelFacts sentinel = {};
+  DataState data = {};
   bool operator==(const HeartbeatFacts&) const = default;
 };
 std::string EncodeHeartbeatFacts(const HeartbeatFacts& facts);
@@ -41,6 +42,7 @@ struct LightBeat {
   bool hears_quorum = false;
   uint64_t current_epoch = 0;
   History history;
+  DataState data = {};
   bool operator==(const LightBeat&) const = default;
 };
 // Whom the sender has come to suspect, and whom no longer.
@@ -59,7 +61,17 @@ struct GivenSlots {
   std::vector<SlotRange> slots;
   bool operator==(const GivenSlots&) const = default;
 };
-using NornNews = std::variant<LightBeat, Suspicions, Verdicts, GivenSlots, LaterClaim>;
+// What the sender last heard from the receiver's primary.
+struct LastReport {
+  NodeId primary;
+  History position;
+  Duration age;
+  bool keeps_files = false;
+
+  bool operator==(const LastReport&) const = default;
+};
+
+using NornNews = std::variant<LightBeat, Suspicions, Verdicts, GivenSlots, LaterClaim, LastReport>;
 std::string EncodeNornNews(const NornNews& news);
 // nullopt: malformed, or of another kind (an election message).
 std::optional<NornNews> DecodeNornNews(std::string_view payload);

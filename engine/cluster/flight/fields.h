@@ -15,7 +15,6 @@
 #include "engine/cluster/member/peers.h"
 #include "engine/cluster/member/speaker.h"
 #include "engine/cluster/view/topology.h"
-#include "engine/cluster/vote/data_lineage.h"
 #include "engine/cluster/vote/election_types.h"
 
 namespace norn::cluster::flight {
@@ -81,13 +80,13 @@ void Code(Codec& codec, LinkId& link) {
 
 template <typename Codec>
 void Fields(Codec& codec, ClusterNode& node) {
-  auto& [id, seat, place, health, votes, hears_quorum, history, offset, offset_at, told, shard,
-         primary, config_epoch, slots_epoch, slots, slot_count, endpoint, has_spare_claim,
+  auto& [id, seat, place, health, votes, hears_quorum, history, data, offset, offset_at, told,
+         shard, primary, config_epoch, slots_epoch, slots, slot_count, endpoint, has_spare_claim,
          address_lost, failed_at] = node;
   // `place` is found again (Topology::in_order).
   codec(id, seat, health, votes, hears_quorum, history, offset, offset_at, told, shard, primary,
         config_epoch, slots_epoch, slots, slot_count, endpoint, has_spare_claim, address_lost,
-        failed_at);
+        failed_at, data);
 }
 
 // The language names no fields of a struct with a base: its size stands in for their number.

@@ -13,13 +13,31 @@ std::unique_ptr<Member> Start(const input::Begin& in) {
                                   Prng(in.seed), in.now, in.wall);
 }
 
-void Give(Member& member, const input::DataLoaded& in) {
-  member.OnDataLoaded(in.shard, in.reign, in.now);
+DataFacts WithPosition(const Member& member, DataFacts data) {
+  if (data.position || data.loading) return data;
+  const ClusterNode& self = member.view().self();
+  const ClusterNode* const primary = member.view().Find(self.primary);
+  DataPosition position = member.data().position.value_or(member.recovery().stored());
+  if ((self.history.has_data && !member.data().position) || data.synced_since)
+    position.shard = self.shard;
+  position.term = self.is_primary() ? member.election().record().reign : self.history.reign;
+  if (data.synced_since && primary != nullptr && primary->history.has_data &&
+      (data.link_up || !member.data().synced_since))
+    position.term = primary->history.reign;
+  position.offset = data.offset;
+  data.position = position;
+  return data;
 }
-void Give(Member& member, const input::Step& in) { member.Step(in.data, in.now, in.wall); }
+
+void Give(Member&, const input::DataLoaded&) {}
+void Give(Member& member, const input::Step& in) {
+  member.Step(WithPosition(member, in.data), in.now, in.wall);
+}
 void Give(Member& member, const input::Options& in) { member.SetOptions(in.options, in.now); }
 void Give(Member& member, const input::Saved& in) { member.OnSaved(in.version, in.took); }
-void Give(Member& member, const input::WritesHeld& in) { member.OnWritesHeld(in.data, in.now); }
+void Give(Member& member, const input::WritesHeld& in) {
+  member.OnWritesHeld(WithPosition(member, in.data), in.now);
+}
 
 void Give(Member& member, const input::Accepted& in) {
   member.OnAccepted(in.link, in.facts, in.now);

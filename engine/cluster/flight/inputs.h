@@ -37,6 +37,7 @@ struct Begin {
   Instant now = {};
   WallTime wall = {};
 };
+// Only recordings before 0.6.0 have it.
 struct DataLoaded {
   std::string_view shard = {};
   std::optional<uint64_t> reign = {};
@@ -231,6 +232,8 @@ using MemberInput =
 
 std::unique_ptr<Member> Start(const input::Begin& in);
 
+// Completes facts that have no position, as those of recordings before 0.6.0: the term is that of the primary's heartbeats.
+DataFacts WithPosition(const Member& member, DataFacts data);
 void Give(Member& member, const input::DataLoaded& in);
 void Give(Member& member, const input::Step& in);
 void Give(Member& member, const input::Options& in);

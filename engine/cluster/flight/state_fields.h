@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include <optional>
 #include "engine/cluster/flight/fields.h"
 #include "engine/cluster/member/member.h"
 
@@ -18,6 +19,25 @@ namespace norn::cluster {
 
 // A friend of each.
 struct StateFields {
+  // What only states before 0.6.0 use. It keeps its place.
+  struct OldLineage {
+    struct Past {
+      uint64_t term = 0;
+      bool of_shard = true;
+    };
+    Past now;
+    Past kept;
+    bool shares = false;
+    bool began_uncopied = false;
+  };
+  struct OldStart {
+    std::optional<Instant> listens_since;
+    std::optional<Instant> told_at;
+    uint64_t passed_over = 0;
+    bool has_snapshot = false;
+    std::optional<History> files;
+  };
+
   // ---- vote/ ----
 
   template <typename Codec>
@@ -60,8 +80,9 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, Voter& voter) {
     auto& [view, detector, options, record, started, born, table_since, yielded_ballot, given,
-           legacy_voted_at, voted_at] = voter;
-    codec(options, started, born, table_since, yielded_ballot, given, legacy_voted_at, voted_at);
+           legacy_voted_at, voted_at, never_led_at] = voter;
+    codec(options, started, born, table_since, yielded_ballot, given, legacy_voted_at, voted_at,
+          never_led_at);
   }
   template <typename Codec>
   static void Of(Codec& codec, VoterChange& change) {
@@ -88,20 +109,17 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, Election& election) {
     auto& [view, options, record, won, change, voter, candidate, legacy, manual, lease, released,
-           holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
-           imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at,
-           successor, successor_asked_at, paused_for, paused_at, hold_back, lost_paused_for,
-           awaits_table, awaits_table_since] = election;
+           holds_writes, needs_term, outdated_since, keeper, data_id, imports, old_nodes,
+           accepts_loss, denied_as_outsider, told_unfit, set_asked_at, successor,
+           successor_asked_at, paused_for, paused_at, hold_back, lost_paused_for, awaits_table,
+           awaits_table_since, objectors] = election;
+    Duration stood_for_term;  // only states before 0.6.0 use these two
+    Instant stepped_at;
     codec(options, record, won, change, voter, candidate, legacy, manual, lease, released,
           holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
           imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at, successor,
           successor_asked_at, paused_for, paused_at, hold_back, lost_paused_for, awaits_table,
-          awaits_table_since);
-  }
-  template <typename Codec>
-  static void Of(Codec& codec, DataLineage& lineage) {
-    auto& [now, kept, shares, began_uncopied] = lineage;
-    codec(now, kept, shares, began_uncopied);
+          awaits_table_since, objectors);
   }
 
   // ---- slots/ ----
@@ -214,10 +232,11 @@ struct StateFields {
   }
   template <typename Codec>
   static void Of(Codec& codec, MemberContext& context) {
-    auto& [options, boot, random, born, wall, last_step, data, view, detector, election, lineage,
+    auto& [options, boot, random, born, wall, last_step, data, view, detector, election, recovery,
            file, routes_version, own_ip, writes_held, stranger_refused_at, actions] = context;
+    OldLineage lineage;
     codec(*view, *detector, *election, options, boot, random, born, wall, last_step, data, lineage,
-          file, routes_version, own_ip, writes_held, stranger_refused_at);
+          file, routes_version, own_ip, writes_held, stranger_refused_at, recovery);
     if constexpr (Codec::kReads) actions.clear();
   }
   template <typename Codec>
@@ -280,15 +299,20 @@ struct StateFields {
     codec(look_at, orphan_since);
   }
   template <typename Codec>
-  static void Of(Codec& codec, EmptyStart& start) {
-    auto& [context, listens_since, told_at, passed_over, has_snapshot, files] = start;
-    codec(listens_since, told_at, passed_over, has_snapshot, files);
+  static void Of(Codec& codec, ShardRecovery& recovery) {
+    auto& [context, stored, term, terms_begun, recovering_primary, caught_up, forced, overrides_age,
+           synced_since, catch_up_to, failed_before_start, verdict, logged_at, quorum_since,
+           vacant_since, yields_since, furthest_since, stalled_at, reported_primary, reports] =
+        recovery;
+    codec(stored, term, terms_begun, recovering_primary, caught_up, forced, overrides_age,
+          synced_since, catch_up_to, failed_before_start, verdict, logged_at, quorum_since,
+          vacant_since, yields_since, furthest_since, stalled_at, reported_primary, reports);
   }
   template <typename Codec>
   static void Of(Codec& codec, Member& member) {
     auto& [context, links, open_slots, handshakes, peers, forgetting, speaker, news, reactions,
-           slots, failover_log, stop, hearing, spare_replicas, began_as_primary, empty_start] =
-        member;
+           slots, failover_log, stop, hearing, spare_replicas, began_as_primary] = member;
+    OldStart empty_start;
     std::vector<LinkId> with_peer;
     for (const Link* link : links.All()) {
       if (link->peer != nullptr) with_peer.push_back(link->id);

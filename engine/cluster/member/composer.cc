@@ -62,7 +62,7 @@ BusHeader Composer::Header(const NodeId& to) const {
   return header;
 }
 
-PingExtensions Composer::ExtensionsFor(bool to_norn) {
+PingExtensions Composer::ExtensionsFor(uint16_t norn_level) {
   PingExtensions extensions{.hostname = context_.options.hostname,
                             .human_nodename = context_.options.human_name,
                             .client_ipv4 = context_.options.client_ipv4,
@@ -77,13 +77,14 @@ PingExtensions Composer::ExtensionsFor(bool to_norn) {
     extensions.forgotten.push_back(
         {.id = id, .ttl_s = static_cast<uint64_t>((until - context_.last_step).ns / 1000000000)});
   }
-  if (to_norn) {
-    extensions.norn = EncodeHeartbeatFacts({.history = context_.OwnHistory(),
+  if (norn_level > 0) {
+    extensions.norn = EncodeHeartbeatFacts({.history = context_.HistoryFor(norn_level),
                                             .hears_quorum = context_.self().hears_quorum,
                                             .released = context_.election->released(),
                                             .witness = context_.options.witness,
                                             .endpoint_only = context_.options.endpoint_only,
-                                            .sentinel = context_.options.sentinel});
+                                            .sentinel = context_.options.sentinel,
+                                            .data = context_.recovery.State()});
   }
   return extensions;
 }
@@ -144,7 +145,8 @@ Heartbeat Composer::Beat(Heartbeat::Kind kind, Peer* peer, const NodeId& to) {
   AddGossip(beat, to, peer != nullptr ? peer->gossip_place : of_stranger);
   const bool knows = peer != nullptr && ((peer->shown_flags & node_flag::kExtensions) != 0 ||
                                          context_.IsNorn(to) || NORN_PLANTED("B68"));
-  if (knows && !context_.options.old_bus) beat.extensions = ExtensionsFor(context_.IsNorn(to));
+  if (knows && !context_.options.old_bus)
+    beat.extensions = ExtensionsFor(peer->node->told.norn_level);
   return beat;
 }
 

@@ -22,7 +22,7 @@ class Composer {
   BusHeader Header(const NodeId& to) const;
   // Null: to a stranger.
   Heartbeat Beat(Heartbeat::Kind kind, Peer* peer, const NodeId& to);
-  PingExtensions ExtensionsFor(bool to_norn);
+  PingExtensions ExtensionsFor(uint16_t norn_level);
 
  private:
   void AddGossip(Heartbeat& beat, const NodeId& to, uint32_t& place);

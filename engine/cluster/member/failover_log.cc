@@ -57,6 +57,8 @@ std::string_view NameOf(Obstacle obstacle) {
       return "Disconnected from primary since this node started, so its files may be older than "
              "the primary's. If the primary is lost for good, send CLUSTER FAILOVER FORCE to "
              "the replica with the greatest master_repl_offset.";
+    case Obstacle::kOtherMember:
+      return "Another member of the shard may have more data.";
     case Obstacle::kNone:
       break;
   }
@@ -93,7 +95,7 @@ void FailoverLog::Step(const SelfFacts& facts, Instant now) {
     denials_ = 0;
     return;
   }
-  const Obstacle obstacle = context_.election->ObstacleOf(facts, now);
+  const Obstacle obstacle = Election::ObstacleOf(facts);
   const Duration quiet = obstacle == obstacle_ ? kRepeat : kRepeatMin;
   if (logged_at_ != Instant::Past() && now - logged_at_ < quiet) return;
   obstacle_ = obstacle;

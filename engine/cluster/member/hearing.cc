@@ -73,7 +73,7 @@ void Hearing::OnLight(Link& link, const BusBody& body, Instant now) {
 
 void Hearing::OnLightBeat(Link& link, Peer& peer, const LightBeat& beat, Instant now) {
   context_.view->ObserveEpoch(beat.current_epoch);
-  context_.view->claims().ApplyNews(*peer.node, beat.history, beat.hears_quorum, now);
+  context_.view->claims().ApplyNews(*peer.node, beat.history, beat.data, beat.hears_quorum, now);
   if (!beat.is_pong) return speaker_.Answer(link, peer);
   if (!link.outgoing) return;
   peer.pong_wall_ms = context_.wall.unix_ms();
@@ -95,6 +95,8 @@ void Hearing::OnNews(const NodeId& from, const NornNews& news, Instant now) {
     reactions_.Apply(all, now);
   }
   if (const auto* given = std::get_if<GivenSlots>(&news)) slots_.OnGivenTo(from, *given, now);
+  if (const auto* report = std::get_if<LastReport>(&news))
+    context_.recovery.OnLastReport(from, *report, now);
   if (const auto* later = std::get_if<LaterClaim>(&news)) {
     reactions_.Apply(context_.view->claims().ApplyLaterClaim(*later), now);
   }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <optional>
 #include "engine/base/cover.h"
 #include "engine/cluster/bus/norn_words.h"
 #include "engine/cluster/names/features.h"
@@ -123,7 +124,7 @@ bool HeartbeatReader::EndHandshake(const NodeId& provisional, const Arrival& arr
     if (known != nullptr && known != &context_.self() && known->endpoint.ip != endpoint.ip) {
       context_.view->SetEndpoint(id, endpoint);
       context_.Changed(false);
-      if (context_.self().primary == id) reactions_.Follow(context_.lineage.now().of_shard);
+      if (context_.self().primary == id) reactions_.Follow(/*same_shard=*/true);
     }
     peers_.Drop(arrival.link, arrival.now);
     return false;
@@ -163,7 +164,7 @@ void HeartbeatReader::OnMoved(const NodeId& id, const NodeEndpoint& endpoint, In
   context_.view->SetEndpoint(id, endpoint);
   peers_.DropOwn(id, now);
   context_.Changed(false);
-  if (context_.self().primary == id) reactions_.Follow(context_.lineage.now().of_shard);
+  if (context_.self().primary == id) reactions_.Follow(/*same_shard=*/true);
 }
 
 void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) {
@@ -188,6 +189,7 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
     if (peers_.Announce(header.sender, ClientAddressesIn(beat.extensions))) context_.Changed(false);
   }
   claim.history = known.history;
+  if (norn_level > 0) claim.data = known.data;
   claim.hears_quorum = known.hears_quorum;
   claim.description.witness = known.told.witness;
   const std::optional<HeartbeatFacts> facts = DecodeHeartbeatFacts(beat.extensions.norn);
@@ -196,6 +198,11 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
   if (untold && context_.self().is_primary() && known.shard == context_.self().shard) return;
   if (norn_level > 0 && facts) {
     claim.history = facts->history;
+    claim.data = facts->data;
+    // What comes on a link of this node's was said after the link was made.
+    const Link& link = *links_.Find(arrival.link);
+    if (facts->data.never_led && link.outgoing && known.is_primary())
+      context_.election->OnNeverLed(known.id, link.since);
     claim.hears_quorum = facts->hears_quorum;
     claim.description.witness = facts->witness;
     claim.description.endpoint_only = facts->endpoint_only;
@@ -208,6 +215,9 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
     for (const LaterClaim& later : context_.view->claims().LaterClaims(claim)) {
       speaker_.AnswerNorn(arrival.link, header.sender, EncodeNornNews(later));
     }
+  }
+  if (const std::optional<LastReport> report = context_.recovery.ReportFor(known, arrival.now)) {
+    speaker_.AnswerNorn(arrival.link, header.sender, EncodeNornNews(*report));
   }
   const bool paused = (header.message_flags & message_flag::kPaused) != 0;
   if (paused && context_.self().primary == header.sender && context_.election->manual_running()) {

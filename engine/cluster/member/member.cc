@@ -42,12 +42,12 @@ Member::Member(const MemberOptions& options, std::optional<NodesFile> file, Node
   ElectionRecord record;
   if (file) record = Boot(*file, now);
   MakeElection(std::move(record), now);
-  if (began_as_primary_ && !context_.lineage.now().of_shard) empty_start_.Begin();
+  context_.recovery.Start(file, began_as_primary_);
   context_.DescribeSelf(now);
   context_.Note(Log::Level::kNotice,
                 file ? fmt::format("Node configuration loaded, I'm {}", id.view())
                      : fmt::format("No cluster configuration found, I'm {}", id.view()));
-  if (file && !context_.self().is_primary()) reactions_.Follow(context_.lineage.now().of_shard);
+  if (file && !context_.self().is_primary()) reactions_.Follow(/*same_shard=*/true);
   context_.Changed(!file);
 }
 
@@ -104,30 +104,12 @@ ElectionRecord Member::Boot(const NodesFile& file, Instant now) {
   if (mine.replica_of.empty()) reactions_.DropForeignSlots();
   context_.own_ip = mine.ip.str();
   const bool was_primary = mine.replica_of.empty();
-  context_.lineage.Load({.reign = was_primary ? memory.record.reign : memory.data_reign,
-                         .of_shard = !memory.uncopied});
+
   began_as_primary_ =
       was_primary && context_.view->HoldsKeys(context_.self()) && IsOfEarlierLife(file);
   ElectionRecord record = memory.record;
   record.last_vote_epoch = file.last_vote_epoch;
   return record;
-}
-
-void Member::OnDataLoaded(std::string_view shard, std::optional<uint64_t> reign, Instant now) {
-  if (reign) context_.lineage.OnReignLoaded(*reign);
-  if (reign && began_as_primary_) empty_start_.BeginFromSnapshot();
-  if (context_.self().is_primary()) return;
-  context_.lineage.OnShardLoaded(shard == context_.self().shard.view());
-  context_.DescribeSelf(now);
-  if (context_.lineage.now().of_shard) return;
-  context_.Note(
-      Log::Level::kNotice,
-      "The dataset belongs to another shard: not eligible for election until the first full "
-      "synchronization.");
-}
-
-ClusterShardId Member::DataShard() const {
-  return context_.lineage.now().of_shard ? context_.self().shard : ClusterShardId();
 }
 
 std::vector<MemberAction> Member::TakeActions() { return std::exchange(context_.actions, {}); }
@@ -155,25 +137,25 @@ void Member::SetOptions(const MemberOptions& options, Instant now) {
 // ---- steps ----
 
 void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
+  // Should this primary fail now, the voters know that a replica lacks writes (V4 of voter.h).
+  if (data.replica_gaps != context_.data.replica_gaps) speaker_.TellSoon();
   context_.data = data;
   context_.wall = wall;
   failover_log_.NotePause(now);
   context_.last_step = now;
   slots_.NoteOpenMoves();
-  if (empty_start_.Step(now)) speaker_.TellSoon();
-  const bool no_failover = context_.self().told.no_failover;
-  context_.DescribeSelf(now);
-  if (context_.self().told.no_failover != no_failover) speaker_.TellSoon();
+  DescribeSelf(now);
   speaker_.NoteClaim();
   reactions_.OnStep();
   handshakes_.Step(now);
   MeetAgain(now);
   handshakes_.ForgetOldNewcomers(now);
-  if (speaker_.has_news()) speaker_.TellEveryone(now);
+
   reactions_.Apply(context_.detector->Step(now), now);
   peers_.Step(now);
-  SelfFacts facts{.history = context_.OwnHistory(),
-                  .data_age = data.data_age,
+  StepRecovery(now);
+  SelfFacts facts{.history = context_.LeaderHistory(),
+                  .obstacle = context_.recovery.obstacle(),
                   .no_failover = context_.options.no_failover,
                   .hears_quorum = context_.self().hears_quorum,
                   .synced = data.synced_since,
@@ -184,13 +166,39 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
   facts.sync.ends = stop_.phase() == StopPhase::kEnding;
   failover_log_.Step(facts, now);
   reactions_.Apply(context_.election->Step(facts, now), now);
+  DescribeSelf(now);
   slots_.Step(now);
   stop_.Step(now);
-  MigrateReplica(now);
+  if (!data.loading) MigrateReplica(now);
   news_.Step(now);
   reactions_.JudgeState(now);
   // epochs_never_fall: an epoch that was only heard of is not to fall at the next start either.
   if (context_.view->current_epoch() != context_.file.epoch) context_.Changed(false);
+}
+
+// What other members wait for is told at once.
+void Member::DescribeSelf(Instant now) {
+  const ClusterNode& self = context_.self();
+  const auto shown = [&self] {
+    return std::tuple(self.told.no_failover, self.data.loading,
+                      self.is_primary() && self.history.has_data);
+  };
+  const auto before = shown();
+  context_.DescribeSelf(now);
+  if (shown() != before) speaker_.TellSoon();
+}
+
+void Member::StepRecovery(Instant now) {
+  context_.recovery.Step(now);
+  if (context_.recovery.ForcesFailover(now)) {
+    context_.Note(Log::Level::kWarning,
+                  "No member of the in-sync set can prove that it has all writes. This node is the "
+                  "furthest, and takes over (sync-unclean-recovery).");
+    Failover(ManualMode::kForce, now);
+  }
+  DescribeSelf(now);
+  if (context_.self().data.never_led) context_.election->OnNeverLed(context_.self().id, now);
+  if (speaker_.has_news()) speaker_.TellEveryone(now);
 }
 
 void Member::MeetAgain(Instant now) {
@@ -332,7 +340,7 @@ void Member::LeaveShard(const ClusterShardId& fresh_shard, Instant now) {
   context_.view->LeaveShard(fresh_shard);
   context_.election->OnFollow();
   slots_.Clear();
-  context_.lineage.ForgetReigns();
+
   context_.Do(member_action::BecomePrimary{.elected = false});
   context_.Do(member_action::DropAllKeys{});
   context_.DescribeSelf(now);
@@ -349,16 +357,14 @@ void Member::Failover(ManualMode mode, Instant now) {
         "Failover by user request to a node that may lack acknowledged writes: those that "
         "it lacks will be lost.");
   }
-  const bool may_lack = !context_.OwnHistory().has_data || context_.election->holds_back() ||
-                        context_.election->MayLackWrites(mode);
-  if (mode != ManualMode::kNormal && may_lack) empty_start_.OnForced();
+  if (mode != ManualMode::kNormal) context_.recovery.OnForced();
   if (context_.self().is_primary()) {
     const bool overrules = mode == ManualMode::kTakeover && context_.election->LacksQuorum(now);
     if (overrules) {
       context_.Note(Log::Level::kWarning, "Leading without a quorum (user request).");
       reactions_.Apply(context_.election->TakeOver(now), now);
     } else {
-      context_.election->AcceptLoss();
+      if (context_.election->unfit()) context_.election->AcceptLoss();
     }
     return reactions_.Hurry();
   }
@@ -386,7 +392,7 @@ void Member::Reset(bool hard, const NodeId& fresh_id, const ClusterShardId& fres
   context_.view->RestoreEpochs(epoch, config_epoch);
   context_.detector = std::make_unique<FailureDetector>(*context_.view);
   MakeElection(std::move(record), now);
-  context_.lineage.ForgetReigns();
+
   if (was_replica) {
     context_.Do(member_action::BecomePrimary{.elected = false});
     context_.Do(member_action::DropAllKeys{});

@@ -35,7 +35,6 @@
 #include "engine/base/time.h"
 #include "engine/cluster/bus/bus_message.h"
 #include "engine/cluster/file/nodes_file.h"
-#include "engine/cluster/member/empty_start.h"
 #include "engine/cluster/member/failover_log.h"
 #include "engine/cluster/member/hearing.h"
 #include "engine/cluster/member/member_actions.h"
@@ -54,9 +53,6 @@ class Member {
   Member(const Member&) = delete;
   Member& operator=(const Member&) = delete;
 
-  // Before the first step, where the data that was loaded says whose it is: a shard's name, or "" (RdbInfo::cluster_shard).
-  // `reign`: of that data, where it says so; what this node had when it ended may have been later.
-  void OnDataLoaded(std::string_view shard, std::optional<uint64_t> reign, Instant now);
   // What is to be done since the last call, in order.
   std::vector<MemberAction> TakeActions();
   // Likewise, into memory that is used again.
@@ -121,7 +117,7 @@ class Member {
   FailureDetector& detector() { return *context_.detector; }
   bool AnswersOnLink(const NodeId& id) const { return context_.detector->AnswersOnLink(id); }
   const Election& election() const { return *context_.election; }
-  const EmptyStart& empty_start() const { return empty_start_; }
+  const ShardRecovery& recovery() const { return context_.recovery; }
   const PlannedStop& stop() const { return stop_; }
   const DataFacts& data() const { return context_.data; }
   const MemberOptions& options() const { return context_.options; }
@@ -135,15 +131,14 @@ class Member {
   bool about_to_hold_writes() const { return election().paused() && !context_.writes_held; }
   // As CLUSTER INFO's cluster_state: the slots are covered, and a primary of some has leave to write.
   bool serves() const;
-  // Whose data is here; empty: a shard's that this node left (copied_promotions).
-  ClusterShardId DataShard() const;
-  uint64_t DataReign() const { return context_.lineage.now().reign; }
 
  private:
   friend struct StateFields;
   // Fills the view; what is remembered of elections comes back.
   ElectionRecord Boot(const NodesFile& file, Instant now);
   void MakeElection(ElectionRecord record, Instant now);
+  void StepRecovery(Instant now);
+  void DescribeSelf(Instant now);
   void MeetAgain(Instant now);
   void MigrateReplica(Instant now);
 
@@ -164,7 +159,6 @@ class Member {
                    news_,    reactions_, slots_,      failover_log_, stop_};
   SpareReplicas spare_replicas_{context_};
   bool began_as_primary_ = false;  // by the file that it started from
-  EmptyStart empty_start_{context_};
 };
 
 }  // namespace norn::cluster

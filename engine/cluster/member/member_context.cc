@@ -22,31 +22,26 @@ bool MemberContext::IsNorn(const NodeId& id) const {
 }
 
 History MemberContext::OwnHistory() const {
-  if (self().is_primary()) {
-    return {.has_data = !election->LacksData(),
-            .reign = election->record().reign,
-            .offset = data.offset};
-  }
-  const DataLineage::Past& past = lineage.now();
-  return {.has_data = past.of_shard && data.has_data, .reign = past.reign, .offset = data.offset};
+  History history = recovery.Position();
+  history.has_data &= !self().is_primary() || !election->LacksData();
+  return history;
+}
+
+History MemberContext::LeaderHistory() const {
+  if (!self().is_primary()) return OwnHistory();
+  return {
+      .has_data = !election->LacksData(), .reign = election->record().reign, .offset = data.offset};
+}
+
+History MemberContext::HistoryFor(uint16_t norn_level) const {
+  return norn_level >= LevelOf(Feature::kRecovery) ? OwnHistory() : LeaderHistory();
 }
 
 void MemberContext::DescribeSelf(Instant now) {
-  if (self().is_primary()) {
-    const bool leads = !election->needs_term() && !election->holds_back();
-    if (leads) lineage.OnLeads(election->record().reign);
-  } else if (data.synced_since) {
-    const ClusterNode* primary = view->Find(self().primary);
-    const bool told = primary != nullptr && primary->history.has_data;
-    lineage.OnSynced(told ? std::optional(primary->history.reign) : std::nullopt, data.link_up);
-  }
-  const bool of_shard = lineage.now().of_shard;
-  // The file has a primary's reign in its record.
-  const bool in_record = self().is_primary() && lineage.kept().of_shard == of_shard;
-  if ((data.survives_restart || !of_shard) && lineage.Keep() && !in_record) Changed(false);
-  const bool awaits_primary = data.has_data && election->AwaitsPrimary(data.data_age);
+  recovery.NoteRole();
+  view->DescribeOwnData(recovery.State());
   view->DescribeSelf({.norn_level = options.old_bus ? uint16_t{0} : kNornLevel,
-                      .no_failover = options.no_failover || awaits_primary,
+                      .no_failover = options.no_failover || recovery.AnnouncesNoFailover(),
                       .hostname = options.hostname,
                       .human_name = options.human_name,
                       .witness = options.witness,

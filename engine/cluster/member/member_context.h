@@ -13,9 +13,9 @@
 #include "engine/base/time.h"
 #include "engine/cluster/member/member_actions.h"
 #include "engine/cluster/member/member_facts.h"
+#include "engine/cluster/member/shard_recovery.h"
 #include "engine/cluster/view/failure_detector.h"
 #include "engine/cluster/view/topology.h"
-#include "engine/cluster/vote/data_lineage.h"
 #include "engine/cluster/vote/election.h"
 
 namespace norn::cluster {
@@ -40,7 +40,7 @@ struct MemberContext {
   std::unique_ptr<Topology> view = nullptr;
   std::unique_ptr<FailureDetector> detector = nullptr;
   std::unique_ptr<Election> election = nullptr;
-  DataLineage lineage = {};
+  ShardRecovery recovery{*this};
   FileVersions file = {};
   uint64_t routes_version = 0;                    // raised by everything that routes depend on
   std::string own_ip = {};                        // as peers of a MEET reach it
@@ -68,6 +68,9 @@ struct MemberContext {
   }
   // How much this node's data is worth.
   History OwnHistory() const;
+  // The same for voters, and for nodes before Feature::kRecovery: these take a primary's history for the term that it has won.
+  History LeaderHistory() const;
+  History HistoryFor(uint16_t norn_level) const;
   // Tells the view what this node is now.
   void DescribeSelf(Instant now);
 };

@@ -46,19 +46,33 @@ struct MemberOptions {
   std::string zone = {};  // plain text of at most PingExtensions::kTextCharsMax
 };
 
+// Where a node's data stands by its term history (engine/replication/term_history.h).
+struct DataPosition {
+  ClusterShardId shard = {};  // empty: it is no state of any shard
+  uint64_t term = 0;
+  StreamOffset offset = 0;
+  bool known = true;  // false: the files did not tell, and term and offset are 0
+};
+
 // What replication tells the member about this node, before each event (cheap to make).
 struct DataFacts {
-  // `has_data`: a replica that has a copy (or resumed) of the primary that it follows, or had when it lost it; a primary.
-  bool has_data = false;
-  StreamOffset offset = 0;
+  bool has_data = false;      // false: it was dropped for a full sync, or is about to be
+  StreamOffset offset = 0;    // of the stream
   Duration data_age = {};     // since the last byte of the primary's link, or kUnknownDataAge
   bool synced_since = false;  // the link to the present primary has been up since it was followed
   bool link_up = false;       // it is up now
-  // A restart would load this data or an earlier state of it, or a snapshot that says whose it is; not what was here before a copy.
-  bool survives_restart = true;
+  // The files hold this data or an earlier state of it, and not what a full sync has replaced.
+  bool files_are_current = true;
   std::optional<SyncFacts> sync = {};  // once this node has a data id
   bool may_join_set = true;            // its options let it be a member of an in-sync set
   bool rebuilds_indexes = false;  // a search index cannot answer yet: no planned failover goes here
+  std::optional<DataPosition> position = {};  // nullopt while it loads
+  bool loading = false;                       // its files, at the start
+  bool keeps_files = false;
+  bool keeps_log = false;
+  // For how long the disk has kept writes from being acknowledged, or the load has made no progress.
+  Duration disk_stalled_for = {};
+  uint64_t replica_gaps = 0;  // grows with the first write after a replica has disconnected
 };
 
 // A row of CLUSTER LINKS.

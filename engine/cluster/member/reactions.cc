@@ -209,7 +209,7 @@ void Reactions::Follow(bool same_shard) {
   });
   // Open slots are the shard's: elected without them, this node would delete imported keys, and deny that moved ones exist.
   if (!same_shard) open_slots_.EndAllImporting();
-  context_.lineage.OnFollow(same_shard);
+  context_.recovery.NoteRole();
   context_.data.synced_since = false;  // until replication says so of this primary
   ConnectToPrimary(same_shard);
 }

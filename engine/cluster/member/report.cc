@@ -81,8 +81,8 @@ NodesFile MemberReport::File() const {
   NodesFile file{.current_epoch = context_.view->current_epoch(),
                  .last_vote_epoch = context_.election->record().last_vote_epoch};
   NornMemory memory{.record = context_.election->record(),
-                    .data_reign = context_.lineage.kept().reign,
-                    .uncopied = !context_.lineage.kept().of_shard,
+                    .data_reign = context_.recovery.stored().term,
+                    .uncopied = context_.recovery.stored().shard != context_.self().shard,
                     .config_epoch = context_.self().config_epoch};
   memory.record.last_vote_epoch = 0;
   memory.norn_level = kNornLevel;

@@ -67,7 +67,7 @@ void Speaker::AnswerFormerPeer(LinkId link, const BusHeader& asker) {
   Peer former;
   former.Show(asker);
   if ((former.shown_flags & node_flag::kExtensions) != 0 && !context_.options.old_bus) {
-    beat.extensions = composer_.ExtensionsFor(/*to_norn=*/asker.norn_level > 0);
+    beat.extensions = composer_.ExtensionsFor(asker.norn_level);
     beat.extensions.forgotten.clear();  // only members follow a FORGET
   }
   SendOn(link, {.header = composer_.Header(asker.sender), .body = std::move(beat)});
@@ -84,7 +84,8 @@ void Speaker::SendBeatOn(LinkId link, bool& introduced, Peer& peer, Heartbeat::K
     const LightBeat beat{.is_pong = kind == Heartbeat::Kind::kPong,
                          .hears_quorum = context_.self().hears_quorum,
                          .current_epoch = context_.view->current_epoch(),
-                         .history = context_.OwnHistory()};
+                         .history = context_.HistoryFor(peer.node->told.norn_level),
+                         .data = context_.self().data};
     return SendOn(link, {.header = {}, .body = NornBody{EncodeNornNews(beat)}}, Turn::kSignOfLife);
   }
   const Turn turn = std::exchange(introduced, true) ? Turn::kUsual : Turn::kIntroduces;

@@ -3,8 +3,8 @@
 // only within one primary's reign, and a node that copied nothing yet, or that came from another shard, may show a large one
 // (B01). So a history names the reign that its last byte came from, as terms do in Raft:
 //
-//   reign   the config epoch with which the primary of that stream won its shard. Set when a node wins (to the ballot), and
-//           taken over by a replica when it has a full copy or a +CONTINUE of that primary, never earlier. Raising a config
+//   reign   the config epoch with which the primary of that stream won its shard. It is read from the data's term history
+//           (engine/replication/term_history.h). Raising a config
 //           epoch without an election does not begin a reign: the stream goes on. A primary that starts again wins a new one
 //           before it writes, since its files may lack what replicas have of the last one (election.h).
 //   offset  the position in that stream.
@@ -24,6 +24,19 @@ struct History {
   uint64_t reign = 0;
   StreamOffset offset = 0;
   constexpr auto operator<=>(const History&) const = default;
+};
+
+// What else a node reports about its data, from Feature::kRecovery on (member/shard_recovery.h).
+struct DataState {
+  bool has_data = false;  // also while a primary gives way, and its History shows none
+  bool loading = false;
+  bool eligible = false;   // it may stand, and as far as it knows the voters would elect it
+  bool never_led = false;  // this process has not requested a lease
+  bool keeps_files = false;
+  bool disk_stalled = false;  // it takes no writes, or the load makes no progress
+  uint64_t won_term = 0;      // of a primary whose data is of an earlier term; otherwise 0
+
+  bool operator==(const DataState&) const = default;
 };
 
 }  // namespace norn::cluster

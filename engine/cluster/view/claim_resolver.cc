@@ -94,7 +94,8 @@ bool ClaimResolver::Outranks(const ClusterNode& claimant, uint64_t epoch,
                          claimant.history < mine && !NORN_PLANTED("B03");
   return view_.voters().electorate().norn_rules && view_.self_->owns_slots() &&
          view_.SameShard(claimant, *view_.self_) && epoch > view_.self_->config_epoch &&
-         mine.has_data && (claimant.history.reign < mine.reign || loses_tie) &&
+         mine.has_data &&
+         (claimant.term() < view_.self_->term() || (loses_tie && claimant.term() == mine.reign)) &&
          slots.Intersects(ToSet(view_.self_->slots));
 }
 
@@ -126,7 +127,8 @@ void ClaimResolver::ApplyFacts(ClusterNode& sender, const Claim& claim, Instant 
   }
   sender.offset = claim.offset;
   sender.offset_at = now;
-  sender.history = claim.history;
+  if (!claim.data.loading) sender.history = claim.history;
+  sender.data = claim.data;
   sender.hears_quorum = claim.hears_quorum;
 }
 
@@ -218,7 +220,7 @@ void ClaimResolver::ApplyShard(ClusterNode& sender, const Claim& claim, Topology
 
 bool ClaimResolver::WasReplaced(const ClusterNode& node) const {
   return std::ranges::any_of(view_.MembersOf(node.shard), [&node](const ClusterNode* other) {
-    return other->is_primary() && other->owns_slots() && other->history.reign > node.history.reign;
+    return other->is_primary() && other->owns_slots() && other->term() > node.term();
   });
 }
 
@@ -344,6 +346,7 @@ void ClaimResolver::ResolveCollision(const ClusterNode& sender, uint64_t epoch,
   // first, if the sender tells what it has (B03).
   bool moves = view_.self_->id < sender.id;
   const bool data_decides = view_.SameShard(sender, *view_.self_) && sender.told.norn_level > 0;
+  if (data_decides && (sender.data.loading || view_.self_->data.loading)) return;
   if (data_decides && sender.history != view_.self_->history && !NORN_PLANTED("B03")) {
     NORN_COVER("collision_by_data");
     moves = view_.self_->history > sender.history;
@@ -359,7 +362,7 @@ void ClaimResolver::ResolveCollision(const ClusterNode& sender, uint64_t epoch,
 
 bool ClaimResolver::IsOutdated(const ClusterNode& primary, const History& data) const {
   return view_.voters().electorate().norn_rules && primary.health == Health::kUp &&
-         primary.history.has_data && data.has_data && primary.history.reign < data.reign;
+         primary.history.has_data && data.has_data && primary.term() < data.reign;
 }
 
 bool ClaimResolver::PredatesGrant(bool has_new_epoch) const {
@@ -370,12 +373,13 @@ void ClaimResolver::NoteImported(SlotId slot, const NodeId& source) {
   if (view_.Find(source) != nullptr) imported_[source].Set(slot);
 }
 
-void ClaimResolver::ApplyNews(const ClusterNode& sender, const History& history, bool hears_quorum,
-                              Instant now) {
+void ClaimResolver::ApplyNews(const ClusterNode& sender, const History& history,
+                              const DataState& data, bool hears_quorum, Instant now) {
   ClusterNode& node = const_cast<ClusterNode&>(sender);  // one of nodes_, without looking it up
   node.offset = history.offset;
   node.offset_at = now;
-  node.history = history;
+  if (!data.loading) node.history = history;
+  node.data = data;
   node.hears_quorum = hears_quorum;
 }
 
@@ -387,7 +391,7 @@ TopologyEffects ClaimResolver::ApplyUpdate(const NodeId& owner, uint64_t config_
   // T6: a node whose replica has later data than this one has replaced it. That replica may have told its epoch, but not its slots.
   const auto shows_later_term = [&](const ClusterNode* member) {
     return member->primary == owner && member->history.has_data &&
-           member->history.reign > view_.self_->history.reign;
+           member->history.reign > view_.self_->term();
   };
   const bool replaced = view_.self_->owns_slots() &&
                         std::ranges::any_of(view_.MembersOf(view_.self_->shard), shows_later_term);
@@ -407,7 +411,7 @@ TopologyEffects ClaimResolver::ApplyUpdate(const NodeId& owner, uint64_t config_
   }
   if (!node->is_primary() && view_.SameShard(*node, *view_.self_) && !view_.self_->owns_slots()) {
     // Its last known term is that of its time as a replica, which does not make it a predecessor.
-    node->history.reign = std::max(node->history.reign, view_.self_->history.reign);
+    node->history.reign = std::max(node->history.reign, view_.self_->term());
   }
   view_.MakePrimary(*node);
   node->config_epoch = config_epoch;

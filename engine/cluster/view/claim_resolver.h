@@ -33,7 +33,8 @@ class ClaimResolver {
   // and may never say so again. True: the view changed.
   bool BelieveReplica(const NodeId& id);
   // Of a node in nodes(), between its claims.
-  void ApplyNews(const ClusterNode& sender, const History& history, bool hears_quorum, Instant now);
+  void ApplyNews(const ClusterNode& sender, const History& history, const DataState& data,
+                 bool hears_quorum, Instant now);
 
   // Tells whether a claim by this node's shard, of a slot that the shard has given up, was sent before that grant and so leaves it
   // in force (G2 of slot_migration.h). A primary that takes such a slot back does so with a new epoch.

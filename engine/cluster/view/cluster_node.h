@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include <algorithm>
 #include "engine/base/time.h"
 #include "engine/cluster/names/history.h"
 #include "engine/cluster/names/node_id.h"
@@ -57,7 +58,8 @@ struct ClusterNode {
   uint32_t votes = 0;
   bool hears_quorum = false;  // so that it may stand; of norn nodes, told with the rest
   // Of norn nodes, told with the rest.
-  History history = {};
+  History history = {};  // of a node that loads: as before its restart
+  DataState data = {};
   StreamOffset offset = 0;
   Instant offset_at = Instant::Past();
   NodeDescription told = {};
@@ -74,6 +76,8 @@ struct ClusterNode {
 
   bool is_primary() const { return primary.empty(); }
   bool owns_slots() const { return slot_count > 0; }
+  // By which two primaries of a shard are ordered (T6 of topology.h).
+  uint64_t term() const { return std::max(history.reign, data.won_term); }
 };
 
 // What a PING, PONG or MEET says of its sender.
@@ -88,6 +92,7 @@ struct Claim {
   NodeDescription description = {};
   History history = {};
   bool hears_quorum = false;
+  DataState data = {};
 };
 
 // `owner` claimed `slots` with `epoch`, and may have passed them on since (T9 of topology.h).

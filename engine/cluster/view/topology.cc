@@ -64,7 +64,7 @@ bool Topology::HasSlots(const ClusterShardId& shard) const {
 bool Topology::IsPredecessor(const ClusterNode& node) const {
   return self_->is_primary() && node.is_primary() && SameShard(node, *self_) &&
          voters_.electorate().norn_rules && node.offset_at != Instant::Past() &&
-         node.history.reign < self_->history.reign;
+         node.term() < self_->term();
 }
 
 const ClusterNode* Topology::PrimaryOfShard(const ClusterShardId& shard) const {

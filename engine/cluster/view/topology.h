@@ -191,6 +191,7 @@ class Topology {
   // What this node tells of itself.
   void DescribeSelf(const NodeDescription& told, const History& history, bool hears_quorum,
                     Instant now);
+  void DescribeOwnData(const DataState& data) { self_->data = data; }
   Claim OwnClaim() const;
 
   // Entering kFailed sets failed_at.

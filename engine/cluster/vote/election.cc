@@ -58,42 +58,14 @@ uint64_t Election::PromisedHere() const {
   return std::max({own, lease_.overtaken_by(), record_.reign});
 }
 
-// How old the data was when the primary failed. Valkey: goes on counting, so that a shard that waited for a quorum or for later
-// data (election.h) too long has no candidate any more.
-bool Election::DataIsFresh(const SelfFacts& facts, Instant failed_at, Instant now) const {
-  if (options_.validity_factor == 0) return true;
-  Duration age = facts.data_age;
-  if (view_.voters().electorate().norn_rules) age = age - (now - failed_at);
-  // The time that it took to declare the primary failed is not the data's fault.
-  if (age > options_.node_timeout) age = age - options_.node_timeout;
-  const Duration more = age - options_.replica_ping_period;
-  // Divided, not multiplied: any factor is allowed.
-  return more.ns <= 0 || (more.ns - 1) / options_.node_timeout.ns < options_.validity_factor;
-}
-
-bool Election::AwaitsPrimary(Duration data_age) const {
-  if (data_age != kUnknownDataAge || options_.validity_factor == 0) return false;
-  const ClusterNode* const primary = view_.Find(view_.self().primary);
-  return primary != nullptr && primary->health == Health::kFailed && !GivesWay(*primary) &&
-         !known_set().Has(OwnMember());
-}
-
 bool Election::GivesWay(const ClusterNode& primary) const {
   return view_.voters().electorate().norn_rules && ShowsUnfit(primary);
 }
 
-Obstacle Election::ObstacleOf(const SelfFacts& facts, Instant now) const {
+Obstacle Election::ObstacleOf(const SelfFacts& facts) {
   if (facts.no_failover) return Obstacle::kForbidden;
   if (!facts.history.has_data) return Obstacle::kNoData;
-  if (!facts.hears_quorum) return Obstacle::kNoQuorum;
-  if (facts.data_age == kUnknownDataAge) {
-    return AwaitsPrimary(facts.data_age) ? Obstacle::kRestarted : Obstacle::kNone;
-  }
-  const ClusterNode& primary = *view_.Find(view_.self().primary);
-  // A member of the in-sync set holds every acknowledged write, however long ago it heard of its primary.
-  const bool fresh = primary.health != Health::kFailed || known_set().Has(OwnMember()) ||
-                     DataIsFresh(facts, primary.failed_at, now);
-  return fresh ? Obstacle::kNone : Obstacle::kDataTooOld;
+  return facts.hears_quorum ? facts.obstacle : Obstacle::kNoQuorum;
 }
 
 bool Election::NeedsLease() const {
@@ -109,7 +81,9 @@ bool Election::MayBeReplaced(const ClusterNode& primary) const {
 Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const {
   const ClusterNode& self = view_.self();
   if (self.is_primary()) {
-    const bool lost = lease_.overtaken_by() > record_.reign && !lease_.IsHeld(now);
+    // Once it has stood, its own voter grants the old term nothing more (V3).
+    const bool lost =
+        lease_.overtaken_by() > record_.reign && (!lease_.IsHeld(now) || candidate_.asks());
     const bool hears = facts.hears_quorum || view_.voters().IsDecisive() || candidate_.asks();
     const bool able = NeedsLease() && hears && !manual_.paused() && !unfit() && !holds_back();
     if (needs_term_ && voter_.IsYoung(self.id, now)) return Candidate::Mission::kNone;
@@ -120,10 +94,11 @@ Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const 
   // Only FORCE goes to a node that has come to rebuild its indexes since the order.
   const bool early = facts.rebuilds_indexes && manual_.HasCaughtUp(facts.history);
   if (manual_.MayStand(facts.history) && !early) return Candidate::Mission::kReplaceByHand;
-  const Obstacle obstacle = ObstacleOf(facts, now);
-  const bool able = obstacle == Obstacle::kNone || obstacle == Obstacle::kDataTooOld;
-  const bool failed = primary->health == Health::kFailed && obstacle == Obstacle::kNone;
-  const bool outdated = outdated_since_ && now - *outdated_since_ > kOutdatedPatience;
+  const bool able = ObstacleOf(facts) == Obstacle::kNone;
+  const bool failed = primary->health == Health::kFailed;
+  const bool is_certain = GivesWay(*primary) && (primary->data.loading || primary->data.has_data);
+  const bool outdated =
+      outdated_since_ && (is_certain || now - *outdated_since_ > kOutdatedPatience);
   return able && (failed || outdated) ? Candidate::Mission::kReplaceFailed
                                       : Candidate::Mission::kNone;
 }
@@ -138,16 +113,9 @@ void Election::NoteOutdated(const SelfFacts& facts, Instant now) {
   }
 }
 
-void Election::CountStanding(Instant now) {
-  if (stepped_at_ != Instant::Past()) stood_for_term_ = stood_for_term_ + (now - stepped_at_);
-  if (stood_for_term_ > options_.old_data_wait()) needs_term_ = false;
-}
-
 ElectionActions Election::StepNorn(const SelfFacts& facts, Instant now) {
   const Candidate::Mission mission = Mission(facts, now);
-  const bool stands = needs_term_ && mission == Candidate::Mission::kRenew;
-  if (stands) CountStanding(now);
-  stepped_at_ = stands ? now : Instant::Past();
+
   candidate_.ShowSet(data_id_, known_set(), accepts_loss_);
   ElectionActions actions =
       candidate_.Step(mission, facts, manual_.released(), PromisedHere(), now);
@@ -177,7 +145,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   const bool norn_rules = view_.voters().electorate().norn_rules;
   needs_term_ &= view_.voters().UsesTables() && NeedsLease() && view_.HoldsKeys(self);
   StepOrders(facts.hears_quorum, actions, now);
-  StepSet(facts.sync, actions, now);
+  if (!self.data.loading) StepSet(facts.sync, actions, now);
   StepHandover(actions, now);
   if (norn_rules) {
     Append(actions, change_.Step(facts.hears_quorum, now));
@@ -216,6 +184,7 @@ void Election::Win(uint64_t epoch, ElectionActions& actions, Instant now) {
   actions.push_back(Persist{});
   actions.push_back(Promoted{.epoch = epoch, .led_before = led_before});
   denied_as_outsider_ = false;
+  objectors_.clear();
   BeginSet(now);
   AskForLease(actions, now);
 }
@@ -283,7 +252,8 @@ ElectionActions Election::OnSlotsGiven(Instant now) {
 
 ElectionActions Election::RenewLease(Instant now) {
   ElectionActions actions;
-  if (NeedsLease() && !needs_term_ && !unfit() && lease_.IsHeld(now)) AskForLease(actions, now);
+  if (NeedsLease() && !needs_term_ && !unfit() && !holds_back() && lease_.IsHeld(now))
+    AskForLease(actions, now);
   return DeliverOwn(std::move(actions), now);
 }
 
@@ -303,7 +273,7 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
     if (candidate_.OnVote(*vote, PromisedHere(), now)) Win(candidate_.ballot(), actions, now);
   } else if (const auto* denial = std::get_if<BallotDenial>(&message)) {
     candidate_.OnDenial(*denial, now);
-    if (denial->reason == DenialReason::kNotInSync) OnOutsiderDenied(actions);
+    if (denial->reason == DenialReason::kNotInSync) OnOutsiderDenied(denial->voter, actions);
   } else if (const auto* lease = std::get_if<LeaseRequest>(&message)) {
     if (change_.AgreesBy(lease->table)) return voter_.OnLeaseRequest(*lease, now);
     return change_.Compare(lease->primary, lease->table, now);
@@ -389,6 +359,7 @@ void Election::OnOvertaken(uint64_t epoch) {
 }
 
 void Election::OnFollow() {
+  objectors_.clear();
   candidate_.Stop();
   legacy_.Reset();
   outdated_since_.reset();

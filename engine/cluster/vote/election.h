@@ -18,21 +18,16 @@
 //       from the last write of R only nodes with data of R, or the primary of R itself, lead the shard.
 //   E3  After that time without a word of R it is given up: the best of what is left may win. A shard whose later data never returns
 //       is without primary for old_data_wait() (10 s, or two node timeouts where that is more) and one round of votes. Voters do not
-//       wait if R's primary is back without its data, and every other member answers and has none of R either.
+//       wait if R's primary has restarted, and every member answers and has none of R.
 //
-// The age that cluster-replica-validity-factor bounds is taken when the primary failed, so that waiting makes nobody too old. A
-// person who knows better need not wait: CLUSTER FAILOVER FORCE asks past V6, TAKEOVER asks nobody. What is left: a reign
+// A person who knows better need not wait: CLUSTER FAILOVER FORCE asks past V6, TAKEOVER asks nobody. What is left: a reign
 // that is away for longer than E3's time loses its writes to the older data, as Valkey's always do; what a primary wrote by leave
 // of its own shard alone (L4 of lease.h) counts as away.
 //
 // A primary that starts again. Its files may be older than what its replicas have of its term, and a replica that copies it then
 // has less of that term than one that did not, though it has the later writes. So it first wins a new term (Candidate's kRenew), and
-// asks for leave to write only after that. Not where a member is a norn node of 0.1: those would deny it while a replica has more. And
-// not for longer than old_data_wait(): where disks are too slow for votes, a shard that is served counts for more.
-//
-// A replica that starts again. Its files may be hours older than those of its primary, which may still be booting or loading. So it
-// replaces no silent primary before it has synced, and says so, or voters would deny other replicas for its sake (V4 of voter.h).
-// That does not hold for a member of the in-sync set, under cluster-replica-validity-factor 0, or once the primary has given way.
+// asks for leave to write only after that. Not where a member is a norn node of 0.1: those would deny it while a replica has more.
+// When a node that has started again may stand is decided by member/shard_recovery.h.
 //
 // A shard without slots. Its primary answers for slots that are on their way to or from it (G3 of slot_migration.h), and its replicas
 // may not know of them. So it needs a lease as soon as the shard has another member, and is replaced like any other primary.
@@ -44,6 +39,7 @@
 #include <cstdint>
 #include <optional>
 
+#include <set>
 #include "engine/base/prng.h"
 #include "engine/cluster/view/failure_detector.h"
 #include "engine/cluster/view/topology.h"
@@ -58,9 +54,6 @@
 #include "engine/cluster/vote/write_fence.h"
 
 namespace norn::cluster {
-
-// What keeps a replica from asking for votes when its primary has failed.
-enum class Obstacle : uint8_t { kNone, kForbidden, kNoData, kNoQuorum, kDataTooOld, kRestarted };
 
 class Election {
  public:
@@ -78,7 +71,7 @@ class Election {
   // This primary's data was read from files: it needs a new term before it writes.
   void BeginNewTerm() { needs_term_ = true; }
   bool needs_term() const { return needs_term_; }
-  // A primary that holds back neither stands, nor asks for a lease, nor writes (member/empty_start.h).
+  // A primary that holds back neither stands, nor asks for a lease, nor writes (member/shard_recovery.h).
   enum class HoldBack : uint8_t { kNo, kAsks, kLacksData };
   void SetHoldBack(HoldBack hold) { hold_back_ = hold; }
   bool holds_back() const { return hold_back_ != HoldBack::kNo; }
@@ -92,6 +85,7 @@ class Election {
   // This node follows another primary: a candidacy against the former one is over.
   void OnFollow();
   void OnLinkDown(const NodeId& id);
+  void OnNeverLed(const NodeId& id, Instant at) { voter_.OnNeverLed(id, at); }
   // This node got slots by a command. With its first ones a primary needs a lease: it asks at once, and its clients' writes wait.
   ElectionActions OnSlotsGiven(Instant now);
   // Requests the lease before that is due, if this node holds one.
@@ -133,10 +127,8 @@ class Election {
   bool manual_running() const { return manual_.running(); }
   // Tells whether this replica has all data of a primary that paused for it.
   bool HasCaughtUp(const History& own) const { return manual_.HasCaughtUp(own); }
-  // Requires: this node follows a known primary.
-  Obstacle ObstacleOf(const SelfFacts& facts, Instant now) const;
-  // Tells whether this is a restarted replica that may not replace its failed primary.
-  bool AwaitsPrimary(Duration data_age) const;
+  static Obstacle ObstacleOf(const SelfFacts& facts);
+  bool has_asked_for_lease() const { return lease_.has_asked(); }
   LeaseStamp released() const { return released_; }
   const ElectionRecord& record() const { return record_; }
   Instant next_at() const;
@@ -150,7 +142,9 @@ class Election {
   bool KeepsSet() const;
   // As far as this node knows, it is a member with its present data.
   bool InSet() const;
-  bool unfit() const { return keeper_.phase() == SyncKeeper::Phase::kUnfit; }
+  bool denied_as_outsider() const { return denied_as_outsider_; }
+  // This primary is no member: it has read that, or the voters deny its ballots for it.
+  bool unfit() const;
   // Tells whether that failover of this node may lose acknowledged writes. StartManual then accepts the loss.
   bool MayLackWrites(ManualMode mode) const;
   // Lets an unfit primary lead with the data that it has.
@@ -161,9 +155,9 @@ class Election {
  private:
   friend struct StateFields;
   Candidate::Mission Mission(const SelfFacts& facts, Instant now) const;
-  void CountStanding(Instant now);
+
   void NoteOutdated(const SelfFacts& facts, Instant now);
-  bool DataIsFresh(const SelfFacts& facts, Instant failed_at, Instant now) const;
+
   bool GivesWay(const ClusterNode& primary) const;
   uint64_t PromisedHere() const;
   ElectionActions StepNorn(const SelfFacts& facts, Instant now);
@@ -197,7 +191,7 @@ class Election {
   void StepSuccessor(ElectionActions& actions, Instant now);
   void OnSetGranted(const LeaseGrant& grant, ElectionActions& actions, Instant now);
   void LearnSet(const ClusterShardId& shard, const SyncSet& set, ElectionActions& actions);
-  void OnOutsiderDenied(ElectionActions& actions);
+  void OnOutsiderDenied(const NodeId& voter, ElectionActions& actions);
   WriteFence SetFence(WriteFence fence) const;
 
   Topology& view_;
@@ -213,8 +207,7 @@ class Election {
   LeaseStamp released_;
   bool holds_writes_ = false;
   bool needs_term_ = false;
-  Duration stood_for_term_;
-  Instant stepped_at_ = Instant::Past();
+
   std::optional<Instant> outdated_since_;  // this replica's primary (Topology::IsOutdated)
   SyncKeeper keeper_;
   uint64_t data_id_ = 0;
@@ -232,6 +225,7 @@ class Election {
   bool lost_paused_for_ = false;  // the link to that replica broke during the pause
   NodeId awaits_table_;           // asked for a manual failover (election_handover.cc)
   Instant awaits_table_since_ = Instant::Past();
+  std::set<NodeId> objectors_;  // voters that denied this primary a new term, as an outsider
 };
 
 }  // namespace norn::cluster

@@ -41,7 +41,7 @@ bool Election::HandoverNeedsTable(Instant now) const {
 }
 
 void Election::OnManualStart(const NodeId& replica, ElectionActions& actions, Instant now) {
-  if (!Follows(replica)) return;
+  if (!Follows(replica) || view_.self().data.loading) return;
   if (manual_.paused()) return BeginHandover(replica, actions, now);
   if (std::exchange(awaits_table_, replica).empty()) awaits_table_since_ = now;
   StepHandover(actions, now);

@@ -50,7 +50,19 @@ bool Election::MayLackWrites(ManualMode mode) const {
   return mode == ManualMode::kTakeover || (mode == ManualMode::kForce && !InSet());
 }
 
+bool Election::unfit() const {
+  if (keeper_.phase() == SyncPhase::kUnfit) return true;
+  if (objectors_.empty() || !Leads()) return false;
+  uint32_t left = 0;
+  for (const auto& [id, node] : view_.nodes()) {
+    if (node.health == Health::kUp && !objectors_.contains(id))
+      left += view_.voters().VotesOf(node);
+  }
+  return left < view_.voters().electorate().quorum();
+}
+
 void Election::AcceptLoss() {
+  objectors_.clear();
   accepts_loss_ = true;
   keeper_.Stop();
 }
@@ -221,7 +233,8 @@ void Election::LearnSet(const ClusterShardId& shard, const SyncSet& set, Electio
   actions.push_back(election_action::Persist{});
 }
 
-void Election::OnOutsiderDenied(ElectionActions& actions) {
+void Election::OnOutsiderDenied(const NodeId& voter, ElectionActions& actions) {
+  if (view_.self().is_primary() && candidate_.asks() && !accepts_loss_) objectors_.insert(voter);
   if (view_.self().is_primary() || std::exchange(denied_as_outsider_, true)) return;
   actions.push_back(SyncWarning(
       "A voter denied this replica's election: it is not in the in-sync set, and may lack "

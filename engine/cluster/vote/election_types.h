@@ -269,6 +269,7 @@ struct ElectionOptions {
   // How long data of an earlier reign waits for a later one's to come back (the essay of election.h), two timeouts at least.
   Duration old_data_patience = Duration::Seconds(10);
   SyncOptions sync = {};
+  bool unclean_recovery = false;  // sync-unclean-recovery
 
   Duration old_data_wait() const { return std::max(old_data_patience, node_timeout * 2); }
   // How long a grant lets a primary write, from the sending of the request, on its clock. Shorter than the node timeout, so that
@@ -291,10 +292,21 @@ struct ElectionOptions {
 // The age of data that a node has loaded, and not yet compared with its primary's.
 inline constexpr Duration kUnknownDataAge = Duration::Nanos(INT64_MAX);
 
+// What keeps a replica from asking for votes when its primary has failed.
+enum class Obstacle : uint8_t {
+  kNone,
+  kForbidden,
+  kNoData,
+  kNoQuorum,
+  kDataTooOld,
+  kRestarted,
+  kOtherMember
+};
+
 // What the node knows of itself at a step.
 struct SelfFacts {
   History history;
-  Duration data_age;  // since the last word of the primary, or kUnknownDataAge
+  Obstacle obstacle = Obstacle::kNone;  // by the rules of member/shard_recovery.h
   bool no_failover = false;
   bool hears_quorum = true;
   bool synced = true;       // a replica: its primary's stream comes in

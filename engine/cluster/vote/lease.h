@@ -9,7 +9,7 @@
 // write while a quorum's grants count. A voter that granted votes for nobody else in that shard, and grants nobody else, for
 // P = promise() from the moment when it GRANTED. A voter forgets its grants in a crash: in its first P it votes only where the
 // last node that it can have granted has asked again, is known to be gone, or gave the lease up. Votes are durable: who voted in
-// ballot b never again grants to another primary of a reign below b.
+// ballot b never again grants to a reign below b.
 //
 //   The bound. Let clocks run at a rate within [1 - r, 1 + r] of true time, r = max_drift_ppm. A lease ends at most L / (1 - r)
 //   of true time after its requests were sent; a promise lasts at least P / (1 + r) after it was granted, which was later.
@@ -43,7 +43,8 @@
 // Who is asked. Everybody, in a small cluster; N primaries that ask N voters are N * N messages. So a holder whose last request
 // was granted by a quorum sends the next one to little more than a quorum, and later; and to all again, soon, should that not do.
 //
-// Exception: a voter that has evidence by refusal that the holder's process is gone (failure_detector.h) is free at once. A dead
+// Exception: a voter that has evidence by refusal that the holder's process is gone (failure_detector.h), or the word of the next
+// process (Voter::OnNeverLed), is free at once. A dead
 // process does not write; after its restart it has no lease. Where refusals lie both ways (a firewall that resets connections
 // between hosts that live), L4 lets a primary write on that the other side replaces.
 //
@@ -73,6 +74,7 @@ class Lease {
   LeaseRequest Ask(uint64_t reign, Instant now);
   // Whether a quorum and a few more are enough to ask next.
   bool SparesVoters() const;
+  bool has_asked() const { return stamp_.number > 0; }
   bool IsDue(Instant now) const;
 
   // Returns true if it grants a request of this term and voter table.

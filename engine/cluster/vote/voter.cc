@@ -63,17 +63,27 @@ bool HasWon(const Topology& view, const ShardPromise& promise) {
          candidate->config_epoch >= promise.ballot;
 }
 
+// V4. A primary that is back stays marked as failed for two node timeouts at most.
+bool MayReturn(const ClusterNode& primary, Duration node_timeout, Instant now) {
+  if (now - primary.offset_at > node_timeout) return false;
+  if (primary.data.loading) return !primary.data.disk_stalled;
+  return primary.health == Health::kFailed && now - primary.failed_at <= node_timeout * 2 &&
+         (primary.data.keeps_files || primary.offset_at > primary.failed_at);
+}
+
 // The last leader and all other members of the shard answer, and none has data of that term: waiting brings none back.
 bool IsTermLost(const Topology& view, const FailureDetector& detector, const BallotRequest& request,
                 const NodeId& leader, uint64_t term, Instant now) {
   const ClusterNode* const last = view.Find(leader);
-  if (last == nullptr || last->shard != request.shard || !ShowsUnfit(*last)) return false;
+  if (last == nullptr || last->shard != request.shard) return false;
+  if (!ShowsUnfit(*last) && !last->data.never_led) return false;
   return std::ranges::all_of(view.MembersOf(request.shard), [&](const ClusterNode* member) {
     if (member->id == request.candidate) return true;
     const bool answers = member == &view.self() ||
                          (detector.AnswersOnLink(member->id) && detector.Hears(member->id, now));
-    return answers && member->offset_at != Instant::Past() &&
-           (!member->history.has_data || member->history.reign < term);
+    const bool has_data = member->history.has_data || member->data.has_data;
+    return answers && member->offset_at != Instant::Past() && !member->data.loading &&
+           (!has_data || member->history.reign < term);
   });
 }
 
@@ -101,7 +111,14 @@ bool Voter::IsBound(const ClusterShardId& shard, const NodeId& other, Instant no
   const auto given = given_.find(shard);
   if (given == given_.end() || given->second.over || given->second.holder == other) return false;
   if (now - given->second.at > options_.promise()) return false;
-  return !detector_.IsGone(given->second.holder);
+  return !HasEnded(given->second.holder, given->second.at);
+}
+
+// Tells whether the process that was granted a lease, at that time or earlier, is gone.
+bool Voter::HasEnded(const NodeId& holder, Instant granted_at) const {
+  const auto never_led = never_led_at_.find(holder);
+  return detector_.IsGone(holder) ||
+         (never_led != never_led_at_.end() && never_led->second > granted_at);
 }
 
 LeaseGrant Voter::Grant(const LeaseRequest& request, Instant now) {
@@ -111,7 +128,7 @@ LeaseGrant Voter::Grant(const LeaseRequest& request, Instant now) {
   if (promise != record_.promises.end()) {
     const ShardPromise& promised = promise->second;
     answer.seen = promised.ballot;
-    if (request.reign < promised.ballot && request.primary != promised.candidate) {  // V3
+    if (request.reign < promised.ballot) {  // V3
       NORN_COVER("lease_old_reign");
       return answer;
     }
@@ -187,7 +204,8 @@ bool Voter::MayHold(const NodeId& leader, const BallotRequest& request) const {
   const bool is_connected = leader == view_.self().id || detector_.AnswersOnLink(leader);
   const bool released = request.manual && request.released != LeaseStamp() && primary != nullptr &&
                         leader == primary->id && is_connected;
-  return leader != request.candidate && !released && !detector_.IsGone(leader);
+  return leader != request.candidate && !released &&
+         !HasEnded(leader, std::max(started_, table_since_));
 }
 
 // Empty: not known.
@@ -240,15 +258,13 @@ bool Voter::KnowsBetter(const BallotRequest& request, Instant now) const {
   const bool failed = primary != nullptr && primary->health == Health::kFailed;
   const bool early = failed && now - primary->failed_at < kNewsWait;
   const bool leads = primary != nullptr && primary->id == request.candidate && !failed;
-  // A primary that is back stays marked as failed for two node timeouts at most.
-  const bool is_back = failed && primary->offset_at > primary->failed_at &&
-                       now - primary->failed_at <= options_.node_timeout * 2 &&
-                       detector_.AnswersOnLink(primary->id);
-  if (is_back && primary->id != request.candidate && primary->history > request.history)
+  if (primary != nullptr && primary->id != request.candidate &&
+      primary->history > request.history && MayReturn(*primary, options_.node_timeout, now))
     return true;
   for (const ClusterNode* node : view_.MembersOf(request.shard)) {
     if (node->id == request.candidate || node->is_primary()) continue;
-    const bool able = node->health == Health::kUp && node->hears_quorum && !node->told.no_failover;
+    const bool able = node->health == Health::kUp && node->hears_quorum &&
+                      !node->told.no_failover && !node->data.loading;
     const bool same_term = node->history.reign == request.history.reign;
     if (able && node->history > request.history && !(leads && same_term)) return true;
     if (able && early && node->offset_at < primary->failed_at) return true;

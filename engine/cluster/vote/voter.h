@@ -5,10 +5,11 @@
 //   V1  at most one candidate for a shard and ballot, at most one for a legacy epoch, across restarts: the record is durable
 //       before the answer leaves (vote_once, B41). Ballots that are promised only grow.
 //   V2  while a grant that it gave may still let somebody write, no vote and no grant for another in that shard (lease.h).
-//   V3  no grant to a reign below the promised ballot, but to the node that it was promised to.
+//   V3  no grant to a reign below the promised ballot: a primary that has stood must win.
 //   V4  a vote goes only to a history that no reachable, able replica of the shard is known to exceed, and never to a node
 //       without data unless a person insists (copied_promotions). The shard's primary, if it is up, is exceeded by later terms only:
-//       its replicas copy from it whatever they have of its own. One that is back after a failure counts like a replica.
+//       its replicas copy from it whatever they have of its own. One that has failed may return with its files: it counts like a
+//       replica for a node timeout after its last report, which is how long Valkey gives it, and while it loads.
 //   V5  no vote for a configuration older than what is known here (the requester is told, B11).
 //   V6  no vote for data of an earlier reign than the latest that this node granted a lease to, until that reign was not heard of
 //       for old_data_wait(), unless a person insists. The latest is durable before the first grant leaves (election.h):
@@ -30,9 +31,10 @@
 
 namespace norn::cluster {
 
-// Tells whether a primary has said that it is unfit (S2 of sync_keeper.h) or lacks data that a member has: other primaries always show data.
+// Tells whether a primary has said that it is unfit (S2 of sync_keeper.h) or gives way (member/shard_recovery.h).
 inline bool ShowsUnfit(const ClusterNode& primary) {
-  return primary.is_primary() && !primary.history.has_data && primary.offset_at != Instant::Past();
+  return primary.is_primary() && (!primary.history.has_data || primary.data.loading) &&
+         primary.offset_at != Instant::Past();
 }
 
 class Voter {
@@ -53,6 +55,8 @@ class Voter {
   ElectionActions OnLeaseRequest(const LeaseRequest& request, Instant now);
   // When this process began, where that was earlier than this voter did.
   void SetBorn(Instant born) { born_ = born; }
+  // That node has said, later than `at`, that its process has never requested a lease: no grant from before lets it write.
+  void OnNeverLed(const NodeId& id, Instant at) { never_led_at_[id] = at; }
   // This node took a voter table over (W5 of voter_change.h).
   void OnNewTable(Instant now) { table_since_ = now; }
   // It is this node, which started too short a while ago to lead: others may write because they found no process here (L4 of
@@ -77,6 +81,7 @@ class Voter {
   bool MayBeBoundByForgotten(const BallotRequest& request, Instant now) const;
   bool MayBeBoundByTableBefore(const BallotRequest& request, Instant now) const;
   bool MayHold(const NodeId& leader, const BallotRequest& request) const;
+  bool HasEnded(const NodeId& holder, Instant granted_at) const;
   NodeId LastLeader(const ClusterShardId& shard) const;
   bool WasReleased(const BallotRequest& request) const;
   bool KnowsBetter(const BallotRequest& request, Instant now) const;
@@ -96,6 +101,7 @@ class Voter {
   absl::flat_hash_map<ClusterShardId, Given> given_;  // looked up only
   std::map<NodeId, Instant> legacy_voted_at_;         // by failed primary
   std::map<ClusterShardId, Instant> voted_at_;
+  std::map<NodeId, Instant> never_led_at_;
 };
 
 }  // namespace norn::cluster

@@ -319,8 +319,11 @@ void ReplConf(CommandContext& c) {
     facts.asked_upstream = true;
     return c.reply.Simple(c.node.replication().View().upstream);
   }
-  if (c.count() == 3 && WordIs(c.word(1), "origin")) {  // net/cluster/shard_origin.h
+  if (c.count() == 3 && WordIs(c.word(1), "origin")) {
     return c.reply.Simple(c.node.replication().View().origin);
+  }
+  if (c.count() == 3 && WordIs(c.word(1), "terms")) {
+    return c.reply.Simple(c.node.replication().View().terms);
   }
   for (size_t at = 1; at < c.count(); at += 2) {
     if (!SetReplicaOption(c, at, facts)) return;

@@ -236,15 +236,17 @@ HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
   // Before its join a proxy has no cluster to catch up with, and reports the routes that it lacks.
   const bool unjoined =
       cluster_ != nullptr && options.endpoint_only && cluster_->view().nodes().size() == 1;
-  Readiness readiness = {.loading = !started_ || node_.IsLoading(),
-                         .rebuilding = node_.state(0).indexes->Rebuilding(),
-                         .behind = spread != nullptr && spread->IsBehind() && !unjoined,
-                         .shutting_down = node_.IsShuttingDown(),
-                         .replication = node_.replication().View().info,
-                         .cluster = ClusterInfo(),
-                         .cut_off_owner = CutOffOwner(),
-                         .joins_set_below = options.sync_eligible ? target : 0,
-                         .indispensable_next = IndispensableNext()};
+  Readiness readiness = {
+      .loading = !started_ || node_.IsLoading(),
+      .rebuilding = node_.state(0).indexes->Rebuilding(),
+      .behind = spread != nullptr && spread->IsBehind() && !unjoined,
+      .disk_stalled = cluster_ != nullptr && cluster_->view().self().data.disk_stalled,
+      .shutting_down = node_.IsShuttingDown(),
+      .replication = node_.replication().View().info,
+      .cluster = ClusterInfo(),
+      .cut_off_owner = CutOffOwner(),
+      .joins_set_below = options.sync_eligible ? target : 0,
+      .indispensable_next = IndispensableNext()};
   for (const auto& service : services_) service->AddToReadiness(readiness);
   const std::string reasons = why_not(readiness);
   if (reasons.empty()) return {.body = "ready\n"};

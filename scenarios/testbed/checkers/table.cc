@@ -141,17 +141,16 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      "a key that is overwritten and deleted has its last value; replicas and logs have what WAIT "
      "and WAITAOF confirm"},
     {CheckId::kPositionTrue, "position_true", scope::kClusterSteps,
-     "with strict_recovery: a node's term and offset describe its data", MakePositionChecker,
-     kAllFaults, true},
+     "a node's term and offset describe its data", MakePositionChecker, kAllFaults, true},
     {CheckId::kBestRecovers, "best_recovers", scope::kClusterSteps,
-     "with strict_recovery: no restarted node leads while a member that answers is ahead",
-     MakeBestRecoversChecker, kAllFaults, true},
+     "no restarted node leads while a member that answers is ahead", MakeBestRecoversChecker,
+     kAllFaults, true},
     {CheckId::kLastCopyKept, "last_copy_kept", scope::kClusterSteps,
-     "with strict_recovery: no unclean election erases the last durable copy of a write",
-     MakeLastCopyChecker, kAllFaults, true},
+     "no unclean election erases the last durable copy of a write", MakeLastCopyChecker, kAllFaults,
+     true},
     {CheckId::kShardRecovers, "shard_recovers", scope::kClusterSteps,
-     "with strict_recovery: a shard with a quorum and a current member whose disk works serves",
-     MakeShardRecoversChecker, kAllFaults, true},
+     "a shard with a quorum and a current member whose disk works serves", MakeShardRecoversChecker,
+     kAllFaults, true},
 }};
 
 }  // namespace norn::scenarios

@@ -65,7 +65,7 @@ TEST(Verdicts, EachCheckFailsEachKindOfScenarioToWhichItApplies) {
       clients + cluster,
       clients + cluster + "ending.kind = 'slo'",
       steps,
-      steps + cluster + "strict_recovery = true",
+      steps + cluster,
       "drill.kind = 'long_reads'",
       cluster + "drill.kind = 'sync_off'"};
   const std::string head =

@@ -108,8 +108,7 @@ std::string ScopeText(Scope kinds) {
 }
 
 bool Applies(const CheckRow& row, const Scenario& scenario) {
-  return row.AppliesTo(ScopeOf(scenario)) &&
-         (scenario.strict_recovery || !row.needs_strict_recovery);
+  return row.AppliesTo(ScopeOf(scenario)) && !(row.needs_this_release && scenario.HasReleases());
 }
 
 const FaultRow* FirstFaultOutside(FaultSet set, const Scenario& scenario) {

@@ -108,8 +108,8 @@ std::string DrillContradiction(const Scenario& scenario) {
   if (scenario.upgrade.enabled()) return "upgrade: is not for a drill";
   for (const CheckRow& check : kChecks) {
     if (!scenario.Checks(std::string(check.name)) || Applies(check, scenario)) continue;
-    if (check.needs_strict_recovery && !scenario.strict_recovery)
-      return fmt::format("checks: {} needs strict_recovery = true", check.name);
+    if (check.AppliesTo(ScopeOf(scenario)))
+      return fmt::format("checks: {} is not for earlier releases", check.name);
     return fmt::format("checks: {} does not judge the drill {}", check.name, row->name);
   }
   return "";

@@ -27,7 +27,7 @@ struct KeyScope {
 // Any other key is read wherever the parser accepts it.
 constexpr auto kKeyScopes = std::to_array<KeyScope>({
     {"duration", scope::kAll, KeyNeeds::kFaultsOfDrill},
-    {"strict_recovery", scope::kClusterSteps},
+
     {"clients.count", scope::kAll & ~scope::kDrill},
     {"node.replicas", scope::kAll, KeyNeeds::kNoCluster},
     {"node.replica_options", scope::kAll, KeyNeeds::kNoCluster},

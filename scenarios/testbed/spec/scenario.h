@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <algorithm>
 #include "engine/base/prng.h"
 #include "engine/command/drawn_form.h"
 #include "faults/budget.h"
@@ -206,7 +207,6 @@ struct Scenario {
   std::vector<std::string> checks;  // what is judged
   // The file says `checks = "all"`: those are what applies (check_choice.h) without `except`.
   bool judges_all = false;
-  bool strict_recovery = false;  // checkers/recovery
   std::vector<CheckException> except;
   NodeSection node;
   ClientSection clients;
@@ -225,12 +225,13 @@ struct Scenario {
   std::optional<faults::FaultPlan> plan;
   int64_t seed = 1;  // when nobody asks for another
 
-  // kNoted if the story has nodes of earlier releases, which keep only a part of what such commands do; else 0.
-  uint8_t NotedForms() const {
-    bool has_releases = upgrade.enabled();
-    for (const OptionChoice& option : node.options) has_releases |= option.name == "release";
-    return has_releases ? kNoted : 0;
+  // Some nodes may run an earlier release.
+  bool HasReleases() const {
+    return upgrade.enabled() ||
+           std::ranges::count(node.options, "release", &OptionChoice::name) > 0;
   }
+  // kNoted if so, since those keep only a part of what such commands do; else 0.
+  uint8_t NotedForms() const { return HasReleases() ? kNoted : 0; }
   // What typed commands do without (DrawnFormFlag).
   uint8_t UndrawnForms() const { return clients.without() | NotedForms(); }
   bool HasFault(FaultKind kind) const {

@@ -82,10 +82,6 @@ void AddTopRows(std::vector<Row>& rows) {
   rows.push_back(NumberRow("", "duration", Form::kDuration, {1'000'000, kDay},
                            "virtual time in which clients are busy and faults happen",
                            [](S s) -> int64_t& { return s.duration_ns; }));
-  rows.push_back(
-      PlainRow("", "strict_recovery", Form::kFlag,
-               "also check the four invariants of recovery, which the engine does not keep yet",
-               &Value::flag, [](S s) -> bool& { return s.strict_recovery; }));
   rows.push_back(PlainRow("", "swarm", Form::kFlag,
                           "each seed switches a random subset of the fault kinds off", &Value::flag,
                           [](S s) -> bool& { return s.swarm; }));

@@ -31,7 +31,6 @@ struct ExploreCommand {
   std::string release;
   std::string plant;
   bool first_failure = false;
-  bool strict_recovery = false;
   bool prints = false;
   bool works = false;  // it is a worker, which plays one seed
   bool sweeps = false;

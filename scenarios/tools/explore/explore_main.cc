@@ -52,8 +52,7 @@ class Explorer {
       }
       if (!IsWanted(seed)) return std::nullopt;
       const uint64_t drawn = seed++;
-      return Job{DrawScenario(drawn, command_.release, command_.strict_recovery),
-                 WorkerWords(drawn)};
+      return Job{DrawScenario(drawn, command_.release), WorkerWords(drawn)};
     };
     return Play(next, [this](const Job&, StoryOutcome&) { TellProgress(); });
   }
@@ -137,7 +136,6 @@ class Explorer {
                                       fmt::format("{0}..{0}", seed)};
     if (!command_.release.empty()) words.insert(words.end(), {"--release", command_.release});
     if (!command_.plant.empty()) words.insert(words.end(), {"--plant", command_.plant});
-    if (command_.strict_recovery) words.emplace_back("--strict-recovery");
     return words;
   }
 
@@ -343,8 +341,7 @@ StoryOutcome PlayOneStory(const Scenario& story) {
 
 // The first scenario that the options choose. Of a sweep it has a fault only if they name a step.
 Scenario FirstStory(const ExploreCommand& command) {
-  if (!command.sweeps)
-    return DrawScenario(command.first_seed, command.release, command.strict_recovery);
+  if (!command.sweeps) return DrawScenario(command.first_seed, command.release);
   const SweepChoice& sweep = command.sweep;
   const SweepCase first = sweep.Cases(command.first_seed).front();
   const SweepRun run = sweep.step == 0 ? first.clean : sweep.RunsOf(first, sweep.step).front();
@@ -444,9 +441,6 @@ CLI::App* ExploreCommand::AddTo(CLI::App& app, std::string& seeds) {
   verb->add_flag("--print", prints, "print the scenario of the first seed, and play nothing");
   verb->add_flag("--worker", works)->group("");
   AddSweepOptions(*verb, *this);
-  verb->add_flag("--strict-recovery", strict_recovery,
-                 "also check the invariants of recovery, which the engine does not keep yet")
-      ->excludes("--sweep");
   return verb;
 }
 

@@ -25,7 +25,7 @@ struct FaultPattern {
   int weight;
   std::string_view steps;
   size_t replicas_min = 1;
-  bool needs_strict_recovery = false;
+  bool needs_this_release = false;
   size_t shards = 0;  // 0: any number
 };
 
@@ -77,8 +77,8 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     {6, "NOW slow-start P NOTICED|REPLACED, NOW|LATER kill|wipe R BRIEF"},
     {6, "NOW wipe|restore P BRIEF|NOTICED, NOW|SOON pause|isolate R|OTHERS NOTICED"},
     {10, "NOW restore-volume P|R NOTICED", 1, true},
-    {10, "NOW hang-disk P LONG", 1, true},
-    {10, "NOW kill OTHERS LONG, NOW kill P LONGER", 1, true},
+    {4, "NOW hang-disk P LONG", 1, true},
+    {3, "NOW kill OTHERS LONG, NOW kill P LONGER", 1, true},
 });
 // clang-format on
 
@@ -101,7 +101,7 @@ class PatternDrawer {
     for (const FaultPattern& pattern : kFaultPatterns) {
       if (pattern.replicas_min >= shard_.size() ||
           (pattern.shards != 0 && pattern.shards != context_.layout.shards) ||
-          (pattern.needs_strict_recovery && !context_.strict_recovery))
+          (pattern.needs_this_release && !context_.is_this_release))
         continue;
       total += pattern.weight;
       if (prng_.Between(1, total) <= pattern.weight) drawn = pattern.steps;

@@ -132,7 +132,7 @@ Profile ProfileOf(uint64_t seed) {
 
 class ScenarioDrawer {
  public:
-  ScenarioDrawer(uint64_t seed, std::string_view release, bool strict_recovery)
+  ScenarioDrawer(uint64_t seed, std::string_view release)
       : prng_(seed ^ 0x6578706c6f7265ULL),
         mixed_(MixesReleases(seed, release)),
         fleet_((release.empty() || HasServices(release)) && seed % kFleetOneIn == kFleetRest),
@@ -141,11 +141,9 @@ class ScenarioDrawer {
     scenario_.description = "drawn by norn-sim explore";
     scenario_.seed = static_cast<int64_t>(seed);
     scenario_.judges_all = true;
-    scenario_.strict_recovery = strict_recovery;
     profile_ = fleet_ ? Profile::kRich : ProfileOf(seed);
-    // The rows describe this release, and the invariants of recovery need steps.
-    if (profile_ > Profile::kPatterns && (!own_engine_ || strict_recovery))
-      profile_ = Profile::kPatterns;
+    // The rows describe this release.
+    if (profile_ > Profile::kPatterns && !own_engine_) profile_ = Profile::kPatterns;
     for (const config::Row& row : config::OptionTable()) {
       if (!workloads::ValuesOf(row).empty()) options_.push_back(&row);
     }
@@ -170,7 +168,6 @@ class ScenarioDrawer {
     if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
     DrawSteps();
     if (!mixed_) DrawConcurrentWorkloads();
-    scenario_.strict_recovery &= layout_.shards > 0;
     CompleteScript(&scenario_);
     return std::move(scenario_);
   }
@@ -591,7 +588,7 @@ class ScenarioDrawer {
         .layout = layout_,
         .has_witness = scenario_.drill.witness,
         .node_timeout = Duration::Nanos(scenario_.cluster.node_timeout_ns.low),
-        .strict_recovery = scenario_.strict_recovery};
+        .is_this_release = own_engine_};
     std::vector<ScriptStep> steps =
         DrawFaultPattern(context, Span(Duration::Millis(200), Duration::Millis(1500)), prng_);
     if (prng_.OneIn(3)) {
@@ -605,9 +602,9 @@ class ScenarioDrawer {
 
   void DrawSteps() {
     std::vector<ScriptStep> steps = profile_ == Profile::kPatterns ? DrawPatterns() : DrawBursts();
-    // The engine counts a time without a quorum as the age of a replica's data, which only strict_recovery reports.
+    // Earlier releases count a time without a quorum as the age of a replica's data.
     const auto is_long = [](const ScriptStep& step) { return step.lasts > Duration::Seconds(10); };
-    if (!scenario_.strict_recovery && std::ranges::count_if(steps, is_long) > 1)
+    if (!own_engine_ && std::ranges::count_if(steps, is_long) > 1)
       SetOption("cluster-replica-validity-factor", "0");
     std::ranges::stable_sort(steps, {}, &ScriptStep::at);
     for (const ScriptStep& step : steps) scenario_.drill.steps.push_back(StepText(step));
@@ -635,8 +632,8 @@ class ScenarioDrawer {
 
 }  // namespace
 
-Scenario DrawScenario(uint64_t seed, std::string_view release, bool strict_recovery) {
-  return ScenarioDrawer(seed, release, strict_recovery).Draw();
+Scenario DrawScenario(uint64_t seed, std::string_view release) {
+  return ScenarioDrawer(seed, release).Draw();
 }
 
 bool MixesReleases(uint64_t seed, std::string_view release) {

@@ -17,7 +17,7 @@ inline constexpr std::string_view kLastRelease = "0.5.0";
 inline constexpr int64_t kExploredEventsMax = 20'000'000;
 
 // `release`: the value of the nodes' option of that name; "": as the seed draws it.
-Scenario DrawScenario(uint64_t seed, std::string_view release = "", bool strict_recovery = false);
+Scenario DrawScenario(uint64_t seed, std::string_view release = "");
 // Whether the seed draws a cluster in which each start takes this release or the last one.
 bool MixesReleases(uint64_t seed, std::string_view release = "");
 

@@ -26,7 +26,6 @@ TEST(DrawScenario, WritesOrdinaryScenariosWithEveryKindOfStep) {
   }
   acts.insert({Act::kProvide, Act::kAwait, Act::kHold});  // only for scenarios that are written
   acts.insert({Act::kRemove, Act::kJoin, Act::kUser});    // for the sweep
-  acts.insert(Act::kRestoreVolume);                       // only with strict_recovery
   EXPECT_EQ(acts.size(), kActRows.size());
   for (const int64_t count : {0, 1, 2, 3, 4}) EXPECT_TRUE(shards.contains(count)) << count;
 }

@@ -10,6 +10,7 @@
 #include "engine/base/check.h"
 #include "engine/cluster/bus/bus_codec.h"
 #include "engine/cluster/file/norn_memory.h"
+#include "engine/cluster/flight/inputs.h"
 #include "engine/structs/prefetch.h"
 
 namespace norn::scenarios {
@@ -272,7 +273,7 @@ void MemberWorld::Step(size_t index) {
   node.stepped_at = now_;
   CHECK(node.steps_now < kStepsOfMoment);  // W4
   while (node.beat_at <= now_) node.beat_at = node.beat_at + kStepEvery;
-  node.member->Step(DataOf(index), now_, wall());
+  node.member->Step(WithPosition(*node.member, DataOf(index)), now_, wall());
   AfterEvent(index);
 }
 
@@ -388,7 +389,7 @@ void MemberWorld::Perform(size_t index, cluster::MemberAction& action) {
     node.writes_paused = false;
   } else if (std::holds_alternative<action::PauseWrites>(action)) {
     node.writes_paused = true;
-    node.member->OnWritesHeld(DataOf(index), now_);
+    node.member->OnWritesHeld(WithPosition(*node.member, DataOf(index)), now_);
   } else if (std::holds_alternative<action::ResumeWrites>(action)) {
     node.writes_paused = false;
   } else if (const auto* log = std::get_if<action::Log>(&action)) {

@@ -1,0 +1,435 @@
+#include "engine/cluster/member/shard_recovery.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <array>
+#include <string>
+#include <tuple>
+#include <utility>
+#include "engine/base/plant.h"
+#include "engine/cluster/file/norn_memory.h"
+#include "engine/cluster/member/member_context.h"
+#include "engine/cluster/names/features.h"
+
+namespace norn::cluster {
+namespace {
+
+using HoldBack = Election::HoldBack;
+
+// Links to all nodes that are up come up within this time, and each reports.
+constexpr Duration kListening = Duration::Seconds(1);
+constexpr Duration kDiskPatienceMin = Duration::Seconds(3);
+// A member that the voters would elect has won by then.
+constexpr Duration kUncleanRecoveryDelay = Duration::Seconds(2);
+constexpr Duration kWaitLoggedEvery = Duration::Seconds(30);
+
+bool HasReported(const ClusterNode& node) { return node.offset_at != Instant::Past(); }
+bool ReportsState(const ClusterNode& node) {
+  return node.told.norn_level >= LevelOf(Feature::kRecovery);
+}
+bool IsEligible(const ClusterNode& node) {
+  return ReportsState(node) ? node.data.eligible : node.is_primary() || !node.told.no_failover;
+}
+
+History ReportedPosition(const ClusterNode& node) {
+  History position = node.history;
+  position.has_data |= node.data.has_data;
+  return position;
+}
+
+std::string PositionText(const History& position) {
+  return position.has_data ? fmt::format("term {}, offset {}", position.reign, position.offset)
+                           : "no data";
+}
+
+// Keeps in `since` from when the condition has held.
+void TrackSince(bool condition, std::optional<Instant>& since, Instant now) {
+  since = condition ? std::optional(since.value_or(now)) : std::nullopt;
+}
+
+Duration TimeSince(const std::optional<Instant>& since, Instant now) {
+  return now - since.value_or(now);
+}
+
+}  // namespace
+
+void ShardRecovery::Start(const std::optional<NodesFile>& file, bool was_leading) {
+  stored_.shard = context_.self().shard;
+  if (!file) return;
+  const NornMemory memory = ParseNornMemory(file->norn).value_or(NornMemory());
+  if (memory.uncopied) stored_.shard = {};
+  stored_.term = memory.data_reign;
+  caught_up_ = context_.self().is_primary() && !IsOfEarlierLife(*file);
+  for (const NodeLine& line : file->nodes) {
+    if (line.replica_of == context_.self().id && (line.flags & node_flag::kFailed) != 0)
+      failed_before_start_.insert(line.id);
+  }
+  recovering_primary_ = was_leading;
+  if (was_leading) context_.election->SetHoldBack(HoldBack::kAsks);
+}
+
+void ShardRecovery::Step(Instant now) {
+  const ClusterNode& self = context_.self();
+  const ClusterNode* const primary = context_.view->Find(self.primary);
+  TrackSince(self.hears_quorum || context_.view->voters().IsDecisive(), quorum_since_, now);
+  if (std::exchange(reported_primary_, self.primary) != self.primary) {
+    reports_.clear();
+    vacant_since_ = yields_since_ = std::nullopt;
+  }
+  recovering_primary_ &= self.is_primary() && context_.view->HoldsKeys(self);
+  forced_ &= self.is_primary() ? !term_ || self.data.disk_stalled || context_.election->needs_term()
+                               : context_.election->manual_running();
+  overrides_age_ = false;
+  NoteStored();
+  NoteCaughtUp(now);
+
+  Verdict verdict;
+  if (context_.data.loading) {
+    verdict.wait = Wait::kOwnLoad;
+  } else if (self.is_primary()) {
+    verdict = recovering_primary_ ? JudgePrimary(now) : JudgeDisk(now);
+  } else if (primary != nullptr) {
+    verdict = JudgeReplica(*primary, now);
+  }
+  Log(verdict, now);
+  verdict_ = verdict;
+  TrackSince(IsFurthestOfLostSet(now), furthest_since_, now);
+
+  const bool gives_way =
+      wait() == Wait::kMemberAhead || wait() == Wait::kDisk || !Position().has_data;
+  const HoldBack hold = gives_way ? HoldBack::kLacksData : HoldBack::kAsks;
+  context_.election->SetHoldBack(self.is_primary() && wait() != Wait::kNone ? hold : HoldBack::kNo);
+}
+
+void ShardRecovery::OnForced() {
+  forced_ = true;
+  furthest_since_.reset();
+  // A primary that has won, and only then found itself outside the in-sync set, begins again.
+  if (context_.election->unfit()) term_.reset();
+  context_.election->SetHoldBack(HoldBack::kNo);
+}
+
+// A replica has caught up when it has what its primary first reported after the sync, or all of a paused primary.
+void ShardRecovery::NoteCaughtUp(Instant now) {
+  const ClusterNode* const primary = context_.view->Find(context_.self().primary);
+  TrackSince(primary != nullptr && context_.data.synced_since, synced_since_, now);
+  if (primary == nullptr || !synced_since_) return catch_up_to_.reset();
+  if (!catch_up_to_ && primary->offset_at >= *synced_since_ && context_.data.link_up)
+    catch_up_to_ = primary->offset;
+  caught_up_ |= (catch_up_to_ && context_.data.offset >= *catch_up_to_) ||
+                context_.election->HasCaughtUp(Position());
+}
+
+// ---- the other members ----
+
+std::vector<const ClusterNode*> ShardRecovery::Members() const {
+  const ClusterNode& self = context_.self();
+  std::vector<const ClusterNode*> members;
+  for (const auto& [id, node] : context_.view->nodes()) {
+    if (&node != &self && (node.shard == self.shard || node.primary == self.id))
+      members.push_back(&node);
+  }
+  return members;
+}
+
+bool ShardRecovery::Answers(const ClusterNode& node, Instant now) const {
+  return HasReported(node) && context_.detector->AnswersOnLink(node.id) &&
+         context_.detector->Hears(node.id, now);
+}
+
+bool ShardRecovery::IsAhead(const ClusterNode& member) const {
+  const History own = Position();
+  // Whatever the position of this primary's files is, that replica has missed their last writes.
+  const bool is_unknown = own.has_data && context_.data.position && !context_.data.position->known;
+  if (is_unknown && failed_before_start_.contains(member.id)) return false;
+  // Redis and Valkey tell only an offset, which is 0 or 1 before their first full sync.
+  if (member.told.norn_level == 0)
+    return member.offset > (own.has_data ? std::max<StreamOffset>(own.offset, 1) : 1);
+  const History theirs = ReportedPosition(member);
+  return theirs.has_data && theirs > own;
+}
+
+bool ShardRecovery::InSet() const {
+  const std::optional<SyncFacts>& sync = context_.data.sync;
+  return sync && context_.election->known_set().Has({context_.self().id, sync->data_id});
+}
+
+Duration ShardRecovery::Listening() const {
+  return std::min(kListening, context_.options.election.node_timeout);
+}
+
+// Y1, Y2
+ShardRecovery::Wait ShardRecovery::WaitFor(const ClusterNode& member, Instant now) {
+  const Duration patience = context_.options.election.old_data_wait();
+  const bool is_empty = !Position().has_data;
+  if (!Answers(member, now)) {
+    if (member.id == context_.self().primary) return Wait::kNone;  // Y3 has decided
+    const bool is_missed = !InSet() && (is_empty || HasReported(member)) &&
+                           context_.detector->SilenceOf(member.id, now) <= patience;
+    return is_missed || TimeSince(quorum_since_, now) < Listening() ? Wait::kSilentMember
+                                                                    : Wait::kNone;
+  }
+  if (member.data.loading)
+    return InSet() || member.data.disk_stalled ? Wait::kNone : Wait::kLoadingMember;
+  if (is_empty) return Wait::kMemberAhead;
+  // Valkey's voters replace no primary that is up.
+  const bool may_take_over =
+      context_.view->voters().electorate().norn_rules || !context_.self().is_primary();
+  if (!may_take_over || !IsEligible(member)) return Wait::kNone;
+  TrackSince(true, yields_since_, now);
+  return TimeSince(yields_since_, now) <= patience ? Wait::kMemberAhead : Wait::kNone;
+}
+
+ShardRecovery::Verdict ShardRecovery::Compare(Instant now) {
+  Verdict verdict;
+  bool any_loads = false;
+  for (const ClusterNode* member : Members()) {
+    if (HasReported(*member) && !member->data.loading && !IsAhead(*member)) continue;
+    const Wait wait = WaitFor(*member, now);
+    any_loads |= wait == Wait::kLoadingMember;
+    if (wait >= verdict.wait) verdict = {wait, member->id};
+  }
+  // The member that is ahead cannot be elected meanwhile.
+  if (any_loads || !quorum_since_) yields_since_.reset();
+  return verdict;
+}
+
+// ---- a primary ----
+
+ShardRecovery::Verdict ShardRecovery::JudgePrimary(Instant now) {
+  // Outside the in-sync set it is unfit (S2 of sync_keeper.h).
+  if (forced_ || (context_.election->known_set().live() && !InSet())) return {};
+  Verdict verdict = Compare(now);
+  // The file may lack a member that has joined a moment before the crash.
+  const bool listens = !Position().has_data && context_.view->nodes().size() > 1 &&
+                       TimeSince(quorum_since_, now) < Listening();
+  if (listens && verdict.wait == Wait::kNone) return {.wait = Wait::kQuorum};
+  if (!quorum_since_ && verdict.wait == Wait::kSilentMember) return {.wait = Wait::kQuorum};
+  return verdict;
+}
+
+// Y5
+ShardRecovery::Verdict ShardRecovery::JudgeDisk(Instant now) {
+  const Topology& view = *context_.view;
+  stalled_at_ = view.self().data.disk_stalled ? std::optional(stalled_at_.value_or(Position()))
+                                              : std::nullopt;
+  const Duration patience = std::max(context_.options.election.node_timeout * 2, kDiskPatienceMin);
+  if (!stalled_at_ || context_.data.disk_stalled_for < patience || forced_ ||
+      context_.election->paused())
+    return {};
+  // This node could not store a vote.
+  uint32_t votes = 0;
+  for (const auto& [id, node] : view.nodes())
+    votes += Answers(node, now) ? view.voters().VotesOf(node) : 0;
+  if (!view.voters().electorate().norn_rules || votes < view.voters().electorate().quorum())
+    return {};
+  const SyncSet& set = context_.election->known_set();
+  for (const ClusterNode* replica : view.ReplicasOf(view.self().id)) {
+    const bool has_writes =
+        set.live() ? std::ranges::count(set.members, replica->id, &SyncMember::node) > 0
+                   : replica->history >= *stalled_at_;
+    if (has_writes && Answers(*replica, now) && IsEligible(*replica) && replica->hears_quorum &&
+        !replica->data.disk_stalled) {
+      return {Wait::kDisk, replica->id};
+    }
+  }
+  return {};
+}
+
+// ---- a replica ----
+
+ShardRecovery::Verdict ShardRecovery::JudgeReplica(const ClusterNode& primary, Instant now) {
+  const bool norn_rules = context_.view->voters().electorate().norn_rules;
+  const bool failed = primary.health == Health::kFailed;
+  const bool gives_way = (norn_rules && ShowsUnfit(primary)) ||
+                         context_.view->claims().IsOutdated(primary, Position());
+  TrackSince((failed || gives_way) && quorum_since_, vacant_since_, now);
+  if ((!failed && !gives_way) || !Position().has_data) {
+    yields_since_.reset();
+    reports_.clear();
+    return {};
+  }
+  if (context_.data.data_age == kUnknownDataAge) {
+    return AwaitsPrimary(primary, now) ? Verdict{Wait::kPrimary, primary.id} : Compare(now);
+  }
+  // A member of the in-sync set has every acknowledged write, however long ago it heard its primary.
+  if (InSet() || WasFreshAt(norn_rules && failed ? primary.failed_at : now, now)) return {};
+  overrides_age_ = (gives_way && (!primary.data.loading || Answers(primary, now))) ||
+                   WasFreshWhenLastHeard(primary, now);
+  return overrides_age_ ? Compare(now) : Verdict{Wait::kDataTooOld, primary.id};
+}
+
+// Y3
+bool ShardRecovery::AwaitsPrimary(const ClusterNode& primary, Instant now) const {
+  if (InSet() || context_.options.election.validity_factor == 0) return false;
+  if (primary.data.loading) return !Answers(primary, now) || primary.data.disk_stalled;
+  if (!context_.view->voters().electorate().norn_rules) return true;
+  if (Answers(primary, now) && (primary.data.never_led || primary.health != Health::kFailed))
+    return false;
+  if (HasReported(primary) && IsAhead(primary)) return true;
+  if (ShowsUnfit(primary) || primary.data.never_led) return false;
+
+  std::set<NodeId> voters{context_.self().id};
+  bool keeps_files = false;
+  bool reaches_all = true;
+  for (const auto& [voter, report] : reports_) {
+    voters.insert(voter);
+    keeps_files |= report.keeps_files;
+    reaches_all &= report.position <= Position();
+  }
+  if (reports_.empty() ||
+      context_.view->voters().VotesOf(voters) < context_.view->voters().electorate().quorum())
+    return true;
+  // A report lacks the last moments. A log has followed the stream through them, and a snapshot has not.
+  const bool is_current = reaches_all && context_.data.keeps_log;
+  return keeps_files &&
+         !(is_current && TimeSince(vacant_since_, now) > context_.options.election.old_data_wait());
+}
+
+// Tells whether cluster-replica-validity-factor allowed the data's age at that time.
+bool ShardRecovery::WasFreshAt(Instant at, Instant now) const {
+  const ElectionOptions& options = context_.options.election;
+  if (options.validity_factor == 0) return true;
+  Duration age = context_.data.data_age - (now - at);
+  // The time that it took to declare the primary failed is not the data's fault.
+  if (age > options.node_timeout) age = age - options.node_timeout;
+  const Duration more = age - options.replica_ping_period;
+  // Divided, not multiplied: any factor is allowed.
+  return more.ns <= 0 || (more.ns - 1) / options.node_timeout.ns < options.validity_factor;
+}
+
+// Y4. A voter that has restarted since knows nothing, and sends no report. Valkey: goes on counting.
+bool ShardRecovery::WasFreshWhenLastHeard(const ClusterNode& primary, Instant now) const {
+  const Topology& view = *context_.view;
+  const auto would_report = [&](const auto& entry) {
+    return ReportsState(entry.second) || !view.voters().IsVoter(entry.second) ||
+           !Answers(entry.second, now);
+  };
+  if (!view.voters().electorate().norn_rules || TimeSince(vacant_since_, now) < kListening ||
+      !std::ranges::all_of(view.nodes(), would_report))
+    return false;
+  if (HasReported(primary) && IsAhead(primary) && !WasFreshAt(primary.offset_at, now)) return false;
+  return std::ranges::all_of(reports_, [&](const auto& entry) {
+    return entry.second.position <= Position() || WasFreshAt(entry.second.heard_at, now);
+  });
+}
+
+std::optional<LastReport> ShardRecovery::ReportFor(const ClusterNode& replica, Instant now) const {
+  if (!replica.told.no_failover || !ReportsState(replica) || !replica.data.eligible)
+    return std::nullopt;
+  const ClusterNode* const primary = context_.view->Find(replica.primary);
+  if (primary == nullptr || !HasReported(*primary) || !primary->history.has_data)
+    return std::nullopt;
+  return LastReport{.primary = primary->id,
+                    .position = primary->history,
+                    .age = now - primary->offset_at,
+                    .keeps_files = primary->data.keeps_files || !ReportsState(*primary)};
+}
+
+void ShardRecovery::OnLastReport(const NodeId& from, const LastReport& report, Instant now) {
+  if (report.primary != reported_primary_) return;
+  reports_[from] = {
+      .position = report.position, .heard_at = now - report.age, .keeps_files = report.keeps_files};
+}
+
+// ---- an in-sync set without members (KIP-966) ----
+
+bool ShardRecovery::IsFurthestOfLostSet(Instant now) const {
+  const ClusterNode& self = context_.self();
+  const Election& election = *context_.election;
+  if (!context_.options.election.unclean_recovery || !election.known_set().live()) return false;
+  const bool is_vacant =
+      self.is_primary() ? election.unfit() : vacant_since_ && !context_.options.no_failover;
+  if (!is_vacant || !quorum_since_ || forced_ || self.data.eligible || self.data.loading)
+    return false;
+  const auto rank = [](const ClusterNode& node) {
+    return std::tuple(node.data.has_data ? ReportedPosition(node) : History(), node.is_primary(),
+                      node.id);
+  };
+  // This node's set may not be the last one, so all members count.
+  return std::ranges::all_of(Members(), [&](const ClusterNode* member) {
+    return Answers(*member, now) && ReportsState(*member) && !member->data.loading &&
+           !member->data.eligible && rank(*member) < rank(self);
+  });
+}
+
+bool ShardRecovery::ForcesFailover(Instant now) const {
+  return TimeSince(furthest_since_, now) >= kUncleanRecoveryDelay;
+}
+
+// ---- what others are told ----
+
+Obstacle ShardRecovery::obstacle() const {
+  if (wait() == Wait::kNone) return Obstacle::kNone;
+  if (wait() == Wait::kPrimary) return Obstacle::kRestarted;
+  return wait() == Wait::kDataTooOld ? Obstacle::kDataTooOld : Obstacle::kOtherMember;
+}
+
+bool ShardRecovery::AnnouncesNoFailover() const {
+  return !context_.self().is_primary() &&
+         (context_.data.loading || wait() == Wait::kPrimary || wait() == Wait::kDataTooOld);
+}
+
+std::string_view ShardRecovery::WaitName() const {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"none", "own-load", "quorum", "silent-member", "loading-member", "member-ahead", "primary",
+       "data-too-old", "disk"});
+  static_assert(kNames.size() == static_cast<size_t>(Wait::kDisk) + 1);
+  return kNames.at(static_cast<size_t>(wait()));
+}
+
+void ShardRecovery::Log(const Verdict& verdict, Instant now) {
+  const ClusterNode* const member = context_.view->Find(verdict.member);
+  const bool is_due =
+      verdict != verdict_ || (verdict.wait != Wait::kNone && now >= logged_at_ + kWaitLoggedEvery);
+  if (member == nullptr || !is_due) return;
+  logged_at_ = now;
+  const std::string_view id = member->id.view();
+  const std::string own = PositionText(Position());
+  const auto warn = [this](std::string line) {
+    context_.Note(member_action::Log::Level::kWarning, std::move(line));
+  };
+  if (!Position().has_data && verdict.wait != Wait::kNone) {
+    return warn(fmt::format(
+        "This primary started without its data and serves nothing: node {} {}.", id,
+        verdict.wait == Wait::kMemberAhead
+            ? "has it. If that node does not take over, send it CLUSTER FAILOVER FORCE"
+            : "may have it, and is silent or loads. CLUSTER FAILOVER FORCE here ends the wait"));
+  }
+  switch (verdict.wait) {
+    case Wait::kNone:
+      if (InSet()) return;
+      return warn(
+          fmt::format("Node {} {}: this node goes on without that node's data. A member with files "
+                      "saves its keys aside before it copies.",
+                      id,
+                      Answers(*member, now) && !member->data.loading
+                          ? "has later writes, and does not take over"
+                          : "is silent, and may have later writes"));
+    case Wait::kSilentMember:
+    case Wait::kLoadingMember:
+      return context_.Note(
+          member_action::Log::Level::kNotice,
+          fmt::format("Waiting for node {}, which {}, to report its data. This node has {}.", id,
+                      verdict.wait == Wait::kLoadingMember ? "is loading" : "is silent", own));
+    case Wait::kMemberAhead:
+      return warn(
+          fmt::format("Node {} is further along ({}) than this node ({}): waiting for it to take "
+                      "over. CLUSTER FAILOVER FORCE here keeps the older data.",
+                      id, PositionText(ReportedPosition(*member)), own));
+    case Wait::kPrimary:
+      return warn(fmt::format(
+          "Waiting for the last primary, node {}, whose files may have more than this node's ({}).",
+          id, own));
+    case Wait::kDisk:
+      return warn(fmt::format(
+          "The disk has taken no write for {} ms: this primary gives way to replica {}.",
+          context_.data.disk_stalled_for.millis(), id));
+    case Wait::kOwnLoad:
+    case Wait::kQuorum:
+    case Wait::kDataTooOld:  // FailoverLog says it
+      return;
+  }
+}
+
+}  // namespace norn::cluster

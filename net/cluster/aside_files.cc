@@ -1,0 +1,74 @@
+#include "net/cluster/aside_files.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <vector>
+#include "engine/config/path.h"
+#include "engine/fiber/spawn.h"
+#include "engine/node/node_slot_keys.h"
+#include "engine/persist/file_copy.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/token_set.h"
+
+namespace norn::net {
+
+absl::StatusOr<std::string> AsideFiles::Keep() {
+  Persistence& persistence = node_.replication_host().persistence();
+  // A cache without files wants none.
+  if (!persistence.has_files()) return "";
+  absl::StatusOr<std::string> path = "";
+  if (persistence.data_dropped()) {
+    path = CopyFiles();
+  } else if (HasKeys()) {
+    path = persistence.SaveAside();
+  }
+  if (path.ok()) copy_unix_ms_ = 0;
+  count_at_ = Instant::Past();
+  return path;
+}
+
+bool AsideFiles::HasKeys() {
+  TokenSet tokens(node_.env().executor(), node_.state(0).shards);
+  tokens.Collect(EveryShard(node_.state(0).shard_count));
+  return NodeSlotKeys(node_).KeyCount() > 0;
+}
+
+// Those that a start would load.
+absl::StatusOr<std::string> AsideFiles::CopyFiles() {
+  env::Disk& disk = node_.env().disk();
+  if (copy_unix_ms_ == 0) copy_unix_ms_ = node_.env().clock().Wall().unix_ms();
+  const std::string suffix = fmt::format(".aside-{}", copy_unix_ms_);
+  if (node_.state(0).options().appendonly) {
+    const persist::AofNames log = node_.replication_host().log().names();
+    persist::AofNames aside = log;
+    aside.dir_name += suffix;
+    const absl::StatusOr<bool> copied = persist::CopyLog(disk, log, aside);
+    if (!copied.ok()) return copied.status();
+    if (*copied) return aside.Dir();
+  }
+  const config::Options& options = node_.state(0).options();
+  const std::string snapshot = config::PathFrom(options.dir, options.dbfilename);
+  const absl::StatusOr<bool> copied = persist::CopyFile(
+      disk, snapshot,
+      {.path = snapshot + suffix,
+       .temporary_name = fmt::format("temp-aside-{}.rdb", node_.env().Stats().pid)});
+  if (!copied.ok()) return copied.status();
+  return *copied ? snapshot + suffix : "";
+}
+
+void AsideFiles::Tick(Instant now) {
+  constexpr Duration kCountEvery = Duration::Seconds(10);
+  if (now < count_at_) return;
+  count_at_ = Instant::Never();  // the disk may hang
+  SpawnFiber(node_.env().executor(),
+             [this, next = now + kCountEvery, dir = node_.state(0).options().dir] {
+               const absl::StatusOr<std::vector<std::string>> names = node_.env().disk().List(dir);
+               const auto is_aside = [](const std::string& name) {
+                 return name.find(".aside-") != std::string::npos;
+               };
+               if (names.ok()) count_ = std::ranges::count_if(*names, is_aside);
+               count_at_ = std::min(count_at_, next);
+             });
+}
+
+}  // namespace norn::net

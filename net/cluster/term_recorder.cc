@@ -1,0 +1,135 @@
+#include "net/cluster/term_recorder.h"
+
+#include <fmt/format.h>
+#include <functional>
+#include <string>
+#include <utility>
+#include "engine/base/number.h"
+#include "engine/base/plant.h"
+#include "engine/base/status.h"
+#include "engine/fiber/spawn.h"
+
+namespace norn::net {
+
+absl::Status TermRecorder::Load(std::optional<cluster::NodesFile> file) {
+  const auto text = origin_file_.Read();
+  if (!text.ok()) return text.status();
+  // An origin that cannot be read costs one snapshot too many at worst.
+  const std::string line = text->value_or("");
+  saved_origin_ = ParseUint64(line.substr(0, line.find_first_of("\r\n"))).value_or(0);
+  auto of_files = [this, file = std::move(file)](const LoadedFiles& files) mutable {
+    return cluster::ShardRecovery::HistoryOfFiles(files, std::exchange(file, std::nullopt),
+                                                  saved_origin_);
+  };
+  context_.node.replication_host().SetTermHooks(
+      {.of_files = std::move(of_files),
+       .of_copy = std::bind_front(&TermRecorder::HistoryOfCopy, this),
+       .before_swap = std::bind_front(&TermRecorder::BeforeSwap, this)});
+  return absl::OkStatus();
+}
+
+const cluster::ClusterNode* TermRecorder::Source() const {
+  const std::optional<cluster::NodeId> id =
+      cluster::NodeId::Parse(context_.replication.link().expected_id());
+  return id && stream().following() && context_.member != nullptr
+             ? context_.member->view().Find(*id)
+             : nullptr;
+}
+
+void TermRecorder::Update() {
+  if (!context_.loaded) return;
+  const cluster::ShardRecovery& recovery = context_.member->recovery();
+  if (const auto& term = recovery.term(); term && !recovery.IsRecorded(stream().terms()))
+    return BeginOwnTerm(*term);
+  const ReplicaLink& link = context_.replication.link();
+  const bool streams = link.status().state == LinkState::kConnected;
+  const cluster::ClusterNode* const source =
+      streams && link.primary_has_terms() ? nullptr : Source();
+  if (source == nullptr) return;
+  // It has refused the link until it had won.
+  if (std::exchange(source_term_, source->history.reign) < source->history.reign)
+    context_.replication.RetryLinkSoon();
+  // Only a full sync makes data whole that has missed a write.
+  if (!streams || !context_.replication.Position().synced) return;
+  TermHistory history = stream().terms();
+  if (cluster::ShardRecovery::FollowHeartbeats(*source, history))
+    stream().SetTerms(std::move(history));
+}
+
+void TermRecorder::BeginOwnTerm(const cluster::ShardRecovery::Term& term) {
+  const bool follows_member =
+      stream().following() && !context_.replication.link().expected_id().empty();
+  if (follows_member || context_.node.replication_host().data_dropped()) return;
+  context_.replication.BeginTerm(term.shard.view(), term.entry);
+  kept_at_stream_.reset();
+  // Without a backlog or a log, writes do not move the offset. The term must count as one that has some.
+  const bool counts_writes = stream().active() || context_.options().appendonly;
+  if (!counts_writes && term.entry.unclean &&
+      context_.member->view().MembersOf(term.shard).size() > 1)
+    stream().AppendPing();
+}
+
+bool TermRecorder::MayGiveSync() const {
+  if (!context_.loaded) return false;
+  return Source() != nullptr || context_.member->recovery().IsRecorded(stream().terms());
+}
+
+TermHistory TermRecorder::HistoryOfCopy(const persist::RdbInfo& copy) const {
+  if (context_.replication.link().expected_id().empty()) {
+    // The data of a server outside the cluster becomes the shard's, at any offset.
+    TermHistory history;
+    const TermHistory& own = stream().terms();
+    if (context_.member != nullptr)
+      history.Append(context_.member->view().self().shard.view(), {.term = own.TermAt(INT64_MAX)});
+    return history;
+  }
+  if (std::optional<TermHistory> told = TermHistory::Parse(copy.terms)) return *std::move(told);
+  const cluster::ClusterNode* const source = Source();
+  return source == nullptr
+             ? TermHistory()
+             : cluster::ShardRecovery::HistoryOfHeartbeats(*source, copy.shard_origin);
+}
+
+absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
+  if (NORN_PLANTED("nothing-aside")) return absl::OkStatus();
+  // The outside server has all that the shard had. A full sync that broke off has kept the data already.
+  const uint64_t streams = context_.replication.streams_followed();
+  if (context_.upstream.is_set() || kept_at_stream_ == streams) return absl::OkStatus();
+  const TermHistory theirs = HistoryOfCopy(copy);
+  const StreamOffset their_offset = copy.replication_offset.value_or(0);
+  if (!stream().terms().WouldLoseWrites(stream().offset(), theirs, their_offset))
+    return absl::OkStatus();
+  const absl::StatusOr<std::string> path = aside_.Keep();
+  if (!path.ok()) {
+    return absl::UnavailableError(fmt::format(
+        "the shard started again without this node's keys, and they cannot be saved aside: {}",
+        MessageOf(path.status())));
+  }
+  kept_at_stream_ = streams;
+  if (path->empty()) return absl::OkStatus();
+  const cluster::DataPosition own =
+      cluster::ShardRecovery::PositionOf(stream().terms(), stream().offset());
+  context_.state().log.Warning(
+      "The shard started again without this node's keys. They are saved in {}, which norn never "
+      "reads or deletes. This node was at {}, and now takes the primary's data of term {}, offset "
+      "{}.",
+      *path,
+      own.known ? fmt::format("term {}, offset {}", own.term, own.offset) : "an unknown position",
+      theirs.TermAt(their_offset), their_offset);
+  return absl::OkStatus();
+}
+
+void TermRecorder::Tick(Instant now) {
+  aside_.Tick(now);
+  const uint64_t origin = stream().terms().Origin();
+  if (origin == saved_origin_ || origin == 0 || std::exchange(saves_origin_, true)) return;
+  saved_origin_ = origin;
+  SpawnFiber(context_.node.env().executor(), [this] {
+    const absl::Status saved = origin_file_.Write(fmt::format("{}\n", saved_origin_));
+    if (!saved.ok())
+      context_.state().log.Warning("Could not save {}: {}", origin_file_.path(), MessageOf(saved));
+    saves_origin_ = false;
+  });
+}
+
+}  // namespace norn::net

@@ -1,0 +1,48 @@
+#pragma once
+// Keeps the term history with the data, as the member decides (engine/cluster/member/shard_recovery.h), and sets the data aside where
+// a full sync would erase the last copy of writes.
+//
+// Executor 0.
+
+#include <optional>
+#include "engine/persist/rdb_loader.h"
+#include "engine/persist/state_file.h"
+#include "net/cluster/aside_files.h"
+#include "net/cluster/cluster_context.h"
+
+namespace norn::net {
+
+class TermRecorder {
+ public:
+  explicit TermRecorder(const ClusterContext& context) : context_(context) {}
+
+  // Before the data is loaded. `file`: nodes.conf as the start has found it. Parks.
+  absl::Status Load(std::optional<cluster::NodesFile> file);
+  // Appends the entry that is due: of this primary's term, or of a primary that keeps no history. Never parks.
+  void Update();
+  // A primary gives no sync before its term is in the history.
+  bool MayGiveSync() const;
+  // Ten times a second, once the data is loaded. Never parks.
+  void Tick(Instant now);
+  int64_t aside_files() const { return aside_.count(); }
+
+ private:
+  PrimaryStream& stream() const { return context_.replication.stream(); }
+  // The member that the link reaches, or null.
+  const cluster::ClusterNode* Source() const;
+  void BeginOwnTerm(const cluster::ShardRecovery::Term& term);
+  TermHistory HistoryOfCopy(const persist::RdbInfo& copy) const;
+  absl::Status BeforeSwap(const persist::RdbInfo& copy);
+
+  const ClusterContext& context_;
+  AsideFiles aside_{context_.node};
+  // TermHistory::Origin, for releases before 0.6.0 and the files that they wrote.
+  const persist::StateFile origin_file_{context_.node.env().disk(), context_.options(), ".origin"};
+  uint64_t saved_origin_ = 0;
+  bool saves_origin_ = false;
+  uint64_t source_term_ = 0;
+  std::optional<uint64_t>
+      kept_at_stream_;  // Replication::streams_followed when the data was last set aside
+};
+
+}  // namespace norn::net
