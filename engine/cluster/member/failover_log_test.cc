@@ -66,6 +66,8 @@ TEST_F(FailoverLogTest, AnObstacleIsLoggedOnceAMinute) {
 
 TEST_F(FailoverLogTest, AnotherObstacleIsLoggedAtOnce) {
   room_.PlaceOf(4).data.data_age = Duration::Seconds(1000);
+  room_.PlaceOf(1).data.offset = 100;
+  room_.Run(500);
   room_.Stop(1);
   room_.Run(5000);
   for (const int node : {2, 3, 5}) room_.Stop(node);

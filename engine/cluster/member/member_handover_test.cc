@@ -17,17 +17,15 @@ using namespace testing;
 void HandOver(MemberRoom& room, int primary, int replica) {
   room.Of(replica).Failover(ManualMode::kNormal, room.now());
   ASSERT_TRUE(room.RunUntil(3000, [&] { return room.Of(primary).election().paused(); }));
-  room.Of(primary).OnWritesHeld(room.PlaceOf(primary).data, room.now());
+  room.Tell(primary, input::WritesHeld{.data = room.PlaceOf(primary).data, .now = room.now()});
   ASSERT_TRUE(room.RunUntil(3000, [&] { return !room.Of(primary).view().self().is_primary(); }));
 }
 
 // Restarts a primary whose files end at `offset` of its last term.
 void RestartFromFiles(MemberRoom& room, int primary, StreamOffset offset) {
-  const uint64_t term = room.Of(primary).DataReign();
   room.Stop(primary);
   room.PlaceOf(primary).data.offset = offset;
   room.StartAgain(primary);
-  room.Of(primary).OnDataLoaded(Shard(primary).view(), term, room.now());
 }
 
 TEST(Handover, TheClusterOutlivesAPrimaryThatHandedOverToANewReplica) {

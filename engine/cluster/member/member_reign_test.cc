@@ -21,16 +21,17 @@ TEST(Member, ASnapshotIsOfTheReignThatItSays) {
   const int other = leader == 4 ? 7 : 4;
   room.PlaceOf(other).data.synced_since = true;
   room.Run(500);
-  const uint64_t reign = room.Of(other).DataReign();
+  const uint64_t reign = room.Of(other).recovery().Position().reign;
   ASSERT_GT(reign, 0u);
-  EXPECT_EQ(reign, room.Of(leader).DataReign());
+  EXPECT_EQ(reign, room.Of(leader).recovery().Position().reign);
   room.Stop(other);
   room.PlaceOf(other).data.synced_since = false;
   room.StartAgain(other);
-  EXPECT_EQ(room.Of(other).DataReign(), reign);
+  EXPECT_EQ(room.Of(other).recovery().Position().reign, reign);
   const ClusterShardId shard = room.Of(other).view().self().shard;
-  room.Of(other).OnDataLoaded(shard.view(), reign - 1, room.now());
-  EXPECT_EQ(room.Of(other).DataReign(), reign - 1);
+  room.PlaceOf(other).data.position = {.shard = shard, .term = reign - 1};
+  room.Run(100);
+  EXPECT_EQ(room.Of(other).recovery().Position().reign, reign - 1);
 }
 
 // A primary that starts again wins a new reign; its replica has nothing of that before it is connected again.
@@ -39,18 +40,18 @@ TEST(Member, AReplicaWithoutItsPrimarysStreamStaysInItsReign) {
   room.Form(3);
   room.PlaceOf(4).data.link_up = true;
   room.Run(500);
-  const uint64_t reign = room.Of(1).DataReign();
-  EXPECT_EQ(room.Of(4).DataReign(), reign);
+  const uint64_t reign = room.Of(1).recovery().Position().reign;
+  EXPECT_EQ(room.Of(4).recovery().Position().reign, reign);
   room.PlaceOf(4).data.link_up = false;
   room.Stop(1);
   room.StartAgain(1);
   ASSERT_TRUE(room.RunUntil(8000, [&] { return room.CanWrite(1); }));
   room.Run(500);
-  EXPECT_GT(room.Of(1).DataReign(), reign);
-  EXPECT_EQ(room.Of(4).DataReign(), reign);
+  EXPECT_GT(room.Of(1).recovery().Position().reign, reign);
+  EXPECT_EQ(room.Of(4).recovery().Position().reign, reign);
   room.PlaceOf(4).data.link_up = true;
   room.Run(500);
-  EXPECT_EQ(room.Of(4).DataReign(), room.Of(1).DataReign());
+  EXPECT_EQ(room.Of(4).recovery().Position().reign, room.Of(1).recovery().Position().reign);
 }
 
 // Not at its next step: clients would be refused until then.

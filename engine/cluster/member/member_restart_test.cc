@@ -1,4 +1,4 @@
-// A replica that has restarted, and has not synced since (election.h).
+// A replica that has restarted, and has not synced since (shard_recovery.h).
 
 #include <gtest/gtest.h>
 
@@ -14,6 +14,7 @@ class RestartedReplica : public ::testing::Test {
   // 4 and 7 follow 1.
   RestartedReplica() {
     room_.Form(3);
+    room_.PlaceOf(1).data.keeps_files = true;
     room_.Run(3000);
   }
 

@@ -554,50 +554,26 @@ TEST(Member, ARestartedNodeRemembers) {
 TEST(Member, ARestartedNodeDoesNotTakeOldDataForItsShards) {
   MemberRoom room(6);
   room.Form(3);
+  room.PlaceOf(4).data.position = {.shard = Shard(1)};
   room.Run(200);
-  const ClusterShardId first = room.Of(4).DataShard();
-  EXPECT_EQ(first, room.Of(4).view().self().shard);
-  room.PlaceOf(4).data.synced_since = false;  // the new primary's link is not up yet
+  EXPECT_TRUE(room.Of(4).view().self().history.has_data);
   room.Of(4).Replicate(Node(2), room.now());
   room.Settle();
-  EXPECT_TRUE(room.Of(4).DataShard().empty());
+  EXPECT_TRUE(ParseNornMemory(room.Of(4).report().File().norn)->uncopied);
   room.Stop(4);
   room.StartAgain(4);
-  EXPECT_TRUE(
-      room.Of(4).DataShard().empty());  // nodes.conf remembers: a log does not say whose it is
-  room.Of(4).OnDataLoaded(first.view(), std::nullopt, room.now());
-  EXPECT_EQ(room.Of(4).view().self().shard, room.Of(2).view().self().shard);
-  EXPECT_FALSE(room.Of(4).view().self().history.has_data);
-  EXPECT_TRUE(room.Of(4).DataShard().empty());
   room.Run(1000);
   EXPECT_FALSE(room.Of(4).view().self().history.has_data);
-  room.PlaceOf(4).data.synced_since = true;
+  room.PlaceOf(4).data.position = {.shard = Shard(2)};
   room.Run(100);
   EXPECT_TRUE(room.Of(4).view().self().history.has_data);
-  EXPECT_EQ(room.Of(4).DataShard(), room.Of(2).view().self().shard);
-  // A snapshot from before that copy, though the file knows of it.
-  room.Stop(4);
-  room.PlaceOf(4).data.synced_since = false;
-  room.StartAgain(4);
-  room.Of(4).OnDataLoaded(first.view(), std::nullopt, room.now());
-  room.Run(100);
-  EXPECT_FALSE(room.Of(4).view().self().history.has_data);
-  // Its own, and one that a node wrote whose data was no shard's.
-  const ClusterShardId second = room.Of(2).view().self().shard;
-  room.Of(4).OnDataLoaded(second.view(), std::nullopt, room.now());
-  EXPECT_TRUE(room.Of(4).view().self().history.has_data);
-  room.Of(4).OnDataLoaded("", std::nullopt, room.now());
-  EXPECT_FALSE(room.Of(4).view().self().history.has_data);
-  // A primary leads its shard with whatever it has.
-  room.Of(1).OnDataLoaded(second.view(), std::nullopt, room.now());
-  EXPECT_EQ(room.Of(1).DataShard(), first);
 }
 
 // Node 4 is given to the shard of node 2 and has its copy, but not in its log.
 void GiveCopyWithoutLog(MemberRoom& room) {
   room.Form(3);
   room.Run(200);
-  room.PlaceOf(4).data.survives_restart = false;
+  room.PlaceOf(4).data.files_are_current = false;
   room.Of(4).Replicate(Node(2), room.now());
   room.Run(100);
 }
@@ -617,7 +593,7 @@ TEST(Member, ACopyCountsAfterARestartOnlyIfTheLogHasIt) {
   EXPECT_FALSE(room.Of(4).view().self().history.has_data);
   room.PlaceOf(4).data.synced_since = true;
   room.Run(100);
-  room.PlaceOf(4).data.survives_restart = true;
+  room.PlaceOf(4).data.files_are_current = true;
   room.Run(100);
   restart();
   EXPECT_TRUE(room.Of(4).view().self().history.has_data);
@@ -632,7 +608,7 @@ TEST(Member, APrimaryWhoseLogHasItsDataSaysSo) {
   EXPECT_TRUE(ParseNornMemory(room.Of(4).report().File().norn)
                   ->uncopied);  // a restart would load the old log
   const uint64_t version = room.Of(4).file_versions().now;
-  room.PlaceOf(4).data.survives_restart = true;
+  room.PlaceOf(4).data.files_are_current = true;
   room.Run(200);
   EXPECT_FALSE(ParseNornMemory(room.Of(4).report().File().norn)->uncopied);
   EXPECT_GT(room.Of(4).file_versions().now, version);

@@ -299,7 +299,7 @@ TEST_F(TopologyTest, APrimaryYieldsOnHearsayToOneWhoseReplicaHasLaterData) {  //
   deposed.Add(MemberNode(5, 1, 4, 1), At(0));
   const auto yields = [&](uint64_t term_of_replica) {
     deposed.claims().ApplyNews(*deposed.Find(Node(5)), {.has_data = true, .reign = term_of_replica},
-                               true, At(1));
+                               {}, true, At(1));
     return deposed.claims()
         .ApplyUpdate(Node(4), 50, ThirdOf(1), /*has_lease=*/false)
         .follow.has_value();

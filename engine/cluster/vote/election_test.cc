@@ -286,8 +286,7 @@ class LegacyElection : public ::testing::Test {
     return -1;
   }
   ElectionActions Step(int64_t ms) {
-    return election_.Step({.history = {.has_data = true, .reign = 0, .offset = 50}, .data_age = {}},
-                          At(ms));
+    return election_.Step({.history = {.has_data = true, .reign = 0, .offset = 50}}, At(ms));
   }
 
   Topology view_{Node(4), Shard(1), TopologyOptions{.node_timeout = kTimeout}};
@@ -415,22 +414,10 @@ TEST_F(LegacyElection, AnOvertakenAttemptBeginsAnew) {  // B06
 TEST_F(LegacyElection, OldDataDoesNotStand) {
   view_.SetHealth(Node(1), Health::kFailed, At(1000));
   const SelfFacts old{.history = {.has_data = true, .reign = 0, .offset = 50},
-                      .data_age = Duration::Seconds(176)};
+                      .obstacle = Obstacle::kDataTooOld};
   EXPECT_TRUE(election_.Step(old, At(1000)).empty());
-  const SelfFacts fresh{.history = old.history, .data_age = Duration::Seconds(174)};
+  const SelfFacts fresh{.history = old.history};
   EXPECT_FALSE(election_.Step(fresh, At(1000)).empty());
-}
-
-TEST_F(LegacyElection, HowOldDataMayBeCanChange) {
-  view_.SetHealth(Node(1), Health::kFailed, At(1000));
-  const SelfFacts old{.history = {.has_data = true, .reign = 0, .offset = 50},
-                      .data_age = Duration::Seconds(1000)};
-  for (const int64_t factor : {0, INT32_MAX}) {
-    Election election(view_, detector_, {.node_timeout = kTimeout}, {}, 1, Prng(1), At(0));
-    EXPECT_TRUE(election.Step(old, At(1000)).empty());
-    election.Adjust({.node_timeout = kTimeout, .validity_factor = factor});
-    EXPECT_FALSE(election.Step(old, At(1100)).empty()) << factor;
-  }
 }
 
 }  // namespace

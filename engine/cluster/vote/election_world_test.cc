@@ -133,8 +133,7 @@ void ElectionWorld::StepNode(int node) {
     member.detector->OnPingSent(pinged->id, local);
     Heartbeat(node, NumberOf(pinged->id), false);
   }
-  const SelfFacts facts{
-      .history = member.history, .data_age = {}, .hears_quorum = hears, .save_took = sync_time_};
+  const SelfFacts facts{.history = member.history, .hears_quorum = hears, .save_took = sync_time_};
   Perform(node, member.election->Step(facts, local));
   At(now_ + kStep, node, [this, node] { StepNode(node); });
 }

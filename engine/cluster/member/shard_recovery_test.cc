@@ -1,0 +1,159 @@
+#include "engine/cluster/member/shard_recovery.h"
+
+#include <gtest/gtest.h>
+#include <string_view>
+#include <tuple>
+#include "engine/cluster/member/member_testing.h"
+
+namespace norn::cluster {
+namespace {
+
+using namespace testing;
+
+class RecoveryRules : public ::testing::Test {
+ protected:
+  // 4 follows 1, and both are at offset 100.
+  RecoveryRules() {
+    room_.Form(3);
+    for (const int node : {1, 4}) {
+      Data(node).offset = 100;
+      Data(node).keeps_files = true;
+    }
+    Data(4).link_up = true;
+    room_.Run(3000);
+  }
+
+  DataFacts& Data(int node) { return room_.PlaceOf(node).data; }
+  void StartAt(int node, StreamOffset offset, bool loading = false) {
+    Data(node) = {.has_data = true,
+                  .offset = offset,
+                  .data_age = kUnknownDataAge,
+                  .loading = loading,
+                  .keeps_files = true};
+    room_.StartAgain(node);
+    room_.Tell(node, input::Step{.data = Data(node), .now = room_.now(), .wall = room_.wall()});
+  }
+  void StopShard() {
+    for (const int node : {1, 4}) room_.Stop(node);
+  }
+  bool Leads(int node, int64_t within_ms) {
+    return room_.RunUntil(within_ms, [&] { return room_.CanWrite(node); });
+  }
+  std::string_view WaitOf(int node) { return room_.Of(node).recovery().WaitName(); }
+  bool IsUnclean(int node) {
+    return room_.Of(node).recovery().term().value_or(ShardRecovery::Term()).entry.unclean;
+  }
+
+  MemberRoom room_{6};
+};
+
+TEST_F(RecoveryRules, AnOrdinaryFailoverIsQuickAndClean) {
+  room_.Stop(1);
+  ASSERT_TRUE(Leads(4, 800));
+  EXPECT_FALSE(IsUnclean(4));
+}
+
+TEST_F(RecoveryRules, AReplicaThatLacksWritesGivesItsPrimaryANodeTimeout) {
+  Data(1).offset = 200;
+  ++Data(1).replica_gaps;
+  room_.Run(100);
+  room_.Stop(1);
+  EXPECT_FALSE(Leads(4, 900));
+  EXPECT_TRUE(Leads(4, 1000));
+}
+
+TEST_F(RecoveryRules, APrimaryWaitsForAReplicaThatLoadsAndThenYields) {
+  StopShard();
+  StartAt(4, 100, /*loading=*/true);
+  StartAt(1, 50);
+  EXPECT_FALSE(Leads(1, 30'000));
+  EXPECT_EQ(WaitOf(1), "loading-member");
+  Data(4).loading = false;
+  ASSERT_TRUE(Leads(4, 3000));
+  EXPECT_TRUE(IsUnclean(4));
+}
+
+TEST_F(RecoveryRules, ALoadWithoutProgressIsNotAwaited) {
+  StopShard();
+  StartAt(4, 100, /*loading=*/true);
+  StartAt(1, 50);
+  Data(4).disk_stalled_for = Duration::Seconds(10);
+  EXPECT_TRUE(Leads(1, 5000));
+}
+
+TEST_F(RecoveryRules, AReplicaThatStayedUpReplacesAPrimaryThatLoads) {
+  room_.Stop(1);
+  StartAt(1, 100, /*loading=*/true);
+  EXPECT_TRUE(Leads(4, 500));
+}
+
+TEST_F(RecoveryRules, AReplicaThatLacksWritesWaitsForAPrimaryThatLoads) {
+  Data(1).offset = 200;
+  room_.Run(500);
+  room_.Stop(1);
+  StartAt(1, 200, /*loading=*/true);
+  EXPECT_FALSE(Leads(4, 30'000));
+  Data(1).loading = false;
+  EXPECT_TRUE(Leads(1, 3000));
+}
+
+TEST_F(RecoveryRules, OnlyALogThatReachesTheLastReportEndsTheWaitForAPrimary) {
+  StopShard();
+  StartAt(4, 100);
+  EXPECT_FALSE(Leads(4, 20'000));
+  Data(4).keeps_log = true;
+  Data(4).offset = 99;
+  EXPECT_FALSE(Leads(4, 20'000));
+  EXPECT_EQ(WaitOf(4), "primary");
+  Data(4).offset = 100;
+  EXPECT_TRUE(Leads(4, 2000));
+}
+
+TEST_F(RecoveryRules, OldDataStandsIfThePrimaryHasWrittenNothingSince) {
+  Data(4).data_age = Duration::Seconds(1000);
+  room_.Stop(1);
+  ASSERT_TRUE(Leads(4, 3000));
+  EXPECT_TRUE(IsUnclean(4));
+}
+
+TEST_F(RecoveryRules, OldDataThatLacksWritesStandsOnlyByTheValidityFactor) {
+  Data(4).data_age = Duration::Seconds(1000);
+  Data(1).offset = 200;
+  room_.Run(500);
+  room_.Stop(1);
+  EXPECT_FALSE(Leads(4, 20'000));
+  EXPECT_EQ(WaitOf(4), "data-too-old");
+  MemberOptions options = room_.PlaceOf(4).options;
+  options.election.validity_factor = INT32_MAX;
+  room_.Of(4).SetOptions(options, room_.now());
+  EXPECT_TRUE(Leads(4, 2000));
+}
+
+TEST_F(RecoveryRules, APrimaryWithAStalledDiskGivesWayOnlyToAHealthyMember) {
+  Data(4).disk_stalled_for = Duration::Seconds(5);
+  room_.Run(500);
+  Data(1).disk_stalled_for = Duration::Seconds(5);
+  EXPECT_FALSE(Leads(4, 10'000));
+  EXPECT_TRUE(room_.CanWrite(1));
+  Data(4).disk_stalled_for = {};
+  EXPECT_TRUE(Leads(4, 3000));
+}
+
+TEST_F(RecoveryRules, FilesWithoutAHistoryHaveThePositionThatTheyTell) {
+  const NodesFile file = room_.Of(4).report().File();
+  const auto position = [&file](const LoadedFiles& files) {
+    const DataPosition at =
+        ShardRecovery::PositionOf(ShardRecovery::HistoryOfFiles(files, file, 0), 70);
+    return std::tuple(at.shard, at.term, at.offset);
+  };
+  EXPECT_EQ(position({.has_keys = true, .offset = 70, .term = 3}), std::tuple(Shard(1), 3U, 70));
+  EXPECT_EQ(position({.has_keys = true, .offset = 70, .shard = Shard(2).str(), .term = 3}),
+            std::tuple(Shard(2), 3U, 70));
+  EXPECT_EQ(position({.has_keys = true, .offset = 70}),
+            std::tuple(Shard(1), 0U, 0));  // another server's
+  EXPECT_EQ(position({}), std::tuple(ClusterShardId(), 0U, 0));
+}
+
+}  // namespace
+
+}  // namespace norn::cluster
