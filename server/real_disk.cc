@@ -2,20 +2,26 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <fmt/format.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <utility>
 
+#include "engine/base/hash.h"
 #include "server/errno_status.h"
 
 namespace norn::server {
@@ -24,6 +30,7 @@ namespace {
 constexpr mode_t kFileMode = 0644;
 constexpr mode_t kDirMode = 0755;
 constexpr size_t kQuickBytesMax = 64 * 1024;
+constexpr size_t kQuickReadBytesMax = 4096;
 constexpr Duration kSlowWrite = Duration::Millis(2);
 constexpr Duration kPoolAfterSlowWrite = Duration::Millis(200);
 
@@ -50,6 +57,7 @@ class RealFile : public env::File {
   ~RealFile() override { close(fd_); }
 
   absl::StatusOr<size_t> Read(uint64_t offset, std::span<char> buf) override {
+    if (buf.size() <= kQuickReadBytesMax && ReadCached(offset, buf)) return buf.size();
     return OnPool(pool_, [&] { return ReadNow(offset, buf); });
   }
   absl::Status Write(uint64_t offset, std::span<const char> data) override {
@@ -97,6 +105,12 @@ class RealFile : public env::File {
  private:
   absl::Status Failed(const char* what, uint64_t offset) const {
     return ErrnoStatus(errno, path_ + ": " + what + " at " + std::to_string(offset));
+  }
+
+  // Returns whether the page cache had all the bytes. Does not wait for the device.
+  bool ReadCached(uint64_t offset, std::span<char> buf) const {
+    const iovec part{buf.data(), buf.size()};
+    return preadv2(fd_, &part, 1, static_cast<off_t>(offset), RWF_NOWAIT) == std::ssize(buf);
   }
 
   absl::StatusOr<size_t> ReadNow(uint64_t offset, std::span<char> buf) {
@@ -222,6 +236,51 @@ absl::Status ReplaceNow(IoPool& pool, QuickWrites& quick_writes, const std::stri
   return SyncDirNow(name_begin == 0 ? "." : target->substr(0, name_begin));
 }
 
+// STATX_MNT_ID_UNIQUE of Linux 6.8. The plain mount id is reused, so it proves nothing.
+constexpr unsigned kUniqueMountId = 0x4000;
+constexpr uint32_t kZfsMagic = 0x2fc12fc1;
+// The server of a network or FUSE file system may lose its cache while the mount stays.
+constexpr uint32_t kLocalFileSystems[] = {EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC,
+                                          F2FS_SUPER_MAGIC, TMPFS_MAGIC,     OVERLAYFS_SUPER_MAGIC,
+                                          kZfsMagic};
+
+// Returns a name that no other mount of the file's file system has in this boot, or "" if there is none.
+//
+// A container or a systemd unit gets new mount ids at each start, although the file system stays mounted. So the first choice is the
+// directory that ext4 and XFS have in sysfs from their first mount to their last unmount: sysfs does not reuse inode numbers.
+std::string MountName(const struct statx& file) {
+  const absl::StatusOr<std::string> link =
+      FollowLinks(fmt::format("/sys/dev/block/{}:{}", file.stx_dev_major, file.stx_dev_minor));
+  for (const std::string_view type : {"ext4", "xfs"}) {
+    if (!link.ok()) break;
+    const std::string path = fmt::format("/sys/fs/{}{}", type, link->substr(link->rfind('/')));
+    struct stat info;
+    if (stat(path.c_str(), &info) == 0) return fmt::format("{}:{}", path, info.st_ino);
+  }
+  return (file.stx_mask & kUniqueMountId) != 0 ? std::to_string(file.stx_mnt_id) : "";
+}
+
+absl::StatusOr<uint64_t> CacheIdNow(const std::string& path) {
+  struct statfs system;
+  if (statfs(path.c_str(), &system) != 0) return ErrnoStatus(errno, path + ": statfs");
+  if (std::ranges::count(kLocalFileSystems, static_cast<uint32_t>(system.f_type)) == 0) {
+    return absl::UnimplementedError(path + ": not on a known local file system");
+  }
+  struct statx file = {};
+  const bool found =
+      statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME | kUniqueMountId, &file) == 0;
+  const std::string mount = found ? MountName(file) : "";
+  std::string boot;
+  std::ifstream("/proc/sys/kernel/random/boot_id") >> boot;
+  if (mount.empty() || boot.empty()) {
+    return absl::UnimplementedError(path + ": the kernel does not identify its boot and the mount");
+  }
+  // The time of creation tells a file from an earlier one with the same inode number.
+  return HashBytes(fmt::format("{} {} {} {}.{}", boot, mount, file.stx_ino, file.stx_btime.tv_sec,
+                               file.stx_btime.tv_nsec),
+                   0);
+}
+
 // The locks of this process, by device and inode: one file has many paths.
 struct ProcessLocks {
   using FileId = std::pair<dev_t, ino_t>;
@@ -340,6 +399,11 @@ absl::Status RealDisk::Lock(std::string_view path) {
 absl::Status RealDisk::Replace(std::string_view path, std::span<const char> data) {
   const std::string name(path);
   return OnPool(pool_, [&] { return ReplaceNow(pool_, quick_writes_, name, data); });
+}
+
+absl::StatusOr<uint64_t> RealDisk::CacheId(std::string_view path) {
+  const std::string name(path);
+  return OnPool(pool_, [&] { return CacheIdNow(name); });
 }
 
 }  // namespace norn::server

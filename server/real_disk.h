@@ -6,6 +6,7 @@
 #include <string>
 
 #include "engine/env/disk.h"
+#include "engine/env/page_cache.h"
 #include "server/io_pool.h"
 
 namespace norn::server {
@@ -28,7 +29,7 @@ class QuickWrites {
 // env::Disk::Lock on the calling thread, also before there is an Env. Locks belong to the process, whichever RealDisk took them.
 absl::Status LockFile(const std::string& path);
 
-class RealDisk : public env::Disk {
+class RealDisk : public env::Disk, public env::PageCache {
  public:
   explicit RealDisk(IoPool& pool) : pool_(pool), quick_writes_(pool) {}
 
@@ -41,6 +42,7 @@ class RealDisk : public env::Disk {
   absl::StatusOr<std::vector<std::string>> List(std::string_view path) override;
   absl::Status Lock(std::string_view path) override;
   absl::Status Replace(std::string_view path, std::span<const char> data) override;
+  absl::StatusOr<uint64_t> CacheId(std::string_view path) override;
 
  private:
   IoPool& pool_;

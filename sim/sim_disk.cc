@@ -250,6 +250,15 @@ absl::StatusOr<std::vector<std::string>> SimDisk::List(std::string_view text) {
   return names;
 }
 
+absl::StatusOr<uint64_t> SimDisk::CacheId(std::string_view text) {
+  if (absl::Status status = Begin(Op::kSize, text, 0, 0); !status.ok()) return status;
+  const std::string path = Normal(text);
+  const std::shared_ptr<DiskFile> file = FindFile(path);
+  if (file == nullptr && !live_.dirs.contains(path)) return NoSuchFile(text);
+  const std::string name = file == nullptr ? path : std::to_string(file->id());
+  return HashBytes(name + " " + std::to_string(mounts_), node_.value);
+}
+
 // ---- names ----
 
 // Absolute, without "." and "..", no slash at the end. The working directory is the root.
@@ -384,6 +393,7 @@ void SimDisk::Crash(UnsyncedFate fate) {
   dying_ = false;
   die_after_ = false;
   if (fate == UnsyncedFate::kAll) return;
+  ++mounts_;
   SyncTally bytes;
   for (const auto& [id, weak] : all_files_) {
     const std::shared_ptr<DiskFile> file = weak.lock();
@@ -421,6 +431,7 @@ void SimDisk::Crash(UnsyncedFate fate) {
 }
 
 void SimDisk::Wipe() {
+  ++mounts_;
   pending_names_.clear();
   live_ = Names{{}, {"/"}};
   durable_ = live_;
@@ -428,6 +439,8 @@ void SimDisk::Wipe() {
 }
 
 void SimDisk::Swap(SimDisk& other) {
+  ++mounts_;
+  ++other.mounts_;
   std::swap(live_, other.live_);
   std::swap(durable_, other.durable_);
   std::swap(pending_names_, other.pending_names_);

@@ -9,6 +9,7 @@
 // The fault hooks act on every call from then on; each counts its effects.
 
 #include "engine/env/disk.h"
+#include "engine/env/page_cache.h"
 #include "sim/delay.h"
 #include "sim/disk_file.h"
 #include "sim/executor_set.h"
@@ -51,7 +52,7 @@ struct DiskCounters {
   uint64_t crash_points = 0;  // reached
 };
 
-class SimDisk final : public env::Disk {
+class SimDisk final : public env::Disk, public env::PageCache {
  public:
   static constexpr uint64_t kUnlimited = UINT64_MAX;
 
@@ -68,6 +69,7 @@ class SimDisk final : public env::Disk {
   // A simulated disk has one process at a time.
   absl::Status Lock(std::string_view) override { return absl::OkStatus(); }
   absl::Status Replace(std::string_view path, std::span<const char> data) override;
+  absl::StatusOr<uint64_t> CacheId(std::string_view path) override;
 
   // ---- hooks ----
   // The node ended; see UnsyncedFate. Names share the fate of bytes.
@@ -171,6 +173,7 @@ class SimDisk final : public env::Disk {
   std::vector<NameChange> pending_names_;
   std::map<uint64_t, std::weak_ptr<DiskFile>> all_files_;  // by id, also the unlinked but open
   uint64_t next_file_id_ = 1;
+  uint64_t mounts_ = 0;  // counts the losses of the page cache
 
   uint64_t fail_next_ = 0;
   uint64_t fail_next_syncs_ = 0;

@@ -467,6 +467,23 @@ TEST_F(SimDiskTest, AWipeLeavesAnEmptyDisk) {
   OnA([](env::Disk& disk) { EXPECT_THAT(*disk.List("/"), IsEmpty()); });
 }
 
+TEST_F(SimDiskTest, ACacheIdOutlivesOnlyTheProcess) {
+  const auto id_before = [this](UnsyncedFate fate, bool replaces) {
+    uint64_t id = 0;
+    OnA([&](env::Disk& disk) {
+      EXPECT_TRUE(!replaces || disk.Replace("f", {}).ok());
+      id = *env::PageCache::Of(disk)->CacheId("f");
+    });
+    CrashA(fate);
+    return id;
+  };
+  const uint64_t first = id_before(UnsyncedFate::kAll, true);
+  EXPECT_EQ(id_before(UnsyncedFate::kNone, false), first);
+  const uint64_t rebooted = id_before(UnsyncedFate::kAll, false);
+  EXPECT_NE(rebooted, first);
+  EXPECT_NE(id_before(UnsyncedFate::kAll, true), rebooted);
+}
+
 TEST_F(SimDiskTest, TwoMachinesExchangeTheirDisks) {
   OnA([](env::Disk& disk) {
     auto file = *disk.Open("log", env::OpenMode::kCreate);
