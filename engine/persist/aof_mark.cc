@@ -27,12 +27,13 @@ absl::StatusOr<uint64_t> AddTail(uint64_t checksum, env::File& file, uint64_t en
   const absl::StatusOr<size_t> read = file.Read(begin, tail);
   if (!read.ok()) return read.status();
   if (*read < tail.size()) return absl::OutOfRangeError("a file of the log is too short");
+  // Lines may overlap, so each is cleared only up to the next '#' before that one is read.
   size_t line_end = begin == 0 ? 0 : AofBlockLine::kBytes;  // the tail may begin inside a line
-  for (size_t at = 0; at < tail.size(); ++at) {
-    if (tail[at] == '#' && BeginsBlockLine(std::string_view(tail).substr(at))) {
-      line_end = at + AofBlockLine::kBytes;
-    }
-    if (at < line_end) tail[at] = '\0';
+  for (size_t at = 0; at < tail.size();) {
+    if (BeginsBlockLine(std::string_view(tail).substr(at))) line_end = at + AofBlockLine::kBytes;
+    const size_t next = std::min(tail.find('#', at + 1), tail.size());
+    if (at < line_end) std::fill_n(&tail[at], std::min(line_end, next) - at, '\0');
+    at = next;
   }
   return Crc64(Crc64(checksum, fmt::format("{}:", end)), tail);
 }
