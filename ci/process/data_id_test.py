@@ -2,6 +2,7 @@
 
 import glob
 import os
+import pathlib
 import shutil
 import unittest
 
@@ -9,6 +10,7 @@ from harness import wait_for
 from sync_replication_test import SyncCase, sync
 
 ALWAYS = {"appendonly": "yes", "appendfsync": "always"}
+EVERYSEC = {"appendonly": "yes", "appendfsync": "everysec"}
 
 
 def log_of(server):
@@ -24,7 +26,13 @@ def restore(copy, server):
     shutil.copytree(copy, log_of(server))
 
 
-class DataIds(SyncCase):
+def claim_of(server):
+    """The first word of its data id file."""
+    path = pathlib.Path(server.folder, "nodes.conf.data-id")
+    return path.read_text("ascii").partition(" ")[0] if path.exists() else ""
+
+
+class DataIdCase(SyncCase):
     def write(self, server, value="v"):
         with server.wire() as wire:
             for n in range(20):
@@ -41,6 +49,8 @@ class DataIds(SyncCase):
     def assert_kept(self, server):
         self.assertIn("is kept", self.again(server, self.flags).log().rpartition("DB loaded")[2])
 
+
+class DataIds(DataIdCase):
     def test_a_log_that_lost_its_tail(self):
         primary, replica = self.shard(ALWAYS)
         self.write(primary)
@@ -104,6 +114,60 @@ class DataIds(SyncCase):
             file.write(" ".join(old) + "\n")
         self.assert_kept(primary)
         wait_for(lambda: words()[:2] == old and len(words()) == 4, "the file has marks", 10)
+
+
+class UnsyncedLogs(DataIdCase):
+    def await_claim(self, server, claim):
+        wait_for(lambda: claim_of(server) == claim, f"the file says '{claim}'")
+
+    def vouching(self, flags=EVERYSEC):
+        servers = self.shard(flags)
+        for server in servers:
+            self.await_claim(server, "written")
+        return servers
+
+    def killed(self, servers):
+        self.write(servers[0])
+        for server in servers:
+            server.kill()
+        return servers
+
+    def test_killed_members_serve_again(self):
+        servers = self.vouching({**EVERYSEC, "appendfsync": "no"})
+        for server in servers:
+            self.rewrite(server)
+        servers = [self.again(server, self.flags) for server in self.killed(servers)]
+        wait_for(lambda: any(server.ask("GET", "key19") == b"v" for server in servers), "one serves")
+        for server in servers:
+            self.assertIn("is kept", server.log())
+
+    def test_a_torn_tail_keeps_it(self):
+        primary, _ = self.killed(self.vouching())
+        with open(last_file_of(primary), "ab") as log:
+            log.write(b"*2\r\n$4\r\nIN")
+        self.assert_kept(primary)
+
+    def test_a_lost_tail_ends_it(self):
+        primary, _ = self.killed(self.vouching())
+        os.truncate(last_file_of(primary), pathlib.Path(last_file_of(primary)).read_bytes().rindex(b"key19"))
+        self.assert_ended(primary)
+
+    def test_a_copy_of_the_log_ends_it(self):
+        primary, _ = self.killed(self.vouching())
+        shutil.copytree(log_of(primary), self.path("backup"))
+        restore(self.path("backup"), primary)
+        self.assert_ended(primary)
+
+    def test_the_file_follows_the_options(self):
+        servers = self.vouching()
+        for option, value, claim in (("appendfsync", "always", "log"), ("appendfsync", "no", "written"),
+                                     ("appendonly", "no", ""), ("appendonly", "yes", "written")):
+            for server in servers:
+                self.assertEqual(server.ask("CONFIG", "SET", option, value), "OK")
+                self.write(servers[0], value)
+                self.await_claim(server, claim)
+        for server in self.killed(servers):
+            self.assert_kept(server)
 
 
 if __name__ == "__main__":

@@ -17,6 +17,9 @@ namespace norn {
 
 struct ExecutorState;
 
+// The first word of a data id file that vouches for a log that is written, but not synced.
+inline constexpr std::string_view kWrittenDataId = "written";
+
 // Empties the data id file at `path` (net/replication/data_id.h), durably, so that the next start takes a new id. Returns whether it
 // held one. Parks.
 absl::StatusOr<bool> EndDataId(env::Disk& disk, const std::string& path);

@@ -165,13 +165,17 @@ absl::Status Persistence::LoadLog(StagedDataset& dataset, persist::AofLoadResult
         "{} at offset {}, saved in {}",
         result->cut_bytes, result->cut_path, result->cut_offset, result->kept_path);
   }
-  // With appendfsync always a crash tears only what was not acknowledged. Without it a data id stems from a clean shutdown, which
-  // tears nothing.
+  // With appendfsync always, or a data id for written bytes, a crash tears only what was not acknowledged. Any other data id stems from a
+  // clean shutdown, which tears nothing.
   const bool always = options().appendfsync == config::AppendSync::kAlways;
   if (result->cut_bytes == 0 || always || options().target_sync_replicas == 0) {
     return absl::OkStatus();
   }
-  return EndDataId(env().disk(), options().cluster_config_file + ".data-id").status();
+  const std::string id_path = options().cluster_config_file + ".data-id";
+  if (persist::ReadWhole(env().disk(), id_path).value_or("").starts_with(kWrittenDataId)) {
+    return absl::OkStatus();
+  }
+  return EndDataId(env().disk(), id_path).status();
 }
 
 absl::Status Persistence::Load() {

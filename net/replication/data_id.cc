@@ -5,7 +5,9 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
+#include "engine/env/page_cache.h"
 #include "engine/fiber/spawn.h"
+#include "engine/node/file_check.h"
 #include "engine/persist/file_source.h"
 
 #include <fmt/format.h>
@@ -18,10 +20,17 @@ namespace norn::net {
 namespace {
 
 constexpr Duration kDataIdLook = Duration::Millis(100);
+constexpr Duration kWritePatience = Duration::Seconds(1);  // D6
 constexpr Duration kSealPatience = Duration::Seconds(2);
 
 std::string LogText(uint64_t id, std::span<const persist::AofMark, 2> marks) {
   return fmt::format("log {} {} {}\n", id, marks[0].Format(), marks[1].Format());
+}
+
+std::string WrittenText(uint64_t id, std::span<const persist::AofMark, 2> marks,
+                        uint64_t cache_id) {
+  return fmt::format("{} {} {} {} {}\n", kWrittenDataId, id, marks[0].Format(), marks[1].Format(),
+                     cache_id);
 }
 
 }  // namespace
@@ -49,6 +58,7 @@ DataId::DataId(Node& node, const PrimaryStream& stream)
       stream_(stream),
       marker_(node.env().disk()),
       next_marker_(node.env().disk()),
+      has_cache_ids_(env::PageCache::Of(node.env().disk()) != nullptr),
       changed_(node.env().executor()),
       turn_ended_(node.env().executor()) {}
 
@@ -58,18 +68,20 @@ absl::Status DataId::Load(bool at_start) {
   const auto text = state_file_.Read();
   if (!text.ok()) return text.status();
   written_ = text->value_or("");
-  vouches_ = !written_.empty();
+  if (!written_.empty()) {
+    claimed_ = written_.starts_with(kWrittenDataId) ? Claim::kWritten : Claim::kSynced;
+  }
   id_ = at_start ? IdVouchedBy(written_) : 0;
   if (id_ != 0) {
     node_.state(0).log.Notice("The files hold all that this node acknowledged: data id {} is kept.",
                               id_);
     return absl::OkStatus();
   }
-  if (vouches_) {
+  if (!written_.empty()) {
     if (absl::Status emptied = Write(""); !emptied.ok()) return emptied;  // D2
   }
   id_ = node_.env().entropy().Next() | 1;
-  vouches_ = WantsLog();
+  wanted_ = WantedClaim();
   return absl::OkStatus();
 }
 
@@ -85,6 +97,10 @@ uint64_t DataId::IdVouchedBy(const std::string& text) {
   if (words[0] == "log") {
     if (!host.LogIsOn() || snapshot) return 0;
     return words.size() == 2 || ReadMarks(id, std::span(words).subspan(2)) ? id : 0;
+  }
+  if (words[0] == kWrittenDataId) {
+    if (!host.LogIsOn() || snapshot || words.size() != 5) return 0;
+    return CacheIsKept(words[4]) && ReadMarks(id, std::span(words).subspan(2)) ? id : 0;
   }
   if (words[0] != "snapshot" || words.size() != 4 || !snapshot) return 0;
   if (NORN_PLANTED("sync-nosave-id")) return id;
@@ -110,27 +126,68 @@ bool DataId::ReadMarks(uint64_t id, std::span<const std::string> words) {
   return true;
 }
 
-bool DataId::WantsLog() const {
+// Covers the file itself too, so that a restored copy of it does not vouch. Requires: has_cache_ids_. Parks.
+absl::StatusOr<uint64_t> DataId::CacheId() {
+  env::PageCache& cache = *env::PageCache::Of(node_.env().disk());
+  const absl::StatusOr<uint64_t> of_log = cache.CacheId(log().names().Dir());
+  if (!of_log.ok()) return of_log;
+  const absl::StatusOr<uint64_t> of_file = cache.CacheId(state_file_.path());
+  return of_file.ok() ? *of_log ^ *of_file : of_file;
+}
+
+bool DataId::CacheIsKept(std::string_view word) {
+  cache_id_ = has_cache_ids_ ? CacheId().value_or(0) : 0;
+  if (NORN_PLANTED("sync-rebooted-id")) cache_id_ = ParseUint64(word).value_or(0);
+  if (cache_id_ != 0 && ParseUint64(word) == cache_id_) return true;
+  node_.state(0).log.Warning(
+      "The host has restarted, or the files were remounted or copied, while the append-only log "
+      "was not synced: this node may lack writes that it acknowledged, and takes a new data id.");
+  return false;
+}
+
+// ---- acknowledgements ----
+
+DataId::Claim DataId::WantedClaim() {
   const config::Options& o = options();
-  const bool always = o.appendonly && o.appendfsync == config::AppendSync::kAlways;
-  if (id_ == 0 || o.target_sync_replicas == 0) return false;
-  return always || NORN_PLANTED("sync-kept-id");
+  if (id_ == 0 || o.target_sync_replicas == 0) return Claim::kNone;
+  if (NORN_PLANTED("sync-kept-id")) return Claim::kSynced;
+  if (!o.appendonly) return Claim::kNone;
+  if (o.appendfsync == config::AppendSync::kAlways) return Claim::kSynced;
+  const bool logs = node_.replication_host().LogIsOn() && log().ok();  // D6
+  return logs && has_cache_ids_ ? Claim::kWritten : Claim::kNone;
+}
+
+bool DataId::WriteLog(Instant deadline) {
+  node_.journal().Settle();
+  if (!node_.replication_host().LogIsOn()) {
+    changed_.WakeAll();  // D6
+    return false;
+  }
+  const uint64_t position = log().appended();
+  if (!log().AwaitWritten(position, deadline).ok()) return false;
+  logged_ = std::max(logged_, position);
+  return true;
 }
 
 bool DataId::SyncLog(Instant deadline) {
   const std::optional<uint64_t> position = node_.replication_host().SyncLog(deadline);
   synced_ = std::max(synced_, position.value_or(0));
+  logged_ = std::max(logged_, synced_);
   return position.has_value();
 }
 
-bool DataId::AwaitSafe() {
-  if (!vouches_ || NORN_PLANTED("sync-kept-id")) return true;
-  if (!SyncLog(Instant::Never())) return false;
-  const Turn turn(*this);
-  if (!node_.replication_host().LogIsOn()) return false;
-  // Marks that lag take nothing from D1. Run writes the file again, and reports what still fails.
-  if (marked_id_ != 0 && !MoveMarks().ok()) marked_id_ = 0;
-  return true;
+bool DataId::AwaitSafe(Instant deadline) {
+  if (!needs_log() || NORN_PLANTED("sync-kept-id")) return true;
+  const bool syncs = needs_sync();
+  if (!(syncs ? SyncLog(deadline) : WriteLog(deadline))) return false;
+  {
+    const Turn turn(*this);
+    if (!node_.replication_host().LogIsOn()) return false;
+    // Marks that lag take nothing from D1. Run writes the file again, and reports what still fails.
+    if (marked_id_ != 0 && !MoveMarks().ok()) marked_id_ = 0;
+    if (syncs || marked_id_ != 0 || claimed_ == Claim::kNone) return true;
+  }
+  return SyncLog(deadline);  // D5
 }
 
 // ---- marks ----
@@ -142,11 +199,11 @@ std::optional<persist::AofMark> DataId::ReachedMark(const Marks& marks) {
   return std::nullopt;
 }
 
-absl::StatusOr<DataId::Marks> DataId::TakeMarks() {
+absl::StatusOr<DataId::Marks> DataId::TakeMarks(Claim claim) {
   if (!node_.replication_host().LogIsOn()) {
     return absl::FailedPreconditionError("the append-only log is not on");
   }
-  const persist::AofPlace place = log().PlaceOf(synced_);
+  const persist::AofPlace place = log().PlaceOf(claim == Claim::kSynced ? synced_ : logged_);
   const bool two_logs = next_manifest_ && next_manifest_->incrs.back().seq == place.seq &&
                         next_manifest_->base != log().manifest().base;
   const auto mark = marker_.MarkAt(log().names(), log().manifest(), place);
@@ -158,19 +215,38 @@ absl::StatusOr<DataId::Marks> DataId::TakeMarks() {
 
 // D3
 absl::Status DataId::MoveMarks() {
-  const absl::StatusOr<Marks> marks = TakeMarks();
-  if (!marks.ok()) return marks.status();
-  std::string text = LogText(marked_id_, *marks);
+  const persist::AofPlace place = log().PlaceOf(logged_);
+  const bool idle = place.seq == marks_[0].place.seq && place.offset == marks_[0].place.offset;
+  if (idle && claimed_ == Claim::kWritten) return absl::OkStatus();
+  const absl::StatusOr<Marks> marks = TakeMarks(claimed_);
+  return marks.ok() ? Overwrite(*marks) : marks.status();
+}
+
+// Requires: marked_id_ != 0.
+absl::Status DataId::Overwrite(const Marks& marks) {
+  const bool synced = claimed_ == Claim::kSynced;
+  std::string text =
+      synced ? LogText(marked_id_, marks) : WrittenText(marked_id_, marks, cache_id_);
   if (text == written_) return absl::OkStatus();
-  if (text.size() != written_.size()) return Vouch(marked_id_, marks);
+  if (text.size() != written_.size()) return synced ? Vouch(marked_id_, marks) : Write("");
   if (file_ == nullptr) {
     auto opened = node_.env().disk().Open(state_file_.path(), env::OpenMode::kReadWrite);
     if (!opened.ok()) return opened.status();
     file_ = *std::move(opened);
   }
-  marks_ = *marks;
+  marks_ = marks;
   written_ = std::move(text);
-  return file_->Write(0, written_);
+  // The first word stays: a real disk hands each write at offset 0 to another thread.
+  const size_t offset = written_.find(' ');
+  return file_->Write(offset, std::string_view(written_).substr(offset));
+}
+
+// As durably as the file's claim requires.
+absl::Status DataId::ReplaceMarks(const absl::StatusOr<Marks>& marks) {
+  if (claimed_ == Claim::kSynced) return Vouch(marked_id_, marks);
+  const absl::Status status = marks.ok() ? Overwrite(*marks) : marks.status();
+  if (!status.ok()) marked_id_ = 0;
+  return status;
 }
 
 // D4. After a failure the marks are those of the old log, so a start on the new one takes a new id.
@@ -181,11 +257,11 @@ void DataId::OnNewBase(const persist::AofManifest& manifest) {
   if (manifest.incrs.empty()) return;  // the log is off
   next_manifest_ = manifest;
   if (marked_id_ == 0) return;
-  if (node_.replication_host().LogIsOn()) return Vouch(marked_id_, TakeMarks()).IgnoreError();
+  if (node_.replication_host().LogIsOn()) return ReplaceMarks(TakeMarks(claimed_)).IgnoreError();
   // The log begins again, after a full copy. Until it has, the old one holds all that was acknowledged.
   const std::optional<persist::AofMark> old = ReachedMark(marks_);
   const auto next = next_marker_.MarkAt(log().names(), manifest, {manifest.incrs.back().seq, 0});
-  if (next.ok()) Vouch(marked_id_, Marks{old.value_or(*next), *next}).IgnoreError();
+  if (next.ok()) ReplaceMarks(Marks{old.value_or(*next), *next}).IgnoreError();
 }
 
 // ---- the file ----
@@ -199,12 +275,43 @@ absl::Status DataId::Vouch(uint64_t id, const absl::StatusOr<Marks>& marks) {
   return absl::OkStatus();
 }
 
+// Fills the empty file in place, since a replacement would have another cache id. Nothing of it needs to outlive a power failure.
+absl::Status DataId::VouchForWritten(uint64_t id) {
+  if (!written_.empty()) {
+    if (absl::Status emptied = Write(""); !emptied.ok()) return emptied;
+  }
+  const auto file = node_.env().disk().Open(state_file_.path(), env::OpenMode::kCreate);
+  if (!file.ok()) return file.status();
+  const absl::StatusOr<uint64_t> cache_id = CacheId();
+  if (absl::IsUnimplemented(cache_id.status())) {
+    has_cache_ids_ = false;
+    node_.state(0).log.Notice(
+        "Without appendfsync always, this node leaves the in-sync set if its process is killed: "
+        "{}.",
+        MessageOf(cache_id.status()));
+    return absl::OkStatus();
+  }
+  if (!cache_id.ok()) return cache_id.status();
+  const absl::StatusOr<Marks> marks = TakeMarks(Claim::kWritten);
+  if (!marks.ok()) return marks.status();
+  claimed_ = Claim::kWritten;
+  written_ = WrittenText(id, *marks, *cache_id);
+  if (absl::Status written = (*file)->Write(0, written_); !written.ok()) return written;
+  if (NORN_PLANTED("sync-rebooted-id")) state_file_.Write(written_).IgnoreError();
+  marked_id_ = id;
+  marks_ = *marks;
+  cache_id_ = *cache_id;
+  return absl::OkStatus();
+}
+
 absl::Status DataId::Write(const std::string& text) {
   marked_id_ = 0;
   file_ = nullptr;
+  if (!text.empty()) claimed_ = Claim::kSynced;
   const absl::Status status = state_file_.Write(text);
   // After an error the file may have either text.
   written_ = status.ok() ? text : "?";
+  if (written_.empty()) claimed_ = Claim::kNone;
   return status;
 }
 
@@ -215,18 +322,21 @@ void DataId::Maintain() {
 void DataId::Run() {
   LinePace pace;
   for (; !sealed_; changed_.Wait(node_.env().clock().Now() + kDataIdLook)) {
-    const uint64_t id = WantsLog() ? id_ : 0;
     // D1. A node that is to log always does not acknowledge from memory while its first log is being written, either.
-    vouches_ = !written_.empty() || id != 0;
-    if (id != 0 ? marked_id_ == id : written_.empty()) continue;
-    const bool safe = id != 0 && AwaitSafe();
+    wanted_ = WantedClaim();
+    const uint64_t id = wanted_ != Claim::kNone ? id_ : 0;
+    const auto is_current = [&] { return marked_id_ == id && claimed_ == wanted_; };
+    if (is_current()) continue;
+    const bool syncs = wanted_ == Claim::kSynced;
+    const Instant deadline = syncs ? Instant::Never() : node_.env().clock().Now() + kWritePatience;
+    const bool safe = id != 0 && AwaitSafe(deadline);
     const Turn turn(*this);
     if (sealed_) return;
     absl::Status status;
     if (NORN_PLANTED("sync-kept-id") && id != 0) status = Vouch(id, Marks{});
-    if (id != 0 && marked_id_ == id) continue;
-    if (safe && id == id_ && WantsLog()) {  // D2
-      status = Vouch(id, TakeMarks());
+    if (is_current()) continue;
+    if (safe && id == id_ && wanted_ == WantedClaim()) {  // D2
+      status = syncs ? Vouch(id, TakeMarks(wanted_)) : VouchForWritten(id);
     } else if (!written_.empty()) {
       status = Write("");
     }
@@ -258,7 +368,7 @@ void DataId::Seal(StreamOffset end) {
   if (id_ == 0 || writing_) return;
   const Turn turn(*this);
   const absl::Status status =
-      logs ? Vouch(id_, TakeMarks())
+      logs ? Vouch(id_, TakeMarks(Claim::kSynced))
            : Write(fmt::format("snapshot {} {} {}\n", id_, stream_.resume_point().id, end));
   if (!status.ok())
     node_.state(0).log.Warning("Could not write {}: {}", state_file_.path(), MessageOf(status));

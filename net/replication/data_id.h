@@ -6,13 +6,19 @@
 //   log <id> <mark> <mark>           with appendfsync always, or after a clean shutdown: a log that reaches either mark
 //                                    (engine/persist/aof_mark.h) holds all that the node acknowledged. They differ while a rewrite
 //                                    ends, when either manifest may be in force. 0.3.0 writes none, and skips them
+//   written <id> <mark> <mark> <cache id>
+//                                    with another appendfsync: the same, but only while this file and the log's directory have that
+//                                    cache id (engine/env/page_cache.h). Releases up to 0.5.0 take a new id
 //   snapshot <id> <history> <end>    after a clean shutdown: the last write ended at that offset, which a snapshot must reach
 //
-//   D1  While the file may vouch, the node acknowledges and commits only what its log has synced.
-//   D2  The file is written only after the log is synced, and is empty before a node with a new id does anything.
+//   D1  While the file may vouch, the node acknowledges and commits only what its log has synced, or for `written` has written.
+//   D2  The file is written only after the log is that far, and is empty before a node with a new id does anything.
 //   D3  The marks move behind a write before it is acknowledged. They are overwritten in place, within one sector and without a sync
 //       of their own: a power failure may leave earlier ones, which the log reaches too.
-//   D4  Before a manifest with a new base may come into force, the file durably has a mark in that log.
+//   D4  Before a manifest with a new base may come into force, the file has a mark in that log; for `log`, durably.
+//   D5  The kernel may drop bytes that it cannot write back, and a load then cuts the log before them. So for `written`, what the
+//       marks do not cover is synced before it is acknowledged.
+//   D6  `written` is withdrawn while the log fails or waits for its first rewrite, so that neither delays acknowledgements.
 //
 // Executor 0.
 
@@ -23,6 +29,7 @@
 #include "engine/persist/state_file.h"
 #include "engine/replication/primary.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -45,9 +52,10 @@ class DataId {
   // 0: none.
   uint64_t value() const { return id_; }
   // D1
-  bool needs_sync() const { return vouches_; }
+  bool needs_log() const { return std::max(claimed_, wanted_) != Claim::kNone; }
+  bool needs_sync() const { return std::max(claimed_, wanted_) == Claim::kSynced; }
   // Parks until all that ran so far is as safe as D1 requires. False: it cannot be now.
-  bool AwaitSafe();
+  bool AwaitSafe(Instant deadline = Instant::Never());
 
   // The data no longer holds what was acknowledged. Never parks.
   void Renew();
@@ -58,18 +66,26 @@ class DataId {
 
  private:
   using Marks = std::array<persist::AofMark, 2>;
+  // What the file says of acknowledged writes, from the weakest to the strongest.
+  enum class Claim : uint8_t { kNone, kWritten, kSynced };
   class Turn;
 
   uint64_t IdVouchedBy(const std::string& text);
   bool ReadMarks(uint64_t id, std::span<const std::string> words);
-  bool WantsLog() const;
+  absl::StatusOr<uint64_t> CacheId();
+  bool CacheIsKept(std::string_view word);
+  Claim WantedClaim();
+  bool WriteLog(Instant deadline);
   bool SyncLog(Instant deadline);
   void OnNewBase(const persist::AofManifest& manifest);
   // These require a Turn, and park.
   std::optional<persist::AofMark> ReachedMark(const Marks& marks);
-  absl::StatusOr<Marks> TakeMarks();
+  absl::StatusOr<Marks> TakeMarks(Claim claim);
   absl::Status MoveMarks();
+  absl::Status Overwrite(const Marks& marks);
+  absl::Status ReplaceMarks(const absl::StatusOr<Marks>& marks);
   absl::Status Vouch(uint64_t id, const absl::StatusOr<Marks>& marks);
+  absl::Status VouchForWritten(uint64_t id);
   absl::Status Write(const std::string& text);
   void Run();
   const config::Options& options() const { return node_.state(0).options(); }
@@ -82,12 +98,16 @@ class DataId {
   std::string written_;
   uint64_t marked_id_ = 0;  // that written_ has with marks_; 0: it says something else
   Marks marks_;
-  uint64_t synced_ = 0;  // a position of the log: nothing behind it was acknowledged
+  uint64_t cache_id_ = 0;  // that written_ has, for `written`
+  uint64_t logged_ = 0;    // a position of the log: nothing behind it was acknowledged
+  uint64_t synced_ = 0;    // the same while needs_sync()
   std::optional<persist::AofManifest> next_manifest_;  // of the latest rewrite that got so far
   persist::AofMarker marker_;
   persist::AofMarker next_marker_;
   std::unique_ptr<env::File> file_;  // for D3; null until it is needed
-  bool vouches_ = false;             // the file may be other than empty
+  Claim claimed_ = Claim::kNone;     // the strongest that the file may make
+  Claim wanted_ = Claim::kNone;      // that it is about to make
+  bool has_cache_ids_;               // false: the disk cannot tell them
   bool maintained_ = false;
   bool writing_ = false;  // a Turn exists
   bool sealed_ = false;

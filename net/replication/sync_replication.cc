@@ -214,7 +214,7 @@ void SyncReplication::MarkOwn(std::span<const uint16_t> slots, bool all) {
   if (slots.empty() && !all) return;
   gate_.Mark(slots, all, stream_.offset());
   own_end_ = gate_.latest();
-  if (rule_.counted.empty() || data_id_.needs_sync()) Advance();
+  if (rule_.counted.empty() || data_id_.needs_log()) Advance();
 }
 
 void SyncReplication::Mark(std::span<const std::string_view> words, StreamOffset end) {
@@ -229,7 +229,7 @@ void SyncReplication::Mark(std::span<const std::string_view> words, StreamOffset
 // S4 of sync_keeper.h
 void SyncReplication::Advance() {
   if (stream_.following() || sealed_) return;
-  const StreamOffset own = data_id_.needs_sync() ? own_synced_ : stream_.offset();
+  const StreamOffset own = data_id_.needs_log() ? own_synced_ : stream_.offset();
   if (own < stream_.offset()) written_.WakeAll();
   if (!gate_.Commit(rule_.CommitPoint(own, acks_))) return;
   committed_.WakeAll();
@@ -240,7 +240,7 @@ void SyncReplication::RunOwnSyncs() {
   for (;;) {
     const StreamOffset end = stream_.offset();
     const uint64_t generation = gate_.generation();
-    if (stream_.following() || !data_id_.needs_sync() || own_synced_ >= end) {
+    if (stream_.following() || !data_id_.needs_log() || own_synced_ >= end) {
       written_.Wait(Instant::Never());
     } else if (!data_id_.AwaitSafe()) {
       node_.env().executor().Park(node_.env().clock().Now() + kSyncRetry);

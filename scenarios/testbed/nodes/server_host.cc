@@ -122,6 +122,11 @@ bool ServerHost::EndedUntold() const {
   return server_ != nullptr && (told_ != Told::kToEnd || node_->exit_code() != 0);
 }
 
+bool ServerHost::VouchesForWritten() {
+  constexpr std::string_view kPath = "nodes.conf.data-id";
+  return !MayRefuse() && disk().Exists(kPath) && disk().Contents(kPath).starts_with("written");
+}
+
 bool ServerHost::Unreliable() const {
   return lied_to_ || lost_syncs_ || disk().counters().bits_flipped > 0;
 }

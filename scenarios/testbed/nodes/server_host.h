@@ -94,6 +94,8 @@ class ServerHost {
   bool MayRefuse() const { return holes_ || Unreliable(); }
   // Likewise, and in ways that no reader can notice: nothing can be asked of its data any more.
   bool Unreliable() const;
+  // Its data id file vouches for the written log, and no fault has damaged that: a kill must not end its membership.
+  bool VouchesForWritten();
 
  private:
   // Requires: the node is down.

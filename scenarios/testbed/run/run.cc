@@ -307,7 +307,8 @@ void Run::StartFaults() {
 }
 
 void Run::Kill(size_t node, const sim::CrashOptions& how) {
-  const bool keeps = LogsAlways(drawn_) && !hosts()[node]->MayRefuse();
+  const bool cached = how.unsynced == sim::UnsyncedFate::kAll && hosts()[node]->VouchesForWritten();
+  const bool keeps = cached || (LogsAlways(drawn_) && !hosts()[node]->MayRefuse());
   observer_->Died(static_cast<NodeNumber>(node), keeps ? FilesKeep::kAll : FilesKeep::kSome);
   observer_->Begin(node, kCostOfDeath).ended = world_.now();
   hosts()[node]->Crash(how);

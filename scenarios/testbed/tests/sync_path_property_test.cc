@@ -1,7 +1,8 @@
 // The data path of synchronous replication (acknowledgements, data id, commit gate) in small worlds of three nodes with real logs
 // and links. There are no elections: the voters are one register, and any member may begin a term at any time.
 //
-//   P1  While its data id may survive a power failure, a node acknowledges and commits only what its log has synced.
+//   P1  While its data id may survive a power failure, a node acknowledges and commits only what its log has synced. While it
+//       may survive a kill, only what its log has written.
 //   P2  Every member of the in-sync set has what a reply has shown.
 //   P3  A data id that survives a restart has what it had as a member.
 //   P4  The commit point of a term never goes back, and never passes the end of the stream.
@@ -388,15 +389,17 @@ class SyncPathWorld final : public DenseRoom<SyncPathProcess>, private sim::Tap 
   // P1
   void CheckDurable(size_t at, StreamOffset offset, std::string_view verb) {
     const Life& life = seats_[at].life;
-    if (!life.always_syncs && MachineAt(at).sim_disk().Contents(kIdFile).empty()) return;
+    const std::string claim = MachineAt(at).sim_disk().Contents(kIdFile);
+    if (!life.always_syncs && claim.empty()) return;
     const auto after = life.log_ends.upper_bound(offset);
     if (after == life.log_ends.begin()) return;
     ++tally_.durable_acks;
     NodeReplication& host = At(at)->node().replication_host();
     const uint64_t needed = std::prev(after)->second;
-    if (host.LogIsOn() && host.log().synced() >= needed) return;
-    Break("P1: n{} {} offset {} with its log synced to {} of {}", at, verb, offset,
-          host.log().synced(), needed);
+    const bool syncs = life.always_syncs || !claim.starts_with("written");
+    const uint64_t safe = syncs ? host.log().synced() : host.log().written();
+    if (host.LogIsOn() && safe >= needed) return;
+    Break("P1: n{} {} offset {} with its log safe to {} of {}", at, verb, offset, safe, needed);
   }
 
   void CheckRules() override {

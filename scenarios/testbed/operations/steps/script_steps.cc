@@ -200,7 +200,10 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
   }
   // A shard whose members have all lost their data ids waits for an operator. A node stores its id only with target-sync-replicas,
   // which a restart ends if only a step has set it.
-  const bool keeps_id = !loses && (in_order || synced) && stage_.promised;
+  const bool cached = step.act == Act::kKill && has_log &&
+                      site_.host(step.node).VouchesForWritten() &&
+                      !stage_.allowances.ForNode(cost::kFiles, step.node, site_.Now());
+  const bool keeps_id = (cached || (!loses && (in_order || synced))) && stage_.promised;
   const bool has_set = stage_.promised || stage_.allowances.ForAnyShard(cost::kPromise, Instant{0});
   return costs | (has_set && !keeps_id ? cost::kDataId : cost::kNothing);
 }
