@@ -434,9 +434,10 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
       saver_.AwaitSaved(member_->file_versions().now);
     } else if (member_->file_versions().now != before) {
       // A primary waits for its replica here, which need not outlive its process for the order to last: the primary's notes do.
-      const bool from_primary = session.from_primary;
-      from_primary ? saver_.NoteSoon(member_->file_versions().now)
-                   : saver_.AwaitNoted(member_->file_versions().now);
+      // It must if the replica's data id does.
+      const bool may_lag = session.from_primary && !replication_.sync().data_id().needs_log();
+      may_lag ? saver_.NoteSoon(member_->file_versions().now)
+              : saver_.AwaitNoted(member_->file_versions().now);
     }
   });
   reply.Raw(said.view());

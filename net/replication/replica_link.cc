@@ -528,7 +528,7 @@ void ReplicaLink::AskCommit(StreamOffset offset) {
 
 void ReplicaLink::Acknowledge() {
   // Clients wait for a synchronous replica. With no disk to wait for, it answers before it applies the next batch.
-  if (sync_.on() && !acknowledging_ && !options().appendonly && !sync_.data_id().needs_sync()) {
+  if (sync_.on() && !acknowledging_ && !options().appendonly && !sync_.data_id().needs_log()) {
     logged_offset_ = safe_offset_ = stream_.offset();
     return SendAck(*link_);
   }
