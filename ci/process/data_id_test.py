@@ -170,5 +170,31 @@ class UnsyncedLogs(DataIdCase):
             self.assert_kept(server)
 
 
+class DivergedReplicas(DataIdCase):
+    def flushed(self):
+        primary, replica = self.shard({**ALWAYS, "replica-read-only": "no"})
+        self.write(primary)
+        wait_for(lambda: claim_of(replica) == "log", "the replica's file vouches")
+        self.assertEqual(replica.ask("FLUSHALL"), "OK")
+        return primary, replica
+
+    def test_it_is_outside_the_set_until_a_full_sync(self):
+        primary, replica = self.flushed()
+        wait_for(lambda: sync(primary, "replicas") == "0" and "stays out" in replica.log(), "it is removed")
+        self.assertEqual(primary.ask("SET", "later", "v"), "OK")
+        wait_for(lambda: replica.ask("DBSIZE") == 1, "it still replicates")
+        self.assertEqual((sync(primary, "replicas"), sync(replica, "member")), ("0", "0"))
+        self.ends_well(replica)
+        replica = self.again(replica, self.flags)
+        wait_for(lambda: sync(primary, "replicas") == "1", "it rejoins")
+        self.assertEqual(replica.ask("DBSIZE"), 21)
+
+    def test_a_kill_does_not_bring_its_membership_back(self):
+        primary, replica = self.flushed()
+        primary.kill()
+        replica.kill()
+        self.assertEqual(sync(self.again(replica, self.flags), "member"), "0")
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -37,7 +37,7 @@ size_t MigrationContext::DropKeys(SlotId slot, DbIndex index,
     ++dropped;
   }
   if (dropped == 0) return 0;
-  if (state.condition.replica) node.NoteUnreplicatedChange();
+  if (state.condition.replica) replication.sync().NoteUnownedKeysDropped();
   if (!keyspace.deletions().empty()) state.effects.TakeFrom(keyspace.deletions());
   if (!state.effects.empty() && state.effect_sink != nullptr)
     state.effect_sink->Accept(state.effects);

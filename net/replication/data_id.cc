@@ -327,6 +327,7 @@ void DataId::Run() {
     const uint64_t id = wanted_ != Claim::kNone ? id_ : 0;
     const auto is_current = [&] { return marked_id_ == id && claimed_ == wanted_; };
     if (is_current()) continue;
+    VoidEndedId();
     const bool syncs = wanted_ == Claim::kSynced;
     const Instant deadline = syncs ? Instant::Never() : node_.env().clock().Now() + kWritePatience;
     const bool safe = id != 0 && AwaitSafe(deadline);
@@ -344,6 +345,14 @@ void DataId::Run() {
       node_.state(0).log.Warning("Could not write {}: {}", state_file_.path(), MessageOf(status));
     }
   }
+}
+
+// Replacing the file takes two syncs. Marks that no log reaches keep a kill in that time from bringing the old id back.
+void DataId::VoidEndedId() {
+  const Turn turn(*this);
+  if (marked_id_ == 0 || marked_id_ == id_) return;
+  Overwrite(Marks{}).IgnoreError();
+  marked_id_ = 0;
 }
 
 void DataId::Renew() {

@@ -77,6 +77,7 @@ class DataId {
   Claim WantedClaim();
   bool WriteLog(Instant deadline);
   bool SyncLog(Instant deadline);
+  void VoidEndedId();
   void OnNewBase(const persist::AofManifest& manifest);
   // These require a Turn, and park.
   std::optional<persist::AofMark> ReachedMark(const Marks& marks);

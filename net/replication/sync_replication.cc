@@ -203,6 +203,7 @@ void SyncReplication::Seal() {
 // ---- writes ----
 
 void SyncReplication::OnEffects(DbIndex, std::string_view resp) {
+  CheckDivergence();
   if (stream_.following() || slots_known_) return;
   slots_.Clear();
   slots_.AddEffects(resp);
@@ -294,6 +295,7 @@ void SyncReplication::AnswerGetCommits() {
 }
 
 void SyncReplication::OnPromoted() {
+  diverged_ = false;
   if (!enabled_) return;
   gate_.CutAt(stream_.offset());
   TellNews();
@@ -330,7 +332,7 @@ size_t SyncReplication::PullCommit(ClientId id, std::span<char> out) {
 void SyncReplication::Sign(Ack& ack, StreamOffset safe_offset) const {
   if (!on() || sealed_ || self_.empty()) return;
   ack.node = self_.str();
-  ack.data_id = node_.state(0).options().sync_eligible ? data_id_.value() : 0;
+  ack.data_id = node_.state(0).options().sync_eligible && !diverged_ ? data_id_.value() : 0;
   ack.safe = safe_offset;
 }
 
@@ -345,8 +347,25 @@ void SyncReplication::AskCommit() {
   ask_commit_(asked_);
 }
 
+// S6 of sync_keeper.h. A restart needs no record of this: the new id is in no set, and diverged files do not resume.
+void SyncReplication::CheckDivergence() {
+  if (std::exchange(divergences_, stream_.divergences()) == stream_.divergences()) return;
+  const bool discarded = enabled_ && data_id_.value() == 0;
+  if (!stream_.following() || !stream_.diverged() || discarded) return;
+  if (!std::exchange(diverged_, true)) data_id_.Renew();
+}
+
+void SyncReplication::NoteUnownedKeysDropped() {
+  CheckDivergence();
+  node_.NoteUnreplicatedChange();
+  divergences_ = stream_.divergences();
+}
+
 void SyncReplication::OnOtherData() {
+  diverged_ = false;
   if (!enabled_) return;
+  // A full sync from a diverged node marks the stream next, although the data equals that node's.
+  PostCall(node_.env().executor(), 0, [this] { divergences_ = stream_.divergences(); });
   if (on() && std::exchange(own_end_, -1) > gate_.committed()) {
     node_.state(0).log.Warning(
         "Uncommitted writes are replaced by the new primary's data: those after offset {} up to {} "
@@ -363,7 +382,13 @@ void SyncReplication::OnOtherData() {
 // ---- time ----
 
 void SyncReplication::Tick(Instant now) {
+  CheckDivergence();
   if (!enabled_) return;
+  if (!std::exchange(logged_diverged_, diverged_) && diverged_) {
+    node_.state(0).log.Warning(
+        "This replica has changes that are not from its primary. It stays out of the in-sync set "
+        "until it has had a full sync: restart it to get one.");
+  }
   Advance();
   const int64_t timeout_ms =
       std::min<int64_t>(node_.state(0).options().cluster_node_timeout, 1 << 30);

@@ -82,6 +82,8 @@ class SyncReplication : private JournalListener {
   void OnCommit(StreamOffset offset);
   // The dataset was replaced, or no longer is a state of the primary's.
   void OnOtherData();
+  // Node::NoteUnreplicatedChange for deleted keys of slots that the shard does not own. Any other such change ends the membership.
+  void NoteUnownedKeysDropped();
 
   // Ten times a second.
   void Tick(Instant now);
@@ -105,6 +107,7 @@ class SyncReplication : private JournalListener {
   void OnEffects(DbIndex db, std::string_view resp) override;
   bool repeats_messages() const override { return false; }
   void MarkOwn(std::span<const uint16_t> slots, bool all);
+  void CheckDivergence();
   void AskCommit();
   void AnswerGetCommits();
   void Advance();
@@ -124,6 +127,9 @@ class SyncReplication : private JournalListener {
   HeldEvents events_;
   bool enabled_ = false;
   bool sealed_ = false;
+  bool diverged_ = false;  // this replica has changed its data since its last full sync
+  bool logged_diverged_ = false;
+  uint64_t divergences_ = 0;  // of the stream, that are accounted for
   cluster::NodeId self_;
   std::function<void()> on_news_;
   std::function<std::string()> info_source_;
