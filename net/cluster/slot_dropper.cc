@@ -73,7 +73,9 @@ void SlotDropper::DropSlots(const cluster::SlotSet& slots, Spare spare) {
       Keyspace& keyspace = keys_.KeyspaceOf(slot);
       const bool may = MayDrop(slot) && !imports.Contains(slot);
       const size_t cleared = may ? ClearSomeOf(keyspace, slot, left) : 0;
-      if (cleared > 0 && context_.state().condition.replica) context_.node.NoteUnreplicatedChange();
+      if (cleared > 0 && context_.state().condition.replica) {
+        context_.replication.sync().NoteUnownedKeysDropped();
+      }
       if (!keyspace.deletions().empty()) context_.state().effects.TakeFrom(keyspace.deletions());
       dropped += cleared;
       left -= cleared;
