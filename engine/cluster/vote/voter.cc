@@ -100,6 +100,7 @@ Voter::Voter(const Topology& view, const FailureDetector& detector, const Electi
   for (const auto& [shard, promise] : record_.promises) {
     if (!HasWon(view_, promise)) continue;
     uint64_t& latest = record_.reigns[shard];
+    if (promise.ballot > latest) record_.leaders[shard] = promise.candidate;
     latest = std::max(latest, promise.ballot);  // V6: it won, and may have been granted a lease
   }
 }
