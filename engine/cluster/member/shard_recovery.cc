@@ -183,14 +183,19 @@ ShardRecovery::Wait ShardRecovery::WaitFor(const ClusterNode& member, Instant no
 ShardRecovery::Verdict ShardRecovery::Compare(Instant now) {
   Verdict verdict;
   bool any_loads = false;
+  bool any_answers = false;
+  bool any_missed = false;  // voters wait for a later term that it may have (V6 of voter.h)
   for (const ClusterNode* member : Members()) {
+    any_missed |= !Answers(*member, now) && context_.detector->SilenceOf(member->id, now) <=
+                                                context_.options.election.old_data_wait();
     if (HasReported(*member) && !member->data.loading && !IsAhead(*member)) continue;
     const Wait wait = WaitFor(*member, now);
     any_loads |= wait == Wait::kLoadingMember;
+    any_answers |= Answers(*member, now);
     if (wait >= verdict.wait) verdict = {wait, member->id};
   }
   // The member that is ahead cannot be elected meanwhile.
-  if (any_loads || !quorum_since_) yields_since_.reset();
+  if (any_loads || any_missed || !any_answers || !quorum_since_) yields_since_.reset();
   return verdict;
 }
 
