@@ -258,7 +258,8 @@ ShardRecovery::Verdict ShardRecovery::JudgeReplica(const ClusterNode& primary, I
     return AwaitsPrimary(primary, now) ? Verdict{Wait::kPrimary, primary.id} : Compare(now);
   }
   // A member of the in-sync set has every acknowledged write, however long ago it heard its primary.
-  if (InSet() || WasFreshAt(norn_rules && failed ? primary.failed_at : now, now)) return {};
+  if (InSet() || WasFreshAt(norn_rules && failed ? primary.failed_at : now, now))
+    return caught_up_ ? Verdict() : Compare(now);
   overrides_age_ = (gives_way && (!primary.data.loading || Answers(primary, now))) ||
                    WasFreshWhenLastHeard(primary, now);
   return overrides_age_ ? Compare(now) : Verdict{Wait::kDataTooOld, primary.id};
