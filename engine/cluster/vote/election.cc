@@ -281,6 +281,9 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
     candidate_.OnDenial(*denial, now);
     if (denial->reason == DenialReason::kNotInSync) OnOutsiderDenied(denial->voter, actions);
   } else if (const auto* lease = std::get_if<LeaseRequest>(&message)) {
+    // A denial is outdated once the primary shows a set with this node.
+    if (lease->set.Has(OwnMember()) && !known_set().IsAfter(lease->set))
+      denied_as_outsider_ = false;
     if (change_.AgreesBy(lease->table)) return voter_.OnLeaseRequest(*lease, now);
     return change_.Compare(lease->primary, lease->table, now);
   } else if (const auto* grant = std::get_if<LeaseGrant>(&message)) {
