@@ -29,8 +29,8 @@ void Lineage::Promote(std::string id, StreamOffset at) {
 }
 
 void Lineage::Rename(std::string id) {
-  CHECK(id.size() == kReplicationIdChars);
   id_ = std::move(id);
+  CHECK(id_.size() == kReplicationIdChars);
 }
 
 void Lineage::Adopt(std::string primary_id) { Renew(std::move(primary_id)); }

@@ -145,12 +145,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   const bool norn_rules = view_.voters().electorate().norn_rules;
   needs_term_ &= view_.voters().UsesTables() && NeedsLease() && view_.HoldsKeys(self);
   StepOrders(facts.hears_quorum, actions, now);
-  if (keeper_.asks() && !facts.saving && IsSetQuorum(keeper_.heard())) {
-    LeaseGrant own;
-    own.voter = self.id;
-    own.set = known_set();
-    OnSetGranted(own, actions, now);
-  }
+  if (!facts.saving) CountSetGrants(actions);
   if (!self.data.loading) StepSet(facts.sync, actions, now);
   StepHandover(actions, now);
   if (norn_rules) {
@@ -287,15 +282,7 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
     if (change_.AgreesBy(lease->table)) return voter_.OnLeaseRequest(*lease, now);
     return change_.Compare(lease->primary, lease->table, now);
   } else if (const auto* grant = std::get_if<LeaseGrant>(&message)) {
-    if (!lease_.OnGrant(*grant)) return actions;
-    // S1 of sync_keeper.h: this node's own grant comes before its save, and may be a quorum by itself. Step counts it.
-    const bool proposes = keeper_.asks() && keeper_.phase() != SyncKeeper::Phase::kReading;
-    if (proposes && grant->voter == view_.self().id && view_.MembersOf(grant->shard).size() > 1) {
-      SyncSet known = known_set();
-      keeper_.OnGrant(grant->voter, grant->set, known);
-    } else {
-      OnSetGranted(*grant, actions, now);
-    }
+    if (lease_.OnGrant(*grant)) OnSetGranted(*grant, actions, now);
   } else if (const auto* legacy = std::get_if<LegacyVoteRequest>(&message)) {
     view_.ObserveEpoch(legacy->current_epoch);
     return voter_.OnLegacyRequest(*legacy, now);

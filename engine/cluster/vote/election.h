@@ -190,6 +190,7 @@ class Election {
   void StepKeeper(const SyncFacts& facts, ElectionActions& actions, Instant now);
   void StepSuccessor(ElectionActions& actions, Instant now);
   void OnSetGranted(const LeaseGrant& grant, ElectionActions& actions, Instant now);
+  void CountSetGrants(ElectionActions& actions);
   void LearnSet(const ClusterShardId& shard, const SyncSet& set, ElectionActions& actions);
   void OnOutsiderDenied(const NodeId& voter, ElectionActions& actions);
   WriteFence SetFence(WriteFence fence) const;

@@ -211,6 +211,14 @@ void Election::OnSetGranted(const LeaseGrant& grant, ElectionActions& actions, I
   }
   SyncSet known = known_set();
   if (keeper_.OnGrant(grant.voter, grant.set, known)) LearnSet(view_.self().shard, known, actions);
+  // S1: this node's own grant comes before its save, and may be a quorum by itself. A step after the save counts it.
+  const bool is_unsaved = grant.voter == view_.self().id &&
+                          keeper_.phase() != SyncPhase::kReading &&
+                          view_.MembersOf(view_.self().shard).size() > 1;
+  if (!is_unsaved) CountSetGrants(actions);
+}
+
+void Election::CountSetGrants(ElectionActions& actions) {
   if (!keeper_.asks() || !IsSetQuorum(keeper_.heard())) return;
   keeper_.OnQuorum();
   if (!keeper_.serves()) return;

@@ -29,8 +29,9 @@ constexpr std::array<std::string_view, 9> kElectionRows = {
     "bus lease-request",  "bus lease-grant",  "bus table-prepare",
     "bus table-accept",   "bus table-answer", "bus table-news"};
 // By the alternatives of NornNews.
-constexpr auto kNewsRows = std::to_array<std::string_view>(
-    {"bus light-beat", "bus suspicions", "bus verdicts", "bus given-slots", "bus later-claim"});
+constexpr auto kNewsRows =
+    std::to_array<std::string_view>({"bus light-beat", "bus suspicions", "bus verdicts",
+                                     "bus given-slots", "bus later-claim", "bus last-report"});
 static_assert(kNewsRows.size() == std::variant_size_v<cluster::NornNews>);
 
 uint16_t TypeAt(std::string_view message) {

@@ -31,6 +31,7 @@ inline constexpr std::array<InterruptionRow, 69> kInterruptionRows = {{
     {"bus verdicts", "which nodes have failed, between norn nodes"},
     {"bus given-slots", "a norn node is told that an order gave it slots"},
     {"bus later-claim", "a replica is told that another shard has claimed slots of its own"},
+    {"bus last-report", "a replica that waits is told what a voter last heard of its primary"},
     {"bus ballot-request", "a candidate asks norn nodes for their votes"},
     {"bus ballot-vote", "such a vote"},
     {"bus ballot-denial", "such a vote is denied"},
