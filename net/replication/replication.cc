@@ -96,7 +96,7 @@ void Replication::OnLogSynced() { waits_.Check(host_.LogSyncedOffset()); }
 Replication::DataPosition Replication::Position() {
   DataPosition position{
       .synced = synced_, .link_up = link_up_, .offset = stream_.offset(), .age = Duration()};
-  if (primary_host_.empty()) return position;
+
   const Instant since = LastCurrent();
   position.age = since == Instant::Past() ? std::nullopt : std::optional(Now() - since);
   return position;

@@ -14,7 +14,7 @@ struct InterruptionRow {
 };
 
 // clang-format off
-inline constexpr std::array<InterruptionRow, 69> kInterruptionRows = {{
+inline constexpr std::array<InterruptionRow, 70> kInterruptionRows = {{
     {"bus ping", "a heartbeat"},
     {"bus pong", "its answer"},
     {"bus meet", "a node asks to be taken in"},
