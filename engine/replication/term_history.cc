@@ -8,6 +8,7 @@
 #include <utility>
 #include "absl/strings/str_split.h"
 #include "engine/base/check.h"
+#include "engine/base/plant.h"
 
 namespace norn {
 namespace {

@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 #include "engine/base/number.h"
-#include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 
@@ -91,7 +90,6 @@ TermHistory TermRecorder::HistoryOfCopy(const persist::RdbInfo& copy) const {
 }
 
 absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
-  if (NORN_PLANTED("nothing-aside")) return absl::OkStatus();
   // The outside server has all that the shard had. A full sync that broke off has kept the data already.
   const uint64_t streams = context_.replication.streams_followed();
   if (context_.upstream.is_set() || kept_at_stream_ == streams) return absl::OkStatus();
