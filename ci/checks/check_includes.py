@@ -46,7 +46,7 @@ ORDER = {
     "net/tools/backup": ["", "stored"],
     "server": ["", "local", "main"],
     "scenarios": ["testbed/" + folder for folder in _TESTBED]
-                 + ["tools/processes", "tools/failover", "tools/minimise", "tools/campaign", "tools/explain/entry",
+                 + ["tools/processes", "tools/failover", "tools/exhaustive", "tools/minimise", "tools/campaign", "tools/explain/entry",
                     "tools/explain", "tools/explain/check", "tools/explore", "tools/whatif", "tools/serve", "tools/replay", "tools"],
 }
 # Headers that include nothing else of their area, and which all of its folders may use.

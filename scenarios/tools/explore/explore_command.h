@@ -8,6 +8,7 @@
 #include <string>
 
 #include "scenarios/testbed/spec/scenario.h"
+#include "scenarios/tools/exhaustive/exhaustive_command.h"
 #include "scenarios/tools/explore/sweep.h"
 
 namespace norn::scenarios {
@@ -36,6 +37,8 @@ struct ExploreCommand {
   bool sweeps = false;
   bool lists = false;
   SweepChoice sweep = {};
+  bool is_exhaustive = false;
+  ExhaustiveCommand exhaustive = {};
 };
 
 }  // namespace norn::scenarios

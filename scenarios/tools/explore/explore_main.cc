@@ -24,6 +24,7 @@
 #include "scenarios/testbed/run/runner.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/tools/exhaustive/fault_sequence.h"
 #include "scenarios/tools/explore/diagnosis.h"
 #include "scenarios/tools/explore/explore_command.h"
 #include "scenarios/tools/explore/findings.h"
@@ -408,9 +409,58 @@ void AddSweepOptions(CLI::App& verb, ExploreCommand& command) {
       ->group(kGroup);
 }
 
+void AddExhaustiveOptions(CLI::App& verb, ExploreCommand& command) {
+  constexpr const char* kGroup = "Sequences of faults (scenarios/tools/explore/exhaustive.md)";
+  CLI::Option* const flag =
+      verb.add_flag("--exhaustive", command.is_exhaustive,
+                    "instead of drawing scenarios, play every short sequence of faults on one "
+                    "shard of cluster members with abstract data")
+          ->group(kGroup);
+  for (const char* other :
+       {"--sweep", "--for", "--out", "--known", "--minimise", "--release", "--print"})
+    flag->excludes(verb.get_option(other));
+  const auto add = [&](const char* name, auto& value, const char* doc) {
+    return verb.add_option(name, value, doc)->needs(flag)->group(kGroup);
+  };
+  using Names = std::vector<std::string>;
+  ExhaustiveCommand& choice = command.exhaustive;
+  add("--layout", choice.layouts, "d is a data node, w a witness (repeatable; default: ddw)")
+      ->check(CLI::IsMember(Names{"ddw", "ddd"}));
+  add("--persistence", choice.persistence, "only this kind (repeatable)")
+      ->check(
+          CLI::IsMember(Names(exhaustive::kStorageNames.begin(), exhaustive::kStorageNames.end())));
+  add("--replication", choice.replication, "only without, or with, an in-sync set")
+      ->check(CLI::IsMember(Names{"async", "sync"}));
+  CLI::Option* const depth =
+      add("--depth", choice.depth, "the most faults in a sequence (default: 2; with --random, 8)")
+          ->check(CLI::Range(size_t{1}, size_t{32}));
+  CLI::Option* const random =
+      add("--random", choice.random,
+          "draw this many sequences, which also stop between protocol steps")
+          ->check(CLI::Range(uint64_t{1}, uint64_t{1'000'000'000}));
+  add("--play", choice.play, "play these steps and print the nodes' logs: 'kill0+700 start0@3'")
+      ->excludes(depth)
+      ->excludes(random);
+  verb.add_flag("--all-faults", choice.all_faults, "include the rare faults beyond depth 2")
+      ->needs(flag)
+      ->group(kGroup);
+}
+
 int RefuseToExplore(const std::string& why) {
   fmt::print(stderr, "norn-sim: {}\n", why);
   return 2;
+}
+
+int RunExhaustive(const ExploreCommand& verb) {
+  if (verb.last_seed.value_or(verb.first_seed) != verb.first_seed)
+    return RefuseToExplore("--exhaustive takes one seed, as --seeds 7..7");
+  ExhaustiveCommand command = verb.exhaustive;
+  command.program = verb.program;
+  command.plant = verb.plant;
+  command.seed = verb.first_seed;
+  command.jobs = verb.jobs;
+  command.first_failure = verb.first_failure;
+  return command.Run();
 }
 
 }  // namespace
@@ -441,10 +491,12 @@ CLI::App* ExploreCommand::AddTo(CLI::App& app, std::string& seeds) {
   verb->add_flag("--print", prints, "print the scenario of the first seed, and play nothing");
   verb->add_flag("--worker", works)->group("");
   AddSweepOptions(*verb, *this);
+  AddExhaustiveOptions(*verb, *this);
   return verb;
 }
 
 int ExploreCommand::Run(const Load& load) const {
+  if (is_exhaustive) return RunExhaustive(*this);
   if (!release.empty()) {
     const absl::Status there = CheckNodeOption(std::string(kReleaseOption), release);
     if (!there.ok()) return RefuseToExplore("--release: " + std::string(there.message()));

@@ -1,0 +1,98 @@
+#pragma once
+// What a node of a ShardWorld has besides its Member: files, and a process with the real PrimaryStream over abstract data.
+//
+// Plain data.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/cluster/file/nodes_file.h"
+#include "engine/cluster/member/member_actions.h"
+#include "engine/cluster/names/sync_set.h"
+#include "engine/replication/primary.h"
+#include "scenarios/tools/exhaustive/write_tree.h"
+
+namespace norn::scenarios::exhaustive {
+
+// A snapshot, a log, or the payload of a full sync.
+struct DataImage {
+  WriteId data = 0;
+  ResumePoint point = {};
+  std::string terms = {};  // TermHistory::text
+};
+
+// The files other than nodes.conf.
+struct DataFiles {
+  std::optional<DataImage> image = {};
+  uint64_t data_id = 0;  // that a start keeps (net/replication/data_id.h)
+};
+
+// A replica's end of its replication link.
+struct ModelLink {
+  uint64_t id = 0;  // 0: not connected
+  bool up = false;  // the stream flows
+  std::optional<DataImage> full_sync = {};
+  Instant due_at = {};  // the end of the full sync, or the next attempt to connect
+  WriteId catch_up_to = 0;
+};
+
+// The primary's end.
+struct ModelFeed {
+  uint64_t link_id = 0;
+  cluster::SyncAck ack = {};
+};
+
+struct ModelProcess {
+  // kAway: an empty primary stays off the bus. kLeaving, kEnding: a planned stop.
+  enum class Phase : uint8_t { kLoading, kAway, kRunning, kLeaving, kEnding };
+  static constexpr size_t kBacklogBytes = 40 * kWriteBytes;
+
+  explicit ModelProcess(Prng ids) : stream(kBacklogBytes, ids) {}
+  DataImage Image() const { return {data, stream.resume_point(), stream.terms().text()}; }
+
+  Phase phase = Phase::kLoading;
+  Instant phase_ends_at = {};
+  Instant started_at = {};
+  std::optional<cluster::NodesFile> first_file;          // nodes.conf at that time
+  std::vector<cluster::member_action::Follow> deferred;  // until the data is loaded
+
+  PrimaryStream stream;
+  WriteId data = 0;
+  WriteId reported = 0;  // `data` when the member was last told
+  uint64_t data_id = 0;
+  bool recovering = true;  // it has neither caught up nor won
+
+  StreamOffset safe_offset = -1;    // what it may acknowledge
+  std::optional<Instant> saved_at;  // until then the files hold what a full sync has replaced
+  std::optional<Instant> log_hangs_since;
+
+  std::optional<size_t> primary;
+  ModelLink link;
+  bool synced = false;
+  std::optional<Instant> current_at;  // for DataFacts::data_age
+
+  std::map<size_t, ModelFeed> feeds;  // by replica
+  StreamOffset committed = -1;
+  bool replica_left = false;
+  uint64_t replica_gaps = 0;
+  bool holds_writes = false;
+  std::optional<Instant> reports_hold_by;
+};
+
+struct ModelNode {
+  std::optional<ModelProcess> process;
+  DataFiles written;  // survive the process
+  DataFiles durable;  // survive a power failure
+  DataFiles backup;
+  bool restored = false;  // its data id is the backup's, and promises writes that its files lack
+  bool lost = false;
+  Instant joined_at = {};    // the bus
+  Instant heard_until = {};  // its last process, once that has ended
+  Instant isolated_at = {};
+  Instant repaired_at = {};  // the end of its last isolation, stall or pause
+};
+
+}  // namespace norn::scenarios::exhaustive

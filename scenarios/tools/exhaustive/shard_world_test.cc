@@ -1,0 +1,125 @@
+#include "scenarios/tools/exhaustive/shard_world.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+
+#include "engine/base/plant.h"
+
+namespace norn::scenarios::exhaustive {
+namespace {
+
+const ShardConfig kAsyncLog;
+const ShardConfig kSyncLog{.sync = true};
+const ShardConfig kAsyncSnapshot{.storage = Storage::kSnapshot};
+const ShardConfig kSyncEverySec{.storage = Storage::kEverySec, .sync = true};
+
+// Returns "serves", "waits", "impossible", or the check that fails.
+std::string OutcomeOf(const ShardConfig& config, std::string_view text,
+                      const ShardWorld::LogSink& log = {}) {
+  ShardWorld world(config, log);
+  const std::vector<FaultStep> steps = ParseSequence(text).value();
+  for (const FaultStep& step : steps) {
+    if (!world.violation() && !world.Play(step)) return "impossible";
+  }
+  const bool serves = world.Finish();
+  if (world.violation()) return std::string(world.violation()->check);
+  return serves ? "serves" : "waits";
+}
+
+TEST(FaultSequence, ParsesItsOwnTextAndRefusesOthers) {
+  EXPECT_EQ(SequenceText(ParseSequence("kill0+700  slowload2@3").value()), "kill0+700 slowload2@3");
+  for (const char* text : {"kill", "kill0", "kill+1", "kill0+", "kill0+-1", "kill10+1", "melt0+1"})
+    EXPECT_FALSE(ParseSequence(text).has_value()) << text;
+}
+
+TEST(ShardWorld, RefusesAFaultThatCannotHappen) {
+  EXPECT_EQ(OutcomeOf(kAsyncLog, "start0+0"), "impossible");
+  EXPECT_EQ(OutcomeOf(kAsyncLog, "kill3+0"), "impossible");
+}
+
+TEST(ShardWorld, TheSameStepsGiveTheSameLog) {
+  std::array<std::string, 2> logs;
+  for (std::string& log : logs)
+    OutcomeOf(kSyncLog, "kill0@3 reboot1+700", [&log](const std::string& line) { log += line; });
+  EXPECT_NE(logs[0].find("begins"), std::string::npos);
+  EXPECT_EQ(logs[0], logs[1]);
+}
+
+TEST(ShardWorld, AnUnsyncedLogKeepsItsDataIdOnlyWhileTheHostStaysUp) {
+  EXPECT_EQ(OutcomeOf(kSyncEverySec, "kill0+0 kill1+0"), "serves");
+  EXPECT_EQ(OutcomeOf(kSyncEverySec, "power0+0 power1+0"), "waits");
+}
+
+// The replica saves its win and crashes; the witness saves a promise to the primary and crashes. These are steps 5 and 2, and the
+// ranges allow for a change of the numbering.
+TEST(ShardWorld, AnUnannouncedWinnerCausesNoDeadlock) {
+  for (int win = 3; win <= 7; ++win) {
+    for (int promise = 1; promise <= 4; ++promise) {
+      const std::string steps =
+          fmt::format("failover1@{} power1@{} kill2+4000 start2+7000", win, promise);
+      EXPECT_EQ(OutcomeOf(kSyncLog, steps), "serves") << steps;
+    }
+  }
+}
+
+TEST(ShardWorld, APrimaryThatIsAQuorumCommitsNothingByAnUnsavedSet) {
+  EXPECT_EQ(OutcomeOf({.storage = Storage::kNone, .sync = true},
+                      "kill2+12000 stall0+0 isolate1+1500 kill0+0"),
+            "serves");
+}
+
+TEST(ShardWorld, YieldingLastsUntilTheMemberAheadCanBeElected) {
+  EXPECT_EQ(OutcomeOf(kAsyncSnapshot, "stop0@6 reboot1@3 isolate0+3000"), "serves");
+  EXPECT_EQ(OutcomeOf({.storage = Storage::kEverySec}, "reboot0+100 isolate1@3 power1@5"),
+            "serves");
+  EXPECT_EQ(OutcomeOf({.layout = "ddd", .storage = Storage::kSnapshot},
+                      "reboot0@11 save2+12000 stop1@7 reboot0@11 isolate0+100 heal0+12000"),
+            "serves");
+}
+
+TEST(ShardWorld, AResumedLinkDoesNotMakeOldFilesWin) {
+  EXPECT_EQ(OutcomeOf({.layout = "ddd"}, "kill1+100 failover2+1500 power2+12000 start1+12000"),
+            "serves");
+}
+
+TEST(ShardWorld, AStalledPrimaryGivesWayToAMemberThatWasOnceDenied) {
+  EXPECT_EQ(
+      OutcomeOf(kSyncEverySec, "stop1@4 start1+300 stall1@1 isolate0+3000 stall0@6 unstall1@12"),
+      "serves");
+}
+
+struct PlantedSequence {
+  std::string_view plant;
+  const ShardConfig& config;
+  std::string_view steps;
+  std::string check;
+};
+
+// A plant stays chosen for the rest of its process.
+[[noreturn]] void PrintOutcomeAndExit(const PlantedSequence& row) {
+  ChoosePlant(row.plant);
+  fmt::print(stderr, "{}\n", OutcomeOf(row.config, row.steps));
+  std::_Exit(0);
+}
+
+TEST(ShardWorldDeathTest, EachCheckFindsAPlantedBug) {
+  const PlantedSequence rows[] = {
+      {"long-lease", kAsyncLog, "pause0+0", "single_writer"},
+      {"sync-outsider", kSyncLog, "power1+3000 power0+1500 start1+12000", "committed_kept"},
+      {"files-of-won-term", kAsyncSnapshot, "failover1+700 reboot1+0", "position_true"},
+      {"member-never-yields", kSyncLog, "kill0+0 restore0+0", "best_recovers"},
+      {"nothing-aside", kAsyncLog, "kill0+0 kill1+0 wipe0+20000", "last_copy_kept"},
+      {"hung-disk-leads", kSyncLog, "stall0+0", "shard_recovers"},
+      {"waiting-ages-data", kAsyncLog, "kill2+0 kill0+12000 lose0+0", "shard_recovers"},
+  };
+  for (const PlantedSequence& row : rows) {
+    EXPECT_EQ(OutcomeOf(row.config, row.steps), "serves") << row.plant;
+    if (!kPlantsCompiledIn) continue;
+    EXPECT_EXIT(PrintOutcomeAndExit(row), ::testing::ExitedWithCode(0), row.check) << row.plant;
+  }
+}
+
+}  // namespace
+}  // namespace norn::scenarios::exhaustive
