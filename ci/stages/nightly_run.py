@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """What ci/test has no time for, in a budget of time: linters on every file and tests of real processes with both event loops, planted
 mistakes, property tests with more cases, fuzz targets, the tools around a release, arm64, a campaign of every story, the sweep of every
-operation, guard mutants, and for the rest of the time `norn-sim explore`. Half of the campaign goes to the stories that run what changed since
+operation, sequences of faults on one shard, guard mutants, and for the rest of the time `norn-sim explore`.
+Half of the campaign goes to the stories that run what changed since
 the last release, as reached.py measures. Each piece that is finished is written down, and not done again until the commit changes; within a part,
 what has waited longest comes first. Ended at any moment, the same command continues.
 
@@ -45,10 +46,11 @@ import tree
 SLICE_S = 600  # of a campaign, until it looks again whether the machine is busy
 PROPERTY_CASES = 2000
 PLANT_SEEDS = 1000
+RANDOM_SEQUENCES, RANDOM_PIECES = 1_000_000, 10
 FUZZ_SECONDS_MIN, FUZZ_SECONDS_MAX = 10, 1800
 # Of the whole time; explore has the rest.
-SHARES = {"checks": 0.23, "tools": 0.10, "arm64": 0.04, "plants": 0.15, "properties": 0.05, "fuzz": 0.10, "campaign": 0.10, "sweep": 0.13,
-          "mutants": 0.05}
+SHARES = {"checks": 0.23, "tools": 0.10, "arm64": 0.04, "plants": 0.13, "properties": 0.04, "fuzz": 0.07, "campaign": 0.08, "sweep": 0.11,
+          "exhaustive": 0.10, "mutants": 0.05}
 _UNITS = {"s": 1, "m": 60, "h": 3600}
 
 
@@ -360,6 +362,25 @@ def sweep(night: Night, folder: str) -> None:
     night.do("sweep", [(operation, functools.partial(play, operation)) for operation in operations], SHARES["sweep"])
 
 
+def exhaustive(night: Night) -> None:
+    """The seeds follow from the commit, so that another commit gets other orders of messages."""
+    if not night.builds("exhaustive", "release", "norn-sim"):
+        return
+    first_seed = int(night.done.commit[:7], 16)
+    def note_failures(code: int, output: str) -> tuple[int, int]:
+        night.done.found += [f"{check}: {command}" for check, command in re.findall(r"^FAIL (\w+): .*\n  replay: (.*)", output, re.M)]
+        return steps.one(code, output)
+    def play(options: str, seed: int) -> None:
+        argv = ["explore", "--exhaustive", *options.split(), "--seeds", f"{seed}..{seed}"]
+        night.run.step(f"norn-sim {' '.join(argv)}", ["build/release/norn-sim", *argv, "--jobs", str(night.run.jobs)],
+                       parse=note_failures, limit_s=2 * 3600)
+    pieces = [(f"{layout}-{kind}", functools.partial(play, f"--depth 3 --layout {layout} --persistence {kind}", first_seed))
+              for layout in ("ddw", "ddd") for kind in ("none", "snapshot", "everysec", "always")]
+    drawn = f"--random {RANDOM_SEQUENCES // RANDOM_PIECES} --layout ddw --layout ddd"
+    pieces += [(f"random-{number}", functools.partial(play, drawn, first_seed + number)) for number in range(RANDOM_PIECES)]
+    night.do("exhaustive", pieces, SHARES["exhaustive"])
+
+
 def mutants(night: Night, folder: str) -> None:
     """The guards are tried in the order that the commit draws, for as long as the part's time lasts."""
     if not night.builds("mutants", "release", "norn-sim"):
@@ -420,6 +441,7 @@ def main():
         "campaign": lambda _: campaign(night, arguments.out, SHARES["campaign"] if "explore" in chosen else 1, arguments.require_cover,
                                        arguments.fresh),
         "sweep": lambda _: sweep(night, arguments.out),
+        "exhaustive": lambda _: exhaustive(night),
         "mutants": lambda _: mutants(night, arguments.out),
         "explore": lambda _: explore(night, arguments.out),
     }
@@ -430,6 +452,7 @@ def main():
             "tools": "Kubernetes, an upgrade of real processes, the package, a project that uses norn, other servers, whatif beside real clusters",
             "arm64": "cross-compiled, under qemu: the server, the same hashes as on x86, the unit tests of the engine",
             "sweep": "a fault at every protocol step of every operation",
+            "exhaustive": f"every sequence of three faults on one shard, and {RANDOM_SEQUENCES:,} random ones",
             "mutants": "how many guards of the distributed code can be disabled before the simulator notices",
             "explore": "stories that the simulator draws, for the rest of the time"}
     for number, name in enumerate(chosen, 1):

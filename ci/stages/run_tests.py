@@ -282,8 +282,13 @@ def sweep_sample(run: steps.Run) -> None:
               "--out", "build/ci/explored"])
 
 
+def fault_pairs(run: steps.Run, replication: str) -> None:
+    run.step(f"norn-sim explore --exhaustive, two faults, {replication}",
+             ["build/release/norn-sim", "explore", "--exhaustive", "--replication", replication, "--jobs", "1"])
+
+
 def stage_simulate(run):
-    """one seed of most scenarios; --gate: more seeds, explore, a sample of the sweep, campaigns; --full: upgrades, pages; --long: all scenarios and releases"""
+    """one seed of most scenarios; --gate: more seeds, explore, a sample of the sweep, all pairs of faults, campaigns; --full: upgrades, pages; --long: all scenarios and releases"""
     if not build(run, "release", "norn-sim") or (run.tier == Tier.FULL and not build_releases(run, every=False)):
         return
     upgrades = has_last_release(run.tier)
@@ -291,7 +296,8 @@ def stage_simulate(run):
         run.skip("the scenarios and the seeds of explore that load the last release", f"`{shlex.join(releases_command(run))}` builds its engine")
     tools = [(Tier.FULL, lambda: pages_open(run)), (Tier.GATE, lambda: campaigns_work(run)),
              (Tier.QUICK, lambda: run.check("the minimised failures of scenarios/regress pass", functools.partial(replay.corpus_passes, "release"))),
-             (Tier.GATE, lambda: explore(run, upgrades)), (Tier.GATE, lambda: sweep_sample(run))]
+             (Tier.GATE, lambda: explore(run, upgrades)), (Tier.GATE, lambda: sweep_sample(run)),
+             (Tier.GATE, lambda: fault_pairs(run, "async")), (Tier.GATE, lambda: fault_pairs(run, "sync"))]
     run.together([call for tier, call in tools if run.tier >= tier])
     began, before = time.monotonic(), run.passed + run.failed
     played = {scenario if run.long else with_last_release(scenario): 1 if run.tier == Tier.QUICK else seeds_of(scenario, run.long)
