@@ -1,9 +1,12 @@
 """In a cluster the copy that is furthest along leads, also when a primary restarts from its append-only log."""
 
+import concurrent.futures
+import fcntl
 import glob
 import os
 import re
 import shutil
+import signal
 import subprocess
 import unittest
 
@@ -33,14 +36,15 @@ def saved_aside(server):
 
 
 class FurthestCopy(ClusterCase):
-    def pair(self, flags=None):
+    def pair(self, flags=None, logs=True):
         self.flags = {**FLAGS, **(flags or {})}
         self.primary, self.replica = self.node(flags=self.flags), self.node(flags=self.flags)
         self.primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
         self.primary.ask("CLUSTER", "MEET", HOST, self.replica.port)
         wait_for(lambda: self.replica.ask("CLUSTER", "REPLICATE", me(self.primary).id) == "OK", "the replica knows its primary")
         wait_for(lambda: self.primary.ask("SET", "early", "1") == "OK", "it takes writes")
-        self.await_logged(self.replica)
+        if logs:
+            self.await_logged(self.replica)
         conf = f"{self.replica.folder}/nodes.conf"
         wait_for(lambda: f",v{me(self.replica).id}:1".encode() in contents(conf), "the replica votes")
 
@@ -172,6 +176,25 @@ class FurthestCopy(ClusterCase):
                 self.assert_leads(self.primary, self.replica, None if loses else b"original")
                 self.assertEqual(len(saved_aside(self.replica)), int(loses))
 
+    def test_a_primary_waits_for_a_replica_that_loads(self):
+        self.pair({"appendonly": "no", "save": "3600 1"}, logs=False)
+        self.primary.ask("SAVE")
+        self.primary.ask("SET", "late", "original")
+        wait_for(lambda: self.replica.ask("DBSIZE") == 2 and self.replica.ask("SAVE") == "OK", "the replica has saved more")
+        self.replica.kill()
+        self.primary.kill()
+        # Opening a file waits while another process holds a lease on it.
+        self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
+        with open(f"{self.replica.folder}/dump.rdb", "rb") as snapshot, concurrent.futures.ThreadPoolExecutor() as pool:
+            fcntl.fcntl(snapshot, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            started = pool.submit(self.restart, "replica")
+            wait_for(lambda: fcntl.fcntl(snapshot, fcntl.F_GETLEASE) != fcntl.F_WRLCK, "the replica loads")
+            self.restart("primary")
+            wait_for(lambda: self.primary.info("cluster")["cluster_recovery_wait"] == "loading-member", "the primary waits")
+            fcntl.fcntl(snapshot, fcntl.F_SETLEASE, fcntl.F_UNLCK)
+            started.result()
+        self.assert_leads(self.replica, self.primary, b"original")
+
     def test_an_operator_keeps_the_older_copy(self):
         self.pair()
         self.replica.ask("CONFIG", "SET", "cluster-replica-no-failover", "yes")
@@ -179,6 +202,7 @@ class FurthestCopy(ClusterCase):
         self.restart("primary")
         self.assert_leads(self.primary, self.replica, None)
         self.assertEqual(len(saved_aside(self.replica)), 1)
+        wait_for(lambda: self.replica.info("cluster")["cluster_aside_files"] == "1", "INFO counts the file")
 
 
 if __name__ == "__main__":

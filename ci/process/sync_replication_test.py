@@ -100,6 +100,17 @@ class SyncReplication(SyncCase):
         self.assertIn("may lack acknowledged writes", primary.ask("CLUSTER", "FAILOVER", "FORCE"))
         wait_for(lambda: primary.ask("GET", "k") == b"saved", "it serves what it has")
 
+    def test_unclean_recovery_elects_the_furthest_node(self):
+        primary, replica = self.shard({"save": "3600 1", "sync-unclean-recovery": "yes"})
+        primary.ask("SAVE")
+        self.assertEqual(primary.ask("SET", "k", "saved"), "OK")
+        self.assertEqual(replica.ask("SAVE"), "OK")
+        primary.kill()
+        replica.kill()
+        primary, replica = self.again(primary, self.flags), self.again(replica, self.flags)
+        wait_for(lambda: replica.ask("GET", "k") == b"saved", "the replica takes over")
+        self.assertIn("sync-unclean-recovery", replica.log())
+
     def test_with_appendfsync_always_a_killed_shard_returns_by_itself(self):
         servers = self.shard({"appendonly": "yes", "appendfsync": "always"})
         self.assertEqual(servers[0].ask("INCR", "n"), 1)

@@ -4,9 +4,11 @@
 // and a node that starts from its files has no write of a later term.
 
 #include <fmt/format.h>
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include "scenarios/testbed/checkers/checker.h"
 #include "scenarios/testbed/checkers/recovery/recovery_tracker.h"
@@ -22,44 +24,62 @@ class PositionChecker final : public Checker {
     if (!IsDue(RecoveryTracker::kPeriod)) return;
     const SeenCluster& seen = context_.observer.seen();
     for (NodeNumber node = 0; node < seen.size(); ++node) {
-      if (!seen.Runs(node) || !seen.view(node)->self().history.has_data) continue;
-      const uint64_t term = seen.view(node)->self().history.reign;
-      const DataPlace data = seen.host(node).data();
-      std::map<uint64_t, Term>& terms = terms_[seen[node].shard];
-      if (seen[node].primary_with_slots)
-        terms.try_emplace(term, Term{std::string(data.history), offsets_[node]});
-      offsets_[node] = data.offset;
+      if (!seen.Runs(node)) continue;
+      const cluster::History reported = seen.view(node)->self().history;
       const bool starts =
           std::exchange(lives_[node], seen.host(node).deaths()) != seen.host(node).deaths();
-      const std::string wrong = WhatIsWrong(terms, term, data, starts);
+      const cluster::History before = std::exchange(reports_[node], reported);
+      if (!reported.has_data) continue;
+      NoteTerm(node, reported, starts ? reported : before);
+      const std::string wrong = WhatIsWrong(terms_[seen[node].shard], reported,
+                                            starts ? seen.host(node).data().history : "");
       context_.Examine(CheckId::kPositionTrue,
                        wrong.empty() ? ""
                                      : fmt::format("node{} reports term {} at offset {}, {}", node,
-                                                   term, data.offset, wrong));
+                                                   reported.reign, reported.offset, wrong));
     }
   }
 
  private:
   struct Term {
-    std::string history;
-    int64_t first_offset = 0;  // at least
+    // Bounds of its first offset.
+    int64_t begins_min = INT64_MAX;
+    int64_t begins_max = INT64_MAX;
+    std::string history;  // the replication id of its first lease
   };
 
-  static std::string WhatIsWrong(const std::map<uint64_t, Term>& terms, uint64_t term,
-                                 const DataPlace& data, bool starts) {
-    const auto own = terms.find(term);
+  // A term begins twice after two TAKEOVERs at once, and where a primary needs no ballot.
+  void NoteTerm(NodeNumber node, const cluster::History& reported, const cluster::History& before) {
+    const SeenCluster& seen = context_.observer.seen();
+    if (!seen.view(node)->self().is_primary()) return;
+    const bool leads = seen[node].primary_with_slots && seen.HoldsLease(node);
+    if (!leads && seen[node].primary_with_slots && reported.reign == before.reign) return;
+    Term& term = terms_[seen[node].shard][reported.reign];
+    term.begins_min =
+        std::min({term.begins_min, reported.reign == 0 ? 0 : before.offset, reported.offset});
+    if (!leads || !term.history.empty() || seen.ReplicatedPrimaryOf(node)) return;
+    term.history = seen.host(node).data().history;
+    term.begins_max = seen.host(node).data().offset;
+  }
+
+  // `loaded`: the replication id of a node that has just started, or empty.
+  static std::string WhatIsWrong(const std::map<uint64_t, Term>& terms,
+                                 const cluster::History& reported, std::string_view loaded) {
+    const auto own = terms.find(reported.reign);
     if (own == terms.end()) return "";
-    if (data.offset < own->second.first_offset)
-      return fmt::format("but that term began at {}", own->second.first_offset);
-    for (auto later = std::next(own); starts && later != terms.end(); ++later) {
-      if (later->second.history == data.history && data.offset > later->second.first_offset)
+    if (reported.offset < own->second.begins_min)
+      return fmt::format("but that term began at {}", own->second.begins_min);
+    for (auto later = std::next(own); later != terms.end(); ++later) {
+      const Term& term = later->second;
+      if (term.history == loaded && loaded != own->second.history &&
+          reported.offset > term.begins_max)
         return fmt::format("but its files have writes of term {}", later->first);
     }
     return "";
   }
 
   std::map<cluster::ClusterShardId, std::map<uint64_t, Term>> terms_;
-  std::map<NodeNumber, int64_t> offsets_;  // at the last look
+  std::map<NodeNumber, cluster::History> reports_;  // at the last look
   std::map<NodeNumber, uint32_t> lives_;
 };
 
