@@ -36,8 +36,17 @@ bool ActionRunner::WillDrop(SlotId slot) const {
 }
 
 void ActionRunner::Pump() {
+  // A log line waits only for a save of its own event: an earlier one may hang.
+  bool saves = false;
   for (cluster::MemberAction& next : context_.member.TakeActions()) {
-    if (!LeavesAhead(next)) actions_.push_back(std::move(next));
+    const auto* const save = std::get_if<action::Save>(&next);
+    saves |= save != nullptr && save->durable;
+    if (const auto* log = std::get_if<action::Log>(&next);
+        log != nullptr && saving_since_ && !saves) {
+      Write(*log);
+    } else if (!LeavesAhead(next)) {
+      actions_.push_back(std::move(next));
+    }
   }
   if (context_.member->next_at() <= context_.Now() + parts_.tick) parts_.timer.WakeAll();
   parts_.routes.PublishFence();

@@ -127,6 +127,11 @@ void Observer::Look() {
 void Observer::Hear(NodeNumber node, std::string_view line) {
   if (line.starts_with("Starting a full synchronization")) ++full_copies_;
   if (line.starts_with("Node configuration loaded")) availability_.Returned(node);
+  if (line.ends_with("(sync-unclean-recovery).")) {
+    commands_.Sent(node, {"CLUSTER", "FAILOVER", "FORCE"});
+    MayLackWrites(node);
+    disruptions_.back().costs |= cost::kWarned;
+  }
   copies_.Hear(node, line);
   vote_once_.Hear(node, line);
   constexpr std::string_view kMarks = "Marking node ";
