@@ -191,6 +191,8 @@ class FurthestCopy(ClusterCase):
             wait_for(lambda: fcntl.fcntl(snapshot, fcntl.F_GETLEASE) != fcntl.F_WRLCK, "the replica loads")
             self.restart("primary")
             wait_for(lambda: self.primary.info("cluster")["cluster_recovery_wait"] == "loading-member", "the primary waits")
+            asked = ["redis-cli", "-h", HOST, "-p", str(self.replica.port), "CLUSTER", "NODES"]
+            self.assertIn(b"myself,slave", subprocess.run(asked, capture_output=True, timeout=20, check=True).stdout)
             fcntl.fcntl(snapshot, fcntl.F_SETLEASE, fcntl.F_UNLCK)
             started.result()
         self.assert_leads(self.replica, self.primary, b"original")

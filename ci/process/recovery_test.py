@@ -175,7 +175,7 @@ class Recovery(ClusterCase):
         primary.kill()
         primary = self.again(primary, flags)
         wait_for(lambda: primary.ask("GET", "k") == b"kept", "it serves the snapshot")
-        self.assertIn("may have later writes than the snapshot", primary.log())
+        self.assertIn("may have later writes", primary.log())
         replica = self.again(replica, flags)
         wait_for(lambda: replica.ask("DBSIZE") == 1, "the replica has copied")
         self.assertEqual(len(glob.glob(f"{replica.folder}/dump.rdb.aside-*")), 1)

@@ -12,15 +12,23 @@
 
 namespace norn::net {
 
-absl::StatusOr<std::string> AsideFiles::Keep() {
+absl::StatusOr<std::string> AsideFiles::Keep(const std::string& tag) {
   Persistence& persistence = node_.replication_host().persistence();
   // A cache without files wants none.
   if (!persistence.has_files()) return "";
+  env::Disk& disk = node_.env().disk();
+  const config::Options options = node_.state(0).options();
+  // Only a snapshot is whole or absent.
+  for (const std::string& name : disk.List(options.dir).value_or(std::vector<std::string>())) {
+    if (!tag.empty() && name.starts_with(options.dbfilename + ".aside-") && name.ends_with(tag))
+      return "";
+  }
   absl::StatusOr<std::string> path = "";
   if (persistence.data_dropped()) {
-    path = CopyFiles();
+    path = CopyFiles(tag);
   } else if (HasKeys()) {
     path = persistence.SaveAside();
+    if (path.ok() && !tag.empty() && disk.Rename(*path, *path + tag).ok()) *path += tag;
   }
   if (path.ok()) copy_unix_ms_ = 0;
   count_at_ = Instant::Past();
@@ -34,10 +42,10 @@ bool AsideFiles::HasKeys() {
 }
 
 // Those that a start would load.
-absl::StatusOr<std::string> AsideFiles::CopyFiles() {
+absl::StatusOr<std::string> AsideFiles::CopyFiles(const std::string& tag) {
   env::Disk& disk = node_.env().disk();
   if (copy_unix_ms_ == 0) copy_unix_ms_ = node_.env().clock().Wall().unix_ms();
-  const std::string suffix = fmt::format(".aside-{}", copy_unix_ms_);
+  const std::string suffix = fmt::format(".aside-{}{}", copy_unix_ms_, tag);
   if (node_.state(0).options().appendonly) {
     const persist::AofNames log = node_.replication_host().log().names();
     persist::AofNames aside = log;

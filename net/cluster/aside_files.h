@@ -14,15 +14,16 @@ class AsideFiles {
   // `node` outlives this.
   explicit AsideFiles(Node& node) : node_(node) {}
 
-  // Saves the data in memory, or copies the files if that was dropped. Returns the path; "" if there is nothing to keep. Parks.
-  absl::StatusOr<std::string> Keep();
+  // Saves the data in memory, or copies the files if that was dropped. Returns the path; "" if there is nothing to keep.
+  // `tag` ends the name and identifies the data, so that a node that crashes in each full sync keeps it once. It may be empty. Parks.
+  absl::StatusOr<std::string> Keep(const std::string& tag);
   // Counts again if that is due. Never parks.
   void Tick(Instant now);
   int64_t count() const { return count_; }
 
  private:
   bool HasKeys();
-  absl::StatusOr<std::string> CopyFiles();
+  absl::StatusOr<std::string> CopyFiles(const std::string& tag);
 
   Node& node_;
   int64_t copy_unix_ms_ = 0;  // names a copy that has failed, so that a retry leaves no second one

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <array>
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/errors.h"
@@ -32,6 +33,14 @@ constexpr Duration kDismissalLook = Duration::Millis(1);
 bool IsLoopbackBind(std::string_view word) {
   if (word.starts_with('-')) word.remove_prefix(1);
   return word.starts_with("127.") || word == "::1" || word == "localhost";
+}
+
+// These need no data, so a node answers them as soon as it is on the bus.
+bool OnlyReadsView(ClusterOrder order) {
+  using enum ClusterOrder;
+  return std::ranges::count(
+             std::array{kInfo, kLinks, kMyId, kMyShardId, kNodes, kReplicas, kShards, kSlots},
+             order) > 0;
 }
 
 bool HoldsTokens(std::span<const std::string_view> words, const Session& session) {
@@ -393,7 +402,8 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     // The start needs every token, so it is not waited for with one.
     if (!loaded_ && HoldsTokens(words, session)) return writer.Error(kStillLoading);
     // Clients are let in a moment before.
-    while (!loaded_) saver_.AwaitProgress(Now() + kTick);
+    while (!loaded_ && (member_ == nullptr || !OnlyReadsView(order)))
+      saver_.AwaitProgress(Now() + kTick);
     cluster::AnswerWhen answer = cluster::AnswerWhen::kSaved;
     const uint64_t before = member_->file_versions().now;
     const uint64_t routes_before = member_->routes_version();
@@ -497,7 +507,10 @@ ClusterLinks Cluster::Links() {
 std::string Cluster::Info() {
   std::string info;
   AtZero(node_.env().executor(), [&] {
-    if (!loaded_) return;  // clients are let in a moment before
+    if (!loaded_) {
+      info = "cluster_recovery_wait:own-load\r\n";
+      return;
+    }
     info = migrations_.Info() + flight_.Info() + logins_.Info(bus_.CountLinksToRenew());
     info += discovery_.Info() + EndpointOnlyInfo();
     for (ClusterExtension* extension : extensions_) info += extension->ClusterInfoLines();

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 #include "engine/base/number.h"
+#include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 
@@ -70,6 +71,7 @@ void TermRecorder::BeginOwnTerm(const cluster::ShardRecovery::Term& term) {
 
 bool TermRecorder::MayGiveSync() const {
   if (!context_.loaded) return false;
+  if (NORN_PLANTED("sync-unfit-copy")) return true;
   return Source() != nullptr || context_.member->recovery().IsRecorded(stream().terms());
 }
 
@@ -95,9 +97,17 @@ absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
   if (context_.upstream.is_set() || kept_at_stream_ == streams) return absl::OkStatus();
   const TermHistory theirs = HistoryOfCopy(copy);
   const StreamOffset their_offset = copy.replication_offset.value_or(0);
-  if (!stream().terms().WouldLoseWrites(stream().offset(), theirs, their_offset))
+  // Redis and Valkey keep no history. One that this node has followed comes with another id after a restart.
+  const bool has_restarted = Source() != nullptr && Source()->told.norn_level == 0 &&
+                             context_.replication.Position().synced &&
+                             copy.replication_id != stream().lineage().id();
+  if (!has_restarted && !stream().terms().WouldLoseWrites(stream().offset(), theirs, their_offset))
     return absl::OkStatus();
-  const absl::StatusOr<std::string> path = aside_.Keep();
+  const cluster::DataPosition own =
+      cluster::ShardRecovery::PositionOf(stream().terms(), stream().offset());
+  const uint64_t entry = own.known ? stream().terms().entries().back().id : 0;
+  const absl::StatusOr<std::string> path =
+      aside_.Keep(entry == 0 ? "" : fmt::format("-{:x}-{}", entry, own.offset));
   if (!path.ok()) {
     return absl::UnavailableError(fmt::format(
         "the shard started again without this node's keys, and they cannot be saved aside: {}",
@@ -105,8 +115,7 @@ absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
   }
   kept_at_stream_ = streams;
   if (path->empty()) return absl::OkStatus();
-  const cluster::DataPosition own =
-      cluster::ShardRecovery::PositionOf(stream().terms(), stream().offset());
+
   context_.state().log.Warning(
       "The shard started again without this node's keys. They are saved in {}, which norn never "
       "reads or deletes. This node was at {}, and now takes the primary's data of term {}, offset "

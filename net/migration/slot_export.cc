@@ -504,6 +504,9 @@ void SlotExports::Delete(Export& job) {
   }
   context_.member().Do(cluster::input::LetGo{.slots = row.slots});
   Release(job);
+  // The stream stands still during a handover. If that succeeds, the successor deletes the keys.
+  while (context_.Leads() && context_.member()->election().paused())
+    context_.node.env().executor().Park(context_.Now() + Duration::Millis(5));
   if (context_.Leads()) {
     std::vector<std::string> room;
     context_.replication.AppendOrder(SlotOrder("GONE", row.slots, row.target.view(), room));

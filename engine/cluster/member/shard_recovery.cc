@@ -252,7 +252,9 @@ ShardRecovery::Verdict ShardRecovery::JudgeReplica(const ClusterNode& primary, I
   if ((!failed && !gives_way) || !Position().has_data) {
     yields_since_.reset();
     reports_.clear();
-    return {};
+    // Without a majority no primary is declared failed.
+    const bool is_undecided = primary.health == Health::kSuspected && !quorum_since_;
+    return {.wait = is_undecided ? Wait::kQuorum : Wait::kNone};
   }
   if (context_.data.data_age == kUnknownDataAge) {
     return AwaitsPrimary(primary, now) ? Verdict{Wait::kPrimary, primary.id} : Compare(now);
