@@ -18,7 +18,8 @@ DataFacts WithPosition(const Member& member, DataFacts data) {
   const ClusterNode& self = member.view().self();
   const ClusterNode* const primary = member.view().Find(self.primary);
   DataPosition position = member.data().position.value_or(member.recovery().stored());
-  if ((self.history.has_data && !member.data().position) || data.synced_since)
+  if ((self.history.has_data && !member.data().position) ||
+      (data.synced_since && primary != nullptr))
     position.shard = self.shard;
   position.term = self.is_primary() ? member.election().record().reign : self.history.reign;
   if (data.synced_since && primary != nullptr && primary->history.has_data &&

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "engine/cluster/flight/recorded_member.h"
+#include "scenarios/testbed/spec/checks.h"
 #include "scenarios/testbed/tests/two_shard_room_testing.h"
 
 namespace norn::scenarios {
@@ -39,9 +40,9 @@ TEST_P(SlotOrdersInTheStream, AMemberThatLinksByAFullCopyHasTheOrderBeforeItsPri
   // After a restart the primary has another history, and its first set keeps the replica.
   Crash(0, sim::UnsyncedFate::kAll);
   Boot(0);
-  ASSERT_TRUE(RunUntil(kSettles, [this] { return MayWrite(0) && IsMember(3); }));
+  ASSERT_TRUE(RunUntil(kSettles, [this] { return IsMember(0) && MemberAt(0).recovery().term(); }));
   ASSERT_TRUE(At(0)->replication().OnlineReplicas().empty());
-  Crash(3, sim::UnsyncedFate::kAll);  // so that it does not wait for its next attempt
+  Crash(3, sim::UnsyncedFate::kAll);  // so that it links only while the order waits
   Boot(3);
   const std::string slot = std::to_string(slot_.value);
   SpawnClient([this, slot] {
@@ -77,7 +78,7 @@ TEST_P(SlotOrdersInTheStream, AReplicaThatRanAClaimLeadsWithAnEpochAboveTheGrant
     const std::string epoch = fmt::format("{:040}", 500);
     const std::string_view args[] = {"CLUSTER", "SYNCSLOTS", "CLAIM", epoch, "16383-16383"};
     const StreamCommand claim{.words = args};
-    At(2)->replication().RunAsOrder({&claim, 1});
+    At(2)->node().replication_host().Apply({&claim, 1});
   });
   RunUntil(Duration::Millis(100), [] { return false; });
   Crash(1, sim::UnsyncedFate::kAll);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "engine/cluster/file/norn_memory.h"
+#include "engine/cluster/flight/inputs.h"
 #include "engine/cluster/member/member.h"
 #include "scenarios/testbed/nodes/layout.h"
 #include "scenarios/testbed/nodes/server.h"
@@ -89,7 +90,9 @@ class ObserverTest : public testing::Test {
     members_[node] =
         std::make_unique<Member>(cluster::MemberOptions(), files_[node], IdOf(node),
                                  files_[node].Myself().shard_id, ++lives_, Prng(3), now(), wall);
-    if (offset) members_[node]->Step({.has_data = true, .offset = *offset}, now(), wall);
+    if (offset)
+      members_[node]->Step(WithPosition(*members_[node], {.has_data = true, .offset = *offset}),
+                           now(), wall);
     observer_->Look();
   }
   void BeginAll() {
