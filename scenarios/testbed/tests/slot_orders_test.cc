@@ -39,8 +39,9 @@ class SlotOrdersInTheStream : public TwoShardRoom, public ::testing::TestWithPar
 TEST_P(SlotOrdersInTheStream, AMemberThatLinksByAFullCopyHasTheOrderBeforeItsPrimaryRunsIt) {
   // After a restart the primary has another history, and its first set keeps the replica.
   Crash(0, sim::UnsyncedFate::kAll);
+  Spawn(MachineAt(3), [this] { At(3)->replication().SuspendLink(); });
   Boot(0);
-  ASSERT_TRUE(RunUntil(kSettles, [this] { return IsMember(0) && MemberAt(0).recovery().term(); }));
+  ASSERT_TRUE(RunUntil(kSettles, [this] { return MayWrite(0) && IsMember(3); }));
   ASSERT_TRUE(At(0)->replication().OnlineReplicas().empty());
   Crash(3, sim::UnsyncedFate::kAll);  // so that it links only while the order waits
   Boot(3);
