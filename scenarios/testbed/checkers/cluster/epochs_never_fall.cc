@@ -11,6 +11,9 @@ void EpochsNeverFall::See(const Sighting& sighting) {
   Judge(sighting, "current", sighting.view->current_epoch(), memory.current);
   // A replica shows its primary's.
   if (self.is_primary()) Judge(sighting, "config", self.config_epoch, memory.config);
+  // A node may be a replica when it is first seen after a restart. A config epoch goes with the current epoch, which was judged above.
+  memory.config.erase(memory.config.upper_bound(sighting.view->current_epoch()),
+                      memory.config.end());
 }
 
 // Only those of the last moment may be forgotten, not the earlier ones below them.

@@ -172,6 +172,21 @@ TEST_F(ObserverTest, AnEpochOfTheLastMomentMayBeForgotten) {
   EXPECT_EQ(Failures(CheckId::kEpochsNeverFall), 0u);
 }
 
+TEST_F(ObserverTest, AConfigEpochOfTheLastMomentMayBeForgottenByANodeThatReturnsAsAReplica) {
+  const NodeNumber node = ReplicaOf(0);
+  const NodesFile saved = files_[node];
+  files_[node].current_epoch = 1000;
+  BeginAll();
+  members_[node]->Failover(cluster::ManualMode::kTakeover, now());
+  observer_->Look();
+  observer_->Died(node);
+  files_[node] = saved;
+  Begin(node);
+  members_[node]->Failover(cluster::ManualMode::kTakeover, now());
+  observer_->Look();
+  EXPECT_EQ(Failures(CheckId::kEpochsNeverFall), 0u);
+}
+
 TEST_F(ObserverTest, AnEpochOfTheLastMomentDoesNotExcuseEarlierOnes) {
   files_[0].current_epoch = 9;
   BeginAll();

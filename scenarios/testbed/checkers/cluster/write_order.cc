@@ -55,6 +55,7 @@ class KeyOrder {
   }
 
   void AddRead(const ListRead& read) {
+    if (!read.of_replica) last_read_ = &read;
     if (read.of_replica && read.node != kUnknownNode && read.complete_ns < checked_until_ns_)
       copies_.push_back(&read);
     Add(read.of_replica ? kUnknownNode : read.node,
@@ -229,11 +230,17 @@ class KeyOrder {
     return false;
   }
 
+  bool CameBack(WriteId id) const {
+    return std::ranges::count(line_.back().list, id) > 0 ||
+           (last_read_ != nullptr && last_read_->complete_ns >= checked_until_ns_ &&
+            std::ranges::count(last_read_->list, id) > 0);
+  }
+
   void Lose(WriteId id, const KeyReign& before, const KeyReign& after) {
     if (history_.Write(id).outcome != Outcome::kAcked) return;
     ++lost_acked_;
     // The rules for a write that has come back are those of no_resurrection.
-    if (std::ranges::count(line_.back().list, id) > 0 || rules_.may_be_lost(id)) return;
+    if (CameBack(id) || rules_.may_be_lost(id)) return;
     Fail(CheckId::kLossModel,
          fmt::format("lost without a cause: {}\n  {}\n  {}", Show(id), Show(before), Show(after)));
   }
@@ -308,6 +315,7 @@ class KeyOrder {
   KeyReign committed_;          // all replies, with synchronous replication
   std::vector<KeyReign> line_;  // those of seen_, by succession
   std::vector<const ListRead*> copies_;
+  const ListRead* last_read_ = nullptr;  // at a primary, also after the time that is checked
   std::set<WriteId> lost_;
   std::set<WriteId> lost_by_restart_;  // of them, since the last change of primary
   uint64_t lost_acked_ = 0;

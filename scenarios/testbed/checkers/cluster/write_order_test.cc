@@ -138,6 +138,19 @@ TEST_F(WriteOrder, ALossThatOnlyALaterWriteShowsNeedsACause) {
   EXPECT_EQ(fate_.lost, 1u);
 }
 
+TEST_F(WriteOrder, AWriteThatComesBackAfterTheCheckedTimeNeedsNoCause) {
+  const WriteId first = Write(kOld, 1);
+  const WriteId second = Write(kOld, 2);
+  FailsOver();
+  Write(kNew, 2);
+  rules_.may_be_lost = [](WriteId) { return false; };
+  rules_.checked_until_ns = [until_ns = Tick()](SlotId) { return until_ns; };
+  Read(kOld, {first, second});
+  EXPECT_EQ(Verdict(), "");
+  Read(kOld, {first});
+  EXPECT_EQ(Verdict(), "loss_model ");
+}
+
 TEST_F(WriteOrder, WithSynchronousReplicationUnknownWritesMayVanishAndReplicasMayLag) {
   rules_.synchronous = true;
   const WriteId first = Write(kOld, 1);
