@@ -91,7 +91,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"B64", "scenarios/durability/aof_tail.toml", "durable_prefix or start_or_reason"},
     {"B68", "scenarios/cluster/old_nodes.toml", "form"},
     {"B69", "scenarios/cluster/old_nodes.toml", "bounded_outage", 81},
-    {"B73", "scenarios/regress/B73.corrupt_bus.toml", "crash"},
+    {"B73", "scenarios/cluster/corrupt_bus.toml", "crash"},
     {"any-replica", "scenarios/cluster/uneven_replicas.toml", "best_promotions", 52},
     {"stop-early", "scenarios/replication/planned_end.toml", "end_keeps_all"},
     {"torn-transaction", "scenarios/replication/torn_transactions.toml", "continue_along_history"},
