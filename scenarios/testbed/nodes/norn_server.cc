@@ -99,7 +99,12 @@ class NornServer : public Server {
     });
   }
 
-  const NodeView* view() override { return view_ ? &*view_ : nullptr; }
+  const NodeView* view() override {
+    if (view_) return &*view_;
+    net::ClusterView* const cluster = host_ != nullptr ? host_->cluster() : nullptr;
+    if (cluster == nullptr || cluster->member() == nullptr) return nullptr;
+    return &loading_view_.emplace(*cluster->member());
+  }
 
   DataPlace data() override {
     if (!view_) return {};
@@ -219,7 +224,8 @@ class NornServer : public Server {
   bool from_snapshot_ = false;
   StreamOffset safe_ = -1;  // at the last look
   StreamOffset acknowledged_ = -1;
-  std::optional<MemberView> view_;  // once it is started, in a cluster
+  std::optional<MemberView> view_;          // once it is started, in a cluster
+  std::optional<MemberView> loading_view_;  // before that
 };
 
 }  // namespace

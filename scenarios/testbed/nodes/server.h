@@ -86,9 +86,9 @@ class Server {
   // What it acknowledged outlives such an end: its replicas have it, or its files.
   virtual bool keeps_all_at_end() const { return true; }
   virtual std::string_view release() const { return kThisRelease; }
-  // What this node is in its cluster, to be looked at between steps; null: in none, or Start has not returned.
+  // What this node is in its cluster, to be looked at between steps; null: in none, or not on the bus yet.
   virtual const NodeView* view() { return nullptr; }
-  // Likewise; of a node in no cluster: nothing.
+  // Likewise, once Start has returned; of a node in no cluster: nothing.
   virtual DataPlace data() { return {}; }
   // Likewise: it is a replica, or its disk or min-replicas-to-write makes it refuse every write. A loaded engine cannot tell.
   virtual bool refuses_writes() { return false; }

@@ -218,8 +218,11 @@ void Observer::SeeData() {
   }
 }
 
+// A node reports its suspicions while it still loads its data.
 void Observer::SeeSuspicions(NodeNumber by) {
-  const NodeView* const view = seen_.view(by);
+  const ServerHost& host = seen_.host(by);
+  const bool is_up = host.server() != nullptr && host.node()->state() != sim::NodeState::kDown;
+  const NodeView* const view = is_up ? host.server()->view() : nullptr;
   if (view == nullptr) return;
   fail_by_quorum_.See(by, *view);
   verdicts_told_.See(*view);
