@@ -30,6 +30,14 @@ void Append(ElectionActions& to, ElectionActions from) {
   to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
 }
 
+bool SiblingHasLaterTerm(const Topology& view, const ClusterNode& primary, const History& own) {
+  if (!view.voters().electorate().norn_rules) return false;
+  return std::ranges::any_of(view.ReplicasOf(primary.id), [&](const ClusterNode* sibling) {
+    return sibling != &view.self() && sibling->health == Health::kUp && sibling->history.has_data &&
+           sibling->history.reign > own.reign && sibling->history.reign <= primary.config_epoch;
+  });
+}
+
 }  // namespace
 
 Election::Election(Topology& view, const FailureDetector& detector, const ElectionOptions& options,
@@ -91,9 +99,11 @@ Candidate::Mission Election::Mission(const SelfFacts& facts, Instant now) const 
   }
   const ClusterNode* primary = view_.Find(self.primary);
   if (primary == nullptr || !MayBeReplaced(*primary)) return Candidate::Mission::kNone;
-  // Only FORCE goes to a node that has come to rebuild its indexes since the order.
-  const bool early = facts.rebuilds_indexes && manual_.HasCaughtUp(facts.history);
-  if (manual_.MayStand(facts.history) && !early) return Candidate::Mission::kReplaceByHand;
+  // Only FORCE goes to a node that has come to rebuild its indexes since the order, or whose primary has resumed in a later term.
+  const bool waits =
+      manual_.HasCaughtUp(facts.history) &&
+      (facts.rebuilds_indexes || SiblingHasLaterTerm(view_, *primary, facts.history));
+  if (manual_.MayStand(facts.history) && !waits) return Candidate::Mission::kReplaceByHand;
   const bool able = ObstacleOf(facts) == Obstacle::kNone;
   const bool failed = primary->health == Health::kFailed;
   const bool is_certain = GivesWay(*primary) && (primary->data.loading || primary->data.has_data);
