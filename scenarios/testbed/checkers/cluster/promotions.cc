@@ -16,8 +16,14 @@ void BackedPromotions::Judge(const Sighting& winner) {
   if (!electorate.norn_rules) return;
   ++tally_.examined;
   const SeenNode& node = seen_[winner.node];
-  const uint32_t votes =
-      winner.view->VotesOf(votes_.VotersOf({node.shard, node.config_epoch}, node.id));
+  // CLUSTER BUMPEPOCH during an election leaves the winner with a config epoch above its ballot, which is its term.
+  const auto term = winner.view->reigns().find(node.shard);
+  const auto promise = winner.view->promises().find(node.shard);
+  const bool stood = term != winner.view->reigns().end() &&
+                     promise != winner.view->promises().end() &&
+                     promise->second == cluster::ShardPromise{term->second, node.id};
+  const uint64_t ballot = stood ? term->second : node.config_epoch;
+  const uint32_t votes = winner.view->VotesOf(votes_.VotersOf({node.shard, ballot}, node.id));
   if (votes >= electorate.quorum()) return;
   seen_.Fail(tally_, winner.node,
              fmt::format("took its shard over with epoch {} and {} of {} votes", node.config_epoch,
