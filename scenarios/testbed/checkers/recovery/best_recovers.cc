@@ -28,6 +28,15 @@ class BestRecoversChecker final : public Checker {
           Compare(member, win.node);
       }
     }
+    data_terms_.resize(seen.size());
+    for (NodeNumber node = 0; node < seen.size(); ++node) {
+      const NodeView* const view = seen.view(node);
+      if (view == nullptr) {
+        data_terms_[node] = 0;
+      } else if (view->needs_term() || !view->self().is_primary()) {
+        data_terms_[node] = view->self().history.reign;
+      }
+    }
   }
 
  private:
@@ -38,6 +47,10 @@ class BestRecoversChecker final : public Checker {
         Instant{seen[member].born_ns} > now - kAnswersWithin)
       return false;
     if (HappenedAt(context_.observer.disruptions(), member, cost::kOutage, now - kAnswersWithin))
+      return false;
+    // What only an earlier term has was lost at the failover that ended it, which loss_model judges. position_true checks the terms.
+    if (winner < data_terms_.size() &&
+        seen.view(member)->self().history.reign < data_terms_[winner])
       return false;
     const cluster::SyncSet* const set = seen.view(member)->SyncSetOf(seen[member].shard);
     if (set != nullptr && !set->Has({seen[member].id, seen.host(member).data().id})) return false;
@@ -58,6 +71,7 @@ class BestRecoversChecker final : public Checker {
   }
 
   RecoveryTracker tracker_{context_.observer};
+  std::vector<uint64_t> data_terms_;  // by node: the term of its data before it won
 };
 
 }  // namespace
