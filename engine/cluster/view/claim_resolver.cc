@@ -388,15 +388,18 @@ TopologyEffects ClaimResolver::ApplyUpdate(const NodeId& owner, uint64_t config_
   TopologyEffects effects;
   ClusterNode* const node = view_.Mutable(owner);
   if (node == nullptr || node == view_.self_ || node->config_epoch > config_epoch) return effects;
-  // T6: a node whose replica has later data than this one has replaced it. That replica may have told its epoch, but not its slots.
+  // A replica tells its primary's epoch, but not its slots. So a known epoch is still news to the primary that it deposes.
+  const bool deposes = view_.SameShard(*node, *view_.self_) &&
+                       view_.self_->config_epoch < config_epoch &&
+                       slots.Intersects(ToSet(view_.self_->slots));
+  if (node->config_epoch == config_epoch && !deposes) return effects;
+  // T6: a node whose replica has later data than this one has replaced it.
   const auto shows_later_term = [&](const ClusterNode* member) {
     return member->primary == owner && member->history.has_data &&
            member->history.reign > view_.self_->term();
   };
   const bool replaced = view_.self_->owns_slots() &&
                         std::ranges::any_of(view_.MembersOf(view_.self_->shard), shows_later_term);
-  const uint64_t known_epoch = replaced ? node->slots_epoch : node->config_epoch;
-  if (known_epoch >= config_epoch) return effects;
   // Who is a replica as far as is known here took over since, and with later data than it is known to have.
   if (!replaced && node->is_primary() && Outranks(*node, config_epoch, slots)) {
     // Others came to believe an old primary that had raised its epoch unheard; its own word may be long in coming.

@@ -326,6 +326,22 @@ TEST_F(TopologyTest, AnUpdateBringsTheSlotsOfAWinnerWhoseEpochItsReplicaHasTold)
   EXPECT_EQ(deposed.OwnerOf(SlotId{0})->id, Node(4));
 }
 
+TEST_F(TopologyTest, AnUpdateBringsTheSlotsOfAFailedWinnerWhoseReplicaIsEmpty) {  // T6
+  Topology deposed(Node(1), Shard(1), TopologyOptions{});
+  Fill(deposed, 1, 1);
+  deposed.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8}, true, At(0));
+  deposed.Add(MemberNode(4, 1, 1, 1), At(0));
+  deposed.Add(MemberNode(5, 1, 0, 1), At(0));  // the primary before this one
+  Claim claim = ReplicaClaim(5, 4, 50, 1);
+  claim.description.norn_level = 1;
+  deposed.claims().ApplyClaim(claim, At(1));
+  deposed.SetHealth(Node(4), Health::kFailed, At(2));
+  EXPECT_TRUE(deposed.claims()
+                  .ApplyUpdate(Node(4), 50, ThirdOf(1), /*has_lease=*/false)
+                  .follow.has_value());
+  EXPECT_EQ(deposed.OwnerOf(SlotId{0})->id, Node(4));
+}
+
 TEST_F(TopologyTest, OfTwoWinnersOfOneReignTheOneWithMoreDataDoesNotYield) {  // T6
   Topology winner(Node(1), Shard(1), TopologyOptions{});
   Fill(winner, 1, 1);
