@@ -103,12 +103,14 @@ class SlotMover {
       const Answer keys = caller_.Ask(from, fmt::format("CLUSTER GETKEYSINSLOT {} 5", slot_));
       if (!keys.ok()) return false;
       if (keys.replies[0].elements.empty()) return true;
+      // Two nodes that MIGRATE to each other stop until this timeout, also in Valkey. Two such stops in a row must not be an outage.
+      const char* const timeout_ms = stage_.open_moves.size() > 2 ? "300" : "1000";
       Words migrate = {"MIGRATE",
                        stage_.site.host(to).node()->ip(),
                        std::to_string(kServerPort),
                        "",
                        database,
-                       "1000",
+                       timeout_ms,
                        "REPLACE"};
       if (stage_.site.settings().users) {
         migrate.insert(migrate.end(), {"AUTH2", "admin", "admin-password"});
