@@ -387,7 +387,11 @@ bool ScriptSteps::Readdress(const ScriptStep& step) {
     return stage_.Idle("no address changes: that takes a cluster, and different nodes that run");
   }
   address_changes_ += swaps ? 2 : 1;
-  const bool alone = address_changes_ == (swaps ? 2U : 1U) && address_changes_ < site_.nodes();
+  const auto lost = static_cast<size_t>(std::ranges::count_if(
+      site_.scenario().drill.steps,
+      [](const std::string& line) { return line.find(" forever") != std::string::npos; }));
+  const bool alone = address_changes_ == (swaps ? 2U : 1U) &&
+                     address_changes_ + (swaps ? lost : 0) < site_.nodes();
   const Costs more = alone || stage_.fleet != nullptr ? cost::kNothing : cost::kMending;
   sim::Node* const machine = site_.host(step.node).node();
   const auto take = [&](const std::string& ip) {
