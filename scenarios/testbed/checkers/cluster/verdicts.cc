@@ -96,7 +96,9 @@ std::set<cluster::NodeId> VerdictsTold::ListenersOf(NodeNumber by) const {
   for (const cluster::NodeId& id : seen_.view(by)->LinkedTo()) {
     const std::optional<NodeNumber> other = seen_.NumberOf(id);
     const bool is_lost = other && seen_.Runs(*other) && seen_.HasHalfOpen(by, *other);
-    if (!is_lost) listeners.insert(id);
+    const bool has_forgotten =
+        other && seen_.view(*other) != nullptr && seen_.view(*other)->Find(seen_[by].id) == nullptr;
+    if (!is_lost && !has_forgotten) listeners.insert(id);
   }
   return listeners;
 }
