@@ -173,8 +173,9 @@ class KeyOrder {
     if (OldDataLed(before, after)) lost_.clear();
     for (const WriteId id : after.list) {
       if (id == 0 || !lost_.contains(id)) continue;
-      Fail(CheckId::kNoResurrection, fmt::format("was lost, and came back: {}\n  in the {}",
-                                                 Show(id), Show(reigns_.all()[after.reign])));
+      Fail(CheckId::kNoResurrection,
+           fmt::format("was lost, and came back: {}\n  in the {}\n  after the {}", Show(id),
+                       Show(reigns_.all()[after.reign]), Show(reigns_.all()[before.reign])));
     }
     const size_t common = before.CommonPrefix(after.list);
     for (size_t i = common; i < before.list.size(); ++i) {
