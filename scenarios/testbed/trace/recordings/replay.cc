@@ -17,6 +17,21 @@ namespace {
 
 namespace flight = cluster::flight;
 
+// The node has checked each order against its view. A replay of another release's recording may have reached another view.
+bool FitsView(const cluster::MemberInput& order, const cluster::Topology& view) {
+  namespace input = cluster::input;
+  const auto is_primary = [&view](const cluster::NodeId& id) {
+    return view.Find(id) != nullptr && view.Find(id)->is_primary();
+  };
+  if (const auto* const set = std::get_if<input::SetOwner>(&order))
+    return set->owner.empty() || is_primary(set->owner);
+  if (const auto* const follow = std::get_if<input::Replicate>(&order))
+    return is_primary(follow->primary) && !view.self().owns_slots();
+  if (std::holds_alternative<input::TakeBack>(order)) return view.self().is_primary();
+  if (std::holds_alternative<input::LeaveShard>(order)) return !view.self().is_primary();
+  return true;
+}
+
 class Replayer {
  public:
   explicit Replayer(ReplayListener* listener) : listener_(listener) {}
@@ -158,6 +173,7 @@ void Replayer::Hear(flight::Record& record) {
   if (member_ == nullptr) return;
   ++result_.inputs;
   Tick(record.input);
+  if (other_build_ && !FitsView(record.input, member_->view())) return;
   std::visit(
       [this](const auto& input) {
         if constexpr (requires { cluster::Give(*member_, input); }) cluster::Give(*member_, input);
