@@ -15,6 +15,7 @@ namespace {
 
 constexpr int64_t kWordsUnauthenticatedMax = 10;
 constexpr int64_t kBulkBytesUnauthenticatedMax = 16384;
+constexpr int64_t kShortNumberMax = 9999;
 constexpr std::string_view kBadLineEnd = "invalid CRLF in request";
 
 // A length as the protocol writes it. Most have one or two digits.
@@ -49,37 +50,39 @@ size_t FindReturn(std::string_view input, size_t from) {
 
 bool IsLineEnd(const char* at) { return std::memcmp(at, "\r\n", 2) == 0; }
 
-// The common case in one straight loop: a whole command of up to nine words, each of up to 99 bytes. Returns the bytes
+// Reads a line of `kind` and a number of up to four digits. Returns the bytes behind it, or null.
+[[gnu::always_inline]] inline const char* ParseShortHeader(const char* at, const char* end,
+                                                           char kind, size_t* number) {
+  if (end - at < 4 || at[0] != kind) return nullptr;
+  *number = static_cast<unsigned char>(at[1] - '0');
+  if (*number > 9) return nullptr;
+  for (at += 2; !IsLineEnd(at); ++at) {
+    const size_t digit = static_cast<unsigned char>(*at - '0');
+    if (digit > 9 || *number == 0 || *number > kShortNumberMax / 10 || end - at < 3) return nullptr;
+    *number = *number * 10 + digit;
+  }
+  return at + 2;
+}
+
+// The common case in one straight loop: a whole command whose count and lengths have up to four digits. Returns the bytes
 // behind it, or null when the careful path must look (then `words` is as before).
 const char* ParseShortCommand(const char* at, const char* end, std::vector<std::string_view>& words,
                               uint32_t* count) {
-  if (end - at < 4 || at[0] != '*' || !IsLineEnd(at + 2)) return nullptr;
-  const unsigned wanted = static_cast<unsigned char>(at[1]) - '0';
-  if (wanted - 1 > 8) return nullptr;
-  at += 4;
-  const size_t before = words.size();
-  for (unsigned i = 0; i < wanted; ++i) {
+  size_t wanted = 0;
+  at = ParseShortHeader(at, end, '*', &wanted);
+  if (at == nullptr || wanted == 0) return nullptr;
+  for (size_t i = 0; i < wanted; ++i) {
     size_t bytes = 0;
-    if (end - at < 5 || at[0] != '$') break;
-    const unsigned first = static_cast<unsigned char>(at[1]) - '0';
-    const unsigned second = static_cast<unsigned char>(at[2]) - '0';
-    if (first <= 9 && IsLineEnd(at + 2)) {
-      bytes = first;
-      at += 4;
-    } else if (first - 1 <= 8 && second <= 9 && IsLineEnd(at + 3)) {
-      bytes = first * 10 + second;
-      at += 5;
-    } else {
-      break;
+    at = ParseShortHeader(at, end, '$', &bytes);
+    if (at == nullptr || static_cast<size_t>(end - at) < bytes + 2 || !IsLineEnd(at + bytes)) {
+      words.resize(words.size() - i);
+      return nullptr;
     }
-    if (static_cast<size_t>(end - at) < bytes + 2 || !IsLineEnd(at + bytes)) break;
     words.emplace_back(at, bytes);
     at += bytes + 2;
   }
-  *count = wanted;
-  if (words.size() - before == wanted) return at;
-  words.resize(before);
-  return nullptr;
+  *count = static_cast<uint32_t>(wanted);
+  return at;
 }
 
 }  // namespace
@@ -92,7 +95,8 @@ RespParser::Outcome RespParser::Parse(std::string_view input, const ParseLimits&
     const size_t words_before = batch.words.size();
     const char* const begin = input.data() + *consumed;
     uint32_t count = 0;
-    const bool fresh = words_left_ == 0 && scanned_ == 0 && limits.authenticated;
+    const bool fresh = words_left_ == 0 && scanned_ == 0 && limits.authenticated &&
+                       limits.bulk_bytes_max >= kShortNumberMax;
     const char* const behind =
         fresh ? ParseShortCommand(begin, input.data() + input.size(), batch.words, &count)
               : nullptr;

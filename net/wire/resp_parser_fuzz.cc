@@ -33,7 +33,7 @@ Result Parse(std::string_view bytes, size_t piece) {
       CommandBatch batch;
       size_t consumed = 0;
       const auto outcome =
-          parser.Parse(buffer.view(), ParseLimits{.bulk_bytes_max = 4096}, 7, batch, &consumed);
+          parser.Parse(buffer.view(), ParseLimits{.bulk_bytes_max = 16384}, 7, batch, &consumed);
       for (const ParsedCommand& command : batch.commands) {
         result.commands.emplace_back(batch.words.begin() + command.first_word,
                                      batch.words.begin() + command.first_word + command.word_count);
