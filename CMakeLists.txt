@@ -165,9 +165,9 @@ endif()
 set(NORN_PARTS_engine_cluster engine/cluster/names engine/cluster/view engine/cluster/slots engine/cluster/vote
     engine/cluster/bus engine/cluster/file engine/cluster/member engine/cluster/flight engine/cluster/commands)
 set(NORN_PARTS_engine_env engine/env/abi)
-set(NORN_PARTS_engine_node engine/node/writes)
+set(NORN_PARTS_engine_node engine/node/apply engine/node/writes)
 set(NORN_PARTS_engine_persist engine/persist/load)
-set(NORN_PARTS_engine_shard engine/shard/budget)
+set(NORN_PARTS_engine_shard engine/shard/budget engine/shard/copies engine/shard/locks)
 set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/search/graphs engine/search/hybrid engine/search/spelling)
 file(GLOB_RECURSE NORN_PARTS_net CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/net/*.md)
 list(FILTER NORN_PARTS_net EXCLUDE REGEX "\\.md$|/module$|/testdata$")
@@ -339,6 +339,7 @@ norn_rung(sim engine_fiber)
 norn_rung(faults sim)
 norn_rung(scenarios net sim faults absl::flat_hash_map absl::flat_hash_set norn::toml norn::cli11)
 norn_rung(server net Threads::Threads norn::uring)
+norn_rung(server/scaling server)
 
 # The page of `norn-sim run --report` lies inside the program, with the library that draws it (Debian's node-d3). Without
 # that package norn-sim builds all the same, and says that it has no pages.

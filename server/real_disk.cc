@@ -343,7 +343,7 @@ absl::Status LockFile(const std::string& path) {
 }
 
 bool QuickWrites::Allows(size_t bytes, Instant now) const {
-  return bytes <= kQuickBytesMax && pool_.idle() &&
+  return bytes <= kQuickBytesMax && enabled_.load(std::memory_order_relaxed) && pool_.idle() &&
          now.ns >= not_before_ns_.load(std::memory_order_relaxed);
 }
 

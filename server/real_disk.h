@@ -20,9 +20,11 @@ class QuickWrites {
 
   bool Allows(size_t bytes, Instant now) const;
   void Note(Instant began, Instant ended);
+  void SetEnabled(bool enabled) { enabled_.store(enabled, std::memory_order_relaxed); }
 
  private:
   const IoPool& pool_;
+  std::atomic<bool> enabled_{true};
   std::atomic<int64_t> not_before_ns_{INT64_MIN};
 };
 
@@ -32,6 +34,8 @@ absl::Status LockFile(const std::string& path);
 class RealDisk : public env::Disk, public env::PageCache {
  public:
   explicit RealDisk(IoPool& pool) : pool_(pool), quick_writes_(pool) {}
+
+  QuickWrites& quick_writes() { return quick_writes_; }
 
   absl::StatusOr<std::unique_ptr<env::File>> Open(std::string_view path,
                                                   env::OpenMode mode) override;

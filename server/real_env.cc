@@ -132,14 +132,24 @@ void RealEnv::Wake(env::FiberId fiber) { Here().fibers().Wake(fiber); }
 
 void RealEnv::Yield() { Here().fibers().Yield(); }
 
+// Sequentially consistent, as in the simulator: readers of hot copies rely on one order of all shared words.
 uint64_t RealEnv::CompareAndSwap(env::SharedWord* word, uint64_t expected, uint64_t desired) {
   // Nothing can change, and a load leaves the cache line shared among the cores.
-  if (expected == desired)
-    return std::atomic_ref<uint64_t>(word->bits).load(std::memory_order_acquire);
-  std::atomic_ref<uint64_t>(word->bits)
-      .compare_exchange_strong(expected, desired, std::memory_order_acq_rel,
-                               std::memory_order_acquire);
+  if (expected == desired) return std::atomic_ref<uint64_t>(word->bits).load();
+  std::atomic_ref<uint64_t>(word->bits).compare_exchange_strong(expected, desired);
   return expected;
+}
+
+bool RealEnv::Spin(Duration span) {
+  if (loops_.size() == 1) return false;
+  for (const Instant end = clock_.Now() + span; clock_.Now() < end;) {
+#if defined(__x86_64__)
+    __builtin_ia32_pause();
+#elif defined(__aarch64__)
+    asm volatile("isb");
+#endif
+  }
+  return true;
 }
 
 Duration RealEnv::BusyTime() {

@@ -77,6 +77,8 @@ class RealEnv : public env::Env, public RealAllocator, private env::MeteredExecu
   void Yield() override;
   uint64_t CompareAndSwap(env::SharedWord* word, uint64_t expected, uint64_t desired) override;
   Duration BusyTime() override;
+  bool Spin(Duration span) override;
+  void SetOffloadsWrites(bool offloads) override { disk_.quick_writes().SetEnabled(!offloads); }
   void FavorBatches() override { Here().FavorBatches(); }
   std::optional<uint64_t> StepsOf(size_t executor) override { return loops_[executor]->Steps(); }
 

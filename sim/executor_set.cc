@@ -150,6 +150,13 @@ uint64_t ExecutorSet::CompareAndSwap(env::SharedWord* word, uint64_t expected, u
   return found;
 }
 
+bool ExecutorSet::Spin(Duration /*span*/) {
+  constexpr uint64_t kSpinsPerPark = 6;
+  if (lanes_.size() == 1) return false;
+  MeetOthers();
+  return !preempt_prng_.OneIn(kSpinsPerPark);
+}
+
 std::optional<uint64_t> ExecutorSet::StepsOf(size_t executor) {
   const Lane& lane = lanes_[executor];
   if (!lane.inbox.empty() || !lane.inbound.tasks.empty()) return std::nullopt;

@@ -83,6 +83,8 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   // Invents a load that changes by the seed, between idle and saturated: real load needs more steps than a story has.
   // After MeasureBusyTime it counts steps and charges instead.
   Duration BusyTime() override;
+  // Takes no time, and gives up by the seed. Other executors may overtake meanwhile.
+  bool Spin(Duration span) override;
   std::optional<uint64_t> StepsOf(size_t executor) override;
 
   // ---- for the node and what stands behind its Env ----

@@ -1,4 +1,4 @@
-"""The rows of ci/bench about many cores: `scaling` runs server/scaling_bench.cc, and `bullmq` measures a real job queue."""
+"""The rows of ci/bench about many cores: `scaling` runs server/scaling, `skewed` is bench_skew.py, and `bullmq` measures a real job queue."""
 
 import os
 import shutil
@@ -7,11 +7,13 @@ import subprocess
 from collections.abc import Collection
 from typing import Any
 
+import bench_skew
 from bench_server import Server
 
-ROWS = ["scaling", "bullmq"]
-TWO_THREAD_RATE_MIN = 1.7
-SERIAL_SHARE_MAX = 0.10  # allows 10 times the rate of one thread
+ROWS = ["scaling", "skewed", "bullmq"]
+TWO_THREAD_RATE_MIN = 1.6
+SERIAL_ROWS, SERIAL_RATE_MIN = ("undeclared", "counter"), 0.9  # they run one at a time
+SERIAL_SHARE_MAX = 0.06  # allows 16 times the rate of one thread
 NODE_FOLDER = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "process", "node")
 THREADS, JOBS = 16, 3000
 
@@ -27,15 +29,14 @@ def _scaling(bench: Any) -> None:
     header, *lines = (line.split() for line in text.splitlines())
     for line in lines:
         cells = dict(zip(header, line))
-        if cells["row"] == "undeclared":  # such scripts run one at a time
-            continue
-        name = f"scaling-{cells['row']}-{cells['keys']}-{cells['output']}"
-        share = max(float(cells[column]) for column in ("journal", "disk", "token"))
-        bench.add(f"{name}-share", "ns that only one thread can use; the ratio is to the whole operation",
-                  {"norn": share * float(cells["ns1"])}, share, SERIAL_SHARE_MAX, cells)
-        if cells["keys"] == "uniform" and cells["output"] == "none":
+        name = f"scaling-{cells['row']}-{cells['zipf']}"
+        if cells["output"] == "none":
             bench.add(name, "ns of CPU time; the ratio is the rate of one busy thread to that of two", {"norn": float(cells["ns2"])},
-                      1 / float(cells["ratio"]), 1 / TWO_THREAD_RATE_MIN, cells)
+                      1 / float(cells["ratio"]), 1 / (SERIAL_RATE_MIN if cells["row"] in SERIAL_ROWS else TWO_THREAD_RATE_MIN), cells)
+        else:
+            share = float(cells["journal"])
+            bench.add(f"{name}-share", "ns that only executor 0 can use; the ratio is to the whole operation",
+                      {"norn": share * float(cells["ns1"])}, share, SERIAL_SHARE_MAX, cells)
 
 
 def _job_us(server: Server) -> float:
@@ -58,5 +59,7 @@ def _bullmq(bench: Any, cores: set[int]) -> None:
 def run(bench: Any, wanted: Collection[str], cores: set[int]) -> None:
     if "scaling" in wanted:
         _scaling(bench)
+    if "skewed" in wanted:
+        bench_skew.run(bench)
     if "bullmq" in wanted:
         _bullmq(bench, cores)

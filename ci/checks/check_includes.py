@@ -38,13 +38,13 @@ _TESTBED = ["spec", "checkers/history", "trace/recordings", "clients", "nodes", 
 # holds; those may not include each other. Tests and what they share may climb it.
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
-    "engine/node": ["writes", ""],
+    "engine/node": ["apply", "writes", ""],
     "engine/search": ["text", "dialect", "", "graphs", "hybrid", "spelling"],
     "net": ["wire", "store", "archive", "peer", "replication", "migration", "cluster", "client", "endpoint", "endpoint/whole", "endpoint/push", "services",
             "services/*", "tools/*", "", "module"],
     "net/services/elastic": ["provider", "kubernetes", ""],
     "net/tools/backup": ["", "stored"],
-    "server": ["", "local", "main"],
+    "server": ["", "local", "main", "scaling"],
     "scenarios": ["testbed/" + folder for folder in _TESTBED]
                  + ["tools/processes", "tools/failover", "tools/exhaustive", "tools/minimise", "tools/campaign", "tools/explain/entry",
                     "tools/explain", "tools/explain/check", "tools/explore", "tools/whatif", "tools/serve", "tools/replay", "tools"],

@@ -32,7 +32,7 @@ SMOKE = "scenarios/smoke.toml"
 TSAN_RUNGS = ["engine/fiber", "engine/shard", "engine/node", "net", "server"]
 # Process tests that ThreadSanitizer watches besides the loads of stage_tsan: what endpoints, metering, defragmentation, slot moves and
 # persistence share between threads.
-TSAN_PROCESS_TESTS = ["endpoint*_test.py", "metering_test.py", "large_memory_test.py", "open_slots_test.py", "saved_copies_test.py",
+TSAN_PROCESS_TESTS = ["scaling_test.py", "endpoint*_test.py", "metering_test.py", "large_memory_test.py", "open_slots_test.py", "saved_copies_test.py",
                       "write_pause_test.py"]
 # Their tests simulate whole nodes and clusters, too slowly for ci/test under sanitizers: the stage units runs them without, thorough with.
 SIMULATING_RUNGS = ["engine/cluster", "scenarios"]

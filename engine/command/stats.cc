@@ -72,6 +72,10 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   connections_moved += other.connections_moved;
   multi_shard_commands += other.multi_shard_commands;
   serialized_scripts += other.serialized_scripts;
+  hot_copy_hits += other.hot_copy_hits;
+  hot_copy_bytes += other.hot_copy_bytes;
+  repl_parallel_commands += other.repl_parallel_commands;
+  repl_throttled_us += other.repl_throttled_us;
 }
 
 }  // namespace norn

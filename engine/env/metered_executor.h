@@ -25,6 +25,12 @@ class MeteredExecutor : public Executor {
   // their next requests unread for a fraction of a millisecond. Posts and deadlines do not wait.
   virtual void FavorBatches() {}
 
+  // Keeps the processor for about `span` while other executors run. Returns false if they cannot, so that it is better to park.
+  virtual bool Spin(Duration /*span*/) { return false; }
+
+  // While set, even short writes to files use another thread: an executor's time is worth more than their latency.
+  virtual void SetOffloadsWrites(bool /*offloads*/) {}
+
   // Returns how many tasks and turns of fibers `executor` has begun; nullopt: tasks wait for it, or it does not count. While the number
   // stays the same, nothing that this executor owns changes. Callable from every executor.
   virtual std::optional<uint64_t> StepsOf(size_t /*executor*/) { return std::nullopt; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/knob.h"
 #include "engine/shard/shared_sum.h"
 
 namespace norn {
@@ -18,6 +19,9 @@ constexpr Duration kTrial = Duration::Seconds(1);
 constexpr Duration kWariness = Duration::Seconds(60);
 // With it a half of one connection is none, and three eighths of two are one.
 constexpr uint32_t kFirstCredit = kPermille / 4;
+
+// From this load of all executors on, executor 0 only orders writes. That ends at two thirds of it.
+constexpr Knob kOffloadLoad("offload-permille", size_t{3} * kPermille);
 
 // Lane::shown: milliseconds 42 | wary 1 | steady 1 | recent 10 | now 10.
 constexpr int kLoadBits = 10;
@@ -44,6 +48,7 @@ void Balancer::Sample(const ExecutorState& state, Instant now, Duration period) 
   if (meter_ == nullptr || lanes_.size() == 1 || state.options().io_threads_always_active) return;
   Measure(lane, now);
   Show(lane, now);
+  if (state.index == 0) DecideOffload(now - Duration{3 * period.ns});
   if (!lane.load.steady && lane.load.now < kOverload) return;
   std::vector<ExecutorLoad> loads;
   loads.reserve(lanes_.size());
@@ -51,6 +56,24 @@ void Balancer::Sample(const ExecutorState& state, Instant now, Duration period) 
   lane.plan = PlanMoves(loads, state.index);
   lane.plan_id = static_cast<uint64_t>(now.ns) * lanes_.size() + state.index;
   lane.credit = kFirstCredit;
+}
+
+void Balancer::DecideOffload(Instant fresh_from) {
+  const uint64_t before = offload_.bits;
+  const size_t threshold = kOffloadLoad.value() * (before == kOffloaded ? 2 : 3) / 3;
+  if (before == kInline && lanes_[0].load.recent < threshold / 8) return;  // it limits nothing
+  size_t load = 0;
+  for (Lane& lane : lanes_) load += LoadOf(lane, fresh_from).recent;
+  executor_.CompareAndSwap(&offload_, before, load >= threshold ? kOffloaded : kInline);
+  meter_->SetOffloadsWrites(load >= threshold);
+}
+
+uint32_t Balancer::FeedExecutor(const ExecutorState& state, ClientId replica) {
+  if (lanes_.size() == 1) return 0;
+  if (!state.options().io_threads_always_active && LoadWord(executor_, &offload_) == kInline)
+    return 0;
+  // Clients reach the last executors last.
+  return static_cast<uint32_t>(lanes_.size() - 1 - replica.value % (lanes_.size() / 2));
 }
 
 bool Balancer::IsIdle(const ExecutorState& state) const {

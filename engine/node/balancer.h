@@ -36,6 +36,10 @@ class Balancer {
   // synchronous replication, whose acknowledgements would wait too.
   void FavorBatches(const ExecutorState& state);
 
+  // Returns where a replica's connection belongs. Replies wait for its feed, so that stays on executor 0 while clients gather there and
+  // no other thread has to be woken. Once the node keeps several threads busy, executor 0 limits it, and the feed leaves.
+  uint32_t FeedExecutor(const ExecutorState& state, ClientId replica);
+
   // Tells whether its clients kept it working lately.
   bool is_active(uint32_t executor) const { return lanes_[executor].load.steady; }
 
@@ -58,11 +62,16 @@ class Balancer {
 
   void Measure(Lane& lane, Instant now);
   void Show(Lane& lane, Instant now);
+  void DecideOffload(Instant fresh_from);
   ExecutorLoad LoadOf(Lane& lane, Instant fresh_from);
 
   env::Executor& executor_;
   env::MeteredExecutor* const meter_;  // null: connections stay where they are
   std::vector<Lane> lanes_;
+  // Whether feeds and the log's writes stay off executor 0, which decides that.
+  static constexpr uint64_t kInline = 1;
+  static constexpr uint64_t kOffloaded = 2;
+  env::SharedWord offload_{kInline};
 };
 
 }  // namespace norn

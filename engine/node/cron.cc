@@ -8,6 +8,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/defragmenter.h"
 #include "engine/shard/budget/memory_budget.h"
+#include "engine/shard/copies/hot_copies.h"
 #include "engine/shard/room.h"
 #include "engine/shard/runner.h"
 #include "engine/shard/shared_sum.h"
@@ -90,6 +91,7 @@ void Cron::Run() {
       TickClients();
       TellChanges();
       TellUsage();
+      state_.copies->Clear();
     }
   }
 }

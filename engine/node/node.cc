@@ -188,7 +188,7 @@ KeyMap Node::MakeShards(const config::Options& options) {
                         .shard_count = count});
     keyspace_pointers_.push_back(keyspace.get());
     shards_.push_back(std::make_unique<Shard>(ShardId{i}, std::move(keyspace)));
-    shards_.back()->token().set_clock(&env_.clock());
+    shards_.back()->SetClock(env_.clock());
     shards_.back()->LendThrough(env_.executor());
     shard_pointers_.push_back(shards_.back().get());
   }

@@ -29,6 +29,7 @@
 #include "engine/node/writes/journal.h"
 #include "engine/node/writes/journal_switch.h"
 #include "engine/node/writes/write_holds.h"
+#include "engine/node/writes/write_throttle.h"
 #include "engine/pubsub/pubsub.h"
 #include "engine/session/client_registry.h"
 #include "engine/shard/executor_state.h"
@@ -94,6 +95,7 @@ class Node : public NodeControl {
   void SetClientDrain(ClientDrain& drain) { shutdown_->SetDrain(drain); }
   Journal& journal() { return journal_; }
   JournalSwitch& journal_switch() { return *journal_switch_; }
+  WriteThrottle& write_throttle() { return write_throttle_; }
   WriteHolds& write_holds() { return *write_holds_; }
   // Executor 0.
   SnapshotWriter& snapshots() { return *snapshots_; }
@@ -217,6 +219,7 @@ class Node : public NodeControl {
   std::vector<Shard*> shard_pointers_;
   std::vector<Keyspace*> keyspace_pointers_;
   MemoryAccount memory_;
+  WriteThrottle write_throttle_{env_.executor()};
   std::unique_ptr<PubSub> pubsub_;
   std::unique_ptr<Invalidations> invalidations_;
   std::unique_ptr<Monitors> monitors_;

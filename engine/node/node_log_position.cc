@@ -107,7 +107,7 @@ std::optional<persist::AofPosition> NodeReplication::StreamPosition() const {
   return position;
 }
 
-bool NodeReplication::LogMatchesStream() const { return !applying_ && positions_in_flight_ == 0; }
+bool NodeReplication::LogMatchesStream() const { return !applying() && positions_in_flight_ == 0; }
 
 void NodeReplication::NoteLogPosition(std::optional<persist::AofPosition> position) {
   if (!position) return;

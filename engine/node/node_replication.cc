@@ -8,11 +8,10 @@
 
 #include "engine/base/cover.h"
 #include "engine/base/plant.h"
-#include "engine/base/words.h"
-#include "engine/command/table.h"
 #include "engine/config/budget_plan.h"
 #include "engine/env/allocator.h"
 #include "engine/fiber/spawn.h"
+#include "engine/node/apply/stream_applier.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/gather.h"
@@ -26,7 +25,6 @@ namespace {
 
 // Where WAITAOF may find the log synced: no more often than this, in bytes of the log.
 constexpr uint64_t kMarkBytes = 256;
-constexpr size_t kToldBytes = 256;
 constexpr Duration kSnapshotEndMax = Duration::Seconds(5);
 
 // The source has an end of its own (a length, a mark), which must be reached: the stream begins behind it.
@@ -47,9 +45,8 @@ NodeReplication::NodeReplication(ExecutorState* const* states, SnapshotWriter& s
       journal_(journal),
       persistence_(persistence),
       hooks_(std::move(hooks)),
-      dispatcher_(*states[0]),
+      applier_(std::make_unique<StreamApplier>(states)),
       apply_turn_(states[0]->env.executor()) {
-  ResetPrimarySession(DbIndex{0});  // orders of the cluster may come before the first primary's
   journal.Listen(this);
   snapshots.SetGate(this);
 }
@@ -373,24 +370,14 @@ absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
 
 // ---- the primary's commands ----
 
-void NodeReplication::ResetPrimarySession(DbIndex db) {
-  session_ = Session();
-  session_.LogIn(nullptr);
-  session_.from_primary = true;
-  session_.db = db;
-}
-
-bool NodeReplication::Drain() {
-  JudgeReplies();
-  return true;
-}
+void NodeReplication::ResetPrimarySession(DbIndex db) { applier_->ResetSession(db); }
 
 // A snapshot tells at which offset of the stream it stands. What Apply runs counts there only when Apply returned, so a cut in
 // between would hold more than it says, and whoever resumes from it would do some of it twice.
 void NodeReplication::Close() {
   while (cutting_) apply_turn_.Wait(Instant::Never());
   cutting_ = true;
-  while (applying_) apply_turn_.Wait(Instant::Never());
+  while (applying()) apply_turn_.Wait(Instant::Never());
 }
 
 void NodeReplication::Open() {
@@ -400,63 +387,12 @@ void NodeReplication::Open() {
 
 std::optional<MissedWrite> NodeReplication::Apply(std::span<const StreamCommand> commands) {
   while (cutting_) apply_turn_.Wait(Instant::Never());
-  applying_ = true;
-  RunPrimaryCommands(commands);
+  ++applying_;
+  std::optional<MissedWrite> missed = applier_->Run(commands);
   // The caller moves the offset before it parks.
-  applying_ = false;
+  --applying_;
   apply_turn_.WakeAll();
-  return std::exchange(missed_, std::nullopt);
-}
-
-void NodeReplication::RunPrimaryCommands(std::span<const StreamCommand> commands) {
-  std::vector<RawCommand> raw;
-  raw.reserve(commands.size());
-  for (const StreamCommand& command : commands) {
-    raw.push_back(
-        {command.words.data(), static_cast<uint32_t>(command.words.size()), command.bytes});
-  }
-  running_ = commands;
-  answered_ = 0;
-  // What others are refused meanwhile, at this executor too, does not matter.
-  const uint64_t errors_before = dispatcher_.errors();
-  ReplyWriter reply(replies_, Resp::k2);
-  dispatcher_.Run(raw, session_, reply, *this);
-  if (dispatcher_.errors() != errors_before) JudgeReplies();
-  replies_.Clear();
-}
-
-void NodeReplication::JudgeReplies() {
-  std::string_view replies = replies_.view();
-  for (; !replies.empty() && answered_ < running_.size(); ++answered_) {
-    const ReplyError error = TakeReply(&replies);
-    if (!error.text.empty() && !missed_) NoteFailure(answered_, error);
-  }
-  replies_.Clear();
-}
-
-void NodeReplication::NoteFailure(size_t command, const ReplyError& error) {
-  const auto is = [&](size_t at, std::string_view name) {
-    return WordIs(running_[at].words[0], name);
-  };
-  size_t failed = command;
-  if (is(command, "exec")) {
-    size_t multi = command;
-    while (multi > 0 && !is(multi, "multi")) --multi;
-    if (is(multi, "multi")) failed = multi + 1 + error.element;
-  }
-  const std::span<const std::string_view> words = running_[std::min(failed, command)].words;
-  const CommandSpec* spec = ResolveCommand(words).spec;
-  const std::string name = QuoteWord(words[0].substr(0, kToldBytes));
-  const std::string text(error.text.substr(0, kToldBytes));
-  // An order of a cluster that comes too late, for instance: no key depends on it.
-  const bool changes_keys = spec == nullptr || spec->Has(kWrite) ||
-                            spec->placement == Placement::kDispatcher || spec->Has(kSelectsDb);
-  if (changes_keys) {
-    missed_ = MissedWrite{.command = name, .reason = text};
-  } else if (!std::exchange(error_told_, true)) {
-    states_[0]->log.Warning("A command of the primary that changes no key failed here: {}: {}",
-                            name, text);
-  }
+  return missed;
 }
 
 }  // namespace norn

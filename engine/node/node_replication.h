@@ -15,14 +15,14 @@
 #include "engine/node/writes/journal.h"
 #include "engine/replication/host.h"
 #include "engine/replication/primary.h"
-#include "engine/replication/reply_errors.h"
-#include "engine/shard/dispatcher.h"
 
 namespace norn {
 
+class StreamApplier;
+
 class NodeReplication : public ReplicationHost,
                         private JournalListener,
-                        private ReplySink,
+
                         private CutGate {
  public:
   struct Hooks {
@@ -83,7 +83,7 @@ class NodeReplication : public ReplicationHost,
   // NodeControl::NoteUnreplicatedChange. Any executor.
   void NoteUnreplicatedChange();
   // Commands of the primary run, so the data is ahead of the stream's offset.
-  bool applying() const { return applying_; }
+  bool applying() const { return applying_ != 0; }
   // A start would load the append-only log, which holds this data.
   bool LogIsOn() { return persistence_.log().state() == persist::AofLog::State::kOn; }
   // Parks until all that ran so far is synced to the log, whatever appendfsync says, and returns the log's position behind it.
@@ -138,11 +138,6 @@ class NodeReplication : public ReplicationHost,
   void DropData();
   void OnEffects(DbIndex db, std::string_view resp) override;
   bool repeats_messages() const override { return true; }
-  bool Drain() override;
-  void RunPrimaryCommands(std::span<const StreamCommand> commands);
-  // Finds out which commands failed by what is replied so far.
-  void JudgeReplies();
-  void NoteFailure(size_t command, const ReplyError& error);
   void Close() override;
   void Open() override;
   // nullopt: there is no history to record.
@@ -178,16 +173,11 @@ class NodeReplication : public ReplicationHost,
   size_t positions_in_flight_ = 0;                      // posted by OnStreamApplied
 
   // ---- the primary's commands ----
-  Session session_;
-  Dispatcher dispatcher_;
-  ByteBuffer replies_;
-  std::span<const StreamCommand> running_;
-  size_t answered_ = 0;                // of them
-  std::optional<MissedWrite> missed_;  // the first of them that failed
-  bool applying_ = false;
+  const std::unique_ptr<StreamApplier> applier_;
+  int applying_ = 0;  // the stream, and an order of the cluster
+
   bool cutting_ = false;
   WaitQueue apply_turn_;
-  bool error_told_ = false;
 };
 
 }  // namespace norn

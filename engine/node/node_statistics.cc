@@ -9,6 +9,7 @@
 #include "engine/command/usage_control.h"
 #include "engine/node/client_memory.h"
 #include "engine/shard/budget/memory_budget.h"
+#include "engine/shard/copies/hot_copies.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/script_home.h"
@@ -182,6 +183,7 @@ void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
 
 void NodeStatistics::MakeReport(uint32_t executor, bool details, Report* report) {
   DescribeExecutor(executor, &report->stats);
+  report->stats.totals.hot_copy_bytes = states_[executor]->copies->used_bytes();
   report->has_details = details;
   if (!details) return;
   const ExecutorState& state = *states_[executor];
@@ -276,6 +278,12 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
   NodeStats sum = GatherExecutors(details);
   sum.request_memory_bytes = states_[0]->memory->requests().Load(env_.executor());
   AddShards(looks, &sum);
+  sum.keyspace.hits += sum.totals.hot_copy_hits;
+  if (ScriptLock* const lock = shards_[0]->script_lock()) {
+    const TokenWaits waits = lock->Waits(env_.executor());
+    sum.shard_waits += waits.count;
+    sum.shard_wait_us += waits.nanos / 1000;
+  }
   OnExecutor(env_.executor(), 0, [&] {
     sum.tls = tls_facts_;
     BufferAccount& buffers = states_[0]->memory->buffers();

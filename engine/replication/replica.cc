@@ -62,13 +62,15 @@ std::string AckCommand(const Ack& ack) {
   const fmt::format_int applied(ack.applied), on_disk(ack.on_disk), data_id(ack.data_id),
       safe(ack.safe);
   const auto text = [](const fmt::format_int& n) { return std::string_view(n.data(), n.size()); };
-  absl::InlinedVector<std::string_view, 9> args;
+  absl::InlinedVector<std::string_view, 13> args;
   const auto add = [&args](std::initializer_list<std::string_view> more) {
     for (const std::string_view arg : more) args.push_back(arg);
   };
   add({"REPLCONF", "ACK", text(applied)});
   if (ack.on_disk >= 0) add({"FACK", text(on_disk)});
   if (ack.rebuilding) add({"REBUILDING", "1"});
+  if (ack.report != ApplyReport::kNone)
+    add({"LIMITED", ack.report == ApplyReport::kLimited ? "1" : "0"});
   if (!ack.node.empty()) add({"SYNC", ack.node, text(data_id), text(safe)});
   ByteBuffer command;
   AppendCommand(&command, args);
@@ -85,6 +87,10 @@ std::optional<Ack> ReadAck(std::span<const std::string_view> words) {
   }
   const size_t behind_fack = words.size() > 4 && WordIs(words[3], "fack") ? 5 : 3;
   ack.rebuilding = words.size() > behind_fack && WordIs(words[behind_fack], "rebuilding");
+  if (const size_t at = behind_fack + (ack.rebuilding ? 2 : 0);
+      words.size() > at + 1 && WordIs(words[at], "limited")) {
+    ack.report = words[at + 1] == "1" ? ApplyReport::kLimited : ApplyReport::kKeepsUp;
+  }
   if (words.size() >= 7 && WordIs(words[words.size() - 4], "sync")) {
     const std::span<const std::string_view> sync = words.last(3);
     ack.node = sync[0];

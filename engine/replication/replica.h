@@ -52,7 +52,14 @@ std::optional<StreamOffset> ReadCommit(std::span<const std::string_view> words);
 // Returns the offset of REPLCONF GETCOMMIT; nullopt: it is another command.
 std::optional<StreamOffset> ReadGetCommit(std::span<const std::string_view> words);
 
-// REPLCONF ACK <applied> [FACK <on disk>] [REBUILDING 1] [SYNC <node> <data id> <safe>]
+// What a replica tells its primary for the write throttle (throttle.h).
+enum class ApplyReport : uint8_t {
+  kNone,  // it may not be promoted, or is of another server or a release before 0.6.0
+  kKeepsUp,
+  kLimited,  // by the speed at which it applies
+};
+
+// REPLCONF ACK <applied> [FACK <on disk>] [REBUILDING 1] [LIMITED 0|1] [SYNC <node> <data id> <safe>]
 struct Ack {
   StreamOffset applied = 0;
   StreamOffset on_disk = -1;  // -1: no log to sync
@@ -61,6 +68,7 @@ struct Ack {
   uint64_t data_id = 0;   // 0: it is not eligible
   StreamOffset safe = -1;
   bool rebuilding = false;  // its search indexes; Valkey and releases before 0.4.0 ignore that
+  ApplyReport report = ApplyReport::kNone;
   bool operator==(const Ack&) const = default;
 };
 std::string AckCommand(const Ack& ack);

@@ -23,6 +23,9 @@ struct CommandRef {
   uint64_t first_key_hash = 0;  // with has_first_key_hash
   SlotId first_key_slot = {};   // the same; 0 unless keys are kept by slot
   bool has_first_key_hash = false;
+  bool reads_copy = false;  // in a wave, which does not hold its token
+
+  bool is_repeated = false;  // the next command is of the same kind, and both are short
   size_t request_bytes = 0;
   // Session::rights when its user was found to be allowed to run it; 0: that has to be asked.
   uint32_t rights = 0;
@@ -32,6 +35,12 @@ struct CommandRef {
   bool spans_slots = false;  // with a slot, in a cluster without slot rules: it may touch others
 
   bool has_slot() const { return slot != kNoSlot; }
+
+  void NoteNext(const CommandRef& next) {
+    constexpr size_t kShortBytes = 2048;
+    is_repeated = spec == next.spec && spec->Has(kConstantTime) &&
+                  request_bytes + next.request_bytes < kShortBytes;
+  }
 
   // The first key without its bytes: enough to prefetch it and to find its shard. With has_first_key_hash.
   Key FirstKey() const { return Key{{}, first_key_hash, first_key_slot}; }

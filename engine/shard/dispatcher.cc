@@ -4,7 +4,6 @@
 
 #include <utility>
 
-#include "absl/cleanup/cleanup.h"
 #include "engine/base/plant.h"
 #include "engine/command/blocking.h"
 #include "engine/command/errors.h"
@@ -18,7 +17,6 @@
 #include "engine/shard/gates.h"
 #include "engine/shard/held_replies.h"
 #include "engine/shard/held_writes.h"
-#include "engine/shard/key_prefetch.h"
 #include "engine/shard/long_payload.h"
 #include "engine/shard/long_read.h"
 #include "engine/shard/redirect.h"
@@ -33,19 +31,8 @@
 namespace norn {
 namespace {
 
-// Enough commands to hide the cache misses of their keys behind each other, few enough to keep the lines in L1.
-constexpr size_t kWaveCommandsMax = 64;
-
-// So many bytes of replies leave before more are made.
-constexpr size_t kReplyBytesAtOnce = 256 * 1024;
-
 // Of a command that goes from shard to shard.
 constexpr int kShardsAtOnce = 16;
-
-// Replies to be sent before more are made, or too many of them for their client.
-bool IsMuch(const ByteBuffer& replies) {
-  return replies.whole_bytes() >= kReplyBytesAtOnce || replies.exceeded();
-}
 
 // As long as it lives the runner gives way while it makes long replies.
 class PacedReplies {
@@ -61,12 +48,6 @@ class PacedReplies {
  private:
   ByteBuffer& replies_;
 };
-
-void NoteCommand(const CommandSpec& spec, Session& session) {
-  session.last_command = &spec;
-  session.wrote |= Reaches(spec);
-  ++session.commands_processed;
-}
 
 // SUBSCRIBE and its kin: what they reply is pushed, as messages are, and so comes whatever CLIENT REPLY said.
 bool RepliesByPush(const CommandSpec* spec) {
@@ -125,9 +106,7 @@ bool MayPark(const CommandRef& command) {
 
 }  // namespace
 
-Dispatcher::Dispatcher(ExecutorState& state) : state_(state), runner_(state), wave_tokens_(state) {
-  runner_.set_spares(&wave_tokens_);
-}
+Dispatcher::Dispatcher(ExecutorState& state) : state_(state), runner_(state) {}
 
 void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
                      ReplySink& sink) {
@@ -216,16 +195,45 @@ void Dispatcher::Prepare(const RawCommand& raw, const Session& session, Prepared
   if (spec == nullptr) spec = Resolve(words, session, out);
   out->ref.spec = spec;
   if (spec == nullptr) return;
+  if (state_.slot_rules && RouteInStableSlot(session, out->ref)) {
+    out->refused = out->redirected = false;
+    out->single_shard = true;
+    return;
+  }
   Ask(session, out);
   if (out->refused) return;
   out->single_shard = RouteToOneShard(out->ref, state_.view());
   if ((spec->flags & (kBlocking | kInSteps | kTakesPayload)) != 0 && MayPark(out->ref))
     out->single_shard = false;
+  if (out->single_shard && copies_.WantsMget(out->ref) && !own_keys_only_)
+    out->single_shard = false;
+}
+
+bool Dispatcher::RouteInStableSlot(const Session& session, CommandRef& command) const {
+  const CommandSpec& spec = *command.spec;
+  const bool has_one_key = spec.placement == Placement::kKeys && spec.simple_keys &&
+                           spec.first_key == 1 && spec.last_key == 1;
+  if (!has_one_key ||
+      (spec.flags & (kBlocking | kInSteps | kTakesPayload | kPubSub | kAsksCluster)) != 0)
+    return false;
+  if (!session.unrestricted || session.from_primary || !state_.condition.usual() ||
+      state_.fence.reads)
+    return false;
+  if (command.word_count < 2 || !PassesGates(spec, command.word_count, session)) return false;
+  const Key key = state_.key_map.MakeKey(command.words[1]);
+  if (!state_.stable_slots.Contains(key.slot)) return false;
+  command.rights = session.rights;
+  command.slot = key.slot.value;
+  command.first_key_hash = key.hash;
+  command.first_key_slot = key.slot;
+  command.has_first_key_hash = true;
+  command.shard = state_.key_map.ShardOf(key);
+  return true;
 }
 
 void Dispatcher::Ask(const Session& session, Prepared* out) {
   const CommandSpec& spec = *out->ref.spec;
-  const bool usual = !state_.cluster_mode && state_.condition.usual();
+  const bool usual = (!state_.cluster_mode && state_.condition.usual()) || session.from_primary;
   out->ref.rights = session.rights;
   out->refused = !usual || !PassesGates(spec, out->ref.word_count, session);
   out->redirected = false;
@@ -281,12 +289,13 @@ bool Dispatcher::MayJoinWave(const Prepared& prepared, const Session& session) c
   // The last pipeline, of another client, may have ended between a wave and the command after it.
   has_next_ = false;
   size_t at = begin;
-  for (; at < commands.size() && wave_.size() < kWaveCommandsMax; ++at) {
+  for (; at < commands.size() && wave_.size() < Wave::kCommandsMax; ++at) {
     Prepare(commands[at], session, &next_);
     if (!MayJoinWave(next_, session)) {
       has_next_ = true;
       return at;
     }
+    if (!wave_.empty()) wave_.back().NoteNext(next_.ref);
     wave_.push_back(next_.ref);
   }
   return at;
@@ -294,64 +303,19 @@ bool Dispatcher::MayJoinWave(const Prepared& prepared, const Session& session) c
 
 size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
   clock_is_fresh_ = false;
-  runner_.RestartClock();
-  runner_.TakeGaveWay();
-  runner_.set_long_reads_apart(true);
-  const absl::Cleanup together_again = [this] { runner_.set_long_reads_apart(false); };
-  size_t ran = 0;
-  while (ran < wave_.size()) {
-    const size_t together = TakeTokensFrom(ran);
-    if (together == 0) {
-      NoteCommand(*wave_[ran].spec, session);
-      RunWithTokens(wave_[ran], session, reply);
-      return ran + 1;
-    }
-    if (together > 1) PrefetchKeys(&wave_[ran], together, state_, session.db);
-    bool stops = false;
-    for (const size_t end = ran + together; ran < end && !stops; ++ran) {
-      const CommandRef& command = wave_[ran];
-      NoteCommand(*command.spec, session);
-      if (ChangesHeldValue(command, session.db, state_)) {
-        runner_.Settle();
-        wave_tokens_.Release();
-        RunWithTokens(command, session, reply);
-        return ran + 1;
-      }
-      if (!RunInWave(command, session, reply)) {
-        runner_.Settle();
-        wave_tokens_.Release();
-        state_.env.executor().Yield();
-        HasPauses(*command.spec) ? RunLongRead(command, session, reply)
-                                 : RunAgain(command, session, reply);
-        if (NORN_PLANTED("wave-rest")) return wave_.size();
-        return ran + 1;
-      }
-      stops = runner_.TakeGaveWay() || IsMuch(reply.out());
-    }
-    if (NORN_PLANTED("release-first")) wave_tokens_.Release();
-    runner_.Settle();
-    wave_tokens_.Release();
-    if (stops) break;
+  const auto [ran, next] = wave_runner_.Run(wave_, session, reply);
+  if (next == Wave::Need::kNothing) return ran;
+  CommandRef& command = wave_[ran];
+  command.is_repeated = false;
+  if (next == Wave::Need::kWait) {
+    RunWithTokens(command, session, reply);
+    return ran + 1;
   }
-  return ran;
-}
-
-// False: it should run by itself, and has not replied.
-[[gnu::always_inline]] inline bool Dispatcher::RunInWave(const CommandRef& command,
-                                                         Session& session, ReplyWriter& reply) {
-  if (__builtin_expect(MayFollowLinks(*command.spec, state_.key_map), 0)) {
-    NextStep with_every_shard;
-    runner_.Run(command, session, reply, nullptr, &with_every_shard);
-    return !with_every_shard.asked;
-  }
-  const size_t begin = reply.out().size();
-  try {
-    runner_.Run(command, session, reply);
-    return true;
-  } catch (const ReadIsLong&) {
-    reply.out().Truncate(begin);
-    return false;
-  }
+  state_.env.executor().Yield();
+  HasPauses(*command.spec) ? RunLongRead(command, session, reply)
+                           : RunAgain(command, session, reply);
+  if (NORN_PLANTED("wave-rest")) return wave_.size();
+  return ran + 1;
 }
 
 void Dispatcher::RunLongRead(CommandRef command, Session& session, ReplyWriter& reply) {
@@ -376,14 +340,6 @@ void Dispatcher::RunLongRead(CommandRef command, Session& session, ReplyWriter& 
     runner_.Settle();
     if (done) return;
   }
-}
-
-size_t Dispatcher::TakeTokensFrom(size_t begin) {
-  size_t end = begin;
-  while (end < wave_.size() && wave_tokens_.Take(wave_[end].shard)) ++end;
-  const size_t ahead = state_.single() ? end : std::min(end + WaveTokens::kMax, wave_.size());
-  for (size_t i = end; i < ahead; ++i) PrefetchShard(wave_[i].shard, state_);
-  return end - begin;
 }
 
 void Dispatcher::RunSingle(Prepared& prepared, Session& session, ReplyWriter& reply) {
@@ -571,6 +527,7 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
     NextStep without_tokens;
     return runner_.Run(command, session, reply, nullptr, &without_tokens);
   }
+  if (copies_.ServeMget(command, session, reply)) return;
   const auto run = [&] { RunWithTokens(command, session, reply); };
   if (!HasLongPayload(spec, command.Words())) return run();
   RunWithLongPayload(command, session, state_, *sink_, run);
@@ -612,6 +569,7 @@ void Dispatcher::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
 bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& shards,
                             TokenSet& tokens, Session& session, ReplyWriter& reply) {
   PrefetchShards(shards, state_);
+  if (command.spec->placement == Placement::kKeys) tokens.KeepCopies();
   while (true) {
     if (session.from_primary) {
       tokens.Collect(shards);

@@ -1,9 +1,7 @@
 #pragma once
 // Takes a pipeline of one client through its shards, replies in order.
 //
-// A pipeline is cut into waves: runs of commands whose keys each live in one shard and which leave the session alone. A wave runs
-// where it arrived, one command after another; it takes the tokens of a few commands at a time, and their keys are prefetched
-// together. Whatever is not such a command ends the wave and runs by itself.
+// A pipeline is cut into waves (wave.h), which run where it arrived. Any other command ends the wave and runs by itself.
 //
 //   W1  Commands run in their order, and reply in it, one reply each. So do their effects come to replicas and to the log.
 //   W2  Nothing else runs for this session meanwhile.
@@ -20,7 +18,7 @@
 #include "engine/shard/name_cache.h"
 #include "engine/shard/runner.h"
 #include "engine/shard/token_set.h"
-#include "engine/shard/wave_tokens.h"
+#include "engine/shard/wave.h"
 
 namespace norn {
 
@@ -66,6 +64,8 @@ class Dispatcher final : public CommandService {
   // Looks up a name that the cache lacks. Returns null, with the refusal in `out`, if there is no such command.
   const CommandSpec* Resolve(std::span<const std::string_view> words, const Session& session,
                              Prepared* out);
+  // Routes a command on one key in a slot that this primary serves, if no other gate has a question. Else returns false.
+  bool RouteInStableSlot(const Session& session, CommandRef& command) const;
   // The gates, into out->refusal.
   void Ask(const Session& session, Prepared* out);
   void AskClosely(const Session& session, Prepared* out);
@@ -80,9 +80,6 @@ class Dispatcher final : public CommandService {
     const size_t ran = RunWave(session, reply);
     return ran - (runner_.taken_back() ? 1 : 0);
   }
-  // How many commands of the wave, from `begin` on, have their tokens now; 0: others hold the first one's.
-  size_t TakeTokensFrom(size_t begin);
-  bool RunInWave(const CommandRef& command, Session& session, ReplyWriter& reply);
   // Requires HasPauses.
   void RunLongRead(CommandRef command, Session& session, ReplyWriter& reply);
   void RunSingle(Prepared& prepared, Session& session, ReplyWriter& reply);
@@ -142,7 +139,8 @@ class Dispatcher final : public CommandService {
   Runner runner_;
   NameCache names_;
   std::vector<CommandRef> wave_;
-  WaveTokens wave_tokens_;
+  CopyReader copies_{state_, runner_};
+  Wave wave_runner_{state_, runner_, copies_};
   ReplySink* sink_ = nullptr;           // of the pipeline that runs
   HeldReplies* held_ = nullptr;         // likewise
   std::span<const RawCommand> behind_;  // the single command that runs, in its pipeline

@@ -5,6 +5,8 @@
 
 #include "engine/command/table.h"
 #include "engine/shard/blocking.h"
+#include "engine/shard/copies/hot_copies.h"
+#include "engine/shard/locks/contention.h"
 #include "engine/shard/script_home.h"
 
 namespace norn {
@@ -39,6 +41,8 @@ ExecutorState::ExecutorState(env::Env& env, NodeControl& node, uint32_t index,
       config(std::move(config)),
       names(this->config.renames),
       scripts(std::make_unique<ScriptHome>(env)),
+      contention(std::make_unique<Contention>(env.executor().Count(), shard_count)),
+      copies(std::make_unique<HotCopies>(env.executor(), shard_count)),
       cluster_mode(this->config.options.cluster_enabled),
       slot_rules(config::HasSlotRules(this->config.options)),
       single_server(cluster_mode && !slot_rules),

@@ -11,6 +11,7 @@
 #include <memory>
 #include <vector>
 
+#include <utility>
 #include "engine/acl/users.h"
 #include "engine/base/time.h"
 #include "engine/cluster/names/slot_set.h"
@@ -73,6 +74,8 @@ struct NodeCondition {
 env::LogLevel LogMinimum(const config::Options& options);
 
 class BlockedCommand;
+class Contention;
+class HotCopies;
 class IndexService;
 class ScriptHome;
 class ShardSummary;
@@ -143,6 +146,10 @@ struct ExecutorState {
       users;  // the same on every executor; by post, under every token
   std::shared_ptr<const acl::Roles> roles;  // likewise
   const std::unique_ptr<ScriptHome> scripts;
+  const std::unique_ptr<Contention> contention;
+  const std::unique_ptr<HotCopies> copies;
+  Duration write_time;  // of commands since the write throttle last took it
+
   ShardSummary* summary = nullptr;  // the node's; null: commands visit every shard themselves
   ExecutorStats stats;
   meter::Meter meter{env.executor()};
@@ -193,6 +200,7 @@ class TimeBase {
 
   // Reads both clocks anew. Required before the first Lap.
   void Restart() {
+    estimated_ = 0;
     last_ = clock_->Now();
     const WallTime wall = clock_->Wall();
     offset_ns_ = wall.us * 1000 - last_.ns;
@@ -202,14 +210,30 @@ class TimeBase {
     const Instant now = clock_->Now();
     const Duration passed = now - last_;
     last_ = now;
-    return passed;
+    if (estimated_ == 0) return passed;
+    const Duration rest = std::max(passed - estimate_ * estimated_, Duration());
+    estimate_ = std::min(passed / (std::exchange(estimated_, 0) + 1), kEstimateMax);
+    return rest;
+  }
+  // For one of several short laps of the same kind. Mostly returns their recent mean without reading the clock; the next Lap returns
+  // the remainder.
+  Duration ShortLap() {
+    if (estimated_ == kEstimatedLapsMax) return Lap();
+    ++estimated_;
+    return estimate_;
   }
   Instant instant() const { return last_; }
   WallTime wall() const { return WallTime{(last_.ns + offset_ns_) / 1000}; }
 
  private:
+  static constexpr int kEstimatedLapsMax = 7;
+  static constexpr Duration kEstimateMax = Duration::Nanos(500);
+
   env::Clock* clock_;
   Instant last_;
+  Duration estimate_;
+  int estimated_ = 0;  // laps since the last reading
+
   int64_t offset_ns_ = 0;  // unix time minus monotonic time
 };
 

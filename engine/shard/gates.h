@@ -10,7 +10,7 @@
 #include "engine/command/table.h"
 #include "engine/session/session.h"
 #include "engine/shard/executor_state.h"
-#include "engine/shard/token.h"
+#include "engine/shard/locks/token.h"
 
 namespace norn {
 

@@ -14,8 +14,8 @@
 #include "engine/search/cursors.h"
 #include "engine/shard/executor_state.h"
 #include "engine/shard/live_index.h"
+#include "engine/shard/locks/turn_queue.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/turn_queue.h"
 
 namespace norn {
 namespace {

@@ -27,8 +27,8 @@
 #include <vector>
 
 #include "engine/families/search_control.h"
+#include "engine/shard/locks/token.h"
 #include "engine/shard/memory_account.h"
-#include "engine/shard/token.h"
 
 namespace norn {
 

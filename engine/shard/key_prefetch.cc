@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <array>
+#include <span>
 #include "absl/container/inlined_vector.h"
 #include "engine/command/acl_category.h"
 #include "engine/families/element_ahead.h"
@@ -57,23 +59,30 @@ void PrefetchElements(const CommandRef* commands, size_t count, const KeyspaceVi
 }  // namespace
 
 void PrefetchKeys(const CommandRef* commands, size_t count, ExecutorState& state, DbIndex db) {
+  struct Target {
+    const Db* db;
+    const CommandRef* command;
+  };
+  constexpr size_t kTargetsMax = 64;  // more would leave the cache before their commands run
+  std::array<Target, kTargetsMax> room;
+  size_t found = 0;
   const KeyspaceView view = state.view();
   bool repeats_key = false;
-  const auto each_key = [&](auto prefetch) {
-    for (size_t i = 0; i < count; ++i) {
-      if (!commands[i].has_first_key_hash) continue;
-      // Pipelines often go to one list or stream: what was asked for once is on its way.
-      if (i > 0 && SameFirstKey(commands[i - 1], commands[i])) {
-        repeats_key = true;
-        continue;
-      }
-      const Key key = commands[i].FirstKey();
-      prefetch(view.DbFor(key, db), key);
+  for (size_t i = 0; i < count && found < kTargetsMax; ++i) {
+    if (!commands[i].has_first_key_hash || commands[i].reads_copy) continue;
+    // Pipelines often go to one list or stream: what was asked for once is on its way.
+    if (i > 0 && SameFirstKey(commands[i - 1], commands[i])) {
+      repeats_key |= NamesElement(commands[i]);
+      continue;
     }
-  };
-  if (view.map().slots) each_key([](Db& in, const Key& key) { in.PrefetchTable(key); });
-  each_key([](Db& in, const Key& key) { in.PrefetchBucket(key); });
-  each_key([](Db& in, const Key& key) { in.PrefetchEntry(key); });
+    room[found++] = {&view.DbFor(commands[i].FirstKey(), db), &commands[i]};
+  }
+  const std::span<const Target> targets(room.data(), found);
+  if (view.map().slots) {
+    for (const auto& [in, command] : targets) in->PrefetchTable(command->FirstKey());
+  }
+  for (const auto& [in, command] : targets) in->PrefetchBucket(command->FirstKey());
+  for (const auto& [in, command] : targets) in->PrefetchEntry(command->FirstKey());
   if (repeats_key) PrefetchElements(commands, count, view, db);
 }
 

@@ -17,8 +17,8 @@
 #include "absl/functional/function_ref.h"
 #include "engine/search/graphs/graph_restorer.h"
 #include "engine/search/index.h"
+#include "engine/shard/locks/token.h"
 #include "engine/shard/memory_account.h"
-#include "engine/shard/token.h"
 
 namespace norn {
 

@@ -52,6 +52,11 @@ bool CannotEraseExpired(const CommandSpec& spec, bool node_deletes, bool stuck) 
   return !node_deletes || TakesOwnTokens(spec, /*in_cluster=*/false);
 }
 
+// Reading the clock is a tenth of a GET.
+Duration LapOf(const CommandRef& command, TimeBase& time) {
+  return command.is_repeated ? time.ShortLap() : time.Lap();
+}
+
 // A transaction, and a pipeline that evicts, give way after so long.
 constexpr Duration kTurn = Duration::Millis(1);
 
@@ -60,9 +65,10 @@ constexpr Duration kTurn = Duration::Millis(1);
 // Flattened: its steps are a few instructions each in the usual case, less than their calls. What is seldom needed says `noinline`.
 [[gnu::flatten]] void Runner::Run(const CommandRef& command, Session& session, ReplyWriter& reply,
                                   KeyWait* wait, NextStep* next) {
-  const bool asked_again = (command.rights != session.rights && !session.unrestricted) ||
-                           command.has_slot() ||
-                           (!ConditionFor(session).usual() && command.spec->Has(kWrite));
+  const bool asked_again =
+      (command.rights != session.rights && !session.unrestricted) ||
+      !ServesAtAGlance(command, state_, instant()) ||
+      (command.spec->Has(kWrite) && !session.from_primary && !ConditionFor(session).usual());
   if (__builtin_expect(asked_again, 0)) {
     const Refusal refusal = LateRefusal(command, session);
     if (!refusal.empty()) return Refuse(command.spec, refusal, reply);
@@ -81,7 +87,6 @@ constexpr Duration kTurn = Duration::Millis(1);
   const bool listened = state_.effect_sink != nullptr &&
                         command.spec->placement != Placement::kHome && !HeldBy(command).empty() &&
                         (!command.spec->Has(kAdmin) || command.spec->Has(kWrite));  // PFDEBUG
-  const bool told = state_.options().notify_keyspace_events != 0;
   const DbIndex db = session.db;
   Effect effect = listened ? Effect(&state_.effect_scratch, db) : Effect();
   const uint64_t changes_before = listened ? Changes(command) : 0;
@@ -98,7 +103,7 @@ constexpr Duration kTurn = Duration::Millis(1);
       .node = state_.node,
       .scripts = state_.scripts.get(),
       .effect = effect,
-      .events = told ? &state_.key_events : nullptr,
+      .events = state_.options().notify_keyspace_events != 0 ? &state_.key_events : nullptr,
       .wait = wait,
       .next = next,
       .by_key = __builtin_expect(read_pause_ != nullptr, 0) ? read_pause_->by_key() : nullptr,
@@ -111,7 +116,7 @@ constexpr Duration kTurn = Duration::Millis(1);
   Handle(context, command);
   if (listened) Record(command, db, effect, changes_before);
   TellOthers(command, session, db);
-  Duration took = time_.Lap() + std::exchange(worked_, Duration());
+  Duration took = LapOf(command, time_) + std::exchange(worked_, Duration());
   if (__builtin_expect(wait != nullptr, 0) && wait->asked) return;  // counted when it ends
   size_t reply_bytes = std::max(reply.out().whole_bytes(), reply_before) - reply_before;
   if (__builtin_expect(next != nullptr, 0)) {
@@ -511,7 +516,11 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
   if (__builtin_expect(state_.hot_keys != nullptr, 0) && !session.from_primary) {
     state_.hot_keys->OnCommand(*command.spec, command.Words(), session.db, instant());
   }
-  if (__builtin_expect(in_script_, 0)) ++session.commands_in_scripts;
+  if (__builtin_expect(in_script_, 0)) {
+    ++session.commands_in_scripts;
+  } else if (Reaches(*command.spec)) {
+    state_.write_time = state_.write_time + took;
+  }
   const size_t bytes = command.request_bytes + reply_bytes;
   if (!BillOneUnit(state_, session, *command.spec, bytes, took)) {
     Bill(state_, session, *command.spec, bytes, TimeToBill(command, session, took));
@@ -547,6 +556,13 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
   if (reply_bytes >= reply_max) {
     Log(CommandLogKind::kLargeReply, command, session, static_cast<int64_t>(reply_bytes));
   }
+}
+
+[[gnu::flatten]] void Runner::FinishRead(const CommandRef& command, Session& session,
+                                         size_t reply_before, ReplyWriter& reply) {
+  reply.ResetErrors();
+  Account(command, session, LapOf(command, time_),
+          std::max(reply.out().whole_bytes(), reply_before) - reply_before, reply);
 }
 
 void Runner::FinishScript(const CommandRef& command, Session& session, Instant began,

@@ -191,6 +191,10 @@ class Runner final : private ReplyPace {
   void FinishScript(const CommandRef& command, Session& session, Instant began, size_t reply_before,
                     ReplyWriter& reply, bool error_was_counted);
 
+  // Counts a read that was answered without Run. Its reply stands behind `reply_before` of whole_bytes().
+  void FinishRead(const CommandRef& command, Session& session, size_t reply_before,
+                  ReplyWriter& reply);
+
   // Commands and refusals of this runner that ended in an error.
   uint64_t errors() const { return errors_; }
 

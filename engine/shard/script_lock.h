@@ -15,8 +15,8 @@
 #include <cstdint>
 
 #include "engine/env/executor.h"
+#include "engine/shard/locks/token.h"
 #include "engine/shard/shared_sum.h"
-#include "engine/shard/token.h"
 
 namespace norn {
 
@@ -43,7 +43,16 @@ class ScriptLock {
   void Release(env::Executor& executor) {
     if (limit_ms_ != kNoLimit) executor.CompareAndSwap(&expiry_limit_ms_, limit_ms_, kNoLimit);
     limit_ms_ = kNoLimit;
+    if (const TokenWaits& waits = token_.waits(); waits.count != shown_.count) {
+      wait_count_.Add(executor, static_cast<int64_t>(waits.count - shown_.count));
+      wait_nanos_.Add(executor, static_cast<int64_t>(waits.nanos - shown_.nanos));
+      shown_ = waits;
+    }
     token_.Release(executor);
+  }
+  // Up to the last Release. Needs no lock.
+  TokenWaits Waits(env::Executor& executor) {
+    return {.count = wait_count_.Load(executor), .nanos = wait_nanos_.Load(executor)};
   }
   // Returns the time up to which active expiry may delete. Read `now_ms` before the call. Any executor.
   int64_t ExpiryTime(env::Executor& executor, int64_t now_ms) {
@@ -57,6 +66,9 @@ class ScriptLock {
   alignas(64) Token token_;
   env::SharedWord expiry_limit_ms_{kNoLimit};
   uint64_t limit_ms_ = kNoLimit;  // the holder's copy
+  TokenWaits shown_;              // the holder's copy of the next two
+  SharedSum wait_count_{SharedSum::NeverZero()};
+  SharedSum wait_nanos_{SharedSum::NeverZero()};
 };
 
 }  // namespace norn

@@ -7,10 +7,11 @@
 #include "engine/base/ids.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/shard/budget/local_keys.h"
+#include "engine/shard/copies/copy_versions.h"
+#include "engine/shard/locks/token.h"
 #include "engine/shard/memory_account.h"
 #include "engine/shard/script_lock.h"
 #include "engine/shard/shard_lender.h"
-#include "engine/shard/token.h"
 
 namespace norn {
 
@@ -23,12 +24,21 @@ class Shard {
     }
   }
 
+  // Required before several executors use it. `clock` outlives the shard.
+  void SetClock(env::Clock& clock) {
+    token_.AllowOvertaking(clock, Token::Spinning::kOn);
+    // Scripts that take turns on several cores cost more than a series on one.
+    if (script_lock_ != nullptr)
+      script_lock_->token().AllowOvertaking(clock, Token::Spinning::kOff);
+  }
+
   ShardId id() const { return id_; }
   Token& token() { return token_; }
   // The first of a node's several shards owns the node's script lock. Null for any other shard.
   ScriptLock* script_lock() const { return script_lock_.get(); }
   // ---- under the token ----
   Keyspace& keyspace() { return *keyspace_; }
+  CopyVersions& copy_versions() { return copy_versions_; }
   MemoryShare& memory() { return memory_; }
   LocalKeys& local_keys() { return local_keys_; }
   // From now on long strings are lent to replies. `executor` outlives the shard.
@@ -51,6 +61,7 @@ class Shard {
   const std::unique_ptr<Keyspace> keyspace_;
   std::unique_ptr<ScriptLock> script_lock_;
   LocalKeys local_keys_;
+  CopyVersions copy_versions_{keyspace_->open_reads()};
 };
 
 }  // namespace norn

@@ -7,7 +7,7 @@
 
 #include "engine/env/executor.h"
 #include "engine/keyspace/string_lender.h"
-#include "engine/shard/token.h"
+#include "engine/shard/locks/token.h"
 
 namespace norn {
 

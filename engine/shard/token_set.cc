@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/plant.h"
 
 namespace norn {
 namespace {
@@ -28,7 +29,8 @@ BusyWith TokenSet::Take(const std::vector<uint32_t>& wanted, bool refusable) {
   held_.reserve(wanted.size());
   ScriptLock* const required_lock = LockFor(wanted);
   ScriptLock* lock = required_lock;
-  Duration patience = kPatience;
+  Duration patience;
+  int attempts = 0;
   int displacements = 0;
   std::optional<Token::GiveBackReason> gave_back;
   const auto give_back = [&](Token::GiveBackReason reason) {
@@ -52,7 +54,7 @@ BusyWith TokenSet::Take(const std::vector<uint32_t>& wanted, bool refusable) {
       Release();
       return busy;
     }
-    held_.push_back(wanted[next]);
+    Add(wanted[next]);
     const std::optional<Token::GiveBackReason> reason = std::exchange(gave_back, std::nullopt);
     if (!reason || TryTakeAll(lock, std::span(wanted).first(next))) {
       ++next;
@@ -61,7 +63,7 @@ BusyWith TokenSet::Take(const std::vector<uint32_t>& wanted, bool refusable) {
     Release();
     next = 0;
     if (*reason == Token::GiveBackReason::kLongWait) {
-      patience = patience * 2;
+      if (++attempts >= kAttemptsWithoutPatience) patience = std::max(patience * 2, kPatience);
     } else if (++displacements == kDisplacementsMax) {
       lock = shards_[0]->script_lock();  // no script can displace its holder
     }
@@ -74,19 +76,31 @@ BusyWith TokenSet::Take(const std::vector<uint32_t>& wanted, bool refusable) {
 bool TokenSet::TryTakeAll(ScriptLock* lock, std::span<const uint32_t> wanted) {
   if (lock != nullptr && !lock->token().TryTake(executor_)) return false;
   lock_ = lock;
-  return std::ranges::all_of(wanted, [this](uint32_t at) { return TryTake(at); });
+  return std::ranges::all_of(wanted, [this](uint32_t at) { return TakeSpinning(at); });
 }
 
 bool TokenSet::TryTake(uint32_t wanted) {
   if (!shards_[wanted]->token().TryTake(executor_)) return false;
-  held_.push_back(wanted);
+  Add(wanted);
   return true;
+}
+
+bool TokenSet::TakeSpinning(uint32_t wanted) {
+  if (!shards_[wanted]->token().TakeSpinning(executor_)) return false;
+  Add(wanted);
+  return true;
+}
+
+void TokenSet::Add(uint32_t shard) {
+  held_.push_back(shard);
+  if (NORN_PLANTED("copy-in-transaction")) return;
+  if (!keeps_copies_) shards_[shard]->copy_versions().EndCopies();  // T2
 }
 
 BusyWith TokenSet::Grow(uint32_t shard, bool refusable, absl::FunctionRef<void()> while_waiting) {
   CHECK(may_grow());
   Token& token = shards_[shard]->token();
-  if (!token.TryTake(executor_)) {
+  if (!token.TakeSpinning(executor_)) {
     for (; marked_ < held_.size(); ++marked_) {  // L2
       shards_[held_[marked_]]->token().MarkWaiting(executor_);
     }
@@ -94,7 +108,7 @@ BusyWith TokenSet::Grow(uint32_t shard, bool refusable, absl::FunctionRef<void()
         token.TakeOutOfOrder(executor_, refusable, kWaitingScriptTick, while_waiting);
     if (busy != BusyWith::kNothing) return busy;
   }
-  held_.push_back(shard);
+  Add(shard);
   if (busy_ != BusyWith::kNothing) token.MarkBusy(executor_, busy_);
   return BusyWith::kNothing;
 }

@@ -5,14 +5,16 @@
 // The problem. A fiber that wants every token takes some of them at once and then meets a script that keeps the next one for
 // seconds. Those it holds meanwhile are of no use to it, and commands on their shards would wait for the script, too.
 //
-// The design. Tokens are taken in ascending order, so that two collectors never wait for each other. Who has waited for one longer
-// than its patience gives the others back and goes on waiting for that one alone. Once it has it, it takes the others if they are
-// free; else it begins again, with twice the patience: where one long command follows another, it comes to its turn all the same.
+// The design. Tokens are taken in ascending order, so that two collectors never wait for each other. A fiber that parks with tokens
+// makes their users park too. So a collector that has to wait gives the others back, and waits for that one alone. Once it has it, it
+// takes the others if they are free; else it begins again. After a few such attempts it keeps its tokens while it waits, for as long as its
+// patience, which doubles with each attempt: where one long command follows another, it comes to its turn all the same.
 //
 // A set that holds the script lock may grow afterwards (script_lock.h). A collector gives its tokens back at once to a script that
 // waits. If that keeps happening, it queues for the script lock, so that a stream of scripts cannot starve it.
 //
 //   T1  A collector waits for a token longer than its patience only while it holds no other.
+//   T2  No thread serves a hot copy of a shard that a set holds, unless its owner has called KeepCopies.
 
 #include <cstddef>
 #include <cstdint>
@@ -32,6 +34,7 @@ class TokenSet {
  public:
   // What commands on other shards may lose by a collector that waits.
   static constexpr Duration kPatience = Duration::Millis(1);
+  static constexpr int kAttemptsWithoutPatience = 4;
 
   // `shards` are those of the node, by ShardId.
   TokenSet(env::Executor& executor, Shard* const* shards) : executor_(executor), shards_(shards) {}
@@ -50,6 +53,11 @@ class TokenSet {
   }
   // Takes this one as well if it is free. Never parks.
   [[nodiscard]] bool TryTake(uint32_t wanted);
+  // The same with Token::TakeSpinning.
+  [[nodiscard]] bool TakeSpinning(uint32_t wanted);
+
+  // For one command on keys, which shows nothing to others before its last write (C3 of copies/hot_copies.h).
+  void KeepCopies() { keeps_copies_ = true; }
 
   // Makes later collections take the script lock too. `now` is no later than the time at which the script will run.
   void AllowGrowth(WallTime now) { script_time_ = now; }
@@ -72,6 +80,7 @@ class TokenSet {
   ScriptLock* LockFor(const std::vector<uint32_t>& wanted) const;
   // Takes `lock`, unless it is null, and the tokens of `wanted`, without waiting. False: one of them is not free.
   bool TryTakeAll(ScriptLock* lock, std::span<const uint32_t> wanted);
+  void Add(uint32_t shard);
   void ReleaseLock();
 
   env::Executor& executor_;
@@ -81,6 +90,7 @@ class TokenSet {
   std::optional<WallTime> script_time_;
   uint32_t marked_ = 0;  // so many of held_ are marked as waiting
   BusyWith busy_ = BusyWith::kNothing;
+  bool keeps_copies_ = false;
   const int unwinding_ = std::uncaught_exceptions();
 };
 

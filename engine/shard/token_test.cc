@@ -1,4 +1,4 @@
-#include "engine/shard/token.h"
+#include "engine/shard/locks/token.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,9 +11,9 @@
 
 #include "engine/fiber/fiber_set.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/hot_shards.h"
+#include "engine/shard/locks/contention.h"
+#include "engine/shard/locks/turn_queue.h"
 #include "engine/shard/token_set.h"
-#include "engine/shard/turn_queue.h"
 
 namespace norn {
 namespace {
@@ -201,7 +201,7 @@ struct TokenSetTest : ::testing::Test, private env::Clock {
     for (uint32_t i = 0; i < 3; ++i) {
       const KeyspaceOptions options{.hash_seed = 1, .shard_index = i, .shard_count = 3};
       shards.push_back(std::make_unique<Shard>(ShardId{i}, std::make_unique<Keyspace>(options)));
-      shards.back()->token().set_clock(this);
+      shards.back()->SetClock(*this);
       pointers.push_back(shards.back().get());
     }
   }
@@ -222,6 +222,15 @@ struct TokenSetTest : ::testing::Test, private env::Clock {
     });
   }
 
+  // A collector waits for shard 2, which the test holds. When it gets that, shard 0 is held, and then shard 2 again.
+  void FoilAttempt() {
+    for (const size_t shard : {0, 2}) {
+      ASSERT_TRUE(shards[shard]->token().TryTake(executors));
+      shards[2 - shard]->token().Release(executors);
+      executors.RunAll();
+    }
+  }
+
   TurnExecutors executors{2};
   std::vector<std::unique_ptr<Shard>> shards;
   std::vector<Shard*> pointers;
@@ -229,11 +238,71 @@ struct TokenSetTest : ::testing::Test, private env::Clock {
   bool done = false;
 };
 
+struct OvertakingTest : TokenSetTest {
+  void Want(size_t executor) {
+    executors.Go(executor, [this] {
+      token.Take(executors, false);
+      ++collected;
+      token.Release(executors);
+    });
+  }
+  // Releases the token and takes it again before a waiter runs. Returns false if it was handed over.
+  bool Overtake() {
+    token.Release(executors);
+    const bool taken = token.TryTake(executors);
+    executors.RunAll();
+    return taken;
+  }
+
+  Token& token = shards[1]->token();
+};
+
+TEST_F(OvertakingTest, ANewcomerOvertakesAWaiterUntilThatStarves) {
+  ASSERT_TRUE(token.TryTake(executors));
+  Want(1);
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(Overtake());
+  executors.Pass(Token::kStarving);
+  EXPECT_FALSE(Overtake());
+  EXPECT_EQ(collected, 1);
+}
+
+TEST_F(OvertakingTest, HandOffsAreSpacedButLossesAreBounded) {
+  ASSERT_TRUE(token.TryTake(executors));
+  executors.Go(1, [this] { token.Take(executors, false); });  // the test releases it
+  Want(1);
+  ASSERT_TRUE(Overtake());
+  executors.Pass(Token::kStarving);
+  ASSERT_FALSE(Overtake());
+  for (uint32_t i = 0; i < Token::kLateLossesMax; ++i) ASSERT_TRUE(Overtake());
+  EXPECT_FALSE(Overtake());
+  EXPECT_EQ(collected, 1);
+}
+
+TEST_F(OvertakingTest, OneReleaseReachesTheWaitersOfAllExecutors) {
+  ASSERT_TRUE(token.TryTake(executors));
+  for (size_t i = 0; i < 300; ++i) Want(i % 3 % 2);
+  ASSERT_TRUE(Overtake());
+  token.Release(executors);
+  executors.RunAll();
+  EXPECT_EQ(collected, 300);
+}
+
+TEST_F(OvertakingTest, AWokenWaiterThatIsRefusedStrandsNoOther) {
+  ASSERT_TRUE(token.TryTake(executors));
+  executors.Go(1, [this] { EXPECT_EQ(token.Take(executors, true), BusyWith::kScript); });
+  Want(0);
+  token.Release(executors);
+  ASSERT_TRUE(token.TryTake(executors));
+  token.MarkBusy(executors, BusyWith::kScript);
+  executors.RunAll();
+  token.Release(executors);
+  executors.RunAll();
+  EXPECT_EQ(collected, 1);
+}
+
 TEST_F(TokenSetTest, WhoWaitsLongForOneTokenKeepsNoOtherFromAnybody) {
   ASSERT_TRUE(shards[1]->token().TryTake(executors));
   CollectAll(0);
-  EXPECT_THAT(Held(), ElementsAre(1, 1, 0)) << "most commands are short";
-  executors.Pass(TokenSet::kPatience);
   EXPECT_THAT(Held(), ElementsAre(0, 1, 0));
   executors.Pass(Duration::Seconds(100));
   EXPECT_THAT(Held(), ElementsAre(0, 1, 0));
@@ -246,20 +315,15 @@ TEST_F(TokenSetTest, WhoWaitsLongForOneTokenKeepsNoOtherFromAnybody) {
 TEST_F(TokenSetTest, OneLongCommandAfterAnotherKeepsACollectorOnlyUntilItsPatienceIsLonger) {
   ASSERT_TRUE(shards[2]->token().TryTake(executors));
   CollectAll(0);
-  executors.Pass(TokenSet::kPatience);
-  ASSERT_TRUE(shards[0]->token().TryTake(executors)) << "the next long one, where it was free";
-  shards[2]->token().Release(executors);
-  executors.RunAll();
-  EXPECT_THAT(Held(), ElementsAre(1, 0, 0)) << "it begins again, and waits for the first alone";
-  EXPECT_EQ(collected, 0);
-  shards[0]->token().Release(executors);
-  ASSERT_FALSE(shards[0]->token().TryTake(executors));
-  ASSERT_TRUE(shards[2]->token().TryTake(executors));
-  executors.RunAll();
+  for (int i = 0; i < TokenSet::kAttemptsWithoutPatience; ++i) FoilAttempt();
   EXPECT_THAT(Held(), ElementsAre(1, 1, 1));
+  executors.Pass(TokenSet::kPatience);
+  EXPECT_THAT(Held(), ElementsAre(0, 0, 1));
+  FoilAttempt();
   executors.Pass(TokenSet::kPatience);
   EXPECT_THAT(Held(), ElementsAre(1, 1, 1)) << "twice as patient as before";
   shards[2]->token().Release(executors);
+  EXPECT_FALSE(shards[2]->token().TryTake(executors)) << "it is handed over";
   executors.RunAll();
   EXPECT_EQ(collected, 1);
 }
@@ -327,8 +391,15 @@ TEST_F(ScriptLockTest, ScriptsRunOneAtATimeAndCommandsOnOtherShardsGoOn) {
 
 TEST_F(ScriptLockTest, ACollectorGivesWayToAScriptThatWaitsForIt) {
   Script script;
-  Start(script, 0, {2});
+  ASSERT_TRUE(shards[2]->token().TryTake(executors));
   RunCommand({0, 2});
+  for (int i = 1; i < TokenSet::kAttemptsWithoutPatience; ++i) FoilAttempt();
+  ASSERT_TRUE(shards[0]->token().TryTake(executors));
+  shards[2]->token().Release(executors);
+  executors.RunAll();
+  Start(script, 0, {2});
+  shards[0]->token().Release(executors);
+  executors.RunAll();
   EXPECT_THAT(Held(), ElementsAre(1, 0, 1));
   Grow(script, 0);
   EXPECT_THAT(script.next, IsEmpty());
@@ -354,9 +425,10 @@ TEST_F(ScriptLockTest, AStreamOfScriptsDoesNotStarveACollector) {
   std::deque<Script> scripts(1);
   Start(scripts.back(), 0, {2});
   RunCommand({0, 2});
-  while (collected == 0 && scripts.size() < 10) {
+  while (collected == 0 && scripts.size() < 20) {
     Script& running = scripts.back();
     Grow(running, 0);
+    executors.Pass(Token::kStarving);
     Script& next = scripts.emplace_back();
     Start(next, 0, {2});
     // A command holds shard 0 when the collector gets shard 2, so it has to begin again.
@@ -371,9 +443,6 @@ TEST_F(ScriptLockTest, AStreamOfScriptsDoesNotStarveACollector) {
     End(running);
     command_ends = true;
     executors.Go(0, [&] { executors.Wake(command); });
-    if (scripts.size() == 4) {  // displaced three times: it waits for the lock, and holds nothing
-      EXPECT_THAT(Held(), ElementsAre(0, 0, 1));
-    }
   }
   EXPECT_EQ(collected, 1);
   End(scripts.back());

@@ -2,43 +2,51 @@
 // The tokens that a wave holds: those of its next few commands, taken together where they are free, so that the cache misses of these
 // commands overlap. It never waits while it holds one, so the order in which it takes them is of no matter.
 //
-// The token of a hot shard is held alone. Its holders limit the whole node, so they should not wait for other keys' cache misses.
+// While other threads want the same tokens it takes fewer, and that of a hot shard alone: its holders limit the whole node, so they
+// should not wait for other keys' cache misses.
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
 
+#include <algorithm>
+#include "engine/base/check.h"
 #include "engine/shard/executor_state.h"
-#include "engine/shard/hot_shards.h"
+#include "engine/shard/locks/contention.h"
 #include "engine/shard/runner.h"
 
 namespace norn {
 
 class WaveTokens final : public TokenSpares {
  public:
-  // More would keep others waiting more often than their misses are worth.
-  static constexpr size_t kMax = 4;
+  static constexpr size_t kMax = 16;
+  static constexpr size_t kContendedMax = 4;
 
   explicit WaveTokens(ExecutorState& state)
-      : state_(state), hot_(state.env.executor().Count(), state.shard_count) {}
+      : state_(state), executor_(state.env.executor()), contention_(*state.contention) {}
 
   // It is held, or was free and is now. False: others have it, or there is no room for more.
   bool Take(uint32_t shard) {
-    for (size_t i = 0; i < count_; ++i) {
-      if (held_[i] == shard) return true;
-    }
-    if (count_ == kMax) return false;
-    if (count_ > 0 && (hot_.Contains(shard) || hot_.Contains(held_[0]))) return false;
-    if (!state_.shards[shard]->token().TryTake(state_.env.executor())) return false;
-    hot_.Count(shard);
-    held_[count_++] = shard;
+    if ((filter_ & BitOf(shard)) != 0 && std::ranges::count(Held(), shard) != 0) return true;
+    if (!HasRoomFor(shard) || !state_.shards[shard]->token().TryTake(executor_)) return false;
+    Add(shard);
+    return true;
+  }
+
+  // Spins for a token that Take has found held. Requires: it holds none.
+  bool TakeContended(uint32_t shard) {
+    CHECK(count_ == 0);
+    contention_.NoteMiss();
+    if (!state_.shards[shard]->token().TakeSpinning(executor_)) return false;
+    Add(shard);
     return true;
   }
 
   // Never parks. A fiber that is killed gives nothing back: the node ends.
   void Release() {
-    while (count_ > 0) state_.shards[held_[--count_]]->token().Release(state_.env.executor());
+    filter_ = 0;
+    while (count_ > 0) state_.shards[held_[--count_]]->token().Release(executor_);
   }
 
   void KeepOnly(uint32_t shard) override {
@@ -47,7 +55,7 @@ class WaveTokens final : public TokenSpares {
       if (held_[i] == shard) {
         held_[kept++] = shard;
       } else {
-        state_.shards[held_[i]]->token().Release(state_.env.executor());
+        state_.shards[held_[i]]->token().Release(executor_);
       }
     }
     count_ = kept;
@@ -56,10 +64,24 @@ class WaveTokens final : public TokenSpares {
   std::span<const uint32_t> Held() const override { return {held_.data(), count_}; }
 
  private:
+  static uint64_t BitOf(uint32_t shard) { return uint64_t{1} << shard % 64; }
+
+  bool HasRoomFor(uint32_t shard) const {
+    if (count_ == 0 || !contention_.is_high()) return count_ < kMax;
+    return count_ < kContendedMax && !contention_.IsHot(shard) && !contention_.IsHot(held_[0]);
+  }
+  void Add(uint32_t shard) {
+    contention_.NoteTake(shard);
+    filter_ |= BitOf(shard);
+    held_[count_++] = shard;
+  }
+
   ExecutorState& state_;
+  env::Executor& executor_;
+  Contention& contention_;
   std::array<uint32_t, kMax> held_;
   size_t count_ = 0;
-  HotShards hot_;
+  uint64_t filter_ = 0;  // has the bit of each held shard
 };
 
 }  // namespace norn

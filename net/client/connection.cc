@@ -112,6 +112,7 @@ void Connection::Unregister() {
 Connection::Outcome Connection::Run() {
   NoteChange();
   rests_ = false;
+  if (feed_ != nullptr) return RunFeed();
   while (suspended_ != nullptr || (!closing_ && !session_.close_after_reply)) {
     if (suspended_ != nullptr ? RestSuspended() : !AwaitInput()) break;
     const bool alive = ServeInput();
@@ -121,6 +122,7 @@ Connection::Outcome Connection::Run() {
     }
     if (!alive) break;
     if (WantsFeed() && !Feed()) break;
+    if (feed_ != nullptr) return RunFeed();
     if (Departs()) return Outcome::kMoves;
   }
   if (rests_) return Outcome::kRests;
@@ -141,9 +143,9 @@ bool Connection::MayMove() const {
 bool Connection::Departs() {
   const uint32_t here = state_->index;
   const bool spreads = state_->options().io_threads_always_active;
-  // Replies wait for a replica's feed. On executor 0, where clients gather, it needs no other thread to be woken for each batch.
   const bool is_fixed = spreads || session_.replica != nullptr;
-  const uint32_t fixed = spreads ? home_ : 0;
+  const uint32_t fixed =
+      session_.replica != nullptr ? node_.balancer().FeedExecutor(*state_, session_.id) : home_;
   const bool is_due = is_fixed ? here != fixed : node_.balancer().has_plan(here);
   if (__builtin_expect(!is_due, 1) || !MayMove()) return false;
   const std::optional<uint32_t> to = is_fixed ? fixed : node_.balancer().Judge(here, &judged_by_);
@@ -396,7 +398,10 @@ bool Connection::Process(WorkArea& area, bool more) {
     if (WantsFeed()) break;
   }
   if (more && MayDeferReplies()) return true;
-  return Drain() && !closing_;
+  const bool wrote = session_.wrote;
+  if (!Drain()) return false;
+  if (wrote && suspended_ == nullptr) node_.write_throttle().Pace(*state_);
+  return !closing_;
 }
 
 // A read brings one long arg at most, and a write for each short reply would cost a quarter of the command.
@@ -689,8 +694,18 @@ bool Connection::Feed() {
     refusal.Append("-ERR SYNC and PSYNC are invalid with pending output\r\n");
     return output_.Send(refusal);
   }
-  ReplicaFeed feed(replication_, *state_, *stream_, session_);
-  return feed.Run(input_.view()) == ReplicaFeed::Outcome::kAnswered;
+  feed_ = std::make_unique<ReplicaFeed>(replication_, node_.balancer(), *stream_, session_);
+  const ReplicaFeed::Start start = feed_->Begin(*state_, input_.view());
+  if (start != ReplicaFeed::Start::kAdmitted) feed_.reset();
+  return start != ReplicaFeed::Start::kLost;
+}
+
+Connection::Outcome Connection::RunFeed() {
+  while (feed_->Run(*state_) == ReplicaFeed::Outcome::kMoves) {
+    if (Departs()) return Outcome::kMoves;
+  }
+  Finish();
+  return Outcome::kOver;
 }
 
 void Connection::Finish() {

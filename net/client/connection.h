@@ -161,6 +161,7 @@ class Connection : public LoginHandle, private ReplySink {
   bool WantsFeed() const;
   bool WantsFrames() const;
   bool Feed();
+  Outcome RunFeed();
   void Finish();
   void CountMemory();
   size_t NameBytes();
@@ -191,6 +192,7 @@ class Connection : public LoginHandle, private ReplySink {
   Session session_;
   ClientLogin login_;
   std::unique_ptr<ClientExtension> extension_;
+  std::unique_ptr<ReplicaFeed> feed_;
   RespParser parser_;
   ByteBuffer input_;  // an incomplete command's bytes; while commands run, what was read ahead
   std::unique_ptr<PlacedArgs>

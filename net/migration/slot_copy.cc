@@ -327,16 +327,11 @@ bool SlotExports::AwaitTargetSaved(Export& job) {
 
 // Also sends what was queued meanwhile, so that the pause stays short.
 bool SlotExports::SendWhileTargetSaves(Export& job) {
-  constexpr uint64_t kPauseBytesMin = uint64_t{64} * 1024;
   constexpr Duration kPollTimeout = Duration::Seconds(5);
   constexpr Duration kSendBetweenPolls = Duration::Millis(200);
   const cluster::MigrationRow& row = job.machine.row();
   const auto step = job.machine.next();
-  const int64_t pause_bytes_max = context_.options().slot_migration_max_failover_repl_bytes;
-  const auto lags = [&] {
-    return pause_bytes_max >= 0 &&
-           job.queued_bytes > std::max<uint64_t>(pause_bytes_max, kPauseBytesMin);
-  };
+  const auto lags = [&] { return job.queued_bytes > PauseBytesOf(job); };
   PersistRequest request(context_, tls_, row.target, row.name);
   for (absl::StatusOr<bool> saved = false; !*saved || lags();) {
     if (!*saved) saved = request.Poll(kPollTimeout);

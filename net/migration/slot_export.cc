@@ -28,7 +28,6 @@ using cluster::SlotSet;
 
 namespace {
 
-constexpr size_t kMessageBytes = 64 * 1024;
 constexpr Knob kPieceBytes("move-piece-bytes", 64 * 1024);
 constexpr Knob kPartBytes("move-part-bytes", 256 * 1024);
 constexpr Duration kAskEvery = Duration::Millis(100);
@@ -225,7 +224,8 @@ void SlotExports::Establish(Export& job) {
 std::string SlotExports::ComposeMessage(Export& job) {
   ByteBuffer out;
   std::optional<DbIndex> selected;
-  while (!job.pieces.empty() && job.pieces.front().value == nullptr && out.size() < kMessageBytes) {
+  while (!job.pieces.empty() && job.pieces.front().value == nullptr &&
+         out.size() < job.lag.message_bytes()) {
     const Piece& piece = job.pieces.front();
     if (selected != piece.db) {
       const Int64Text number(piece.db.value);
@@ -243,7 +243,17 @@ std::string SlotExports::ComposeMessage(Export& job) {
 // False: it was ended by that.
 bool SlotExports::SendMessage(Export& job) {
   if (!job.pieces.empty() && job.pieces.front().value != nullptr) return SendHeld(job);
-  return SendData(job, ComposeMessage(job));
+  const std::string message = ComposeMessage(job);
+  const uint64_t queued_before = job.queued_bytes;
+  const Instant began = context_.Now();
+  if (!SendData(job, message)) return false;
+  job.lag.OnMessage({.sent_bytes = message.size(),
+                     .arrived_bytes = job.queued_bytes - queued_before,
+                     .took = context_.Now() - began});
+  const std::optional<double> limit = job.lag.WriteLimit();
+  if (limit && job.queued_bytes > ExportLag::kMessageBytes)
+    context_.replication.ThrottleForMove(*limit);
+  return true;
 }
 
 // Returns true, and aborts the job, unless the target has taken what was sent.
@@ -295,10 +305,12 @@ bool SlotExports::SendData(Export& job, std::string_view message, size_t in_part
 
 void SlotExports::SendSome(Export& job) {
   if (!SendMessage(job)) return;
+  job.machine.OnSent(job.uncopied.empty(), job.queued_bytes, PauseBytesOf(job));
+}
+
+uint64_t SlotExports::PauseBytesOf(const Export& job) const {
   const int64_t most = context_.options().slot_migration_max_failover_repl_bytes;
-  const uint64_t ready =
-      most < 0 ? UINT64_MAX : std::max<uint64_t>(static_cast<uint64_t>(most), kMessageBytes);
-  job.machine.OnSent(job.uncopied.empty(), job.queued_bytes, ready);
+  return most < 0 ? UINT64_MAX : std::max(static_cast<uint64_t>(most), job.lag.pause_bytes());
 }
 
 // ---- the hand-over ----

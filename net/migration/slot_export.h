@@ -33,6 +33,7 @@
 #include "engine/keyspace/effect_log.h"
 #include "engine/keyspace/held_values.h"
 #include "engine/script/library.h"
+#include "net/migration/export_lag.h"
 #include "net/migration/migration_context.h"
 #include "net/wire/resp_client.h"
 #include "net/wire/tls_endpoint.h"
@@ -71,6 +72,7 @@ class SlotExports {
     cluster::SlotSet live;     // slots already copied; their writes are sent
     std::optional<Part> part;  // how far the copy of a slot of many keys has come
     std::deque<Piece> pieces;
+    ExportLag lag;
     uint64_t queued_bytes = 0;
     uint64_t sent_bytes = 0;  // and run by the target
     uint64_t epoch_max = 0;   // slot_migration.h, G4; 0: given up before a restart
@@ -108,6 +110,8 @@ class SlotExports {
   std::string WhyLost(Export& job);
   void Establish(Export& job);
   void SendSome(Export& job);
+  // Returns the unsent bytes with which it may pause its clients.
+  uint64_t PauseBytesOf(const Export& job) const;
   std::string ComposeMessage(Export& job);
   void Pause(Export& job);
   void HoldAll();

@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 #include "net/wire/zero.h"
@@ -52,8 +53,7 @@ std::string FeedDirectory::Describe(ClientId id) const {
 
 // ---- coming and going ----
 
-Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request,
-                               FeedPort* port) {
+Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request) {
   SyncRequest readable = request;
   if (request.at < readable_by_all_from_ && !ReadsFieldDeadlines(facts)) readable.id.assign(1, '?');
   const SyncAnswer answer = stream_.Answer(readable, facts);
@@ -68,7 +68,6 @@ Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const Syn
   const Instant now = Now();
   Entry& entry = entries_[id.value];
   entry.id = id;
-  entry.port = port;
   entry.since = entry.last_progress = now;
   const bool resumes = answer.kind == SyncAnswer::Kind::kContinue;
   stream_.replicas().Add(id, facts, ReplicaState::kWaitSnapshot, now);
@@ -88,6 +87,13 @@ Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const Syn
   log.Notice("Partial resynchronization of replica {} accepted, {} bytes of backlog from offset {}",
              Describe(id), stream_.Unread(id), request.at);
   return {true, answer.line};
+}
+
+bool FeedDirectory::SetPort(ClientId id, FeedPort* port) {
+  Entry& entry = entries_.at(id.value);
+  CHECK(!entry.idle);
+  entry.port = port;
+  return !entry.gone;
 }
 
 void FeedDirectory::Count(const SyncRequest& request, SyncAnswer::Kind answer) {
@@ -123,7 +129,8 @@ void FeedDirectory::Drop(ClientId id, Entry& entry) {
   ReleaseCopy(entry);
   stream_.StopFeed(id);
   stream_.replicas().Remove(id, Now());
-  // The port lives until Leave, which comes behind this.
+  if (entry.port == nullptr) return;
+  // The port stays until Leave or SetPort, which comes behind this.
   PostCall(node_.env().executor(), entry.port->executor,
            [&executor = node_.env().executor(), port = entry.port] {
              port->stream->Close();

@@ -49,8 +49,9 @@ class FeedDirectory {
 
   FeedDirectory(Node& node, ReplicationHost& host, PrimaryStream& stream, PullTrailer pull_trailer);
 
-  Admission Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request,
-                  FeedPort* port);
+  Admission Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request);
+  // Says where an admitted feed is; null: it is moving. Returns false if it was dropped. Requires: it waits for no piece.
+  bool SetPort(ClientId id, FeedPort* port);
   // As log lines name it.
   std::string Describe(ClientId id) const;
   // The feed has written all that it got. Its port gets the next piece as soon as there is one. Never parks.

@@ -11,7 +11,7 @@
 namespace norn::net {
 namespace {
 
-constexpr Knob kReadBytes("link-read-bytes", 64 * 1024);
+constexpr Knob kReadBytes("link-read-bytes", 256 * 1024);
 constexpr size_t kLinkLineBytesMax = 4096;
 constexpr size_t kMarkChars = 40;
 

@@ -333,15 +333,17 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
   ++streams_;
   logged_offset_ = stream_.offset();
   safe_offset_ = -1;
+  load_ = ApplyLoad(Now());
   SendAck(link);
   if (sync_.on()) Acknowledge();
   RespParser parser;
   CommandBatch batch;
   ByteBuffer& input = link.reader.input();
-  constexpr Knob kCommandsAtOnce("link-batch-commands", 512);
+  constexpr Knob kCommandsAtOnce("link-batch-commands", 4096);
   const ParseLimits limits{.bulk_bytes_max = int64_t{1} << 40, .arrays_only = true};
-  for (;;) {
+  for (Instant applied_at = Now();;) {
     while (paused_ && !Stopped(link_generation_)) pause_.Wait(Instant::Never());
+    load_.NoteWait(Now() - applied_at);
     batch.Clear();
     size_t consumed = 0;
     const auto outcome =
@@ -352,9 +354,14 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
     if (batch.commands.empty() && consumed > 0) return LeaveDamagedStream("empty commands");
     input.Consume(consumed);
     if (outcome == RespParser::Outcome::kError) return LeaveDamagedStream(parser.error());
-    // While it catches up, the journal and the memory budget need their turns on this executor.
+    applied_at = Now();
+    if (load_.EndBatch(applied_at)) Acknowledge();
+    // While it catches up, clients, the journal and the memory budget need their turns on this executor.
     constexpr size_t kLongBatchBytes = size_t{16} * 1024;
-    if (consumed >= kLongBatchBytes && node_.state(0).budget.tight) node_.env().executor().Yield();
+    if (consumed >= kLongBatchBytes) {
+      node_.env().executor().Yield();
+      applied_at = Now();
+    }
     AwaitDisk();
     if (outcome == RespParser::Outcome::kFull) continue;
     link.reader.SetSilenceMax(Duration::Seconds(options().repl_timeout));
@@ -441,7 +448,10 @@ bool ReplicaLink::ApplyBatch(const CommandBatch& batch, std::span<const ParsedCo
     return false;
   }
   if (!commands.empty()) {
+    const Instant began = Now();
+    const Duration write_time = node_.state(0).write_time;
     const std::optional<MissedWrite> failed = host_.Apply(commands);
+    load_.NoteApply(Now() - began, node_.state(0).write_time - write_time);
     if (failed && !NORN_PLANTED("B42-missed")) {
       Miss(*failed);  // before anything parks: a snapshot now must not say the old history
       return false;
@@ -561,6 +571,9 @@ void ReplicaLink::SendAck(Link& link) {
   ack.rebuilding = told_rebuilding_ = node_.state(0).indexes->Rebuilding();
   const bool is_outside = !expected_ && node_.state(0).single_server;
   if (!is_outside) sync_.Sign(ack, safe_offset_);
+  const bool stands = expected_ ? options().cluster_replica_no_failover != config::NoFailover::kYes
+                                : options().replica_priority != 0;
+  if (stands) ack.report = load_.IsLimited(Now()) ? ApplyReport::kLimited : ApplyReport::kKeepsUp;
   Send(link, AckCommand(ack));
 }
 

@@ -18,6 +18,7 @@
 #include "engine/replication/missed_write.h"
 #include "engine/replication/primary.h"
 #include "engine/replication/replica.h"
+#include "engine/replication/throttle.h"
 #include "net/peer/login.h"
 #include "net/replication/link_reader.h"
 #include "net/replication/sync_replication.h"
@@ -192,6 +193,7 @@ class ReplicaLink {
   MissedWritePolicy missed_policy_;
   bool waits_for_order_ = false;
   StreamProgress progress_{DbIndex{0}};
+  ApplyLoad load_{Instant()};
   uint64_t streams_ = 0;  // begun
   StreamOffset logged_offset_ = 0;
   StreamOffset safe_offset_ = -1;  // for the in-sync set (D1 of data_id.h)

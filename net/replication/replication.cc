@@ -131,8 +131,7 @@ void Replication::WakeFeedsSoon() {
 
 // ---- feeds ----
 
-Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request,
-                             FeedPort* port) {
+Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request) {
   if (failover_ != FailoverState::kNone) {
     return {false, "-NOMASTERLINK Can't SYNC while failing over\r\n"};
   }
@@ -148,12 +147,13 @@ Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncR
   if (permission != nullptr && !permission()) {
     return {false, "-NOMASTERLINK Can't SYNC while this node may lack acknowledged writes\r\n"};
   }
-  return feeds_.Admit(id, facts, request, port);
+  return feeds_.Admit(id, facts, request);
 }
 
 void Replication::Leave(ClientId id) {
   feeds_.Leave(id);
   sync_.OnLeave(id);
+  throttle_.OnLeave(id);
   replica_left_ = true;
   stream_.ArmWake();
 }
@@ -166,10 +166,26 @@ void Replication::OnDataMissed() {
 
 void Replication::OnAck(ClientId id, const Ack& ack) {
   feeds_.OnAck(id, ack.applied, ack.on_disk);
-  if (Replica* const replica = stream_.replicas().Find(id)) replica->rebuilding = ack.rebuilding;
+  if (Replica* const replica = stream_.replicas().Find(id)) {
+    replica->rebuilding = ack.rebuilding;
+    const Instant now = Now();
+    if (replica->state == ReplicaState::kOnline) throttle_.OnAck(id, ack, stream_.offset(), now);
+    UpdateThrottle(now);
+  }
   sync_.OnAck(id, ack);
   waits_.Check(host_.LogSyncedOffset());
   acked_.WakeAll();
+}
+
+void Replication::UpdateThrottle(Instant now) {
+  const bool applies = state().options().repl_throttling_enabled && primary_host_.empty();
+  const std::optional<double> limit = applies ? throttle_.Limit(now) : std::nullopt;
+  node_.write_throttle().SetLimit(limit);
+  if (!limit || now < next_throttle_notice_) return;
+  next_throttle_notice_ = now + Duration::Seconds(60);
+  state().log.Notice(
+      "Slowing writers: the best replica, or the target of a slot migration, cannot keep up "
+      "(repl-throttling-enabled).");
 }
 
 std::string Replication::TakeOver(const std::string& id) {
@@ -202,6 +218,7 @@ void Replication::RunCron() {
 void Replication::Tick(Instant now) {
   feeds_.Tick(now);
   sync_.Tick(now);
+  UpdateThrottle(now);
   if (finishing_ && !node_.IsShuttingDown()) {
     finishing_ = false;
     link_.SetPaused(false);
@@ -415,6 +432,8 @@ ReplicationView Replication::ViewHere() {
   view.info += fmt::format("replicas_waiting_psync:{}\r\nmaster_failover_state:{}\r\n",
                            feeds_.waiting_for_main_channel(), FailoverName());
   view.info += stream_.InfoLines();
+  view.info +=
+      fmt::format("repl_throttle_threads:{:.2f}\r\n", node_.write_throttle().limit().value_or(0));
   view.info += sync_.InfoLines();
   return view;
 }

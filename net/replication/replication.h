@@ -65,9 +65,9 @@ class Replication : public ReplicationControl, private LinkOwner {
   void FinishLog();
 
   // ---- for feeds, on executor 0 ----
-  Admission Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request,
-                  FeedPort* port);
+  Admission Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request);
   void Pull(ClientId id) { feeds_.Pull(id); }
+  bool SetPort(ClientId id, FeedPort* port) { return feeds_.SetPort(id, port); }
   void OnSocketFull(ClientId id) { feeds_.OnSocketFull(id); }
   void Leave(ClientId id);
   void OnAlive(ClientId id) { feeds_.OnAlive(id); }
@@ -134,6 +134,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   void SetKinship(std::function<bool(const ReplicaFacts&)> is_norn) {
     feeds_.SetKinship(std::move(is_norn));
   }
+  void ThrottleForMove(double threads) { throttle_.LimitForMove(threads, Now()); }
   void HoldWrites(bool on) { host_.HoldWrites(on); }
   bool AwaitWrites(Instant deadline) { return host_.AwaitWrites(deadline); }
   // Puts a command that changes no keys into the stream, for replicas of Valkey 8's level or later, and parks until each of
@@ -176,6 +177,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   void EverySecond(Instant now);
   void WakeFeedsSoon();
   void RequestAcks();
+  void UpdateThrottle(Instant now);
   Told TellOnline(std::span<const std::string_view> words, Duration timeout);
   void RefreshGates();
   std::string RedirectTarget();
@@ -200,6 +202,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   AckWaits waits_;
   SyncReplication sync_;
   ReplicaLink link_;
+  ThrottlePolicy throttle_{node_.executor_count()};
+  Instant next_throttle_notice_ = Instant::Past();
   config::ReplicaOf first_primary_;
   std::string primary_host_;  // empty: this node is a primary
   int64_t primary_port_ = 0;

@@ -16,13 +16,14 @@ namespace workloads {
 
 using ExclusiveFunction = void(Site&);
 ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Propagation, Contention,
-    UndeclaredKeys, Memory, MemoryBudget, Housekeeping, Caches, Subscribers, Functions, Scans,
-    Edits, DamagedFiles, Connections, MovingClients, Users, Certificates, Refusals, ClusterOptions,
-    SharedState, Metering, TypedSlots, Addresses, Seeds, WitnessVotes, EmptyPrimaries, LogSwitches,
-    DataTranscripts, ServerSessions, ClusterSessions, SyncWindows, SyncChanges, SyncMassLoss,
-    SyncMinimum, SyncOldNodes, SyncForced, SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff,
-    SearchUpgrade, SearchCluster, SearchDefinitions, SearchFailover, SearchGraph, SearchQueries,
-    SearchLongQueries, SeriesCluster, SeriesQueries, Script;
+    HotStrings, ParallelApply, UndeclaredKeys, Memory, MemoryBudget, Housekeeping, Caches,
+    Subscribers, Functions, Scans, Edits, DamagedFiles, Connections, MovingClients, Users,
+    Certificates, Refusals, ClusterOptions, SharedState, Metering, TypedSlots, Addresses, Seeds,
+    WitnessVotes, EmptyPrimaries, LogSwitches, DataTranscripts, ServerSessions, ClusterSessions,
+    SyncWindows, SyncChanges, SyncMassLoss, SyncMinimum, SyncOldNodes, SyncForced, SyncVoters,
+    SyncExpiry, SyncCleanSlots, SyncOff, SearchUpgrade, SearchCluster, SearchDefinitions,
+    SearchFailover, SearchGraph, SearchQueries, SearchLongQueries, SeriesCluster, SeriesQueries,
+    Script;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,
@@ -103,6 +104,12 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "drill.rounds=3 node.threads=2..4 appendonly=yes appendfsync=always|everysec network.latency=10us..30us network.jitter=0s..20us duration=40ms ; "
                  "drill.rounds=6 node.threads=2..4 appendonly=yes appendfsync=always|everysec network.latency=1ms..3ms duration=2s"},
     {.name = "contention", .concurrent = RunContentionClients, .needs = kCluster, .weight = 4},
+    {.name = "hot_keys", .exclusive = HotStrings, .needs = kStandalone, .replicas_min = 1, .tolerates = kNoFaults, .examines = "replies_true", .weight = 2,
+     .settings = "drill.rounds=3 node.threads=2..4 io-threads-always-active=yes network.latency=10us..30us network.jitter=0s..20us duration=40ms enable-debug-command=yes maxmemory-policy=|allkeys-adaptive"},
+    {.name = "hot_slot", .exclusive = HotStrings, .needs = kCluster, .shards_min = 1, .replicas_min = 1, .tolerates = kNoFaults, .examines = "replies_true", .weight = 1,
+     .settings = "drill.rounds=3 node.threads=2..4 io-threads-always-active=yes network.latency=10us..30us network.jitter=0s..20us duration=40ms enable-debug-command=yes maxmemory-policy=|allkeys-adaptive target-sync-replicas=|1 cluster-single-shard=||yes"},
+    {.name = "parallel_apply", .exclusive = ParallelApply, .needs = kStandalone, .replicas_min = 1, .tolerates = kReplicationFaults, .examines = "replies_true copies_equal", .weight = 2,
+     .settings = "drill.rounds=3 node.threads=2..4 io-threads-always-active=yes network.latency=10us..30us network.jitter=0s..20us duration=40ms appendonly=yes|no drill.knobs=parallel-apply-bytes~32|parallel-apply-bytes~200"},
     {.name = "undeclared_keys", .exclusive = UndeclaredKeys, .needs = kStandalone, .replicas_min = 1, .tolerates = kReplicationFaults | kReplicaDeaths, .examines = "replies_true copies_equal", .weight = 2,
      .settings = "drill.rounds=3 node.threads=2..4 appendonly=yes busy-reply-threshold=0 network.latency=10us..30us network.jitter=0s..20us duration=40ms ; "
                  "drill.rounds=6 node.threads=2..4 appendonly=yes busy-reply-threshold=0 network.latency=1ms..3ms duration=2s"},

@@ -70,6 +70,12 @@ TEST(ShardWorld, APrimaryThatIsAQuorumCommitsNothingByAnUnsavedSet) {
             "serves");
 }
 
+TEST(ShardWorld, AnUnheardWinnerRecoversAShardWhoseLaterPrimaryIsLost) {
+  EXPECT_EQ(OutcomeOf({.layout = "ddd", .storage = Storage::kNone},
+                      "failover2@6 isolate2@10 stop0+1500 kill1+12000 lose1+1500"),
+            "serves");
+}
+
 TEST(ShardWorld, YieldingLastsUntilTheMemberAheadCanBeElected) {
   EXPECT_EQ(OutcomeOf(kAsyncSnapshot, "stop0@6 reboot1@3 isolate0+3000"), "serves");
   EXPECT_EQ(OutcomeOf({.storage = Storage::kEverySec}, "reboot0+100 isolate1@3 power1@5"),

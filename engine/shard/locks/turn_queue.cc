@@ -1,4 +1,4 @@
-#include "engine/shard/turn_queue.h"
+#include "engine/shard/locks/turn_queue.h"
 
 namespace norn {
 

@@ -1,9 +1,17 @@
 #pragma once
-// A shard's token: the right to touch its keyspace. Whoever finds it free has it with one instruction, on any executor; for a held
-// one a fiber waits, parked.
+// A shard's token: the right to touch its keyspace. Any executor takes a free one with one instruction. For a held one, a fiber spins
+// briefly and then parks.
+//
+// A token that is handed to a parked fiber stays held until that fiber runs, so all who come meanwhile park too: a lock convoy. Therefore
+// a release frees the token and then wakes the first waiter, which competes again. The other waiters of its
+// executor are woken with it, since they will run in turn. Further releases wake no others until these have tried, or kStarving has passed.
 //
 //   I1  At most one holder at any time, and what it did is visible to the next.
-//   I2  Claims that wait are granted in the order in which they came. Nobody who comes later gets in between.
+//   I2  Waiters are woken oldest first, but a newcomer may overtake them. A waiter that has lost and is kStarving old is handed the
+//       token. Such hand-offs are kStarving apart, or they would form a convoy. After kLateLossesMax losses at that age, it is handed
+//       the token in any case.
+//   I3  A waiter that holds other tokens is always handed the token, since it keeps others waiting.
+//   I4  While waiters are parked, the token is held, or a woken waiter is on its way to it.
 //
 // Who only wants to look need not wait for a long holder to end: a visit takes place when the holder pauses, on its executor.
 //
@@ -25,21 +33,33 @@ enum class BusyWith : uint8_t { kNothing, kScript, kFunction };
 
 // How long tokens were waited for.
 struct TokenWaits {
-  uint64_t count = 0;
+  uint64_t count = 0;  // of parks
   uint64_t nanos = 0;
 };
 
 class Token {
  public:
+  static constexpr Duration kStarving = Duration::Millis(1);
+  static constexpr uint32_t kLateLossesMax = 16;
+
+  // Makes waiters compete as I2 says. Otherwise the token is handed over in the order of arrival, which suits long holds.
+  enum class Spinning : uint8_t { kOff, kOn };
+  void AllowOvertaking(env::Clock& clock, Spinning spinning) {
+    clock_ = &clock;
+    spinning_ = spinning;
+  }
+
   // Takes it if it is free. Never parks.
   bool TryTake(env::Executor& executor) { return executor.CompareAndSwap(&word_, 0, kHeld) == 0; }
+  // The same, but waits some microseconds for a holder that runs.
+  bool TakeSpinning(env::Executor& executor) { return TryTake(executor) || Spin(executor); }
 
   // Parks until it is held. `refusable`: unless its holder is busy: then says with what, and it is not held.
   BusyWith Take(env::Executor& executor, bool refusable) {
     return Take(executor, refusable, Duration(), nullptr);
   }
   // The same for a caller that holds other tokens. Calls `give_back`, which releases these and must not park, at most once: after
-  // `patience`, or as soon as the holder is marked as waiting. Then it goes on waiting.
+  // `patience`, or as soon as the holder is marked as waiting. Then it goes on waiting. Without patience, it calls it before it parks.
   enum class GiveBackReason : uint8_t { kLongWait, kHolderWaits };
   using GiveBack = const absl::FunctionRef<void(GiveBackReason)>*;
   BusyWith Take(env::Executor& executor, bool refusable, Duration patience, GiveBack give_back);
@@ -47,7 +67,7 @@ class Token {
   BusyWith TakeOutOfOrder(env::Executor& executor, bool refusable, Duration interval,
                           absl::FunctionRef<void()> tick);
 
-  // The holder is done; the next claim has it. Never parks.
+  // Never parks.
   void Release(env::Executor& executor) {
     uses_.OnRelease();
     if (first_ == nullptr && executor.CompareAndSwap(&word_, kHeld, 0) == kHeld) return;
@@ -76,7 +96,6 @@ class Token {
   // Requires: held by the caller.
   const TokenWaits& waits() const { return waits_; }
   UseWatch& uses() { return uses_; }
-  void set_clock(env::Clock* clock) { clock_ = clock; }
 
  private:
   // Of one fiber, on its stack. It travels to its executor when it is answered.
@@ -85,22 +104,26 @@ class Token {
   static constexpr uint64_t kHeld = 1;
   static constexpr int kBusyShift = 1;
   static constexpr uint64_t kWaiting = 8;
-  static constexpr uint64_t kFlags = 15;
+  static constexpr uint64_t kHandedOver = 16;  // to a fiber that has not run yet
+  static constexpr uint64_t kFlags = 31;
 
   static BusyWith BusyIn(uint64_t bits) {
-    return static_cast<BusyWith>((bits & kFlags & ~kWaiting) >> kBusyShift);
+    return static_cast<BusyWith>((bits & (kWaiting - 1)) >> kBusyShift);
   }
-  // Tries a few times to take it. Returns 0 if it did, else the word.
-  uint64_t Spin(env::Executor& executor);
-  // Queues `claim`, and parks until it is answered. `on_timeout` runs after each `interval`, until it returns false.
-  BusyWith Await(env::Executor& executor, Claim& claim, uint64_t found, Duration interval,
-                 absl::FunctionRef<bool()> on_timeout);
-  bool Enqueue(env::Executor& executor, Claim* claim, uint64_t found);
-  // Puts the claims that came since behind those that the holder knows.
-  void TakeArrivals(env::Executor& executor);
-  // Answers those that `is_over` says are, which it may make so itself; the others stay in their order.
-  template <typename IsOver>
-  void AnswerSome(BusyWith with, IsOver is_over);
+  Instant Now() const { return clock_ != nullptr ? clock_->Now() : Instant(); }
+  bool Spin(env::Executor& executor);
+  // Parks until `claim` has its outcome. `on_timeout` runs after each `interval`, until it returns false.
+  void Await(Claim& claim, Duration interval, absl::FunctionRef<bool()> on_timeout);
+  // Returns false if the claim has its outcome at once.
+  bool Enqueue(Claim& claim);
+  // Moves the claims that came since into the holder's list, and sets the word's flags to the holder's and `more_flags`.
+  void TakeArrivals(env::Executor& executor, uint64_t more_flags = 0);
+  void Insert(Claim* claim);
+  // Wakes the claims for which `ends` sets an outcome and returns true. The others keep their order.
+  void AnswerSome(absl::FunctionRef<bool(Claim&)> ends);
+  bool DecideHandOff(const Claim& claim);
+  // Takes the claims that should compete now off the list, and returns them as a list. Requires a waiter.
+  Claim* TakeCompetitors();
   void PassOn(env::Executor& executor);
 
   env::SharedWord word_;
@@ -111,7 +134,12 @@ class Token {
   BusyWith busy_ = BusyWith::kNothing;
   bool waiting_ = false;
   TokenWaits waits_;
-  env::Clock* clock_ = nullptr;  // null: waits are not timed
+  Instant next_hand_off_ = Instant::Past();
+  const Claim* last_woken_ = nullptr;  // until it has tried; never dereferenced
+  Instant woken_at_;
+  // ---- constant ----
+  env::Clock* clock_ = nullptr;  // null: no overtaking, and waits are not timed
+  Spinning spinning_ = Spinning::kOff;
 };
 
 }  // namespace norn

@@ -1,0 +1,154 @@
+#include "engine/shard/copy_reader.h"
+
+#include <algorithm>
+#include "engine/command/table.h"
+#include "engine/shard/redirect.h"
+#include "engine/shard/shard_prefetch.h"
+
+namespace norn {
+namespace {
+
+constexpr size_t kMgetKeysMax = 32;
+constexpr size_t kCopiedBytesMax = size_t{512} * 1024;  // for each executor
+constexpr uint64_t kMaxmemoryPerCopiedByte = 256;       // for all together
+
+size_t CopiedBytesMax(const ExecutorState& state) {
+  const uint64_t maxmemory = state.options().maxmemory;
+  if (maxmemory == 0) return kCopiedBytesMax;
+  return std::min<size_t>(kCopiedBytesMax,
+                          maxmemory / kMaxmemoryPerCopiedByte / state.env.executor().Count());
+}
+
+}  // namespace
+
+CopyReader::CopyReader(ExecutorState& state, Runner& runner)
+    : state_(state),
+      runner_(runner),
+      copies_(*state.copies),
+      get_(FindCommand("get")),
+      mget_(FindCommand("mget")) {}
+
+bool CopyReader::OnlyReplies(const Session& session) const {
+  return session.tracking == nullptr && !state_.monitored;
+}
+
+bool CopyReader::IsContended(uint32_t shard) const {
+  return copies_.IsActive(runner_.instant()) && copies_.IsContended(shard, runner_.instant());
+}
+
+void CopyReader::NoteContended(const CommandRef& command) {
+  if (state_.single() || (command.spec != get_ && command.spec != mget_)) return;
+  copies_.NoteContended(command.shard, runner_.instant());
+}
+
+bool CopyReader::IsStillAllowed(const CommandRef& command, const Session& session) const {
+  if (command.rights != session.rights && !session.unrestricted) return false;
+  if (ServesAtAGlance(command, state_, runner_.instant())) return true;
+  // A replica needs no lease. Its keys decide only in an open slot, or if they have expired.
+  const cluster::SlotRoutes& routes = state_.routes;
+  if (routes.is_primary || !routes.held.empty() || HasOpenSlot(command, state_)) return false;
+  CommandRef again = command;
+  return RedirectBeforeTokens(again, session, state_).empty();
+}
+
+bool CopyReader::ServeGet(const CommandRef& command, Session& session, ReplyWriter& reply) {
+  // Without the key's token, a later write to it could otherwise reach the journal before this wave's earlier writes.
+  runner_.Settle();
+  const std::optional<std::string_view> value =
+      copies_.Find(KeyOf(command), session.db, runner_.wall().unix_ms());
+  if (!value || !IsStillAllowed(command, session)) return false;
+  const size_t reply_before = reply.out().whole_bytes();
+  reply.Bulk(*value);
+  ++state_.stats.hot_copy_hits;
+  runner_.FinishRead(command, session, reply_before, reply);
+  return true;
+}
+
+void CopyReader::NoteRead(const Key& key, uint32_t shard, DbIndex db) {
+  if (!copies_.IsContended(shard, runner_.instant()) || !copies_.Vote(key.hash)) return;
+  Keyspace& keyspace = *state_.keyspaces[shard];
+  const EntryRef found = keyspace.db(db).FindAny(key);
+  if (!found) return;
+  copies_.Add(key, db, {*found, keyspace.access_policy(), state_.shards[shard]->copy_versions()},
+              runner_.wall().unix_ms(), CopiedBytesMax(state_));
+}
+
+// In ascending order, or two of them could spin for each other's.
+bool CopyReader::TakeTokens(std::span<const Read> reads, TokenSet& tokens) {
+  absl::InlinedVector<uint32_t, kMgetKeysMax> shards;
+  for (const Read& read : reads) {
+    if (read.copy) continue;
+    PrefetchShard(read.shard, state_);
+    shards.push_back(read.shard);
+  }
+  std::ranges::sort(shards);
+  shards.erase(std::unique(shards.begin(), shards.end()), shards.end());
+  tokens.KeepCopies();
+  for (const uint32_t shard : shards) {
+    if (tokens.TryTake(shard)) continue;
+    copies_.NoteContended(shard, runner_.instant());
+    if (!tokens.TakeSpinning(shard)) return false;
+  }
+  if (shards.size() > 1) ++state_.stats.multi_shard_commands;
+  return true;
+}
+
+bool CopyReader::AreSimple(std::span<const Read> reads, DbIndex db) {
+  const int64_t now_ms = runner_.wall().unix_ms();
+  const auto db_of = [&](const Read& read) -> Db& { return state_.keyspaces[read.shard]->db(db); };
+  for (const Read& read : reads) {
+    if (!read.copy) db_of(read).PrefetchBucket(read.key);
+  }
+  for (const Read& read : reads) {
+    if (!read.copy) db_of(read).PrefetchEntry(read.key);
+  }
+  return std::ranges::all_of(reads, [&](const Read& read) {
+    if (read.copy) return copies_.Find(read.key, db, now_ms).has_value();
+    const EntryRef found = db_of(read).FindAny(read.key);
+    return !found || (!found->ExpiredAt(now_ms) && found->IsString() &&
+                      found->StringLength() <= HotCopies::kValueBytesMax);
+  });
+}
+
+bool CopyReader::ServeMget(const CommandRef& command, Session& session, ReplyWriter& reply) {
+  if (command.spec != mget_ || command.word_count > 1 + kMgetKeysMax || state_.single())
+    return false;
+  if (!OnlyReplies(session) ||
+      (state_.options().notify_keyspace_events & config::kNotifyKeyMiss) != 0)
+    return false;
+  if (state_.PauseInForce().mode != PauseMode::kNone) return false;
+  const bool has_copies = copies_.IsActive(runner_.instant());
+  absl::InlinedVector<Read, kMgetKeysMax> reads;
+  for (const std::string_view name : command.Words().subspan(1)) {
+    const Key key = state_.key_map.MakeKey(name);
+    reads.push_back({.key = key, .shard = state_.key_map.ShardOf(key)});
+    if (has_copies) reads.back().copy = copies_.Find(key, session.db, runner_.wall().unix_ms());
+  }
+  TokenSet tokens(state_.env.executor(), state_.shards);
+  if (!TakeTokens(reads, tokens)) return false;
+  runner_.RestartClock();
+  // The copies are checked again under the tokens, so that all values are of one moment.
+  if (!IsStillAllowed(command, session) || !AreSimple(reads, session.db)) return false;
+  const Moment moment = runner_.MomentOf(command, session);
+  const size_t reply_before = reply.out().whole_bytes();
+  reply.Array(reads.size());
+  for (const Read& read : reads) {
+    StringScratch scratch;
+    if (read.copy) {
+      ++state_.stats.hot_copy_hits;
+      reply.Bulk(*read.copy);
+    } else if (const EntryRef found =
+                   state_.keyspaces[read.shard]->db(session.db).Find(read.key, moment)) {
+      reply.Bulk(found->String(scratch));
+    } else {
+      reply.Null();
+    }
+  }
+  for (const Read& read : reads) {
+    if (has_copies && !read.copy) NoteRead(read.key, read.shard, session.db);
+  }
+  runner_.FinishRead(command, session, reply_before, reply);
+  return true;
+}
+
+}  // namespace norn

@@ -1,0 +1,102 @@
+#include "engine/shard/wave.h"
+
+#include <absl/cleanup/cleanup.h>
+#include <algorithm>
+#include "engine/base/plant.h"
+#include "engine/shard/held_writes.h"
+#include "engine/shard/key_prefetch.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/shard_prefetch.h"
+
+namespace norn {
+namespace {
+
+void NoteCommand(const CommandSpec& spec, Session& session) {
+  session.last_command = &spec;
+  session.wrote |= Reaches(spec);
+  ++session.commands_processed;
+}
+
+}  // namespace
+
+size_t Wave::TakeTokens(std::span<CommandRef> commands, bool uses_copies) {
+  if (state_.single()) return tokens_.Take(0) ? commands.size() : 0;
+  size_t count = 0;
+  for (CommandRef& command : commands) {
+    command.reads_copy = uses_copies && copies_.MayServeGet(command);
+    if (!command.reads_copy && !tokens_.Take(command.shard)) {
+      if (count > 0) break;
+      copies_.NoteContended(command);
+      if (!tokens_.TakeContended(command.shard)) return 0;
+      runner_.RestartClock();
+    }
+    ++count;
+  }
+  for (const CommandRef& next : commands.subspan(count, std::min(count, commands.size() - count))) {
+    if (!uses_copies || !copies_.MayServeGet(next)) PrefetchShard(next.shard, state_);
+  }
+  return count;
+}
+
+[[gnu::always_inline]] inline Wave::Need Wave::RunOne(const CommandRef& command, Session& session,
+                                                      ReplyWriter& reply) {
+  NoteCommand(*command.spec, session);
+  if (ChangesHeldValue(command, session.db, state_)) return Need::kWait;
+  if (__builtin_expect(MayFollowLinks(*command.spec, state_.key_map), 0)) {
+    NextStep with_every_shard;
+    runner_.Run(command, session, reply, nullptr, &with_every_shard);
+    return with_every_shard.asked ? Need::kRerun : Need::kNothing;
+  }
+  const size_t begin = reply.out().size();
+  try {
+    runner_.Run(command, session, reply);
+    return Need::kNothing;
+  } catch (const ReadIsLong&) {
+    reply.out().Truncate(begin);
+    return Need::kRerun;
+  }
+}
+
+Wave::End Wave::Run(std::span<CommandRef> commands, Session& session, ReplyWriter& reply) {
+  runner_.RestartClock();
+  runner_.TakeGaveWay();
+  runner_.set_long_reads_apart(true);
+  const absl::Cleanup together_again = [this] { runner_.set_long_reads_apart(false); };
+  bool uses_copies = copies_.IsUsable(session);
+  // Later groups are prefetched while the one before them runs.
+  if (!uses_copies && !state_.single() && commands.size() > 1) {
+    for (const CommandRef& command : commands.first(std::min(commands.size(), WaveTokens::kMax)))
+      PrefetchShard(command.shard, state_);
+  }
+  End end;
+  for (bool stops = false; end.ran < commands.size() && !stops && end.next == Need::kNothing;) {
+    const size_t together = TakeTokens(commands.subspan(end.ran), uses_copies);
+    if (together == 0) {
+      NoteCommand(*commands[end.ran].spec, session);
+      return {.ran = end.ran, .next = Need::kWait};
+    }
+    if (together > 1) PrefetchKeys(&commands[end.ran], together, state_, session.db);
+    for (const CommandRef& command : commands.subspan(end.ran, together)) {
+      if (!command.reads_copy) {
+        end.next = RunOne(command, session, reply);
+        if (end.next != Need::kNothing) break;
+        if (uses_copies) copies_.NoteRead(command, session);
+      } else if (copies_.ServeGet(command, session, reply)) {
+        NoteCommand(*command.spec, session);
+      } else {
+        uses_copies =
+            !copies_.MayServeGet(command);  // if the copy is still there, the gates have objected
+        break;
+      }
+      ++end.ran;
+      stops = runner_.TakeGaveWay() || IsMuch(reply.out());
+      if (stops) break;
+    }
+    if (NORN_PLANTED("release-first")) tokens_.Release();
+    runner_.Settle();
+    tokens_.Release();
+  }
+  return end;
+}
+
+}  // namespace norn
