@@ -48,6 +48,7 @@ class BestRecoversChecker final : public Checker {
       return false;
     if (HappenedAt(context_.observer.disruptions(), member, cost::kOutage, now - kAnswersWithin))
       return false;
+    if (seen.view(winner)->Find(seen[member].id) == nullptr) return false;  // CLUSTER FORGET
     // What only an earlier term has was lost at the failover that ended it, which loss_model judges. position_true checks the terms.
     if (winner < data_terms_.size() &&
         seen.view(member)->self().history.reign < data_terms_[winner])
