@@ -108,8 +108,8 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "drill.rounds=3 node.threads=2..4 io-threads-always-active=yes network.latency=10us..30us network.jitter=0s..20us duration=40ms enable-debug-command=yes maxmemory-policy=|allkeys-adaptive"},
     {.name = "hot_slot", .exclusive = HotStrings, .needs = kCluster, .shards_min = 1, .replicas_min = 1, .tolerates = kNoFaults, .examines = "replies_true", .weight = 1,
      .settings = "drill.rounds=3 node.threads=2..4 io-threads-always-active=yes network.latency=10us..30us network.jitter=0s..20us duration=40ms enable-debug-command=yes maxmemory-policy=|allkeys-adaptive target-sync-replicas=|1 cluster-single-shard=||yes"},
-    {.name = "parallel_apply", .exclusive = ParallelApply, .needs = kStandalone, .replicas_min = 1, .tolerates = kReplicationFaults, .examines = "replies_true copies_equal", .weight = 2,
-     .settings = "drill.rounds=3 node.threads=2..4 io-threads-always-active=yes network.latency=10us..30us network.jitter=0s..20us duration=40ms appendonly=yes|no drill.knobs=parallel-apply-bytes~32|parallel-apply-bytes~200"},
+    {.name = "parallel_apply", .exclusive = ParallelApply, .needs = kStandalone, .replicas_min = 1, .tolerates = kReplicationFaults, .examines = "replies_true copies_equal", .weight = 8,
+     .settings = "drill.rounds=8 node.threads=2..4 io-threads-always-active=yes network.latency=10us..30us network.jitter=0s..20us duration=40ms appendonly=yes|no drill.knobs=parallel-apply-bytes~32|parallel-apply-bytes~200"},
     {.name = "undeclared_keys", .exclusive = UndeclaredKeys, .needs = kStandalone, .replicas_min = 1, .tolerates = kReplicationFaults | kReplicaDeaths, .examines = "replies_true copies_equal", .weight = 2,
      .settings = "drill.rounds=3 node.threads=2..4 appendonly=yes busy-reply-threshold=0 network.latency=10us..30us network.jitter=0s..20us duration=40ms ; "
                  "drill.rounds=6 node.threads=2..4 appendonly=yes busy-reply-threshold=0 network.latency=1ms..3ms duration=2s"},
