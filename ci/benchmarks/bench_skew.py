@@ -54,7 +54,8 @@ def _seconds_per_pipeline(server: Server, pipelines: list[bytes], seconds: float
                 if tails[key.data] == LAST_REPLY:
                     answered += 1
                     key.data.sendall(pipelines[answered % len(pipelines)])
-        return (time.monotonic() - began) / answered
+        elapsed = time.monotonic() - began
+    return elapsed / answered
 
 
 def run(bench: Any) -> None:
@@ -67,5 +68,5 @@ def run(bench: Any) -> None:
             pipelines = _pipelines(exponent, length, command)
             pairs = [[_seconds_per_pipeline(server, pipelines, 1 if bench.quick else 2) / length * 1e9 for server in (norn, other)]
                      for _ in range(3)]
-            ours, theirs = map(statistics.median, zip(*pairs))
+            ours, theirs = (statistics.median(pair[side] for pair in pairs) for side in (0, 1))
             bench.add(f"skewed-{name}", "ns between two replies, default threads", {"norn": ours, "redis": theirs}, ours / theirs, 1.0)
