@@ -309,37 +309,37 @@ TEST_F(TopologyTest, APrimaryYieldsOnHearsayToOneWhoseReplicaHasLaterData) {  //
   EXPECT_EQ(deposed.OwnerOf(SlotId{0})->id, Node(4));
 }
 
-TEST_F(TopologyTest, AnUpdateBringsTheSlotsOfAWinnerWhoseEpochItsReplicaHasTold) {  // T6
-  Topology deposed(Node(1), Shard(1), TopologyOptions{});
-  Fill(deposed, 1, 1);
-  deposed.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8}, true, At(0));
-  deposed.Add(MemberNode(4, 1, 1, 1), At(0));
-  deposed.Add(MemberNode(5, 1, 0, 1), At(0));  // the primary before this one
-  Claim claim = ReplicaClaim(5, 4, 50, 1);
-  claim.description.norn_level = 1;
-  claim.history = {.has_data = true, .reign = 50};
-  deposed.claims().ApplyClaim(claim, At(1));
-  ASSERT_EQ(deposed.Find(Node(4))->config_epoch, 50u);
-  EXPECT_TRUE(deposed.claims()
+class DeposedPrimaryTest : public TopologyTest {
+ protected:
+  DeposedPrimaryTest() {
+    Fill(deposed_, 1, 1);
+    deposed_.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8}, true, At(0));
+    deposed_.Add(MemberNode(4, 1, 1, 1), At(0));
+    deposed_.Add(MemberNode(5, 1, 0, 1), At(0));  // the primary before this one
+    claim_.description.norn_level = 1;
+  }
+
+  Topology deposed_{Node(1), Shard(1), TopologyOptions{}};
+  Claim claim_ = ReplicaClaim(5, 4, 50, 1);
+};
+
+TEST_F(DeposedPrimaryTest, AnUpdateBringsTheSlotsOfAWinnerWhoseEpochItsReplicaHasTold) {  // T6
+  claim_.history = {.has_data = true, .reign = 50};
+  deposed_.claims().ApplyClaim(claim_, At(1));
+  ASSERT_EQ(deposed_.Find(Node(4))->config_epoch, 50u);
+  EXPECT_TRUE(deposed_.claims()
                   .ApplyUpdate(Node(4), 50, ThirdOf(1), /*has_lease=*/false)
                   .follow.has_value());
-  EXPECT_EQ(deposed.OwnerOf(SlotId{0})->id, Node(4));
+  EXPECT_EQ(deposed_.OwnerOf(SlotId{0})->id, Node(4));
 }
 
-TEST_F(TopologyTest, AnUpdateBringsTheSlotsOfAFailedWinnerWhoseReplicaIsEmpty) {  // T6
-  Topology deposed(Node(1), Shard(1), TopologyOptions{});
-  Fill(deposed, 1, 1);
-  deposed.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8}, true, At(0));
-  deposed.Add(MemberNode(4, 1, 1, 1), At(0));
-  deposed.Add(MemberNode(5, 1, 0, 1), At(0));  // the primary before this one
-  Claim claim = ReplicaClaim(5, 4, 50, 1);
-  claim.description.norn_level = 1;
-  deposed.claims().ApplyClaim(claim, At(1));
-  deposed.SetHealth(Node(4), Health::kFailed, At(2));
-  EXPECT_TRUE(deposed.claims()
+TEST_F(DeposedPrimaryTest, AnUpdateBringsTheSlotsOfAFailedWinnerWhoseReplicaIsEmpty) {  // T6
+  deposed_.claims().ApplyClaim(claim_, At(1));
+  deposed_.SetHealth(Node(4), Health::kFailed, At(2));
+  EXPECT_TRUE(deposed_.claims()
                   .ApplyUpdate(Node(4), 50, ThirdOf(1), /*has_lease=*/false)
                   .follow.has_value());
-  EXPECT_EQ(deposed.OwnerOf(SlotId{0})->id, Node(4));
+  EXPECT_EQ(deposed_.OwnerOf(SlotId{0})->id, Node(4));
 }
 
 TEST_F(TopologyTest, OfTwoWinnersOfOneReignTheOneWithMoreDataDoesNotYield) {  // T6
