@@ -213,6 +213,19 @@ TEST(BusCodec, AFlippedBitOfANornNodesMessageIsRefused) {
   EXPECT_TRUE(DecodeBusMessage(without, decoded).ok());
 }
 
+TEST(BusCodec, AFlippedBitOfALightNornMessageIsRefused) {
+  std::string bytes = EncodeBusMessage({.body = NornBody{"a vote"}});
+  BusMessage decoded;
+  ASSERT_TRUE(DecodeBusMessage(bytes, decoded).ok());
+  for (size_t bit = 0; bit < bytes.size() * 8; ++bit) {
+    std::string flipped = bytes;
+    flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << (bit % 8)));
+    EXPECT_FALSE(DecodeBusMessage(flipped, decoded).ok()) << bit;
+  }
+  bytes.replace(10, 2, 2, '\0').replace(14, 2, 2, '\0');  // as 0.5.0 sends it
+  EXPECT_TRUE(DecodeBusMessage(bytes, decoded).ok());
+}
+
 TEST(BusCodec, FramingAsksForThePrefixAndThenForTheWhole) {
   const std::string bytes = EncodeBusMessage(With(Fail{.failed = Id('f')}));
   for (size_t have = 0; have <= bytes.size(); ++have) {

@@ -230,6 +230,10 @@ absl::Status DecodeParts(std::string_view bytes, BusMessage& message) {
   const BusType type{static_cast<uint16_t>(number & ~wire::kLightBit)};
   if ((number & wire::kLightBit) != 0) {
     if (!MayBeLight(type)) return BadAt(wire::kType, "a light header on such a message");
+    const uint32_t checksum = uint32_t{wire::Load<uint16_t>(bytes, wire::kPort)} << 16 |
+                              wire::Load<uint16_t>(bytes, wire::kCount);
+    if (type == BusType::kNorn && checksum != 0 && checksum != wire::LightChecksumOf(bytes))
+      return BadAt(wire::kPort, "a checksum of other bytes");
     message.header.reset();
     return ReadBody(type, nullptr, BodyReader(bytes, wire::kLightHeaderBytes), message.body);
   }

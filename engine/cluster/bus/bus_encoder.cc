@@ -1,3 +1,4 @@
+#include <string_view>
 #include "engine/base/check.h"
 #include "engine/cluster/bus/bus_codec.h"
 #include "engine/cluster/bus/bus_wire.h"
@@ -123,6 +124,11 @@ void AppendBusMessage(const BusMessage& message, std::string& out) {
   wire::Store(static_cast<uint32_t>(length), out.data() + begin + wire::kLength);
   wire::Store(wire::kVersion, out.data() + begin + wire::kVersionField);
   wire::Store(type, out.data() + begin + wire::kType);
+  if (!message.header && std::holds_alternative<NornBody>(message.body)) {
+    const uint32_t checksum = wire::LightChecksumOf(std::string_view(out).substr(begin));
+    wire::Store(static_cast<uint16_t>(checksum >> 16), out.data() + begin + wire::kPort);
+    wire::Store(static_cast<uint16_t>(checksum), out.data() + begin + wire::kCount);
+  }
   if (!message.header || message.header->norn_level == 0) return;
   const uint64_t checksum = wire::ChecksumOf(std::string_view(out).substr(begin));
   wire::Store(checksum, out.data() + begin + wire::kChecksum);

@@ -92,4 +92,12 @@ inline uint64_t ChecksumOf(std::string_view message) {
   return persist::Crc64(persist::Crc64(before, kZeros), message.substr(kChecksum + kZeros.size()));
 }
 
+// The checksum of a light message of BusType::kNorn. Its halves lie at kPort and kCount, which a light header does not use. Never 0,
+// which is what releases before 0.6.0 send.
+inline uint32_t LightChecksumOf(std::string_view message) {
+  const auto crc =
+      static_cast<uint32_t>(persist::Crc64(message.size(), message.substr(kLightHeaderBytes)));
+  return crc != 0 ? crc : 1;
+}
+
 }  // namespace norn::cluster::wire
