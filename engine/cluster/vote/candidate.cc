@@ -156,6 +156,13 @@ ElectionActions Candidate::Step(Mission mission, const SelfFacts& facts, LeaseSt
     return actions;
   }
   if (phase_ != Phase::kAsking) return actions;
+  // Writes are paused during a manual failover, so what the voters will deny (V2 and V5 of voter.h) is corrected at once.
+  if (request_.manual) {
+    const ClusterNode* const primary = view_.PrimaryOfShard(view_.self().shard);
+    if (primary != nullptr && primary->config_epoch > request_.config_epoch)
+      return Begin(mission, facts, released, seen, now);
+    if (released != request_.released && !facts.saving) repeat_at_ = now;
+  }
   const Duration usual = std::max(kAttemptMin, options_.node_timeout / 8);
   const Duration attempt = std::max(usual, facts.save_took * kSavesOfBallot) *
                            (1 << std::min(timed_out_, kDoublingsMax));

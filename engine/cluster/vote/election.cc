@@ -292,6 +292,7 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
     if (change_.AgreesBy(lease->table)) return voter_.OnLeaseRequest(*lease, now);
     return change_.Compare(lease->primary, lease->table, now);
   } else if (const auto* grant = std::get_if<LeaseGrant>(&message)) {
+    if (grant->voter != view_.self().id) voter_.OnOthersGrant(*grant);
     if (lease_.OnGrant(*grant)) OnSetGranted(*grant, actions, now);
   } else if (const auto* legacy = std::get_if<LegacyVoteRequest>(&message)) {
     view_.ObserveEpoch(legacy->current_epoch);

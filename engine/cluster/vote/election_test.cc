@@ -263,6 +263,18 @@ TEST(Elections, TakeoverAsksNobodyButFences) {
   EXPECT_EQ(world.violation(), std::nullopt);
 }
 
+TEST(Elections, TakeoverWaitsForTheLeaseOnlyIfTheFormerPrimaryIsSilent) {
+  for (const bool silent : {false, true}) {
+    ElectionWorld world(9, 3, 1, Mistake::kNone);
+    world.Run(Duration::Seconds(3));
+    for (int other = 2; silent && other <= 9; ++other) world.Cut(1, other);
+    world.Perform(4, world.ElectionOf(4).StartManual(ManualMode::kTakeover, world.Local(4)));
+    world.Run(Duration::Millis(300));
+    EXPECT_EQ(world.IsWriter(4), !silent);
+    EXPECT_EQ(world.violation(), std::nullopt);
+  }
+}
+
 // ---- legacy candidates ----
 
 class LegacyElection : public ::testing::Test {

@@ -19,6 +19,8 @@ constexpr int64_t kAsksPerLeaseAgain = 8;
 // While there is none, clients wait.
 constexpr int64_t kAsksPerLeaseWithout = 16;
 constexpr Duration kAsksAgainMax = Duration::Seconds(1);
+// The voters are free as soon as the former primary has told them that it follows (V2 of voter.h).
+constexpr Duration kAsksAgainAfterTakeover = Duration::Millis(20);
 // Up to so many voters all are asked each time.
 constexpr uint32_t kAsksAll = 64;
 // More requests than can be under way within one lease; older answers are worth nothing.
@@ -40,6 +42,7 @@ bool Lease::IsDue(Instant now) const {
                                         : kAsksPerLeaseAgain;
   if (waited >= options_.lease() / asks) return true;
   if (IsHeld(now)) return false;
+  if (overruled_ && now < awaited_until_ && waited >= kAsksAgainAfterTakeover) return true;
   return waited >= std::min(options_.lease() / kAsksPerLeaseWithout, kAsksAgainMax) ||
          view_.voters().electorate().size != electorate_asked_;
 }

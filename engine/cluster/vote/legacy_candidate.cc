@@ -18,6 +18,10 @@ namespace {
 constexpr Duration kVotesMin = Duration::Seconds(2);
 constexpr Duration kDelayUnitMax = Duration::Millis(500);
 constexpr Duration kAskAgainAfter = Duration::Millis(200);
+// A node steps every 100 ms, so siblings that are closer than that may ask together.
+constexpr Duration kRankDelayMin = Duration::Millis(200);
+
+Duration RankDelay(Duration unit) { return std::max(unit * 2, kRankDelayMin); }
 
 }  // namespace
 
@@ -61,15 +65,15 @@ void LegacyCandidate::Schedule(bool by_hand, const History& own, Instant now) {
   const Duration jitter = Duration::Nanos(
       static_cast<int64_t>(random_.Below(static_cast<uint64_t>(std::max<int64_t>(unit.ns, 1)))));
   attempt_->start_at =
-      now + unit + jitter + unit * (2 * attempt_->replica_rank) + unit * attempt_->shard_rank;
+      now + unit + jitter + RankDelay(unit) * attempt_->replica_rank + unit * attempt_->shard_rank;
 }
 
 void LegacyCandidate::Reconsider(const History& own, Instant now) {
   const int64_t replica_rank = ReplicaRank(own);
   const int64_t shard_rank = ShardRank(now);
-  const int64_t units =
-      2 * (replica_rank - attempt_->replica_rank) + shard_rank - attempt_->shard_rank;
-  attempt_->start_at = attempt_->start_at + DelayUnit() * units;
+  attempt_->start_at = attempt_->start_at +
+                       RankDelay(DelayUnit()) * (replica_rank - attempt_->replica_rank) +
+                       DelayUnit() * (shard_rank - attempt_->shard_rank);
   attempt_->replica_rank = replica_rank;
   attempt_->shard_rank = shard_rank;
 }

@@ -3,7 +3,7 @@
 //
 // The problem there: one epoch for the whole cluster and one vote an epoch for each voter, who looks at no offset. Candidates
 // that ask at the same time split the votes and lose seconds. So all is in the waiting: with D = min(NT / 30, 500 ms), a
-// replica waits D + random(D), 2D for each sibling with more data, D for each failed shard before its own (as 9.0; ranks are
+// replica waits D + random(D), max(2D, 200 ms) for each sibling with more data, D for each failed shard before its own (as 9.0; ranks are
 // looked at again until the request is out). Votes count for max(2 NT, 2 s); a new attempt begins after twice that, or at once
 // when another's claim shows that the epoch is lost (B06).
 //

@@ -164,11 +164,26 @@ bool Voter::ShowsInFile(const LeaseRequest& request) const {
          promise->second.candidate == request.primary && HasWon(view_, promise->second);
 }
 
+void Voter::OnOthersGrant(const LeaseGrant& grant) {
+  const auto given = given_.find(grant.shard);
+  if (!grant.granted || given == given_.end() || given->second.holder != grant.voter) return;
+  const auto latest = record_.reigns.find(grant.shard);
+  // The new primary has recorded that term already.
+  if (grant.seen > 0 && (latest == record_.reigns.end() || grant.seen >= latest->second))
+    given->second.over = true;
+}
+
 ElectionActions Voter::OnLeaseRequest(const LeaseRequest& request, Instant now) {
   ElectionActions actions;
-  LeaseGrant answer = Grant(request, now);
   const auto latest = record_.reigns.find(request.shard);
   const uint64_t known = latest == record_.reigns.end() ? 0 : latest->second;
+  // After a TAKEOVER no vote has ended the lease of this node, which follows the new primary by now.
+  const auto given = given_.find(request.shard);
+  const bool was_deposed = given != given_.end() && !given->second.over &&
+                           given->second.holder == view_.self().id &&
+                           view_.self().primary == request.primary && request.reign > known;
+  if (was_deposed) given->second.over = true;
+  LeaseGrant answer = Grant(request, now);
   if (answer.granted && request.reign > known) {
     record_.reigns[request.shard] = request.reign;
     record_.leaders[request.shard] = request.primary;
@@ -179,7 +194,12 @@ ElectionActions Voter::OnLeaseRequest(const LeaseRequest& request, Instant now) 
     if (actions.empty()) actions.push_back(Persist{});
   }
   if (answer.granted) answer.set = record_.SetOf(request.shard);
-  actions.push_back(Send{request.primary, answer});
+  if (answer.granted && was_deposed) {
+    answer.seen = request.reign;
+    actions.push_back(election_action::SendAll{answer});
+  } else {
+    actions.push_back(Send{request.primary, answer});
+  }
   return actions;
 }
 

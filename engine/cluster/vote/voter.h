@@ -4,7 +4,8 @@
 //
 //   V1  at most one candidate for a shard and ballot, at most one for a legacy epoch, across restarts: the record is durable
 //       before the answer leaves (vote_once, B41). Ballots that are promised only grow.
-//   V2  while a grant that it gave may still let somebody write, no vote and no grant for another in that shard (lease.h).
+//   V2  while a grant that it gave may still let somebody write, no vote and no grant for another in that shard (lease.h). A holder
+//       that has itself granted a later term writes no more: nobody leads without a grant of its own voter, and V3 denies it one.
 //   V3  no grant to a reign below the promised ballot: a primary that has stood must win.
 //   V4  a vote goes only to a history that no reachable, able replica of the shard is known to exceed, and never to a node
 //       without data unless a person insists (copied_promotions). The shard's primary, if it is up, is exceeded by later terms only:
@@ -53,6 +54,8 @@ class Voter {
   ElectionActions OnBallotRequest(const BallotRequest& request, Instant now);
   // [Persist,] then the answer to the primary.
   ElectionActions OnLeaseRequest(const LeaseRequest& request, Instant now);
+  // V2: a grant that another voter has sent to all, because its node is no longer the primary. Its `seen` is the granted term.
+  void OnOthersGrant(const LeaseGrant& grant);
   // When this process began, where that was earlier than this voter did.
   void SetBorn(Instant born) { born_ = born; }
   // That node has said, later than `at`, that its process has never requested a lease: no grant from before lets it write.
@@ -73,7 +76,7 @@ class Voter {
     NodeId holder;
     LeaseStamp stamp;
     Instant at;
-    bool over = false;  // this node voted for another since
+    bool over = false;  // this node has voted for another since, or the holder was deposed
   };
 
   std::optional<DenialReason> WhyNot(const BallotRequest& request, Instant now) const;
