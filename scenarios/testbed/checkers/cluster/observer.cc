@@ -171,7 +171,7 @@ void Observer::See(const Sighting& sighting) {
   vote_once_.See(sighting);
   for (const cluster::NodeId& id : commands_.NodesToMeet(sighting.node)) MayMeet(sighting.node, id);
   forgotten_stays_.See(sighting);
-  if (sighting.promoted && commands_.AllowsTakeover(sighting.node))
+  if (sighting.new_claim && commands_.AllowsTakeover(sighting.node))
     one_claimant_.TookOverWithoutVotes(sighting.node);
   one_claimant_.See(sighting, commands_.AssignedSlots());
   if (takeovers_) takeovers_->See(sighting);

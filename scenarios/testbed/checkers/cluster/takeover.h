@@ -21,7 +21,8 @@ struct Takeover {
   std::vector<NodeNumber> members = {};           // the other nodes of its shard
   // Those of them that could have been elected, and reached a quorum at both ends of the election.
   std::vector<NodeNumber> candidates = {};
-  bool was_empty = false;  // it was a replica without a copy of the shard
+  bool was_empty = false;     // it was a replica without a copy of the shard
+  bool legacy_rules = false;  // Valkey's voters decide, which replace no primary that is up
 
   bool is_restart() const { return former_primaries == std::vector{node}; }
 };

@@ -103,6 +103,7 @@ void TakeoverTracker::Continue(NodeNumber node) {
     if (!seen_.HoldsLease(node)) return;
     if (!std::exchange(record.elected, true)) {
       takeover.counts = true;
+      takeover.legacy_rules = !seen_.view(node)->electorate().norn_rules;
       std::erase_if(takeover.candidates,
                     [&](NodeNumber member) { return !IsCandidate(member, takeover); });
     }

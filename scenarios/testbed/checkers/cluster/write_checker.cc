@@ -199,15 +199,17 @@ WriteFate WriteChecker::CheckTerms(const Reigns& terms, OrderRules::NodeTest may
     return
         [this, costs](SlotId slot) { return allowances_.StartForSlot(costs, slot, Instant{0}).ns; };
   };
-  return CheckWriteOrder(history_, terms,
-                         {.may_be_lost = may_be_lost,
-                          .forgot = forgot,
-                          .may_lead_old_data = std::move(may_lead_old_data),
-                          .restarts_lose = !settings_.restarts_keep,
-                          .synchronous = settings_.synchronous,
-                          .checked_until_ns = first_ns(exempting),
-                          .synchronous_until_ns = first_ns(cost::kPromise | cost::kWarned)},
-                         tallies_);
+  const Costs rolled_back = reasons_.contains("restored-id") ? cost::kOldDataId : cost::kNothing;
+  return CheckWriteOrder(
+      history_, terms,
+      {.may_be_lost = may_be_lost,
+       .forgot = forgot,
+       .may_lead_old_data = std::move(may_lead_old_data),
+       .restarts_lose = !settings_.restarts_keep,
+       .synchronous = settings_.synchronous,
+       .checked_until_ns = first_ns(exempting),
+       .synchronous_until_ns = first_ns(cost::kPromise | cost::kWarned | rolled_back)},
+      tallies_);
 }
 
 // ---- facts ----
@@ -278,8 +280,25 @@ bool WriteChecker::MayBeStale(WriteId id, const ListRead& read) const {
 // W4
 bool WriteChecker::MustSurvive(WriteId id) const {
   const std::optional<size_t> fault = StateOf(id).replicated_before;
-  return history_.Write(id).outcome == Outcome::kAcked && fault &&
-         IsOnlyFault(disruptions_, *fault, settings_.recovery);
+  if (history_.Write(id).outcome != Outcome::kAcked || !fault) return false;
+  const auto is_back_in_time = [&failure = disruptions_[*fault]](const Takeover& takeover) {
+    return takeover.legacy_rules && takeover.is_restart() && takeover.node == failure.node &&
+           takeover.began >= failure.began;
+  };
+  return IsOnlyFault(disruptions_, *fault, settings_.recovery) &&
+         std::ranges::none_of(takeovers_, is_back_in_time);
+}
+
+// A volume that is put back with its data id equals one that crashed at that time. Only a member that answers can show the difference.
+bool WriteChecker::WasRolledBackUnseen(const Takeover& takeover, WriteId id) const {
+  const auto could_show = [&](NodeNumber member) {
+    return Keeps(member, id) && !HappenedAt(disruptions_, member, cost::kAway,
+                                            takeover.began - kGossipTime, takeover.ended);
+  };
+  return takeover.counts && members_.Was(takeover.node, SlotOf(id), SentAt(id)) &&
+         HeldAt(id, takeover.node) < takeover.began &&
+         HappenedAt(disruptions_, takeover.node, cost::kOldDataId, SentAt(id), takeover.began) &&
+         std::ranges::none_of(takeover.members, could_show);
 }
 
 std::string_view WriteChecker::WhyLost(WriteId id) const {
@@ -288,8 +307,11 @@ std::string_view WriteChecker::WhyLost(WriteId id) const {
   if (Allows(cost::kRuin, id)) return "ruin";
   if (AtMember(id, cost::kKeys, sent)) return "deleted";
   if (MustSurvive(id)) return "";
-  if (IsSynchronous(id))
-    return AtMember(id, cost::kWarned, sent - settings_.recovery) ? "forced" : "";
+  if (IsSynchronous(id)) {
+    if (AtMember(id, cost::kWarned, sent - settings_.recovery)) return "forced";
+    const auto unseen = [&](const Takeover& takeover) { return WasRolledBackUnseen(takeover, id); };
+    return std::ranges::any_of(takeovers_, unseen) ? "restored-id" : "";
+  }
   // A read does not wait for the log.
   if (write.outcome != Outcome::kAcked &&
       HappenedAt(disruptions_, StateOf(id).shown_by, cost::kDeath, sent,

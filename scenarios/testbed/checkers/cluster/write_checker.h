@@ -11,7 +11,8 @@
 //       "never" is no excuse for a replica that followed undisturbed for a second after the write, nor for one without any copy;
 //   W3  no other eligible member had it that was connected to a quorum throughout the election.
 //
-// Whatever these allow, a write that a primary and its replica both had survives the failure of one node (W4).
+// Whatever these allow, a write that a primary and its replica both had survives the failure of one node (W4). With Valkey's
+// voters that excludes a primary which is back before its failover.
 //
 // Pure: it is told the true state, and reports into the tallies.
 
@@ -127,6 +128,7 @@ class WriteChecker {
   bool AnotherKeeps(const Takeover& takeover, WriteId id) const;
   bool MayBeStale(WriteId id, const ListRead& read) const;
   bool MustSurvive(WriteId id) const;
+  bool WasRolledBackUnseen(const Takeover& takeover, WriteId id) const;
   // These return why the write may be missing, or "".
   std::string_view WhyLost(WriteId id) const;
   std::string_view WhyLostAt(const Takeover& takeover, WriteId id) const;

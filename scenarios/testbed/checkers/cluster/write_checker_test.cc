@@ -101,6 +101,34 @@ class OneWrite {
   WriteChecker checker_;
 };
 
+TEST(WriteChecker, ARestoredDataIdLosesOnlyWhatNoMemberCanShow) {
+  constexpr Costs kRestored = kKilledWithoutLog | cost::kOldDataId;
+  const auto verdict = [](Costs at_winner, int64_t away_seconds) {
+    return OneWrite(true)
+        .Did(0, cost::kAbsence, 12, away_seconds)
+        .Did(1, at_winner)
+        .Leads(1)
+        .Verdict();
+  };
+  EXPECT_EQ(verdict(kRestored, 9), "restored-id");
+  EXPECT_EQ(verdict(kRestored, 1), "lost");
+  EXPECT_EQ(verdict(kKilledWithoutLog, 9), "lost");
+}
+
+TEST(WriteChecker, OnlyValkeysVotersLetARestartLoseAReplicatedWrite) {
+  for (const bool legacy_rules : {false, true}) {
+    OneWrite one;
+    one.Did(0, kKilledWithoutLog)
+        .Replicated()
+        .checker()
+        .Add({.began = AtSecond(13),
+              .ended = AtSecond(13),
+              .former_primaries = {0},
+              .legacy_rules = legacy_rules});
+    EXPECT_EQ(one.Verdict(), legacy_rules ? "older-copy" : "lost");
+  }
+}
+
 TEST(WriteChecker, FindsWhatMustNotBeThere) {
   OneWrite one;
   const WriteId refused = one.Write(Outcome::kRefused);

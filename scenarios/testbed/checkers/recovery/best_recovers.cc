@@ -3,7 +3,9 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 #include "scenarios/testbed/checkers/checker.h"
 #include "scenarios/testbed/checkers/recovery/recovery_tracker.h"
@@ -21,6 +23,7 @@ class BestRecoversChecker final : public Checker {
   void OnStep() override {
     if (!IsDue(RecoveryTracker::kPeriod)) return;
     const SeenCluster& seen = context_.observer.seen();
+    NoteAddresses();
     for (const RecoveryTracker::Win& win : tracker_.Look()) {
       for (NodeNumber member = 0; win.recovering && !win.forced && member < seen.size(); ++member) {
         if (member != win.node && seen[member].shard == seen[win.node].shard &&
@@ -40,6 +43,21 @@ class BestRecoversChecker final : public Checker {
   }
 
  private:
+  // After CLUSTER FORGET or a change of address, a node cannot ask a member until it has heard where that is.
+  void NoteAddresses() {
+    const SeenCluster& seen = context_.observer.seen();
+    for (NodeNumber node = 0; node < seen.size(); ++node) {
+      for (NodeNumber member = 0; seen.view(node) != nullptr && member < seen.size(); ++member) {
+        if (member == node || seen[member].shard != seen[node].shard || !seen.Runs(member))
+          continue;
+        const cluster::ClusterNode* const known = seen.view(node)->Find(seen[member].id);
+        if (known == nullptr || known->shard != seen[member].shard ||
+            known->endpoint.ip != seen.host(member).node()->ip())
+          unknown_at_[{node, member}] = context_.world.now();
+      }
+    }
+  }
+
   bool ComesFirst(NodeNumber member, NodeNumber winner) const {
     const SeenCluster& seen = context_.observer.seen();
     const Instant now = context_.world.now();
@@ -48,7 +66,8 @@ class BestRecoversChecker final : public Checker {
       return false;
     if (HappenedAt(context_.observer.disruptions(), member, cost::kOutage, now - kAnswersWithin))
       return false;
-    if (seen.view(winner)->Find(seen[member].id) == nullptr) return false;  // CLUSTER FORGET
+    const auto unknown = unknown_at_.find({winner, member});
+    if (unknown != unknown_at_.end() && unknown->second > now - kAnswersWithin) return false;
     // What only an earlier term has was lost at the failover that ended it, which loss_model judges. position_true checks the terms.
     if (winner < data_terms_.size() &&
         seen.view(member)->self().history.reign < data_terms_[winner])
@@ -72,6 +91,8 @@ class BestRecoversChecker final : public Checker {
   }
 
   RecoveryTracker tracker_{context_.observer};
+  std::map<std::pair<NodeNumber, NodeNumber>, Instant>
+      unknown_at_;                    // by node and member: the last time
   std::vector<uint64_t> data_terms_;  // by node: the term of its data before it won
 };
 

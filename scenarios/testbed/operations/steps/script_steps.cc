@@ -179,6 +179,7 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
   const bool hurried = !in_order || HasFlag(step, "now") || HasFlag(step, "force");
   Costs costs = cost::kOutage | cost::kFault | (hurried ? cost::kAway : cost::kStop);
   if (!in_order) costs |= cost::kDeath;
+  if (step.act == Act::kRestoreVolume) costs |= cost::kOldDataId;
   const bool edited =
       step.act == Act::kRestore || step.act == Act::kRestoreVolume || step.act == Act::kRepair;
   if (step.act == Act::kWipe) {
