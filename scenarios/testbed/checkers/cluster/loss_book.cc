@@ -2,14 +2,12 @@
 
 #include <algorithm>
 
-#include "engine/base/check.h"
-
 namespace norn::scenarios {
 
 bool LossBook::MayLackWrites(NodeNumber node) {
-  CHECK(seen_.view(node) != nullptr);
   forced_ns_[node].push_back(seen_.now_ns());
-  bool has_copy = seen_.view(node)->self().history.has_data;
+  // sync-unclean-recovery may act in a node whose start still waits for its disk.
+  bool has_copy = seen_.view(node) != nullptr && seen_.view(node)->self().history.has_data;
   // A former primary that waits for its full copy has data, but not that of its successor.
   for (NodeNumber i = 0; i < seen_.size() && has_copy; ++i) {
     const bool leads =

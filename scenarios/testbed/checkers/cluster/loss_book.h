@@ -17,7 +17,7 @@ class LossBook {
 
   explicit LossBook(const SeenCluster& seen) : seen_(seen) {}
 
-  // The node is told to take over without waiting for its primary's last writes. Returns whether it has a copy. Requires: it is up.
+  // The node is told to take over without waiting for its primary's last writes. Returns whether it has a copy.
   bool MayLackWrites(NodeNumber node);
   // The node is elected while one with later data stays down, or has lost that data in a restart.
   void Outlives(NodeNumber node) { outlived_ns_[node].push_back(seen_.now_ns()); }

@@ -100,6 +100,9 @@ void TakeoverTracker::Continue(NodeNumber node) {
   NodeRecord& record = records_[node];
   Takeover& takeover = *record.open;
   if (seen_.view(node) != nullptr && record.is_primary) {
+    // A member may have crashed before it saved its promotion. This node then answers reads, also before it has its lease.
+    takeover.counts |= std::ranges::none_of(
+        takeover.members, [this](NodeNumber member) { return records_[member].leads; });
     if (!seen_.HoldsLease(node)) return;
     if (!std::exchange(record.elected, true)) {
       takeover.counts = true;

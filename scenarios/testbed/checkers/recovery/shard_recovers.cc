@@ -18,9 +18,11 @@ class ShardRecoversChecker final : public Checker {
   using Checker::Checker;
 
   void OnStep() override {
-    if (!IsDue(Duration::Millis(10))) return;
-    tracker_.Look();
+    if (!IsDue(RecoveryTracker::kPeriod)) return;
     const Instant now = context_.world.now();
+    // A primary may shrink the in-sync set and crash within a few milliseconds of its election.
+    if (tracker_.Look().empty() && now < due_at_) return;
+    due_at_ = now + Duration::Millis(10);
     const ClusterHistory& history = context_.observer.writes().history();
     for (NodeNumber node = 0; node < seen_.size(); ++node) NoteCurrent(node);
     if (!AllShardsAreAble()) able_since_ = now;
@@ -117,6 +119,7 @@ class ShardRecoversChecker final : public Checker {
   RecoveryTracker tracker_{context_.observer};
   std::map<NodeNumber, Instant> current_;  // when each was last in step
   Instant able_since_{0};
+  Instant due_at_{0};
 };
 
 }  // namespace
