@@ -119,7 +119,9 @@ bool TermHistory::WouldLoseWrites(StreamOffset offset, const TermHistory& other,
   const std::span<const TermEntry> theirs = other.Reached(other_offset);
   const bool other_origin = other.Origin() != 0 && other.Origin() != Origin();
   if (own.empty()) return other_origin || sealed();  // a primary's files may have anything
-  if (!HasEntryIds(theirs)) return other_origin;
+  // A successor of an earlier release tells neither where its term began, nor whether it had restarted or was forced.
+  if (!HasEntryIds(theirs))
+    return other_origin || (own.back().id != 0 && other.TermAt(other_offset) > own.back().term);
   const StreamOffset end = OffsetAt(offset);
   for (size_t count = own.size(); count > 0; --count) {
     const auto common = std::ranges::find_if(theirs, std::bind_front(IsSameEntry, own[count - 1]));

@@ -98,6 +98,16 @@ TEST(TermHistory, MalformedTextIsRefused) {
   }
 }
 
+TEST(TermHistory, ASuccessorOfAnEarlierReleaseCountsAsUnclean) {
+  const auto history = [](uint64_t term, uint64_t id) {
+    TermHistory one;
+    one.Append("a", {.term = term, .id = id});
+    return one;
+  };
+  EXPECT_TRUE(history(3, 7).WouldLoseWrites(200, history(4, 0), 900));
+  EXPECT_FALSE(history(3, 0).WouldLoseWrites(200, history(4, 0), 900));
+}
+
 }  // namespace
 
 }  // namespace norn
