@@ -72,7 +72,8 @@ struct DataFacts {
   bool keeps_log = false;
   // For how long the disk has kept writes from being acknowledged, or the load has made no progress.
   Duration disk_stalled_for = {};
-  uint64_t replica_gaps = 0;  // grows with the first write after a replica has disconnected
+  // Grows when the files may get writes that a replica lacks: with the first write after it has disconnected, and with each snapshot.
+  uint64_t replica_gaps = 0;
 };
 
 // A row of CLUSTER LINKS.
