@@ -322,6 +322,20 @@ class Snapshots(ArchiveCase):
         self.assertIn("1 keys are in several files", self.tool("--restore", address(nodes[0]), *files))
         self.assertEqual(self.connect(nodes[0]).run("MGET", "a", "b", "both"), [b"1", b"1", b"b"])
 
+    def test_a_missing_role_stops_a_restore_before_its_first_key(self) -> None:
+        node = self.member()
+        self.form([node])
+        node.ask("ACL", "SETROLE", "local", "+@read")
+        node.ask("SET", "k", "v")
+        self.assertEqual(self.connect(node).run("ACL", "SETUSER", "ann", "role=local"), "OK")
+        self.tool("--backup", address(node), self.path("whole"))
+        target = self.server()
+        restore = ("--restore", address(target), self.path("whole"), "--with-settings")
+        self.assertIn("define it in the target first", self.tool(*restore, code=1))
+        self.assertEqual(target.ask("DBSIZE"), 0)
+        target.ask("ACL", "SETROLE", "local", "+@read")
+        self.tool(*restore)
+
     def test_a_backup_has_shared_users_only_for_a_user_who_may_list_them(self) -> None:
         node = self.member()
         self.form([node])

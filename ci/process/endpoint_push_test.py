@@ -158,6 +158,9 @@ class Subscriptions(PushCase):
         self.assertEqual(speaker.run("PUBSUB", "NUMPAT"), 1)
         self.assertEqual(speaker.run("PUBSUB", "SHARDCHANNELS"), [b"a", b"b"])
         self.assertEqual(speaker.run("PUBSUB", "SHARDNUMSUB", LOW), [b"b", 2])
+        for question in ("CHANNELS", "NUMSUB news other", "NUMPAT", "SHARDCHANNELS", f"SHARDNUMSUB {LOW}"):
+            self.assertEqual(speaker.run("EVAL", "return redis.call('PUBSUB', unpack(ARGV))", 1, HIGH, *question.split()),
+                             speaker.run("PUBSUB", *question.split()))
         self.assertEqual(speaker.run("PUBLISH", "news", "0"), 4)
         speaker.send(encode(["SET", HIGH, "before"]) + b"".join(encode(["PUBLISH", name, "1"]) for name in ("news", "other", "x")))
         self.assertEqual([speaker.reply() for _ in range(4)], ["OK", 4, 1, 0])
@@ -286,6 +289,32 @@ class Caching(PushCase):
             self.replica.ask("CLIENT", "KILL", "TYPE", "pubsub")
             self.assertRaises((WireError, ConnectionError), old.read_raw)
 
+    def test_a_planned_change_invalidates_only_the_keys_concerned(self):
+        self.build()
+        self.await_feeds(*self.servers)
+        writer, absent = self.client(self.proxy), "{" + LOW + "}absent"
+        readers = [self.tracker(server) for server in self.servers]
+        of_prefix = [self.tracker(server, "BCAST", "PREFIX", HIGH) for server in self.servers]
+
+        def grow():
+            fresh = self.member(self.FLAGS)
+            fresh.ask("CLUSTER", "MEET", HOST, str(self.high.port))
+            self.servers.append(fresh)
+            self.await_ok([fresh])
+            self.await_agreement(self.servers)
+            self.await_feeds(*self.servers[:-1])
+            self.move_whole(LOW, self.replica, fresh)
+        writer.run("SET", LOW, "v")
+        for change in (lambda: self.move_whole(LOW, self.low, self.high), lambda: self.move_by_keys(LOW, self.high, self.low), self.fail_over, grow):
+            for client in readers:
+                client.run("MGET", LOW, absent, HIGH)
+            change()
+            for client in readers:
+                self.assertCountEqual([client.next_push(), client.next_push()], [invalidation(LOW), invalidation(absent)])
+            writer.run("SET", HIGH, "v")
+            for client in readers + of_prefix:
+                self.assertEqual(client.heard(), [invalidation(HIGH)])
+
     def test_an_invalidation_follows_its_reply_and_doubt_drops_all(self):
         self.build()
         self.await_feeds(self.proxy)
@@ -310,8 +339,10 @@ class Caching(PushCase):
         def stall():
             self.high.process.send_signal(signal.SIGSTOP)
             self.addCleanup(self.high.process.send_signal, signal.SIGCONT)
-        for harm in (cut_feed, lambda: self.move_whole(LOW, self.low, self.high), lambda: self.move_by_keys(LOW, self.high, self.low),
-                     self.fail_over, stall):
+
+        def take_over():
+            self.assertEqual(self.replica.ask("CLUSTER", "FAILOVER", "TAKEOVER"), "OK")
+        for harm in (cut_feed, take_over, stall):
             self.await_feeds(self.proxy)
             writer.run("SET", LOW, "v")
             client.heard()

@@ -13,14 +13,6 @@ from wire import Wire, encode, parse
 
 
 class SentinelPort(SingleShardCase):
-    def run_beside(self, name, argv, **how):
-        """Starts a program that ends with the test; returns the path of its output."""
-        with open(self.path(name), "wb") as out, open(self.path(name + ".errors"), "wb") as errors:
-            process = subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=out, stderr=errors, cwd=self.path(), **how)
-        self.addCleanup(process.communicate)
-        self.addCleanup(process.kill)
-        return self.path(name)
-
     def test_real_clients_follow_a_planned_and_an_unplanned_failover(self):
         install_client()
         first, second, witness = self.shard({"target-sync-replicas": "1"})

@@ -1,8 +1,9 @@
 """A primary, a replica and a witness with cluster-single-shard, each also a Sentinel."""
 
+import subprocess
 import threading
 from collections.abc import Iterable
-from typing import Optional
+from typing import Any, Optional
 
 import redis  # type: ignore[import]
 from cluster import ClusterCase, me
@@ -56,6 +57,14 @@ class SingleShardCase(ClusterCase):
         server: Server = self.node(flags=flags)
         self.flags[server.port] = flags
         return server
+
+    def run_beside(self, name: str, argv: list[str], **how: Any) -> str:
+        """Starts a program that ends with the test; returns the path of its output."""
+        with open(self.path(name), "wb") as out, open(self.path(name + ".errors"), "wb") as errors:
+            process = subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=out, stderr=errors, cwd=self.path(), **how)
+        self.addCleanup(process.communicate)
+        self.addCleanup(process.kill)
+        return str(self.path(name))
 
     def restart(self, server: Server) -> Server:
         again: Server = self.again(server, self.flags[server.port])

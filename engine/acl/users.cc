@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <type_traits>
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -54,23 +54,34 @@ absl::Status FileError(const std::string& errors) {
       "WARNING: ACL errors detected, no change to the previously active ACL rules was performed");
 }
 
+bool NamesPassword(std::string_view rule) { return rule.find_first_of("><#!") == 0; }
+
+// Returns the rule as an error may quote it.
+std::string_view ShownRule(std::string_view rule, RuleSource source) {
+  const auto is_secret = [source](std::string_view word) {
+    word.remove_prefix(std::min(word.find_first_not_of("(\t\"'"), word.size()));
+    if (source == RuleSource::kClient) return NamesPassword(word);
+    return !word.starts_with('+') && !word.starts_with('-') && !word.starts_with("role=");
+  };
+  return std::ranges::any_of(config::SplitAtBlanks(rule), is_secret) ? "(redacted)" : rule;
+}
+
 // `target`: a user or a role. `command`: the subcommand of ACL that an error names.
 template <typename Target>
 absl::Status ApplyRules(Target& target, std::span<const std::string> rules, const Rulebook& book,
-                        std::string_view command) {
+                        std::string_view command, RuleSource source) {
   size_t open_at = 0;
   const auto joined = JoinSelectors(rules, &open_at);
   if (!joined) {
     return absl::InvalidArgumentError(
-        fmt::format("Unmatched parenthesis in acl selector starting at '{}'.", rules[open_at]));
+        fmt::format("Unmatched parenthesis in acl selector starting at '{}'.",
+                    ShownRule(rules[open_at], source)));
   }
   for (const std::string& rule : *joined) {
     const RuleError error = target.Apply(rule, book);
     if (error == RuleError::kNone) continue;
-    // Only a user takes a password; one that was given to a role by mistake must not reach a log.
-    const bool hides = std::is_same_v<Target, Role> && rule.find_first_of("><#!") == 0;
     return absl::InvalidArgumentError(fmt::format("Error in ACL {} modifier '{}': {}", command,
-                                                  hides ? "(redacted)" : rule, TextOf(error)));
+                                                  ShownRule(rule, source), TextOf(error)));
   }
   return absl::OkStatus();
 }
@@ -119,8 +130,8 @@ class FileReader {
       const RuleError error = user.Apply(config::Trim(rule), book_);
       if (error == RuleError::kNone) continue;
       if (error == RuleError::kUnknownName || error == RuleError::kNoSuchRole) {
-        errors_ +=
-            fmt::format("{}: Error in applying operation '{}': {}. ", place, rule, TextOf(error));
+        errors_ += fmt::format("{}: Error in applying operation '{}': {}. ", place,
+                               ShownRule(rule, RuleSource::kFile), TextOf(error));
       } else if (!std::exchange(told, true)) {
         errors_ += fmt::format("{}: {}. ", place, TextOf(error));
       }
@@ -162,23 +173,41 @@ void SetDefaultPassword(Users* users, std::string_view requirepass, const Rulebo
   entry = std::make_shared<const User>(std::move(user));
 }
 
+User WithPasswordsOf(User user, const UserRef& source, const Rulebook& book) {
+  user.Apply("resetpass", book);
+  if (source == nullptr) {
+    user.Apply("off", book);
+    return user;
+  }
+  if (source->needs_no_password()) user.Apply("nopass", book);
+  for (const std::string& hash : source->passwords()) user.Apply("#" + hash, book);
+  return user;
+}
+
+bool ChangesPasswords(std::string_view rule) {
+  const std::string lower = config::Lower(rule);
+  return NamesPassword(rule) || lower == "nopass" || lower == "resetpass" || lower == "reset";
+}
+
 absl::Status ChangeUser(Users* users, std::string_view name, std::span<const std::string> rules,
-                        const Rulebook& book) {
+                        const Rulebook& book, RuleSource source) {
   const UserRef known = Find(*users, name);
   User user = known != nullptr ? *known : User(std::string(name), book);
-  if (absl::Status status = ApplyRules(user, rules, book, "SETUSER"); !status.ok()) return status;
+  if (absl::Status status = ApplyRules(user, rules, book, "SETUSER", source); !status.ok())
+    return status;
   users->insert_or_assign(std::string(name), std::make_shared<const User>(std::move(user)));
   return absl::OkStatus();
 }
 
 absl::Status ChangeRole(Roles* roles, std::string_view name, std::span<const std::string> rules,
-                        const Rulebook& book) {
+                        const Rulebook& book, RuleSource source) {
   if (const std::string_view why = WhyNoRoleName(name); !why.empty()) {
     return absl::InvalidArgumentError(std::string(why));
   }
   const auto known = roles->find(name);
   Role role = known != roles->end() ? *known->second : Role(std::string(name), book);
-  if (absl::Status status = ApplyRules(role, rules, book, "SETROLE"); !status.ok()) return status;
+  if (absl::Status status = ApplyRules(role, rules, book, "SETROLE", source); !status.ok())
+    return status;
   roles->insert_or_assign(std::string(name), std::make_shared<const Role>(std::move(role)));
   return absl::OkStatus();
 }
@@ -211,7 +240,8 @@ absl::StatusOr<Roles> ParseRoles(std::string_view text, std::string_view path,
     } else if (roles.contains(words[1])) {
       error = fmt::format("Duplicate role '{}'", words[1]);
     } else {
-      error = MessageOf(ChangeRole(&roles, words[1], std::span(words).subspan(2), book));
+      error = MessageOf(
+          ChangeRole(&roles, words[1], std::span(words).subspan(2), book, RuleSource::kFile));
     }
     if (!error.empty()) errors += fmt::format("{}:{}: {}. ", path, number, error);
   });

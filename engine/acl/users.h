@@ -34,14 +34,22 @@ User OpenDefaultUser(const Rulebook& book, std::string_view requirepass,
 void SetDefaultPassword(Users* users, std::string_view requirepass, const Rulebook& book,
                         std::string_view previous = {});
 
+// Returns `user` with the passwords of `source`. Without a source it is off and has none.
+User WithPasswordsOf(User user, const UserRef& source, const Rulebook& book);
+// Tells whether the rule adds or removes passwords.
+bool ChangesPasswords(std::string_view rule);
+
+// No error quotes a rule with a password. In a file any word may be one that lacks its '>', so there only commands and roles are quoted.
+enum class RuleSource : uint8_t { kClient, kFile };
+
 // Applies rules to a user, who is made where it is missing. A set of rules in parentheses may be spread over several words. All or
 // nothing: InvalidArgument, with the message that ACL SETUSER replies behind "ERR ".
 absl::Status ChangeUser(Users* users, std::string_view name, std::span<const std::string> rules,
-                        const Rulebook& book);
+                        const Rulebook& book, RuleSource source = RuleSource::kClient);
 
 // Likewise for a role, with the messages of ACL SETROLE. Its users see the change after User::Bind.
 absl::Status ChangeRole(Roles* roles, std::string_view name, std::span<const std::string> rules,
-                        const Rulebook& book);
+                        const Rulebook& book, RuleSource source = RuleSource::kClient);
 // Returns the names of the users that have the role.
 std::vector<std::string_view> UsersOfRole(const Users& users, std::string_view role);
 // FailedPrecondition, with the message of ACL DELROLE: a user has the role.

@@ -62,6 +62,9 @@ class ReplicationControl {
 
   // As the current executor knows it; never parks.
   virtual bool following() = 0;
+  // Returns the role of a single shard's node that neither follows a primary nor accepts writes: "witness", "proxy" or "none". Empty
+  // for any other node. Never parks.
+  virtual std::string_view InactiveRole() { return {}; }
 
   virtual ReplicationView View() = 0;    // parks
   virtual ReplicationStats Stats() = 0;  // parks

@@ -71,6 +71,15 @@ std::string WithoutSecrets(std::string_view line) {
   return std::string(line);
 }
 
+// A word that is alone on its line, and resembles no option, may be the password of the line before.
+bool MayBeStrayPassword(const Directive& where) {
+  const std::string_view text = Trim(where.text);
+  if (where.file == kCommandLine || text.empty()) return false;
+  if (where.words.size() != 1 && text.find_first_of(" \t") != std::string_view::npos) return false;
+  const std::string name = Lower(text.substr(0, text.find_first_of("=\"'")));
+  return name.empty() || (FindOption(name) == nullptr && ClosestDirective(name, false).empty());
+}
+
 bool HasWildcard(std::string_view path) {
   return path.find_first_of("*?[") != std::string_view::npos;
 }
@@ -231,6 +240,7 @@ class Loader {
   }
 
   static Reason UnknownReason(const Directive& where) {
+    if (MayBeStrayPassword(where)) return "Bad directive or wrong number of arguments";
     const std::string& name = where.words[0];
     Reason reason =
         fmt::format("Bad directive or wrong number of arguments: '{}'", WithoutSecrets(name));
@@ -276,8 +286,8 @@ std::string FatalFileError(const Directive& where, std::string_view reason) {
                                 ? kCommandLine
                                 : fmt::format("the configuration file, at line {}{}", where.line,
                                               where.file.empty() ? "" : " of " + where.file);
-  return fmt::format("{}Reading {}\n>>> '{}'\n{}", FatalHeader(), place, WithoutSecrets(where.text),
-                     reason);
+  return fmt::format("{}Reading {}\n>>> '{}'\n{}", FatalHeader(), place,
+                     MayBeStrayPassword(where) ? "(redacted)" : WithoutSecrets(where.text), reason);
 }
 
 absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view stdin_text,

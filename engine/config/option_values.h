@@ -48,6 +48,7 @@ enum class PropagationError : uint8_t { kIgnore, kPanic, kPanicOnReplicas };
 enum class ElasticProvider : uint8_t { kNone, kLocal, kKubernetes };
 enum class LogFormat : uint8_t { kLegacy, kLogfmt, kJson };
 enum class ModuleReplies : uint8_t { kAuto, kRedis, kValkey };
+enum class SingleShardMode : uint8_t { kAuto, kStandalone, kCluster };
 enum class LogTimestamp : uint8_t { kLegacy, kIso8601, kMilliseconds };
 enum class Compression : uint8_t { kNo, kYes, kLzf, kLz4, kZstd };
 enum class ForklessPolicy : uint8_t { kRequireFork, kPreferForkless };

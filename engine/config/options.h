@@ -43,6 +43,7 @@ struct Options : DataOptions, ArchiveOptions {
   int64_t endpoint_timeout = 0;  // ms; 0: by cluster-node-timeout
   bool endpoint_strict_order = false;
   bool endpoint_split_commands = false;
+  SingleShardMode cluster_single_shard_mode{};
   std::string endpoint_announce_host;
   int64_t endpoint_announce_port = 0;
   int64_t endpoint_announce_read_port = 0;

@@ -190,6 +190,9 @@ constexpr EnumName kPropagationErrors[] = {
     Name("ignore", PropagationError::kIgnore), Name("panic", PropagationError::kPanic),
     Name("panic-on-replicas", PropagationError::kPanicOnReplicas)};
 
+constexpr EnumName kSingleShardModes[] = {Name("auto", SingleShardMode::kAuto),
+                                          Name("standalone", SingleShardMode::kStandalone),
+                                          Name("cluster", SingleShardMode::kCluster)};
 constexpr EnumName kModuleReplies[] = {Name("auto", ModuleReplies::kAuto),
                                        Name("redis", ModuleReplies::kRedis),
                                        Name("valkey", ModuleReplies::kValkey)};
@@ -541,6 +544,7 @@ constexpr Row kTable[] = {
     {"cluster-witness", "", kFixed, Bool(&O::cluster_witness, false), E::kNone, G::kCluster, "This node votes although it has no slots, so that a primary with one replica can fail over."},
     {"endpoint-only", "", kFixed, Bool(&O::endpoint_only, false), E::kNone, G::kCluster, "This node only forwards for the clients of its endpoint: it holds no data, takes no role and does not vote."},
     {"cluster-single-shard", "", kFixed, Bool(&O::cluster_single_shard, false), E::kNone, G::kCluster, "The cluster has one shard, which clients use like a single server: no slot rules, and `databases` databases."},
+    {"cluster-single-shard-mode", "", kShared, Enum<&O::cluster_single_shard_mode>(kSingleShardModes, SingleShardMode::kAuto), E::kNone, G::kCluster, "Whether a single shard answers CLUSTER SLOTS and SHARDS: cluster does, standalone refuses as one server does, and auto refuses the libraries that detect the mode that way."},
     {"sentinel-port", "", kFixed, Int(&O::sentinel_port, 0, 0, kPort), E::kNone, G::kCluster, "TCP port on which a node with cluster-single-shard answers as a Sentinel; 0: none."},
     {"sentinel-tls-port", "", kFixed, Int(&O::sentinel_tls_port, 0, 0, kPort), E::kNone, G::kCluster, "The same with TLS."},
     {"sentinel-name", "", kFixed, Text(&O::sentinel_name, "mymaster"), E::kNone, G::kCluster, "Name by which clients ask sentinel-port for the primary."},

@@ -86,7 +86,13 @@ const ReachRow& ReachRowOf(const CommandSpec& spec) {
   return *rows[spec.id];
 }
 
-bool RunsInGroup(Reach reach, bool single_shard) {
+// These enforce slot rules if CLUSTER answers, whatever HELLO and INFO say. "valkey" is valkey-go.
+bool DetectsModeByCluster(std::string_view library) {
+  library = library.substr(0, library.find('('));
+  return library == "valkey" || library == "rueidis" || library.starts_with("SE.Redis");
+}
+
+bool RunsInGroup(const CommandSpec& spec, Reach reach, bool single_shard) {
   switch (reach) {
     case Reach::kKeys:
     case Reach::kSplit:
@@ -98,6 +104,10 @@ bool RunsInGroup(Reach reach, bool single_shard) {
     case Reach::kSlots:
     case Reach::kOneShard:
       return single_shard;
+    case Reach::kListening:
+      return spec.full_name.starts_with("pubsub|");
+    case Reach::kSpread:
+      return single_shard && spec.full_name == "script|load";
     default:
       return false;
   }
@@ -107,6 +117,19 @@ bool RunsInGroup(Reach reach, bool single_shard) {
 
 Reach ReachOf(const CommandSpec& spec) { return ReachRowOf(spec).reach; }
 
+std::string_view StandaloneRefusal(std::string_view subcommand, const Session& session,
+                                   const config::Options& options) {
+  const config::SingleShardMode mode = options.cluster_single_shard_mode;
+  if (!options.cluster_single_shard || mode == config::SingleShardMode::kCluster) return {};
+  const bool lists_slots = WordIs(subcommand, "slots") || WordIs(subcommand, "shards");
+  if (!lists_slots && !WordIs(subcommand, "nodes") && !WordIs(subcommand, "info")) return {};
+  // Operators and tools need NODES and INFO on the normal port.
+  const bool for_all =
+      mode == config::SingleShardMode::kStandalone && (lists_slots || ServesEndpoint(session));
+  if (!for_all && !DetectsModeByCluster(session.library_name)) return {};
+  return "ERR This instance has cluster support disabled";
+}
+
 std::string EndpointRefusal(const CommandSpec& spec, const config::DataOptions& options,
                             bool in_group) {
   const ReachRow& row = ReachRowOf(spec);
@@ -114,7 +137,7 @@ std::string EndpointRefusal(const CommandSpec& spec, const config::DataOptions& 
   if (!row.reason.empty() && !(row.reach == Reach::kOneShard && single_shard)) {
     return fmt::format("ERR '{}' is not available at an endpoint: {}", spec.full_name, row.reason);
   }
-  if (!in_group || RunsInGroup(row.reach, single_shard)) return {};
+  if (!in_group || RunsInGroup(spec, row.reach, single_shard)) return {};
   return fmt::format(
       "ERR '{}' is not available in a transaction or script at an endpoint: those run on one node",
       spec.full_name);

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "engine/command/command.h"
+#include "engine/config/options.h"
 
 namespace norn {
 
@@ -33,6 +34,11 @@ Reach ReachOf(const CommandSpec& spec);
 inline bool ServesEndpoint(const Session& session) {
   return session.endpoint.client != nullptr || session.endpoint.forwarded;
 }
+
+// Returns the error of a server without a cluster if the client is to take a single shard for one (cluster-single-shard-mode), and
+// this subcommand of CLUSTER would show it a cluster. Otherwise empty.
+std::string_view StandaloneRefusal(std::string_view subcommand, const Session& session,
+                                   const config::Options& options);
 
 // Returns the error with which an endpoint refuses the command; empty: it does not. `in_group`: in a transaction or script, which runs
 // on one node.

@@ -448,11 +448,9 @@ size_t Db::ClearSlot(SlotId slot, Free when) {
   keyspace_->open_reads().BeforeAll();
   TrackingTable& tracking = keyspace_->tracking();
   if (tracking.has_listeners()) {  // to prefixes; their keys have no rows
-    tracking.ChangedAll();
-  } else {
-    tracking.ChangedIf(
-        [&](std::string_view bytes) { return keyspace_->MakeKey(bytes).slot == slot; });
+    VisitSlot(slot, keys, [&](const Entry& entry) { tracking.Changed(entry.key()); });
   }
+  tracking.ChangedSlot(slot);
   if (ChangeListener* listener = keyspace_->change_listener()) listener->SlotCleared(index_, slot);
   keyspace_->stats().changes += keys;
   keyspace_->BeforeKeyCountChange();

@@ -8,24 +8,46 @@
 namespace norn {
 namespace {
 
-// A node of the table, its bucket, and the header of the list of readers.
-constexpr uint64_t kTrackedRowBytes = 88;
+// A node of the table, its bucket, the header of the list of readers, and the links of the index.
+constexpr uint64_t kTrackedRowBytes = 104;
 
 }  // namespace
 
 void TrackingTable::Remember(std::string_view key, Reader reader, size_t keys_max) {
   auto row = rows_.find(key);
   if (row == rows_.end()) {
-    row = rows_.emplace(std::string(key), std::vector<Reader>()).first;
+    row = rows_.emplace(std::string(key), Row()).first;
+    if (first_of_slot_ != nullptr) AddToIndex(*row);
     used_bytes_ += kTrackedRowBytes + key.size();
   }
-  std::vector<Reader>& readers = row->second;
+  std::vector<Reader>& readers = row->second.readers;
   const auto at = std::ranges::lower_bound(readers, reader.client, {}, &Reader::client);
   if (at != readers.end() && at->client == reader.client) return;
   readers.insert(at, reader);
   used_bytes_ += sizeof(Reader);
   ++readers_;
   if (keys_max != 0 && rows_.size() > keys_max) GiveUpOne(key);
+}
+
+void TrackingTable::AddToIndex(KeyedRow& row) {
+  KeyedRow*& first = (*first_of_slot_)[KeySlot(row.first).value];
+  if (first != nullptr) first->second.link = &row.second.next;
+  row.second.next = std::exchange(first, &row);
+  row.second.link = &first;
+}
+
+size_t TrackingTable::ChangedSlot(SlotId slot, size_t keys_max) {
+  if (rows_.empty()) return 0;
+  if (first_of_slot_ == nullptr) {
+    first_of_slot_ = std::make_unique<SlotIndex>();
+    for (KeyedRow& row : rows_) AddToIndex(row);
+  }
+  const auto list = first_of_slot_->find(slot.value);
+  if (list == first_of_slot_->end()) return 0;
+  size_t count = 0;
+  for (; list->second != nullptr && count < keys_max; ++count)
+    GiveUpRow(rows_.find(list->second->first));
+  return count;
 }
 
 void TrackingTable::RemoveListener() {
@@ -43,10 +65,13 @@ void TrackingTable::Invalidate(std::string_view key) {
 }
 
 void TrackingTable::GiveUpRow(Rows::iterator row) {
-  readers_ -= row->second.size();
-  used_bytes_ -= kTrackedRowBytes + row->first.size() + row->second.size() * sizeof(Reader);
+  const auto& [readers, next, link] = row->second;
+  if (link != nullptr) *link = next;
+  if (next != nullptr) next->second.link = link;
+  readers_ -= readers.size();
+  used_bytes_ -= kTrackedRowBytes + row->first.size() + readers.size() * sizeof(Reader);
   auto node = rows_.extract(row);
-  changes_.push_back({.key = std::move(node.key()), .readers = std::move(node.mapped())});
+  changes_.push_back({.key = std::move(node.key()), .readers = std::move(node.mapped().readers)});
 }
 
 // Valkey: one at random. Here the buckets take turns, whose keys the hash has mixed.
@@ -69,6 +94,7 @@ void TrackingTable::GiveUpSome(size_t keys_max, size_t rows) {
 
 void TrackingTable::Flushed() {
   rows_.clear();
+  first_of_slot_.reset();
   readers_ = 0;
   used_bytes_ = 0;
   if (!changes_.empty() && changes_.back().everything) return;

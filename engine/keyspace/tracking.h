@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,6 +22,7 @@
 
 #include "engine/base/hash.h"
 #include "engine/base/ids.h"
+#include "engine/base/key_slot.h"
 
 namespace norn {
 
@@ -71,11 +73,13 @@ class TrackingTable {
   template <typename Predicate>
   void ChangedIf(Predicate&& changed) {
     std::vector<std::string> keys;
-    for (const auto& [key, readers] : rows_) {
+    for (const auto& [key, row] : rows_) {
       if (changed(std::string_view(key))) keys.push_back(key);
     }
     for (const std::string& key : keys) Invalidate(key);
   }
+  // The keys of the slot, at most `keys_max` of them. Returns how many. The first call builds an index by slot.
+  size_t ChangedSlot(SlotId slot, size_t keys_max = SIZE_MAX);
 
   bool has_changes() const { return !changes_.empty(); }
   std::vector<Change> Take() { return std::exchange(changes_, {}); }
@@ -90,18 +94,29 @@ class TrackingTable {
     uint64_t seed = 0;
     size_t operator()(std::string_view key) const { return HashBytes(key, seed); }
   };
-  using Rows = std::unordered_map<std::string, std::vector<Reader>, Hash, std::equal_to<>>;
+  struct Row;
+  using KeyedRow = std::pair<const std::string, Row>;
+  struct Row {
+    std::vector<Reader> readers;  // in order of their ids
+    // The list of its slot, once there is an index.
+    KeyedRow* next = nullptr;
+    KeyedRow** link = nullptr;  // the pointer to this row
+  };
+  using Rows = std::unordered_map<std::string, Row, Hash, std::equal_to<>>;
+  using SlotIndex = std::unordered_map<uint16_t, KeyedRow*>;
 
+  void AddToIndex(KeyedRow& row);
   void Invalidate(std::string_view key);
   void GiveUpRow(Rows::iterator row);
   void GiveUpOne(std::optional<std::string_view> but);
 
-  Rows rows_;  // readers in order of their ids
+  Rows rows_;
   uint64_t used_bytes_ = 0;
   size_t readers_ = 0;
   uint32_t listeners_ = 0;
   size_t next_bucket_ = 0;  // where GiveUpOne looks next
   std::vector<Change> changes_;
+  std::unique_ptr<SlotIndex> first_of_slot_;
 };
 
 }  // namespace norn

@@ -89,6 +89,19 @@ TEST_F(TrackingTableTest, ListenersHearOfKeysThatNobodyRead) {
   EXPECT_FALSE(table.has_changes());
 }
 
+TEST_F(TrackingTableTest, FindsTheKeysOfASlotBeforeAndAfterItsIndexIsBuilt) {
+  for (const char* key : {"{a}1", "{b}1"}) Read(1, key);
+  EXPECT_EQ(table.ChangedSlot(KeySlot("c")), 0u);
+  for (const char* key : {"{a}2", "{a}3", "{a}4"}) Read(1, key);
+  table.Changed("{a}3");
+  EXPECT_EQ(table.ChangedSlot(KeySlot("a"), 1), 1u);
+  EXPECT_EQ(table.ChangedSlot(KeySlot("a")), 2u);
+  EXPECT_THAT(Changes(), ElementsAre("{a}3:1", "{a}4:1", "{a}2:1", "{a}1:1"));
+  table.Flushed();
+  Read(1, "{b}2");
+  EXPECT_EQ(table.ChangedSlot(KeySlot("b")), 1u);
+}
+
 TEST_F(TrackingTableTest, AllKeysMayGoAtOnceOrSome) {
   table.ChangedAll();
   EXPECT_FALSE(table.has_changes());

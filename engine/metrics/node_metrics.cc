@@ -276,11 +276,12 @@ void AddFields(std::span<const NodeFields> nodes, Exposition& out) {
 
 void AddIdentity(const InfoFacts& facts, const Fields& fields, Exposition& out) {
   out.Family("norn_info", kGauge, "Constantly 1; what this node is stands in the labels.");
-  const auto role = fields.find("role");
-  out.Sample(1,
-             {{"version", kVersion},
-              {"mode", HasSlotRules(facts.options) ? "cluster" : "standalone"},
-              {"role", role != fields.end() && role->second == "slave" ? "replica" : "primary"}});
+  const auto field = fields.find("role");
+  std::string_view role = "primary";
+  if (field != fields.end() && field->second != "master") role = field->second;
+  out.Sample(1, {{"version", kVersion},
+                 {"mode", HasSlotRules(facts.options) ? "cluster" : "standalone"},
+                 {"role", role == "slave" ? "replica" : role}});
   out.Family("norn_cpu_seconds", kCounter, "Processor time.");
   const env::ProcessStats& process = facts.stats.process;
   out.Sample(static_cast<double>(process.cpu_user_us) / 1e6, {{"mode", "user"}});

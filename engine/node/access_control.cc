@@ -91,7 +91,7 @@ bool NodeAccess::MayKeepListening(const acl::Users& users, const Session& sessio
 NodeAccess::NodeAccess(Node& node) : node_(node), save_turn_(node.env().executor()) {
   const absl::StatusOr<acl::Users> users = ConfiguredUsers(node.state(0).config);
   CHECK_MSG(users.ok(), std::string(users.status().message()));
-  configured_ = *users;
+  configured_at_zero_ = configured_ = std::make_shared<const acl::Users>(*users);
   current_ = std::make_shared<acl::Users>(*users);
   users_with_rates_ = CountRates(*current_);
   configured_roles_ = *ConfiguredRoles(node.state(0).config);
@@ -110,7 +110,7 @@ absl::Status NodeAccess::Start() {
       return absl::InvalidArgumentError(
           fmt::format("Aborting startup because of ACL errors: {}", MessageOf(file.status())));
     }
-    configured_ = file->users;
+    configured_ = std::make_shared<const acl::Users>(file->users);
     configured_roles_ = file->roles;
     OverlayRoles(file->roles);
     Publish(std::move(file->users), {});
@@ -204,18 +204,38 @@ void NodeAccess::OnRequirePass() {
   const config::Options& options = node_.config().options;
   acl::SetDefaultPassword(&changed, options.requirepass, RulebookOf(options),
                           options.requirepass_previous);
+  acl::Users configured = *configured_;
+  acl::SetDefaultPassword(&configured, options.requirepass, RulebookOf(options),
+                          options.requirepass_previous);
+  configured_ = std::make_shared<const acl::Users>(std::move(configured));
   Publish(std::move(changed), {});
+}
+
+void NodeAccess::UseConfiguredPasswords(const std::string& name, bool uses) {
+  with_configured_passwords_.erase(name);
+  if (uses) with_configured_passwords_.insert(name);
+}
+
+acl::Users NodeAccess::WithConfiguredPasswords(acl::Users shared) {
+  const acl::Rulebook book = RulebookOf(node_.config().options);
+  for (auto& [name, user] : shared) {
+    if (user == nullptr || !with_configured_passwords_.contains(name)) continue;
+    user = std::make_shared<const acl::User>(
+        acl::WithPasswordsOf(*user, acl::Find(*configured_, name), book));
+  }
+  return shared;
 }
 
 void NodeAccess::AdoptShared(const acl::Users& changed, ClientId self, Logins logins) {
   for (const auto& [name, user] : changed) shared_.insert_or_assign(name, user);
-  PublishChanges(changed, self, logins);
+  PublishChanges(WithConfiguredPasswords(changed), self, logins);
 }
 
 void NodeAccess::ForgetShared() {
+  with_configured_passwords_.clear();
   acl::Users left = users();
   for (const auto& [name, user] : std::exchange(shared_, {})) {
-    if (user != nullptr && !configured_.contains(name)) left.erase(name);
+    if (user != nullptr && !configured_->contains(name)) left.erase(name);
   }
   acl::Roles gone;
   for (const auto& [name, role] : std::exchange(shared_roles_, {})) {
@@ -259,6 +279,7 @@ void NodeAccess::HandOver(ClientId self, Logins logins, bool affects_clients) {
     ExecutorState& state = node_.state(i);
     const std::shared_ptr<const acl::Users> before = std::exchange(state.users, current_);
     state.roles = roles_;
+    if (i == 0) configured_at_zero_ = configured_;
     state.meter.NoteUsers(state.users, users_with_rates_ != 0);
     if (affects_clients) ended[i] = Adopt(i, *before, self, logins);
   });
@@ -342,11 +363,17 @@ absl::Status NodeAccess::LoadFile(ClientId self) {
   absl::StatusOr<FileContents> file;
   OnExecutorFiber(node_.env().executor(), 0, [&] { file = ReadFile(); });
   if (!file.ok()) return file.status();
-  configured_ = file->users;
+  // The clients of a user that has left the file are closed, though its shared rules remain.
+  acl::Users removed;
+  for (const std::string& name : with_configured_passwords_) {
+    if (configured_->contains(name) && !file->users.contains(name)) removed.emplace(name, nullptr);
+  }
+  if (!removed.empty()) PublishChanges(removed, self);
+  configured_ = std::make_shared<const acl::Users>(file->users);
   configured_roles_ = file->roles;
   roles_ = std::make_shared<const acl::Roles>(std::move(file->roles));
   OverlayRoles(shared_roles_);
-  Overlay(shared_, &file->users);
+  Overlay(WithConfiguredPasswords(shared_), &file->users);
   Publish(std::move(file->users), self);
   return absl::OkStatus();
 }

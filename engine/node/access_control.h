@@ -8,6 +8,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,8 @@ class NodeAccess final : public AccessControl {
   };
   // Puts these users in the place of the node's own, also after ACL LOAD. Null deletes a user, but never the default one. Parks.
   void AdoptShared(const acl::Users& changed, ClientId self, Logins logins);
+  // Whether the shared user has the passwords of this node's configuration, from the next AdoptShared on.
+  void UseConfiguredPasswords(const std::string& name, bool uses);
   void AdoptSharedRoles(const acl::Roles& changed, ClientId self);
   // ACL LOAD decides about this user or role again.
   void Unshare(const std::string& name) { shared_.erase(name); }
@@ -46,6 +49,8 @@ class NodeAccess final : public AccessControl {
   void ForgetShared();
 
   // Executor 0's.
+  // The users as the files and requirepass define them.
+  const acl::Users& configured() const { return *configured_at_zero_; }
   const acl::DenialLog& log() const { return log_; }
 
   // ---- AccessControl ----
@@ -70,6 +75,7 @@ class NodeAccess final : public AccessControl {
   absl::StatusOr<FileContents> ReadFile();
   // Changes roles_ alone; Publish must follow.
   void OverlayRoles(const acl::Roles& changed);
+  acl::Users WithConfiguredPasswords(acl::Users shared);
   void BindToRoles(acl::Users* users);
   // At the client's home.
   bool MayKeepListening(const acl::Users& users, const Session& session);
@@ -90,13 +96,15 @@ class NodeAccess final : public AccessControl {
   std::shared_ptr<acl::Users> current_;  // which the executors have
   std::shared_ptr<acl::Users> spare_;    // an equal table that nobody has, or null
   size_t users_with_rates_ = 0;
-  acl::Users configured_;                    // as the files were read last
-  acl::Users shared_;                        // null: deleted
-  std::shared_ptr<const acl::Roles> roles_;  // likewise for roles
+  std::shared_ptr<const acl::Users> configured_;  // as the files were read last
+  acl::Users shared_;                             // null: deleted
+  std::shared_ptr<const acl::Roles> roles_;       // likewise for roles
   acl::Roles configured_roles_;
   acl::Roles shared_roles_;
+  std::set<std::string> with_configured_passwords_;  // of shared_
 
   // ---- executor 0's own ----
+  std::shared_ptr<const acl::Users> configured_at_zero_;
   acl::DenialLog log_;
   bool saving_ = false;
   WaitQueue save_turn_;

@@ -5,7 +5,7 @@
 namespace norn::persist {
 
 std::string_view RdbTypeName(uint8_t type) {
-  static constexpr std::array<std::string_view, 29> kNames = {
+  static constexpr std::array<std::string_view, 34> kNames = {
       "string",
       "list",
       "set",
@@ -35,6 +35,11 @@ std::string_view RdbTypeName(uint8_t type) {
       "stream 4",
       "stream 5",
       "array",
+      "hash with a template",
+      "hash with a template",
+      "hash with a template",
+      "hash with a template",
+      "GCRA rate limiter",
   };
   return type < kNames.size() ? kNames[type] : std::string_view();
 }

@@ -23,8 +23,9 @@ inline constexpr uint64_t kRdbEntryBytesMin = 3;
 inline constexpr int kRdbVersionChecksum = 5;  // the first with a checksum at the end
 
 inline constexpr int kRdbVersionRedisMax = 12;  // of those that are written: Redis 7.4 to 8.4
-// Redis 8.8. From 12 on, Redis and Valkey mean different things by the same types and opcodes.
-inline constexpr int kRdbVersionRedisReadMax = 14;
+// Redis 8.10. From 12 on, Redis and Valkey mean different things by the same types and opcodes.
+inline constexpr int kRdbVersionRedisReadMax = 15;
+inline constexpr int kRdbVersionHashTemplates = 15;
 inline constexpr int kRdbVersionValkeyMin = 80;  // Valkey 9.0; magic VALKEY
 inline constexpr int kRdbVersionValkeyMax = 81;  // Valkey 9.2; only read
 
@@ -35,7 +36,8 @@ constexpr bool ReadsRdbVersion(int version) {
 }
 
 enum RdbOpcode : uint8_t {
-  kRdbUpdate = 242,  // Valkey 9.2: a command inside a forkless full sync; refused
+  kRdbUpdate =
+      242,  // Valkey 9.2: a command inside a forkless full sync; refused. Redis 8.10: a hash template
   kRdbSlotImport =
       243,  // Valkey 9: slots whose import had not finished: a name, then ranges of slots
   kRdbSlotInfo = 244,  // Redis 7.4: sizes, for speed only
@@ -81,6 +83,11 @@ enum RdbType : uint8_t {
   kRdbTypeStreamProducers = 26,  // as 21, and what producers sent: Redis 8.6 (version 13)
   kRdbTypeStreamReleased = 27,   // and released entries: Redis 8.8 (version 14)
   kRdbTypeArray = 28,            // of Redis 8.8; refused
+  // Redis 8.10 (version 15): hashes that share their field names. A payload has the names, and a file refers to a template.
+  kRdbTypeHashTemplatePacked = 29,
+  kRdbTypeHashTemplatePackedRef = 30,
+  kRdbTypeHashTemplateArray = 31,
+  kRdbTypeHashTemplateArrayRef = 32,
 };
 
 // What follows in a module's data.

@@ -219,4 +219,10 @@ void RdbInput::ReadCompressed() {
   pace_.NoteWork(bytes - announced_bytes);
 }
 
+std::vector<std::string> RdbInput::Strings() {
+  std::vector<std::string> strings;
+  for (uint64_t left = Length(); left > 0 && ok(); --left) strings.emplace_back(String());
+  return strings;
+}
+
 }  // namespace norn::persist

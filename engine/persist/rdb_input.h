@@ -10,10 +10,12 @@
 #include <absl/status/status.h>
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/knob.h"
 #include "engine/base/work_pace.h"
@@ -53,6 +55,11 @@ class RdbInput {
   uint64_t Length();
   // A string of any form; integers as their digits. The view is valid until the next call of String.
   std::string_view String();
+  // A count, and so many strings.
+  std::vector<std::string> Strings();
+
+  // The field names that hashes of this input refer to, by the id of their template.
+  std::map<uint64_t, std::vector<std::string>>& hash_templates() { return hash_templates_; }
 
   // Bytes consumed; the offset of the next one.
   uint64_t offset() const { return buffer_offset_ + begin_; }
@@ -91,6 +98,7 @@ class RdbInput {
   WorkPace pace_;
   std::string text_;        // the latest string
   std::string compressed_;  // and what it was made from
+  std::map<uint64_t, std::vector<std::string>> hash_templates_;
 };
 
 }  // namespace norn::persist

@@ -15,7 +15,8 @@ namespace {
 constexpr std::string_view kNewerValkey =
     "of a Valkey newer than 9.2. A replica of that server gets a copy that norn reads (replicaof)";
 constexpr std::string_view kOtherRedis =
-    "of a Redis newer than 8.8, whose formats norn does not read";
+    "of a Redis newer than 8.10. With rdb-version-check relaxed, norn loads it if it knows all its "
+    "types";
 
 // Reads a module's data, which says itself how long it is.
 void ReadModuleData(RdbInput& in, std::string_view module, RdbVisitor& visitor) {
@@ -43,6 +44,15 @@ void ReadModuleData(RdbInput& in, std::string_view module, RdbVisitor& visitor) 
         in.FailAt(at, "unknown part of a module's data");
     }
   }
+}
+
+absl::Status ReadHashTemplate(RdbInput& in) {
+  const uint64_t id = in.Length();
+  std::vector<std::string> names = in.Strings();
+  if (names.empty() || !in.hash_templates().emplace(id, std::move(names)).second) {
+    in.Fail("a damaged hash template");
+  }
+  return in.status();
 }
 
 }  // namespace
@@ -155,6 +165,8 @@ absl::Status RdbReader::ReadPart(uint8_t opcode, RdbVisitor& visitor) {
     case kRdbSlotImport:
       return ReadSlotImport(visitor);
     case kRdbUpdate:
+      if (version_ >= kRdbVersionHashTemplates && version_ < kRdbVersionValkeyMin)
+        return ReadHashTemplate(in_);
       if (version_ <= kRdbVersionValkeyMin) return ReadEntry(opcode, visitor);
       in_.Unsupported(opcode_offset_,
                       "opcode 242 (a command in a forkless full sync of Valkey 9.2)");
@@ -168,6 +180,10 @@ absl::Status RdbReader::ReadEntry(uint8_t rdb_type, RdbVisitor& visitor) {
   if (rdb_type == kRdbTypeHash2 && version_ >= kRdbVersionRedisMax &&
       version_ < kRdbVersionValkeyMin) {
     in_.Unsupported(opcode_offset_, "type 22 (hash in the form of a release candidate of 7.4)");
+  }
+  if (rdb_type > kRdbTypeArray &&
+      (version_ < kRdbVersionHashTemplates || version_ >= kRdbVersionValkeyMin)) {
+    in_.FailAt(opcode_offset_, fmt::format("unknown opcode {}", rdb_type));
   }
   const bool known = !RdbTypeName(rdb_type).empty();
   if (known) first_.assign(in_.String());

@@ -268,13 +268,13 @@ TEST_F(RdbReading, ReadsTheVersionsOfItsHouse) {
 }
 
 TEST_F(RdbReading, RefusesForeignVersionsUnlessRelaxed) {
-  for (const std::string_view magic : {"REDIS0015", "REDIS0079", "VALKEY082"}) {
+  for (const std::string_view magic : {"REDIS0016", "REDIS0079", "VALKEY082"}) {
     EXPECT_THAT(LoadError(File("fe00 00016b0161", magic)),
                 HasSubstr("Can't handle RDB format version"))
         << magic;
   }
   read_.relaxed_version = true;
-  EXPECT_TRUE(Load(File("fe00 00016b0161", "REDIS0015")).ok());
+  EXPECT_TRUE(Load(File("fe00 00016b0161", "REDIS0016")).ok());
 }
 
 TEST_F(RdbReading, ReadsCompressedFramesInPiecesOfAnySize) {
@@ -299,7 +299,7 @@ TEST_F(RdbReading, ReadsCompressedFramesInPiecesOfAnySize) {
 TEST_F(RdbReading, SaysWhoseVersionItIsThatItCannotRead) {
   EXPECT_THAT(LoadError(File("fe00", "VALKEY082")), HasSubstr("newer than 9.2"));
   EXPECT_THAT(LoadError(File("fe00", "VALKEY082")), HasSubstr("replicaof"));
-  EXPECT_THAT(LoadError(File("fe00", "REDIS0015")), HasSubstr("Redis newer than 8.8"));
+  EXPECT_THAT(LoadError(File("fe00", "REDIS0016")), HasSubstr("Redis newer than 8.10"));
 }
 
 // A hash "h" of one field with a deadline, as norn 0.1.0 and as Valkey 9 mark their files.

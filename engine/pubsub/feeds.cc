@@ -51,26 +51,32 @@ bool AnyIsPrefixOf(const WantedNames& prefixes, std::string_view key) {
   return false;
 }
 
-bool AnyPatternMatches(const WantedNames& patterns, std::string_view channel) {
+// Returns the sum of the counts of the patterns that match.
+uint64_t CountMatches(const WantedNames& patterns, std::string_view channel) {
   constexpr std::string_view kSpecial = "*?[\\";
   constexpr size_t kMatchesPerSearch = 8;
-  const auto matches = [channel](const auto& row) { return GlobMatch(row.first, channel); };
-  const std::string_view shared = LongestSharedPrefix(patterns, channel);
+  uint64_t count = 0;
+  const auto add = [&](const auto& row) {
+    count += GlobMatch(row.first, channel) ? row.second : 0;
+  };
+  const std::string_view literal = channel.substr(0, channel.find_first_of(kSpecial));
+  const std::string_view shared = LongestSharedPrefix(patterns, literal);
   if (patterns.size() <= shared.size() * kSpecial.size() * kMatchesPerSearch) {
-    return std::ranges::any_of(patterns, matches);
+    std::ranges::for_each(patterns, add);
+    return count;
   }
-  if (const auto same = patterns.find(channel); same != patterns.end() && matches(*same))
-    return true;
+  // Each pattern is visited once, by its first special character.
+  if (const auto same = patterns.find(literal); same != patterns.end()) add(*same);
   for (size_t length = 0; length <= shared.size(); ++length) {
     for (const char special : kSpecial) {
       const std::string start = std::string(shared.substr(0, length)) + special;
       for (auto at = patterns.lower_bound(start);
            at != patterns.end() && at->first.starts_with(start); ++at) {
-        if (matches(*at)) return true;
+        add(*at);
       }
     }
   }
-  return false;
+  return count;
 }
 
 }  // namespace
@@ -109,13 +115,25 @@ bool Feeds::Close(const Session& session) {
   return links_[executor_.Current()].erase(session.id.value) == 1;
 }
 
-uint64_t Feeds::Subscribers(std::string_view channel) const {
+uint64_t Feeds::Subscribers(ChannelKind kind, std::string_view name) const {
   uint64_t count = 0;
   for (const auto& [id, feed] : feeds_) {
-    const Names& channels = feed.Of(WantKind::kShardChannel);
-    if (const auto found = channels.find(channel); found != channels.end()) count += found->second;
+    const Names& names = feed.Of(WantKindOf(kind));
+    if (const auto found = names.find(name); found != names.end()) count += found->second;
   }
   return count;
+}
+
+uint64_t Feeds::Receivers(std::string_view channel) const {
+  uint64_t count = Subscribers(ChannelKind::kChannel, channel);
+  for (const auto& [id, feed] : feeds_) count += CountMatches(feed.Of(WantKind::kPattern), channel);
+  return count;
+}
+
+void Feeds::AddNames(ChannelKind kind, std::set<std::string>* names) const {
+  for (const auto& [id, feed] : feeds_) {
+    for (const auto& [name, count] : feed.Of(WantKindOf(kind))) names->insert(name);
+  }
 }
 
 uint64_t Feeds::TellShardMessage(std::string_view channel, std::string_view message) {
@@ -123,13 +141,13 @@ uint64_t Feeds::TellShardMessage(std::string_view channel, std::string_view mess
     if (!feed.Of(WantKind::kShardChannel).contains(channel)) continue;
     Send(id, feed, EncodeFeedMessage(feed_word::kShardMessage, channel, message));
   }
-  return Subscribers(channel);
+  return Subscribers(ChannelKind::kShardChannel, channel);
 }
 
 void Feeds::TellEvent(std::string_view channel, std::string_view message) {
   for (const auto& [id, feed] : feeds_) {
-    const bool wanted = feed.Of(WantKind::kEventChannel).contains(channel) ||
-                        AnyPatternMatches(feed.Of(WantKind::kEventPattern), channel);
+    const bool wanted = feed.Of(WantKind::kChannel).contains(channel) ||
+                        CountMatches(feed.Of(WantKind::kPattern), channel) > 0;
     if (wanted) Send(id, feed, EncodeFeedMessage(feed_word::kEvent, channel, message));
   }
 }

@@ -18,6 +18,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -67,9 +68,13 @@ class Feeds {
 
   // ---- any executor, with a token ----
   bool empty() const { return feeds_.empty(); }
-  // Returns how many clients of other endpoints listen to a shard channel.
-  uint64_t Subscribers(std::string_view channel) const;
-  // Sends to those, and returns their number.
+  // Returns how many clients of other endpoints have that subscription.
+  uint64_t Subscribers(ChannelKind kind, std::string_view name) const;
+  // Returns how often they receive a message of PUBLISH, by the channel's name or by a pattern.
+  uint64_t Receivers(std::string_view channel) const;
+  // Adds the names that they subscribe to.
+  void AddNames(ChannelKind kind, std::set<std::string>* names) const;
+  // Sends to the subscribers of a shard channel, and returns their number.
   uint64_t TellShardMessage(std::string_view channel, std::string_view message);
   void TellEvent(std::string_view channel, std::string_view message);
   void TellChanges(const KeyChanges& batch);

@@ -223,6 +223,17 @@ void Invalidations::InvalidateAll(bool at_replica) {
   Hear({.changes = {{.everything = true}}, .cause = {}, .at_replica = at_replica});
 }
 
+void Invalidations::InvalidatePrefixesOfNormalPort() {
+  for (uint32_t i = 0; i < clients_.size(); ++i) {
+    PostCall(executor_, i, [this] {
+      for (const auto& [id, client] : Here()) {
+        const Session& session = client->session();
+        if (session.tracking->broadcast && !IsEndpointClient(session)) Send(*client, nullptr);
+      }
+    });
+  }
+}
+
 void Invalidations::CloseRedirectsTo(const std::string& node) {
   for (uint32_t i = 0; i < clients_.size(); ++i) {
     PostCall(executor_, i, [this, node] {

@@ -15,7 +15,7 @@
 //
 //   N3  When a change may have been missed (net/endpoint/push/feed_hub.h), the client is told that all keys have changed.
 //
-// Only TellRedirected parks.
+// Only TellRedirected and AwaitRelease park.
 
 #include <cstdint>
 #include <functional>
@@ -27,6 +27,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/slot_set.h"
 #include "engine/env/executor.h"
 #include "engine/keyspace/tracking.h"
 #include "engine/pubsub/prefix_index.h"
@@ -70,6 +71,8 @@ class Invalidations {
   // ---- any executor ----
   // Sends to a client of `executor` what another node relayed. `keys`: null: all. False: the client has gone. Parks.
   bool TellRedirected(uint32_t executor, ClientId to, const std::vector<std::string_view>* keys);
+  // Tells the clients of the normal port that listen to prefixes that all keys have changed.
+  void InvalidatePrefixesOfNormalPort();
 
   // ---- executor 0, for the clients of the endpoint ----
   bool has_endpoint_clients() const { return !endpoint_clients_.empty(); }
@@ -82,6 +85,12 @@ class Invalidations {
   // The client that gets the invalidations of `client` has gone.
   void BreakRedirect(ClientId client);
   void set_relay(std::function<void(const Relayed&)> relay) { relay_ = std::move(relay); }
+  // Returns true once this node is not the primary of any of the slots, and has invalidated what clients of endpoints have read of them
+  // here (net/endpoint/push/cache_release.h). False: that has not happened in time.
+  bool AwaitRelease(const SlotSet& slots) { return !await_release_ || await_release_(slots); }
+  void set_await_release(std::function<bool(const SlotSet&)> await) {
+    await_release_ = std::move(await);
+  }
 
  private:
   // By id: the order in which clients are told.
@@ -122,6 +131,7 @@ class Invalidations {
   // ---- executor 0's own ----
   std::map<uint64_t, uint32_t> endpoint_clients_;  // that track: their executors, by id
   std::function<void(const Relayed&)> relay_;
+  std::function<bool(const SlotSet&)> await_release_;  // null: no endpoint has used this node
 };
 
 }  // namespace norn

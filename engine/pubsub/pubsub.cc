@@ -136,7 +136,7 @@ uint64_t PubSub::Publish(bool sharded, std::string_view channel, std::string_vie
 uint64_t PubSub::Audience(bool sharded, std::string_view channel) {
   const ChannelKind kind = sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;
   const uint64_t here = AudienceIn(ShardOf(channel), kind, channel).receivers;
-  return sharded ? here + feeds_.Subscribers(channel) : here;
+  return sharded ? here + feeds_.Subscribers(kind, channel) : here;
 }
 
 ChannelAudience PubSub::AudienceIn(uint32_t shard, ChannelKind kind,

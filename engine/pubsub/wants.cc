@@ -24,10 +24,9 @@ std::optional<WantKind> ParseWantKind(std::string_view name) {
   return static_cast<WantKind>(found - kWantNames.begin());
 }
 
-bool MayMatchKeyEvents(std::string_view pattern) {
-  const std::string_view literal = pattern.substr(0, pattern.find_first_of("*?[\\"));
-  return IsKeyEventChannel(literal) || kKeyspacePrefix.starts_with(literal) ||
-         kKeyeventPrefix.starts_with(literal);
+WantKind WantKindOf(ChannelKind kind) {
+  if (kind == ChannelKind::kShardChannel) return WantKind::kShardChannel;
+  return kind == ChannelKind::kPattern ? WantKind::kPattern : WantKind::kChannel;
 }
 
 void Wants::Count(Session& session, Want want, int change) {
@@ -39,13 +38,7 @@ void Wants::Count(Session& session, Want want, int change) {
 void Wants::CountSubscription(Session& session, ChannelKind kind, std::string_view name,
                               int change) {
   if (!IsEndpointClient(session)) return;
-  if (kind == ChannelKind::kShardChannel) {
-    Count(session, {WantKind::kShardChannel, std::string(name)}, change);
-  } else if (kind == ChannelKind::kPattern && MayMatchKeyEvents(name)) {
-    Count(session, {WantKind::kEventPattern, std::string(name)}, change);
-  } else if (kind == ChannelKind::kChannel && IsKeyEventChannel(name)) {
-    Count(session, {WantKind::kEventChannel, std::string(name)}, change);
-  }
+  Count(session, {WantKindOf(kind), std::string(name)}, change);
 }
 
 void Wants::Apply(const Want& want, int change) {
@@ -54,7 +47,8 @@ void Wants::Apply(const Want& want, int change) {
   CHECK(change == 1 || (change == -1 && before > 0));
   const uint64_t after = row->second = change == 1 ? before + 1 : before - 1;
   if (after == 0) counts_.erase(row);
-  const bool matters = before == 0 || after == 0 || want.kind == WantKind::kShardChannel;
+  const bool is_subscription = want.kind <= WantKind::kShardChannel;
+  const bool matters = before == 0 || after == 0 || is_subscription;
   if (matters && listener_) listener_(want);
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 // What the clients of this node's endpoint want to hear from other nodes, counted. net/endpoint/push tells each node, whose feeds (feeds.h)
-// then send it. Ordinary channels are not here: the cluster bus brings their messages to every node.
+// then send it. The cluster bus brings the messages of PUBLISH, so for those the wants serve only to count subscribers.
 //
 // Never parks.
 
@@ -19,8 +19,8 @@
 namespace norn {
 
 enum class WantKind : uint8_t {
-  kEventChannel,
-  kEventPattern,
+  kChannel,
+  kPattern,
   kShardChannel,
   kPrefix,         // changes of keys at a primary (BCAST)
   kReplicaPrefix,  // the same at a replica
@@ -37,8 +37,7 @@ struct Want {
   auto operator<=>(const Want&) const = default;
 };
 
-// Returns false only if no channel of key events can match.
-bool MayMatchKeyEvents(std::string_view pattern);
+WantKind WantKindOf(ChannelKind kind);
 
 class Wants {
  public:
@@ -52,7 +51,7 @@ class Wants {
 
   // ---- executor 0 ----
   const Counts& counts() const { return counts_; }
-  // Is called when a want begins or ends, and for a shard channel at each change of its count.
+  // Is called when a want begins or ends, and for a subscription at each change of its count.
   void set_listener(std::function<void(const Want&)> listener) { listener_ = std::move(listener); }
 
  private:

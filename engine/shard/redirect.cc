@@ -344,6 +344,11 @@ Refusal RefusalByRole(const DataUse& use, SlotId slot, const Session& session,
   }
   const bool has_data = routes.ShardServes(slot);
   if (has_data && routes.is_primary) return {};
+  const bool reads_here = has_data && !use.write && session.readonly;
+  if (session.follows_redirects && !session.endpoint.routed && !session.executing && !reads_here) {
+    return Refusal("REDIRECT " +
+                   routes.nodes[owner].EndpointFor(session.came_by_ipv6(), session.tls));
+  }
   if (has_data && !use.write && (session.readonly || !session.endpoint.routed)) return {};
   if (session.endpoint.routed) return RefusalOf({SlotAnswer::kMoved, owner}, slot, routes, session);
   if (has_data) return Refusal(std::string(kReadOnlyReplica));
@@ -370,7 +375,7 @@ Refusal RefusalBeforeTokensOfOneShard(CommandRef& command, const Session& sessio
   // As in any cluster, an operator may count and flush the keys of a node that serves none.
   if (!use.keys && !session.endpoint.routed) {
     const bool leads = state.routes.is_primary && state.routes.ShardServes(SlotId{0});
-    if (!leads || !(use.write || state.fence.reads)) return {};
+    if (leads ? !(use.write || state.fence.reads) : !session.follows_redirects) return {};
   }
   bool one_key = KeepsToOneKey(command);
   if (NORN_PLANTED("single-first-slot")) one_key = use.keys && command.spec->simple_keys;

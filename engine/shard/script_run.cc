@@ -172,8 +172,9 @@ std::optional<ScriptCall> ScriptCall::Resolve(const CommandRef& command, Session
     absl::StatusOr<ScriptPtr> script = NamesScriptBySha(spec) ? home.FindScript(command.words[1])
                                                               : home.FindOrKeep(command.words[1]);
     if (!script.ok() || *script == nullptr) {
+      const bool as_redis = state.options().extended_redis_compatibility;
       runner.Fail(spec,
-                  script.ok() ? std::string(kNoScriptFound)
+                  script.ok() ? std::string(as_redis ? kNoScriptFoundOfRedis : kNoScriptFound)
                               : fmt::format("ERR {}", MessageOf(script.status())),
                   reply);
       return std::nullopt;

@@ -13,11 +13,10 @@
 namespace norn {
 namespace {
 
-// The tracking table has no index by slot. Scanning a larger one for each slot of a reshard would stall its shard for too long, so it
-// is emptied once.
-constexpr size_t kScannedTrackingKeysMax = 50'000;
+// More invalidations at once would stall the shards, and could exceed the output limit of a feed.
+constexpr size_t kNamedKeysMax = 100'000;
 
-void InvalidateIn(Keyspace& keyspace, const SlotSet& slots, const cluster::SlotRoutes& routes) {
+void BreakWatchesIn(Keyspace& keyspace, const SlotSet& slots, const cluster::SlotRoutes& routes) {
   for (uint32_t i = 0; i < keyspace.databases_used() && !keyspace.watch().empty(); ++i) {
     keyspace.watch().BumpIf(DbIndex{i}, [&](std::string_view name) {
       const Key key = keyspace.MakeKey(name);
@@ -25,12 +24,6 @@ void InvalidateIn(Keyspace& keyspace, const SlotSet& slots, const cluster::SlotR
              !(routes.ShardServes(key.slot) && keyspace.db(DbIndex{i}).FindAny(key));
     });
   }
-  TrackingTable& tracking = keyspace.tracking();
-  // Keys that are tracked by prefix have no rows.
-  if (tracking.has_listeners() || tracking.keys() > kScannedTrackingKeysMax) {
-    return tracking.ChangedAll();
-  }
-  tracking.ChangedIf([&](std::string_view name) { return slots.Contains(KeySlot(name)); });
 }
 
 void ForgetInDirectories(const PubSub::NameList& names, ExecutorState& state) {
@@ -81,6 +74,23 @@ void EndLostShardChannels(ExecutorState& state) {
              [&state, ended = std::move(ended)] { ForgetInDirectories(ended, state); });
 }
 
+void ChangeTrackedKeys(ExecutorState& state, const SlotSet& slots) {
+  size_t left = kNamedKeysMax;
+  if (!state.slot_rules) {
+    for (uint32_t shard = 0; shard < state.shard_count; ++shard) {
+      TrackingTable& tracking = state.keyspaces[shard]->tracking();
+      left -= std::min(left, tracking.keys());
+      left == 0 ? tracking.Flushed() : tracking.ChangedIf([](std::string_view) { return true; });
+    }
+    return;
+  }
+  for (const SlotId slot : slots) {
+    TrackingTable& tracking = state.keyspaces[state.key_map.ShardOfSlot(slot)]->tracking();
+    left -= tracking.ChangedSlot(slot, left);
+    if (left == 0) tracking.Flushed();
+  }
+}
+
 void InvalidateSlots(ExecutorState& state, const SlotSet& slots) {
   CHECK(state.slot_rules);
   std::vector<uint32_t> shards;
@@ -89,8 +99,13 @@ void InvalidateSlots(ExecutorState& state, const SlotSet& slots) {
   shards.erase(std::unique(shards.begin(), shards.end()), shards.end());
   TokenSet tokens(state.env.executor(), state.shards);
   tokens.Collect(shards);
-  for (const uint32_t shard : shards) InvalidateIn(*state.keyspaces[shard], slots, state.routes);
+  for (const uint32_t shard : shards) BreakWatchesIn(*state.keyspaces[shard], slots, state.routes);
+  ChangeTrackedKeys(state, slots);
   Runner(state).TellTrackers(shards, ClientId{});
+  // Keys that are tracked by prefix have no rows. Clients of endpoints hear of them from the other node too.
+  if (!shards.empty() && state.keyspaces[shards[0]]->tracking().has_listeners()) {
+    state.node.invalidations().InvalidatePrefixesOfNormalPort();
+  }
 }
 
 void NoteRedirectedWrite(ExecutorState& state, DbIndex db, std::string_view name) {

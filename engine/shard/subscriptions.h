@@ -22,6 +22,10 @@ void EndLostShardChannels(ExecutorState& state);
 // watches of keys that this shard does not have or serve. Requires state.slot_rules, and no token. Parks.
 void InvalidateSlots(ExecutorState& state, const SlotSet& slots);
 
+// Marks the tracked keys of the slots as changed, or all keys if those are too many to name. The caller passes the changes on. Requires
+// the tokens of the slots' shards; without slot rules, every token. Never parks.
+void ChangeTrackedKeys(ExecutorState& state, const SlotSet& slots);
+
 // A write of this key gets -ASK, so the commands that wait for it are redirected too (B7 of blocking.h). Requires its token. Never parks.
 void NoteRedirectedWrite(ExecutorState& state, DbIndex db, std::string_view name);
 

@@ -40,12 +40,12 @@ std::string SettingsScript(const State& state, const acl::Users& users) {
   std::string default_user;
   for (const auto& [name, record] : state.table(Kind::kUser).records) {
     if (!record.value) continue;
-    if (name != acl::kDefaultUser) {
-      script += AclLine("SETUSER", name, *record.value);
-      continue;
+    std::string rules = *record.value;
+    const acl::UserRef user = acl::Find(users, name);
+    if (user != nullptr && (name == acl::kDefaultUser || UsesConfiguredPasswords(rules))) {
+      rules = user->Line().substr(std::string_view("user  ").size() + name.size());
     }
-    const size_t rules_at = std::string_view("user  ").size() + name.size();
-    default_user = AclLine("SETUSER", name, acl::Find(users, name)->Line().substr(rules_at));
+    (name == acl::kDefaultUser ? default_user : script) += AclLine("SETUSER", name, rules);
   }
   return script + default_user;
 }

@@ -19,6 +19,13 @@ absl::StatusOr<std::string> RulesOfUser(const acl::User& user, const acl::Rulebo
 absl::StatusOr<acl::UserRef> UserOfRules(std::string_view name, std::string_view rules,
                                          const acl::Rulebook& book);
 
+// A user of the nodes' configuration whose passwords no endpoint has set keeps the passwords that each node is configured with. Its
+// record begins with these rules, which have no effect: releases before 0.6.0 use the passwords that follow.
+inline constexpr std::string_view kConfiguredPasswordsMark = "nopass resetpass ";
+inline bool UsesConfiguredPasswords(std::string_view rules) {
+  return rules.starts_with(kConfiguredPasswordsMark);
+}
+
 std::string RecordNameOfRole(std::string_view role);
 // nullopt: the record is that of an option.
 std::optional<std::string_view> RoleOfRecordName(std::string_view name);

@@ -11,6 +11,7 @@
 #include "engine/command/errors.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/command/table.h"
+#include "engine/families/reach.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/routing.h"
@@ -477,7 +478,9 @@ void Cluster::TakeVoteFirst(ClusterOrder order, std::span<const std::string_view
 }
 
 void Cluster::RunHere(const cluster::ClusterCall& call) {
-  const std::string_view why = cluster::SingleShardRefusal(*member_, call.order);
+  std::string_view why = cluster::SingleShardRefusal(*member_, call.order);
+  if (why.empty() && call.words.size() > 1)
+    why = StandaloneRefusal(call.words[1], call.session, options());
   // PERSIST moves no slot, and a replica needs it before it leaves its shard.
   const bool persists = call.order == ClusterOrder::kSyncSlots && WordIs(call.words[2], "persist");
   if (!why.empty() && !persists) return call.reply.Error(why);

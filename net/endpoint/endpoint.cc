@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "engine/fiber/spawn.h"
+#include "net/endpoint/cache_release.h"
 #include "net/endpoint/link.h"
 
 namespace norn::net::endpoint {
@@ -42,11 +43,13 @@ void Endpoint::Start() {
 void Endpoint::KeepMap() {
   env::Env& env = around_.node.env();
   auto map = std::make_shared<const ClusterMap>();
+  CacheRelease caches(around_.node);
   OwnerStatus own{.life = env.entropy().Next()};
   for (;; around_.node.state(0).held_fibers.Wait(env.clock().Now() + kLinkTick)) {
     if (member_ == nullptr || member_->data().loading) continue;
     const OwnerStatus before = own;
     Update(&own);
+    caches.Update(*member_);
     std::vector<MapNode> nodes = ClusterMap::NodesOf(member_->view());
     const NodeId& self = member_->view().self().id;
     if (nodes != map->nodes() || self != map->self()) {
@@ -73,6 +76,8 @@ void Endpoint::Update(OwnerStatus* own) {
   const Replication::DataPosition position = around_.replication.Position();
   const bool follows = position.synced && (position.link_up || own->follows == primary);
   own->follows = follows ? primary : NodeId();
+  own->lacks_link =
+      !primary.empty() && (!position.link_up || member_->view().self().data.link_broken);
 }
 
 }  // namespace norn::net::endpoint

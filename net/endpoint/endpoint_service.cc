@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "engine/base/check.h"
-#include "engine/base/knob.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/session/client_login.h"
 #include "engine/shard/access_gate.h"
@@ -15,9 +14,6 @@
 namespace norn::net::endpoint {
 namespace {
 
-constexpr Knob kEndpointWaveCommands("endpoint-wave-commands", 256);
-// A wave takes no further command once its requests are so long.
-constexpr size_t kWaveRequestBytes = 1024 * 1024;
 // So many bytes of replies leave before the next wave is sent.
 constexpr size_t kWaveReplyBytes = 256 * 1024;
 constexpr size_t kKeptOwnBytes = 16 * 1024;
@@ -30,14 +26,6 @@ bool IsPlainData(const CommandSpec& spec) {
 
 bool TellsOfOutage(std::string_view reply) {
   return reply.starts_with("-UNCOMMITTED") || reply.starts_with("-CLUSTERDOWN");
-}
-
-void TellOutcomes(std::span<Job> jobs, std::span<Call> calls) {
-  for (size_t i = 0; i < calls.size(); ++i) {
-    calls[i].outcome = *jobs[i].outcome;
-    calls[i].node = jobs[i].node;
-    calls[i].reply = std::move(jobs[i].exchange.reply);
-  }
 }
 
 }  // namespace
@@ -77,13 +65,12 @@ void EndpointService::RunCommands(ReplyWriter& reply) {
     own_bytes_.set_limit(reply.out().limit());
     own_reply_.set_resp(session.resp);
     Plan plan = MakePlan();
-    if (BringsNewScript(plan)) {
-      hub_.node().shared_config()->CacheScript(args()[1]);
+    if (const std::optional<std::string_view> script = NewScript(plan)) {
+      hub_.node().shared_config()->CacheScript(*script);
       if (session.close_after_reply) return;
       plan = MakePlan();  // its rights may have changed meanwhile
     }
-    const bool in_wave = (plan.way == Way::kBySlot || plan.way == Way::kSplit) && RunsInWaves();
-    in_wave ? RunWave(plan) : RunAlone(plan);
+    if (!RunWave(plan)) RunAlone(plan);
     if (std::vector<NodeId>& nodes = client_->written_while_caching(); !nodes.empty()) {
       for (const std::unique_ptr<Hook>& hook : hub_.hooks()) hook->AfterWrites(session, nodes);
       nodes.clear();
@@ -132,7 +119,7 @@ bool EndpointService::AwaitSharedUsers() {
   for (; at_ < commands_.size(); ++at_) {
     spec_ = Resolve(args());
     in_transaction |= spec_ != nullptr && spec_->Has(kOpensMulti);
-    Runner(state_).Refuse(spec_, kNotCurrent, own_reply_);
+    runner_.Refuse(spec_, kNotCurrent, own_reply_);
   }
   reply_mode_ = session.reply_mode == ReplyMode::kOff ? ReplyMode::kOff : ReplyMode::kOn;
   EmitOwnReply();
@@ -141,10 +128,15 @@ bool EndpointService::AwaitSharedUsers() {
   return false;
 }
 
-bool EndpointService::BringsNewScript(const Plan& plan) const {
-  if (plan.way == Way::kRefused || plan.spec->placement != Placement::kScript) return false;
-  if (plan.spec->Has(kNamesScript) || plan.spec->Has(kCallsFunction)) return false;
-  return hub_.node().shared_config()->IsNewScript(args()[1]);
+std::optional<std::string_view> EndpointService::NewScript(const Plan& plan) const {
+  if (plan.way == Way::kRefused) return std::nullopt;
+  const CommandSpec& spec = *plan.spec;
+  const bool loads = plan.way == Way::kQueue && spec.full_name == "script|load";
+  const bool evaluates =
+      spec.placement == Placement::kScript && !spec.Has(kNamesScript) && !spec.Has(kCallsFunction);
+  if (!loads && !evaluates) return std::nullopt;
+  const std::string_view body = args()[loads ? 2 : 1];
+  return hub_.node().shared_config()->IsNewScript(body) ? std::optional(body) : std::nullopt;
 }
 
 const CommandSpec* EndpointService::Resolve(std::span<const std::string_view> args) {
@@ -195,6 +187,8 @@ EndpointService::Plan EndpointService::MakePlan() {
     if (claim == Claim::kNone) continue;
     if (claim == Claim::kSplit && session_->transaction.open) break;
     plan.way = claim == Claim::kSplit ? Way::kSplit : Way::kHook;
+    if (claim == Claim::kAtPrimary) plan.way = Way::kForward;
+    if (claim == Claim::kPublishes) plan.way = Way::kPublish;
     plan.hook = hook.get();
     break;
   }
@@ -215,99 +209,7 @@ EndpointService::Way EndpointService::WayOfUnclaimed(const KeySlots& slots) cons
   }
   if (spec.Has(kWatches)) return Way::kWatch;
   if (spec.Has(kPubSub)) return spec.Has(kNoScript) ? Way::kHere : Way::kForward;
-  return spec.Has(kBlocking) && FindTimeout(spec, args()) ? Way::kForward : Way::kBySlot;
-}
-
-// CLIENT REPLY and CLIENT CACHING speak of one command.
-bool EndpointService::RunsInWaves() const {
-  return session_->reply_mode == ReplyMode::kOn &&
-         (session_->tracking == nullptr || !session_->tracking->caching);
-}
-
-// ---- waves ----
-
-void EndpointService::RunWave(Plan plan) {
-  const size_t begin = at_;
-  size_t request_bytes = 0;
-  while (JoinWave(plan)) {
-    request_bytes += commands_[at_++].request_bytes;
-    if (at_ == commands_.size() || items_.size() >= kEndpointWaveCommands.value()) break;
-    if (request_bytes >= kWaveRequestBytes) break;
-    plan = MakePlan();
-    if ((plan.way != Way::kBySlot && plan.way != Way::kSplit) || BringsNewScript(plan)) break;
-  }
-  forwarder_.Send(Instant::Never());
-  forwarder_.Await();
-  at_ = begin;
-  AnswerWave();
-  forwarder_.EndRound();
-  items_.clear();
-  calls_.clear();
-}
-
-// The first command always joins.
-bool EndpointService::JoinWave(const Plan& plan) {
-  const bool strict = state_.options().endpoint_strict_order;
-  const bool follows = !items_.empty();
-  if (follows && strict && (plan.way == Way::kSplit || items_[0].hook != nullptr)) return false;
-  // A replica could show a write to a read that came before it.
-  if (follows && client_->reads_at_replicas() &&
-      plan.spec->Has(kReadonly) != items_[0].spec->Has(kReadonly)) {
-    return false;
-  }
-  if (plan.way == Way::kSplit) {
-    const size_t before = calls_.size();
-    plan.hook->Split(*this, &calls_);
-    CHECK(calls_.size() > before);
-    for (size_t i = before; i < calls_.size(); ++i) forwarder_.Add(ForwardRequestOf(calls_[i]));
-    items_.push_back({plan.spec, plan.hook, calls_.size() - before});
-    return true;
-  }
-  const Job& job = forwarder_.Add(ForwardRequestTo(Target::Slot(*plan.slot)));
-  if (follows && strict && job.node != forwarder_.jobs()[0].node) {
-    forwarder_.DropLast();
-    return false;
-  }
-  items_.push_back({plan.spec});
-  return true;
-}
-
-void EndpointService::AnswerWave() {
-  std::span<Job> jobs = forwarder_.jobs();
-  std::span<Call> calls = calls_;
-  const size_t begin = at_;
-  for (; at_ < begin + items_.size(); ++at_) {
-    const Item& item = items_[at_ - begin];
-    spec_ = item.spec;
-    if (session_->close_after_reply) continue;
-    if (item.hook != nullptr) {
-      AnswerSplit(item, jobs.first(item.jobs), calls.first(item.jobs));
-      calls = calls.subspan(item.jobs);
-    } else {
-      size_t here = 0;
-      while (here < jobs.size() && jobs[here].place == Job::Place::kHere && !jobs[here].apart &&
-             jobs[here].exchange.state == Exchange::State::kIdle &&
-             jobs[here].options.at_replica == jobs[0].options.at_replica) {
-        ++here;
-      }
-      if (here > 0) forwarder_.RunHere(jobs.first(here), commands_.subspan(at_, here));
-      if (session_->close_after_reply) continue;
-      forwarder_.Finish(jobs[0]);
-      if (jobs[0].place != Job::Place::kHere) CountCommand();
-      EmitReplyOf(jobs[0]);
-    }
-    jobs = jobs.subspan(item.jobs);
-  }
-}
-
-void EndpointService::AnswerSplit(const Item& item, std::span<Job> jobs, std::span<Call> calls) {
-  forwarder_.RunApart(jobs);
-  for (Job& job : jobs) forwarder_.Finish(job);
-  TellOutcomes(jobs, calls);
-  item.hook->Merge(*this, calls);
-  CountCommand();
-  BillCommand();
-  EmitOwnReply();
+  return spec.Has(kBlocking) && FindTimeout(spec, args()) ? Way::kBlock : Way::kBySlot;
 }
 
 // ---- commands that run alone ----
@@ -322,7 +224,7 @@ void EndpointService::RunAlone(const Plan& plan) {
   if (owes_bill_) BillCommand();
   EmitOwnReply();
   if (!ran_here_) {
-    if (plan.way != Way::kSplit && plan.way != Way::kBySlot) CountCommand();
+    CountCommand();
     if (reply_mode_ != ReplyMode::kOff) reply_mode_ = ReplyMode::kOn;
     if (session.tracking != nullptr && !session.transaction.open && !spec_->Has(kKeepsCaching)) {
       session.tracking->caching = false;
@@ -342,18 +244,14 @@ void EndpointService::Follow(const Plan& plan) {
       return RunHere();
     case Way::kBySlot:
     case Way::kSplit:
-      JoinWave(plan);
-      forwarder_.Send(Instant::Never());
-      forwarder_.Await();
-      AnswerWave();
-      --at_;
-      forwarder_.EndRound();
-      items_.clear();
-      return calls_.clear();
+    case Way::kForward:
+    case Way::kPublish:
+      CHECK_MSG(false, "a command that always begins a wave");
+      return;
     case Way::kHook:
       return plan.hook->Run(*this);
-    case Way::kForward:
-      return Forward(plan.slot ? Target::Slot(*plan.slot) : Target::PrimaryOf(AnySlot()));
+    case Way::kBlock:
+      return Forward(Target::Slot(*plan.slot));
     case Way::kCrossSlot:
       return Refuse(kCrossSlot);
     case Way::kQueue:
@@ -450,7 +348,7 @@ bool EndpointService::TakeNextAlike() {
 void EndpointService::Refuse(std::string_view error) {
   owes_bill_ = false;
   BreakTransaction(*session_);
-  Runner(state_).Refuse(spec_, error, own_reply_);
+  runner_.Refuse(spec_, error, own_reply_);
 }
 
 ForwardRequest EndpointService::ForwardRequestTo(const Target& to) const {

@@ -1,14 +1,19 @@
 #pragma once
 // EndpointService: runs the pipelines of an endpoint's clients.
 //
-// Commands on this node's own keys run as on the normal port. A run of other commands with keys is a wave: all of it is sent at once, and
-// the replies are written in order. Any other command runs alone, once all before it are answered.
+// Commands on this node's own keys run as on the normal port. A run of other commands and whole transactions is a wave: all of it is sent
+// at once, and the replies are written in order. A command that blocks, watches or needs several nodes runs alone, once all before it
+// are answered.
 //
 //   E1  No reply leaves while one of the same wave is still held. So no invalidation overtakes the reply that it is about.
+//   E2  A transaction or a command without keys takes effect after all commands before it, and before all after it. So its wave goes to
+//       one node, whose stream keeps the order, unless the whole wave only reads.
+//   E3  PUBLISH runs here when its reply is due. Nothing that may publish at another node follows it in its wave.
 //
 // Belongs to one executor, and serves one client at a time.
 
 #include <deque>
+#include <list>
 #include <optional>
 #include <set>
 #include <span>
@@ -35,10 +40,13 @@ class EndpointService final : public CommandService, private Request {
   enum class Way : uint8_t {
     kRefused,  // by this node's gates
     kHere,
-    kBySlot,  // may join a wave
-    kSplit,   // likewise
+    // These four run in waves.
+    kBySlot,
+    kSplit,
+    kForward,  // without keys, or with a shard channel
+    kPublish,
     kHook,
-    kForward,  // alone
+    kBlock,
     kCrossSlot,
     kQueue,
     kWatch,
@@ -51,11 +59,41 @@ class EndpointService final : public CommandService, private Request {
     std::optional<SlotId> slot;
     Hook* hook = nullptr;
   };
-  // A command of a wave.
+  // A command or a transaction of a wave.
   struct Item {
+    enum class Kind : uint8_t {
+      kBySlot,
+      kSplit,
+      kForward,
+      kTransaction,
+      kPublish,
+      kSetsState,
+      kHere
+    };
+
+    Kind kind = Kind::kBySlot;
     const CommandSpec* spec = nullptr;
-    Hook* hook = nullptr;  // that has split it
-    size_t jobs = 1;
+    Hook* hook = nullptr;      // that has claimed it
+    PipelineState state = {};  // before it
+    size_t commands = 1;
+    size_t jobs = 0;
+  };
+  // What decides whether more may join a wave.
+  struct WaveFacts {
+    bool one_node = true;
+    bool only_reads = true;
+    bool ordered = false;  // E2
+    bool counted_receivers = false;
+  };
+  // What the commands of a transaction need.
+  struct QueueFacts {
+    void Add(const CommandSpec& spec, std::span<const std::string_view> args,
+             const ExecutorState& state);
+
+    KeySlots slots;
+    bool needs_data = false;
+    bool only_reads = true;
+    bool bound_to_connection = false;
   };
 
   static constexpr std::string_view kCrossSlot =
@@ -86,15 +124,11 @@ class EndpointService final : public CommandService, private Request {
   // Parks until this node has the users of its cluster, or answers the rest.
   bool AwaitSharedUsers();
   bool DecideLogin();
-  bool BringsNewScript(const Plan& plan) const;
+  // Returns the script that the command at `at_` brings, if other nodes may lack it.
+  std::optional<std::string_view> NewScript(const Plan& plan) const;
   bool BeginsWithOwnKey();
   Plan MakePlan();
   Way WayOfUnclaimed(const KeySlots& slots) const;
-  bool RunsInWaves() const;
-  void RunWave(Plan plan);
-  bool JoinWave(const Plan& plan);
-  void AnswerWave();
-  void AnswerSplit(const Item& item, std::span<Job> jobs, std::span<Call> calls);
   void RunAlone(const Plan& plan);
   void Follow(const Plan& plan);
   // Returns the args with `$` and `+` replaced (read_position.h); none if there are no such, nullopt if a lookup has failed. Parks.
@@ -114,6 +148,27 @@ class EndpointService final : public CommandService, private Request {
   void CountCommand();
   // For a command that this endpoint answers from calls of its own (B2 of engine/shard/billing.h).
   void BillCommand();
+
+  // ---- endpoint_waves.cc ----
+  // Returns false if no wave can begin with the command at `at_`.
+  bool RunWave(Plan plan);
+  // These add what begins at `at_` to the wave, or return false. None parks.
+  bool JoinWave(const Plan& plan);
+  bool JoinCommand(const Plan& plan, Item* item);
+  bool JoinTransaction(Item* item);
+  bool JoinLocalCommand(Item* item);
+  // Takes back the last `jobs` jobs if they would break the order of the wave.
+  bool KeepJobs(size_t jobs, bool only_reads);
+  // Moves `at_` from MULTI to its EXEC. Returns false if the transaction is not whole, or needs the session's queue.
+  bool FindExec(QueueFacts* facts);
+  void AnswerWave();
+  // `items` and `jobs` begin with those of the command at `at_`.
+  void RunJobsHere(std::span<const Item> items, std::span<Job> jobs);
+  void AnswerJob(Job& job);
+  void AnswerSplit(const Item& item, std::span<Job> jobs, std::span<Call> calls);
+  void AnswerTransaction(const Item& item, Job& job);
+  void AnswerHere();
+  void AnswerAdmitted();
 
   // ---- endpoint_transactions.cc ----
   void Queue();
@@ -152,9 +207,13 @@ class EndpointService final : public CommandService, private Request {
   // ---- of the wave or command that runs ----
   std::vector<Item> items_;
   std::vector<Call> calls_;
+  std::list<std::vector<QueuedCommand>> queues_;
+  std::vector<std::string_view> channels_;  // of PUBLISH
+  WaveFacts wave_;
   std::deque<std::string> kept_;
   ByteBuffer own_bytes_;
   ReplyWriter own_reply_;
+  Runner runner_{state_};
   ReplyMode reply_mode_ = ReplyMode::kOn;  // the client's; the session says kOn meanwhile
   bool ran_here_ = false;                  // so the dispatcher has seen to what follows a command
   bool owes_bill_ = false;                 // no node has run or refused the command as it came

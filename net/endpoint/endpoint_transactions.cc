@@ -36,14 +36,25 @@ bool MayHaveMetOpenSlot(const Job& job) {
 }
 
 // It would act on the stand-in or on the owner, and not on the client or its endpoint.
-bool IsBoundToConnection(const QueuedCommand& queued) {
-  const CommandSpec& spec = *queued.spec;
+bool IsBoundToConnection(const CommandSpec& spec) {
   if (NeedsData(spec) || spec.Has(kBlocking) || spec.group == "scripting") return false;
   if (spec.placement == Placement::kDispatcher) return spec.Has(kSetsDurability);
   return spec.Has(kNoScript) || spec.Has(kAdmin) || spec.placement == Placement::kChannels;
 }
 
 }  // namespace
+
+void EndpointService::QueueFacts::Add(const CommandSpec& spec,
+                                      std::span<const std::string_view> args,
+                                      const ExecutorState& state) {
+  // The primary of a single shard is the server that clients see.
+  bound_to_connection |=
+      IsBoundToConnection(spec) && !(state.single_server && spec.full_name == "config|get");
+  if (spec.placement == Placement::kChannels) return;
+  slots.Add(spec, args, state.slot_rules);
+  needs_data |= NeedsData(spec) || spec.full_name == "script|load";
+  only_reads &= spec.Has(kReadonly);
+}
 
 void EndpointService::Queue() {
   // The dispatcher refuses it.
@@ -121,26 +132,22 @@ bool EndpointService::ReachesWatch() const {
 void EndpointService::Exec() {
   const Transaction& transaction = session_->transaction;
   std::optional<Client::Watch>& watch = client_->watch();
-  KeySlots slots;
+  QueueFacts facts;
+  KeySlots& slots = facts.slots;
   if (watch) slots.Add(watch->slot);
   const auto condition_keys = FindKeys(*spec_, args());
   if (!condition_keys) return RunHere();  // for its error
   slots.Add(*spec_, args(), state_.slot_rules);
-  bool needs_data = false;
-  bool reads_only = true;
   for (const QueuedCommand& queued : transaction.queue) {
-    if (queued.spec->placement == Placement::kChannels) continue;
     const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
-    slots.Add(*queued.spec, words, state_.slot_rules);
-    needs_data |= NeedsData(*queued.spec);
-    reads_only &= queued.spec->Has(kReadonly);
+    facts.Add(*queued.spec, words, state_);
   }
-  if (transaction.broken || (!slots.first && !needs_data)) return RunHere();
-  if (slots.several || std::ranges::any_of(transaction.queue, IsBoundToConnection)) {
+  if (transaction.broken || (!slots.first && !facts.needs_data)) return RunHere();
+  if (slots.several || facts.bound_to_connection) {
     EndTransaction();
     return Refuse(slots.several ? kCrossSlot : kBoundToConnection);
   }
-  if (!watch) return ExecAt(Target::PrimaryOf(slots.first.value_or(AnySlot())), reads_only);
+  if (!watch) return ExecAt(Target::PrimaryOf(slots.first.value_or(AnySlot())), facts.only_reads);
   if (watch->asking && !watch->broken && ReachesWatch()) {
     // WATCH covers only the database of the connection.
     watch->broken = std::ranges::any_of(transaction.queue, SelectsDb);

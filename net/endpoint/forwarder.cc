@@ -103,12 +103,21 @@ Session NodeSessionFor(const Session& client) {
 
 }  // namespace
 
+void TellOutcomes(std::span<Job> jobs, std::span<Call> calls) {
+  for (size_t i = 0; i < calls.size(); ++i) {
+    calls[i].outcome = *jobs[i].outcome;
+    calls[i].node = jobs[i].node;
+    calls[i].reply = std::move(jobs[i].exchange.reply);
+  }
+}
+
 Job& Forwarder::Add(const ForwardRequest& request) {
   if (count_ == jobs_.size()) jobs_.emplace_back();
   Job& job = jobs_[count_++];
   static_cast<ForwardRequest&>(job) = request;
   job.outcome.reset();
-  job.uncommitted = false;
+  job.uncommitted = job.primary_is_away = false;
+  job.state = PipelineState::Of(client_->session());
   Place(job);
   return job;
 }
@@ -121,8 +130,11 @@ void Forwarder::Place(Job& job) {
   if (client_->reads_at_replicas() && node != nullptr && job.to.kind == Target::Kind::kSlot &&
       job.spec != nullptr && job.spec->Has(kReadonly) && !ScansCollection(*job.spec) &&
       !client_->watch()) {
-    const MapNode& reader = hub_.ReaderOf(*node, client_->session().id.value);
+    const MapNode& reader = hub_.ReaderOf(*node, client_->session().id.value, job.primary_is_away);
     job.options.at_replica = &reader != node;
+    // A reply that has gone to the connection cannot be taken back by ReturnUnconfirmedRead.
+    job.apart |= job.options.at_replica && reader.id == map.self() &&
+                 hub_.state().options().target_sync_replicas != 0;
     node = &reader;
   }
   PlaceAt(job, node);
@@ -150,9 +162,13 @@ void Forwarder::Send(Instant deadline) {
   deadline_ = deadline;
   if (count_ > 0 && jobs_[0].blocks) blocked_since_ = Now();
   client_->ResumeStreams();
+  const PipelineState state = PipelineState::Of(client_->session());
   for (Job& job : jobs()) {
-    if (job.place == Job::Place::kThere) SendOne(job);
+    if (job.place != Job::Place::kThere) continue;
+    job.state.ApplyTo(client_->session());
+    SendOne(job);
   }
+  state.ApplyTo(client_->session());
 }
 
 void Forwarder::SendOne(Job& job) {
@@ -242,6 +258,13 @@ void Forwarder::RunApart(std::span<Job> jobs) {
   }
 }
 
+// A replica that has lost its link never learns that its last writes were committed. Its primary knows.
+void Forwarder::ReturnUnconfirmedRead(Job& job) {
+  if (job.exchange.state != State::kAnswered || job.exchange.reply != kUncommitted) return;
+  job.outcome.reset();
+  job.exchange.Return({.why = Why::kLater});
+}
+
 void Forwarder::Repeat(Job& job) {
   Tries tries;
   tries.args.assign(job.repeat_args.begin(), job.repeat_args.end());  // K4
@@ -265,6 +288,7 @@ void Forwarder::Repeat(Job& job) {
     } else {
       job.apart ? RunApart({&job, 1}) : RunOneHere(job);
     }
+    if (job.options.at_replica) ReturnUnconfirmedRead(job);
     // A command that was blocked meanwhile had found its node.
     const bool was_returned = job.exchange.state == State::kReturned;
     const bool reached = !was_returned || job.exchange.returned->why != Why::kUnreachable;
@@ -294,7 +318,7 @@ bool Forwarder::OutlastsStop(Job& job) {
 bool Forwarder::AfterLoss(Job& job, Tries& tries) {
   const bool overtaken = std::any_of(&job + 1, jobs_.data() + count_, [&](const Job& later) {
     return !later.repeatable && later.exchange.state == State::kLost &&
-           later.to.slot == job.to.slot;
+           (later.to.slot == job.to.slot || later.ordered || job.ordered);
   });
   bool repeats = job.repeatable && !overtaken;  // K1, K2
   if (NORN_PLANTED("endpoint-repeats-unknown")) repeats = true;
@@ -316,6 +340,7 @@ bool Forwarder::AfterReturn(Job& job, Tries& tries) {
     GiveUp(job, returned);
     return false;
   }
+  job.primary_is_away |= returned.why == Why::kUnreachable || IsOutageError(returned.error);
   const bool at_once = ++tries.hops <= kHopsAtOnce;
   if (job.options.at_replica && returned.why != Why::kBehind) {
     job.to.kind = Target::Kind::kPrimary;
@@ -342,6 +367,9 @@ bool Forwarder::FollowsRedirect(Job& job, const Returned& returned) {
   const MapNode* const node = hub_.map().Find(to);
   if (node == nullptr) return false;
   job.options.asking = returned.why == Why::kAsk;
+  if (client_->session().tracking != nullptr && node->slots.empty()) {
+    for (const std::unique_ptr<Hook>& hook : hub_.hooks()) hook->OnRedirect(to);
+  }
   PlaceAt(job, node);
   return true;
 }

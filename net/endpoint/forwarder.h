@@ -25,6 +25,21 @@
 
 namespace norn::net::endpoint {
 
+// The part of a session that may differ between the jobs of a round.
+struct PipelineState {
+  static PipelineState Of(const Session& session) {
+    return {session.db, session.tracking != nullptr && session.tracking->caching};
+  }
+  void ApplyTo(Session& session) const {
+    session.db = db;
+    if (session.tracking != nullptr) session.tracking->caching = caching;
+  }
+  bool operator==(const PipelineState&) const = default;
+
+  DbIndex db;
+  bool caching = false;
+};
+
 // A command to run, and where to run it.
 struct ForwardRequest {
   RawCommand command = {};
@@ -34,6 +49,7 @@ struct ForwardRequest {
   bool repeatable = false;
   bool once = false;  // never retried, even after a redirect
   bool blocks = false;
+  bool ordered = false;  // K2 holds between it and the jobs of all slots
   // Store the reply in the exchange even if the command runs on this node. Otherwise a local reply goes straight to the client.
   bool apart = false;
   // For a blocking command: the arguments to retry it with (read_position.h). Empty: the original ones.
@@ -45,11 +61,16 @@ struct Job : ForwardRequest {
 
   Place place = Place::kNowhere;
   NodeId node;
+  PipelineState state;  // at Add, for Send. For all later steps the caller sets the session
+  bool primary_is_away = false;  // so a replica may serve the read without its link
   Exchange exchange;
   std::optional<Call::Outcome>
       outcome;  // set when finished; exchange.reply then holds what the client has yet to receive
   bool uncommitted = false;  // it ran locally with `apart`, and awaits LocalRunner::AwaitCommit
 };
+
+// Moves the results of finished jobs into the calls that they stand for.
+void TellOutcomes(std::span<Job> jobs, std::span<Call> calls);
 
 class Forwarder {
  public:
@@ -64,7 +85,7 @@ class Forwarder {
   // ---- a round ----
   // Adds and routes a job. Invalidates references to earlier jobs. Never parks, and nothing may park between the first Add and Send.
   Job& Add(const ForwardRequest& request);
-  void DropLast() { --count_; }
+  void DropLast(size_t jobs) { count_ -= jobs; }
   std::span<Job> jobs() { return {jobs_.data(), count_}; }
   // Sends the jobs that are routed to other nodes. `deadline` applies to the whole round. Never parks.
   void Send(Instant deadline);
@@ -77,6 +98,7 @@ class Forwarder {
   size_t RunHere(std::span<Job> jobs, std::span<const RawCommand> commands);
   // Sets the job's outcome. Requires: Await has returned, and all earlier jobs have an outcome. Parks.
   void Finish(Job& job) {
+    if (job.options.at_replica) ReturnUnconfirmedRead(job);
     if (job.outcome) return;
     if (job.exchange.state != Exchange::State::kAnswered) Repeat(job);
     if (!job.outcome) NoteAnswer(job);
@@ -103,6 +125,7 @@ class Forwarder {
   // Requires: `first` is the only job in flight, or it is a blocking command if any of them is.
   void AwaitFrom(Job& first);
   void RunOneHere(Job& job);
+  static void ReturnUnconfirmedRead(Job& job);
   void Repeat(Job& job);
   // These three return false if the job now has an outcome.
   bool OutlastsStop(Job& job);

@@ -37,6 +37,7 @@ enum class FrameType : uint8_t {
 inline constexpr uint32_t kChecksRightsOfParts = 1 << 0;  // of SLOTS._READ and SLOTS._FLUSH
 // The last frame of an owner that stops: no command without a reply has run, or will.
 inline constexpr uint32_t kHasStopped = 1 << 1;
+inline constexpr uint32_t kLacksLink = 1 << 2;  // OwnerStatus::lacks_link; since 0.6.0
 
 inline constexpr size_t kFrameHeaderBytes = 9;
 inline constexpr size_t kFramePayloadBytesMax = 64 * 1024;
@@ -64,6 +65,8 @@ struct OwnerStatus {
   uint64_t life = 0;
   cluster::NodeId follows = {};  // of a replica: its primary, once it has that one's data
   std::string zone = {};
+  bool lacks_link =
+      false;  // a replica that does not replicate now. It travels as a flag of the frame
 };
 
 namespace directive {

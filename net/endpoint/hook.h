@@ -93,6 +93,9 @@ enum class Claim : uint8_t {
   kNone,
   // Split and Merge follow. Its calls travel with the commands around it, and keep their order with those of the same slot.
   kSplit,
+  kAtPrimary,  // it runs unchanged at the primary that SlotOfPrimary names, after all earlier commands
+  // It publishes on this node as on the normal port, after all earlier commands and after CountReceivers.
+  kPublishes,
   kAlone,  // Run follows, once all earlier commands are answered
 };
 
@@ -100,7 +103,7 @@ class Hook {
  public:
   virtual ~Hook() = default;
 
-  // Only Run and AfterWrites may park.
+  // Only Run, CountReceivers and AfterWrites may park.
   // Is not asked for a read, write or script whose keys lie in one slot, nor for MULTI, EXEC, DISCARD, WATCH, UNWATCH, WAIT and
   // WAITAOF. It may be asked twice. Between MULTI and EXEC (session().transaction.open), kNone and kSplit queue the command, and the Run
   // of kAlone must call Refuse. A queued command runs on the one node that runs the transaction.
@@ -112,6 +115,11 @@ class Hook {
   virtual void Split(Request&, std::vector<Call>*) {}
   virtual void Merge(Request&, std::span<Call>) {}
   virtual void Run(Request&) {}
+  virtual SlotId SlotOfPrimary(Request&) { return {}; }
+  // Sets the session's remote_answers for these channels.
+  virtual void CountReceivers(Session&, std::span<const std::string_view>) {}
+  // A command of a client that caches follows a redirect to that node.
+  virtual void OnRedirect(const NodeId&) {}
   // These other nodes have answered writes of a client that caches. Its replies leave when this returns.
   virtual void AfterWrites(const Session&, std::span<const NodeId>) {}
 };

@@ -67,7 +67,7 @@ void Hub::Adopt(std::shared_ptr<const ClusterMap> map, const OwnerStatus& own) {
 }
 
 OwnerStatus Hub::OwnStatus() const {
-  return {own_.life, own_.follows, state_.options().availability_zone};
+  return {own_.life, own_.follows, state_.options().availability_zone, own_.lacks_link};
 }
 
 std::optional<OwnerStatus> Hub::AskStatus(const NodeId& node) {
@@ -206,19 +206,22 @@ const Link* Hub::UpLink(const NodeId& node) const {
   return found->second.link->up() ? found->second.link.get() : nullptr;
 }
 
-int Hub::RankAsReader(const MapNode& replica) const {
-  if (replica.id == map_->self()) return own_.follows.empty() ? 0 : 3;
-  const Link* const link = UpLink(replica.id);
-  if (link == nullptr || replica.health != cluster::Health::kUp) return 0;
-  if (link->status().follows.empty()) return 0;
-  return link->status().zone == state_.options().availability_zone ? 2 : 1;
+int Hub::RankAsReader(const MapNode& replica, bool primary_is_away) const {
+  const bool is_self = replica.id == map_->self();
+  const Link* const link = is_self ? nullptr : UpLink(replica.id);
+  if (!is_self && (link == nullptr || replica.health != cluster::Health::kUp)) return 0;
+  const OwnerStatus& status = is_self ? own_ : link->status();
+  if (status.follows.empty() || (status.lacks_link && !primary_is_away)) return 0;
+  if (is_self) return 3;
+  return status.zone == state_.options().availability_zone ? 2 : 1;
 }
 
-const MapNode& Hub::ReaderOf(const MapNode& primary, uint64_t spread) const {
+const MapNode& Hub::ReaderOf(const MapNode& primary, uint64_t spread, bool primary_is_away) const {
+  primary_is_away |= primary.health != cluster::Health::kUp;
   absl::InlinedVector<const MapNode*, 8> best;
   int best_rank = 1;
   for (const MapNode* replica : map_->ReplicasOf(primary)) {
-    const int rank = RankAsReader(*replica);
+    const int rank = RankAsReader(*replica, primary_is_away);
     if (rank > best_rank) best.clear();
     best_rank = std::max(best_rank, rank);
     if (rank == best_rank) best.push_back(replica);

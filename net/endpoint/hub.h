@@ -99,8 +99,9 @@ class Hub {
   // Returns an owner that this node has long failed to reach, though the cluster has not declared it failed; empty: there is none.
   // Covers all owners only on executor 0 of an endpoint-only node.
   NodeId CutOffOwner() const;
-  // Returns the replica of `primary` to read from, or else `primary`. `spread` differs between clients.
-  const MapNode& ReaderOf(const MapNode& primary, uint64_t spread) const;
+  // Returns the replica of `primary` to read from, or else `primary`. `spread` differs between clients. A replica that does not
+  // replicate is chosen only while its primary is away.
+  const MapNode& ReaderOf(const MapNode& primary, uint64_t spread, bool primary_is_away) const;
   // The node knows no frames.
   void NoteOlder(const NodeId& node);
   // Closes all links, so that they log in again.
@@ -120,7 +121,7 @@ class Hub {
   void Connect(const NodeId& node, Peer& peer);
   const Link* UpLink(const NodeId& node) const;
   // Returns how well the node suits for reads; 0: not at all.
-  int RankAsReader(const MapNode& replica) const;
+  int RankAsReader(const MapNode& replica, bool primary_is_away) const;
 
   const Surroundings around_;
   ExecutorState& state_;

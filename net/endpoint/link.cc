@@ -196,6 +196,7 @@ bool Link::OnFrame(const Frame& frame) {
     std::optional<OwnerStatus> status = OwnerStatus::Decode(frame.payload);
     if (!status) return false;
     if (!status_) hub_.outages().OnReached(node_);
+    status->lacks_link = (frame.stream & kLacksLink) != 0;
     status_ = std::move(status);
     status_flags_ = frame.stream;
     return (status_flags_ & kHasStopped) == 0;

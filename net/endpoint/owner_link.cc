@@ -146,7 +146,9 @@ class OwnerLink {
 
   bool OnFrame(const Frame& frame) {
     if (frame.type == FrameType::kPing) {
-      outbox().AddFrame(FrameType::kStatus, kChecksRightsOfParts, hub_.OwnStatus().Encode());
+      outbox().AddFrame(FrameType::kStatus,
+                        kChecksRightsOfParts | (hub_.OwnStatus().lacks_link ? kLacksLink : 0),
+                        hub_.OwnStatus().Encode());
       return true;
     }
     const auto found = end_->streams.find(frame.stream);

@@ -10,6 +10,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/index_service.h"
+#include "engine/shard/redirect.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {
@@ -367,6 +368,16 @@ Replication::Told Replication::TellOnline(std::span<const std::string_view> word
 
 bool Replication::following() { return following_[node_.env().executor().Current()] != 0; }
 
+std::string_view Replication::InactiveRole() {
+  const ExecutorState& here = node_.state(static_cast<uint32_t>(node_.env().executor().Current()));
+  if (!here.single_server || following()) return {};
+  // Writes wait for a lease that is about to begin.
+  const bool has_lease = !MayBeReplaced(here) || here.fence.Awaits(Now());
+  if (here.routes.is_primary && here.routes.ShardServes(SlotId{0}) && has_lease) return {};
+  if (here.options().cluster_witness) return "witness";
+  return here.options().endpoint_only ? "proxy" : "none";
+}
+
 ReplicationView Replication::View() {
   ReplicationView view;
   AtZero(node_.env().executor(), [&] { view = ViewHere(); });
@@ -414,7 +425,8 @@ ReplicationView Replication::ViewHere() {
     view.replicas.push_back({replica.facts.ip(), replica.facts.listening_port,
                              std::max<StreamOffset>(replica.acked, 0)});
   }
-  view.info = fmt::format("role:{}\r\n", view.following ? "slave" : "master");
+  const std::string_view role = view.following ? "slave" : InactiveRole();
+  view.info = fmt::format("role:{}\r\n", role.empty() ? "master" : role);
   if (view.following) {
     view.info += link_.status().InfoLines(stream_.offset(), now);
     const bool is_whole = link_.status().error.empty() && !node_.replication_host().data_dropped();

@@ -152,6 +152,7 @@ class Replication : public ReplicationControl, private LinkOwner {
 
   // ---- ReplicationControl: from every executor ----
   bool following() override;
+  std::string_view InactiveRole() override;
   ReplicationView View() override;
   ReplicationStats Stats() override;
   void ResetStats() override;

@@ -60,6 +60,15 @@ def _check_checksums(site: Site) -> None:
     assert pod("one") == pod("two") != pod("two", "hz 20")
 
 
+def _check_names_and_ports(site: Site) -> None:
+    name = "{{ .Release.Name }}-own"
+    manifest = _render(site, {"architecture": "replication", "auth": {"existingSecret": name, "usersSecret": name},
+                              "clusterSecret": {"existingSecret": name}, "tls": {"enabled": True, "existingSecret": name},
+                              "service": {"type": "NodePort", "announceHost": "shop.example", "nodePorts": {"redis": 30079}}})
+    assert "shop-own" in manifest and name not in manifest
+    assert "endpoint-announce-read-port 30079" in manifest
+
+
 def _check_monitoring(site: Site) -> None:
     on = {"enabled": True}
     found = {(item["kind"], item["metadata"]["name"]): item for item in
@@ -110,6 +119,7 @@ def chart(site: Site, _install: object) -> Iterator[str]:
     _is_admitted(site, tree.read(os.path.dirname(CHART), "kubernetes.yaml"))
     yield "under helm template, no password goes into a pod's checksum"
     _check_checksums(site)
+    _check_names_and_ports(site)
     yield "as a dependency, with global values, on OpenShift"
     _check_as_dependency(site)
     yield "the alerts select the release's own pods"

@@ -449,11 +449,13 @@ constexpr std::array kDataStateFlags = {&DataState::has_data,    &DataState::loa
                                         &DataState::eligible,    &DataState::never_led,
                                         &DataState::keeps_files, &DataState::disk_stalled};
 constexpr unsigned kHasWonTerm = 1U << kDataStateFlags.size();
+constexpr unsigned kLinkBroken = kHasWonTerm << 1;
 
 // At the end of a message. Earlier releases send none.
 void WriteDataState(const DataState& data, Writer& out) {
   if (data == DataState()) return;
   unsigned bits = data.won_term != 0 ? kHasWonTerm : 0;
+  if (data.link_broken) bits |= kLinkBroken;
   for (size_t i = 0; i < kDataStateFlags.size(); ++i)
     bits |= data.*kDataStateFlags[i] ? 1U << i : 0;
   out.Byte(static_cast<uint8_t>(bits));
@@ -465,6 +467,7 @@ DataState ReadDataState(Reader& in) {
   const unsigned bits = in.AtEnd() ? 0U : in.Byte();
   for (size_t i = 0; i < kDataStateFlags.size(); ++i)
     data.*kDataStateFlags[i] = (bits >> i & 1) != 0;
+  data.link_broken = (bits & kLinkBroken) != 0;
   if ((bits & kHasWonTerm) != 0) data.won_term = in.Number();
   return data;
 }

@@ -59,9 +59,13 @@ class Shown {
   NodeLine line_;
 };
 
-// Whether clients should read there.
-bool IsAvailable(const ClusterNode& node) {
-  return node.health != Health::kFailed && node.offset != 0;
+// While a primary is away, its replicas have the best data there is, and clients need their addresses.
+bool LacksPrimarysData(const ClusterCall& call, const ClusterNode& replica) {
+  if (replica.offset == 0) return true;
+  const ClusterNode* const primary = call.member->view().Find(replica.primary);
+  if (!replica.data.link_broken || primary == nullptr || primary->data.loading) return false;
+  return primary == &call.member->view().self() ||
+         (primary->health == Health::kUp && call.member->AnswersOnLink(primary->id));
 }
 
 // ---- SLOTS ----
@@ -106,7 +110,7 @@ OwnerReply ReplyOf(const ClusterCall& call, const ClusterNode& primary) {
   AppendOwner(Shown(call, primary), reply);
   owner.nodes = 1;
   for (const ClusterNode* replica : call.member->view().ReplicasOf(primary.id)) {
-    if (!IsAvailable(*replica)) continue;
+    if (replica->health == Health::kFailed || LacksPrimarysData(call, *replica)) continue;
     AppendOwner(Shown(call, *replica), reply);
     ++owner.nodes;
   }
@@ -152,7 +156,7 @@ void AppendMember(const ClusterCall& call, const ClusterNode& node) {
   if (!shown.hostname().empty()) text("hostname", shown.hostname());
   text("role", node.is_primary() ? "master" : "replica");
   number("replication-offset", node.offset);
-  const bool loads = !node.is_primary() && node.offset == 0;
+  const bool loads = !node.is_primary() && LacksPrimarysData(call, node);
   text("health", node.health == Health::kFailed ? "fail" : loads ? "loading" : "online");
   if (!line.availability_zone.empty()) text("availability-zone", line.availability_zone);
 }

@@ -233,10 +233,11 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, MemberContext& context) {
     auto& [options, boot, random, born, wall, last_step, data, view, detector, election, recovery,
-           file, routes_version, own_ip, writes_held, stranger_refused_at, actions] = context;
+           link_watch, file, routes_version, own_ip, writes_held, stranger_refused_at, actions] =
+        context;
     OldLineage lineage;
     codec(*view, *detector, *election, options, boot, random, born, wall, last_step, data, lineage,
-          file, routes_version, own_ip, writes_held, stranger_refused_at, recovery);
+          file, routes_version, own_ip, writes_held, stranger_refused_at, recovery, link_watch);
     if constexpr (Codec::kReads) actions.clear();
   }
   template <typename Codec>

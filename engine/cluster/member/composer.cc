@@ -78,13 +78,15 @@ PingExtensions Composer::ExtensionsFor(uint16_t norn_level) {
         {.id = id, .ttl_s = static_cast<uint64_t>((until - context_.last_step).ns / 1000000000)});
   }
   if (norn_level > 0) {
+    DataState data = context_.recovery.State();
+    data.link_broken = context_.self().data.link_broken;
     extensions.norn = EncodeHeartbeatFacts({.history = context_.HistoryFor(norn_level),
                                             .hears_quorum = context_.self().hears_quorum,
                                             .released = context_.election->released(),
                                             .witness = context_.options.witness,
                                             .endpoint_only = context_.options.endpoint_only,
                                             .sentinel = context_.options.sentinel,
-                                            .data = context_.recovery.State()});
+                                            .data = data});
   }
   return extensions;
 }

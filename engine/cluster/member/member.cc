@@ -179,9 +179,10 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
 // What other members wait for is told at once.
 void Member::DescribeSelf(Instant now) {
   const ClusterNode& self = context_.self();
-  const auto shown = [&self] {
+  const auto shown = [&] {
     return std::tuple(self.told.no_failover, self.data.loading,
-                      self.is_primary() && self.history.has_data);
+                      self.is_primary() && self.history.has_data,
+                      context_.options.single_shard && self.data.link_broken);
   };
   const auto before = shown();
   context_.DescribeSelf(now);

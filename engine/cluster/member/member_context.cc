@@ -39,7 +39,10 @@ History MemberContext::HistoryFor(uint16_t norn_level) const {
 
 void MemberContext::DescribeSelf(Instant now) {
   recovery.NoteRole();
-  view->DescribeOwnData(recovery.State());
+  DataState state = recovery.State();
+  state.link_broken =
+      link_watch.Update(self().is_primary() ? nullptr : view->Find(self().primary), data, now);
+  view->DescribeOwnData(state);
   view->DescribeSelf({.norn_level = options.old_bus ? uint16_t{0} : kNornLevel,
                       .no_failover = options.no_failover || recovery.AnnouncesNoFailover(),
                       .hostname = options.hostname,

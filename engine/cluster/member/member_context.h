@@ -11,6 +11,7 @@
 
 #include "engine/base/prng.h"
 #include "engine/base/time.h"
+#include "engine/cluster/member/link_watch.h"
 #include "engine/cluster/member/member_actions.h"
 #include "engine/cluster/member/member_facts.h"
 #include "engine/cluster/member/shard_recovery.h"
@@ -41,6 +42,7 @@ struct MemberContext {
   std::unique_ptr<FailureDetector> detector = nullptr;
   std::unique_ptr<Election> election = nullptr;
   ShardRecovery recovery{*this};
+  LinkWatch link_watch = {};
   FileVersions file = {};
   uint64_t routes_version = 0;                    // raised by everything that routes depend on
   std::string own_ip = {};                        // as peers of a MEET reach it

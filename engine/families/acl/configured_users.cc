@@ -1,6 +1,5 @@
 #include "engine/families/acl/configured_users.h"
 
-#include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
 #include <map>
@@ -17,15 +16,8 @@ constexpr char kTwoPlaces[] =
     "Users are defined here and in an ACL file (aclfile). One of the two would be passed over, so "
     "define all of them in one place";
 
-// As for an ACL file, the error names a wrong command or role, but no other rule: that may be a
-// password, also one that lacks its '>'.
 absl::Status Fail(const config::Directive& where, std::string_view reason) {
-  std::string shown(reason);
-  for (const std::string& rule : std::span(where.words).subspan(2)) {
-    if (rule.starts_with('+') || rule.starts_with('-') || rule.starts_with("role=")) continue;
-    absl::StrReplaceAll({{"'" + rule + "'", "'(redacted)'"}}, &shown);
-  }
-  return absl::InvalidArgumentError(config::FatalFileError(where, shown));
+  return absl::InvalidArgumentError(config::FatalFileError(where, reason));
 }
 
 // By "user NAME" or "role NAME", so roles come first.
@@ -53,8 +45,9 @@ absl::StatusOr<acl::Roles> ConfiguredRoles(const config::Config& config) {
     if (roles.contains(line.words[1])) {
       return Fail(line, "Duplicate role found. A role can only be defined once in config files");
     }
-    const absl::Status changed = acl::ChangeRole(
-        &roles, line.words[1], std::span(line.words).subspan(2), RulebookOf(config.options));
+    const absl::Status changed =
+        acl::ChangeRole(&roles, line.words[1], std::span(line.words).subspan(2),
+                        RulebookOf(config.options), acl::RuleSource::kFile);
     if (!changed.ok()) {
       return Fail(line, fmt::format("Error in role declaration: {}", MessageOf(changed)));
     }
@@ -75,8 +68,8 @@ absl::StatusOr<acl::Users> ConfiguredUsers(const config::Config& config) {
     if (users.contains(name)) {
       return Fail(line, "Duplicate user found. A user can only be defined once in config files");
     }
-    const absl::Status changed =
-        acl::ChangeUser(&users, name, std::span(line.words).subspan(2), book);
+    const absl::Status changed = acl::ChangeUser(&users, name, std::span(line.words).subspan(2),
+                                                 book, acl::RuleSource::kFile);
     if (!changed.ok()) return Fail(line, MessageOf(changed));
   }
   if (!users.contains(acl::kDefaultUser)) {

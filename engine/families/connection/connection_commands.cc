@@ -109,7 +109,9 @@ void ReplyHello(CommandContext& c) {
   c.reply.Bulk("mode");
   c.reply.Bulk(HasSlotRules(c.options) && !hides_cluster ? "cluster" : "standalone");
   c.reply.Bulk("role");
-  c.reply.Bulk(c.node.replication().following() && !hides_cluster ? "replica" : "master");
+  ReplicationControl& replication = c.node.replication();
+  const std::string_view role = replication.following() ? "replica" : replication.InactiveRole();
+  c.reply.Bulk(role.empty() || hides_cluster ? "master" : role);
   c.reply.Bulk("modules");
   ReplyModules(c.reply);
   if (!has_zone) return;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/number.h"
 #include "engine/families/core_kinds.h"
 #include "engine/families/hashes/hash_value.h"
 #include "engine/persist/rdb_format.h"
@@ -15,11 +16,15 @@
 namespace norn::persist {
 namespace {
 
+bool HasTemplate(uint8_t rdb_type) {
+  return rdb_type >= kRdbTypeHashTemplatePacked && rdb_type <= kRdbTypeHashTemplateArrayRef;
+}
+
 bool Reads(uint8_t rdb_type) {
   return rdb_type == kRdbTypeHash || rdb_type == kRdbTypeHashZipmap ||
          rdb_type == kRdbTypeHashZiplist || rdb_type == kRdbTypeHashListpack ||
          rdb_type == kRdbTypeHash2 || rdb_type == kRdbTypeHashRedis ||
-         rdb_type == kRdbTypeHashListpackRedis;
+         rdb_type == kRdbTypeHashListpackRedis || HasTemplate(rdb_type);
 }
 
 HashReader All(const Entry& entry) { return HashReader(entry, INT64_MIN); }
@@ -169,10 +174,60 @@ void DecodeTimedPacked(RdbInput& in, HashWriter& writer) {
   loader.Finish();
 }
 
+std::vector<std::string> ReadPackedStrings(RdbInput& in) {
+  const std::string_view bytes = in.String();
+  if (in.ok() && !ListpackIsValid(bytes)) in.Fail("a damaged packed hash");
+  if (!in.ok()) return {};
+  std::vector<std::string> strings;
+  const ListpackView view(bytes);
+  for (auto at = view.first(); at != view.end(); at = view.Next(at))
+    strings.push_back(view.At(at).ToString());
+  return strings;
+}
+
+std::vector<std::string> ReadTemplateNames(RdbInput& in) {
+  constexpr uint64_t kAsListpack = 0;
+  constexpr uint64_t kAsStrings = 1;
+  const uint64_t format = in.Length();
+  if (format == kAsListpack) return ReadPackedStrings(in);
+  if (format == kAsStrings) return in.Strings();
+  in.Unsupported(in.offset(), "a hash template whose field names have an unknown format");
+  return {};
+}
+
+// Redis 8.10 (github.com/redis/redis/pull/15364). By type:
+//
+//   29  names, listpack of a template id and the values      30  that listpack alone
+//   31  names, a string for each value                       32  template id, a string for each value
+void DecodeWithTemplate(uint8_t rdb_type, RdbInput& in, HashWriter& writer) {
+  const bool is_packed = rdb_type <= kRdbTypeHashTemplatePackedRef;
+  const bool has_names =
+      rdb_type == kRdbTypeHashTemplatePacked || rdb_type == kRdbTypeHashTemplateArray;
+  const auto own_names = has_names ? ReadTemplateNames(in) : std::vector<std::string>();
+  const auto packed = is_packed ? ReadPackedStrings(in) : std::vector<std::string>();
+  if (is_packed && packed.empty()) return in.Fail("a damaged packed hash");
+  const std::vector<std::string>* names = &own_names;
+  if (!has_names) {
+    const std::optional<uint64_t> id = is_packed ? ParseUint64(packed[0]) : in.Length();
+    const auto found = id ? in.hash_templates().find(*id) : in.hash_templates().end();
+    if (found == in.hash_templates().end()) return in.Fail("a hash with an unknown template");
+    names = &found->second;
+  }
+  if (names->empty() || (is_packed && packed.size() != names->size() + 1)) {
+    return in.Fail("a hash that does not fit its template");
+  }
+  for (size_t i = 0; i < names->size() && in.ok(); ++i) {
+    const std::string_view value = is_packed ? std::string_view(packed[i + 1]) : in.String();
+    if (in.ok() && !writer.Set((*names)[i], value)) in.Fail("a hash has a field twice");
+  }
+}
+
 std::optional<DetachedValue> Decode(uint8_t rdb_type, RdbInput& in, const TypeRules& rules) {
   LoosePlace place;
   HashWriter writer(place, rules);
-  if (rdb_type == kRdbTypeHashListpackRedis) {
+  if (HasTemplate(rdb_type)) {
+    DecodeWithTemplate(rdb_type, in, writer);
+  } else if (rdb_type == kRdbTypeHashListpackRedis) {
     DecodeTimedPacked(in, writer);
   } else if (rdb_type == kRdbTypeHash || rdb_type == kRdbTypeHash2 ||
              rdb_type == kRdbTypeHashRedis) {

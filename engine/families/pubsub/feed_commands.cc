@@ -31,6 +31,31 @@ void AwaitEarlierPosts(env::Executor& executor) {
   while (!reached) executor.Park(Instant::Never());
 }
 
+// The reply follows the pushes of all that happened here before.
+void ReplyBehindPushes(CommandContext& c) {
+  AwaitEarlierPosts(c.node.env().executor());
+  c.session.handle->TakePushes(c.reply.out());
+  c.reply.Ok();
+}
+
+// RELEASED slots
+void ConfirmRelease(CommandContext& c) {
+  const std::optional<SlotSet> slots = SlotSet::FromBytes(c.word(2));
+  if (!slots) return c.reply.Error(kSyntaxError);
+  env::Executor& executor = c.node.env().executor();
+  std::optional<bool> released;
+  PostCall(executor, 0, [&, home = executor.Current(), fiber = executor.Self()] {
+    SpawnFiber(executor, [&, home, fiber] {
+      PostCall(executor, home, [&, fiber, done = c.node.invalidations().AwaitRelease(*slots)] {
+        released = done;
+        executor.Wake(fiber);
+      });
+    });
+  });
+  while (!released) executor.Park(Instant::Never());
+  *released ? ReplyBehindPushes(c) : c.reply.Error("ERR This node still serves some of the slots");
+}
+
 // TELL id executor [key ...]; no key: all of them.
 void RelayInvalidation(CommandContext& c, ClientId id) {
   const std::optional<uint64_t> executor = c.count() > 3 ? ParseUint64(c.word(3)) : std::nullopt;
@@ -85,12 +110,8 @@ void PubSubCount(CommandContext& c) {
 
 void PubSubRelay(CommandContext& c) {
   if (!ComesFromNode(c)) return;
-  if (WordIs(c.word(1), "ping") && c.count() == 2) {
-    // The reply follows the pushes of all that happened here before.
-    AwaitEarlierPosts(c.node.env().executor());
-    c.session.handle->TakePushes(c.reply.out());
-    return c.reply.Ok();
-  }
+  if (WordIs(c.word(1), "ping") && c.count() == 2) return ReplyBehindPushes(c);
+  if (WordIs(c.word(1), "released") && c.count() == 3) return ConfirmRelease(c);
   const std::optional<uint64_t> id = c.count() > 2 ? ParseUint64(c.word(2)) : std::nullopt;
   if (!id) return c.reply.Error(kSyntaxError);
   if (WordIs(c.word(1), "tell")) return RelayInvalidation(c, ClientId{*id});

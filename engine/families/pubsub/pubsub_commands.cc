@@ -1,6 +1,7 @@
 // SUBSCRIBE and its kin, PUBLISH, PUBSUB. Who hears what is engine/pubsub's matter; here words are read and subscriptions
 // confirmed.
 
+#include "engine/families/reach.h"
 #include "engine/pubsub/pubsub.h"
 
 #include <optional>
@@ -77,8 +78,20 @@ void StopListening(CommandContext& c, std::string_view verb, ChannelKind kind) {
   AdoptClass(c.session);
 }
 
+// A script or transaction cannot ask other nodes, so it counts the subscribers that their endpoints have reported.
+bool CountsByFeeds(const CommandContext& c) {
+  return c.session.executing && ServesEndpoint(c.session);
+}
+
+// A single shard is one server, so a publisher on its normal port counts the endpoints' subscribers too.
+uint64_t ReceiversElsewhere(CommandContext& c, std::string_view channel) {
+  const bool by_feeds =
+      CountsByFeeds(c) || (c.options.cluster_single_shard && !ServesEndpoint(c.session));
+  return by_feeds ? c.node.pubsub().feeds().Receivers(channel) : RemoteCount(c.session, channel);
+}
+
 void Send(CommandContext& c, bool sharded) {
-  const uint64_t elsewhere = sharded ? 0 : RemoteCount(c.session, c.word(1));
+  const uint64_t elsewhere = sharded ? 0 : ReceiversElsewhere(c, c.word(1));
   if (c.node.HoldMessage(c.session, {sharded, c.word(1), c.word(2)})) {
     const uint64_t here = c.node.pubsub().Audience(sharded, c.word(1));
     return c.reply.Integer(static_cast<int64_t>(here + elsewhere));
@@ -98,8 +111,14 @@ void Send(CommandContext& c, bool sharded) {
 // For a client of an endpoint, with those of other nodes.
 std::vector<std::string> NamesFor(CommandContext& c, ChannelKind kind) {
   std::vector<std::string> names = c.node.pubsub().Names(kind);
-  if (c.session.endpoint.remote_answers == nullptr) return names;
-  std::set<std::string> all = c.session.endpoint.remote_answers->names;
+  std::set<std::string> all;
+  if (CountsByFeeds(c)) {
+    c.node.pubsub().feeds().AddNames(kind, &all);
+  } else if (c.session.endpoint.remote_answers != nullptr) {
+    all = c.session.endpoint.remote_answers->names;
+  } else {
+    return names;
+  }
   all.insert(names.begin(), names.end());
   return {all.begin(), all.end()};
 }
@@ -122,7 +141,9 @@ void ReplyCounts(CommandContext& c, ChannelKind kind) {
   for (const std::string_view name : c.words.subspan(2)) {
     c.reply.Bulk(name);
     const uint64_t here = c.node.pubsub().Subscribers(kind, name);
-    c.reply.Integer(static_cast<int64_t>(here + RemoteCount(c.session, name)));
+    const uint64_t elsewhere = CountsByFeeds(c) ? c.node.pubsub().feeds().Subscribers(kind, name)
+                                                : RemoteCount(c.session, name);
+    c.reply.Integer(static_cast<int64_t>(here + elsewhere));
   }
 }
 
@@ -145,9 +166,8 @@ void PubSubShardChannels(CommandContext& c) { ReplyNames(c, ChannelKind::kShardC
 void PubSubNumSub(CommandContext& c) { ReplyCounts(c, ChannelKind::kChannel); }
 void PubSubShardNumSub(CommandContext& c) { ReplyCounts(c, ChannelKind::kShardChannel); }
 void PubSubNumPat(CommandContext& c) {
-  const size_t count = c.session.endpoint.remote_answers == nullptr
-                           ? c.node.pubsub().Count(ChannelKind::kPattern)
-                           : NamesFor(c, ChannelKind::kPattern).size();
+  const size_t count = !ServesEndpoint(c.session) ? c.node.pubsub().Count(ChannelKind::kPattern)
+                                                  : NamesFor(c, ChannelKind::kPattern).size();
   c.reply.Integer(static_cast<int64_t>(count));
 }
 

@@ -120,6 +120,7 @@ std::string RefusalOf(const ClientTracking& wanted, const ClientTracking* now) {
 }
 
 void EndTracking(CommandContext& c) {
+  if (c.session.handle == nullptr) return c.session.tracking.reset();
   if (!c.node.invalidations().End(c.session)) return;
   c.node.invalidations().ForgetEndedPrefixes();
   c.node.OnEveryShard([](uint32_t, Keyspace& keyspace) { keyspace.tracking().RemoveListener(); });
@@ -142,6 +143,10 @@ void ClientTrackingOnOff(CommandContext& c) {
     wanted.prefixes.insert(wanted.prefixes.end(), now->prefixes.begin(), now->prefixes.end());
   }
   std::ranges::sort(wanted.prefixes);
+  if (c.session.handle == nullptr) {  // of Sentinel's port, which has no keys
+    c.session.tracking = std::make_shared<ClientTracking>(std::move(wanted));
+    return c.reply.Ok();
+  }
   wanted.reads_at_replicas = c.session.endpoint.remote_answers != nullptr &&
                              c.session.endpoint.remote_answers->reads_at_replicas;
   if (wanted.broadcast && now == nullptr) {

@@ -8,6 +8,7 @@
 namespace norn {
 
 inline constexpr ErrorText kNoScriptFound = "NOSCRIPT No matching script.";
+inline constexpr ErrorText kNoScriptFoundOfRedis = "NOSCRIPT No matching script. Please use EVAL.";
 inline constexpr ErrorText kBusyWithScript =
     "BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
 inline constexpr ErrorText kBusyWithFunction =

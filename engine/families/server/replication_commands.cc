@@ -219,6 +219,12 @@ void Role(CommandContext& c) {
     c.reply.Bulk(view.link_state);
     return c.reply.Integer(view.offset);
   }
+  // Clients parse only three roles, and send no data commands to the third.
+  if (!c.node.replication().InactiveRole().empty()) {
+    c.reply.Array(2);
+    c.reply.Bulk("sentinel");
+    return c.reply.Array(0);
+  }
   c.reply.Array(3);
   c.reply.Bulk("master");
   c.reply.Integer(view.offset);

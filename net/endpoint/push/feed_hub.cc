@@ -22,15 +22,21 @@ constexpr Duration kFeedDoubtEvery = Duration::Seconds(1);
 constexpr Duration kFeedBackoffMin = Duration::Millis(20);
 constexpr Duration kFeedBackoffMax = Duration::Millis(500);
 
-bool HaveSameOwners(const ClusterMap& a, const ClusterMap& b) {
-  return std::ranges::equal(a.shards(), b.shards(), [](const MapNode* x, const MapNode* y) {
-    return x->id == y->id && x->slots == y->slots;
-  });
+SlotSet SlotsOfNode(const MapNode* node) {
+  SlotSet slots;
+  if (node == nullptr) return slots;
+  for (const SlotRange range : node->slots) slots.SetRange(range);
+  return slots;
+}
+
+bool WantsPrefixes(const Wants::Counts& wants) {
+  const auto first = wants.lower_bound({WantKind::kPrefix, ""});
+  return first != wants.end() && first->first.kind == WantKind::kPrefix;
 }
 
 }  // namespace
 
-FeedHub::FeedHub(Hub& hub) : hub_(hub) {
+FeedHub::FeedHub(Hub& hub) : hub_(hub), confirmed_(hub.node().env().executor()) {
   hub.node().pubsub().wants().set_listener([this](const Want& want) {
     for (const auto& [id, peer] : peers_) {
       if (peer.link != nullptr) peer.link->Mark(want);
@@ -56,6 +62,7 @@ void FeedHub::Settle(const Among& among) {
   OnFiberAtZero(executor, [&] {
     AskHere(kFeedPing, among);
     Look();
+    if (unconfirmed_ > 0) confirmed_.Wait(Now() + kFeedAnswerMax);
   });
   OnExecutor(executor, 0, [] {});
 }
@@ -87,6 +94,15 @@ std::vector<FeedHub::Answer> FeedHub::AskHere(std::span<const std::string_view> 
   }
   if (round->awaited > 0) round->done.Wait(now + kFeedAnswerMax);
   return std::exchange(round->answers, {});
+}
+
+void FeedHub::NoteReadsAt(const NodeId& node) {
+  PostCall(hub_.node().env().executor(), 0, [this, node] {
+    if (map_ == nullptr) return;
+    if (map_ != hub_.shared_map()) Look();
+    if (const auto peer = peers_.find(node); peer != peers_.end())
+      peer->second.may_have_readers = true;
+  });
 }
 
 void FeedHub::Relay(const Invalidations::Relayed& relayed) {
@@ -131,6 +147,10 @@ void FeedHub::Look() {
     Tend(node, peer);
     doubt = std::max(doubt, Judge(node, peer));
   }
+  DropCaches(doubt);
+}
+
+void FeedHub::DropCaches(Doubt doubt) {
   Invalidations& invalidations = hub_.node().invalidations();
   if (doubt == Doubt::kNone || !invalidations.has_endpoint_clients()) return;
   ++hub_.state().stats.endpoint.cache_drops;
@@ -140,7 +160,11 @@ void FeedHub::Look() {
 FeedHub::Doubt FeedHub::AdoptMap() {
   const std::shared_ptr<const ClusterMap> before = std::exchange(map_, hub_.shared_map());
   if (before == nullptr || before == map_) return Doubt::kNone;
-  Doubt doubt = HaveSameOwners(*before, *map_) ? Doubt::kNone : Doubt::kAll;  // H1
+  Doubt doubt = Doubt::kNone;
+  for (const MapNode* owner : before->shards()) {
+    const SlotSet lost = SlotsOfNode(owner) - SlotsOfNode(map_->Find(owner->id));
+    if (!lost.empty() && !ConfirmRelease(owner->id, lost)) doubt = Doubt::kAll;  // H1
+  }
   for (auto peer = peers_.begin(); peer != peers_.end();) {
     if (map_->Find(peer->first) != nullptr) {
       ++peer;
@@ -153,6 +177,36 @@ FeedHub::Doubt FeedHub::AdoptMap() {
     peer = peers_.erase(peer);
   }
   return doubt;
+}
+
+bool FeedHub::ConfirmRelease(const NodeId& owner, const SlotSet& slots) {
+  Invalidations& invalidations = hub_.node().invalidations();
+  if (!invalidations.has_endpoint_clients()) return false;
+  if (owner == map_->self()) {
+    ++unconfirmed_;
+    SpawnFiber(hub_.node().env().executor(),
+               [this, &invalidations, slots] { OnRelease(invalidations.AwaitRelease(slots)); });
+    return true;
+  }
+  const MapNode* const node = map_->Find(owner);
+  const auto peer = peers_.find(owner);
+  if (node == nullptr || node->health != cluster::Health::kUp || peer == peers_.end() ||
+      !peer->second.sure)
+    return false;
+  ++unconfirmed_;
+  peer->second.may_have_readers = true;
+  const std::string bytes = slots.ToBytes();
+  const std::array<std::string_view, 3> args = {"PUBSUB._RELAY", "RELEASED", bytes};
+  peer->second.link->Send(args, [this, &asked = peer->second](Reply* reply) {
+    if (reply != nullptr) asked.may_have_readers = false;
+    OnRelease(reply != nullptr && !reply->IsError());
+  });
+  return true;
+}
+
+void FeedHub::OnRelease(bool confirmed) {
+  if (!confirmed) DropCaches(Doubt::kAll);
+  if (--unconfirmed_ == 0) confirmed_.WakeAll();
 }
 
 void FeedHub::Tend(const MapNode& node, Peer& peer) {
@@ -184,6 +238,7 @@ void FeedHub::Tend(const MapNode& node, Peer& peer) {
 
 void FeedHub::EndLink(const MapNode& node, Peer& peer) {
   const absl::Status why = std::exchange(peer.link, nullptr)->why_closed();
+  peer.is_new = false;
   if (peer.backoff == Duration()) {
     ++hub_.state().stats.endpoint.lost_feeds;
     hub_.state().log.Verbose("The feed from node {} has ended: {}", node.id.view(), MessageOf(why));
@@ -206,12 +261,16 @@ FeedHub::Doubt FeedHub::Judge(const MapNode& node, Peer& peer) {
   if (turned && !sure) hub_.node().invalidations().CloseRedirectsTo(node.id.str());
   const bool is_replica = !node.primary.empty();
   const MapNode* const leader = is_replica ? map_->Find(node.primary) : &node;
-  const bool may_serve =
-      leader != nullptr && !leader->slots.empty() && node.health != cluster::Health::kFailed;
+  const bool has_readers = peer.may_have_readers || (leader != nullptr && !leader->slots.empty());
+  const bool may_import = !peer.is_new && WantsPrefixes(hub_.node().pubsub().wants().counts());
+  peer.is_new &= !sure;
+  const bool may_serve = has_readers && node.health != cluster::Health::kFailed;
   const bool is_due = !sure && may_serve && now - peer.doubted_at >= kFeedDoubtEvery;  // H3
-  if (!(turned && node.holds_data) && !is_due) return Doubt::kNone;                    // H2
+  const bool may_have_missed =
+      turned && node.holds_data && (has_readers || is_replica || may_import);  // H2
+  if (!may_have_missed && !is_due) return Doubt::kNone;
   peer.doubted_at = now;
-  return is_replica ? Doubt::kReadersOfReplicas : Doubt::kAll;
+  return is_replica && !peer.may_have_readers ? Doubt::kReadersOfReplicas : Doubt::kAll;
 }
 
 }  // namespace norn::net::endpoint

@@ -4,12 +4,13 @@
 // A feed is "sure" while it is ready and no command has waited on it for two seconds. Each is pinged once a second. Clients that cache
 // are told to drop everything (N3 of engine/pubsub/invalidations.h):
 //
-//   H1  when a slot has another owner;
+//   H1  when a slot has another owner, unless the former one confirms that it has invalidated the slot's keys (cache_release.h);
 //   H2  when the feed of a node with data ceases or begins to be sure;
 //   H3  each second while such a feed is not sure, if the node's shard has slots and the cluster has not declared the node failed.
 //       Reads may still reach it. This also covers older nodes, which have no feeds.
 //
-// The feed of a replica concerns only the clients that read from replicas.
+// The feed of a replica concerns only the clients that read from replicas. That of a primary without slots concerns only those that
+// were redirected to it, or track prefixes: it may be importing a slot.
 //
 // Its state belongs to executor 0.
 
@@ -46,11 +47,16 @@ class FeedHub {
   // Returns once those nodes know this node's wants, and what they had to push is with the clients' executors.
   void Settle(const Among& among = {});
 
+  // A client that caches was redirected to a node without slots. Any executor; never parks.
+  void NoteReadsAt(const NodeId& node);
+
  private:
   struct Peer {
     std::shared_ptr<FeedLink> link;  // null between two attempts
     bool sure = false;
-    Duration backoff = {};  // zero: no attempt has failed since the last link was ready
+    bool is_new = true;             // no link to it has been sure or has failed
+    bool may_have_readers = false;  // though it has no slots
+    Duration backoff = {};          // zero: no attempt has failed since the last link was ready
     Instant retry_at = Instant::Past();
     Instant pinged_at = Instant::Past();
     Instant doubted_at = Instant::Past();  // when its clients last dropped their caches
@@ -68,12 +74,18 @@ class FeedHub {
   void EndLink(const MapNode& node, Peer& peer);
   Doubt Judge(const MapNode& node, Peer& peer);
   Doubt AdoptMap();
+  // H1. Returns false if the former owner cannot be asked.
+  bool ConfirmRelease(const NodeId& owner, const SlotSet& slots);
+  void OnRelease(bool confirmed);
+  void DropCaches(Doubt doubt);
   void Relay(const Invalidations::Relayed& relayed);
 
   Hub& hub_;
   std::shared_ptr<const ClusterMap> map_;  // as of the last Look; null before the first
   std::map<NodeId, Peer> peers_;
   bool look_posted_ = false;
+  size_t unconfirmed_ = 0;  // releases
+  WaitQueue confirmed_;
 };
 
 }  // namespace norn::net::endpoint

@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "engine/base/knob.h"
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/families/connection/connection_handlers.h"
@@ -20,9 +19,6 @@
 
 namespace norn::net::endpoint {
 namespace {
-
-// PUBLISH commands of a pipeline that share one question to the other nodes.
-constexpr Knob kPublishesAtOnce("endpoint-publishes", 256);
 
 enum class PushCommand : uint8_t {
   kNone,
@@ -75,6 +71,7 @@ Claim PushHook::Claims(Request& request) {
   const Session& session = request.session();
   if (command == PushCommand::kListens || command == PushCommand::kTracks) return Claim::kAlone;
   if (command == PushCommand::kNone || session.transaction.open) return Claim::kNone;
+  if (command == PushCommand::kPublishes) return Claim::kPublishes;
   return command != PushCommand::kPings || session.tracking != nullptr ? Claim::kAlone
                                                                        : Claim::kNone;
 }
@@ -87,11 +84,9 @@ void PushHook::Run(Request& request) {
   }
   switch (PushCommandOf(request.spec())) {
     case PushCommand::kListens:
-      return RunWith(request, {});
+      return Listen(request);
     case PushCommand::kTracks:
       return Track(request);
-    case PushCommand::kPublishes:
-      return Publish(request);
     case PushCommand::kListsNames:
       return RunWith(request, AskNames(WithTableName(request)));
     case PushCommand::kListsPatterns:
@@ -105,6 +100,7 @@ void PushHook::Run(Request& request) {
     }
     case PushCommand::kPings:
       return Ping(request);
+    case PushCommand::kPublishes:
     case PushCommand::kNone:
       break;
   }
@@ -127,29 +123,19 @@ void PushHook::RunWith(Request& request, RemoteAnswers remote_answers) {
 }
 
 // Subscribers are counted first: one may unsubscribe as soon as it has the message.
-void PushHook::Publish(Request& request) {
-  std::vector<Call> calls;
-  std::set<std::string_view> channels;
-  do {
-    const std::span<const std::string_view> args = request.args();
-    calls.push_back(
-        {.to = Target::Node(request.hub().map().self()), .args = {args.begin(), args.end()}});
-    channels.insert(args[1]);
-  } while (calls.size() < kPublishesAtOnce.value() && request.TakeNextAlike());
+void PushHook::CountReceivers(Session& session, std::span<const std::string_view> channels) {
+  const std::set<std::string_view> distinct(channels.begin(), channels.end());
   std::vector<std::string_view> question = {"PUBSUB._COUNT"};
-  question.insert(question.end(), channels.begin(), channels.end());
-  RemoteAnswers remote_answers = AskCounts(question);
-  if (calls.size() == 1) return RunWith(request, std::move(remote_answers));
-  request.Ask(calls, request.hub().state().env.clock().Now() + request.hub().timeout());
-  for (const Call& call : calls) {
-    const std::optional<Reply> reply = call.failed() ? std::nullopt : ParseReply(call.reply);
-    const std::optional<uint64_t> here = reply ? ParseUint64(reply->text) : std::nullopt;
-    if (here) {
-      request.reply().Integer(static_cast<int64_t>(*here + remote_answers.CountOf(call.args[1])));
-    } else {
-      request.reply().Raw(call.reply);
-    }
-  }
+  question.insert(question.end(), distinct.begin(), distinct.end());
+  session.endpoint.remote_answers = std::make_shared<RemoteAnswers>(AskCounts(question));
+}
+
+// Consecutive commands share the wait for the other nodes.
+void PushHook::Listen(Request& request) {
+  do {
+    request.RunHere();
+  } while (request.TakeNextAlike());
+  if (std::exchange(request.session().endpoint.wants_changed, false)) feeds_.Settle();
 }
 
 void PushHook::Track(Request& request) {

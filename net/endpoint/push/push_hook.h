@@ -18,10 +18,12 @@ class PushHook final : public Hook {
 
   Claim Claims(Request& request) override;
   void Run(Request& request) override;
+  void CountReceivers(Session& session, std::span<const std::string_view> channels) override;
+  void OnRedirect(const NodeId& node) override { feeds_.NoteReadsAt(node); }
   void AfterWrites(const Session& session, std::span<const NodeId> nodes) override;
 
  private:
-  void Publish(Request& request);
+  void Listen(Request& request);
   void Track(Request& request);
   void Ping(Request& request);
   // Runs the command here with what other nodes said, and waits until they know the client's wants.

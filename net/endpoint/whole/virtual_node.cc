@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/command/replies.h"
+#include "engine/families/reach.h"
 #include "engine/session/client_registry.h"
 #include "net/endpoint/hub.h"
 #include "net/endpoint/whole/whole_commands.h"
@@ -103,6 +104,9 @@ std::string_view LocalAddressOf(Request& request) {
 void AnswerAsVirtualNode(Request& request) {
   const std::string_view name = request.spec().name;
   ReplyWriter& reply = request.reply();
+  const std::string_view refusal =
+      StandaloneRefusal(name, request.session(), request.hub().state().options());
+  if (!refusal.empty()) return reply.Error(refusal);
   if (name == "asking" || name == "readonly" || name == "readwrite") return reply.Ok();
   if (name == "role") return ReplyVirtualRole(reply);
   if (name == "myid" || name == "myshardid") return reply.Bulk(kVirtualNodeId);

@@ -38,9 +38,6 @@ Target AnyPrimaryFor(Request& request) {
 void AnswerFromSlots(Request& request) {
   const std::string_view name = request.spec().name;
   if (name == "info") return AnswerInfo(request);
-  if (!config::HasSlotRules(request.hub().state().options())) {
-    return request.Forward(AnyPrimaryFor(request));
-  }
   if (name == "dbsize") return AnswerDbSize(request);
   if (name == "keys") return AnswerKeys(request);
   if (name == "randomkey") return AnswerRandomKey(request);
@@ -86,7 +83,10 @@ Claim WholeHook::Claims(Request& request) {
       if (!options.endpoint_split_commands || !config::HasSlotRules(options)) return Claim::kNone;
       return HasWholeItems(request.spec(), request.args()) ? Claim::kSplit : Claim::kAlone;
     case Reach::kPrimary:
+      return Claim::kAtPrimary;
     case Reach::kSlots:
+      return config::HasSlotRules(options) || request.spec().name == "info" ? Claim::kAlone
+                                                                            : Claim::kAtPrimary;
     case Reach::kNodes:
     case Reach::kVirtual:
     case Reach::kOneShard:
@@ -95,6 +95,8 @@ Claim WholeHook::Claims(Request& request) {
       return Claim::kNone;
   }
 }
+
+SlotId WholeHook::SlotOfPrimary(Request& request) { return AnyPrimaryFor(request).slot; }
 
 void WholeHook::Split(Request& request, std::vector<Call>* calls) {
   SplitBySlot(request.spec(), request.args(), calls);

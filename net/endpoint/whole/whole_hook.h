@@ -15,6 +15,7 @@ class WholeHook final : public Hook {
   void Split(Request& request, std::vector<Call>* calls) override;
   void Merge(Request& request, std::span<Call> calls) override;
   void Run(Request& request) override;
+  SlotId SlotOfPrimary(Request& request) override;
 };
 
 }  // namespace norn::net::endpoint

@@ -74,6 +74,7 @@ absl::Status SentinelPort::Start() {
   if (absl::Status plain = Listen(options().sentinel_port, false); !plain.ok()) return plain;
   if (absl::Status tls = Listen(options().sentinel_tls_port, true); !tls.ok()) return tls;
   if (listeners_.empty()) return absl::OkStatus();
+  started_ = Now();
   SpawnFiber(node_.env().executor(), [this] { Watch(); });
   node_.state(0).log.Notice("Answering as a Sentinel for '{}'.", options().sentinel_name);
   return absl::OkStatus();
@@ -119,19 +120,71 @@ void SentinelPort::AcceptLoop(env::Listener& listener, bool tls) {
 
 // ---- clients ----
 
-acl::UserRef SentinelPort::FindUser(std::string_view name) {
-  return acl::Find(*node_.state(0).users, name);
-}
-
 bool SentinelPort::MayLackUsers() { return node_.shared_config()->MayLackUsers(); }
 
-std::string SentinelPort::ClientLines() {
-  std::string lines;
+std::vector<ClientInfo> SentinelPort::Clients() {
+  std::vector<ClientInfo> all;
   for (const auto& [id, client] : clients_) {
-    std::string line = client->session.Line();
-    lines += line.insert(line.find(' '), fmt::format(" addr={}", client->stream.PeerAddress()));
+    if (client->killed) continue;
+    ClientInfo& info = all.emplace_back(client->session.Describe());
+    info.session.peer_address = client->stream.PeerAddress();
+    info.session.local_address = client->stream.LocalAddress();
+    info.age_s = (Now() - client->created).millis() / 1000;
+    info.idle_s = (Now() - client->last_command_at).millis() / 1000;
   }
-  return lines;
+  return all;
+}
+
+void SentinelPort::Kill(ClientId client) {
+  Client& victim = *clients_.at(client.value);
+  victim.killed = true;
+  victim.stream.Close();
+}
+
+std::string SentinelPort::InfoSection(std::string_view name) {
+  if (name == "clients") {
+    const auto subscribed = [](const auto& entry) { return entry.second->session.subscribed(); };
+    return fmt::format(
+        "# Clients\r\nconnected_clients:{}\r\nmaxclients:{}\r\nblocked_clients:0\r\n"
+        "pubsub_clients:{}\r\n",
+        clients_.size(), options().maxclients, std::ranges::count_if(clients_, subscribed));
+  }
+  if (name == "stats") {
+    return fmt::format(
+        "# Stats\r\ntotal_connections_received:{}\r\ntotal_commands_processed:{}\r\n"
+        "rejected_connections:{}\r\n",
+        connections_, commands_, rejected_);
+  }
+  const env::ProcessStats process = node_.env().Stats();
+  if (name == "cpu") {
+    return fmt::format("# CPU\r\nused_cpu_sys:{:.6f}\r\nused_cpu_user:{:.6f}\r\n",
+                       static_cast<double>(process.cpu_system_us) / 1e6,
+                       static_cast<double>(process.cpu_user_us) / 1e6);
+  }
+  CHECK(name == "server");
+  const int64_t uptime_s = (Now() - started_).millis() / 1000;
+  return fmt::format(
+      "process_id:{}\r\ntcp_port:{}\r\nuptime_in_seconds:{}\r\nuptime_in_days:{}\r\n", process.pid,
+      options().sentinel_port != 0 ? options().sentinel_port : options().sentinel_tls_port,
+      uptime_s, uptime_s / 86400);
+}
+
+void SentinelPort::RunHandler(const CommandSpec& spec, std::span<const std::string_view> args,
+                              Session& session, ReplyWriter& reply) {
+  Effect effect;
+  CommandContext context{.words = args,
+                         .spec = &spec,
+                         .reply = reply,
+                         .session = session,
+                         .keys = node_.state(0).view(),
+                         .moment = {},
+                         .now = node_.env().clock().Wall(),
+                         .instant = Now(),
+                         .options = options(),
+                         .node = node_,
+                         .scripts = nullptr,
+                         .effect = effect};
+  spec.handler(context);
 }
 
 // As on the data port, unless this port has a password.
@@ -146,6 +199,7 @@ void SentinelPort::Welcome(std::unique_ptr<env::Stream> stream, bool tls) {
   const bool recheck = node_.shared_config()->MayLackUsers();
   const std::optional<ClientId> id = denied ? std::nullopt : node_.clients().Admit(*stream);
   if (!id) {
+    ++rejected_;
     ++node_.state(0).stats.connections_rejected;
     const std::string_view error =
         denied ? "-DENIED Running in protected mode: set sentinel-password or requirepass\r\n"
@@ -159,6 +213,8 @@ void SentinelPort::Welcome(std::unique_ptr<env::Stream> stream, bool tls) {
   if (stream != nullptr) {
     Client client(*this, node_.env().executor(), *stream, std::move(audience), *id);
     client.recheck = recheck;
+    client.created = client.last_command_at = Now();
+    ++connections_;
     clients_[id->value] = &client;
     Converse(client);
     clients_.erase(id->value);
@@ -187,7 +243,9 @@ void SentinelPort::Converse(Client& client) {
     const auto outcome = parser.Parse(input, limits, kSentinelCommandsAtOnce, batch, &consumed);
     ByteBuffer replies;
     for (const ParsedCommand& command : batch.commands) {
-      if (session.ended()) break;
+      while (Now() < paused_until_) node_.env().executor().Park(paused_until_);
+      if (session.ended() || client.killed) break;
+      client.last_command_at = Now();
       ++commands_;
       session.Run({&batch.words[command.first_word], command.word_count}, replies);
       // A message must not overtake a reply while a later command parks.
@@ -253,14 +311,24 @@ void SentinelPort::Publish(const SentinelAudience& audience,
   }
 }
 
+bool SentinelPort::LacksLink(const std::string& replica) {
+  const PeerCommand role = {"ROLE"};
+  const auto replies = peers_.Ask({.node = replica}, {&role, 1}, Now() + kSuccessorAnswerTime);
+  if (!replies.ok()) return false;  // the next request reports why
+  const std::vector<Reply>& fields = replies->front().elements;
+  return fields.size() == 5 && fields[3].text != "connected";
+}
+
 std::string SentinelPort::Failover() {
   const cluster::Member& member = *cluster_.started_member();
   if (member.election().paused() || member.election().manual_running()) {
     return "INPROG Failover already in progress";
   }
-  const cluster::ClusterNode* const successor = BestSuccessor(member);
-  if (successor == nullptr) return "NOGOODSLAVE No suitable replica to promote";
-  const std::string id = successor->id.str();
+  const std::vector<std::string> successors = Successors(member);
+  const auto successor =
+      std::ranges::find_if(successors, [this](const std::string& id) { return !LacksLink(id); });
+  if (successor == successors.end()) return "NOGOODSLAVE No suitable replica to promote";
+  const std::string& id = *successor;
   node_.state(0).log.Notice("SENTINEL FAILOVER: asking replica {} to take over.", id);
   const PeerCommand command = {"CLUSTER", "FAILOVER"};
   const auto replies = peers_.Ask({.node = id}, {&command, 1}, Now() + kSuccessorAnswerTime);

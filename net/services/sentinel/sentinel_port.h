@@ -14,6 +14,7 @@
 #include "net/wire/output.h"
 #include "net/wire/tls_endpoint.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -47,15 +48,24 @@ class SentinelPort final : public Service, private SentinelHost {
     SentinelSession session;
     // Protected mode admitted this client based on users that may be out of date.
     bool recheck = false;
+    bool killed = false;
+    Instant created;
+    Instant last_command_at;
   };
 
   // ---- SentinelHost ----
   SentinelView View(const SentinelAudience& audience) override;
   std::string_view Password() override { return options().sentinel_password; }
   std::string_view PreviousPassword() override { return options().sentinel_password_previous; }
-  acl::UserRef FindUser(std::string_view name) override;
+  const acl::Users& Users() override { return *node_.state(0).users; }
   bool MayLackUsers() override;
-  std::string ClientLines() override;
+  const config::Options& Options() override { return options(); }
+  std::vector<ClientInfo> Clients() override;
+  void Kill(ClientId client) override;
+  void Pause(Duration time) override { paused_until_ = std::max(paused_until_, Now() + time); }
+  std::string InfoSection(std::string_view name) override;
+  void RunHandler(const CommandSpec& spec, std::span<const std::string_view> args, Session& session,
+                  ReplyWriter& reply) override;
   std::string Failover() override;
 
   absl::Status Listen(int64_t port, bool tls);
@@ -68,6 +78,8 @@ class SentinelPort final : public Service, private SentinelHost {
   // Publishes changes while the node runs.
   void Watch();
   void Publish(const SentinelAudience& audience, const std::vector<SentinelMessage>& messages);
+  // Asks the replica itself, since the bus reports a broken link late. Parks.
+  bool LacksLink(const std::string& replica);
   std::string InfoLines();
   const config::Options& options() { return node_.state(0).options(); }
   Instant Now() { return node_.env().clock().Now(); }
@@ -81,6 +93,10 @@ class SentinelPort final : public Service, private SentinelHost {
   // What each kind of subscriber was last told. It stays while the view is not reliable.
   std::map<SentinelAudience, SentinelView> told_;
   WaitQueue subscribed_;
+  Instant started_;
+  Instant paused_until_ = Instant::Past();
+  uint64_t connections_ = 0;
+  uint64_t rejected_ = 0;
   uint64_t commands_ = 0;
   uint64_t failovers_ = 0;
 };

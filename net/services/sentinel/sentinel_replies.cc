@@ -1,6 +1,7 @@
 #include "net/services/sentinel/sentinel_replies.h"
 
 #include "engine/base/check.h"
+#include "engine/cluster/member/link_watch.h"
 
 #include <fmt/format.h>
 
@@ -50,7 +51,37 @@ class EntryFields {
   std::vector<std::pair<std::string_view, std::string>> fields_;
 };
 
+constexpr int kUsualPriority = 100;
+
+bool IsLinked(const SentinelEntry& replica, const SentinelView& view) {
+  return replica.has_data && !replica.link_broken && !replica.down && !view.primary->down;
+}
+
 }  // namespace
+
+void ReplyInfoCache(const SentinelView& view, ReplyWriter& reply) {
+  CHECK(view.primary.has_value());
+  const auto add = [&](const SentinelEntry& server, const std::string& lines) {
+    reply.Array(2);
+    reply.Integer(server.silence_ms);
+    reply.Bulk(fmt::format("# Server\r\nrun_id:{}\r\ntcp_port:{}\r\n\r\n# Replication\r\n{}",
+                           server.id, server.port, lines));
+  };
+  reply.Array(2);
+  reply.Bulk(view.name);
+  reply.Array(1 + view.replicas.size());
+  const auto linked = std::ranges::count_if(
+      view.replicas, [&](const SentinelEntry& one) { return IsLinked(one, view); });
+  add(*view.primary, fmt::format("role:master\r\nconnected_slaves:{}\r\nmaster_repl_offset:{}\r\n",
+                                 linked, view.primary->offset));
+  for (const SentinelEntry& replica : view.replicas) {
+    add(replica,
+        fmt::format("role:slave\r\nmaster_host:{}\r\nmaster_port:{}\r\n"
+                    "master_link_status:{}\r\nslave_repl_offset:{}\r\nslave_priority:{}\r\n",
+                    view.primary->host, view.primary->port, IsLinked(replica, view) ? "up" : "down",
+                    replica.offset, replica.may_lead ? kUsualPriority : 0));
+  }
+}
 
 void ReplyPrimaryEntry(const SentinelView& view, ReplyWriter& reply) {
   CHECK(view.primary.has_value());
@@ -66,13 +97,14 @@ void ReplyPrimaryEntry(const SentinelView& view, ReplyWriter& reply) {
 
 void ReplyReplicaEntries(const SentinelView& view, ReplyWriter& reply) {
   CHECK(view.primary.has_value());
-  constexpr int kUsualPriority = 100;
   reply.Array(view.replicas.size());
   for (const SentinelEntry& replica : view.replicas) {
-    const bool linked = replica.has_data && !replica.down && !view.primary->down;
+    // A lower bound: the bus does not tell when the link broke.
+    const int64_t down_ms =
+        replica.link_broken ? cluster::LinkWatch::kDownMin.millis() + replica.silence_ms : 0;
     EntryFields("slave", ReplicaName(replica), replica, view)
-        .Add("master-link-down-time", 0)
-        .Add("master-link-status", linked ? "ok" : "err")
+        .Add("master-link-down-time", down_ms)
+        .Add("master-link-status", IsLinked(replica, view) ? "ok" : "err")
         .Add("master-host", view.primary->host)
         .Add("master-port", view.primary->port)
         .Add("slave-priority", replica.may_lead ? kUsualPriority : 0)
@@ -95,8 +127,10 @@ void ReplySentinelEntries(const SentinelView& view, ReplyWriter& reply) {
 
 void ReplyQuorum(const SentinelView& view, ReplyWriter& reply) {
   if (view.hears_majority && view.usable_votes >= view.quorum) {
-    const auto may_take_over = [](const SentinelEntry& replica) {
-      return replica.has_data && replica.may_lead && !replica.down;
+    const auto may_take_over = [&](const SentinelEntry& replica) {
+      const bool falls_behind =
+          replica.link_broken && view.primary->connected && !view.primary->down;
+      return replica.has_data && replica.may_lead && !replica.down && !falls_behind;
     };
     if (!view.follows_outside && std::ranges::none_of(view.replicas, may_take_over)) {
       return reply.Error(fmt::format(

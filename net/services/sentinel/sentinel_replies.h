@@ -13,6 +13,9 @@ void ReplyPrimaryEntry(const SentinelView& view, ReplyWriter& reply);
 void ReplyReplicaEntries(const SentinelView& view, ReplyWriter& reply);
 void ReplySentinelEntries(const SentinelView& view, ReplyWriter& reply);
 
+// INFO-CACHE, for the primary's name. It has the fields of INFO replication that the cluster bus carries.
+void ReplyInfoCache(const SentinelView& view, ReplyWriter& reply);
+
 // CKQUORUM
 void ReplyQuorum(const SentinelView& view, ReplyWriter& reply);
 

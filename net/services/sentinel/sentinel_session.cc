@@ -2,11 +2,13 @@
 
 #include "engine/base/check.h"
 #include "engine/base/glob.h"
+#include "engine/base/number.h"
 #include "engine/base/version.h"
 #include "engine/base/words.h"
 #include "engine/command/access.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
+#include "engine/config/table.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/shard/gates.h"
 #include "net/services/sentinel/sentinel_replies.h"
@@ -36,23 +38,25 @@ bool IsSentinelPassword(std::string_view given, std::string_view secret) {
   return differs == 0;
 }
 
-std::string NoPermission(std::string_view user, std::string_view command) {
-  return fmt::format("NOPERM User {} has no permissions to run the '{}' command", user, command);
-}
-
 void ReplyArity(std::string_view command, ReplyWriter& reply) {
   reply.Error(fmt::format("ERR wrong number of arguments for '{}' command", command));
 }
 
 enum class SentinelOrder : uint8_t {
   kAddress,
+  kConfig,
   kFailover,
+  kFlushConfig,
   kHelp,
   kId,
+  kInfoCache,
+  kIsDown,
+  kPendingScripts,
   kPrimaries,
   kPrimary,
   kQuorum,
   kReplicas,
+  kReset,
   kSentinels,
   kRefused,
 };
@@ -78,11 +82,17 @@ constexpr SentinelOrderRow kSentinelOrders[] = {
     {"replicas", SentinelOrder::kReplicas},
     {"slaves", SentinelOrder::kReplicas},
     {"sentinels", SentinelOrder::kSentinels},
-    {"config", SentinelOrder::kRefused, 2, SIZE_MAX},
-    {"flushconfig", SentinelOrder::kRefused, 2, SIZE_MAX},
+    {"config", SentinelOrder::kConfig, 4, SIZE_MAX},
+    {"flushconfig", SentinelOrder::kFlushConfig, 2, 2},
+    {"info-cache", SentinelOrder::kInfoCache, 3, SIZE_MAX},
+    {"is-master-down-by-addr", SentinelOrder::kIsDown, 6, 6},
+    {"is-primary-down-by-addr", SentinelOrder::kIsDown, 6, 6},
+    {"pending-scripts", SentinelOrder::kPendingScripts, 2, 2},
+    {"reset", SentinelOrder::kReset},
+    {"debug", SentinelOrder::kRefused, 2, SIZE_MAX},
     {"monitor", SentinelOrder::kRefused, 2, SIZE_MAX},
     {"remove", SentinelOrder::kRefused, 2, SIZE_MAX},
-    {"reset", SentinelOrder::kRefused, 2, SIZE_MAX},
+    {"simulate-failure", SentinelOrder::kRefused, 2, SIZE_MAX},
     {"set", SentinelOrder::kRefused, 2, SIZE_MAX},
 };
 
@@ -95,10 +105,57 @@ constexpr std::string_view kSentinelHelp[] = {
     "CKQUORUM <name>: whether enough voters answer for a failover.",
     "FAILOVER <name> [COORDINATED]: let the best replica take over, without losing a write.",
     "MYID: this node's id.",
+    "CONFIG GET <pattern> ...: this node's settings, by Sentinel's names.",
+    "INFO-CACHE <name>: the roles and offsets of the servers.",
+    "IS-MASTER-DOWN-BY-ADDR <host> <port> <epoch> <id>: whether this node misses that primary.",
+    "RESET <pattern>, FLUSHCONFIG, PENDING-SCRIPTS: accepted; there is nothing to do.",
 };
 
-// Returns false if the subcommand names a primary.
-bool ReplyWithoutName(SentinelOrder order, const SentinelView& view, ReplyWriter& reply) {
+constexpr std::string_view kOnlyOwnShard =
+    "ERR This node reports only its own shard: change that with CLUSTER and CONFIG on the data "
+    "port";
+
+// Nodes do not log in on this port, so there is no sentinel-user.
+void ReplySentinelConfig(SentinelSession::Args args, const config::Options& options,
+                         ReplyWriter& reply) {
+  if (!WordIs(args[2], "get")) return reply.Error(kOnlyOwnShard);
+  const std::string uses_names = options.cluster_announce_hostname.empty() ? "no" : "yes";
+  std::vector<std::pair<std::string_view, std::string>> settings = {
+      {"resolve-hostnames", uses_names},
+      {"announce-hostnames", uses_names},
+      {"announce-ip", options.cluster_announce_ip},
+      {"announce-port", "0"},
+      {"sentinel-user", ""},
+      {"sentinel-pass", ""},
+      {"loglevel", config::Format(*config::FindOption("loglevel"), options)}};
+  std::erase_if(settings, [&](const auto& setting) {
+    return std::ranges::none_of(args.subspan(3), [&](std::string_view pattern) {
+      return GlobMatch(Lower(pattern), setting.first);
+    });
+  });
+  reply.Map(settings.size());
+  for (const auto& [name, value] : settings) {
+    reply.Bulk(name);
+    reply.Bulk(value);
+  }
+}
+
+// The reply has no vote: elections are the cluster's.
+void ReplyIsDown(SentinelSession::Args args, const SentinelView& view, ReplyWriter& reply) {
+  const std::optional<int64_t> port = ParseInt64(args[3]);
+  if (!port || !ParseInt64(args[4]))
+    return reply.Error("ERR value is not an integer or out of range");
+  const bool is_primary =
+      view.primary && view.primary->host == args[2] && view.primary->port == *port;
+  reply.Array(3);
+  reply.Integer(is_primary && view.primary->down ? 1 : 0);
+  reply.Bulk("*");
+  reply.Integer(0);
+}
+
+// Returns false if the subcommand needs the primary's name.
+bool ReplyWithoutName(SentinelOrder order, SentinelSession::Args args, const SentinelView& view,
+                      ReplyWriter& reply) {
   if (order == SentinelOrder::kHelp) {
     reply.Array(std::size(kSentinelHelp));
     for (const std::string_view line : kSentinelHelp) reply.Simple(line);
@@ -108,10 +165,19 @@ bool ReplyWithoutName(SentinelOrder order, const SentinelView& view, ReplyWriter
     // After an error redis-py would not ask the next Sentinel.
     reply.Array(view.reliable() ? 1 : 0);
     if (view.reliable()) ReplyPrimaryEntry(view, reply);
+  } else if (order == SentinelOrder::kInfoCache) {
+    const bool named = view.primary && std::ranges::count(args.subspan(2), view.name) > 0;
+    named ? ReplyInfoCache(view, reply) : reply.Array(0);
+  } else if (order == SentinelOrder::kIsDown) {
+    ReplyIsDown(args, view, reply);
+  } else if (order == SentinelOrder::kPendingScripts) {
+    reply.Array(0);
+  } else if (order == SentinelOrder::kFlushConfig) {
+    reply.Ok();  // nodes.conf is saved at each change
+  } else if (order == SentinelOrder::kReset) {
+    reply.Integer(view.primary && GlobMatch(args[2], view.name) ? 1 : 0);  // each view is made anew
   } else if (order == SentinelOrder::kRefused) {
-    reply.Error(
-        "ERR This node reports only its own shard: change that with CLUSTER and CONFIG on the data "
-        "port");
+    reply.Error(kOnlyOwnShard);
   } else {
     return false;
   }
@@ -131,6 +197,7 @@ struct SentinelSession::Command {
 
 const SentinelSession::Command* SentinelSession::Find(std::string_view name) {
   static constexpr Command kCommands[] = {
+      {"acl", &SentinelSession::Acl, 2},
       {"auth", &SentinelSession::Auth, 2, 3, true},
       {"client", &SentinelSession::Client, 2},
       {"command", &SentinelSession::Commands},
@@ -143,6 +210,7 @@ const SentinelSession::Command* SentinelSession::Find(std::string_view name) {
       {"quit", &SentinelSession::Quit, 1, SIZE_MAX, true, true},
       {"role", &SentinelSession::Role, 1, 1},
       {"sentinel", &SentinelSession::Sentinel, 2},
+      {"shutdown", &SentinelSession::RefuseAdministration},
       {"subscribe", &SentinelSession::Subscribe, 2, SIZE_MAX, false, true},
       {"unsubscribe", &SentinelSession::Unsubscribe, 1, SIZE_MAX, false, true},
   };
@@ -153,17 +221,30 @@ const SentinelSession::Command* SentinelSession::Find(std::string_view name) {
 }
 
 SentinelSession::SentinelSession(SentinelHost& host, SentinelAudience audience, uint64_t id)
-    : host_(host),
-      audience_(std::move(audience)),
-      id_(id),
-      authenticated_(host.Password().empty()) {}
+    : host_(host), audience_(std::move(audience)), authenticated_(host.Password().empty()) {
+  client_.id = ClientId{id};
+}
 
 void SentinelSession::Run(Args args, ByteBuffer& out) {
   CHECK(!args.empty());
-  ReplyWriter reply(out, resp_);
+  ReplyWriter reply(out, client_.resp);
+  ReplyMode& mode = client_.reply_mode;
+  if (mode == ReplyMode::kSkipNext) mode = ReplyMode::kSkipThis;
+  const size_t begin = out.size();
+  const CommandSpec* const spec = client_.last_command = ResolveCommand(args).spec;
+  Dispatch(args, reply);
+  ++client_.commands_processed;
+  const bool pushes = spec != nullptr && spec->ChangesSubscriptions();
+  if ((mode == ReplyMode::kOff || mode == ReplyMode::kSkipThis) && !pushes) out.Truncate(begin);
+  if (mode == ReplyMode::kSkipThis) mode = ReplyMode::kOn;
+  if (client_.tracking != nullptr && (spec == nullptr || !spec->Has(kKeepsCaching)))
+    client_.tracking->caching = false;
+}
+
+void SentinelSession::Dispatch(Args args, ReplyWriter& reply) {
   const Command* const command = Find(args[0]);
   // As on the data port, a user that is deleted loses its connections.
-  const bool deleted = user_ != acl::kDefaultUser && host_.FindUser(user_) == nullptr;
+  const bool deleted = user_ != acl::kDefaultUser && acl::Find(host_.Users(), user_) == nullptr;
   if (deleted || IsHttp(args[0])) {
     ended_ = true;
     return;
@@ -175,7 +256,7 @@ void SentinelSession::Run(Args args, ByteBuffer& out) {
   if (!authenticated_ && !command->before_login) {
     return reply.Error("NOAUTH Authentication required.");
   }
-  if (subscribed() && resp_ == Resp::k2 && !command->while_subscribed) {
+  if (subscribed() && client_.resp == Resp::k2 && !command->while_subscribed) {
     return reply.Error(
         fmt::format("ERR Can't execute '{}': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT are "
                     "allowed in this context",
@@ -197,7 +278,7 @@ bool SentinelSession::LogIn(std::string_view user, std::string_view password, Re
     // At this code, clients ask the next Sentinel.
     reply.Error("LOADING This node has not caught up with the users of its cluster");
     return false;
-  } else if (const acl::UserRef known = host_.FindUser(user)) {
+  } else if (const acl::UserRef known = acl::Find(host_.Users(), user)) {
     right = known->on() && known->Accepts(password);
   }
   if (!right) {
@@ -206,19 +287,17 @@ bool SentinelSession::LogIn(std::string_view user, std::string_view password, Re
   }
   authenticated_ = true;
   user_ = user;
+  password_ = user == acl::kDefaultUser ? password : "";
   return true;
 }
 
-std::string SentinelSession::Line() const {
-  return fmt::format("id={} name={} flags={} sub={} psub={} user={} resp={}\n", id_, name_,
-                     subscribed() ? 'P' : 'N', channels_.size(), patterns_.size(), user_,
-                     static_cast<int>(resp_));
-}
-
-// Clients ask for the command table when they connect, and work without it.
-void SentinelSession::Commands(Args args, ReplyWriter& reply) {
-  if (args.size() == 2 && WordIs(args[1], "count")) return reply.Integer(0);
-  args.size() > 1 && WordIs(args[1], "docs") ? reply.Map(0) : reply.Array(0);
+ClientInfo SentinelSession::Describe() const {
+  ClientInfo info{.session = client_,
+                  .user = user_,
+                  .channels = channels_.size(),
+                  .patterns = patterns_.size()};
+  if (subscribed()) info.session.client_class = ClientClass::kPubSub;
+  return info;
 }
 
 void SentinelSession::Auth(Args args, ReplyWriter& reply) {
@@ -238,7 +317,7 @@ bool SentinelSession::SetName(std::string_view name, ReplyWriter& reply) {
                             kSentinelNameBytesMax));
     return false;
   }
-  name_ = name;
+  client_.name = name;
   return true;
 }
 
@@ -261,44 +340,25 @@ void SentinelSession::Hello(Args args, ReplyWriter& reply) {
     return reply.Error("NOAUTH HELLO must be called with the client already authenticated");
   }
   if (name && !SetName(*name, reply)) return;
-  if (args.size() > 1) resp_ = args[1] == "3" ? Resp::k3 : Resp::k2;
-  reply.set_resp(resp_);
+  if (args.size() > 1) client_.resp = args[1] == "3" ? Resp::k3 : Resp::k2;
+  reply.set_resp(client_.resp);
   reply.Map(6);
   reply.Bulk("server");
   reply.Bulk(kServerName);
   reply.Bulk("version");
   reply.Bulk(kValkeyVersion);
   reply.Bulk("proto");
-  reply.Integer(static_cast<int64_t>(resp_));
+  reply.Integer(static_cast<int64_t>(client_.resp));
   reply.Bulk("id");
-  reply.Integer(static_cast<int64_t>(id_));
+  reply.Integer(static_cast<int64_t>(client_.id.value));
   reply.Bulk("mode");
   reply.Bulk("sentinel");
   reply.Bulk("modules");
   reply.Array(0);
 }
 
-void SentinelSession::Client(Args args, ReplyWriter& reply) {
-  if (WordIs(args[1], "setname") && args.size() == 3) {
-    if (SetName(args[2], reply)) reply.Ok();
-  } else if (WordIs(args[1], "setinfo") && args.size() == 4) {
-    reply.Ok();
-  } else if (WordIs(args[1], "getname") && args.size() == 2) {
-    name_.empty() ? reply.Null() : reply.Bulk(name_);
-  } else if (WordIs(args[1], "id") && args.size() == 2) {
-    reply.Integer(static_cast<int64_t>(id_));
-  } else if (WordIs(args[1], "info") && args.size() == 2) {
-    reply.Verbatim("txt", Line());
-  } else if (WordIs(args[1], "list") && args.size() == 2) {
-    if (!MayRun("client|list", args)) return reply.Error(NoPermission(user_, "client|list"));
-    reply.Verbatim("txt", host_.ClientLines());
-  } else {
-    reply.Error(UnknownCommandText(args, true));
-  }
-}
-
 void SentinelSession::Ping(Args args, ReplyWriter& reply) {
-  if (subscribed() && resp_ == Resp::k2) {
+  if (subscribed() && client_.resp == Resp::k2) {
     reply.Array(2);
     reply.Bulk("pong");
     return reply.Bulk(args.size() == 2 ? args[1] : "");
@@ -356,7 +416,7 @@ void SentinelSession::Unsubscribe(Args args, ReplyWriter& reply) {
 }
 
 void SentinelSession::Deliver(const SentinelMessage& message, ByteBuffer& out) const {
-  ReplyWriter reply(out, resp_);
+  ReplyWriter reply(out, client_.resp);
   if (channels_.contains(message.channel)) {
     reply.Push(3);
     reply.Bulk("message");
@@ -393,8 +453,12 @@ void SentinelSession::Info(Args args, ReplyWriter& reply) {
   if (wants("server")) {
     sections.push_back(fmt::format(
         "# Server\r\nredis_version:{}\r\nserver_name:{}\r\nvalkey_version:{}\r\nnorn_version:{}\r\n"
-        "redis_mode:sentinel\r\nserver_mode:sentinel\r\nrun_id:{}\r\n",
-        kRedisVersion, kServerName, kValkeyVersion, kVersion, view.own_id));
+        "redis_mode:sentinel\r\nserver_mode:sentinel\r\nrun_id:{}\r\n{}",
+        kRedisVersion, kServerName, kValkeyVersion, kVersion, view.own_id,
+        host_.InfoSection("server")));
+  }
+  for (const std::string_view section : {"clients", "stats", "cpu"}) {
+    if (wants(section)) sections.push_back(host_.InfoSection(section));
   }
   if (wants("sentinel")) sections.push_back(SentinelSection(view));
   reply.Verbatim("txt", fmt::format("{}", fmt::join(sections, "\r\n")));
@@ -408,7 +472,9 @@ void SentinelSession::Sentinel(Args args, ReplyWriter& reply) {
     return ReplyArity(fmt::format("sentinel|{}", row->name), reply);
   }
   const SentinelView view = host_.View(audience_);
-  if (ReplyWithoutName(row->order, view, reply)) return;
+  if (row->order == SentinelOrder::kConfig)
+    return ReplySentinelConfig(args, host_.Options(), reply);
+  if (ReplyWithoutName(row->order, args, view, reply)) return;
   if (args[2] != view.name || !view.primary) {
     if (row->order == SentinelOrder::kAddress) return reply.NullArray();
     return reply.Error("ERR No such master with that name");
@@ -426,17 +492,23 @@ void SentinelSession::Sentinel(Args args, ReplyWriter& reply) {
   reply.BulkInteger(view.primary->port);
 }
 
-bool SentinelSession::MayRun(std::string_view full_name, Args args) {
-  if (user_ == acl::kDefaultUser) return true;
-  const acl::UserRef user = host_.FindUser(user_);
-  return user != nullptr && CheckAccess(*user, {*FindByFullName(full_name), args}).allowed();
+bool SentinelSession::MayRun(std::string_view full_name, Args args, ReplyWriter& reply,
+                             bool shows_users) {
+  const bool is_default = user_ == acl::kDefaultUser;
+  if (is_default && !shows_users) return true;
+  const acl::UserRef user = acl::Find(host_.Users(), user_);
+  if (user != nullptr && (!is_default || user->Accepts(password_)) &&
+      CheckAccess(*user, {*FindByFullName(full_name), args}).allowed()) {
+    return true;
+  }
+  reply.Error(
+      fmt::format("NOPERM User {} has no permissions to run the '{}' command", user_, full_name));
+  return false;
 }
 
 void SentinelSession::Failover(Args args, const SentinelView& view, ReplyWriter& reply) {
   constexpr std::string_view kOnDataPort[] = {"cluster", "failover"};
-  if (!MayRun("cluster|failover", kOnDataPort)) {
-    return reply.Error(NoPermission(user_, "cluster|failover"));
-  }
+  if (!MayRun("cluster|failover", kOnDataPort, reply)) return;
   if (args.size() == 4 && !WordIs(args[3], "coordinated")) return reply.Error(kSyntaxError);
   if (view.follows_outside) {
     return reply.Error("ERR The primary is a server outside this cluster: send FAILOVER TO to it");

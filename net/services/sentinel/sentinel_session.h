@@ -4,6 +4,8 @@
 
 #include "engine/acl/users.h"
 #include "engine/base/byte_buffer.h"
+#include "engine/command/node_control.h"
+#include "engine/config/options.h"
 #include "engine/session/reply.h"
 #include "net/services/sentinel/sentinel_view.h"
 
@@ -12,6 +14,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace norn::net {
 
@@ -28,12 +31,21 @@ class SentinelHost {
   virtual std::string_view Password() = 0;
   // A second password that is accepted in addition to the first.
   virtual std::string_view PreviousPassword() = 0;
-  // Returns a user of the data port; null if there is none.
-  virtual acl::UserRef FindUser(std::string_view name) = 0;
+  // Those of the data port. Valid until the fiber parks.
+  virtual const acl::Users& Users() = 0;
   // Tells whether this node may have missed a change of those users.
   virtual bool MayLackUsers() = 0;
-  // Returns the text of CLIENT LIST.
-  virtual std::string ClientLines() = 0;
+  virtual const config::Options& Options() = 0;
+  // The clients of this port, in the order of their ids.
+  virtual std::vector<ClientInfo> Clients() = 0;
+  virtual void Kill(ClientId client) = 0;
+  // Holds back the commands of this port's clients.
+  virtual void Pause(Duration time) = 0;
+  // Returns the section "clients", "stats" or "cpu" of INFO, or the lines that "server" has about the process.
+  virtual std::string InfoSection(std::string_view name) = 0;
+  // Runs the data port's handler of a command that needs no token. Requires its arity. May park.
+  virtual void RunHandler(const CommandSpec& spec, std::span<const std::string_view> args,
+                          Session& session, ReplyWriter& reply) = 0;
   // Starts a planned failover. Returns the error, or nothing. Parks.
   virtual std::string Failover() = 0;
 };
@@ -44,13 +56,13 @@ class SentinelSession {
 
   SentinelSession(SentinelHost& host, SentinelAudience audience, uint64_t id);
 
-  // Appends the reply to `out`. Requires at least one arg. Parks only for SENTINEL FAILOVER.
+  // Appends the reply to `out`. Requires at least one arg. May park.
   void Run(Args args, ByteBuffer& out);
   // Appends the message once for each subscription that it matches.
   void Deliver(const SentinelMessage& message, ByteBuffer& out) const;
 
-  // Returns its line of CLIENT LIST.
-  std::string Line() const;
+  // Addresses and times are left to the host.
+  ClientInfo Describe() const;
 
   const SentinelAudience& audience() const { return audience_; }
   bool authenticated() const { return authenticated_; }
@@ -63,9 +75,8 @@ class SentinelSession {
   struct Command;
   static const Command* Find(std::string_view name);
 
+  void Dispatch(Args args, ReplyWriter& reply);
   void Auth(Args args, ReplyWriter& reply);
-  void Client(Args args, ReplyWriter& reply);
-  void Commands(Args args, ReplyWriter& reply);
   void Hello(Args args, ReplyWriter& reply);
   void Info(Args args, ReplyWriter& reply);
   void Ping(Args args, ReplyWriter& reply);
@@ -76,22 +87,31 @@ class SentinelSession {
   void Subscribe(Args args, ReplyWriter& reply);
   void Unsubscribe(Args args, ReplyWriter& reply);
 
+  // ---- sentinel_subcommands.cc ----
+  void Acl(Args args, ReplyWriter& reply);
+  void Client(Args args, ReplyWriter& reply);
+  void Commands(Args args, ReplyWriter& reply);
+  void RefuseAdministration(Args args, ReplyWriter& reply);
+  void ListOrKill(bool kills, Args args, ReplyWriter& reply);
+  void Pause(Args args, ReplyWriter& reply);
+  void Track(const CommandSpec& spec, Args args, ReplyWriter& reply);
+
   // Both write a reply only on an error, and then return false.
   bool LogIn(std::string_view user, std::string_view password, ReplyWriter& reply);
   bool SetName(std::string_view name, ReplyWriter& reply);
-  // Tells whether the user could run that command on the data port.
-  bool MayRun(std::string_view full_name, Args args);
+  // Tells whether the user could run that command on the data port, and replies the error if not. The default user may run all,
+  // unless the command `shows_users`.
+  bool MayRun(std::string_view full_name, Args args, ReplyWriter& reply, bool shows_users = false);
   void Failover(Args args, const SentinelView& view, ReplyWriter& reply);
   int64_t SubscriptionCount() const { return std::ssize(channels_) + std::ssize(patterns_); }
 
   SentinelHost& host_;
   const SentinelAudience audience_;
-  const uint64_t id_;
-  Resp resp_ = Resp::k2;
+  Session client_;  // its id, name, protocol and the settings of CLIENT
   bool authenticated_;
   bool ended_ = false;
   std::string user_{acl::kDefaultUser};
-  std::string name_;
+  std::string password_;  // with which the default user has logged in
   Names channels_;
   Names patterns_;
 };

@@ -3,6 +3,7 @@
 
 #include "engine/base/check.h"
 #include "net/cluster/upstream.h"
+#include "net/services/sentinel/fake_sentinel_host.h"
 #include "net/services/sentinel/sentinel_session.h"
 #include "net/wire/resp_parser.h"
 
@@ -11,7 +12,7 @@
 
 namespace {
 
-class FuzzedHost final : public norn::net::SentinelHost {
+class FuzzedHost final : public norn::net::FakeSentinelHost {
  public:
   norn::net::SentinelView View(const norn::net::SentinelAudience&) override {
     norn::net::SentinelView view;
@@ -23,10 +24,12 @@ class FuzzedHost final : public norn::net::SentinelHost {
   }
   std::string_view Password() override { return {}; }
   std::string_view PreviousPassword() override { return {}; }
-  norn::acl::UserRef FindUser(std::string_view) override { return nullptr; }
+  const norn::acl::Users& Users() override { return users_; }
   bool MayLackUsers() override { return false; }
-  std::string ClientLines() override { return {}; }
   std::string Failover() override { return {}; }
+
+ private:
+  norn::acl::Users users_;
 };
 
 }  // namespace

@@ -1,4 +1,5 @@
 #include "net/services/sentinel/sentinel_session.h"
+#include "net/services/sentinel/fake_sentinel_host.h"
 
 #include "engine/base/words.h"
 #include "engine/command/access.h"
@@ -28,14 +29,13 @@ SentinelView ViewOfTwoServers() {
   return view;
 }
 
-class SentinelCommands : public ::testing::Test, protected SentinelHost {
+class SentinelCommands : public ::testing::Test, protected FakeSentinelHost {
  protected:
   SentinelView View(const SentinelAudience&) override { return view_; }
   std::string_view Password() override { return password_; }
   std::string_view PreviousPassword() override { return previous_password_; }
-  acl::UserRef FindUser(std::string_view name) override { return acl::Find(users_, name); }
+  const acl::Users& Users() override { return users_; }
   bool MayLackUsers() override { return may_lack_users_; }
-  std::string ClientLines() override { return session_->Line(); }
   std::string Failover() override {
     ++failovers_;
     return {};
@@ -93,6 +93,18 @@ TEST_F(SentinelCommands, CheckQuorumNeedsAReplicaThatCanTakeOver) {
   EXPECT_THAT(Say("SENTINEL CKQUORUM jobs"), StartsWith("-NOGOODSLAVE"));
   view_.replicas[0].has_data = view_.replicas[0].may_lead = true;
   EXPECT_THAT(Say("SENTINEL CKQUORUM jobs"), StartsWith("+OK"));
+  view_.replicas[0].link_broken = true;
+  EXPECT_THAT(Say("SENTINEL CKQUORUM jobs"), StartsWith("-NOGOODSLAVE"));
+  view_.primary->down = true;
+  EXPECT_THAT(Say("SENTINEL CKQUORUM jobs"), StartsWith("+OK"));
+}
+
+TEST_F(SentinelCommands, ShowUsersOnlyWithThePasswordOfTheData) {
+  users_["default"] =
+      std::make_shared<const acl::User>(acl::OpenDefaultUser({AclCatalog()}, "data"));
+  EXPECT_THAT(Say("ACL LIST"), StartsWith("-NOPERM"));
+  EXPECT_EQ(Say("AUTH default data"), "+OK\r\n");
+  EXPECT_EQ(Say("ACL LIST"), "+acl|list\r\n");
 }
 
 TEST_F(SentinelCommands, NameNoPrimaryWithoutAMajority) {
@@ -118,8 +130,9 @@ TEST_F(SentinelCommands, NeedThePassword) {
 }
 
 TEST_F(SentinelCommands, AreTheOnlyOnes) {
-  for (const char* line : {"GET k", "PUBLISH +switch-master x", "SENTINEL SET jobs quorum 1",
-                           "SENTINEL MASTER", "CLIENT KILL TYPE normal"}) {
+  for (const char* line :
+       {"GET k", "PUBLISH +switch-master x", "SENTINEL SET jobs quorum 1", "SENTINEL MASTER",
+        "CLIENT NO-TOUCH ON", "ACL SETUSER u on", "SHUTDOWN"}) {
     EXPECT_THAT(Say(line), StartsWith("-ERR"));
   }
   EXPECT_EQ(Say("POST / HTTP/1.1"), "");

@@ -41,6 +41,7 @@ SentinelEntry EntryOfNode(const cluster::Member& member, const ClusterNode& node
           .silence_ms = heard ? (now - node.offset_at).millis() : 0,
           .has_data = node.history.has_data,
           .may_lead = !node.told.no_failover,
+          .link_broken = node.data.link_broken,
           .offset = node.history.offset};
 }
 
@@ -100,9 +101,9 @@ SentinelView SentinelViewOf(const cluster::Member& member, std::string_view name
 }
 
 // A member of the in-sync set comes first, then the replica with the most data.
-const ClusterNode* BestSuccessor(const cluster::Member& member) {
+std::vector<std::string> Successors(const cluster::Member& member) {
   const ClusterNode* const owner = member.view().OwnerOf(SlotId{0});
-  if (owner == nullptr) return nullptr;
+  if (owner == nullptr) return {};
   // A witness knows the set only as a voter.
   const std::vector<cluster::SyncMember>& set =
       member.election().record().SetOf(owner->shard).members;
@@ -110,13 +111,16 @@ const ClusterNode* BestSuccessor(const cluster::Member& member) {
     const bool in_set = std::ranges::find(set, node.id, &cluster::SyncMember::node) != set.end();
     return std::pair(in_set, node.history);
   };
-  const ClusterNode* best = nullptr;
-  for (const ClusterNode* replica : member.view().ReplicasOf(owner->id)) {
-    const bool fit = replica->history.has_data && !replica->told.no_failover;
-    if (!fit || !IsReachable(member, *replica)) continue;
-    if (best == nullptr || rank(*replica) > rank(*best)) best = replica;
+  std::vector<const ClusterNode*> replicas = member.view().ReplicasOf(owner->id);
+  std::ranges::stable_sort(
+      replicas, [&](const ClusterNode* a, const ClusterNode* b) { return rank(*a) > rank(*b); });
+  std::vector<std::string> ids;
+  for (const ClusterNode* replica : replicas) {
+    const bool fit =
+        replica->history.has_data && !replica->told.no_failover && !replica->data.link_broken;
+    if (fit && IsReachable(member, *replica)) ids.push_back(replica->id.str());
   }
-  return best;
+  return ids;
 }
 
 std::vector<SentinelMessage> SentinelMessages(const SentinelView& before,

@@ -32,6 +32,7 @@ struct SentinelEntry {
   // Of a replica.
   bool has_data = false;
   bool may_lead = false;
+  bool link_broken = false;
   int64_t offset = 0;
 
   bool HasAddressOf(const SentinelEntry& other) const {
@@ -62,8 +63,8 @@ struct SentinelView {
 SentinelView SentinelViewOf(const cluster::Member& member, std::string_view name,
                             const SentinelAudience& audience, Instant now);
 
-// Returns the replica that a planned failover should go to, or null.
-const cluster::ClusterNode* BestSuccessor(const cluster::Member& member);
+// Returns the ids of the replicas that a planned failover can go to, the best one first.
+std::vector<std::string> Successors(const cluster::Member& member);
 
 struct SentinelMessage {
   std::string channel;

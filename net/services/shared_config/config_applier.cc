@@ -83,7 +83,11 @@ absl::Status ConfigApplier::CheckUser(const std::string& name, const shared_conf
       return absl::InvalidArgumentError(
           fmt::format("the role '{}' does not exist here: set it at an endpoint", role));
     }
-    bound.emplace(**user).Bind(*here().roles);
+    const acl::Rulebook book = RulebookOf(here().options());
+    bound = shared_config::UsesConfiguredPasswords(*record.value)
+                ? acl::WithPasswordsOf(**user, acl::Find(node_.access().configured(), name), book)
+                : shared_config::WithValidPasswords(**user, here().options(), book);
+    bound->Bind(*here().roles);
   }
   if (secret || name != UserOfNodes(credentials)) return absl::OkStatus();
   return bound && AdmitsNodes(*bound, credentials) ? absl::OkStatus() : LockOutError();
@@ -225,13 +229,15 @@ void ConfigApplier::ApplyUsers(const Due& due, ClientId self) {
           shared_config::WithValidPasswords(**user, here().options(), book));
     }
     changed[name] = user.ok() ? *user : std::make_shared<const acl::User>(name, book);  // F3
+    const bool configured = record.value && shared_config::UsesConfiguredPasswords(*record.value);
+    node_.access().UseConfiguredPasswords(name, configured);
     const bool first = !applied_.at(static_cast<size_t>(shared_config::Kind::kUser)).contains(name);
     if (first && record.value && acl::Find(*here().users, name) != nullptr) {
       here().log.Notice(
-          "User '{}' has the passwords and rules that were set at an endpoint of the cluster; "
+          "User '{}' has the {} that were set at an endpoint of the cluster; "
           "they win over this node's files and flags{}",
-          name,
-          name == acl::kDefaultUser && here().options().requirepass_overrides_shared
+          name, configured ? "rules" : "passwords and rules",
+          !configured && name == acl::kDefaultUser && here().options().requirepass_overrides_shared
               ? ", unless requirepass has changed since"
               : "");
     }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -46,39 +47,63 @@ acl::Roles RolesOfCluster(const ExecutorState& here, const shared_config::State&
   return roles;
 }
 
-// Returns the user as the cluster has it, or else as this node has it; null if there is none.
-absl::StatusOr<acl::UserRef> UserToChange(std::string_view name, const ExecutorState& here,
-                                          const shared_config::State& state) {
+struct UserToChange {
+  acl::UserRef user;                       // null: there is none
+  bool uses_configured_passwords = false;  // after the change
+  bool needs_stamp = true;
+};
+
+// Returns the user as the cluster has it, or else as this node has it. Rules that leave the passwords alone do not change where
+// those come from.
+absl::StatusOr<UserToChange> FindUserToChange(std::string_view name, bool changes_passwords,
+                                              Node& node, const shared_config::State& state) {
+  const ExecutorState& here = node.state(0);
+  const acl::UserRef configured = acl::Find(node.access().configured(), name);
   const shared_config::Record* const record = state.Find(shared_config::Kind::kUser, name);
   if (record == nullptr || (!record->value && name == acl::kDefaultUser)) {
-    return acl::Find(*here.users, name);
+    const acl::UserRef user = acl::Find(*here.users, name);
+    const bool is_as_configured = user != nullptr && configured != nullptr &&
+                                  user->passwords() == configured->passwords() &&
+                                  user->needs_no_password() == configured->needs_no_password();
+    return UserToChange{.user = user,
+                        .uses_configured_passwords = is_as_configured && !changes_passwords};
   }
-  if (!record->value) return acl::UserRef();
+  if (!record->value) return UserToChange{};
   const acl::Rulebook book = RulebookOf(here.options());
   const absl::StatusOr<acl::UserRef> stored =
       shared_config::UserOfRules(name, *record->value, book);
   if (!stored.ok()) return stored.status();
-  return std::make_shared<const acl::User>(
-      shared_config::WithValidPasswords(**stored, here.options(), book));
+  const bool marked = shared_config::UsesConfiguredPasswords(*record->value);
+  if (!changes_passwords)
+    return UserToChange{.user = *stored, .uses_configured_passwords = marked, .needs_stamp = false};
+  return UserToChange{.user = std::make_shared<const acl::User>(
+                          marked
+                              ? acl::WithPasswordsOf(**stored, configured, book)
+                              : shared_config::WithValidPasswords(**stored, here.options(), book))};
 }
 
-Draft DraftRules(std::string_view name, std::span<const std::string> rules,
-                 const ExecutorState& here, const shared_config::State& state) {
+Draft DraftRules(std::string_view name, std::span<const std::string> rules, Node& node,
+                 const shared_config::State& state) {
   if (!acl::IsUserName(name)) {
     return FailedDraft("ERR Usernames can't contain spaces or null characters");
   }
-  const absl::StatusOr<acl::UserRef> before = UserToChange(name, here, state);
+  const ExecutorState& here = node.state(0);
+  const auto before =
+      FindUserToChange(name, std::ranges::any_of(rules, acl::ChangesPasswords), node, state);
   if (!before.ok()) return FailedDraft(before.status());
   acl::Users users;
-  if (*before != nullptr) users.emplace(name, *before);
+  if (before->user != nullptr) users.emplace(name, before->user);
   const acl::Rulebook book = RulebookOf(here.options());
   const acl::Roles roles = RolesOfCluster(here, state);
   const absl::Status changed =
       acl::ChangeUser(&users, name, rules, RulebookOf(here.options(), &roles));
   if (!changed.ok()) return FailedDraft(changed);
-  const absl::StatusOr<std::string> after = shared_config::RulesOfUser(
-      shared_config::WithPasswordStamp(*acl::Find(users, name), here.options(), book), book);
+  const acl::User& user = *acl::Find(users, name);
+  absl::StatusOr<std::string> after = shared_config::RulesOfUser(
+      before->needs_stamp ? shared_config::WithPasswordStamp(user, here.options(), book) : user,
+      book);
   if (!after.ok()) return FailedDraft(after.status());
+  if (before->uses_configured_passwords) after->insert(0, shared_config::kConfiguredPasswordsMark);
   Draft draft = EmptyDraft(shared_config::Kind::kUser);
   draft.change.values[std::string(name)] = *after;
   return draft;
@@ -128,10 +153,10 @@ Draft DraftDelRole(std::span<const std::string_view> names, const ExecutorState&
 }
 
 // requirepass becomes a change of the default user, so that only its hash is stored.
-Draft DraftConfigSet(std::span<const std::string_view> pairs, const ExecutorState& here,
+Draft DraftConfigSet(std::span<const std::string_view> pairs, Node& node,
                      const shared_config::State& state) {
   if (pairs.size() % 2 != 0) return FailedDraft(kSyntaxError);
-  const absl::StatusOr<config::Change> change = config::Set(here.config, pairs, {});
+  const absl::StatusOr<config::Change> change = config::Set(node.state(0).config, pairs, {});
   if (!change.ok()) return FailedDraft(change.status());
   Draft draft = EmptyDraft(shared_config::Kind::kOption);
   for (size_t i = 0; i < pairs.size(); i += 2) {
@@ -146,7 +171,7 @@ Draft DraftConfigSet(std::span<const std::string_view> pairs, const ExecutorStat
     if (row.effect == config::Effect::kRequirePass) {
       if (pairs.size() > 2) return refuse("an endpoint sets it only by itself");
       const std::vector<std::string> rules = {"resetpass", value.empty() ? "nopass" : ">" + value};
-      return DraftRules(acl::kDefaultUser, rules, here, state);
+      return DraftRules(acl::kDefaultUser, rules, node, state);
     }
     if (!row.Has(config::kShared)) {
       return refuse("each node has its own value: set it on the node's normal port");
@@ -249,7 +274,7 @@ Draft DraftWithoutLimits(const SharedCommand& command, Node& node,
   const std::span<const std::string_view> rest = command.args.subspan(2);
   const std::string_view name = command.spec.full_name;
   if (name == "acl|setuser") {
-    return DraftRules(rest[0], std::vector<std::string>(rest.begin() + 1, rest.end()), here, state);
+    return DraftRules(rest[0], std::vector<std::string>(rest.begin() + 1, rest.end()), node, state);
   }
   if (name == "acl|deluser") return DraftDelUser(rest, here);
   if (name == "acl|setrole") return DraftSetRole(rest, here, state);
@@ -257,7 +282,7 @@ Draft DraftWithoutLimits(const SharedCommand& command, Node& node,
   if (name == "acl|load") {
     return FailedDraft("ERR Each node has its own ACL file: send ACL LOAD to its normal port");
   }
-  if (name == "config|set") return DraftConfigSet(rest, here, state);
+  if (name == "config|set") return DraftConfigSet(rest, node, state);
   CHECK(command.is_about("script") || command.is_about("function"));
   DraftScripts scripts(*here.scripts, state, NamedLibraries(state, libraries));
   return DraftByHandler(command, node, scripts);

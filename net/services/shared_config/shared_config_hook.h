@@ -4,6 +4,7 @@
 #include "engine/base/status.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/command/table.h"
+#include "engine/families/reach.h"
 #include "engine/shard/runner.h"
 #include "net/endpoint/hook.h"
 #include "net/endpoint/hub.h"
@@ -14,7 +15,11 @@ namespace norn::net {
 class SharedConfigHook final : public endpoint::Hook {
  public:
   endpoint::Claim Claims(endpoint::Request& request) override {
-    return Spreads(request.spec()) ? endpoint::Claim::kAlone : endpoint::Claim::kNone;
+    if (!Spreads(request.spec())) return endpoint::Claim::kNone;
+    const bool is_queued =
+        request.session().transaction.open &&
+        EndpointRefusal(request.spec(), request.hub().state().options(), /*in_group=*/true).empty();
+    return is_queued ? endpoint::Claim::kNone : endpoint::Claim::kAlone;
   }
 
   void Run(endpoint::Request& request) override {

@@ -1,11 +1,13 @@
 #include "net/tools/backup/restore.h"
 
 #include <absl/container/flat_hash_set.h>
+#include <absl/strings/str_split.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -270,16 +272,41 @@ class BackupRestorer {
                       backup_.definitions.Describe(), primaries_.list().size()));
   }
 
-  absl::Status CheckSettings() const {
+  // A role that a file defined is not in the backup. Roles come before users there.
+  absl::Status CheckRoles(const std::vector<std::vector<std::string>>& commands) {
+    constexpr std::string_view kRoleRule = "role=";
+    std::set<std::string> known;
+    for (const std::vector<std::string>& args : commands) {
+      if (args[1] == "SETROLE") known.insert(args[2]);
+      if (args[1] != "SETUSER" || !args.back().starts_with(kRoleRule)) continue;
+      const std::vector<std::string> roles =
+          absl::StrSplit(args.back().substr(kRoleRule.size()), ',');
+      for (const std::string& role : roles) {
+        if (!known.insert(role).second) continue;
+        const auto found = primaries_.AskEach(primaries_.Addresses(), {"ACL", "GETROLE", role});
+        if (!found.ok()) return found.status();
+        if (std::ranges::none_of(*found, [](const Reply& one) { return one.elements.empty(); }))
+          continue;
+        return absl::FailedPreconditionError(
+            fmt::format("the user {} has the role {}, which is not in the backup: define it in the "
+                        "target first",
+                        QuoteWord(args[2]), QuoteWord(role)));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckSettings() {
     if (!options_.with_settings) return absl::OkStatus();
     if (backup_.settings.empty()) {
       return absl::FailedPreconditionError("the backup has no shared users or options");
     }
-    if (!shared_config::ParseSettingsScript(backup_.settings)) {
+    const auto commands = shared_config::ParseSettingsScript(backup_.settings);
+    if (!commands) {
       return absl::DataLossError("the shared users and options are malformed");
     }
     if (!primaries_.endpoint().empty() || primaries_.list().front().id.empty()) {
-      return absl::OkStatus();
+      return CheckRoles(*commands);
     }
     return absl::FailedPreconditionError(
         "users and options reach all nodes only through an endpoint: give its address");

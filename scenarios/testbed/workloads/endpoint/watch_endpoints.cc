@@ -112,6 +112,20 @@ void AwaitService(Stage& stage, const Door& door) {
   }
 }
 
+// Puts every third write into a transaction. `ends` gets the position of each write's last reply.
+Commands WithTransactions(const Commands& writes, const std::vector<size_t>& numbers,
+                          std::vector<size_t>* ends) {
+  Commands commands;
+  for (size_t i = 0; i < writes.size(); ++i) {
+    const bool wraps = numbers[i] % 3 == 0 && writes[i][0] == "RPUSH";
+    if (wraps) commands.push_back({"MULTI"});
+    commands.push_back(writes[i]);
+    if (wraps) commands.push_back({"EXEC"});
+    ends->push_back(commands.size() - 1);
+  }
+  return commands;
+}
+
 // Writes to one or two lists. While a slot moves key by key, a write that also names a key that is nowhere must wait for the end of
 // the move, and the next one could run at once.
 void SendPipeline(Stage& stage, PortClient& client) {
@@ -135,10 +149,12 @@ void SendPipeline(Stage& stage, PortClient& client) {
                        stage.tags[tag] + "absent",
                        std::to_string(number)};
   }
+  std::vector<size_t> ends;
+  commands = WithTransactions(commands, numbers, &ends);
   const Answer answer = client.Ask(commands, Duration::Micros(site.Pick<int64_t>({0, 100, 3000})));
   for (size_t i = 0; i < numbers.size(); ++i) {
     Answer one{.node = answer.node, .sent = answer.sent};
-    if (answer.answered()) one.replies = {answer.replies[i]};
+    if (answer.answered()) one.replies = {answer.replies[ends[i]]};
     stage.lists.EndAtEndpoint(numbers[i], FateOf(one), site.Now());
   }
   if (!with_absent_keys) JudgeUndisturbed(stage, commands, answer);

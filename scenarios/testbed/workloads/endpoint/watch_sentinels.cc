@@ -63,8 +63,6 @@ class SentinelWriter {
  private:
   // Until the connection ends.
   void WriteTo(size_t node) {
-    // It may have the primary's former address. It says "master", and refuses writes without having stepped down.
-    if (stage_.witness == node || site_.is_proxy(node)) return;
     PortClient client(site_, NormalDoor(site_).At(node), kPatientTimeout);
     const Answer role = client.Ask({{"ROLE"}});
     if (!role.ok() || !FlatText(role.replies[0]).starts_with("master")) return;

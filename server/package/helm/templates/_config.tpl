@@ -44,7 +44,7 @@ endpoint-read-port 6381
 {{- $outside := and $v.service.announceHost (eq $v.service.type "NodePort") | empty | ternary dict ($v.service.nodePorts | default dict) }}
 endpoint-announce-host {{ $v.service.announceHost | default (include "norn.host" .) }}
 endpoint-announce-port {{ $outside.redis | default $v.service.port | int }}
-endpoint-announce-read-port {{ $outside.read | default $v.service.readPort | int }}
+endpoint-announce-read-port {{ $outside.read | default $outside.redis | default $v.service.readPort | int }}
 {{- if $v.tls.enabled }}
 endpoint-tls yes
 tls-cluster yes

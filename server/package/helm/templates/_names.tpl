@@ -66,7 +66,7 @@ annotations: {{ toJson . }}
 {{- end }}
 
 {{- define "norn.passwordSecret" -}}
-{{ .Values.auth.existingSecret | default (include "norn.fullname" .) }}
+{{ tpl (.Values.auth.existingSecret | default "") . | default (include "norn.fullname" .) }}
 {{- end }}
 
 {{- define "norn.passwordKey" -}}

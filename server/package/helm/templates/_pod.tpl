@@ -10,7 +10,7 @@
 {{- define "norn.tlsVolume" -}}
 - name: tls
   secret:
-    secretName: {{ .Values.tls.existingSecret | quote }}
+    secretName: {{ tpl .Values.tls.existingSecret . | quote }}
     defaultMode: 0440
     items:
       - {key: {{ .Values.tls.certKey | quote }}, path: tls.crt}
@@ -304,14 +304,14 @@ template:
                   {{- end }}
             {{- with $v.auth.usersSecret }}
             - secret:
-                name: {{ quote . }}
+                name: {{ tpl . $root | quote }}
                 items: [{key: {{ $v.auth.usersSecretKey | default "users.acl" | quote }}, path: users.acl}]
             {{- end }}
             {{- end }}
             {{- if not $alone }}
             {{- with $v.clusterSecret }}
             - secret:
-                name: {{ .existingSecret | default (include "norn.fullname" $root) | quote }}
+                name: {{ tpl (.existingSecret | default "") $root | default (include "norn.fullname" $root) | quote }}
                 items: [{key: {{ empty .existingSecret | ternary "cluster-secret" .existingSecretKey | quote }}, path: cluster-secret}]
             {{- end }}
             {{- end }}

@@ -112,7 +112,7 @@ number, so that it can be rolled back.
 
 {{/* Takes the root, the name of a Secret and a key. Empty if there is none. */}}
 {{- define "norn.secretValue" -}}
-{{- lookup "v1" "Secret" (first .).Release.Namespace (index . 1) | dig "data" (last .) "" | b64dec }}
+{{- lookup "v1" "Secret" (first .).Release.Namespace (tpl (index . 1 | default "") (first .)) | dig "data" (last .) "" | b64dec }}
 {{- end }}
 
 {{/*
