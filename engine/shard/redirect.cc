@@ -17,6 +17,7 @@
 #include "engine/families/linked_keys.h"
 #include "engine/families/reach.h"
 #include "engine/session/watched_wait.h"
+#include "engine/shard/data_use.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/script_run.h"
 #include "engine/shard/subscriptions.h"
@@ -104,10 +105,6 @@ void AddKeys(const CommandSpec& spec, std::span<const std::string_view> words, D
   }
   if (LeavesItsDb(spec, words, db)) survey.MarkSeveralDbs();
   if (spec.PlacementOf(words) != spec.placement) survey.MarkByPattern();
-}
-
-bool IsWritingScript(const CommandSpec& spec) {
-  return spec.placement == Placement::kScript && !spec.Has(kReadonly);
 }
 
 struct Surveyed {
@@ -298,32 +295,6 @@ Refusal RefusalOf(const SlotVerdict& verdict, SlotId slot, const SlotRoutes& rou
 // ---- without slot rules ----
 
 namespace {
-
-// What a command, or all that an EXEC runs, needs of its node.
-struct DataUse {
-  bool any = false;
-  bool keys = false;
-  bool write = false;
-  bool scripted = false;  // a script that may write
-
-  void Add(const CommandSpec& spec) {
-    if (spec.Has(kPubSub)) return;
-    keys |= spec.key_spec_count > 0;
-    write |= spec.Has(kWrite);
-    scripted |= IsWritingScript(spec);
-    any |= keys || write || (spec.Has(kReadonly) && spec.placement != Placement::kHome);
-  }
-};
-
-DataUse DataUseOf(const CommandRef& command, const Session& session) {
-  DataUse use;
-  use.Add(*command.spec);
-  if (!command.spec->Has(kRunsMulti)) return use;
-  if (!ParseExecConditions(command.Words())) return {};                     // any node refuses it
-  use.any = use.keys = command.word_count > 1 && session.transaction.open;  // conditions read keys
-  for (const QueuedCommand& queued : session.transaction.queue) use.Add(*queued.spec);
-  return use;
-}
 
 // SORT's patterns and the rules of time series lead to keys that a command does not name.
 bool KeepsToOneKey(const CommandRef& command) {
