@@ -118,6 +118,7 @@ class Clients(SingleShardCase):
         link.hold("replies")
         primary.ask("SET", "k", "v")
         wait_for(lambda: not self.replica_is_reported(witness)[0], "the link is reported")
+        self.assertEqual(replica.info("cluster")["cluster_replica_link_broken"], "1")
         link.release()
         wait_for(lambda: self.replica_is_reported(witness)[0], "the link works again")
         primary.kill()

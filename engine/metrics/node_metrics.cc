@@ -185,6 +185,7 @@ constexpr Row kRows[] = {
     {"cluster_links_to_renew", "norn_cluster_links_to_renew", kGauge, "Bus links that have not logged in with the current cluster-secret."},
     {"cluster_elections_won", "norn_cluster_elections_won", kCounter, "Elections that made this node the primary of its shard."},
     {"cluster_data_term", "norn_cluster_data_term", kGauge, "The term in which this node's last write was made."},
+    {"cluster_replica_link_broken", "norn_cluster_replica_link_broken", kGauge, "1 on a replica whose link has been down or silent for seconds."},
     {"cluster_disk_stalled", "norn_cluster_disk_stalled", kGauge, "1 while the disk keeps writes from being acknowledged."},
     {"cluster_aside_files", "norn_cluster_aside_files", kGauge, "Files that were set aside because they may be the last copy of writes."},
     {"cluster_lease_milliseconds", "norn_cluster_lease_seconds", kGauge, "How long this primary may take writes without hearing from voters.", 1e-3},
@@ -472,6 +473,10 @@ std::string WhyNotInStep(const Readiness& node) {
     reasons +=
         fmt::format("{} is stopped next, and is the last copy of its shard or a needed voter\n",
                     node.indispensable_next);
+  }
+  if (Says(replication, "master_link_status", "up") &&
+      Says(FieldsOf(node.cluster), "cluster_replica_link_broken", "1")) {
+    reasons += "its link to the primary is silent\n";
   }
   if (node.disk_stalled) reasons += "its disk takes no writes\n";
   if (Says(replication, "sync_state", "may-lack-writes")) reasons += "its data may lack writes\n";

@@ -75,15 +75,17 @@ void EndLostShardChannels(ExecutorState& state) {
 }
 
 void ChangeTrackedKeys(ExecutorState& state, const SlotSet& slots) {
-  size_t left = kNamedKeysMax;
   if (!state.slot_rules) {
-    for (uint32_t shard = 0; shard < state.shard_count; ++shard) {
-      TrackingTable& tracking = state.keyspaces[shard]->tracking();
-      left -= std::min(left, tracking.keys());
-      left == 0 ? tracking.Flushed() : tracking.ChangedIf([](std::string_view) { return true; });
+    size_t keys = 0;
+    for (uint32_t i = 0; i < state.shard_count; ++i) keys += state.keyspaces[i]->tracking().keys();
+    for (uint32_t i = 0; i < state.shard_count; ++i) {
+      TrackingTable& tracking = state.keyspaces[i]->tracking();
+      keys >= kNamedKeysMax ? tracking.Flushed()
+                            : tracking.ChangedIf([](std::string_view) { return true; });
     }
     return;
   }
+  size_t left = kNamedKeysMax;
   for (const SlotId slot : slots) {
     TrackingTable& tracking = state.keyspaces[state.key_map.ShardOfSlot(slot)]->tracking();
     left -= tracking.ChangedSlot(slot, left);

@@ -517,6 +517,8 @@ std::string Cluster::Info() {
     info = migrations_.Info() + flight_.Info() + logins_.Info(bus_.CountLinksToRenew());
     info += discovery_.Info() + EndpointOnlyInfo();
     for (ClusterExtension* extension : extensions_) info += extension->ClusterInfoLines();
+    info += fmt::format("cluster_replica_link_broken:{:d}\r\n",
+                        member_->view().self().data.link_broken);
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
     const cluster::ShardRecovery& recovery = member_->recovery();
     info += fmt::format(

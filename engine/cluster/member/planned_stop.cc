@@ -189,7 +189,8 @@ Readiness PlannedStop::OwnReadiness() const {
   const bool barred = context_.election->known_set().live() && !context_.data.may_join_set;
   if (phase_ != StopPhase::kNone || context_.options.no_failover || barred)
     return Readiness::kNever;
-  const bool in_step = context_.data.link_up && context_.OwnHistory().has_data;
+  const bool in_step =
+      context_.data.link_up && !context_.self().data.link_broken && context_.OwnHistory().has_data;
   return in_step && !context_.data.rebuilds_indexes ? Readiness::kReady : Readiness::kNotYet;
 }
 

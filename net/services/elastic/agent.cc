@@ -247,7 +247,8 @@ planning::Report Agent::MakeReport(bool weigh) {
   report.manual =
       manual_at_ && reported_at_ - *manual_at_ < Duration::Seconds(options.elastic_shrink_after);
   report.offset = static_cast<uint64_t>(std::max<StreamOffset>(data.offset, 0));
-  report.in_step = !self.is_primary() && data.link_up && data.has_data && !data.rebuilds_indexes;
+  report.in_step = !self.is_primary() && data.link_up && !self.data.link_broken && data.has_data &&
+                   !data.rebuilds_indexes;
   report.may_lead = options.cluster_replica_no_failover != config::NoFailover::kYes &&
                     (data.may_join_set || !member->election().known_set().live());
   report.failing_over = member->election().manual_running();
