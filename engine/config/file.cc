@@ -27,8 +27,11 @@ std::string FatalHeader() {
   return fmt::format("\n*** FATAL CONFIG FILE ERROR (norn {}) ***\n", kVersion);
 }
 
+constexpr std::string_view kOtherDirectives[] = {"include", "loadmodule", "rename-command", "role",
+                                                 "user"};
+
 std::string_view ClosestDirective(std::string_view word, bool is_flag) {
-  std::vector<std::string_view> names = {"include", "loadmodule", "rename-command", "role", "user"};
+  std::vector<std::string_view> names(std::begin(kOtherDirectives), std::end(kOtherDirectives));
   if (is_flag) {
     names.insert(names.end(), {"backup", "check", "check-system", "compare", "help", "partial",
                                "print-config", "repair", "restore", "version"});
@@ -77,6 +80,7 @@ bool MayBeStrayPassword(const Directive& where) {
   if (where.file == kCommandLine || text.empty()) return false;
   if (where.words.size() != 1 && text.find_first_of(" \t") != std::string_view::npos) return false;
   const std::string name = Lower(text.substr(0, text.find_first_of("=\"'")));
+  if (name == "sentinel" || std::ranges::count(kOtherDirectives, name) > 0) return false;
   return name.empty() || (FindOption(name) == nullptr && ClosestDirective(name, false).empty());
 }
 

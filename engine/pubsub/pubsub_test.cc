@@ -290,7 +290,7 @@ TEST_F(FeedTest, AShardMessageCountsTheClientsOfAFeedAndIsSentOnce) {
 TEST_F(FeedTest, AnEchoIsForTheNormalPortAlone) {
   Subscribe(a_, 1, ChannelKind::kPattern, "__key*");
   Subscribe(b_, 1, ChannelKind::kPattern, "__key*");
-  pubsub_.feeds().Set(c_.session().id, {WantKind::kEventPattern, "__key*"}, 1);
+  pubsub_.feeds().Set(c_.session().id, {WantKind::kPattern, "__key*"}, 1);
   Tell(/*is_echo=*/true);
   EXPECT_EQ(a_.sent.size() + c_.sent.size(), 0u);
   Tell(/*is_echo=*/false);
@@ -301,7 +301,7 @@ TEST_F(FeedTest, AnEchoIsForTheNormalPortAlone) {
 
 TEST_F(FeedTest, OnePatternAmongManyIsFound) {
   const auto want = [this](std::string pattern, uint64_t count) {
-    pubsub_.feeds().Set(c_.session().id, {WantKind::kEventPattern, std::move(pattern)}, count);
+    pubsub_.feeds().Set(c_.session().id, {WantKind::kPattern, std::move(pattern)}, count);
   };
   for (int i = 0; i < 1000; ++i) want("__keyevent@0__:se" + std::to_string(i) + "*", 1);
   Tell(/*is_echo=*/false);
@@ -313,19 +313,21 @@ TEST_F(FeedTest, OnePatternAmongManyIsFound) {
     EXPECT_EQ(std::exchange(c_.sent, {}).size(), 1u) << pattern;
     want(pattern, 0);
   }
+  for (const char* pattern : {"*", "a*", "a*b", "a?b", "b*"}) want(pattern, 2);
+  EXPECT_EQ(pubsub_.feeds().Receivers("a*b"), 8u);
 }
 
-TEST_F(FeedTest, OnlyWhatTheBusDoesNotBringIsWanted) {
-  for (const std::string_view pattern : {"news.*", "__keys?ace@0*", "*", "__other*"}) {
+TEST_F(FeedTest, EverySubscriptionOfAnEndpointsClientIsWanted) {
+  for (const std::string_view pattern : {"news.*", "__keys?ace@0*"}) {
     Subscribe(a_, 1, ChannelKind::kPattern, pattern);
   }
   Subscribe(a_, 1, ChannelKind::kChannel, "news");
   Subscribe(a_, 1, ChannelKind::kShardChannel, "s");
   Subscribe(b_, 1, ChannelKind::kShardChannel, "t");
-  EXPECT_EQ(pubsub_.wants().counts(),
-            (Wants::Counts{{{WantKind::kEventPattern, "*"}, 1},
-                           {{WantKind::kEventPattern, "__keys?ace@0*"}, 1},
-                           {{WantKind::kShardChannel, "s"}, 1}}));
+  EXPECT_EQ(pubsub_.wants().counts(), (Wants::Counts{{{WantKind::kChannel, "news"}, 1},
+                                                     {{WantKind::kPattern, "news.*"}, 1},
+                                                     {{WantKind::kPattern, "__keys?ace@0*"}, 1},
+                                                     {{WantKind::kShardChannel, "s"}, 1}}));
   executors_.current = 1;
   pubsub_.EndSubscriptions(a_.session());
   executors_.RunAll();

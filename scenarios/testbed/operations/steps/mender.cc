@@ -74,9 +74,12 @@ void Mender::Force(size_t node) {
   if (stage_.WasAbleRecently()) return;  // it must recover by itself
   const std::string state = caller_.Info(node, "replication", "sync_state");
   if (state == "too-few-replicas") caller_.Ask(node, "CONFIG SET min-sync-replicas 0");
-  // Only a primary without a majority accepts that.
+  // Only a primary without a majority accepts that. In a single shard its role is "none".
+  const auto is_primary = [](const std::string& role) {
+    return role == "master" || role == "none";
+  };
   const bool takes_over = stage_.Awaits(cost::kVote) && state != "may-lack-writes" &&
-                          caller_.Info(node, "replication", "role") == "master";
+                          is_primary(caller_.Info(node, "replication", "role"));
   if (state != "may-lack-writes" && !takes_over) return;
   Disruption& disruption = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
   stage_.Order(caller_, node, {"CLUSTER", "FAILOVER", takes_over ? "TAKEOVER" : "FORCE"});

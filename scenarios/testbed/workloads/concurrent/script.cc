@@ -251,7 +251,8 @@ class StepsWorkload {
     Caller caller(site_, kOrderTimeout);
     for (const size_t node : site_.PresentNodes()) {
       const std::string info = caller.Ask(node, "INFO replication").text();
-      if (InfoField(info, "role") == "master") continue;
+      const std::string role(InfoField(info, "role"));
+      if (!role.empty() && role != "slave") continue;
       const std::optional<size_t> primary = NodeAtAddress(site_, InfoField(info, "master_host"));
       if (!primary || InfoField(info, "master_link_status") != "up") {
         return fmt::format("unlinked: node{} does not replicate: {}", node,

@@ -87,7 +87,7 @@ void ScriptClients::Probe(size_t node) {
     const Answer answer = caller.Ask(node, commands);
     if (!answer.answered() || !site_.is_present(node)) continue;
     const std::vector<Reply>& role = answer.replies[1].elements;
-    if (!role.empty() && role[0].text != "master") stage_.was_replica[node] = true;
+    if (!role.empty() && role[0].text == "slave") stage_.was_replica[node] = true;
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       const auto& seen = stage_.probed[{node, tag}] = NumbersOf(answer.replies[places[tag]]);
       stage_.lists.SawAt(node, seen, asked);

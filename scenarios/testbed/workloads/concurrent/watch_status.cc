@@ -51,7 +51,8 @@ class StatusWatch {
       return *ready ? "is /ready, and its INFO says otherwise" : "is not /ready without a cause";
     }
     if (HoldsNoData()) return "";
-    if (InfoField(info, "role") != "master" || InfoField(info, "paused_actions") != "none")
+    const std::string role(InfoField(info, "role"));
+    if ((role != "master" && role != "none") || InfoField(info, "paused_actions") != "none")
       return "";
     const bool claims = up && InfoField(info, "sync_writes_refused") != "1";
     const Answer write = writer_.Ask(node_, Commands{{"INCR", KeyOfNode()}});
