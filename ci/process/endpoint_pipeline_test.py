@@ -40,7 +40,10 @@ class Pipelines(EndpointCase):
             wait_for(lambda: owner.ask("GET", "last") == unit.encode(), f"the owner has run all of {unit}", 10)
             link.release()
             replies = [parse(wire.read_raw()) for _ in range(30 * len(expected) + 1)]
-            self.assertEqual(replies[-len(expected) - 1], expected[0], unit)
+            if "INCR" in unit:
+                self.assertEqual(replies[3::4], [[number, 1] for number in range(2, 32)])
+            else:
+                self.assertEqual(replies, [*expected * 30, "OK"], unit)
             wire.run("CLIENT", "TRACKING", "OFF")
         self.assertEqual(owner.ask("GET", "n"), b"31")
 
@@ -51,6 +54,8 @@ class Pipelines(EndpointCase):
         wire = self.connect(proxy)
         wire.run("MGET", LOW, HIGH)
         for text, sent in ((f"INCR {LOW};MULTI;INCR {HIGH};EXEC", 1), (f"MULTI;INCR {LOW};EXEC;GET {HIGH}", 1),
+                           (f"INCR {LOW};PING;INCR {HIGH}", 1), (f"SPUBLISH {LOW} m;INCR {HIGH}", 1),
+                           (f"INCR {LOW};PUBLISH c m;MULTI;INCR {LOW};EXEC", 1),
                            (f"MULTI;GET {LOW};EXEC;MULTI;GET {HIGH};EXEC", 2)):
             before = count(proxy, "endpoint_forwarded_commands")
             link.hold("requests")

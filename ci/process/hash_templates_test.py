@@ -3,7 +3,7 @@
 import subprocess
 import unittest
 
-from harness import NORN, FolderCase
+from harness import HOST, NORN, FolderCase
 
 HASH = [b"age", b"42", b"name", b"ann"]
 
@@ -43,10 +43,21 @@ class HashTemplates(FolderCase):
         self.assertTrue(*self.check(TEMPLATE + b"\xfe\x00\x1e\x01p" + PACKED + b"\x20\x01a\x07" + ARRAY))
         server = self.start()
         self.assertEqual([server.ask("HGETALL", key) for key in "pa"], [HASH, HASH])
+        server.ask("DEL", "p", "a")
+        subprocess.run([NORN, "--restore", f"{HOST}:{server.port}", self.path("dump.rdb")], capture_output=True, timeout=60, check=True)
+        self.assertEqual([server.ask("HGETALL", key) for key in "pa"], [HASH, HASH])
         for names in (b"\x00" + listpack(b"age", b"name"), b"\x01" + NAMES):
             for value in (b"\x1d" + names + PACKED, b"\x1f" + names + ARRAY):
                 self.assertEqual((server.ask("RESTORE", "r", 0, payload(value), "REPLACE"), server.ask("HGETALL", "r")), ("OK", HASH))
         self.assertIn("Bad data format", str(server.ask("RESTORE", "other", 0, payload(b"\x1e" + PACKED))))
+
+    def test_restore_sends_hashes_of_every_size(self) -> None:
+        server = self.start()
+        for count in (100, 2000):
+            names = [b"field%05d" % number for number in range(count)]
+            self.check(b"\xf2\x00" + (0x4000 | count).to_bytes(2, "big") + strings(*names) + b"\x20\x01k\x00" + strings(*names))
+            subprocess.run([NORN, "--restore", f"{HOST}:{server.port}", self.path("dump.rdb"), "--replace"], capture_output=True, timeout=60, check=True)
+            self.assertEqual(server.ask("HMGET", "k", *names), names)
 
     def test_what_cannot_be_read_is_named(self) -> None:
         for body, reason in ((b"\x1e\x01k" + PACKED, "unknown template"), (TEMPLATE * 2, "damaged hash template"),

@@ -62,6 +62,9 @@ class Rotation(EndpointCase):
             wait_for(lambda: wire.run("ACL", "SETUSER", "own", "resetpass", ">shared") == "OK", "the endpoint takes the change")
             for user in ("default", "app", "gone", "own") * 2:
                 self.assertEqual(wire.run("ACL", "SETUSER", user, "-echo"), "OK")
+            admin.run("ACL", "SETUSER", "app", "resetpass", ">second")
+            self.assertEqual(wire.run("ACL", "SETUSER", "app", "-time"), "OK")
+            self.assertEqual(valid_at(server.port, "app"), {"second"})
             write_users("user app on >third +@all\nuser own on >third +@all\n")
             self.assertEqual(admin.run("ACL", "LOAD"), "OK")
             self.assertEqual(gone.read_until_closed(), b"")

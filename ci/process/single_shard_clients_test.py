@@ -105,7 +105,7 @@ class Clients(SingleShardCase):
         for server in (primary, witness):
             wait_for(lambda: not any(self.replica_is_reported(server)), "no report calls the replica healthy")
             wait_for(lambda: self.say(self.port(server, "endpoint-read-port"), "GET k") == [b"new"], "the primary serves reads")
-        self.assertEqual(cache.next_push(), ALL)
+        self.assertEqual([cache.next_push(), cache.next_push()], [ALL, ALL])
         replica.ask("CONFIG", "SET", "primaryuser", "", "primaryauth", "")
         wait_for(lambda: all(self.replica_is_reported(witness)), "the replica is healthy again")
 

@@ -89,7 +89,8 @@ const ReachRow& ReachRowOf(const CommandSpec& spec) {
 // These enforce slot rules if CLUSTER answers, whatever HELLO and INFO say. "valkey" is valkey-go.
 bool DetectsModeByCluster(std::string_view library) {
   library = library.substr(0, library.find('('));
-  return library == "valkey" || library == "rueidis" || library.starts_with("SE.Redis");
+  return library == "valkey" || library == "valkey-go" || library == "rueidis" ||
+         library.starts_with("SE.Redis");
 }
 
 bool RunsInGroup(const CommandSpec& spec, Reach reach, bool single_shard) {

@@ -186,7 +186,14 @@ absl::Status NodeAccess::SetUser(std::string_view name, std::span<const std::str
   if (acl::UserRef known = acl::Find(users(), name)) changed.emplace(name, std::move(known));
   const absl::Status status =
       acl::ChangeUser(&changed, name, rules, RulebookOf(node_.config().options, &roles()));
-  if (status.ok()) PublishChanges(changed, self);
+  if (!status.ok()) return status;
+  // A later change of rights at an endpoint must not bring back the passwords that the files had.
+  if (configured_->contains(name) && std::ranges::any_of(rules, acl::ChangesPasswords)) {
+    acl::Users configured = *configured_;
+    Overlay(changed, &configured);
+    configured_ = std::make_shared<const acl::Users>(std::move(configured));
+  }
+  PublishChanges(changed, self);
   return status;
 }
 

@@ -15,6 +15,8 @@ namespace {
 
 // The new owner tells all nodes at once. This is below the time that an endpoint waits for an answer on a feed.
 constexpr Duration kReleaseWait = Duration::Millis(700);
+// Endpoints ask for the status of a node each second.
+constexpr Duration kEndpointsKnowAfter = Duration::Seconds(2);
 
 SlotSet SlotsOwnedBy(const cluster::SlotRoutes& routes) {
   SlotSet slots;
@@ -50,7 +52,10 @@ void CacheRelease::Update(const cluster::Member& member) {
   const cluster::ClusterNode& self = member.view().self();
   const bool unused =
       self.data.link_broken && self.history.has_data && member.AnswersOnLink(self.primary);
-  if (!std::exchange(unused_replica_, unused) && unused) {
+  const Instant now = node_.env().clock().Now();
+  const bool begins = !std::exchange(unused_replica_, unused) && unused;
+  if (begins || (unused && now >= drop_again_at_)) {
+    drop_again_at_ = begins ? now + kEndpointsKnowAfter : Instant::Never();
     Start({.slots = {}, .everything = true, .at_replica = true});  // G3
   }
 }

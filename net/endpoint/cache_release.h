@@ -5,7 +5,8 @@
 //       drops all caches only if it does not happen (H1 of push/feed_hub.h).
 //   G2  A primary that is replaced without a handover may have writes that its successor lacks. Nothing names those keys to clients
 //       that track prefixes, so all caches are dropped.
-//   G3  So are those of the read port's clients when a replica's link is broken while its primary is up.
+//   G3  So are those of the read port's clients when a replica's link is broken while its primary is up, and again once
+//       all endpoints have stopped reading here.
 //
 // Executor 0. Lives as long as the node runs.
 
@@ -41,6 +42,7 @@ class CacheRelease {
   SlotSet owned_;
   SlotSet leaving_;              // of those: they are being handed over
   bool unused_replica_ = false;  // G3
+  Instant drop_again_at_ = Instant::Never();
   size_t running_ = 0;
   WaitQueue finished_;
 };

@@ -8,7 +8,8 @@
 //   E1  No reply leaves while one of the same wave is still held. So no invalidation overtakes the reply that it is about.
 //   E2  A transaction or a command without keys takes effect after all commands before it, and before all after it. So its wave goes to
 //       one node, whose stream keeps the order, unless the whole wave only reads.
-//   E3  PUBLISH runs here when its reply is due. Nothing that may publish at another node follows it in its wave.
+//   E3  PUBLISH runs here when its reply is due. So, against E2, reads and plain writes that follow it may run first. Nothing else
+//       follows it in its wave.
 //
 // Belongs to one executor, and serves one client at a time.
 

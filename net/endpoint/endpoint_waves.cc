@@ -93,6 +93,7 @@ bool EndpointService::JoinWave(const Plan& plan) {
   }
   if (session_->tracking != nullptr && !item.spec->Has(kKeepsCaching))
     session_->tracking->caching = false;
+  wave_.ordered |= item.jobs == 0;  // E2
   items_.push_back(item);
   return true;
 }
@@ -110,11 +111,7 @@ bool EndpointService::JoinCommand(const Plan& plan, Item* item) {
   } else if (plan.way == Way::kForward) {
     Target to = plan.slot ? Target::Slot(*plan.slot) : Target::PrimaryOf(AnySlot());
     if (plan.hook != nullptr) to = Target::PrimaryOf(plan.hook->SlotOfPrimary(*this));
-    // Shard messages have an order only within a slot, so a run of them may go to several nodes.
-    const bool only_messages =
-        spec_->Has(kPubSub) &&
-        std::ranges::all_of(items_, [&](const Item& other) { return other.spec == spec_; });
-    forwarder_.Add(ForwardRequestTo(to)).ordered = !only_messages;
+    forwarder_.Add(ForwardRequestTo(to)).ordered = true;
     item->kind = Item::Kind::kForward;
   } else {
     forwarder_.Add(ForwardRequestTo(Target::Slot(*plan.slot)));
@@ -132,10 +129,16 @@ bool EndpointService::KeepJobs(size_t jobs, bool only_reads) {
   with.only_reads &= only_reads;
   with.ordered |= all.back().ordered;
   for (const Job& job : all.last(jobs)) with.one_node = with.one_node && job.node == all[0].node;
-  const bool needs_one_node = strict || (with.ordered && !with.only_reads);
+  // Shard messages have an order only within a slot, so a run of them may go to several nodes.
+  const bool only_messages =
+      spec_->Has(kPubSub) &&
+      std::ranges::all_of(items_, [&](const Item& other) { return other.spec == spec_; });
+  const bool needs_one_node = strict || (with.ordered && !with.only_reads && !only_messages);
+  const bool waits_for_publish =
+      !channels_.empty() && (strict || (all.back().ordered && !only_reads));  // E3
   // A replica could show a write to a read that came before it.
   const bool mixes = client_->reads_at_replicas() && only_reads != wave_.only_reads;
-  if ((follows && !with.one_node && (needs_one_node || mixes)) || (strict && !channels_.empty())) {
+  if ((follows && !with.one_node && (needs_one_node || mixes)) || waits_for_publish) {
     forwarder_.DropLast(jobs);
     return false;
   }
@@ -208,6 +211,7 @@ bool EndpointService::JoinLocalCommand(Item* item) {
     return true;
   }
   item->kind = Item::Kind::kHere;
+  if (spec_->name == "time" && state_.options().endpoint_strict_order) return false;
   return HasNoEffect(*spec_) || (spec_->name == "unwatch" && !client_->watch());
 }
 

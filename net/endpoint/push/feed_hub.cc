@@ -100,8 +100,10 @@ void FeedHub::NoteReadsAt(const NodeId& node) {
   PostCall(hub_.node().env().executor(), 0, [this, node] {
     if (map_ == nullptr) return;
     if (map_ != hub_.shared_map()) Look();
-    if (const auto peer = peers_.find(node); peer != peers_.end())
-      peer->second.may_have_readers = true;
+    const auto peer = peers_.find(node);
+    if (peer == peers_.end()) return;
+    peer->second.may_have_readers = true;
+    ++peer->second.reader_notes;
   });
 }
 
@@ -195,10 +197,11 @@ bool FeedHub::ConfirmRelease(const NodeId& owner, const SlotSet& slots) {
     return false;
   ++unconfirmed_;
   peer->second.may_have_readers = true;
+  const uint64_t notes = ++peer->second.reader_notes;
   const std::string bytes = slots.ToBytes();
   const std::array<std::string_view, 3> args = {"PUBSUB._RELAY", "RELEASED", bytes};
-  peer->second.link->Send(args, [this, &asked = peer->second](Reply* reply) {
-    if (reply != nullptr) asked.may_have_readers = false;
+  peer->second.link->Send(args, [this, notes, &asked = peer->second](Reply* reply) {
+    if (reply != nullptr && asked.reader_notes == notes) asked.may_have_readers = false;
     OnRelease(reply != nullptr && !reply->IsError());
   });
   return true;

@@ -55,6 +55,7 @@ class FeedHub {
     std::shared_ptr<FeedLink> link;  // null between two attempts
     bool sure = false;
     bool is_new = true;             // no link to it has been sure or has failed
+    uint64_t reader_notes = 0;      // how often the next field was set
     bool may_have_readers = false;  // though it has no slots
     Duration backoff = {};          // zero: no attempt has failed since the last link was ready
     Instant retry_at = Instant::Past();

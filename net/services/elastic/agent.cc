@@ -340,7 +340,7 @@ std::string Agent::Leave(const Step& step) {
   const cluster::ClusterNode* const primary = view.Find(self.primary);
   if (view.PrimaryOfShard(self.shard) != nullptr || (primary != nullptr && primary->owns_slots())) {
     const auto stays = [&](const cluster::ClusterNode* node) {
-      return node != &self && node->health == cluster::Health::kUp;
+      return node != &self && node->health == cluster::Health::kUp && !node->data.link_broken;
     };
     const auto others = std::ranges::count_if(view.ReplicasOf(self.primary), stays);
     const bool led = primary != nullptr && primary->owns_slots() && stays(primary) &&

@@ -24,6 +24,9 @@
 namespace norn::net {
 namespace {
 
+constexpr std::string_view kLacksUsers =
+    "LOADING This node has not caught up with the users of its cluster";
+
 bool IsAnyOf(std::string_view arg, std::initializer_list<std::string_view> names) {
   return std::ranges::any_of(names, [arg](std::string_view name) { return WordIs(arg, name); });
 }
@@ -249,7 +252,8 @@ void SentinelSession::Dispatch(Args args, ReplyWriter& reply) {
     ended_ = true;
     return;
   }
-  if (command == nullptr) return reply.Error(UnknownCommandText(args, false));
+  // It may be a command for the data port, with a password among its arguments.
+  if (command == nullptr) return reply.Error(UnknownCommandText(args.first(1), false));
   if (args.size() < command->args_min || args.size() > command->args_max) {
     return ReplyArity(command->name, reply);
   }
@@ -276,7 +280,7 @@ bool SentinelSession::LogIn(std::string_view user, std::string_view password, Re
             (!previous.empty() && IsSentinelPassword(password, previous));
   } else if (host_.MayLackUsers()) {
     // At this code, clients ask the next Sentinel.
-    reply.Error("LOADING This node has not caught up with the users of its cluster");
+    reply.Error(kLacksUsers);
     return false;
   } else if (const acl::UserRef known = acl::Find(host_.Users(), user)) {
     right = known->on() && known->Accepts(password);
@@ -493,9 +497,13 @@ void SentinelSession::Sentinel(Args args, ReplyWriter& reply) {
 }
 
 bool SentinelSession::MayRun(std::string_view full_name, Args args, ReplyWriter& reply,
-                             bool shows_users) {
+                             bool needs_data_login) {
   const bool is_default = user_ == acl::kDefaultUser;
-  if (is_default && !shows_users) return true;
+  if (is_default && !needs_data_login) return true;
+  if (needs_data_login && host_.MayLackUsers()) {
+    reply.Error(kLacksUsers);
+    return false;
+  }
   const acl::UserRef user = acl::Find(host_.Users(), user_);
   if (user != nullptr && (!is_default || user->Accepts(password_)) &&
       CheckAccess(*user, {*FindByFullName(full_name), args}).allowed()) {

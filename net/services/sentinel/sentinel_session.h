@@ -100,8 +100,9 @@ class SentinelSession {
   bool LogIn(std::string_view user, std::string_view password, ReplyWriter& reply);
   bool SetName(std::string_view name, ReplyWriter& reply);
   // Tells whether the user could run that command on the data port, and replies the error if not. The default user may run all,
-  // unless the command `shows_users`.
-  bool MayRun(std::string_view full_name, Args args, ReplyWriter& reply, bool shows_users = false);
+  // unless the command `needs_data_login`.
+  bool MayRun(std::string_view full_name, Args args, ReplyWriter& reply,
+              bool needs_data_login = false);
   void Failover(Args args, const SentinelView& view, ReplyWriter& reply);
   int64_t SubscriptionCount() const { return std::ssize(channels_) + std::ssize(patterns_); }
 

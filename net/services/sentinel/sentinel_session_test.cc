@@ -103,6 +103,7 @@ TEST_F(SentinelCommands, ShowUsersOnlyWithThePasswordOfTheData) {
   users_["default"] =
       std::make_shared<const acl::User>(acl::OpenDefaultUser({AclCatalog()}, "data"));
   EXPECT_THAT(Say("ACL LIST"), StartsWith("-NOPERM"));
+  EXPECT_THAT(Say("CLIENT PAUSE 1000"), StartsWith("-NOPERM"));
   EXPECT_EQ(Say("AUTH default data"), "+OK\r\n");
   EXPECT_EQ(Say("ACL LIST"), "+acl|list\r\n");
 }

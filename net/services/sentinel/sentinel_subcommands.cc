@@ -68,7 +68,7 @@ void SentinelSession::Acl(Args args, ReplyWriter& reply) {
   if (spec->name == "whoami") return reply.Bulk(user_);
   if (std::ranges::count(kPublic, spec->name) == 0) {
     if (std::ranges::count(kReports, spec->name) == 0) return RefuseAdministration(args, reply);
-    if (!MayRun(spec->full_name, args, reply, /*shows_users=*/true)) return;
+    if (!MayRun(spec->full_name, args, reply, /*needs_data_login=*/true)) return;
   }
   host_.RunHandler(*spec, args, client_, reply);
 }
@@ -161,6 +161,8 @@ void SentinelSession::Pause(Args args, ReplyWriter& reply) {
   if (!timeout_ms || *timeout_ms > INT32_MAX)
     return reply.Error("ERR timeout is not an integer or out of range");
   if (*timeout_ms < 0) return reply.Error("ERR timeout is negative");
+  // Paused clients count towards the maxclients of the whole node.
+  if (all && !MayRun("client|pause", args, reply, /*needs_data_login=*/true)) return;
   if (all) host_.Pause(Duration::Millis(*timeout_ms));
   reply.Ok();
 }

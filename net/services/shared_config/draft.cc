@@ -74,12 +74,14 @@ absl::StatusOr<UserToChange> FindUserToChange(std::string_view name, bool change
       shared_config::UserOfRules(name, *record->value, book);
   if (!stored.ok()) return stored.status();
   const bool marked = shared_config::UsesConfiguredPasswords(*record->value);
-  if (!changes_passwords)
+  // Older releases use the stored passwords of a marked user, so those are refreshed.
+  if (!changes_passwords && (!marked || configured == nullptr))
     return UserToChange{.user = *stored, .uses_configured_passwords = marked, .needs_stamp = false};
-  return UserToChange{.user = std::make_shared<const acl::User>(
-                          marked
-                              ? acl::WithPasswordsOf(**stored, configured, book)
-                              : shared_config::WithValidPasswords(**stored, here.options(), book))};
+  return UserToChange{
+      .user = std::make_shared<const acl::User>(
+          marked ? acl::WithPasswordsOf(**stored, configured, book)
+                 : shared_config::WithValidPasswords(**stored, here.options(), book)),
+      .uses_configured_passwords = !changes_passwords};
 }
 
 Draft DraftRules(std::string_view name, std::span<const std::string> rules, Node& node,

@@ -17,6 +17,8 @@
 #include "engine/persist/load/decompressing_source.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/persist/value_codec.h"
+#include "engine/structs/timed_listpack.h"
+#include "engine/types/table_object.h"
 
 namespace norn::net::backup {
 namespace {
@@ -54,6 +56,28 @@ class KeepingSource final : public persist::ByteSource {
   ByteBuffer kept_;
   uint64_t first_ = 0;
 };
+
+// Requires an empty `payload`, and a hash whose fields have no TTL.
+void WriteHashPayload(const ValueView& hash, ByteBuffer& payload) {
+  CHECK(payload.empty());
+  CHECK(hash.type == ValueType::kHash);
+  persist::RdbOutput out(payload, nullptr);
+  if (hash.encoding == Encoding::kObject) {
+    const auto& table = TableObject::Of(*hash.object()).table;
+    out.Byte(persist::kRdbTypeHash);
+    out.Length(table.size());
+    table.ForEach([&](const Field& field) {
+      out.String(field.name());
+      out.String(field.value());
+    });
+  } else {
+    out.Byte(persist::kRdbTypeHashListpack);
+    out.String(
+        TimedListpack(hash.encoding == Encoding::kEmbedded ? hash.embedded : hash.block()->view())
+            .listpack());
+  }
+  persist::AppendDumpFooter(0, persist::kRdbVersionDefault, payload);
+}
 
 class ShardReader final : public persist::RdbVisitor {
  public:
@@ -100,13 +124,13 @@ class ShardReader final : public persist::RdbVisitor {
     return absl::OkStatus();
   }
 
-  absl::Status OnEntry(const persist::RdbEntry& entry, DetachedValue /*value*/) override {
+  absl::Status OnEntry(const persist::RdbEntry& entry, DetachedValue value) override {
     const uint64_t end = reader_.consumed_bytes();
     absl::Status status;
     if (const SlotId slot = KeySlot(entry.key); slots_.Contains(slot)) {
       ++keys_;
       const std::string& pattern = read_.selection.pattern;
-      if (pattern == "*" || GlobMatch(pattern, entry.key)) status = Select(entry, slot, end);
+      if (pattern == "*" || GlobMatch(pattern, entry.key)) status = Select(entry, value, slot, end);
     }
     note_.clear();
     source_.ForgetBefore(end);
@@ -125,17 +149,25 @@ class ShardReader final : public persist::RdbVisitor {
   }
 
  private:
-  absl::Status Select(const persist::RdbEntry& entry, SlotId slot, uint64_t end) {
+  absl::Status Select(const persist::RdbEntry& entry, const DetachedValue& value, SlotId slot,
+                      uint64_t end) {
     constexpr uint64_t kKeyOverheadBytesMin = 16;
     found_.last_db = std::max(found_.last_db, entry.db.value);
-    const uint64_t bytes = end - entry.offset + note_.size() + persist::kDumpFooterBytes;
+    const std::string_view raw = source_.Between(entry.offset, end);
+    // A payload cannot refer to a template of the file.
+    const bool has_template = raw[0] == persist::kRdbTypeHashTemplatePackedRef ||
+                              raw[0] == persist::kRdbTypeHashTemplateArrayRef;
+    payload_.Clear();
+    if (has_template) WriteHashPayload(value.View(), payload_);
+    const uint64_t entry_bytes = has_template ? entry.key.size() + payload_.size() : raw.size();
+    const uint64_t bytes = entry_bytes + note_.size() + persist::kDumpFooterBytes;
     found_.largest_payload_bytes = std::max(found_.largest_payload_bytes, bytes);
     if (entry.deadline_ms == kNoDeadline || entry.deadline_ms > read_.selection.expired_unix_ms) {
       found_.bytes_by_slot.resize(kSlotCount);
-      found_.bytes_by_slot[slot.value] += end - entry.offset + kKeyOverheadBytesMin;
+      found_.bytes_by_slot[slot.value] += entry_bytes + kKeyOverheadBytesMin;
     }
     if (!read_.visit) return absl::OkStatus();
-    return read_.visit(entry, PayloadOf(source_.Between(entry.offset, end)));
+    return read_.visit(entry, has_template ? payload_.view() : PayloadOf(raw));
   }
 
   // `entry`: type, key and value.
