@@ -91,7 +91,7 @@ class ForeignFiles(ReplicationCase):
         self.assertEqual(self.serve(name="old").ask("HPEXPIRETIME", "h", "FIELDS", 1, "f"), [4_000_000_000_000])
 
     def test_files_of_later_versions_are_named(self):
-        for magic, words in ((b"VALKEY082", "newer than 9.2"), (b"VALKEY083", "replicaof"), (b"REDIS0015", "Redis newer than 8.8")):
+        for magic, words in ((b"VALKEY082", "newer than 9.2"), (b"VALKEY083", "replicaof"), (b"REDIS0016", "Redis newer than 8.10")):
             with self.subTest(magic):
                 self.put(magic.decode(), magic, b"")
                 server = Server({"dir": self.path(magic.decode())}, wait=False)

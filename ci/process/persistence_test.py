@@ -292,7 +292,7 @@ class Snapshots(PersistenceCase):
             good = handle.read()
         flipped = bytearray(good)
         flipped[-1] ^= 1
-        for what, data, words in (("a later Redis' version", b"REDIS0015" + good[9:], ["dump.rdb", "Can't handle RDB format version 15"]),
+        for what, data, words in (("a later Redis' version", b"REDIS0016" + good[9:], ["dump.rdb", "Can't handle RDB format version 16"]),
                                   ("version too new", b"VALKEY099" + good[9:], ["dump.rdb", "Can't handle RDB format version 99"]),
                                   ("no snapshot", b"HELLO" + good[5:], ["dump.rdb", "offset 0"]),
                                   ("truncated", good[:len(good) // 2], ["dump.rdb", "offset"]),

@@ -122,10 +122,10 @@ TEST_F(DumpCommands, DamagedAndForeignPayloads) {
   damaged[3] ^= 1;
   EXPECT_THAT(Restore("k", "0", damaged), IsError(kWrong));
   EXPECT_THAT(Restore("k", "0", ""), IsError(kWrong));
-  // Well-formed footers around no value, an unknown type, and version 15.
+  // Well-formed footers around no value, an unknown type, and version 16.
   EXPECT_THAT(Restore("k", "0", FromHex("0b003444e133f2e04b53")), IsError("ERR Bad data format"));
   EXPECT_THAT(Restore("k", "0", FromHex("c80b00610512f9917b0e0f")), IsError("ERR Bad data format"));
-  const std::string foreign = FromHex("0001760f008a8cabbeb7947736");
+  const std::string foreign = FromHex("00017610006f6d645508ac21fb");
   EXPECT_THAT(Restore("k", "0", foreign), IsError(kWrong));
   options().rdb_version_check = config::RdbVersionCheck::kRelaxed;
   EXPECT_THAT(Restore("k", "0", foreign), IsOk());
