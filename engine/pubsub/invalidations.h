@@ -86,7 +86,7 @@ class Invalidations {
   void BreakRedirect(ClientId client);
   void set_relay(std::function<void(const Relayed&)> relay) { relay_ = std::move(relay); }
   // Returns true once this node is not the primary of any of the slots, and has invalidated what clients of endpoints have read of them
-  // here (net/endpoint/push/cache_release.h). False: that has not happened in time.
+  // here (net/endpoint/cache_release.h). False: that has not happened in time.
   bool AwaitRelease(const SlotSet& slots) { return !await_release_ || await_release_(slots); }
   void set_await_release(std::function<bool(const SlotSet&)> await) {
     await_release_ = std::move(await);
