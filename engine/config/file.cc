@@ -27,8 +27,11 @@ std::string FatalHeader() {
   return fmt::format("\n*** FATAL CONFIG FILE ERROR (norn {}) ***\n", kVersion);
 }
 
+constexpr std::string_view kOtherDirectives[] = {"include", "loadmodule", "rename-command", "role",
+                                                 "user"};
+
 std::string_view ClosestDirective(std::string_view word, bool is_flag) {
-  std::vector<std::string_view> names = {"include", "loadmodule", "rename-command", "role", "user"};
+  std::vector<std::string_view> names(std::begin(kOtherDirectives), std::end(kOtherDirectives));
   if (is_flag) {
     names.insert(names.end(), {"backup", "check", "check-system", "compare", "help", "partial",
                                "print-config", "repair", "restore", "version"});
@@ -69,6 +72,16 @@ std::string WithoutSecrets(std::string_view line) {
     begin = end + 1;
   }
   return std::string(line);
+}
+
+// A word that is alone on its line, and resembles no option, may be the password of the line before.
+bool MayBeStrayPassword(const Directive& where) {
+  const std::string_view text = Trim(where.text);
+  if (where.file == kCommandLine || text.empty()) return false;
+  if (where.words.size() != 1 && text.find_first_of(" \t") != std::string_view::npos) return false;
+  const std::string name = Lower(text.substr(0, text.find_first_of("=\"'")));
+  if (name == "sentinel" || std::ranges::count(kOtherDirectives, name) > 0) return false;
+  return name.empty() || (FindOption(name) == nullptr && ClosestDirective(name, false).empty());
 }
 
 bool HasWildcard(std::string_view path) {
@@ -231,6 +244,7 @@ class Loader {
   }
 
   static Reason UnknownReason(const Directive& where) {
+    if (MayBeStrayPassword(where)) return "Bad directive or wrong number of arguments";
     const std::string& name = where.words[0];
     Reason reason =
         fmt::format("Bad directive or wrong number of arguments: '{}'", WithoutSecrets(name));
@@ -276,8 +290,8 @@ std::string FatalFileError(const Directive& where, std::string_view reason) {
                                 ? kCommandLine
                                 : fmt::format("the configuration file, at line {}{}", where.line,
                                               where.file.empty() ? "" : " of " + where.file);
-  return fmt::format("{}Reading {}\n>>> '{}'\n{}", FatalHeader(), place, WithoutSecrets(where.text),
-                     reason);
+  return fmt::format("{}Reading {}\n>>> '{}'\n{}", FatalHeader(), place,
+                     MayBeStrayPassword(where) ? "(redacted)" : WithoutSecrets(where.text), reason);
 }
 
 absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view stdin_text,

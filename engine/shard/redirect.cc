@@ -17,6 +17,7 @@
 #include "engine/families/linked_keys.h"
 #include "engine/families/reach.h"
 #include "engine/session/watched_wait.h"
+#include "engine/shard/data_use.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/script_run.h"
 #include "engine/shard/subscriptions.h"
@@ -104,10 +105,6 @@ void AddKeys(const CommandSpec& spec, std::span<const std::string_view> words, D
   }
   if (LeavesItsDb(spec, words, db)) survey.MarkSeveralDbs();
   if (spec.PlacementOf(words) != spec.placement) survey.MarkByPattern();
-}
-
-bool IsWritingScript(const CommandSpec& spec) {
-  return spec.placement == Placement::kScript && !spec.Has(kReadonly);
 }
 
 struct Surveyed {
@@ -299,32 +296,6 @@ Refusal RefusalOf(const SlotVerdict& verdict, SlotId slot, const SlotRoutes& rou
 
 namespace {
 
-// What a command, or all that an EXEC runs, needs of its node.
-struct DataUse {
-  bool any = false;
-  bool keys = false;
-  bool write = false;
-  bool scripted = false;  // a script that may write
-
-  void Add(const CommandSpec& spec) {
-    if (spec.Has(kPubSub)) return;
-    keys |= spec.key_spec_count > 0;
-    write |= spec.Has(kWrite);
-    scripted |= IsWritingScript(spec);
-    any |= keys || write || (spec.Has(kReadonly) && spec.placement != Placement::kHome);
-  }
-};
-
-DataUse DataUseOf(const CommandRef& command, const Session& session) {
-  DataUse use;
-  use.Add(*command.spec);
-  if (!command.spec->Has(kRunsMulti)) return use;
-  if (!ParseExecConditions(command.Words())) return {};                     // any node refuses it
-  use.any = use.keys = command.word_count > 1 && session.transaction.open;  // conditions read keys
-  for (const QueuedCommand& queued : session.transaction.queue) use.Add(*queued.spec);
-  return use;
-}
-
 // SORT's patterns and the rules of time series lead to keys that a command does not name.
 bool KeepsToOneKey(const CommandRef& command) {
   return HasOneKeyOnly(command) && !command.spec->Has(kFollowsLinks) &&
@@ -344,6 +315,11 @@ Refusal RefusalByRole(const DataUse& use, SlotId slot, const Session& session,
   }
   const bool has_data = routes.ShardServes(slot);
   if (has_data && routes.is_primary) return {};
+  const bool reads_here = has_data && !use.write && session.readonly;
+  if (session.follows_redirects && !session.endpoint.routed && !session.executing && !reads_here) {
+    return Refusal("REDIRECT " +
+                   routes.nodes[owner].EndpointFor(session.came_by_ipv6(), session.tls));
+  }
   if (has_data && !use.write && (session.readonly || !session.endpoint.routed)) return {};
   if (session.endpoint.routed) return RefusalOf({SlotAnswer::kMoved, owner}, slot, routes, session);
   if (has_data) return Refusal(std::string(kReadOnlyReplica));
@@ -370,7 +346,7 @@ Refusal RefusalBeforeTokensOfOneShard(CommandRef& command, const Session& sessio
   // As in any cluster, an operator may count and flush the keys of a node that serves none.
   if (!use.keys && !session.endpoint.routed) {
     const bool leads = state.routes.is_primary && state.routes.ShardServes(SlotId{0});
-    if (!leads || !(use.write || state.fence.reads)) return {};
+    if (leads ? !(use.write || state.fence.reads) : !session.follows_redirects) return {};
   }
   bool one_key = KeepsToOneKey(command);
   if (NORN_PLANTED("single-first-slot")) one_key = use.keys && command.spec->simple_keys;
