@@ -10,9 +10,12 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/shared_config_control.h"
+#include "engine/config/budget_plan.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/timeseries/series_defaults.h"
 #include "engine/fiber/spawn.h"
+#include "engine/shard/budget/admission.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/gather.h"
 #include "net/client/budget_enforcer.h"
 #include "net/client/connection.h"
@@ -33,6 +36,9 @@ const std::vector<std::string>& EndpointBind(const config::Options& options) {
   return options.endpoint_bind.empty() ? options.bind : options.endpoint_bind;
 }
 
+constexpr std::string_view kNoMemoryForClient =
+    "OOM the process is too close to its memory limit for another client";
+constexpr size_t kClientsAlwaysAdmitted = 16;  // of one executor
 constexpr std::string_view kTooManyClients = "ERR max number of clients reached";
 // How long the first clients wait for a start that takes its time, before they are told that it does.
 constexpr Duration kAcceptDelayMax = Duration::Seconds(2);
@@ -505,6 +511,7 @@ void NodeHost::AcceptLoop(uint32_t executor, env::Listener* listener, PortKind p
     const int64_t at_once = port.tls ? options.max_new_tls_connections_per_cycle
                                      : options.max_new_connections_per_cycle;
     if (++accepted % at_once == 0) env_.executor().Yield();
+    PaceAccepts(node_.state(executor));
   };
   RunAcceptLoop(env_, *listener, admit, [&](const absl::Status& why) {
     if (!pace.Due(MessageOf(why), env_.clock().Now())) return;
@@ -543,10 +550,15 @@ void NodeHost::Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, P
 
 std::optional<ClientId> NodeHost::TakeClientId(ExecutorState& state, env::Stream& stream,
                                                bool tls) {
-  const std::optional<ClientId> id = node_.clients().Admit(stream);
+  // Operators and probes still get in, until the kernel is about to kill the process.
+  const bool lacks_memory =
+      state.budget.exhausted &&
+      MeasureProcess(state) > config::ThresholdsOf(state.options()).load_bytes &&
+      node_.clients().registry(state.index).size() >= kClientsAlwaysAdmitted;
+  const std::optional<ClientId> id = lacks_memory ? std::nullopt : node_.clients().Admit(stream);
   if (id) return id;
   ++state.stats.connections_rejected;
-  if (!tls) SendLastWords(stream, kTooManyClients);
+  if (!tls) SendLastWords(stream, lacks_memory ? kNoMemoryForClient : kTooManyClients);
   return std::nullopt;
 }
 

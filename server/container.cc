@@ -4,7 +4,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <fstream>
+#include <mutex>
 #include <sstream>
 #include <string_view>
 #include <thread>
@@ -24,10 +26,14 @@ Fields FieldsOf(const std::string& text, char separator) {
   return fields;
 }
 
+// Counts the files that this thread could not open for lack of resources.
+thread_local uint64_t unreadable_files = 0;
+
 // None where the file cannot be read.
 Fields LinesOfFile(const std::string& path) {
   Fields lines;
   std::ifstream in(path);
+  if (!in && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) ++unreadable_files;
   for (std::string line; std::getline(in, line);) lines.push_back(line);
   return lines;
 }
@@ -115,28 +121,69 @@ size_t CpusOfAffinity() {
   return static_cast<size_t>(CPU_COUNT_S(bytes, mask.data()));
 }
 
+// The value of a line of memory.stat.
+std::optional<uint64_t> StatOf(const Fields& lines, const std::string& name) {
+  for (const std::string& line : lines) {
+    if (line.starts_with(name + ' ')) return ParseUint64(line.substr(name.size() + 1));
+  }
+  return std::nullopt;
+}
+
+struct MemoryGroups {
+  Fields v1;
+  Fields v2;
+};
+
+MemoryGroups MemoryGroupsOf(const std::string& root) {
+  return {.v1 = GroupFolders(root, "memory"), .v2 = GroupFolders(root, "")};
+}
+
+CgroupLimits ReadMemoryLimit(const MemoryGroups& groups) {
+  CgroupLimits limits;
+  const auto lower = [&limits](const std::string& directory, std::optional<uint64_t> bytes) {
+    if (!bytes || *bytes >= limits.memory_bytes.value_or(UINT64_MAX)) return;
+    limits.memory_bytes = bytes;
+    limits.memory_directory = directory;
+  };
+  for (const std::string& directory : groups.v2) {
+    lower(directory, NumberInFile(directory + "/memory.max"));
+    lower(directory, NumberInFile(directory + "/memory.high"));
+  }
+  for (const std::string& directory : groups.v1) {
+    lower(directory, NumberInFile(directory + "/memory.limit_in_bytes"));
+  }
+  if (groups.v1.empty()) return limits;
+  // It tells of the groups above, which a container cannot see.
+  const std::string& own = groups.v1.front();
+  lower(own, StatOf(LinesOfFile(own + "/memory.stat"), "hierarchical_memory_limit"));
+  return limits;
+}
+
+struct UsableMemory {
+  const MemoryGroups groups = MemoryGroupsOf("");
+  std::mutex mutex;
+  uint64_t bytes = 0;
+  std::string directory;  // empty: no group has a limit below the machine's memory
+};
+
+// Never destroyed: threads may use it while the process exits.
+UsableMemory& OwnUsableMemory() {
+  static auto* const memory = new UsableMemory;
+  return *memory;
+}
+
 }  // namespace
 
 CgroupLimits ReadCgroupLimits(const std::string& root) {
-  CgroupLimits limits;
+  CgroupLimits limits = ReadMemoryLimit(MemoryGroupsOf(root));
   for (const std::string& folder : GroupFolders(root, "")) {
     const std::string cpu = folder + "/cpu.max";
     LowerTo(CpusOfQuota(NumberInFile(cpu, 0), NumberInFile(cpu, 1)), limits.cpus);
-    LowerTo(NumberInFile(folder + "/memory.max"), limits.memory_bytes);
   }
   for (const std::string& folder : GroupFolders(root, "cpu")) {
     LowerTo(CpusOfQuota(NumberInFile(folder + "/cpu.cfs_quota_us"),
                         NumberInFile(folder + "/cpu.cfs_period_us")),
             limits.cpus);
-  }
-  for (const std::string& folder : GroupFolders(root, "memory")) {
-    LowerTo(NumberInFile(folder + "/memory.limit_in_bytes"), limits.memory_bytes);
-    // It tells of the groups above, which a container cannot see.
-    constexpr std::string_view kInherited = "hierarchical_memory_limit ";
-    for (const std::string& line : LinesOfFile(folder + "/memory.stat")) {
-      if (!line.starts_with(kInherited)) continue;
-      LowerTo(ParseUint64(line.substr(kInherited.size())), limits.memory_bytes);
-    }
   }
   return limits;
 }
@@ -147,10 +194,45 @@ size_t UsableCpus() {
 }
 
 uint64_t UsableMemoryBytes() {
-  static const uint64_t bytes = std::min(static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
-                                             static_cast<uint64_t>(::sysconf(_SC_PAGESIZE)),
-                                         ReadCgroupLimits("").memory_bytes.value_or(UINT64_MAX));
-  return bytes;
+  UsableMemory& memory = OwnUsableMemory();
+  if (const std::lock_guard lock(memory.mutex); memory.bytes != 0) return memory.bytes;
+  return ReadUsableMemory().bytes;
+}
+
+env::Allocator::Limit ReadUsableMemory() {
+  UsableMemory& memory = OwnUsableMemory();
+  const uint64_t machine_bytes = static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
+                                 static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+  const uint64_t failures_before = unreadable_files;
+  const CgroupLimits limits = ReadMemoryLimit(memory.groups);
+  const std::lock_guard lock(memory.mutex);
+  // A process that has run out of descriptors has not lost its limit.
+  if (memory.bytes == 0 || unreadable_files == failures_before) {
+    memory.bytes = std::min(machine_bytes, limits.memory_bytes.value_or(UINT64_MAX));
+    memory.directory = memory.bytes < machine_bytes ? limits.memory_directory : "";
+  }
+  return {.bytes = memory.bytes, .enforced = !memory.directory.empty()};
+}
+
+env::Allocator::KernelMemory ReadKernelMemoryOf(const std::string& directory) {
+  // cgroup v1 does not charge socket buffers to the limit. Its figure includes caches, which can be of any size in a large group.
+  if (const auto bytes = NumberInFile(directory + "/memory.kmem.usage_in_bytes")) {
+    constexpr uint64_t kBelievedBytesMax = uint64_t{64} << 20;
+    return {.other_bytes = std::min(*bytes, kBelievedBytesMax)};
+  }
+  const Fields lines = LinesOfFile(directory + "/memory.stat");
+  env::Allocator::KernelMemory memory{.socket_bytes = StatOf(lines, "sock").value_or(0)};
+  for (const char* name : {"kernel_stack", "pagetables", "slab_unreclaimable", "shmem"}) {
+    memory.other_bytes += StatOf(lines, name).value_or(0);
+  }
+  return memory;
+}
+
+env::Allocator::KernelMemory ReadOwnKernelMemory() {
+  UsableMemory& memory = OwnUsableMemory();
+  const std::lock_guard lock(memory.mutex);
+  return memory.directory.empty() ? env::Allocator::KernelMemory()
+                                  : ReadKernelMemoryOf(memory.directory);
 }
 
 }  // namespace norn::server

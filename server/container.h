@@ -6,13 +6,15 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include "engine/env/allocator.h"
 
 namespace norn::server {
 
 // nullopt: no group sets one, or none can be read.
 struct CgroupLimits {
-  std::optional<uint64_t> cpus;  // the quota, rounded up
-  std::optional<uint64_t> memory_bytes;
+  std::optional<uint64_t> cpus;          // the quota, rounded up
+  std::optional<uint64_t> memory_bytes;  // the kernel kills or throttles above it
+  std::string memory_directory;          // of the group that sets it
 };
 
 // `root` stands before every path: "" for this process.
@@ -21,7 +23,14 @@ CgroupLimits ReadCgroupLimits(const std::string& root);
 // The CPUs of the affinity mask, or the quota if that is less. At least 1.
 size_t UsableCpus();
 
-// The machine's memory, or the limit if that is less, as it was at the first call.
+// The machine's memory, or the limit if that is less, as it was last read.
 uint64_t UsableMemoryBytes();
+// Reads that again.
+env::Allocator::Limit ReadUsableMemory();
+
+// Of the group in `directory`.
+env::Allocator::KernelMemory ReadKernelMemoryOf(const std::string& directory);
+// Of the group whose limit is UsableMemoryBytes; nothing if there is none.
+env::Allocator::KernelMemory ReadOwnKernelMemory();
 
 }  // namespace norn::server

@@ -54,6 +54,23 @@ TEST_F(Cgroups, TheLowestLimitOnTheWayUpCounts) {
   EXPECT_EQ(Read().memory_bytes, 1000u);
 }
 
+TEST_F(Cgroups, TheThrottlingThresholdIsALimit) {
+  MountV2("/system/norn");
+  Write("sys/fs/cgroup/system/norn/memory.max", "2000");
+  Write("sys/fs/cgroup/system/norn/memory.high", "max");
+  Write("sys/fs/cgroup/system/memory.high", "1500");
+  EXPECT_EQ(Read().memory_bytes, 1500U);
+  EXPECT_TRUE(Read().memory_directory.ends_with("/system"));
+}
+
+TEST_F(Cgroups, TheKernelsMemoryCountsWithoutItsCaches) {
+  Write("memory.stat",
+        "anon 9000\nfile 8000\nkernel_stack 1\npagetables 20\nsock 7\nshmem 4000\nslab_reclaimable "
+        "50000\nslab_unreclaimable 300");
+  EXPECT_EQ(ReadKernelMemoryOf(root_.path()).socket_bytes, 7U);
+  EXPECT_EQ(ReadKernelMemoryOf(root_.path()).other_bytes, 4321U);
+}
+
 TEST_F(Cgroups, Version1HasATreeForEachControllerOfWhichAPartMayBeMounted) {
   Write("proc/self/cgroup", "5:cpuset:/x\n4:cpu,cpuacct:/docker/1/in\n3:memory:/docker/1\n0::/");
   Write("proc/self/mountinfo",

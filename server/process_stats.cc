@@ -1,8 +1,10 @@
 #include "server/process_stats.h"
 
+#include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <array>
 #include <cstddef>
 #include <cstdio>
 
@@ -37,13 +39,14 @@ struct Resident {
   uint64_t file_bytes = 0;  // of those
 };
 
+// The file stays open: it is read often, and also when the process has no descriptor left.
 Resident ReadResident() {
-  std::FILE* file = std::fopen("/proc/self/statm", "re");
-  if (file == nullptr) return {};
+  static const int file = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  std::array<char, 160> text = {};
+  if (pread(file, text.data(), text.size() - 1, 0) <= 0) return {};
   unsigned long long pages = 0;
   unsigned long long file_pages = 0;
-  const int fields = std::fscanf(file, "%*u %llu %llu", &pages, &file_pages);
-  std::fclose(file);
+  const int fields = std::sscanf(text.data(), "%*u %llu %llu", &pages, &file_pages);
   const auto page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   return fields == 2 ? Resident{pages * page_bytes, file_pages * page_bytes} : Resident();
 }

@@ -5,6 +5,7 @@
 
 #include <array>
 
+#include "server/container.h"
 #include "server/process_stats.h"
 
 // Weak: null where the program was linked without jemalloc.
@@ -80,6 +81,10 @@ void RealAllocator::ReleaseFreedPages() {
   static const JemallocControl control("arena.4096.purge");  // MALLCTL_ARENAS_ALL
   control.Call(nullptr, 0, nullptr, 0);
 }
+
+env::Allocator::KernelMemory RealAllocator::ReadKernelMemory() { return ReadOwnKernelMemory(); }
+
+env::Allocator::Limit RealAllocator::ReadLimit() { return ReadUsableMemory(); }
 
 void RealAllocator::Discard(void* begin, size_t bytes) {
   static const auto page_bytes = static_cast<size_t>(sysconf(_SC_PAGESIZE));

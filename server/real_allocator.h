@@ -19,6 +19,8 @@ class RealAllocator : public env::Allocator {
   void Discard(void* begin, size_t bytes) override;
   uint64_t ResidentBytes() override;
   void ReleaseFreedPages() override;
+  KernelMemory ReadKernelMemory() override;
+  Limit ReadLimit() override;
 
  protected:
   ~RealAllocator() = default;

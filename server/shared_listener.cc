@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "server/container.h"
 #include "server/errno_status.h"
 #include "server/socket_stream.h"
 
@@ -56,12 +57,25 @@ absl::Status SetOwner(const std::string& path, const env::ListenOptions& options
   return absl::OkStatus();
 }
 
+// The kernel would take megabytes for each client that does not read, and charge them to the memory limit. What it does not take waits
+// in the client's own buffer, where the memory budget finds it.
+void LimitUnsentBytes(int fd) {
+  constexpr uint64_t kSocketsInLimit = 2048;
+  constexpr uint64_t kUnsentBytesMin = uint64_t{128} << 10;
+  constexpr uint64_t kUsualBytesMax = uint64_t{4} << 20;
+  const env::Allocator::Limit limit = ReadUsableMemory();
+  if (!limit.enforced || limit.bytes / kSocketsInLimit >= kUsualBytesMax) return;
+  const auto bytes = static_cast<int>(std::max(limit.bytes / kSocketsInLimit, kUnsentBytesMin));
+  setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
+}
+
 absl::Status Prepare(int fd, const SocketAddress& address, const env::ListenOptions& options) {
   const int one = 1;
   if (address.is_unix()) RemoveStaleSocket(address);
   if (!address.is_unix()) {
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));  // accepted sockets inherit it
+    LimitUnsentBytes(fd);
   }
   const uint32_t mark = options.packet_mark;
   if (mark != 0 && setsockopt(fd, SOL_SOCKET, SO_MARK, &mark, sizeof(mark)) != 0) {

@@ -21,7 +21,7 @@ class MemoryGroup:
         self.path = os.path.join(parent, f"norn-test-{os.getpid()}-{name}")
         try:
             os.mkdir(self.path)
-            self._write("memory.limit_in_bytes" if self.v1 else "memory.max", limit_bytes)
+            self.resize(limit_bytes)
             swap = "memory.swappiness" if self.v1 else "memory.swap.max"
             if os.path.exists(os.path.join(self.path, swap)):
                 self._write(swap, 0)
@@ -34,6 +34,9 @@ class MemoryGroup:
         # Without O_CREAT: a directory that is no cgroup must not pass for one.
         with open(os.open(os.path.join(self.path, name), os.O_WRONLY), "w", encoding="ascii") as file:
             file.write(str(value))
+
+    def resize(self, limit_bytes: int) -> None:
+        self._write("memory.limit_in_bytes" if self.v1 else "memory.max", limit_bytes)
 
     def launcher(self, program: str, directory: str) -> str:
         """Writes a script of the program's name into the directory, which runs it in this group. Returns its path."""

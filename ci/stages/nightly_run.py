@@ -213,6 +213,13 @@ def tools(night):
         with tempfile.TemporaryDirectory(prefix="norn-failover-") as folder:
             night.step("ci/failover --model", ["ci/failover", "--model", "--valkey", valkey, "--out", folder], limit_s=7200)
 
+    def memory() -> None:
+        require_idle()
+        valkey = peer_versions.environment(night.run).get("NORN_VALKEY_9")
+        if not valkey or not any(os.access(f"/sys/fs/cgroup/{name}", os.W_OK) for name in ("memory", "cgroup.procs")):
+            raise Later("it needs Valkey 9.1 and the right to make cgroups")
+        night.step("ci/memory", ["ci/memory", "--valkey", valkey], limit_s=7200)
+
     def kubernetes():
         require_idle()
         skips = len(night.run.skipped)
@@ -221,7 +228,7 @@ def tools(night):
         if len(night.run.skipped) > skips:
             raise Later("this machine cannot run it")
     night.do("tools", [("kubernetes", kubernetes), piece("upgrade"), piece("package"), piece("consumer"),
-                       piece("peers", "--conda-forge", *others), ("failover", failover)], SHARES["tools"])
+                       piece("peers", "--conda-forge", *others), ("failover", failover), ("memory", memory)], SHARES["tools"])
 
 
 def emulated(night: Night, share: float) -> None:

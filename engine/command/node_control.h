@@ -114,6 +114,8 @@ struct NodeStats {
   uint64_t client_memory_bytes = 0;
   uint64_t script_cache_bytes = 0;          // cached scripts and functions, on all executors
   uint64_t budget_used_bytes = 0;           // of the memory budget
+  uint64_t process_bytes = 0;               // what counts against the memory limit
+  uint64_t data_limit_bytes = 0;            // maxmemory, or less while the process needs the room
   uint64_t snapshot_buffer_bytes = 0;       // old values kept for a snapshot
   bool data_dropped = false;                // for a full sync that is not loaded yet
   uint64_t request_memory_bytes = 0;        // that running requests have reserved

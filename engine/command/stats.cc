@@ -60,6 +60,8 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   output_buffer_limit_disconnections += other.output_buffer_limit_disconnections;
   evicted_clients += other.evicted_clients;
   memory_budget_disconnections += other.memory_budget_disconnections;
+  memory_budget_waits += other.memory_budget_waits;
+  memory_budget_wait_us += other.memory_budget_wait_us;
   requests_rejected_memory += other.requests_rejected_memory;
   defrag.hits += other.defrag.hits;
   defrag.misses += other.defrag.misses;

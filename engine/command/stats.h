@@ -76,6 +76,8 @@ struct ExecutorStats {
   uint64_t output_buffer_limit_disconnections = 0;
   uint64_t evicted_clients = 0;  // by maxmemory-clients
   uint64_t memory_budget_disconnections = 0;
+  uint64_t memory_budget_waits = 0;
+  uint64_t memory_budget_wait_us = 0;
   uint64_t requests_rejected_memory = 0;
   // The most that the node's requests have held, as this executor saw it since its last round of housekeeping. Is not summed.
   uint64_t request_peak_bytes = 0;

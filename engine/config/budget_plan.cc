@@ -4,10 +4,14 @@
 
 namespace norn::config {
 
+uint64_t DataCapacity(const Options& options) {
+  const uint64_t limit = MemoryLimit(options);
+  return limit == 0 ? options.maxmemory : std::min(options.maxmemory, limit - limit / 16);
+}
+
 uint64_t BufferBudget(const Options& options) {
   const uint64_t limit = MemoryLimit(options);
-  if (options.maxmemory == 0 || options.maxmemory > limit - limit / 16) return 0;
-  return (limit - options.maxmemory) / 2;
+  return options.maxmemory == 0 || limit == 0 ? 0 : (limit - DataCapacity(options)) / 2;
 }
 
 bool HasTightBudget(const Options& options) {
@@ -26,15 +30,22 @@ uint64_t CapacityForTwoDatasets(const Options& options) {
   const uint64_t limit = MemoryLimit(options);
   if (limit == 0) return UINT64_MAX;
   const uint64_t budget = BufferBudget(options);
-  const uint64_t capacity = budget == 0 ? limit / 4 * 3 : options.maxmemory + budget / 4 * 3;
+  const uint64_t capacity = budget == 0 ? limit / 4 * 3 : DataCapacity(options) + budget / 4 * 3;
   return capacity - std::min(capacity, static_cast<uint64_t>(options.repl_backlog_size));
 }
 
-uint64_t ResidentBytesMax(const Options& options) {
+ProcessThresholds ThresholdsOf(const Options& options) {
+  // The kernel needs some pages for the program's code and for files, however small the budget is.
+  constexpr uint64_t kMarginBytesMin = uint64_t{6} << 20;
   const uint64_t limit = MemoryLimit(options);
-  if (limit == 0) return UINT64_MAX;
+  if (limit == 0) return {};
   const uint64_t budget = BufferBudget(options);
-  return limit - (budget == 0 ? limit / 32 : budget / 4);
+  const uint64_t step = budget == 0 ? limit / 32 : budget / 4;
+  const uint64_t margin = std::max(step, std::min(kMarginBytesMin, limit / 32));
+  return {.target_bytes = limit - margin - 2 * step,
+          .high_bytes = limit - margin - step,
+          .max_bytes = limit - margin,
+          .load_bytes = limit - std::min(margin, limit / 32) / 2};
 }
 
 }  // namespace norn::config

@@ -4,8 +4,8 @@
 //   |<------------------------------ limit ------------------------------>|
 //   |<---------------- maxmemory ---------------->|<- buffers ->| reserve |
 //
-// The room above maxmemory is split in half. One half is the budget of all buffers. The other is left to what nobody counts: the
-// program, stacks, the allocator's unused bytes, the kernel's socket buffers, and growth between two checks.
+// The room above maxmemory is split in half. One half is the budget of all buffers. The other is left to what only a measurement shows:
+// the program, stacks, the allocator's unused bytes, the kernel's memory, and growth between two checks.
 
 #include <cstdint>
 
@@ -18,7 +18,10 @@ inline uint64_t MemoryLimit(const Options& options) {
   return options.memory_limit != 0 ? options.memory_limit : options.usable_memory_bytes;
 }
 
-// Returns 0 if there is no budget: without maxmemory, or with less than a sixteenth of the limit above it.
+// Returns maxmemory, or less where that leaves under a sixteenth of the limit.
+uint64_t DataCapacity(const Options& options);
+
+// Returns 0 if there is no budget: without maxmemory, or without a known limit.
 uint64_t BufferBudget(const Options& options);
 
 // Tells whether there is a budget that is smaller than maxmemory. Client buffers then count against the budget alone, and evict no keys.
@@ -30,7 +33,14 @@ uint64_t BacklogForBudget(const Options& options, uint64_t usual_bytes);
 // Returns how many bytes of data may be in memory while one dataset is loaded beside another. UINT64_MAX: the limit is not known.
 uint64_t CapacityForTwoDatasets(const Options& options);
 
-// Returns the resident memory from which the process is close to being killed. UINT64_MAX: the limit is not known.
-uint64_t ResidentBytesMax(const Options& options);
+// Thresholds for the measured memory of the process, in rising order. All are UINT64_MAX if the limit is not known.
+struct ProcessThresholds {
+  uint64_t target_bytes =
+      UINT64_MAX;                    // for all but the buffers that drain; a cache evicts above it
+  uint64_t high_bytes = UINT64_MAX;  // producers wait
+  uint64_t max_bytes = UINT64_MAX;   // commands are refused, and holders disconnected
+  uint64_t load_bytes = UINT64_MAX;  // a load stops
+};
+ProcessThresholds ThresholdsOf(const Options& options);
 
 }  // namespace norn::config

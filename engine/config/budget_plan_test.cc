@@ -30,12 +30,25 @@ TEST(BudgetPlan, TheBudgetIsHalfOfTheRoomAboveMaxmemory) {
   EXPECT_FALSE(HasTightBudget(SetInContainer({}, {"maxmemory", "100mb"}).after.options));
 }
 
-TEST(BudgetPlan, ThereIsNoneWithoutMaxmemoryOrRoom) {
-  for (const std::string_view maxmemory : {"0", "95%", "100%", "2gb"}) {
+TEST(BudgetPlan, ThereIsNoneWithoutMaxmemory) {
+  const Options options = SetInContainer({}, {"maxmemory", "0"}).after.options;
+  EXPECT_EQ(BufferBudget(options), 0U);
+  EXPECT_EQ(options.repl_backlog_size, 10 * kMebibyte);
+}
+
+TEST(BudgetPlan, ASixteenthOfTheLimitIsKeptWhateverMaxmemorySays) {
+  for (const std::string_view maxmemory : {"95%", "100%", "2gb"}) {
     const Options options = SetInContainer({}, {"maxmemory", maxmemory}).after.options;
-    EXPECT_EQ(BufferBudget(options), 0U) << maxmemory;
-    EXPECT_EQ(options.repl_backlog_size, 10 * kMebibyte) << maxmemory;
+    EXPECT_EQ(DataCapacity(options), uint64_t{960} << 20) << maxmemory;
+    EXPECT_EQ(BufferBudget(options), uint64_t{32} << 20) << maxmemory;
   }
+}
+
+TEST(BudgetPlan, ALoadHasMoreRoomThanWritesHad) {
+  const ProcessThresholds at = ThresholdsOf(SetInContainer({}, {"maxmemory", "75%"}).after.options);
+  EXPECT_EQ((std::vector{at.target_bytes >> 20, at.high_bytes >> 20, at.max_bytes >> 20,
+                         at.load_bytes >> 20}),
+            (std::vector<uint64_t>{928, 960, 992, 1008}));
 }
 
 TEST(BudgetPlan, TheOptionTakesThePlaceOfTheContainersLimit) {

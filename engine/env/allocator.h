@@ -32,10 +32,25 @@ class Allocator {
   // The pages that lie wholly within these bytes of a live block are not resident until they are written. Their contents are lost.
   virtual void Discard(void* begin, size_t bytes) = 0;
 
-  // Returns the resident memory of the process that no file backs; 0 where that is not known. Cheap enough for every few milliseconds.
+  // Returns the resident memory of the process that no file backs; 0 where that is not known. It takes microseconds.
   virtual uint64_t ResidentBytes() { return 0; }
   // Gives the pages that hold no live block back to the system at once.
   virtual void ReleaseFreedPages() {}
+
+  // What the kernel charges to the process's limit beside ResidentBytes, and cannot reclaim.
+  struct KernelMemory {
+    uint64_t socket_bytes = 0;
+    uint64_t other_bytes = 0;
+  };
+  // Cheap enough for every few milliseconds.
+  virtual KernelMemory ReadKernelMemory() { return {}; }
+  struct Limit {
+    uint64_t bytes = 0;  // 0: not known
+    bool enforced =
+        false;  // by a cgroup; otherwise it is the machine's memory, which swap may extend
+  };
+  // Cheap enough for once a second.
+  virtual Limit ReadLimit() { return {}; }
 
  protected:
   ~Allocator() = default;

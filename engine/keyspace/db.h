@@ -71,6 +71,8 @@ class DetachedValue {
   static DetachedValue String(std::string_view value);
   // The same; a long one is copied in pieces.
   static DetachedValue String(std::string_view value, WorkPace& pace);
+  // A long string, whose bytes the caller writes to `*bytes`.
+  static DetachedValue UnsetString(size_t size_bytes, char** bytes);
   static DetachedValue Integer(int64_t value);
   // A listpack or intset that is a value of that type.
   static DetachedValue Packed(ValueType type, std::string_view bytes);

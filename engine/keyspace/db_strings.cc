@@ -73,11 +73,19 @@ DetachedValue DetachedValue::String(std::string_view value) {
 
 DetachedValue DetachedValue::String(std::string_view value, WorkPace& pace) {
   if (value.size() <= kEmbeddedBytesMax) return String(value);
-  StringBlock* const block = StringBlock::New(value.size());
+  char* bytes = nullptr;
+  DetachedValue detached = UnsetString(value.size(), &bytes);
+  pace.Copy(value, bytes);
+  return detached;
+}
+
+DetachedValue DetachedValue::UnsetString(size_t size_bytes, char** bytes) {
+  CHECK(size_bytes > kEmbeddedBytesMax);
+  StringBlock* const block = StringBlock::New(size_bytes);
   DetachedValue detached;
   detached.word_ = reinterpret_cast<uint64_t>(block);
   detached.encoding_ = Encoding::kOutside;
-  pace.Copy(value, block->bytes());
+  *bytes = block->bytes();
   return detached;
 }
 

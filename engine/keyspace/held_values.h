@@ -51,6 +51,8 @@ class HeldValue {
   void Abandon();
 
   bool writer_reads() const { return writer_reads_; }
+  // Returns the memory of the value. Requires !ended().
+  uint64_t value_bytes() const { return entry().OutsideBytes(); }
   // Whether no more pieces will be made.
   bool ended() const { return owner_ == nullptr; }
   size_t piece_count() const { return pieces_.size(); }

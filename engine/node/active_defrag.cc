@@ -102,6 +102,24 @@ void ActiveDefrag::Decide() {
   if (percent == 0 || (!grown && env_.clock().Now() < held_until_)) return;
   if (grown) idle_passes_ = 0;
   wasted_at_begin_bytes_ = wasted_bytes;
+  Begin(percent);
+}
+
+void ActiveDefrag::BeginPass() {
+  const ExecutorState& state = *states_[0];
+  if (running()) return;
+  outcome_ = {};
+  if (allocator_ == nullptr || !state.options().activedefrag || state.condition.loading) return;
+  Begin(state.options().active_defrag_cycle_max);
+}
+
+bool ActiveDefrag::was_productive() const {
+  constexpr uint64_t kProductivePassPart = 8;
+  CHECK(!running());
+  return outcome_.hits * kProductivePassPart > outcome_.misses;
+}
+
+void ActiveDefrag::Begin(int64_t percent) {
   outcome_ = {};
   walking_ = states_.size();
   for (ExecutorState* state : states_) {
@@ -136,6 +154,7 @@ void ActiveDefrag::RunPass(ExecutorState& state, int64_t percent) {
     outcome.worked = outcome.worked + worked;
     unrested = unrested + std::min(worked, slice);
     env_.executor().Yield();
+    if (state.budget.awaits_relief) unrested = {};
     if (unrested < slice) continue;
     SleepFor(env_, std::exchange(unrested, {}) * (100 - percent) / percent);
   }
@@ -165,7 +184,10 @@ Duration ActiveDefrag::WalkShard(ExecutorState& state, uint32_t shard, int64_t p
       if (state.options().maxmemory != 0) ReturnRoom(state, shard);
       const Duration took = env_.clock().Now() - began;
       worked = worked + took;
-      rest = std::max(took * (100 - percent) / percent, kDefragRestMin);
+      // Writes that wait for this pass need no share of the time.
+      rest = state.budget.awaits_relief
+                 ? kDefragRestMin
+                 : std::max(took * (100 - percent) / percent, kDefragRestMin);
     } else {
       done = ++waits == kOpenReadWaitsMax;  // the next pass comes back
     }

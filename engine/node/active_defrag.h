@@ -31,6 +31,13 @@ class ActiveDefrag {
   // Each executor calls it once a second. Never parks.
   void Tell(const ExecutorState& state, const Usage& usage);
 
+  // ---- for a process close to its limit; executor 0 ----
+  // Begins a pass whatever the thresholds say, unless one runs or activedefrag is off. Never parks.
+  void BeginPass();
+  bool running() const { return walking_ != 0; }
+  // Tells whether the last pass has moved so much that another may free more. Requires !running().
+  bool was_productive() const;
+
  private:
   // Of a pass, or of one executor's part.
   struct Outcome {
@@ -41,6 +48,7 @@ class ActiveDefrag {
 
   // ---- executor 0 ----
   void Decide();
+  void Begin(int64_t percent);
   void End(const Outcome& part);
   // ---- each executor, on a fiber ----
   void RunPass(ExecutorState& state, int64_t percent);

@@ -89,6 +89,9 @@ class Node : public NodeControl {
   // Whom this node follows now (an empty host: nobody), whoever ordered it: CONFIG GET replicaof says so, and CONFIG REWRITE
   // writes it. Executor 0; parks.
   void NoteReplicaOf(const config::ReplicaOf& primary) { config_->NoteReplicaOf(primary); }
+  // The limit of the cgroup or machine has changed. Executor 0. Parks.
+  void SetUsableMemory(uint64_t bytes) { config_->SetUsableMemory(bytes); }
+  ActiveDefrag& defrag() { return *defrag_; }
   // Filled in before the first connection.
   NodeParts& parts() { return parts_; }
   void SetClusterExit(ClusterExit& exit) { shutdown_->SetCluster(exit); }

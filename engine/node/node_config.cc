@@ -11,6 +11,8 @@
 #include "engine/persist/file_source.h"
 #include "engine/shard/gather.h"
 #include "engine/shard/room.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/token_set.h"
 
 namespace norn {
 
@@ -135,6 +137,23 @@ absl::Status NodeConfig::RewriteAtZero() {
   const auto user_lines = UserLinesToWrite(config, *states_[0]->users, *states_[0]->roles);
   if (!user_lines.ok()) return user_lines.status();
   return env_.disk().Replace(config.file, config::Rewrite(*plain, config, *user_lines, &files));
+}
+
+void NodeConfig::SetUsableMemory(uint64_t bytes) {
+  TokenSet tokens(env_.executor(), states_[0]->shards);  // first, as for CONFIG SET
+  tokens.Collect(EveryShard(states_[0]->shard_count));
+  while (changing_) change_turn_.Wait(Instant::Never());
+  changing_ = true;
+  config::Config before = states_[0]->config;
+  const uint64_t old_bytes = std::exchange(before.options.usable_memory_bytes, bytes);
+  const auto change = config::Set(before, {}, {});
+  if (change.ok() && ApplyEffects(*change, before).ok()) {
+    hooks_.adopt(change->after);
+    states_[0]->log.Notice("The usable memory has changed from {} to {} bytes; maxmemory is {}",
+                           old_bytes, bytes, change->after.options.maxmemory);
+  }
+  changing_ = false;
+  change_turn_.WakeOne();
 }
 
 void NodeConfig::NoteReplicaOf(const config::ReplicaOf& primary) {

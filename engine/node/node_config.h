@@ -37,6 +37,8 @@ class NodeConfig {
   absl::Status Rewrite();
   // As Node::NoteReplicaOf.
   void NoteReplicaOf(const config::ReplicaOf& primary);
+  // As Node::SetUsableMemory.
+  void SetUsableMemory(uint64_t bytes);
 
  private:
   absl::Status SetAtZero(const std::vector<std::string_view>& pairs, bool by_local_client);

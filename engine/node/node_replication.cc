@@ -206,7 +206,8 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
   absl::Status BeforeKeys(const persist::RdbInfo& info) {
     info_ = info;
     const config::Options& options = state_.options();
-    if (state_.budget.on() && info.data_bytes.value_or(0) > config::ResidentBytesMax(options)) {
+    if (state_.budget.on() &&
+        info.data_bytes.value_or(0) > config::ThresholdsOf(options).max_bytes) {
       return TooLarge();
     }
     const uint64_t old_bytes = MeasureOldData();
@@ -231,12 +232,14 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
     unchecked_bytes_ += read.value_or(0);
     if (!info_ || unchecked_bytes_ < kCheckedBytes) return read;
     unchecked_bytes_ = 0;
-    if (!IsNearLimit()) return read;
-    if (!has_old_keys_ && !state_.budget.on()) return read;
-    const absl::Status status =
-        has_old_keys_ ? DropOldData("resident memory is close to the limit") : TooLarge();
-    if (!status.ok()) return status;
+    if (absl::Status status = Expands(0); !status.ok()) return status;
     return read;
+  }
+
+  // Without old data, StagedDataset ends a load that does not fit.
+  absl::Status Expands(size_t bytes) override {
+    if (!info_ || !IsNearLimit(bytes) || !has_old_keys_) return absl::OkStatus();
+    return DropOldData("resident memory is close to the limit");
   }
 
   // Runs TermHooks::before_swap, which must see the old data, once.
@@ -246,7 +249,7 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
   }
 
  private:
-  static constexpr uint64_t kCheckedBytes = uint64_t{256} * 1024;
+  static constexpr uint64_t kCheckedBytes = uint64_t{32} * 1024;
 
   uint64_t MeasureOldData() {
     TokenSet tokens(state_.env.executor(), state_.shards);
@@ -257,9 +260,10 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
     return DataBytesOf(state_);
   }
 
-  bool IsNearLimit() {
+  bool IsNearLimit(uint64_t more_bytes) {
     env::Allocator* const allocator = env::Allocator::Of(state_.env);
-    const uint64_t bytes_max = config::ResidentBytesMax(state_.options());
+    const uint64_t bytes_max =
+        SaturatingSub(config::ThresholdsOf(state_.options()).high_bytes, more_bytes);
     if (allocator == nullptr || allocator->ResidentBytes() <= bytes_max) return false;
     FreeAllDeleted(state_);
     allocator->ReleaseFreedPages();

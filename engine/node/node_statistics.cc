@@ -288,6 +288,8 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
     sum.tls = tls_facts_;
     BufferAccount& buffers = states_[0]->memory->buffers();
     sum.budget_used_bytes = states_[0]->budget.on() ? BufferBytes(*states_[0]) : 0;
+    sum.process_bytes = MeasureProcess(*states_[0]);
+    sum.data_limit_bytes = DataLimit(*states_[0]);
     sum.snapshot_buffer_bytes = buffers.sum(BufferKind::kSentSnapshot).Load(env_.executor()) +
                                 buffers.sum(BufferKind::kSavedSnapshot).Load(env_.executor());
     sum.data_dropped = persistence_.data_dropped();

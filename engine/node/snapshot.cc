@@ -71,9 +71,10 @@ struct SnapshotWriter::Part {
     encoder.AddEntry(entry, buffer);
   }
 
-  // S5: for an entry that a command shows. Returns the bytes to count now. A held value may come to cost about half its size.
+  // S5: for an entry that a command shows. Returns the bytes to count now. A held value may come to cost about half its size; a writer
+  // copies none above `copied_bytes_max`.
   uint64_t AddForCommand(DbIndex db, const Entry& entry, HeldValues& values,
-                         persist::RdbEncoder& encoder) {
+                         persist::RdbEncoder& encoder, uint64_t copied_bytes_max) {
     // One buffer that kept doubling would take up to three times its contents.
     if (buffer.size() >= 3 * kHandedBytes.value()) {
       full.emplace_back(std::exchange(buffer, ByteBuffer()), std::exchange(counted_bytes, 0));
@@ -83,7 +84,8 @@ struct SnapshotWriter::Part {
     const size_t held_before = held.size();
     Add(db, entry, values, encoder);
     if (held.size() > held_before) {
-      return held_bytes.back() = entry.OutsideBytes() / (entry.IsString() ? 1 : 2);
+      return held_bytes.back() = std::min<uint64_t>(
+                 entry.OutsideBytes() / (entry.IsString() ? 1 : 2), copied_bytes_max);
     }
     uncounted_bytes += buffer.size() - bytes_before;
     if (uncounted_bytes < kCountedAtOnceBytes) return 0;
@@ -222,6 +224,9 @@ void SnapshotWriter::ListHeld(std::vector<HeldBuffer>* held) {
   ExecutorState& state = *states_[0];
   held->push_back({.kind = run_->kind,
                    .bytes = state.memory->buffers().sum(run_->kind).Load(state.env.executor()),
+                   .reader = "snapshot " + std::to_string(runs_),
+                   .taken_bytes = run_->progress.bytes_written,
+                   .holds_values = true,
                    .release = [sink = run_->remote_sink] { return sink->DropSlowestReader(); }});
 }
 
@@ -239,6 +244,7 @@ absl::Status SnapshotWriter::Write(const SnapshotRequest& request, persist::Byte
   }
   run_ = std::make_shared<Run>(states_[0]->env.executor());
   run_->progress.running = true;
+  ++runs_;
   run_->remote_sink = dynamic_cast<persist::RemoteSink*>(&sink);
   if (run_->remote_sink != nullptr) run_->kind = BufferKind::kSentSnapshot;
   absl::Status status = request.at_turn != nullptr ? request.at_turn() : absl::OkStatus();
@@ -293,7 +299,8 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
           ExecutorState& here = *states_[states_[0]->env.executor().Current()];
           persist::RdbEncoder& own = run->encoders[here.index];
           if (part->walking) return part->Add(db, entry, keyspace->held(), own);
-          const uint64_t bytes = part->AddForCommand(db, entry, keyspace->held(), own);
+          const uint64_t bytes =
+              part->AddForCommand(db, entry, keyspace->held(), own, CopiedValueBytesMax(here));
           if (bytes == 0) return;
           CountBuffer(here, run->kind, static_cast<int64_t>(bytes));
         });
@@ -456,7 +463,8 @@ void SnapshotWriter::Rest(const std::shared_ptr<Run>& run, ExecutorState& state,
   env::Executor& executor = state.env.executor();
   Instant turn = state.env.clock().Now();
   uint64_t commands = state.stats.commands_processed;
-  for (Instant now = turn; now < until && !walker.stop; now = state.env.clock().Now()) {
+  for (Instant now = turn; now < until && !walker.stop && !state.budget.snapshot_is_behind;
+       now = state.env.clock().Now()) {
     if (now - turn >= kRestTurn) {
       const uint64_t came = state.stats.commands_processed - commands;
       if (kCommandTime * static_cast<int64_t>(came) * kIdlePart < now - turn) break;
@@ -499,12 +507,36 @@ void SnapshotWriter::AwaitCredit(Walker& walker, ExecutorState& state) {
   }
 }
 
+// S5. Returns true if it has handed something on. It also turns to a shard with a held value, if there is one.
+bool SnapshotWriter::HandShown(const std::shared_ptr<Run>& run, ExecutorState& state) {
+  Walker& walker = run->walkers[state.index];
+  if (!state.budget.on() || walker.stop) return false;
+  if (BufferBytes(state, run->kind) < state.budget.budget_bytes / 32) return false;
+  bool has_handed = false;
+  uint32_t* with_held = nullptr;
+  for (uint32_t& shard : walker.left) {
+    TokenSet token(state.env.executor(), state.shards);
+    if (!token.TryTake(shard)) continue;
+    const Part& part = *run->parts[shard];
+    if (!part.held.empty()) {
+      with_held = &shard;
+      walker.shown_seen = part.shown;
+    }
+    if (part.counted_bytes == 0 && part.full.empty()) continue;
+    Hand(run, shard, state, false);
+    has_handed = true;
+  }
+  if (with_held != nullptr) std::swap(*with_held, walker.left.back());
+  return has_handed;
+}
+
 // After a slice that began at `begin`. Requires no token.
 void SnapshotWriter::GiveWay(const std::shared_ptr<Run>& run, ExecutorState& state, Instant begin,
                              uint64_t by_writes) {
   const Instant now = state.env.clock().Now();
   const Instant until = RestAfter(run->walkers[state.index], state, now - begin, by_writes, now);
-  until > now ? Rest(run, state, until) : state.env.executor().Yield();
+  until > now && !state.budget.snapshot_is_behind ? Rest(run, state, until)
+                                                  : state.env.executor().Yield();
 }
 
 // Hands on the first held value of the shard that it is at. Holds `token` before and after, and gives it back in between.
@@ -543,9 +575,10 @@ void SnapshotWriter::WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& st
 bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& state) {
   Walker& walker = run->walkers[state.index];
   env::Clock& clock = state.env.clock();
+  AwaitCredit(walker, state);
+  if (HandShown(run, state)) AwaitCredit(walker, state);
   const uint32_t shard = walker.left.back();
   Part& part = *run->parts[shard];
-  AwaitCredit(walker, state);
   TokenSet token(state.env.executor(), state.shards);
   token.Collect({shard});
   const Instant begin = clock.Now();

@@ -16,8 +16,8 @@
 //       the commands show themselves: the walker waits for that. While they do not, it takes what is free.
 //   S4  A large value is held when it is shown (keyspace/held_values.h), and the walker encodes it in pieces. Executor 0 writes
 //       nothing else between them.
-//   S5  What commands show counts in the memory budget until it is written: a persist::RemoteSink may be dropped for it, and
-//       writes wait for any other sink.
+//   S5  What commands show counts in the memory budget until it is written. While that is much, walkers hand it on before they show
+//       more, and writes wait for the sink. A persist::RemoteSink that makes no progress is dropped.
 
 #include <cstdint>
 #include <functional>
@@ -120,6 +120,7 @@ class SnapshotWriter {
   static void Walk(const std::shared_ptr<Run>& run, ExecutorState& state);
   static bool WalkSome(const std::shared_ptr<Run>& run, ExecutorState& state);
   static void WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& state, TokenSet& token);
+  static bool HandShown(const std::shared_ptr<Run>& run, ExecutorState& state);
   static void AwaitCredit(Walker& walker, ExecutorState& state);
   static void GiveWay(const std::shared_ptr<Run>& run, ExecutorState& state, Instant begin,
                       uint64_t by_writes);
@@ -134,6 +135,7 @@ class SnapshotWriter {
   const uint32_t shards_;
   WaitQueue turn_;
   CutGate* gate_ = nullptr;
+  uint64_t runs_ = 0;
   std::shared_ptr<Run> run_;
 };
 

@@ -8,7 +8,9 @@
 #include "engine/base/status.h"
 #include "engine/command/table.h"
 #include "engine/config/budget_plan.h"
+#include "engine/env/allocator.h"
 #include "engine/families/hashes/field_expiry.h"
+#include "engine/keyspace/defragmenter.h"
 #include "engine/node/index_records.h"
 #include "engine/persist/foreign_types.h"
 #include "engine/persist/rdb_stream.h"
@@ -28,15 +30,26 @@ constexpr Duration kLoadTurnMax = Duration::Millis(20);
 // Of a node that reads a log, whatever `databases` is today.
 constexpr int64_t kLoggedDatabases = 1024;
 
-// Lets other fibers run every so many bytes.
+// Between two measurements of the process, while a log is read.
+constexpr uint64_t kCheckedLogBytes = uint64_t{64} * 1024;
+
+// Lets other fibers run every so many bytes, and ends the reading when memory runs out.
 class YieldingSource : public persist::ByteSource {
  public:
-  YieldingSource(persist::ByteSource& source, env::Executor& executor)
-      : source_(source), executor_(executor) {}
+  using Check = std::function<absl::Status(uint64_t more_bytes)>;
+  YieldingSource(persist::ByteSource& source, env::Executor& executor, Check check)
+      : source_(source), executor_(executor), check_(std::move(check)) {}
 
   absl::StatusOr<size_t> Read(std::span<char> buf) override {
     executor_.Yield();
-    return source_.Read(buf.first(std::min(buf.size(), kBytesAtOnce.value())));
+    absl::StatusOr<size_t> read =
+        source_.Read(buf.first(std::min(buf.size(), kBytesAtOnce.value())));
+    if (absl::Status fits = check_(0); !fits.ok()) return fits;
+    return read;
+  }
+  absl::Status Expands(size_t bytes) override {
+    const absl::Status status = source_.Expands(bytes);
+    return status.ok() ? check_(bytes) : status;
   }
 
  private:
@@ -44,6 +57,7 @@ class YieldingSource : public persist::ByteSource {
 
   persist::ByteSource& source_;
   env::Executor& executor_;
+  const Check check_;
 };
 
 absl::Status IndexOutsideDatabases(DbIndex db, uint32_t count) {
@@ -92,7 +106,8 @@ persist::RdbReadOptions ReadOptionsOf(const config::Options& options, std::strin
 absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
     persist::ByteSource& source, const persist::RdbReadOptions& read,
     const persist::RdbLoadOptions& load) {
-  YieldingSource yielding(source, state_->env.executor());
+  YieldingSource yielding(source, state_->env.executor(),
+                          [this](uint64_t bytes) { return CheckMemory(bytes); });
   persist::RdbLoadOptions with_functions = load;
   with_functions.on_function = [this](std::string_view code) { return LoadLibrary(code); };
   with_functions.executor = &state_->env.executor();
@@ -120,6 +135,46 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
                 .expired = loader.keys_expired(),
                 .bytes = reader.consumed_bytes(),
                 .unread = std::string(reader.unread())};
+}
+
+absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
+  const config::Options& options = states_[0]->options();
+  env::Allocator* const allocator = env::Allocator::Of(state_->env);
+  const uint64_t resident = allocator == nullptr ? 0 : allocator->ResidentBytes();
+  const uint64_t bytes_max = config::ThresholdsOf(options).load_bytes;
+  if (resident == 0 || resident + more_bytes <= bytes_max / 8 * 7) return absl::OkStatus();
+  const auto fits = [&] {
+    const uint64_t kernel =
+        options.memory_limit == 0 ? allocator->ReadKernelMemory().other_bytes : 0;
+    return allocator->ResidentBytes() + kernel + more_bytes <= bytes_max;
+  };
+  if (fits() || (options.memory_limit == 0 && !allocator->ReadLimit().enforced))
+    return absl::OkStatus();
+  allocator->ReleaseFreedPages();
+  if (fits()) return absl::OkStatus();
+  return absl::ResourceExhaustedError(fmt::format(
+      "the data does not fit this node's memory limit of {} bytes. No file was changed: "
+      "raise the limit",
+      config::MemoryLimit(options)));
+}
+
+void StagedDataset::Compact() {
+  constexpr size_t kFreedAtOnce = 1000;
+  env::Allocator& allocator = *env::Allocator::Of(state_->env);
+  BlockMover mover(allocator);
+  for (Keyspace* keyspace : pointers_) {
+    while (!keyspace->ReclaimSome(kFreedAtOnce)) state_->env.executor().Yield();
+  }
+  allocator.ReleaseFreedPages();
+  for (Keyspace* keyspace : pointers_) {
+    Defragmenter walk(*keyspace, mover);
+    for (bool done = keyspace->databases_used() == 0; !done; state_->env.executor().Yield()) {
+      allocator.BeginMoves();
+      done = walk.Step();
+      allocator.EndMoves();
+    }
+    allocator.ReleaseFreedPages();
+  }
 }
 
 absl::Status StagedDataset::LoadLibrary(std::string_view code) {
@@ -202,6 +257,14 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   }
   // A question about the cluster changes no data, and would wait for the end of this load.
   if (spec.group == "cluster" && !spec.Has(kWrite)) return absl::OkStatus();
+  for (const std::string_view word : words) unchecked_bytes_ += word.size();
+  if (unchecked_bytes_ >= kCheckedLogBytes) {
+    const uint64_t bytes = std::exchange(unchecked_bytes_, 0);
+    if (!CheckMemory(bytes).ok()) {
+      Compact();
+      if (absl::Status fits = CheckMemory(bytes); !fits.ok()) return fits;
+    }
+  }
   CommandRef command{
       .spec = &spec, .words = words.data(), .word_count = static_cast<uint32_t>(words.size())};
   RouteToOneShard(command, state_->view());

@@ -71,6 +71,10 @@ class StagedDataset {
 
  private:
   void Swap();  // requires every token
+  // ResourceExhausted: with so much more, the process would be too close to its limit.
+  absl::Status CheckMemory(uint64_t more_bytes);
+  // Frees what the commands of a log have deleted, and closes the holes. Parks.
+  void Compact();
 
   ExecutorState* const* states_;
   std::vector<std::unique_ptr<Keyspace>> keyspaces_;
@@ -87,6 +91,7 @@ class StagedDataset {
   void RunScript(const CommandRef& command, ReplyWriter& reply);
 
   uint64_t applied_ = 0;
+  uint64_t unchecked_bytes_ = 0;  // of commands, since the last CheckMemory
   Instant turn_ends_ = Instant::Never();
 };
 

@@ -70,6 +70,16 @@ class ModuleReader final : public ValueReader {
   std::string_view String() override {
     return Expect(kRdbModuleString) ? in_.String() : std::string_view();
   }
+  std::optional<ZeroedBlock> Block() override {
+    if (!Expect(kRdbModuleString)) return std::nullopt;
+    std::optional<ZeroedBlock> placed;
+    const std::string_view text = in_.String([&placed](size_t size_bytes) {
+      placed = ZeroedBlock::Make(size_bytes);
+      return placed ? placed->data() : nullptr;
+    });
+    if (placed && in_.ok()) return placed;
+    return ZeroedBlock::CopyOf(text, in_.pace());
+  }
   WorkPace& pace() override { return in_.pace(); }
   void End() { Expect(kRdbModuleEof); }
 

@@ -18,6 +18,8 @@ namespace {
 constexpr size_t kNeedBytesMax = 64;
 // A string's memory when its length is all that is known of it.
 constexpr size_t kTrustedBytes = 64 * 1024;
+// The system may refuse a block for a damaged length beyond this.
+constexpr uint64_t kPlacedBytesMax = uint64_t{1} << 30;
 // Most lengths stand before an element, and storing that costs as much as copying so many bytes.
 constexpr size_t kLengthWorkBytes = 64;
 
@@ -165,7 +167,7 @@ uint64_t RdbInput::Length() {
 
 // ---- strings ----
 
-std::string_view RdbInput::String() {
+std::string_view RdbInput::ReadString(const Place* place) {
   text_.clear();
   const uint64_t at = offset();
   const LengthOrEncoding length = ReadLength();
@@ -177,11 +179,13 @@ std::string_view RdbInput::String() {
       pace_.NoteWork(text.size());
       return text;
     }
+    const bool is_placed = length.value > kTrustedBytes && length.value <= kPlacedBytesMax;
+    if (place != nullptr && is_placed) return ReadPlaced(length.value, *place);
     Append(length.value, &text_);
   } else if (length.value <= kRdbInt32) {
     ReadSpecial(static_cast<uint8_t>(length.value));
   } else if (length.value == kRdbLzf) {
-    ReadCompressed();
+    return ReadCompressed(place);
   } else {
     FailAt(at, fmt::format("unknown string encoding {}", length.value));
   }
@@ -198,15 +202,39 @@ void RdbInput::ReadSpecial(uint8_t encoding) {
   text_.assign(digits, FormatInt64(value, digits));
 }
 
-void RdbInput::ReadCompressed() {
+char* RdbInput::Allocate(uint64_t count, Place place) {
+  if (!ok()) return nullptr;
+  char* const to = place(count);
+  if (to == nullptr) Fail(fmt::format("no memory for a string of {} bytes", count));
+  return to;
+}
+
+std::string_view RdbInput::ReadPlaced(uint64_t count, Place place) {
+  // The length is believed once such a part of the string has arrived.
+  constexpr uint64_t kArrivedPart = 256;
+  Append(count / kArrivedPart, &text_);
+  char* const to = Allocate(count, place);
+  if (to == nullptr) return {};
+  for (size_t done = text_.copy(to, text_.size()); done < count;) {
+    if (!Need(1)) return {};
+    const size_t piece = std::min<size_t>(count - done, end_ - begin_);
+    pace_.Copy({data_ + begin_, piece}, to + done);
+    begin_ += piece;
+    done += piece;
+  }
+  return {to, count};
+}
+
+std::string_view RdbInput::ReadCompressed(const Place* place) {
   const uint64_t at = offset();
   const uint64_t compressed_bytes = Length();
   const uint64_t bytes = Length();
   compressed_.clear();
   Append(compressed_bytes, &compressed_);
-  if (!ok()) return;
+  if (!ok()) return {};
   if (bytes / kLzfExpansionMax > compressed_.size()) {
-    return FailAt(at, fmt::format("{} compressed bytes cannot make {}", compressed_.size(), bytes));
+    FailAt(at, fmt::format("{} compressed bytes cannot make {}", compressed_.size(), bytes));
+    return {};
   }
   // A payload's pace may end the decoding for lack of memory, so it learns of all bytes before they are allocated.
   const uint64_t announced_bytes = source_ == nullptr ? bytes : 0;
@@ -214,9 +242,14 @@ void RdbInput::ReadCompressed() {
   for (uint64_t done = 0; done < announced_bytes; done += piece_bytes) {
     pace_.NoteWork(std::min(piece_bytes, announced_bytes - done));
   }
-  text_.resize(bytes);
-  if (!LzfDecompress(compressed_, text_)) FailAt(at, "damaged compressed string");
+  const bool is_placed = place != nullptr && bytes > kTrustedBytes;
+  if (source_ != nullptr && bytes > kBufferBytes) status_ = source_->Expands(bytes);
+  if (!is_placed && ok()) text_.resize(bytes);
+  char* const to = is_placed ? Allocate(bytes, *place) : text_.data();
+  if (ok() && !LzfDecompress(compressed_, {to, bytes})) FailAt(at, "damaged compressed string");
+  if (compressed_.size() > kBufferBytes) std::string().swap(compressed_);
   pace_.NoteWork(bytes - announced_bytes);
+  return ok() ? std::string_view(to, bytes) : std::string_view();
 }
 
 }  // namespace norn::persist

@@ -7,6 +7,7 @@
 //
 // Parks where the source or the pace does.
 
+#include <absl/functional/function_ref.h>
 #include <absl/status/status.h>
 
 #include <cstdint>
@@ -52,7 +53,10 @@ class RdbInput {
   // A plain length; a special encoding in its place is a failure.
   uint64_t Length();
   // A string of any form; integers as their digits. The view is valid until the next call of String.
-  std::string_view String();
+  std::string_view String() { return ReadString(nullptr); }
+  // The same, but a long string of a source is read to where `place` says, which is given its length. Null there is a failure.
+  using Place = absl::FunctionRef<char*(size_t)>;
+  std::string_view String(Place place) { return ReadString(source_ == nullptr ? nullptr : &place); }
 
   // Bytes consumed; the offset of the next one.
   uint64_t offset() const { return buffer_offset_ + begin_; }
@@ -69,7 +73,10 @@ class RdbInput {
   };
   LengthOrEncoding ReadLength();
   void ReadSpecial(uint8_t encoding);
-  void ReadCompressed();
+  std::string_view ReadString(const Place* place);
+  std::string_view ReadCompressed(const Place* place);
+  std::string_view ReadPlaced(uint64_t count, Place place);
+  char* Allocate(uint64_t count, Place place);
   // Appends `count` bytes to `out` as they arrive.
   void Append(uint64_t count, std::string* out);
   void Reserve(size_t bytes, std::string* out);

@@ -64,12 +64,16 @@ void ChannelRegistry::Deliver(ChannelKind kind, std::string_view channel, std::s
 
 void ChannelRegistry::Tell(const Clients& clients, const Message& message) {
   ByteBuffer encoded[2];  // RESP2, RESP3; made when a client needs it
+  constexpr size_t kSharedBytesMin = size_t{32} * 1024;
+  const bool shares = message.text.size() >= kSharedBytesMin && clients.size() > 1;
+  std::shared_ptr<const ByteBuffer> shared_encoded[2];
   for (const auto& [id, subscriber] : clients) {
     ClientHandle* const client = subscriber.client;
     if (!IsAmong(client->session(), message.hearers)) continue;
     const Resp resp = client->session().resp;
     ByteBuffer& bytes = encoded[resp == Resp::k3 ? 1 : 0];
-    if (bytes.empty()) {
+    std::shared_ptr<const ByteBuffer>& shared = shared_encoded[resp == Resp::k3 ? 1 : 0];
+    if (bytes.empty() && shared == nullptr) {
       ReplyWriter writer(bytes, resp);
       writer.Push(message.kind == ChannelKind::kPattern ? 4 : 3);
       writer.Bulk(message.kind == ChannelKind::kPattern        ? "pmessage"
@@ -78,13 +82,18 @@ void ChannelRegistry::Tell(const Clients& clients, const Message& message) {
       if (message.kind == ChannelKind::kPattern) writer.Bulk(message.pattern);
       writer.Bulk(message.channel);
       writer.Bulk(message.text);
+      if (shares) shared = std::make_shared<ByteBuffer>(std::exchange(bytes, {}));
     }
-    Send(*client, bytes.view());
+    NotePushed(*client, shares ? client->PushShared(shared) : client->Push(bytes.view()));
   }
 }
 
 void ChannelRegistry::Send(ClientHandle& client, std::string_view bytes) {
-  if (client.Push(bytes)) unflushed_.push_back(&client);
+  NotePushed(client, client.Push(bytes));
+}
+
+void ChannelRegistry::NotePushed(ClientHandle& client, bool is_first) {
+  if (is_first) unflushed_.push_back(&client);
   if (unflushed_.empty() || flush_posted_) return;
   flush_posted_ = true;
   executor_.Post(index_, this);
@@ -92,6 +101,10 @@ void ChannelRegistry::Send(ClientHandle& client, std::string_view bytes) {
 
 void ChannelRegistry::FlushAll() {
   flush_posted_ = false;
+  FlushGathered();
+}
+
+void ChannelRegistry::FlushGathered() {
   for (ClientHandle* client : std::exchange(unflushed_, {})) client->FlushPushes();
 }
 

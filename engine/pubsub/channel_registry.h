@@ -40,6 +40,8 @@ class ChannelRegistry : private env::Task {
                Hearers hearers);
   // Sends bytes that are meant for this client alone.
   void Send(ClientHandle& client, std::string_view bytes);
+  // Sends what clients have gathered, before the end of the round.
+  void FlushGathered();
 
   // All subscriptions of all clients.
   uint64_t subscriptions() const { return subscriptions_; }
@@ -78,6 +80,8 @@ class ChannelRegistry : private env::Task {
     return kind == ChannelKind::kShardChannel ? shard_channels_ : channels_;
   }
   void Tell(const Clients& clients, const Message& message);
+  // `is_first`: what ClientHandle::Push has returned.
+  void NotePushed(ClientHandle& client, bool is_first);
   void FlushAll();
 
   env::Executor& executor_;

@@ -61,6 +61,9 @@ class ScriptHost {
   // Pays for what the run adds to Lua's heap, and for its reply. Never parks. Null: only the limit of the interpreter holds.
   virtual RequestBudget* budget() { return nullptr; }
 
+  // Returns how much unused memory the interpreter may keep after the run.
+  virtual size_t KeptBytesMax() { return SIZE_MAX; }
+
   // Null: nobody debugs it.
   virtual DebugConsole* console() { return nullptr; }
 };

@@ -50,9 +50,9 @@ class Interpreter::Impl {
   std::shared_ptr<Libraries> libraries() { return Made(libraries_); }
 
   // Scripts and libraries are compiled again when they are next needed.
-  void CloseBloated() {
-    if (scripts_ != nullptr && scripts_->vm.is_bloated()) ResetScripts();
-    if (libraries_ != nullptr && libraries_->vm.is_bloated()) ResetLibraries();
+  void CloseBloated(size_t kept_bytes_max) {
+    if (scripts_ != nullptr && scripts_->vm.IsBloated(kept_bytes_max)) ResetScripts();
+    if (libraries_ != nullptr && libraries_->vm.IsBloated(kept_bytes_max)) ResetLibraries();
   }
 
   void ResetScripts() { scripts_.reset(); }
@@ -130,7 +130,7 @@ ScriptOutcome Interpreter::Run(const ScriptPtr& script, const ScriptInput& input
   if (!function.ok()) return FailWith(function.status(), reply);
   const ScriptOutcome outcome =
       script::Call(scripts->vm, *function, View(held->sha), held->body, input, host, reply);
-  impl_->CloseBloated();
+  impl_->CloseBloated(host.KeptBytesMax());
   return outcome;
 }
 
@@ -142,7 +142,7 @@ ScriptOutcome Interpreter::Call(const LibrarySet::Found& function, const ScriptI
   if (libraries == nullptr) return FailWith(NoState(), reply);
   const auto call = [&](const std::vector<int>& references) {
     const ScriptOutcome outcome = CallIn(libraries->vm, references, held, input, host, reply);
-    impl_->CloseBloated();
+    impl_->CloseBloated(host.KeptBytesMax());
     return outcome;
   };
   if (const std::vector<int>* const known = libraries->functions.Find(held.library)) {

@@ -106,8 +106,9 @@ void Vm::CollectLargeGarbage(lua_State* lua) {
   lua_gc(lua, LUA_GCCOLLECT, 0);
 }
 
-bool Vm::is_bloated() const {
-  return under_way_ == 0 && memory_.arena_bytes() > std::max(kBloatBytesMin, 4 * bytes());
+bool Vm::IsBloated(size_t kept_bytes_max) const {
+  return under_way_ == 0 &&
+         memory_.arena_bytes() > std::max(std::min(kBloatBytesMin, kept_bytes_max), 4 * bytes());
 }
 
 Vm& Vm::Of(lua_State* lua) {
@@ -227,7 +228,9 @@ bool Vm::Do(ScriptHost* host, Body body, void* argument, std::string* error) {
   if (current_ == run.get()) current_ = nullptr;
   if (payer_ == run.get()) payer_ = nullptr;
   // What the run leaves behind no longer counts for any request.
-  const bool leaves_much = run->heap_bytes > std::max(kGarbageBytesMin, bytes() / 2);
+  const size_t kept_bytes_max = host == nullptr ? SIZE_MAX : host->KeptBytesMax();
+  const bool leaves_much =
+      run->heap_bytes > std::max(std::min(kGarbageBytesMin, kept_bytes_max), bytes() / 2);
   if (status == LUA_ERRMEM || leaves_much) Collect();
   const std::exception_ptr thrown = std::exchange(run->thrown, nullptr);
   constexpr size_t kKeptBytes = 64 * 1024;

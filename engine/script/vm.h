@@ -79,7 +79,7 @@ class Vm {
   size_t bytes() const { return memory_.bytes(); }
   size_t bytes_left() const { return memory_.bytes_left(); }
   // Whether most of its memory is unused, and comes back only if the state is closed.
-  bool is_bloated() const;
+  bool IsBloated(size_t kept_bytes_max) const;
   // Collects if large blocks may have become much garbage. May raise an error.
   void CollectLargeGarbage(lua_State* lua);
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -36,6 +37,8 @@ class ClientHandle {
   // ---- the memory budget; nothing here parks ----
   // Counts the client again, and returns what closing it would free: 0 once it is closed.
   virtual uint64_t ReleasableBytes() { return 0; }
+  // Returns for how long, as far as earlier calls show, the client has neither read its replies nor sent its request.
+  virtual Duration StalledFor() { return {}; }
   // Closes the client, and logs and counts that.
   virtual void CloseForBudget() { Kill(/*after_reply=*/false); }
   // The running command's reply has grown by ReplyPace::kStepBytes. May mark it as exceeded.
@@ -63,6 +66,10 @@ class ClientHandle {
   // ---- what the client did not ask for just now: messages of channels ----
   // Keeps `bytes` to be sent behind what it was told so far; true when nothing was waiting so before. Never parks.
   virtual bool Push(std::string_view bytes) = 0;
+  // Push for a long message that many clients get. A client may keep it instead of a copy.
+  virtual bool PushShared(const std::shared_ptr<const ByteBuffer>& bytes) {
+    return Push(bytes->view());
+  }
   // Sends what was pushed, unless commands of the client are under way: then it goes with their replies. Never parks.
   virtual void FlushPushes() = 0;
   // Puts what was pushed to the end of `replies`, so that what follows there comes behind it.

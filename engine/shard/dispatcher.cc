@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "engine/base/plant.h"
 #include "engine/command/blocking.h"
 #include "engine/command/errors.h"
@@ -11,6 +12,8 @@
 #include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/access_gate.h"
+#include "engine/shard/budget/admission.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/collect_or_refuse.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/debug_session.h"
@@ -18,7 +21,6 @@
 #include "engine/shard/held_replies.h"
 #include "engine/shard/held_writes.h"
 #include "engine/shard/long_payload.h"
-#include "engine/shard/long_read.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
@@ -280,7 +282,8 @@ bool Dispatcher::MayJoinWave(const Prepared& prepared, const Session& session) c
          !session.asking && !(session.tracking != nullptr && session.tracking->caching) &&
          session.reply_mode == ReplyMode::kOn &&
          !(BringsKeyUnderLag(*prepared.ref.spec, state_) && held_ == nullptr) &&
-         (session.from_primary || state_.PauseInForce().mode == PauseMode::kNone);
+         (session.from_primary ||
+          (state_.PauseInForce().mode == PauseMode::kNone && !state_.budget.writes_wait));
 }
 
 [[gnu::flatten]] size_t Dispatcher::CollectWave(std::span<const RawCommand> commands, size_t begin,
@@ -311,35 +314,12 @@ size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
     RunWithTokens(command, session, reply);
     return ran + 1;
   }
+  if (state_.budget.tight && reply.out().empty()) reply.out().Release();  // many may yield here
   state_.env.executor().Yield();
   HasPauses(*command.spec) ? RunLongRead(command, session, reply)
                            : RunAgain(command, session, reply);
   if (NORN_PLANTED("wave-rest")) return wave_.size();
   return ran + 1;
-}
-
-void Dispatcher::RunLongRead(CommandRef command, Session& session, ReplyWriter& reply) {
-  const std::vector<uint32_t> shards = ShardsOf(command, state_.view());
-  const size_t begin = reply.out().size();
-  for (int start = 1;; ++start) {
-    TokenSet tokens(state_.env.executor(), state_.shards);
-    if (!TakeTokens(command, shards, tokens, session, reply)) return;
-    if (shards.size() > 1) ++state_.stats.multi_shard_commands;
-    runner_.RestartClock();
-    runner_.HoldShards(shards);
-    LongRead read(state_, runner_, tokens, shards, command, session, reply,
-                  start == LongRead::kStartsMax);
-    bool done = true;
-    try {
-      runner_.Run(command, session, reply);
-    } catch (const ReadIsOutdated&) {
-      reply.out().Truncate(begin);
-      done = false;
-    }
-    runner_.HoldShards({});
-    runner_.Settle();
-    if (done) return;
-  }
 }
 
 void Dispatcher::RunSingle(Prepared& prepared, Session& session, ReplyWriter& reply) {
@@ -474,7 +454,8 @@ bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWrit
     refusal = RedirectOfQueued(command, session, state_, runner_.MomentOf(command, session),
                                runner_.instant());
   }
-  if (refusal.empty() && !runner_.FitsMemory(*command.spec, shards)) refusal.text = kOutOfMemory;
+  if (refusal.empty() && !runner_.FitsMemory(*command.spec, shards))
+    refusal.text = OutOfMemoryText(state_);
   runner_.Settle();
   if (refusal.empty()) return true;
   BreakTransaction(session);
@@ -489,6 +470,7 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
   const CommandSpec& spec = *command.spec;
   session.last_command = &spec;
   session.wrote |= Reaches(spec) || spec.placement == Placement::kDispatcher;
+  if (state_.budget.writes_wait && !AwaitMemory(command, session)) return;
   if (!AwaitPause(command, session)) return;
   if (session.transaction.open && !spec.Has(kNotQueued)) {
     const bool goes_home =
@@ -524,8 +506,7 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
   if (MayGoOn(command)) return RunInSteps(command, session, reply);
   if (TakesOwnTokens(spec, state_.slot_rules && !session.from_primary) ||
       (spec.Has(kAsksCluster) && state_.slot_rules)) {
-    NextStep without_tokens;
-    return runner_.Run(command, session, reply, nullptr, &without_tokens);
+    return RunWithOwnTokens(command, session, reply);
   }
   if (copies_.ServeMget(command, session, reply)) return;
   const auto run = [&] { RunWithTokens(command, session, reply); };
@@ -624,6 +605,12 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
   if (!call) return;
   bool wrote = false;
   for (bool done = false; !done;) {
+    MemoryTurn turn;
+    const absl::Cleanup release = [&] { turn.Release(state_); };
+    if (state_.budget.tight && !session.from_primary &&
+        (call->needs_turn() || RequestsTakeTurns(state_))) {
+      turn.AwaitForRequest(state_, [this] { return sink_->Gone(); });
+    }
     std::vector<uint32_t> shards = debugs ? EveryShard(state_.shard_count) : call->Shards(state_);
     TokenSet tokens(state_.env.executor(), state_.shards);
     if (call->NeedsLock(state_)) tokens.AllowGrowth(runner_.wall());

@@ -125,6 +125,10 @@ class Dispatcher final : public CommandService {
   void AwaitBlocked(BlockedCommand& blocked, Session& session, ReplyWriter& reply);
   // Returns true if the sink takes the command back in place of the way in which its wait has ended.
   bool GivesBackBlocked(const BlockedCommand& blocked);
+  // Waits while memory is too short for the command. Returns false if the client was closed meanwhile.
+  bool AwaitMemory(const CommandRef& command, const Session& session);
+  // Runs a command that takes its tokens itself. A search that lacked memory because of others runs again, in turn.
+  void RunWithOwnTokens(const CommandRef& command, Session& session, ReplyWriter& reply);
   // Waits while CLIENT PAUSE, a failover or the node's end holds the command back. Returns false
   // if the client has left meanwhile: the command must not run.
   bool AwaitPause(const CommandRef& command, Session& session);

@@ -187,6 +187,7 @@ struct ExecutorState {
   // While the node is far above maxmemory: the bytes that commands keep it to (room.h). Else 0.
   uint64_t eviction_ceiling = 0;
   BudgetView budget;
+  MemoryQueues memory_queues;
   MemoryAccount own_memory;
   MemoryAccount* memory = &own_memory;  // the node's, where this state is one of a node
   IndexService* indexes = nullptr;      // the node's search indexes

@@ -9,6 +9,8 @@
 #include "engine/base/number.h"
 #include "engine/command/access.h"
 #include "engine/families/linked_keys.h"
+#include "engine/shard/budget/admission.h"
+#include "engine/shard/budget/memory_budget.h"
 
 namespace norn {
 namespace {
@@ -75,6 +77,26 @@ class HeldValueSearch {
   ExecutorState& state_;
 };
 
+// Waits until the value's own reader has taken it. One that makes no progress is disconnected.
+void AwaitTaken(const AwaitedValue& awaited, TokenSet& tokens, ExecutorState& state) {
+  const auto is_too_large = [&] {
+    return !awaited.value->ended() && awaited.value->value_bytes() > CopiedValueBytesMax(state);
+  };
+  if (!is_too_large()) return;
+  env::Executor& executor = state.env.executor();
+  const Instant began = state.env.clock().Now();
+  SharedSum& blocked_writers = state.memory->buffers().blocked_writers;
+  blocked_writers.Add(executor, 1);
+  ReportShortage(state);
+  while (is_too_large()) {
+    tokens.Release();
+    executor.Park(state.env.clock().Now() + kHeldValuePoll);
+    tokens.Collect({awaited.shard});
+  }
+  blocked_writers.Add(executor, -1);
+  CountMemoryWait(state, began);
+}
+
 }  // namespace
 
 AwaitedValue FindHeldValue(const CommandRef& command, DbIndex db, std::span<const uint32_t> shards,
@@ -90,6 +112,7 @@ void AwaitEncoded(const AwaitedValue& awaited, TokenSet& tokens, ExecutorState& 
     executor.Yield();
     tokens.Collect({awaited.shard});
   };
+  AwaitTaken(awaited, tokens, state);
   while (!awaited.value->ended() && !awaited.value->ReadForWriter(pause)) {
     tokens.Release();
     executor.Park(state.env.clock().Now() + kHeldValuePoll);

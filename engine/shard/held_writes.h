@@ -1,6 +1,7 @@
 #pragma once
 // A command that may change a large value waits, without its tokens, until each copy of that value is encoded
-// (keyspace/held_values.h). It does that work itself, so a slow disk or replica does not delay it.
+// (keyspace/held_values.h). It does that work itself, so a slow disk or replica does not delay it, unless the memory budget has no
+// room for the encoded value.
 //
 // Seen here are the keys that a command names, and those that their values link to. A script that has not written yet begins again
 // for an undeclared key (script_run.h). Any other value is encoded when it changes, while the shard waits.

@@ -8,10 +8,12 @@
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
+#include "engine/config/budget_plan.h"
 #include "engine/families/search/coordinator.h"
 #include "engine/families/search/key_reader.h"
 #include "engine/fiber/spawn.h"
 #include "engine/search/cursors.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/executor_state.h"
 #include "engine/shard/live_index.h"
 #include "engine/shard/locks/turn_queue.h"
@@ -110,6 +112,13 @@ void ForEachGraphPiece(const search::CatalogEntry& entry,
       if (!there || !take(piece)) return;
     }
   }
+}
+
+uint64_t BackfillBytesMax(const config::Options& options) {
+  const uint64_t budget = config::BufferBudget(options);
+  if (budget == 0) return INT64_MAX;
+  const uint64_t backlog = std::min(static_cast<uint64_t>(options.repl_backlog_size), budget / 2);
+  return config::DataCapacity(options) + budget / 4 * 3 - backlog;
 }
 
 absl::Status IndexDropped() {
@@ -421,10 +430,14 @@ absl::Status IndexService::AwaitRebuild(const search::CatalogEntry& entry, HeldT
   if (entry.live == nullptr) return absl::OkStatus();
   LiveIndex::Backfill& backfill = entry.live->backfill();
   if (LoadWord(executor_, &backfill.cause) == Cause::kCommand) return absl::OkStatus();
+  const auto is_full = [this] {
+    const uint64_t bytes_max = backfill_bytes_max_.Load(executor_);
+    return bytes_max != 0 && first_.memory->NodeBytes(executor_) > bytes_max;
+  };
   for (;;) {
     if (LoadWord(executor_, &backfill.shard) == first_.shard_count) {
       if (!RestoreSome(entry)) break;
-    } else if (LoadWord(executor_, &backfill.paused) != 0) {
+    } else if (LoadWord(executor_, &backfill.paused) != 0 || is_full()) {
       return absl::ResourceExhaustedError(
           "The index is incomplete, and its backfill waits for memory (maxmemory)");
     } else if (!BackfillSome(*entry.live, held)) {
@@ -435,11 +448,15 @@ absl::Status IndexService::AwaitRebuild(const search::CatalogEntry& entry, HeldT
   return absl::OkStatus();
 }
 
-bool IndexService::IsOutOfMemory() {
+// What a primary or a file has is indexed beyond maxmemory, as far as the process has room.
+bool IndexService::IsOutOfMemory(bool is_load) {
   const config::Options& options = first_.options();
   if (options.maxmemory == 0) return false;
-  if (first_.condition.replica && options.replica_ignore_maxmemory) return false;
-  return first_.memory->NodeBytes(executor_) > options.maxmemory;
+  const uint64_t bytes = first_.memory->NodeBytes(executor_);
+  const bool follows = is_load || (first_.condition.replica && options.replica_ignore_maxmemory);
+  if (!follows && bytes > DataLimit(first_)) return true;
+  if (bytes > BackfillBytesMax(options)) return true;
+  return MeasureProcess(first_) > config::ThresholdsOf(options).high_bytes;
 }
 
 void IndexService::WakeWorker(std::vector<std::shared_ptr<LiveIndex>> dropped) {
@@ -458,10 +475,12 @@ void IndexService::Work() {
     woken_ = false;
     const std::shared_ptr<const search::Catalog> catalog = CurrentCatalog(HeldTokens::kNone);
     bool busy = false;
+    bool rebuild_paused = false;
+    backfill_bytes_max_.Store(executor_, BackfillBytesMax(first_.options()));
     for (const search::CatalogEntry& entry : catalog->entries) {
       LiveIndex::Backfill& backfill = entry.live->backfill();
-      // What was loaded had its room before.
-      const bool paused = LoadWord(executor_, &backfill.cause) != Cause::kLoad && IsOutOfMemory();
+      const bool paused = IsOutOfMemory(LoadWord(executor_, &backfill.cause) == Cause::kLoad);
+      rebuild_paused |= paused && entry.live->IsRebuilding();
       StoreWord(executor_, &backfill.paused, paused ? 1 : 0);
       const bool worked =
           !paused && (BackfillSome(*entry.live, HeldTokens::kNone) || RestoreSome(entry));
@@ -469,6 +488,7 @@ void IndexService::Work() {
       if (worked && catalog->entries.size() > 1) executor_.Yield();
       busy |= worked;
     }
+    rebuild_paused_.Store(executor_, rebuild_paused ? 1 : 0);
     if (!dropped_.empty()) {
       const std::shared_ptr<LiveIndex> live = dropped_.back();
       if (live->FreeSome()) std::erase(dropped_, live);

@@ -53,8 +53,10 @@ class IndexService final : public SearchControl {
   void CatchUp();
 
   // Returns whether some index cannot answer yet, because it is rebuilt after a load or a full copy. On any fiber of any executor;
-  // needs no token and never parks.
-  bool Rebuilding() { return rebuilding_.Load(executor_) != 0; }
+  // needs no token and never parks. A rebuild that lacks memory does not count: it may never end.
+  bool Rebuilding() {
+    return rebuilding_.Load(executor_) != 0 && rebuild_paused_.Load(executor_) == 0;
+  }
 
   // ---- require no token; park ----
   // Hands `write` the vector graphs as records of engine/search/graphs/stored_graph.h, and holds nothing meanwhile. Ends with its first error.
@@ -104,7 +106,7 @@ class IndexService final : public SearchControl {
   size_t ScanSome(const search::CatalogEntry& entry, uint32_t shard);
   bool RestoreSome(const search::CatalogEntry& entry);
   bool BackfillSome(LiveIndex& live, HeldTokens held);
-  bool IsOutOfMemory();
+  bool IsOutOfMemory(bool is_load);
   void WakeWorker(std::vector<std::shared_ptr<LiveIndex>> dropped);
   void Work();
   void SpreadDefinitions();
@@ -123,7 +125,10 @@ class IndexService final : public SearchControl {
   SharedSum catalog_version_;
   SharedSum publications_;
   SharedSum used_bytes_;
-  SharedSum rebuilding_;  // indexes
+  SharedSum rebuilding_;                              // indexes
+  SharedSum rebuild_paused_{SharedSum::NeverZero()};  // 0 or 1
+  // The size of the data from which queries stop a backfill too, also while they keep the worker from running. 0: not known yet.
+  SharedSum backfill_bytes_max_{SharedSum::NeverZero()};
   std::array<SharedSum, kSearchEvents> events_;
 
   Token cursors_token_;

@@ -43,6 +43,12 @@ KeyByKey* LongRead::by_key() { return many_keys_ && !keeps_tokens_ ? this : null
 void LongRead::OnStep() {
   if (session_.handle != nullptr) session_.handle->OnReplyGrowth();
   if (reply_.out().exceeded() && reply_.out().limit()->throws) throw TooManyBytes();
+  const bool needs_turn = turn_ != nullptr && session_.handle != nullptr &&
+                          (turn_->held() || !FitsWithoutTurn(state_, reply_.out().size()));
+  if (needs_turn && !turn_->TryForReply(state_) && may_wait_) {
+    lacks_turn_ = true;
+    StartAgain();
+  }
   many_keys_ || keeps_tokens_ ? runner_.GiveWay() : Pause();
 }
 

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "engine/keyspace/open_reads.h"
+#include "engine/shard/budget/admission.h"
 #include "engine/shard/command_ref.h"
 #include "engine/shard/executor_state.h"
 #include "engine/shard/runner.h"
@@ -43,6 +44,13 @@ class LongRead final : public ReadPause, private KeyByKey {
   ~LongRead();
   LongRead(const LongRead&) = delete;
   LongRead& operator=(const LongRead&) = delete;
+
+  // While memory is short the reply grows only with `turn`. Without it the read starts again if it `may_wait`, and lacks_turn() says so.
+  void set_turn(MemoryTurn* turn, bool may_wait) {
+    turn_ = turn;
+    may_wait_ = may_wait;
+  }
+  bool lacks_turn() const { return lacks_turn_; }
 
   void OnStep() override;
   KeyByKey* by_key() override;
@@ -95,6 +103,9 @@ class LongRead final : public ReadPause, private KeyByKey {
   const std::vector<uint32_t>* held_ = &shards_;
   std::vector<uint32_t> only_;
   size_t paused_at_bytes_;
+  MemoryTurn* turn_ = nullptr;
+  bool may_wait_ = false;
+  bool lacks_turn_ = false;
   std::deque<Writes> writes_;  // by place in shards_; empty until the first pause
 };
 

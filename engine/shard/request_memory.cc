@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/config/budget_plan.h"
+#include "engine/shard/budget/memory_budget.h"
 
 namespace norn {
 
@@ -33,6 +34,10 @@ uint64_t RequestMemory::Reserve(uint64_t needed, std::string* error) {
     const uint64_t ample = std::min(needed + std::max(needed / 8, small_bytes), bytes_max);
     if (GrowTo(ample) || GrowTo(needed)) return reserved_bytes_;
     *error = "OOM the request needs more memory than 'maxmemory' leaves";
+    const BudgetView& budget = state_.budget;
+    was_contended_ =
+        budget.tight && state_.memory->requests().Load(state_.env.executor()) > reserved_bytes_;
+    if (was_contended_) ++state_.budget.contended_requests;
   } else {
     *error = fmt::format("OOM the request needs more than {} bytes of memory ('maxmemory-request')",
                          bytes_max);
@@ -46,7 +51,9 @@ bool RequestMemory::GrowTo(uint64_t bytes) {
   env::Executor& executor = state_.env.executor();
   MemoryAccount& account = *state_.memory;
   const uint64_t more = bytes - reserved_bytes_;
-  if (const uint64_t maxmemory = state_.options().maxmemory; maxmemory != 0) {
+  if (const uint64_t maxmemory =
+          std::min(config::DataCapacity(state_.options()), state_.budget.data_bytes_max);
+      maxmemory != 0) {
     const uint64_t budget = config::BufferBudget(state_.options());
     const uint64_t allowance =
         std::min(RequestAllowance(maxmemory), budget == 0 ? UINT64_MAX : budget / 2);
@@ -58,7 +65,12 @@ bool RequestMemory::GrowTo(uint64_t bytes) {
     if (excess != 0 && account.Count(executor, share_, share_.counted) + excess > sum_max) {  // Q1
       const bool exceeds_limit =
           budget != 0 && account.NodeBytes(executor) + drawn > maxmemory + budget;
-      if (!insists_ || exceeds_limit || bytes > std::max(maxmemory, allowance)) {
+      const bool may_insist = insists_ && !exceeds_limit && bytes <= std::max(maxmemory, allowance);
+      // Only others are in its way, and the process has room.
+      const bool fits_process =
+          state_.budget.tight && bytes <= allowance && drawn <= 2 * allowance &&
+          MeasureProcess(state_) + more <= config::ThresholdsOf(state_.options()).high_bytes;
+      if (!may_insist && !fits_process) {
         account.allowance_used().Add(executor, -static_cast<int64_t>(more));
         return false;
       }

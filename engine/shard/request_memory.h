@@ -33,6 +33,8 @@ class RequestMemory final : public RequestBudget {
   // For a request that must not fail half way because of others: from now on it overdraws the allowance where there is no room, and is
   // refused only above maxmemory-request, if it alone needs more than maxmemory and the allowance, or beyond the memory budget.
   void Insist() { insists_ = true; }
+  // Tells whether it was refused what it would have got if no other request were running.
+  bool was_contended() const { return was_contended_; }
 
  private:
   uint64_t Reserve(uint64_t needed, std::string* error) override;
@@ -45,6 +47,7 @@ class RequestMemory final : public RequestBudget {
   MemoryShare share_;             // the others, under a maxmemory
   bool insists_ = false;
   bool was_refused_ = false;
+  bool was_contended_ = false;
 };
 
 }  // namespace norn

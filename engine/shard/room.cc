@@ -5,6 +5,7 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/runner.h"
 
 namespace norn {
@@ -76,7 +77,7 @@ bool Draw(ExecutorState& state, uint32_t shard) {
   const uint64_t used = state.keyspaces[shard]->UsedBytes();
   if (used < share.granted) return true;
   env::Executor& executor = state.env.executor();
-  const uint64_t maxmemory = state.options().maxmemory;
+  const uint64_t maxmemory = DataLimit(state);
   if (state.memory->Count(executor, share, used + PieceOf(state)) <= maxmemory) {
     share.granted = share.counted;
     return true;
@@ -90,7 +91,7 @@ uint64_t NodeBytes(ExecutorState& state) { return state.memory->NodeBytes(state.
 bool FitsOnceIndexesCatchUp(ExecutorState& state) {
   if (state.indexes == nullptr) return false;
   const uint64_t freed = state.indexes->BytesToBeFreed();
-  return freed != 0 && NodeBytes(state) < state.options().maxmemory + freed;
+  return freed != 0 && NodeBytes(state) < DataLimit(state) + freed;
 }
 
 // Whether a command may leave the rest to upkeep: the node is behind, and has not grown since.
@@ -173,6 +174,11 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
   for (const uint32_t shard : held.subspan(first)) {
     for (; !Draw(state, shard); ++steps) {
       if (limit != kUntilItFits && LeavesBacklog(state, purpose)) return {Room::kBehind, units};
+      // An eviction would copy more into the snapshot than it frees.
+      if (state.budget.snapshot_is_behind && PolicyOf(state) != EvictionPolicy::kNoEviction &&
+          MayHaveVictims(state)) {
+        return {Room::kFits, units};
+      }
       const bool looks = steps >= kStepsBetweenLooks;
       if (looks) steps = 0;
       if (looks && std::max(state.env.clock().Now() - began, TimeOfWork(units)) >= limit) {

@@ -74,7 +74,8 @@ constexpr Duration kTurn = Duration::Millis(1);
     if (!refusal.empty()) return Refuse(command.spec, refusal, reply);
     if (ConditionFor(session).replica && !session.from_primary && command.spec->Has(kWrite)) {
       const bool grows = command.spec->Has(kDenyOom) && !session.executing;  // else asked already
-      if (grows && !BudgetAllowsGrowth(state_, 1)) return Refuse(command.spec, kOutOfMemory, reply);
+      if (grows && !BudgetAllowsGrowth(state_, 1))
+        return Refuse(command.spec, OutOfMemoryText(state_), reply);
       state_.node.NoteUnreplicatedChange();
     }
   }
@@ -188,6 +189,11 @@ void Runner::OnStep() {
   if (HasPauses(*reading_->spec)) {
     if (read_pause_ != nullptr) return read_pause_->OnStep();
     if (long_reads_apart_) throw ReadIsLong();
+  }
+  if (state_.budget.tight) {
+    // Other replies would grow beside this one, which cannot wait.
+    RefreshBudget(state_);
+    if (state_.budget.free_bytes < state_.budget.budget_bytes / 4) return;
   }
   GiveWay();
 }
@@ -455,7 +461,7 @@ void Runner::Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& r
 bool Runner::HasMemory(const CommandRef& command, ReplyWriter& reply) {
   if (state_.options().maxmemory == 0) return true;
   if (FitsMemory(*command.spec, HeldBy(command))) return true;
-  Refuse(command.spec, kOutOfMemory, reply);
+  Refuse(command.spec, OutOfMemoryText(state_), reply);
   return false;
 }
 
@@ -479,7 +485,9 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shard
       MakeRoom(state_, *this, shards, EvictionLimit(options.maxmemory_eviction_tenacity),
                grows ? RoomFor::kGrowth : RoomFor::kOther);
   evicted_units_ += room.units;
-  return room.outcome != Room::kFull;
+  if (room.outcome != Room::kFull) return true;
+  // A lowered limit only evicts.
+  return DataLimit(state_) < options.maxmemory && HasRoomToSpare(state_);
 }
 
 // A command that holds no token spends its time waiting: for replicas, the disk or other nodes. A search counts its own work.

@@ -28,6 +28,8 @@
 namespace norn {
 namespace {
 
+constexpr uint8_t kMemoryRetriesMax = 3;
+
 constexpr size_t kFirstKey = 3;
 
 // R2
@@ -339,6 +341,15 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
     if (debug_ == nullptr || !debug_->apart()) group_.SetPropagation(to_aof, to_replicas);
   }
   RequestBudget* budget() override { return from_primary ? nullptr : &memory_; }
+  bool MayRetryForMemory() const {
+    return memory_.was_contended() && may_begin_again_ && !busy_ && !killed;
+  }
+  size_t KeptBytesMax() override {
+    constexpr size_t kKeptSteps = 8;  // all executors together: an eighth of the memory budget
+    constexpr size_t kKeptBytesMin = size_t{256} * 1024;
+    const BudgetView& view = state_.budget;
+    return view.on() ? std::max<size_t>(view.step_bytes * kKeptSteps, kKeptBytesMin) : SIZE_MAX;
+  }
   DebugConsole* console() override { return debug_; }
   Duration ProcessorTime() override { return state_.env.clock().Now() - Instant(); }
   Verdict Interrupt() override;
@@ -519,7 +530,8 @@ std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
   const bool allows_oom = call_.declares_flags_ && call_.flags_.allow_oom;
   if (wrote || !spec.Has(kWrite) || allows_oom || session_.from_primary) return {};
   if (group_.tokens().may_grow()) DropMemoryGrant(group_, state_);
-  return runner_.FitsMemory(spec, group_.shards()) ? std::string() : std::string(kOutOfMemory);
+  return runner_.FitsMemory(spec, group_.shards()) ? std::string()
+                                                   : std::string(OutOfMemoryText(state_));
 }
 
 // The source of a slot migration waits only for scripts that began before it paused the slot. A later one must keep out of it.
@@ -650,7 +662,7 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
   if (NeedsRoom() && !session.from_primary) {
     if (key_count_ == 0 || group.tokens().may_grow()) DropMemoryGrant(group, state);
     if (!runner.HasRoom(group.shards())) {
-      runner.Refuse(&spec, kOutOfMemory, reply);
+      runner.Refuse(&spec, OutOfMemoryText(state), reply);
       return true;
     }
   }
@@ -662,6 +674,11 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
   const bool alone = !session.executing && debug == nullptr;
   ScriptOutcome outcome;
   CommandRef counted = command_;
+  const auto begin_again = [&] {
+    reply.out().Truncate(reply_before);
+    group.SetPropagation(true, true);
+    return false;
+  };
   try {
     const Runner::StoppedClock stopped(runner);  // R4
     const BorrowedSession borrowed(session);
@@ -671,6 +688,10 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
     Interpreter& lua = state.scripts->interpreter();
     outcome = script_ != nullptr ? lua.Run(script_, input, run, reply)
                                  : lua.Call(function_, input, run, reply);
+    if (run.MayRetryForMemory() && memory_retries_ < kMemoryRetriesMax && !reply.out().exceeded()) {
+      ++memory_retries_;
+      return begin_again();
+    }
     // Without declared keys it counts for the slot that it has used, if that is only one.
     if (!counted.has_slot() && run.slots().size() == 1) counted.slot = run.slots()[0].value;
   } catch (const Fenced& fenced) {
@@ -678,22 +699,18 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
     reply.Error(fenced.text);
     fenced_ = true;
   } catch (const ChangesCopiedValue& change) {
-    reply.out().Truncate(reply_before);
-    group.SetPropagation(true, true);
     awaited_ = change.awaited;
-    return false;
+    return begin_again();
   } catch (const MetBusyScript& busy) {
     reply.out().Truncate(reply_before);
     group.SetPropagation(true, true);
     runner.Refuse(&spec, BusyText(busy.with), reply);
     return true;
   } catch (const NeedsScriptLock&) {  // R2
-    reply.out().Truncate(reply_before);
-    group.SetPropagation(true, true);
     ScriptHome::Known* known = script_ != nullptr ? state.scripts->Find(script_->sha) : nullptr;
     if (known != nullptr) known->needs_lock = true;
     needs_lock_ = true;
-    return false;
+    return begin_again();
   }
   if (!state.scripts->busy_text().empty() && group.shards().size() == state.shard_count) {
     state.scripts->TellBusy({});

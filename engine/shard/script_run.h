@@ -20,7 +20,8 @@
 //   R5  A run that has written is done to its end, whatever happens to its node meanwhile: a disk that fails, a lease that ends, slots
 //       that go. Where the node may have been replaced before that end, its client is not answered (AwaitLeaveToWrite).
 //   R6  Likewise an EVAL outside a transaction begins again if its first write would change a large value that is being copied
-//       (held_writes.h). It waits for that copy in between, without tokens.
+//       (held_writes.h). It waits for that copy in between, without tokens. So does one that has lacked memory because of other
+//       requests before its first write; it waits for its turn (budget/admission.h).
 //
 // A run yields now and then, so that clients whose keys it does not hold are served, and lets others look at those that it holds
 // (Token::Visit). After busy-reply-threshold those that wait for its tokens are told BUSY (Token::MarkBusy).
@@ -70,6 +71,8 @@ class ScriptCall {
   void AwaitCopy(TokenSet& tokens, ExecutorState& state);
   // After Run: its reply is the fence's error, which depends on no data.
   bool fenced() const { return fenced_; }
+  // After Run: it has lacked memory that other requests held, and is to begin again in turn (budget/admission.h).
+  bool needs_turn() const { return memory_retries_ > 0; }
 
  private:
   friend class ScriptRun;
@@ -84,6 +87,7 @@ class ScriptCall {
   AwaitedValue awaited_;
   bool needs_lock_ = false;  // R2
   bool fenced_ = false;
+  uint8_t memory_retries_ = 0;
   bool declares_flags_ = false;
   bool read_only_ = false;
   size_t key_count_ = 0;

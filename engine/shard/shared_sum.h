@@ -30,6 +30,11 @@ class SharedSum {
     }
   }
   uint64_t Load(env::Executor& executor) { return LoadWord(executor, &sum_) - bias_; }
+  // Requires that no other executor changes the sum.
+  void Store(env::Executor& executor, uint64_t value) {
+    const auto change = static_cast<int64_t>(value - Load(executor));
+    if (change != 0) Add(executor, change);
+  }
   // For a look from outside, while no executor runs.
   uint64_t AtRest() const { return sum_.bits - bias_; }
 

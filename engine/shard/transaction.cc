@@ -333,7 +333,7 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
                        reply);
   }
   if (hold && refusal.empty() && !FitsMemory(queue, shards, session, state, runner)) {
-    refusal = kOutOfMemory;
+    refusal = OutOfMemoryText(state);
   }
   // After making room, which may have evicted their keys.
   if (hold && refusal.empty() && !conditions->empty()) {

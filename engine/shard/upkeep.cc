@@ -66,6 +66,7 @@ bool MayExpire(const ExecutorState& state) {
   if (AwaitsFirstLease(state)) return false;
   // A deletion that cannot be committed would fail every reply that waits for all writes.
   if (state.fence.StopsCommits()) return false;
+  if (state.budget.snapshot_is_behind) return false;
   return !state.condition.replica && !state.options().import_mode && !IsPaused(state);
 }
 

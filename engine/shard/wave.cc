@@ -89,7 +89,7 @@ Wave::End Wave::Run(std::span<CommandRef> commands, Session& session, ReplyWrite
         break;
       }
       ++end.ran;
-      stops = runner_.TakeGaveWay() || IsMuch(reply.out());
+      stops = runner_.TakeGaveWay() || IsMuch(reply.out()) || state_.budget.writes_wait;
       if (stops) break;
     }
     if (NORN_PLANTED("release-first")) tokens_.Release();

@@ -11,6 +11,7 @@
 #include "engine/base/work_pace.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/object.h"
+#include "engine/structs/zeroed_block.h"
 #include "engine/types/dataset_digest.h"
 #include "engine/types/type_rules.h"
 #include "engine/types/value_types.h"
@@ -51,6 +52,8 @@ class ValueReader {
   virtual double Double() = 0;
   // Valid until the next call.
   virtual std::string_view String() = 0;
+  // Returns a String in a block of its own, without a second copy of a long one. nullopt: there is no memory for it.
+  virtual std::optional<ZeroedBlock> Block() { return ZeroedBlock::CopyOf(String(), pace()); }
 
   // Counts the work of a loader beyond its reading. That may park or throw, and so may each call above.
   virtual WorkPace& pace() { return unpaced_; }

@@ -15,40 +15,52 @@
 namespace norn::net {
 namespace {
 
-// Resident memory is read again before it could reach the limit at this rate.
-constexpr uint64_t kGrowthBytesPerMs = 1 << 20;
-constexpr uint64_t kResidentPeriodMinMs = 5;
-constexpr uint64_t kResidentPeriodMaxMs = 1000;
-// Half of it is for the program, its stacks and the allocator, which do not shrink with the limit.
-constexpr uint64_t kRoomBytesMin = uint64_t{48} << 20;
 constexpr Duration kReliefPause = Duration::Millis(1);
-constexpr Duration kExhaustedLinePeriod = Duration::Seconds(10);
+// Between two looks at all clients, unless the process is in danger.
+constexpr Duration kClientScanPeriod = Duration::Millis(50);
+// A client is stalled after so long without progress, and sooner while others wait for its memory.
+constexpr Duration kClientPatience = Duration::Seconds(3);
+constexpr Duration kClientPatienceUnderPressure = Duration::Millis(500);
 
 struct BufferOwner {
   uint64_t bytes = 0;
   const HeldBuffer* held = nullptr;  // null: a client
   ClientId client = {};
   uint32_t executor = 0;
+  bool stalled = false;
 };
 
 std::vector<BufferOwner> ClientsOf(Node& node, uint32_t executor) {
   std::vector<BufferOwner> owners;
+  const bool is_urgent = node.state(executor).budget.pressure != MemoryPressure::kNone;
+  const Duration patience = is_urgent ? kClientPatienceUnderPressure : kClientPatience;
   for (const auto& [id, client] : node.clients().registry(executor)) {
     const uint64_t bytes = client->ReleasableBytes();
-    if (bytes != 0)
-      owners.push_back({.bytes = bytes, .client = ClientId{id}, .executor = executor});
+    if (bytes == 0) continue;
+    owners.push_back({.bytes = bytes,
+                      .client = ClientId{id},
+                      .executor = executor,
+                      .stalled = client->StalledFor() >= patience});
   }
   RefreshBudget(node.state(executor));
   return owners;
 }
 
-// Keeps in `owners` only the largest ones, which must be disconnected for the others to fit.
-void KeepVictims(std::vector<BufferOwner>& owners, uint64_t allowance_bytes) {
+// Keeps in `owners` only those that must be disconnected for the others to fit.
+void KeepVictims(std::vector<BufferOwner>& owners, const BudgetView& budget) {
   uint64_t bytes = 0;
   for (const BufferOwner& owner : owners) bytes += owner.bytes;
-  std::ranges::stable_sort(owners, std::greater(), &BufferOwner::bytes);
+  std::ranges::stable_sort(owners, std::greater(), [](const BufferOwner& owner) {
+    return std::pair(owner.stalled, owner.bytes);
+  });
+  // The sums count a shared value for each of its readers, so the process is measured again after a few that make progress.
+  uint64_t others_bytes_max = budget.is_critical() ? budget.budget_bytes / 4 : 0;
   size_t count = 0;
-  while (bytes > allowance_bytes) bytes -= owners[count++].bytes;
+  for (; bytes > budget.allowance_bytes && (owners[count].stalled || others_bytes_max > 0);
+       ++count) {
+    bytes -= owners[count].bytes;
+    others_bytes_max = SaturatingSub(others_bytes_max, owners[count].bytes);
+  }
   owners.resize(count);
 }
 
@@ -61,15 +73,14 @@ void EvictClient(Node& node, const BufferOwner& victim) {
 
 }  // namespace
 
-BudgetEnforcer::BudgetEnforcer(Node& node, PrimaryStream& stream) : node_(node), stream_(stream) {}
+BudgetEnforcer::BudgetEnforcer(Node& node, PrimaryStream& stream)
+    : node_(node), stream_(stream), watcher_(node) {}
 
 void BudgetEnforcer::Start() {
   account().recount = [this] { Recount(); };
   account().on_shortage = [this] { OnShortage(); };
   node_.journal().Listen(this);
-  env::Allocator* const allocator = env::Allocator::Of(node_.env());
-  if (allocator == nullptr || allocator->ResidentBytes() == 0) return;
-  SpawnFiber(node_.env().executor(), [this, allocator] { WatchResidentMemory(*allocator); });
+  watcher_.Start();
 }
 
 // ---- counting ----
@@ -84,15 +95,28 @@ void BudgetEnforcer::OnEffects(DbIndex /*db*/, std::string_view resp) {
 std::vector<HeldBuffer> BudgetEnforcer::ListHeld() {
   std::vector<HeldBuffer> held;
   for (const auto& holder : account().holders) holder(&held);
+  progress_.Update(held, state().budget.budget_bytes, Now());
   return held;
 }
 
 void BudgetEnforcer::Recount() {
   uint64_t peer_bytes = 0;
+  const Backlog& backlog = stream_.backlog();
+  const PeerRoom room{.backlog_bytes = backlog.limit_bytes(),
+                      .beyond_bytes = state().budget.allowance_bytes / 2};
+  bool peer_is_behind = false;
+  bool snapshot_is_stalled = false;
   for (const HeldBuffer& held : ListHeld()) {
     if (held.kind == BufferKind::kPeers) peer_bytes += held.bytes;
+    const bool is_stalled = progress_.IsStalled(held, Now());
+    snapshot_is_stalled |= held.kind == BufferKind::kSentSnapshot && is_stalled;
+    peer_is_behind |= held.kind == BufferKind::kPeers && !is_stalled && HasFilled(held, room);
   }
-  const Backlog& backlog = stream_.backlog();
+  SetBudgetFlag(state(), BudgetFlag::kSnapshotStalled, snapshot_is_stalled);
+  if (SetBudgetFlag(state(), BudgetFlag::kPeerIsBehind, peer_is_behind) && peer_is_behind) {
+    NORN_COVER("budget_paces_for_peer");
+    RefreshBudgetEverywhere(node_);
+  }
   SetBuffer(state(), BufferKind::kPeers, peer_bytes);
   const size_t backlog_bytes_max = std::max(backlog.limit_bytes(), backlog.retained_bytes_max());
   SetBuffer(state(), BufferKind::kBacklog, std::min(backlog.size(), backlog_bytes_max));
@@ -108,6 +132,7 @@ void BudgetEnforcer::LogPlan() {
   logged_budget_bytes_ = budget;
   logged_backlog_bytes_ = backlog;
   if (budget == 0) return;
+  watcher_.Start();
   if (config::HasTightBudget(options)) {
     state().log.Notice(
         "Memory budget: {} bytes for buffers, of which {} for the replication backlog (limit {}, "
@@ -116,8 +141,8 @@ void BudgetEnforcer::LogPlan() {
   }
   if (backlog <= budget / 4 * 3) return;
   state().log.Warning(
-      "repl-backlog-size ({}) leaves too little of the memory budget ({}) for other buffers: the "
-      "process may exceed its memory limit. Lower it or maxmemory.",
+      "repl-backlog-size ({}) leaves too little of the memory budget ({}) for other buffers: "
+      "the data may not reach maxmemory. Lower it or maxmemory.",
       backlog, budget);
 }
 
@@ -126,13 +151,46 @@ void BudgetEnforcer::LogPlan() {
 void BudgetEnforcer::OnShortage() {
   if (std::exchange(relieving_, true)) return;
   SpawnFiber(node_.env().executor(), [this] {
-    // What was released takes a moment to be freed.
-    for (RefreshBudget(state()); state().budget.is_short(); RefreshBudget(state())) {
-      Relieve();
-      node_.env().executor().Park(node_.env().clock().Now() + kReliefPause);
+    for (Instant next_scan = Now(); NeedsRelief();) {
+      const BudgetView& budget = state().budget;
+      if (budget.is_critical() || Now() >= next_scan) {
+        if (budget.is_short()) Relieve();
+        DropBlockingReaders();
+        next_scan = Now() + kClientScanPeriod;
+      }
+      // What was released takes a moment to be freed.
+      const bool is_idle = !budget.is_short() && !budget.writes_wait;
+      node_.env().executor().Park(Now() + (is_idle ? kClientScanPeriod : kReliefPause));
     }
     relieving_ = false;
   });
+}
+
+bool BudgetEnforcer::NeedsRelief() {
+  RefreshBudget(state());
+  const BudgetView& budget = state().budget;
+  return budget.is_short() || budget.writes_wait || budget.exhausted ||
+         account().blocked_writers.Load(node_.env().executor()) != 0;
+}
+
+void BudgetEnforcer::DropBlockingReaders() {
+  const bool blocks_writers = account().blocked_writers.Load(node_.env().executor()) != 0;
+  if (!blocks_writers && !state().budget.exhausted) return;
+  for (const HeldBuffer& held : ListHeld()) {
+    if (held.holds_values && progress_.IsStalled(held, Now())) Drop(held);
+  }
+}
+
+void BudgetEnforcer::Drop(const HeldBuffer& held) {
+  const std::string reader = held.release();
+  if (reader.empty()) return;
+  NORN_COVER("budget_drops_peer");
+  ++state().stats.memory_budget_disconnections;
+  state().log.Warning(
+      "The memory budget is short: disconnecting {}, which holds {} of the {} bytes allowed{}",
+      reader, held.bytes, state().budget.allowance_bytes,
+      progress_.IsStalled(held, Now()) ? " and makes no progress" : "");
+  if (held.holds_values || held.full_sync) progress_.NoteDropped(Now());
 }
 
 void BudgetEnforcer::Relieve() {
@@ -145,17 +203,15 @@ void BudgetEnforcer::Relieve() {
   const std::vector<HeldBuffer> held = ListHeld();
   std::vector<BufferOwner> owners;
   owners.reserve(held.size());
-  for (const HeldBuffer& buffer : held) owners.push_back({.bytes = buffer.bytes, .held = &buffer});
+  for (const HeldBuffer& buffer : held) {
+    if (buffer.bytes < state().budget.budget_bytes / 16) continue;  // not worth a new copy
+    owners.push_back(
+        {.bytes = buffer.bytes, .held = &buffer, .stalled = progress_.IsStalled(buffer, Now())});
+  }
   for (const auto& part : clients) owners.insert(owners.end(), part.begin(), part.end());
-  KeepVictims(owners, state().budget.allowance_bytes);
+  KeepVictims(owners, state().budget);
   for (const BufferOwner& victim : owners) {
-    const std::string reader = victim.held == nullptr ? "" : victim.held->release();
-    if (reader.empty()) continue;
-    NORN_COVER("budget_drops_peer");
-    ++state().stats.memory_budget_disconnections;
-    state().log.Warning(
-        "The memory budget is short: disconnecting {}, which holds {} of the {} bytes allowed",
-        reader, victim.bytes, state().budget.allowance_bytes);
+    if (victim.held != nullptr) Drop(*victim.held);
   }
   std::erase_if(owners, [](const BufferOwner& victim) { return victim.held != nullptr; });
   if (owners.empty()) return;
@@ -164,67 +220,6 @@ void BudgetEnforcer::Relieve() {
       if (victim.executor == i) EvictClient(node_, victim);
     }
   });
-}
-
-// ---- resident memory ----
-
-void BudgetEnforcer::WatchResidentMemory(env::Allocator& allocator) {
-  for (;;) {
-    WarnOfTooLittleRoom();
-    const Duration period = CheckResidentMemory(allocator);
-    node_.env().executor().Park(node_.env().clock().Now() + period);
-  }
-}
-
-void BudgetEnforcer::WarnOfTooLittleRoom() {
-  const config::Options& options = state().options();
-  const bool applies = options.maxmemory != 0 && !options.cluster_witness;
-  const uint64_t limit = std::max(config::MemoryLimit(options), options.maxmemory);
-  const uint64_t room = applies ? limit - options.maxmemory : UINT64_MAX;
-  if (std::exchange(checked_room_bytes_, room) == room || room >= kRoomBytesMin) return;
-  state().log.Warning(
-      "Only {} bytes lie between maxmemory and the memory limit: under heavy load the process "
-      "may exceed the limit. Leave at least {} MiB, by a lower maxmemory or a higher limit.",
-      room, kRoomBytesMin >> 20);
-}
-
-// Fragmentation can take more than the reserve for a while, as when large values replace small ones.
-Duration BudgetEnforcer::CheckResidentMemory(env::Allocator& allocator) {
-  const config::Options& options = state().options();
-  env::Executor& executor = node_.env().executor();
-  const uint64_t budget = config::BufferBudget(options);
-  const uint64_t bytes_max = config::ResidentBytesMax(options);
-  const uint64_t high_bytes = bytes_max - budget / 4;
-  uint64_t resident = budget == 0 ? 0 : allocator.ResidentBytes();
-  if (resident > options.maxmemory + budget) {  // the allocator keeps freed pages for a second
-    allocator.ReleaseFreedPages();
-    resident = allocator.ResidentBytes();
-  }
-  const uint64_t before = account().sum(BufferKind::kOverhead).Load(executor);
-  uint64_t overhead = 0;
-  if (resident > options.maxmemory) {
-    const uint64_t expected = state().memory->NodeBytes(executor) + BufferBytes(state()) - before +
-                              (high_bytes - options.maxmemory - budget);
-    overhead = resident - std::min(resident, expected);
-  }
-  SetBuffer(state(), BufferKind::kOverhead, overhead);
-  const bool exhausted = resident > bytes_max;
-  if (std::exchange(exhausted_, exhausted) != exhausted) {
-    account().exhausted.Add(executor, exhausted ? 1 : -1);
-    for (uint32_t i = 0; i < node_.executor_count(); ++i) {
-      PostCall(executor, i, [this, i] { RefreshBudget(node_.state(i)); });
-    }
-  }
-  if (const Instant now = node_.env().clock().Now(); exhausted && now >= next_exhausted_line_) {
-    next_exhausted_line_ = now + kExhaustedLinePeriod;
-    state().log.Warning(
-        "Resident memory ({} bytes) is close to the limit ({}): commands that need memory are "
-        "refused until it falls",
-        resident, config::MemoryLimit(options));
-  }
-  const uint64_t period_ms = (bytes_max - std::min(bytes_max, resident)) / kGrowthBytesPerMs;
-  return Duration::Millis(
-      static_cast<int64_t>(std::clamp(period_ms, kResidentPeriodMinMs, kResidentPeriodMaxMs)));
 }
 
 }  // namespace norn::net

@@ -1,6 +1,7 @@
 #pragma once
-// Keeps a node within its memory budget (engine/shard/budget/memory_budget.h): counts the buffers of executor 0, disconnects the largest
-// holder when the budget is short, and watches the resident memory of a real process.
+// Keeps a node within its memory budget (engine/shard/budget/memory_budget.h): counts the buffers of executor 0, has writes wait
+// for readers that make progress, and disconnects holders while the budget is short: the stalled ones, and any if the process is in
+// danger.
 //
 // Executor 0.
 
@@ -8,9 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/env/allocator.h"
 #include "engine/node/node.h"
 #include "engine/replication/primary.h"
+#include "engine/shard/budget/reader_progress.h"
+#include "net/client/memory_watcher.h"
 
 namespace norn::net {
 
@@ -30,24 +32,24 @@ class BudgetEnforcer final : private JournalListener {
   void Recount();
   void LogPlan();
   void OnShortage();
-  // Disconnects holders, the largest first, until the others fit. Parks.
+  bool NeedsRelief();
+  // Disconnects holders, the stalled and the largest first, until the others fit. Parks.
   void Relieve();
-  void WatchResidentMemory(env::Allocator& allocator);
-  void WarnOfTooLittleRoom();
-  // Returns the time until the next check.
-  Duration CheckResidentMemory(env::Allocator& allocator);
+  // Disconnects the stalled readers of values that no sum counts.
+  void DropBlockingReaders();
+  void Drop(const HeldBuffer& held);
+  Instant Now() { return node_.env().clock().Now(); }
   ExecutorState& state() { return node_.state(0); }
   BufferAccount& account() { return state().memory->buffers(); }
 
   Node& node_;
   PrimaryStream& stream_;
+  MemoryWatcher watcher_;
+  ReaderProgress progress_;
   uint64_t uncounted_effect_bytes_ = 0;
   uint64_t logged_budget_bytes_ = 0;
   uint64_t logged_backlog_bytes_ = 0;
-  uint64_t checked_room_bytes_ = UINT64_MAX;
   bool relieving_ = false;
-  bool exhausted_ = false;
-  Instant next_exhausted_line_ = Instant::Past();
 };
 
 }  // namespace norn::net

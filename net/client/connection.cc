@@ -101,6 +101,7 @@ Connection::~Connection() {
 }
 
 void Connection::Unregister() {
+  turn_.Release(*state_);
   node_.client_memory().Count(-std::exchange(counted_bytes_, 0));
   if (budgeted_bytes_ != 0) {
     CountClientBuffers(*state_, -static_cast<int64_t>(std::exchange(budgeted_bytes_, 0)));
@@ -324,7 +325,8 @@ bool Connection::ServeInput() {
   if (input_.capacity() > 0) input_.Release();
   MoveInput(area->input, input_);
   FlushPushes();
-  pool_->Give(std::move(area));
+  pool_->Give(std::move(area),
+              /*keeps_memory=*/state_->budget.free_bytes > state_->budget.budget_bytes / 4);
   CountMemory();
   return alive;
 }
@@ -334,7 +336,8 @@ bool Connection::ShouldPlaceArg(const ByteBuffer& input) const {
   const std::optional<RespParser::OpenArg> arg = parser_.open_arg();
   if (!arg || arg->bytes < kPlacedBytesMin.value()) return false;
   return session_.authenticated && 2 * (input.size() - arg->at) <= arg->bytes &&
-         arg->bytes <= kPlacedPerSentMax * session_.net_input_bytes &&
+         (arg->bytes <= kPlacedPerSentMax * session_.net_input_bytes ||
+          (state_->budget.tight && arg->bytes <= reserved_input_bytes_)) &&
          (placed_ == nullptr || !placed_->full());
 }
 
@@ -359,6 +362,8 @@ std::span<char> Connection::RoomToRead(WorkArea& area) {
 }
 
 bool Connection::ReadOnce(WorkArea& area, bool* more) {
+  const bool has_begun = !area.input.empty() || session_.transaction.open;
+  if (has_begun && state_->budget.on() && !ReserveInput(area)) return false;
   const std::span<char> room = RoomToRead(area);
   const env::IoResult result = stream_->Read(room, Instant::Past());
   *more = result.ok() && result.bytes == room.size();
@@ -371,10 +376,7 @@ bool Connection::ReadOnce(WorkArea& area, bool* more) {
   }
   CountInput(result.bytes);
   // A long request, not a moment's work.
-  if (area.input.size() > kReadBytes || HasPlacedArgs() || session_.transaction.open) {
-    CountMemory();
-    YieldToBudget();
-  }
+  if (area.input.size() > kReadBytes || HasPlacedArgs() || session_.transaction.open) CountMemory();
   return !closing_ && WithinQueryLimit(area);
 }
 
@@ -414,6 +416,7 @@ bool Connection::MayDeferReplies() const {
 }
 
 bool Connection::RunBatch(WorkArea& area) {
+  if (reserved_input_bytes_ != 0 && !session_.transaction.open) EndReservation();
   was_authenticated_ |= session_.authenticated;
   if (HasPlacedArgs()) placed_->Complete(area.batch);
   const ParsedCommand& last = area.batch.commands.back();
@@ -435,6 +438,7 @@ bool Connection::RunBatch(WorkArea& area) {
     area.service->Run(area.commands, session_, reply, *this);
   }
   if (HasPlacedArgs()) placed_->Clear();
+  if (reserved_input_bytes_ != 0 && !session_.transaction.open) EndReservation();  // after EXEC
   if (area.replies.exceeded()) CloseOverLimit();
   return !closing_;
 }
@@ -475,7 +479,6 @@ bool Connection::WithinQueryLimit(const WorkArea& area) {
   const size_t placed = placed_ == nullptr ? 0 : placed_->arrived_bytes();
   const size_t held = area.input.size() + placed + session_.transaction.queued_bytes;
   const auto limit = static_cast<size_t>(state_->options().client_query_buffer_limit);
-  if (held <= limit && !InputFitsBudget(held)) return false;
   if (held <= limit && (session_.authenticated || held <= kUnauthenticatedBytesMax)) return true;
   ++state_->stats.query_buffer_limit_disconnections;
   state_->log.Warning(
@@ -574,7 +577,7 @@ std::vector<std::string> Connection::Converse() {
 
 bool Connection::Push(std::string_view bytes) {
   if (closing_ || session_.close_after_reply) return false;  // nobody will read it
-  if (state_->budget.is_critical() && !PushFitsBudget(bytes.size())) return false;
+  if (state_->budget.on() && !PushFitsBudget(bytes.size())) return false;
   const bool first = pushes_.empty();
   pushes_.Append(bytes);
   NoteChange();

@@ -13,6 +13,7 @@
 #include "engine/env/quiet_stream.h"
 #include "engine/node/node.h"
 #include "engine/session/client_login.h"
+#include "engine/shard/budget/admission.h"
 #include "engine/shard/held_replies.h"
 #include "net/replication/replication.h"
 #include "net/wire/output.h"
@@ -90,9 +91,11 @@ class Connection : public LoginHandle, private ReplySink {
   void Tick() override;
   bool AsksForCommits() const override { return durability_ == Durability::kSync; }
   uint64_t ReleasableBytes() override;
+  Duration StalledFor() override;
   void CloseForBudget() override;
   void OnReplyGrowth() override;
   bool Push(std::string_view bytes) override;
+  bool PushShared(const std::shared_ptr<const ByteBuffer>& bytes) override;
   void FlushPushes() override;
   void TakePushes(ByteBuffer& replies) override;
   StringBlock* GiveBlock(std::string_view arg, StringLender& lender) override;
@@ -171,15 +174,20 @@ class Connection : public LoginHandle, private ReplySink {
   uint64_t BudgetedBytes();
   // Returns whether that has grown. Never parks.
   bool RecountInBudget();
-  // Counts, and closes a client that grows while the budget is far exceeded and that cannot wait. Never parks.
+  // Counts, and closes a client that grows while the process is in danger and that cannot wait. Never parks.
   void CountInBudget();
-  // Both close the client and return false if it may not hold so much.
-  bool InputFitsBudget(size_t held_bytes);
+  // Returns the memory of the request that is arriving, with its transaction.
+  uint64_t InputBytes() const;
+  // Before a read: reserves what a long request has announced, and parks until there is room. Returns false if the connection ends.
+  bool ReserveInput(WorkArea& area);
+  // When the request has arrived.
+  void EndReservation();
+  // Replies that the request can never fit, and discards its rest. Parks.
+  void RefuseInput(WorkArea& area, uint64_t bytes);
+  // Closes the client and returns false if it may not hold so much more.
   bool PushFitsBudget(size_t push_bytes);
   // Parks while buffers are scarce and the client is reading its replies, so that it gets no more than it can take.
   void ThrottleReplies();
-  // Parks for a moment while the budget is short: a large client must not grow until the largest holder is known.
-  void YieldToBudget();
 
   Node& node_;
   Replication& replication_;
@@ -205,6 +213,10 @@ class Connection : public LoginHandle, private ReplySink {
   ByteBuffer pushes_;          // messages that have not joined the replies or the output yet
   int64_t counted_bytes_ = 0;  // of maxmemory-clients
   uint64_t budgeted_bytes_ = 0;
+  uint64_t reserved_input_bytes_ = 0;
+  MemoryTurn turn_;
+  uint64_t progress_bytes_ = 0;  // read or sent, at progress_at_
+  MaybeInstant progress_at_;
   uint64_t stalled_at_ = UINT64_MAX;  // of the bytes sent, when the client was found not to read
   std::unique_ptr<SuspendedCommand> suspended_;
   Instant wake_at_ = Instant::Never();

@@ -1,10 +1,15 @@
 // A connection's part in the memory budget (engine/shard/budget/memory_budget.h).
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "engine/base/cover.h"
 #include "engine/shard/budget/memory_budget.h"
+#include "engine/shard/runner.h"
+#include "engine/shard/transaction.h"
 #include "net/client/connection.h"
 #include "net/wire/buffered_stream.h"
 
@@ -15,20 +20,46 @@ namespace {
 constexpr uint64_t kSmallClientBytes = uint64_t{32} * 1024;
 // A client that reads nothing for this long may be one that sends its whole pipeline before it reads.
 constexpr Duration kReaderPatience = Duration::Seconds(1);
+// A refused client may go on sending for so long. Closing with unread bytes would reset the connection before it reads the error.
+constexpr Duration kDiscardMax = Duration::Seconds(5);
+// All executors together gather messages of an eighth of the budget.
+constexpr uint64_t kGatheredSteps = 8;
+
+// Keeps a message of many subscribers alive while one of them has yet to read it.
+class MessageLoan final : public Loan {
+ public:
+  MessageLoan(std::shared_ptr<const ByteBuffer> message, std::string_view part)
+      : Loan{.bytes = part, .lender = &owner_}, message_(std::move(message)) {}
+
+ private:
+  struct Owner final : Lender {
+    void TakeBack(Loan* loan) override { delete static_cast<MessageLoan*>(loan); }
+    void Settle() override {}
+  };
+  static Owner owner_;
+
+  const std::shared_ptr<const ByteBuffer> message_;
+};
+MessageLoan::Owner MessageLoan::owner_;
 
 }  // namespace
 
-// Room in a buffer that was never written is not resident.
+uint64_t Connection::InputBytes() const {
+  return input_.size() + session_.transaction.queued_bytes +
+         (area_ == nullptr ? 0 : area_->input.size()) +
+         (placed_ == nullptr ? 0 : placed_->size_bytes());
+}
+
+// Room in a buffer that was never written is not resident. The connection itself is overhead, which is measured.
 uint64_t Connection::BudgetedBytes() {
   const size_t output_peak = output_.peak_bytes();
   uint64_t bytes = std::min(output_.capacity_bytes(), output_peak + output_peak / 4) +
-                   pushes_.size() + input_.size() + session_.transaction.queued_bytes +
+                   pushes_.size() + std::max(InputBytes(), reserved_input_bytes_) +
                    session_.name.size() + NameBytes();
-  if (area_ != nullptr) bytes += area_->input.size() + area_->replies.size();
-  if (placed_ != nullptr) bytes += placed_->capacity_bytes();
+  if (area_ != nullptr) bytes += area_->replies.size();
   if (extension_ != nullptr) bytes += extension_->memory_bytes();
   if (session_.endpoint.forwarded) bytes += BufferedStream::UnreadBytesOf(*stream_);
-  return bytes + sizeof(Connection);
+  return bytes;
 }
 
 bool Connection::RecountInBudget() {
@@ -43,6 +74,22 @@ uint64_t Connection::ReleasableBytes() {
   return closing_ ? 0 : budgeted_bytes_;
 }
 
+Duration Connection::StalledFor() {
+  const Instant now = state_->env.clock().Now();
+  const bool has_output = output_.pending_bytes() > 0;
+  // It has already had its patience, and goes on asking for more.
+  if (has_output && output_.sent_bytes() == stalled_at_ && area_ != nullptr)
+    return Duration{INT64_MAX};
+  const uint64_t bytes = has_output ? output_.sent_bytes() : session_.net_input_bytes;
+  const bool waits_for_node = !has_output && area_ != nullptr && !command_waits_;
+  if (!progress_at_ || waits_for_node || budgeted_bytes_ <= kSmallClientBytes ||
+      bytes - progress_bytes_ >= kSmallClientBytes) {
+    progress_bytes_ = bytes;
+    progress_at_ = now;
+  }
+  return now - *progress_at_;
+}
+
 void Connection::CountInBudget() {
   const BudgetView& budget = state_->budget;
   if (!budget.on() && budgeted_bytes_ == 0) return;
@@ -54,17 +101,89 @@ void Connection::CountInBudget() {
   if (budget.is_critical()) CloseForBudget();
 }
 
-bool Connection::InputFitsBudget(size_t held_bytes) {
-  if (held_bytes <= kSmallClientBytes || held_bytes <= RequestInputBytesMax(*state_)) return true;
-  RefreshBudget(*state_);
-  if (held_bytes <= RequestInputBytesMax(*state_)) return true;
-  CloseForBudget();
+bool Connection::ReserveInput(WorkArea& area) {
+  const uint64_t bytes =
+      InputBytes() + (FillsPlacedArg() ? 0 : parser_.BytesWanted(area.input.size()));
+  if (bytes <= kSmallClientBytes || !session_.authenticated) return true;
+  const auto is_gone = [this] { return closing_; };
+  if (bytes <= reserved_input_bytes_) {
+    turn_.Renew(*state_);
+    return true;
+  }
+  if (bytes > RequestInputBytesMax(*state_)) RefreshBudget(*state_);
+  if (bytes > RequestInputBytesMax(*state_)) {
+    RefuseInput(area, bytes);
+    return false;
+  }
+  const uint64_t wanted = bytes + kSmallClientBytes;
+  // A forwarded request has left its socket already, and another node must not wait behind clients.
+  if (!session_.endpoint.forwarded && session_.peer_link == nullptr) {
+    const uint64_t more = wanted - std::max(InputBytes(), reserved_input_bytes_);
+    if (!FitsWithoutTurn(*state_, more) && !area.replies.empty() && !Drain()) return false;
+    turn_.AwaitForInput(*state_, {.own_bytes = budgeted_bytes_, .more_bytes = more}, is_gone);
+  }
+  reserved_input_bytes_ = wanted;
+  RecountInBudget();
+  return !closing_;
+}
+
+void Connection::EndReservation() {
+  reserved_input_bytes_ = 0;
+  turn_.Release(*state_);
+}
+
+void Connection::RefuseInput(WorkArea& area, uint64_t bytes) {
+  NORN_COVER("budget_drops_client");
+  ++state_->stats.memory_budget_disconnections;
+  const std::string why = fmt::format(
+      "the request or transaction has {} bytes or more, and the memory limit leaves room for {}",
+      bytes, RequestInputBytesMax(*state_));
+  state_->log.Warning("The memory budget is short: disconnecting a client, because {}: {}", why,
+                      Describe());
+  EndReservation();
+  placed_.reset();
+  area.input.Release();
+  AbandonTransaction(session_, *state_);
+  RecountInBudget();
+  if (!Drain()) return;
+  ReplyWriter reply(area.replies, session_.resp);
+  Runner(*state_).Refuse(nullptr, "OOM " + why, reply);
+  session_.close_after_reply = true;
+  if (!SendNow(area.replies) || session_.endpoint.forwarded) return;
+  if (output_.pending_bytes() == 0) stream_->ShutdownWrite();
+  const Instant deadline = state_->env.clock().Now() + kDiscardMax;
+  const std::span<char> room(area.input.Reserve(kSmallClientBytes), kSmallClientBytes);
+  while (state_->env.clock().Now() < deadline && stream_->Read(room, deadline).ok())
+    state_->env.executor().Yield();
+}
+
+bool Connection::PushShared(const std::shared_ptr<const ByteBuffer>& bytes) {
+  if (area_ != nullptr || !state_->budget.on() || state_->options().maxmemory_clients != 0)
+    return Push(bytes->view());
+  FlushPushes();
+  if (closing_ || session_.close_after_reply) return false;
+  NoteChange();
+  LentBytes lent;
+  ByteBuffer message;
+  message.set_lent(&lent);
+  // A loan stands between bytes of its buffer.
+  const std::string_view text = bytes->view();
+  message.Append(text.front());
+  message.Borrow(LoanPtr(new MessageLoan(bytes, text.substr(1, text.size() - 2))));
+  message.Append(text.back());
+  SendNow(message);
   return false;
 }
 
 // A closed client's memory is freed only after the message has gone to all others, so it must not get the message first.
 bool Connection::PushFitsBudget(size_t push_bytes) {
-  if (UnsentBytes() + push_bytes <= kSmallClientBytes) return true;
+  BudgetView& budget = state_->budget;
+  budget.gathered_push_bytes += push_bytes;
+  if (budget.gathered_push_bytes > budget.step_bytes * kGatheredSteps) {
+    budget.gathered_push_bytes = 0;
+    node_.pubsub().registry(state_->index).FlushGathered();
+  }
+  if (!budget.is_critical() || UnsentBytes() + push_bytes <= kSmallClientBytes) return !closing_;
   RefreshBudget(*state_);
   if (state_->budget.is_critical()) CloseForBudget();
   return !closing_;
@@ -80,13 +199,9 @@ void Connection::ThrottleReplies() {
     RecountInBudget();
     RefreshBudget(*state_);
   }
-  YieldToBudget();
-}
-
-void Connection::YieldToBudget() {
-  if (!state_->budget.is_short() || budgeted_bytes_ <= kSmallClientBytes || closing_) return;
-  AwaitAllowance(*state_);
-  if (state_->budget.is_critical()) CloseForBudget();
+  const bool is_stalled =
+      output_.pending_bytes() > kSmallClientBytes && output_.sent_bytes() == stalled_at_;
+  if (is_stalled && budget.is_critical()) CloseForBudget();
 }
 
 void Connection::OnReplyGrowth() {

@@ -68,7 +68,11 @@ void SlotExports::ListHeld(std::vector<HeldBuffer>* held) {
       machine.Abort("the target is too far behind the writes for the memory budget", false);
       return "slot migration " + machine.row().name;
     };
-    held->push_back({.bytes = bytes, .release = release});
+    held->push_back({.bytes = bytes,
+                     .reader = "migration " + job->machine.row().name,
+                     .taken_bytes = job->sent_bytes,
+                     .holds_values = true,
+                     .release = release});
   }
 }
 

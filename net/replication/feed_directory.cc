@@ -202,6 +202,7 @@ void FeedDirectory::Pull(ClientId id) {
   if (entry.gone) return;
   bytes += pull_trailer_(id, out.subspan(bytes));
   counters_.sent_bytes += bytes;
+  entry.taken_bytes += bytes;
   entry.idle = bytes == 0;
   if (bytes > 0) DeliverPiece(node_.env().executor(), entry.port, bytes);
   if (entry.phase != Phase::kStream) return;
@@ -350,19 +351,29 @@ void FeedDirectory::CheckLimits(ClientId id, Entry& entry, Instant now) {
 
 void FeedDirectory::ListHeld(std::vector<HeldBuffer>* held) {
   const size_t backlog_bytes = stream_.backlog().limit_bytes();
-  size_t most = backlog_bytes;
-  ClientId slowest;
-  for (const auto& [id, entry] : entries_) {
+  size_t most =
+      backlog_bytes / 4;  // early enough to know a stalled replica before writes would wait
+  Entry* slowest = nullptr;
+  for (auto& [id, entry] : entries_) {
     const size_t unread = stream_.Unread(ClientId{id});
-    if (unread > most) std::tie(most, slowest) = std::pair(unread, ClientId{id});
+    if (unread > most) std::tie(most, slowest) = std::pair(unread, &entry);
   }
-  if (most == backlog_bytes) return;
-  held->push_back({.bytes = most - backlog_bytes, .release = [this, slowest] {
-                     Entry& entry = entries_.at(slowest.value);
-                     std::string name = entry.gone ? "" : "replica " + Describe(slowest);
-                     Drop(slowest, entry);
-                     return name;
-                   }});
+  if (slowest == nullptr) return;
+  HeldBuffer& buffer = held->emplace_back();
+  buffer.bytes = most - std::min(most, backlog_bytes);
+  buffer.reader = fmt::format("replica {}", slowest->id.value);
+  buffer.taken_bytes = slowest->taken_bytes;
+  buffer.release = [this, slowest] {
+    std::string name = slowest->gone ? "" : "replica " + Describe(slowest->id);
+    Drop(slowest->id, *slowest);
+    return name;
+  };
+  const Replica* const replica = stream_.replicas().Find(slowest->id);
+  if (replica == nullptr || replica->state == ReplicaState::kOnline) return;
+  const bool is_copying = copying_ && slowest->phase != Phase::kAwaitAck;
+  buffer.full_sync = {.queued_bytes = most, .done = is_copying ? CopyProgress() : 1};
+  // Its copy may still be on its way to a file, or go over a connection of its own.
+  if (is_copying) buffer.taken_bytes += node_.snapshots().progress().bytes_written;
 }
 
 std::string FeedDirectory::DropSlowestReader(const SnapshotPayload& payload) {

@@ -102,6 +102,7 @@ class FeedDirectory {
     SnapshotPayload::ReaderId reader;
     Instant since;
     Instant last_progress;
+    uint64_t taken_bytes = 0;
     OutputLimiter limiter;
     FieldDeadlineWatch watch;  // of the stream of a replica that cannot read them
   };
@@ -136,6 +137,8 @@ class FeedDirectory {
   bool IsSilent(ClientId id, const Entry& entry, Instant now) const;
   // For the memory budget: the replica that is furthest behind, since the others hold nothing beyond it.
   void ListHeld(std::vector<HeldBuffer>* held);
+  // Returns how far the copy under way is, from 0 to 1.
+  double CopyProgress() const;
   // Returns the description of the replica that it disconnects, or "" if none takes that copy.
   std::string DropSlowestReader(const SnapshotPayload& payload);
   void CheckLimits(ClientId id, Entry& entry, Instant now);
@@ -151,6 +154,9 @@ class FeedDirectory {
   std::function<bool(const ReplicaFacts&)> is_norn_;  // null: not known
   bool copying_ = false;
   uint64_t copies_ = 0;
+  // Of a copy through a file: the part that is sent, once it is written.
+  bool copies_to_file_ = false;
+  std::optional<double> file_sent_;
   Prng marks_;
   // Before it the stream has what replicas without field deadlines cannot repeat: they resume behind it only.
   StreamOffset readable_by_all_from_ = 0;

@@ -60,10 +60,20 @@ void FeedDirectory::StartCopy() {
     on_disk = on_disk || !entry.marked;
   }
   copying_ = true;
+  copies_to_file_ = on_disk;
+  file_sent_.reset();
   SpawnFiber(node_.env().executor(), [this, ids = std::move(ids), on_disk, content] {
     RunCopy(ids, on_disk, content);
     copying_ = false;
   });
+}
+
+double FeedDirectory::CopyProgress() const {
+  if (file_sent_) return (1 + *file_sent_) / 2;
+  const SnapshotProgress snapshot = node_.snapshots().progress();
+  const double written =
+      static_cast<double>(snapshot.keys_done + 1) / static_cast<double>(snapshot.keys_total + 1);
+  return std::min(written, 1.0) / (copies_to_file_ ? 2 : 1);
 }
 
 void FeedDirectory::RunCopy(std::vector<ClientId> ids, bool on_disk, CopyContent content) {
@@ -252,6 +262,7 @@ absl::Status FeedDirectory::SendFile(const std::vector<ClientId>& ids, const std
     if (!status.ok()) break;
     if (*read == 0) status = absl::DataLossError(path + ": shorter than it was");
     at += *read;
+    file_sent_ = static_cast<double>(at) / static_cast<double>(*size);
     if (*read > 0) status = payload->Write(std::string_view(piece).substr(0, *read));
   }
   payload->End(status.ok());

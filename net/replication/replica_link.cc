@@ -11,8 +11,10 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
+#include "engine/config/budget_plan.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/foreign_types.h"
+#include "engine/shard/budget/admission.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/index_service.h"
 #include "net/wire/address_text.h"
@@ -348,11 +350,13 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
     size_t consumed = 0;
     const auto outcome =
         parser.Parse(input.view(), limits, kCommandsAtOnce.value(), batch, &consumed);
+    if (!batch.commands.empty() && !AwaitMemory(batch, consumed)) return;
     if (!batch.commands.empty() && !ApplyAroundCommits(batch, input.view().substr(0, consumed))) {
       return;
     }
     if (batch.commands.empty() && consumed > 0) return LeaveDamagedStream("empty commands");
     input.Consume(consumed);
+    if (node_.state(0).budget.tight) ReleaseLongBuffers(input, consumed);
     if (outcome == RespParser::Outcome::kError) return LeaveDamagedStream(parser.error());
     applied_at = Now();
     if (load_.EndBatch(applied_at)) Acknowledge();
@@ -362,7 +366,6 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
       node_.env().executor().Yield();
       applied_at = Now();
     }
-    AwaitDisk();
     if (outcome == RespParser::Outcome::kFull) continue;
     link.reader.SetSilenceMax(Duration::Seconds(options().repl_timeout));
     const size_t before = input.size();
@@ -373,12 +376,48 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
   log().Warning("Connection with primary lost: {}", link.reader.error());
 }
 
-void ReplicaLink::AwaitDisk() {
+// After a long command both buffers would keep several times its size.
+void ReplicaLink::ReleaseLongBuffers(ByteBuffer& input, size_t consumed_bytes) {
+  const size_t kept_bytes = node_.state(0).budget.budget_bytes / 8;
+  if (uncounted_.empty()) uncounted_.Release(kept_bytes);
+  if (consumed_bytes == 0 || input.capacity() <= kept_bytes || input.size() > kept_bytes / 2)
+    return;
+  ByteBuffer fitting;
+  fitting.Append(input.view());
+  input.Swap(fitting);
+}
+
+bool ReplicaLink::AwaitMemory(const CommandBatch& batch, size_t batch_bytes) {
   ExecutorState& state = node_.state(0);
-  while (state.budget.disk_is_behind && !Stopped(link_generation_)) {
-    pause_.Wait(Now() + Duration::Millis(2));
+  unbudgeted_bytes_ += batch_bytes;
+  if (unbudgeted_bytes_ >= state.budget.step_bytes) {
+    unbudgeted_bytes_ = 0;
     RefreshBudget(state);
   }
+  if (!state.budget.writes_wait && !state.budget.exhausted) return true;
+  const bool grows = std::ranges::any_of(batch.commands, [&](const ParsedCommand& parsed) {
+    const CommandSpec* const spec =
+        state.names.Resolve({&batch.words[parsed.first_word], parsed.word_count}).spec;
+    return spec != nullptr && spec->Has(kDenyOom);
+  });
+  const auto must_wait = [&] {
+    return paused_ || (grows ? state.budget.writes_wait : state.budget.drain_is_behind);
+  };
+  if (must_wait()) {
+    const Instant began = Now();
+    for (; must_wait() && !Stopped(link_generation_); RefreshBudget(state))
+      pause_.Wait(Now() + Duration::Millis(2));
+    CountMemoryWait(state, began);
+    load_.NoteWait(Now() - began);
+    if (Stopped(link_generation_)) return false;
+  }
+  if (!grows || !state.budget.exhausted) return true;
+  ++state.stats.memory_budget_disconnections;
+  status_.error =
+      fmt::format("the primary's data does not fit this node's memory limit of {} bytes",
+                  config::MemoryLimit(options()));
+  log().Warning("Disconnecting from the primary: {}", status_.error);
+  return false;
 }
 
 void ReplicaLink::LeaveDamagedStream(std::string_view why) {

@@ -144,8 +144,9 @@ class ReplicaLink {
   bool AskForStream(Link& link, std::string_view copy_client, const std::string& id,
                     StreamOffset offset);
   void ApplyStream(Link& link, Course* course);
-  // Parks while the disk is too far behind for the memory budget. The primary holds the stream meanwhile.
-  void AwaitDisk();
+  // Parks while memory is being freed; the primary holds the stream meanwhile. Returns false if the link must end.
+  bool AwaitMemory(const CommandBatch& batch, size_t batch_bytes);
+  void ReleaseLongBuffers(ByteBuffer& input, size_t consumed_bytes);
   // The stream is not what a primary sends: what came before may be wrong, too.
   void LeaveDamagedStream(std::string_view why);
   // The data here is no longer a state of the primary's, and only a full copy makes it one again.
@@ -184,9 +185,10 @@ class ReplicaLink {
   uint64_t generation_ = 0;
   uint64_t link_generation_ = 0;  // in which the main link was made
   uint64_t received_bytes_ = 0;
-  bool failover_ = false;      // the next PSYNC asks the target to take over
-  Link* link_ = nullptr;       // the main one, while there is one
-  Link* copy_link_ = nullptr;  // the copy's own, in a dual channel sync
+  uint64_t unbudgeted_bytes_ = 0;  // of the stream, since the memory budget was last read
+  bool failover_ = false;          // the next PSYNC asks the target to take over
+  Link* link_ = nullptr;           // the main one, while there is one
+  Link* copy_link_ = nullptr;      // the copy's own, in a dual channel sync
   WaitQueue pause_;
   WaitQueue ended_;
   ReconnectPolicy policy_;

@@ -37,6 +37,7 @@ class PlacedArgs {
   // Tells whether the last arg still lacks bytes.
   bool is_filling() const { return missing_bytes_ > 0; }
   size_t arrived_bytes() const { return size_bytes_ - missing_bytes_; }
+  size_t size_bytes() const { return size_bytes_; }
   size_t capacity_bytes() const { return capacity_bytes_; }
 
   // Moves the parser's open arg, as far as it has arrived, from `input` into a block. Requires: !full(), and the arg lacks bytes.

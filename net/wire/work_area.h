@@ -45,9 +45,12 @@ class WorkAreaPool {
     return area;
   }
 
-  void Give(std::unique_ptr<WorkArea> area) {
+  // Unless it `keeps_memory`, the pool shrinks to a few areas.
+  void Give(std::unique_ptr<WorkArea> area, bool keeps_memory = true) {
+    if (!keeps_memory && free_.size() > kFewAreas)
+      free_.erase(free_.begin(), free_.end() - kFewAreas);
     // The first area serves nearly all requests, and long ones would pay more for fresh memory than for their copy.
-    const size_t kept_bytes = area.get() == first_ ? kKeptBytesOfFirst : kKeptBytes;
+    const size_t kept_bytes = area.get() == first_ && keeps_memory ? kKeptBytesOfFirst : kKeptBytes;
     area->input.Release(kept_bytes);
     area->replies.Release(kept_bytes);
     area->batch.Clear();
@@ -65,6 +68,7 @@ class WorkAreaPool {
   static constexpr size_t kKeptBytes = 64 * 1024;
   static constexpr size_t kKeptBytesOfFirst = 512 * 1024;
   static constexpr size_t kKeptWords = 4096;
+  static constexpr size_t kFewAreas = 2;
 
   const ServiceMaker make_service_;
   const size_t kept_areas_;

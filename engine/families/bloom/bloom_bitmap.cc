@@ -57,16 +57,16 @@ std::optional<BloomBitmap> BloomBitmap::Make(int64_t capacity, double error_rate
   return BloomBitmap(*std::move(image), hashes, capacity, 0);
 }
 
-std::optional<BloomBitmap> BloomBitmap::Read(std::string_view image, int64_t capacity,
-                                             int64_t items, const WorkPace& pace) {
+std::optional<BloomBitmap> BloomBitmap::Read(std::optional<ZeroedBlock> block, int64_t capacity,
+                                             int64_t items) {
+  if (!block) return std::nullopt;
+  const std::string_view image = block->bytes();
   if (image.size() <= kHeaderBytes || image[0] != kVersion) return std::nullopt;
   if (Load<uint64_t>(image, kBytesAt) != image.size() - kHeaderBytes) return std::nullopt;
   const auto hashes = Load<uint32_t>(image, kHashesAt);
   if (hashes == 0 || hashes > kHashesMax) return std::nullopt;
   if (capacity <= 0 || items < 0 || items > capacity) return std::nullopt;
-  std::optional<ZeroedBlock> copy = ZeroedBlock::CopyOf(image, pace);
-  if (!copy) return std::nullopt;
-  return BloomBitmap(*std::move(copy), hashes, capacity, items);
+  return BloomBitmap(*std::move(block), hashes, capacity, items);
 }
 
 BloomSeed BloomBitmap::seed() const { return Load<BloomSeed>(image(), kSeedAt); }

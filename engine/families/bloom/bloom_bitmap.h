@@ -52,8 +52,8 @@ class BloomBitmap {
   static std::optional<BloomBitmap> Make(int64_t capacity, double error_rate,
                                          const BloomSeed& seed);
   // From what image() gave, here or in valkey-bloom. nullopt: it is damaged, or I2 would not hold.
-  static std::optional<BloomBitmap> Read(std::string_view image, int64_t capacity, int64_t items,
-                                         const WorkPace& pace = {});
+  static std::optional<BloomBitmap> Read(std::optional<ZeroedBlock> block, int64_t capacity,
+                                         int64_t items);
 
   bool Contains(BloomHash hash) const;
   // Requires !full().

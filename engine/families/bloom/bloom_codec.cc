@@ -42,7 +42,7 @@ std::unique_ptr<NamedObject> Load(int version, ValueReader& in, const TypeRules&
   for (uint64_t i = 0; i < count; ++i) {
     const auto capacity = static_cast<int64_t>(in.Unsigned());
     const int64_t items = i + 1 == count ? static_cast<int64_t>(in.Unsigned()) : capacity;
-    std::optional<BloomBitmap> bitmap = BloomBitmap::Read(in.String(), capacity, items, in.pace());
+    std::optional<BloomBitmap> bitmap = BloomBitmap::Read(in.Block(), capacity, items);
     if (!bitmap) return fail("a bitmap");
     bitmaps.push_back(*std::move(bitmap));
   }
@@ -172,7 +172,8 @@ std::unique_ptr<BloomFilter> UnpackBloomFilter(std::string_view bytes, uint64_t 
     const std::string_view image = in.Bytes(in.Take<uint64_t>());
     const auto items = in.Take<int64_t>();
     const auto capacity = in.Take<int64_t>();
-    std::optional<BloomBitmap> bitmap = BloomBitmap::Read(image, capacity, items);
+    std::optional<BloomBitmap> bitmap =
+        BloomBitmap::Read(ZeroedBlock::CopyOf(image), capacity, items);
     if (!bitmap) return fail(kBloomNotDecoded);
     bitmaps.push_back(*std::move(bitmap));
   }

@@ -100,7 +100,7 @@ std::unique_ptr<NamedObject> RedisBloomFilter::Load(int version, ValueReader& in
     const double bits = static_cast<double>(shape.capacity) * shape.bits_per_item;
     shape.bits = version >= 1 ? in.Unsigned() : SaturatingCast<uint64_t>(bits);
     const uint64_t log2_bits = version >= 1 ? in.Unsigned() : 0;
-    std::optional<ZeroedBlock> bytes = ZeroedBlock::CopyOf(in.String(), in.pace());
+    std::optional<ZeroedBlock> bytes = in.Block();
     shape.items = in.Unsigned();
     shape.hashes = static_cast<uint32_t>(std::min<uint64_t>(hashes, UINT32_MAX));
     shape.log2_bits = static_cast<uint8_t>(std::min<uint64_t>(log2_bits, UINT8_MAX));

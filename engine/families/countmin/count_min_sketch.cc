@@ -97,13 +97,12 @@ std::unique_ptr<NamedObject> CountMinSketch::Load(int version, ValueReader& in, 
   shape.width = in.Unsigned();
   shape.depth = in.Unsigned();
   const uint64_t total = in.Unsigned();
-  const std::string_view counters = in.String();
+  std::optional<ZeroedBlock> counters = in.Block();
   if (!in.ok()) return nullptr;
-  std::optional<ZeroedBlock> copy;
-  const bool fits = version == 0 && !counters.empty() && BytesOf(shape) == counters.size();
-  if (fits) copy = ZeroedBlock::CopyOf(counters, in.pace());
-  if (!copy) return in.Fail("so many counters"), nullptr;
-  return std::unique_ptr<CountMinSketch>(new CountMinSketch(shape, *std::move(copy), total));
+  if (version != 0 || !counters || counters->size() == 0 || BytesOf(shape) != counters->size()) {
+    return in.Fail("so many counters"), nullptr;
+  }
+  return std::unique_ptr<CountMinSketch>(new CountMinSketch(shape, *std::move(counters), total));
 }
 
 void CountMinSketch::MixInto(DatasetDigest& digest) const {

@@ -273,14 +273,14 @@ std::unique_ptr<NamedObject> CuckooFilter::Load(int version, ValueReader& in, co
   auto filter = std::unique_ptr<CuckooFilter>(new CuckooFilter(shape));
   for (uint64_t i = 0; i < tables; ++i) {
     const uint64_t of_table = in.Unsigned();
-    const std::string_view slots = in.String();
+    std::optional<ZeroedBlock> block = in.Block();
+    if (!block) return fail("no memory");
+    const std::string_view slots = block->bytes();
     if (!std::has_single_bit(of_table) || slots.size() / bucket_size != of_table ||
         slots.size() % bucket_size != 0) {
       return fail("so many slots");
     }
-    std::optional<ZeroedBlock> copy = ZeroedBlock::CopyOf(slots, in.pace());
-    if (!copy) return fail("no memory");
-    filter->tables_.push_back({of_table, *std::move(copy)});
+    filter->tables_.push_back({of_table, *std::move(block)});
   }
   filter->items_ = items;
   filter->deletions_ = deletions;

@@ -76,6 +76,8 @@ std::string InfoMemory(const InfoFacts& facts) {
       .Add("memory_limit", config::MemoryLimit(facts.options))
       .Add("memory_budget", config::BufferBudget(facts.options))
       .Add("memory_budget_used", facts.stats.budget_used_bytes)
+      .Add("memory_limit_used", facts.stats.process_bytes)
+      .Add("maxmemory_effective", facts.stats.data_limit_bytes)
       .Add("dataset_dropped", facts.stats.data_dropped ? 1 : 0)
       .Add("mem_cluster_links", facts.stats.cluster_link_bytes)
       .Add("mem_aof_buffer", memory.aof_buffer_bytes)

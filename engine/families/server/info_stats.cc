@@ -139,6 +139,8 @@ std::string InfoStats(const InfoFacts& facts) {
       .Add("client_query_buffer_limit_disconnections", totals.query_buffer_limit_disconnections)
       .Add("client_output_buffer_limit_disconnections", totals.output_buffer_limit_disconnections)
       .Add("memory_budget_disconnections", totals.memory_budget_disconnections)
+      .Add("memory_budget_waits", totals.memory_budget_waits)
+      .Add("memory_budget_wait_usec", totals.memory_budget_wait_us)
       .Add("acl_access_denied_auth", DenialsOf(facts, acl::Denial::kAuth))
       .Add("acl_access_denied_cmd", DenialsOf(facts, acl::Denial::kCommand))
       .Add("acl_access_denied_key", DenialsOf(facts, acl::Denial::kKey))

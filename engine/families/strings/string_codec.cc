@@ -16,7 +16,14 @@ void Encode(const Entry& entry, uint8_t, RdbOutput& out) {
 }
 
 std::optional<DetachedValue> Decode(uint8_t, RdbInput& in, const TypeRules&) {
-  return DetachedValue::String(in.String(), in.pace());
+  std::optional<DetachedValue> placed;
+  const std::string_view text = in.String([&placed](size_t size_bytes) {
+    char* bytes = nullptr;
+    placed = DetachedValue::UnsetString(size_bytes, &bytes);
+    return bytes;
+  });
+  if (placed && in.ok()) return placed;
+  return DetachedValue::String(text, in.pace());
 }
 
 }  // namespace

@@ -179,12 +179,12 @@ std::unique_ptr<NamedObject> TopK::Load(int version, ValueReader& in, const Type
   if (version != 0 || !is_in_range || !(decay > 0 && decay <= 1)) return fail("its size");
   const Shape shape = {static_cast<uint32_t>(k), static_cast<uint32_t>(width),
                        static_cast<uint32_t>(depth), decay};
-  const std::string_view buckets = in.String();
+  std::optional<ZeroedBlock> block = in.Block();
+  const std::string_view buckets = block ? block->bytes() : std::string_view();
   if (buckets.empty() || buckets.size() / sizeof(Bucket) / width != depth ||
       buckets.size() % (sizeof(Bucket) * width) != 0) {
     return fail("so many buckets");
   }
-  std::optional<ZeroedBlock> block = ZeroedBlock::CopyOf(buckets, in.pace());
   const std::string stored(in.String());
   if (!block || stored.size() / sizeof(StoredLeader) != k) return fail("so many leaders");
   auto top = std::unique_ptr<TopK>(new TopK(shape, *std::move(block)));

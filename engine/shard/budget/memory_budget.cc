@@ -5,8 +5,10 @@
 
 #include "engine/base/request_budget.h"
 #include "engine/config/budget_plan.h"
+#include "engine/env/allocator.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/gather.h"
+#include "engine/shard/runner.h"
 #include "engine/shard/script_home.h"
 
 namespace norn {
@@ -16,40 +18,25 @@ namespace {
 constexpr uint64_t kStepsInBudget = 64;
 // An executor may be so many steps of input ahead of the journal.
 constexpr uint64_t kStepsAheadOfJournal = 8;
-// The input, the arguments and the value; with a journal also the effect, the log's buffer and the backlog.
+// The input, the arguments and the value; with a journal also the effect, and the log's buffer or the backlog.
 constexpr uint64_t kCopiesOfRequest = 3;
-constexpr uint64_t kCopiesOfJournaledRequest = 6;
+constexpr uint64_t kCopiesOfJournaledRequest = 5;
 
-constexpr Duration kBudgetPoll = Duration::Millis(2);
-// The script debugger sends replies while it holds tokens, which a snapshot needs to make progress.
-constexpr Duration kDiskWaitMax = Duration::Seconds(1);
-constexpr Duration kAllowanceWaitMax = Duration::Millis(100);
-
-uint64_t SaturatingSub(uint64_t from, uint64_t bytes) { return from - std::min(from, bytes); }
-
-uint64_t SumOf(ExecutorState& state, BufferKind kind) {
-  return state.memory->buffers().sum(kind).Load(state.env.executor());
-}
+constexpr Duration kPurgePeriod = Duration::Millis(2);
 
 uint64_t RevocableBytes(ExecutorState& state) {
-  return SumOf(state, BufferKind::kClients) + SumOf(state, BufferKind::kPeers) +
-         SumOf(state, BufferKind::kSentSnapshot);
+  return BufferBytes(state, BufferKind::kClients) + BufferBytes(state, BufferKind::kPeers) +
+         BufferBytes(state, BufferKind::kSentSnapshot);
 }
 
 uint64_t DiskBytes(ExecutorState& state) {
-  return SumOf(state, BufferKind::kSavedSnapshot) + SumOf(state, BufferKind::kLog);
+  return BufferBytes(state, BufferKind::kSavedSnapshot) + BufferBytes(state, BufferKind::kLog);
 }
 
 uint64_t FixedBytes(ExecutorState& state) {
-  return SumOf(state, BufferKind::kBacklog) + SumOf(state, BufferKind::kFullSync) +
-         SumOf(state, BufferKind::kOverhead) +
+  return BufferBytes(state, BufferKind::kBacklog) + BufferBytes(state, BufferKind::kFullSync) +
+         BufferBytes(state, BufferKind::kOverhead) + BufferBytes(state, BufferKind::kSockets) +
          state.memory->allowance_used().Load(state.env.executor());
-}
-
-void ReportShortage(ExecutorState& state) {
-  PostCall(state.env.executor(), 0, [&account = state.memory->buffers()] {
-    if (account.on_shortage) account.on_shortage();
-  });
 }
 
 void ReportClients(ExecutorState& state) {
@@ -65,7 +52,79 @@ uint64_t SetReservation(ExecutorState& state, uint64_t bytes) {
   return state.memory->buffers().reserved.Add(state.env.executor(), change);
 }
 
+void RefreshPressure(ExecutorState& state) {
+  BudgetView& view = state.budget;
+  const config::ProcessThresholds thresholds = config::ThresholdsOf(state.options());
+  uint64_t bytes = MeasureProcess(state);
+  if (bytes > thresholds.high_bytes) {
+    env::Allocator* const allocator = env::Allocator::Of(state.env);
+    const bool is_due = bytes > thresholds.max_bytes || state.env.clock().Now() >= view.next_purge;
+    if (allocator != nullptr && is_due) {  // it keeps freed pages for a second
+      allocator->ReleaseFreedPages();
+      view.next_purge = state.env.clock().Now() + kPurgePeriod;
+      bytes = MeasureProcess(state);
+    }
+  }
+  view.free_bytes = SaturatingSub(thresholds.high_bytes, bytes);
+  view.pressure = bytes > thresholds.high_bytes ? MemoryPressure::kHigh : MemoryPressure::kNone;
+  if (bytes > thresholds.max_bytes) view.pressure = MemoryPressure::kMax;
+}
+
+// B3. `left_bytes`: of the budget, for buffers whose holder can be disconnected.
+void RefreshWaits(ExecutorState& state, uint64_t left_bytes) {
+  BudgetView& view = state.budget;
+  const uint64_t flags = state.memory->buffers().flags.Load(state.env.executor());
+  const auto has = [flags](BudgetFlag flag) { return (flags & static_cast<uint64_t>(flag)) != 0; };
+  const bool is_scarce =
+      left_bytes < view.budget_bytes / 4 || view.pressure != MemoryPressure::kNone;
+  const bool disk_is_behind = is_scarce && DiskBytes(state) > view.budget_bytes / 8;
+  const bool sent_is_much =
+      BufferBytes(state, BufferKind::kSentSnapshot) > view.allowance_bytes / 3;
+  view.snapshot_is_behind = (sent_is_much && !has(BudgetFlag::kSnapshotStalled)) ||
+                            (disk_is_behind && BufferBytes(state, BufferKind::kSavedSnapshot) > 0);
+  view.drain_is_behind =
+      disk_is_behind || view.snapshot_is_behind || has(BudgetFlag::kPeerIsBehind);
+  const bool is_at_max = view.pressure == MemoryPressure::kMax;
+  view.exhausted = is_at_max && has(BudgetFlag::kNoReliefAtMax);
+  view.awaits_relief = view.pressure != MemoryPressure::kNone &&
+                       !has(is_at_max ? BudgetFlag::kNoReliefAtMax : BudgetFlag::kNoReliefAtHigh);
+  view.writes_wait = view.drain_is_behind || view.awaits_relief;
+}
+
 }  // namespace
+
+uint64_t MeasureProcess(ExecutorState& state) {
+  env::Executor& executor = state.env.executor();
+  env::Allocator* const allocator = env::Allocator::Of(state.env);
+  const uint64_t resident = allocator == nullptr ? 0 : allocator->ResidentBytes();
+  if (resident != 0) return resident + state.memory->buffers().kernel_bytes.Load(executor);
+  if (!state.budget.on()) return 0;
+  return state.memory->NodeBytes(executor) + BufferBytes(state) + state.budget.budget_bytes / 2 -
+         BufferBytes(state, BufferKind::kOverhead);
+}
+
+std::string_view OutOfMemoryText(ExecutorState& state) {
+  const bool is_below = state.memory->NodeBytes(state.env.executor()) < state.options().maxmemory;
+  const bool lacks_room = state.budget.exhausted || state.budget.fixed_excess_bytes != 0;
+  return is_below && lacks_room
+             ? "OOM command not allowed when the process is close to its memory limit."
+             : kOutOfMemory;
+}
+
+bool SetBudgetFlag(ExecutorState& state, BudgetFlag flag, bool on) {
+  CHECK(state.index == 0);
+  SharedSum& flags = state.memory->buffers().flags;
+  const auto bit = static_cast<uint8_t>(flag);
+  if (((flags.Load(state.env.executor()) & bit) != 0) == on) return false;
+  flags.Add(state.env.executor(), on ? bit : -bit);
+  return true;
+}
+
+void ReportShortage(ExecutorState& state) {
+  PostCall(state.env.executor(), 0, [&account = state.memory->buffers()] {
+    if (account.on_shortage) account.on_shortage();
+  });
+}
 
 void RefreshBudget(ExecutorState& state) {
   const config::Options& options = state.options();
@@ -81,8 +140,9 @@ void RefreshBudget(ExecutorState& state) {
   if (state.index == 0 && account.recount) account.recount();
   const uint64_t data = state.memory->NodeBytes(executor);
   const uint64_t disk = DiskBytes(state);
-  const uint64_t left = SaturatingSub(options.maxmemory + budget, data + disk + FixedBytes(state));
-  const uint64_t lent = std::min(left, SaturatingSub(options.maxmemory, data));
+  const uint64_t capacity = config::DataCapacity(options);
+  const uint64_t left = SaturatingSub(capacity + budget, data + disk + FixedBytes(state));
+  const uint64_t lent = std::min(left, SaturatingSub(capacity, data));
   view.budget_bytes = budget;
   view.step_bytes = std::max<uint64_t>(budget / kStepsInBudget / executor.Count(), 1);
   view.allowance_bytes = std::max(left, budget / 4);  // B2
@@ -90,10 +150,16 @@ void RefreshBudget(ExecutorState& state) {
   // A buffer that grows exists twice for a moment. The reserve covers part of that for the budget, but none for what maxmemory lends.
   view.reply_bytes_max = std::max(left / 4 * 3 - lent / 4, budget / 4);
   view.tight = config::HasTightBudget(options);
-  view.disk_is_behind = disk > budget / 8 && left < budget / 4;
-  view.exhausted = account.exhausted.Load(executor) != 0;
+  view.client_bytes = BufferBytes(state, BufferKind::kClients);
+  view.spare_bytes = account.spare_bytes.Load(executor);
+  const uint64_t data_bytes_max = account.data_bytes_max.Load(executor);
+  view.data_bytes_max = data_bytes_max == 0 ? UINT64_MAX : data_bytes_max;
+  view.fixed_excess_bytes = SaturatingSub(
+      BufferBytes(state, BufferKind::kBacklog) + BufferBytes(state, BufferKind::kOverhead), budget);
+  RefreshPressure(state);
+  RefreshWaits(state, left);
   view.refreshed_at = state.stats.net_input_bytes;
-  if (view.is_short()) ReportShortage(state);
+  if (view.is_short() || view.writes_wait || view.exhausted) ReportShortage(state);
 }
 
 void CountBuffer(ExecutorState& state, BufferKind kind, int64_t change_bytes) {
@@ -103,8 +169,7 @@ void CountBuffer(ExecutorState& state, BufferKind kind, int64_t change_bytes) {
 }
 
 void SetBuffer(ExecutorState& state, BufferKind kind, uint64_t bytes) {
-  const auto change = static_cast<int64_t>(bytes - SumOf(state, kind));
-  if (change != 0) state.memory->buffers().sum(kind).Add(state.env.executor(), change);
+  state.memory->buffers().sum(kind).Store(state.env.executor(), bytes);
 }
 
 void CountClientBuffers(ExecutorState& state, int64_t change_bytes) {
@@ -115,6 +180,10 @@ void CountClientBuffers(ExecutorState& state, int64_t change_bytes) {
   const bool has_grown = unreported > 0 && static_cast<uint64_t>(unreported) >= view.step_bytes;
   const bool has_read = state.stats.net_input_bytes - view.refreshed_at >= view.step_bytes;
   if (has_grown || has_read) RefreshBudget(state);
+}
+
+uint64_t BufferBytes(ExecutorState& state, BufferKind kind) {
+  return state.memory->buffers().sum(kind).Load(state.env.executor());
 }
 
 uint64_t BufferBytes(ExecutorState& state) {
@@ -134,7 +203,8 @@ uint64_t ScriptCacheBytes(const ExecutorState& state) {
 
 uint64_t RequestInputBytesMax(const ExecutorState& state) {
   const bool journals = state.effect_sink != nullptr;
-  return state.budget.allowance_bytes / (journals ? kCopiesOfJournaledRequest : kCopiesOfRequest);
+  return (state.budget.allowance_bytes + state.budget.spare_bytes) /
+         (journals ? kCopiesOfJournaledRequest : kCopiesOfRequest);
 }
 
 size_t BusSendBytesMax(const ExecutorState& state) {
@@ -146,7 +216,8 @@ bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes) {
   const BudgetView& view = state.budget;
   if (!view.on()) return true;
   env::Executor& executor = state.env.executor();
-  const uint64_t capacity = state.options().maxmemory + view.budget_bytes / 4;
+  const uint64_t capacity = SaturatingSub(
+      config::DataCapacity(state.options()) + view.budget_bytes / 4, view.fixed_excess_bytes);
   const auto room = [&] { return SaturatingSub(capacity, state.memory->NodeBytes(executor)); };
   const bool fits_alone = !view.exhausted && bytes <= room();
   if (bytes <= kSmallRequestBytes.value()) return fits_alone;
@@ -177,34 +248,21 @@ bool ScriptMayGrow(ExecutorState& state) {
   return false;
 }
 
-void PaceWrites(ExecutorState& state) {
-  BudgetView& view = state.budget;
-  if (!view.on()) return;
-  const uint64_t input_bytes = state.stats.net_input_bytes;
-  const bool is_ahead = (input_bytes - view.journaled_at) / kStepsAheadOfJournal >= view.step_bytes;
-  if (!is_ahead && !view.disk_is_behind) return;
-  env::Executor& executor = state.env.executor();
-  const Instant deadline = state.env.clock().Now() + kDiskWaitMax;
-  for (;;) {
-    // This post arrives behind the effects of the writes.
-    OnExecutor(executor, 0, [&account = state.memory->buffers()] {
-      if (account.recount) account.recount();
-    });
-    RefreshBudget(state);
-    view.journaled_at = input_bytes;
-    const Instant now = state.env.clock().Now();
-    if (!view.disk_is_behind || now >= deadline) return;
-    executor.Park(now + kBudgetPoll);
-  }
+uint64_t CopiedValueBytesMax(const ExecutorState& state) {
+  return std::max(state.budget.budget_bytes, state.budget.allowance_bytes) / 16;
 }
 
-void AwaitAllowance(ExecutorState& state) {
-  const Instant deadline = state.env.clock().Now() + kAllowanceWaitMax;
-  for (RefreshBudget(state); state.budget.is_short(); RefreshBudget(state)) {
-    const Instant now = state.env.clock().Now();
-    if (now >= deadline) return;
-    state.env.executor().Park(now + kBudgetPoll);
-  }
+void PaceWrites(ExecutorState& state) {
+  BudgetView& view = state.budget;
+  const uint64_t input_bytes = state.stats.net_input_bytes;
+  if (!view.on() || (input_bytes - view.journaled_at) / kStepsAheadOfJournal < view.step_bytes)
+    return;
+  // This post arrives behind the effects of the writes.
+  OnExecutor(state.env.executor(), 0, [&account = state.memory->buffers()] {
+    if (account.recount) account.recount();
+  });
+  RefreshBudget(state);
+  view.journaled_at = input_bytes;
 }
 
 }  // namespace norn

@@ -5,13 +5,17 @@
 //
 // Clients, replicas, slot migrations and sent snapshots share the allowance. So an empty node lends them the unused part of maxmemory.
 //
-//   B1  While they hold more than the allowance, the largest holder is disconnected (net/client/budget_enforcer.h).
+// The sums say who holds memory. Whether the process is in danger is measured (MeasureProcess).
+//
+//   B1  Relief has one order: free pages are returned, producers wait (admission.h), a cache evicts (net/client/memory_watcher.h), and
+//       only then a command is refused or a holder disconnected (net/client/budget_enforcer.h).
 //   B2  The allowance is at least a quarter of the budget, so that a large backlog or too much data does not shut out every client.
-//   B3  Writes wait for the disk, never for a client or a replica.
+//   B3  Writes wait for the disk, and for a reader or for relief only while that makes progress.
 //   B4  A command touches no shared word for the budget until its executor has read, or its clients have grown by, step_bytes.
 //
 // Everything here runs on the executor of `state`, needs no token, and does not park unless it says so.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -20,6 +24,26 @@
 #include "engine/shard/executor_state.h"
 
 namespace norn {
+
+inline uint64_t SaturatingSub(uint64_t from, uint64_t bytes) {
+  return from - std::min(from, bytes);
+}
+
+// Returns the memory that counts against the limit. Where the allocator does not tell, it is estimated from the sums.
+uint64_t MeasureProcess(ExecutorState& state);
+
+// Returns the size of the data from which keys are evicted.
+inline uint64_t DataLimit(const ExecutorState& state) {
+  return std::min(state.options().maxmemory, state.budget.data_bytes_max);
+}
+
+// Returns the error for a command that has found no room.
+std::string_view OutOfMemoryText(ExecutorState& state);
+
+// Returns whether the flag has changed. Executor 0.
+bool SetBudgetFlag(ExecutorState& state, BudgetFlag flag, bool on);
+// Has executor 0 look for holders to disconnect.
+void ReportShortage(ExecutorState& state);
 
 // Reads the options and the sums into state.budget, and reports a shortage.
 void RefreshBudget(ExecutorState& state);
@@ -31,6 +55,7 @@ void SetBuffer(ExecutorState& state, BufferKind kind, uint64_t bytes);
 // CountBuffer for clients, in steps (B4).
 void CountClientBuffers(ExecutorState& state, int64_t change_bytes);
 
+uint64_t BufferBytes(ExecutorState& state, BufferKind kind);
 // Returns what all buffers and running requests hold.
 uint64_t BufferBytes(ExecutorState& state);
 
@@ -52,10 +77,10 @@ bool MayCacheScript(ExecutorState& state, std::string_view body);
 // For each write of a script, which maxmemory no longer stops once it has written.
 bool ScriptMayGrow(ExecutorState& state);
 
-// Follows a client's writes: waits while the disk or executor 0 is too far behind (B3), for a second at most. Parks.
-void PaceWrites(ExecutorState& state);
+// Returns the size up to which a value may exist twice while a snapshot or a slot migration holds it.
+uint64_t CopiedValueBytesMax(const ExecutorState& state);
 
-// For a client whose buffers have grown: waits until a shortage is over, for a moment at most. Parks.
-void AwaitAllowance(ExecutorState& state);
+// Follows a client's writes: waits until executor 0 has counted their effects, if those are many. Parks.
+void PaceWrites(ExecutorState& state);
 
 }  // namespace norn

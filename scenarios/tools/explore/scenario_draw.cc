@@ -152,6 +152,9 @@ class ScenarioDrawer {
   Scenario Draw() {
     if (profile_ > Profile::kPatterns) {
       const WorkloadRow* const row = DrawWorkload(prng_, [this](const WorkloadRow& one) {
+        // No other workload fills a node. By the seed alone, so that the other draws stay as they are.
+        if (profile_ == Profile::kExclusive && scenario_.seed % 23 == 5)
+          return one.name == "memory_budget";
         return profile_ == Profile::kPhased ? one.make != nullptr : one.exclusive != nullptr;
       });
       return DrawPlannedScenario(scenario_, *row, prng_);

@@ -1,11 +1,12 @@
 // A primary and a replica are nearly full under `memory-limit`, and then meet what makes buffers grow. The simulator ends a node that
-// exceeds its limit (scenarios/testbed/nodes/memory_limit.h). The drill checks that the right holder was disconnected, and that a replica which
-// dropped its data serves nothing, is not promoted and keeps its files.
+// exceeds its limit (scenarios/testbed/nodes/memory_limit.h). The drill checks that only stalled holders are disconnected, that all others are
+// served, and that a replica which dropped its data serves nothing, is not promoted and keeps its files.
 
 #include <fmt/format.h>
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "engine/base/number.h"
 #include "scenarios/testbed/run/site.h"
@@ -35,8 +36,11 @@ class MemoryBudgetDrill {
     AwaitReplica(site_, 0, 1);
     StallReader();
     SaveToSlowDisk();
+    SendLongRequests();
     StallReplica();
     InterruptFullSync();
+    SyncUnderWrites();
+    EvictForBacklog();
     CompareReplicas(site_);
   }
 
@@ -83,6 +87,55 @@ class MemoryBudgetDrill {
     site_.Outside([this] { site_.host(0).disk().SlowDown(Duration()); });
     AwaitFiles(link, site_);
     Expect(link.Info("persistence", "rdb_last_bgsave_status") == "ok", "the snapshot failed");
+  }
+
+  // Together they exceed the limit.
+  void SendLongRequests() {
+    constexpr size_t kClients = 32;
+    constexpr size_t kFirstBytes = 1000;
+    const int64_t before = Disconnections();
+    const std::string value(150'000, 'v');
+    const std::string request =
+        fmt::format("*3\r\n$3\r\nSET\r\n$4\r\nlong\r\n${}\r\n{}\r\n", value.size(), value);
+    std::vector<Link> links;
+    for (size_t i = 0; i < kClients; ++i)
+      links.emplace_back(site_, 0).SendBytes(request.substr(0, kFirstBytes));
+    for (Link& link : links) link.SendBytes(request.substr(kFirstBytes, kFirstBytes));
+    for (Link& link : links) link.SendBytes(request.substr(2 * kFirstBytes));
+    for (Link& link : links) Expect(link.Read({"SET"}).text == "OK", "a long write was refused");
+    primary_.Call("DEL long");
+    Expect(Disconnections() == before, "a client that sends promptly was disconnected");
+  }
+
+  // The replica needs a full sync, and its link is slower than the writes.
+  void SyncUnderWrites() {
+    const sim::LinkOptions usual =
+        site_.ChangeLink(0, 1, [](sim::LinkOptions& link) { link.bytes_per_second = 4'000'000; });
+    site_.Await(CheckId::kOptionsHold, kBudgetPatience, [this] {
+      return replica_.Info("memory", "dataset_dropped") == "1" ? "" : "no full sync begins";
+    });
+    const int64_t before = Number("stats", "sync_full");
+    Overwrite();
+    AwaitReplica(site_, 0, 1);
+    Expect(Number("stats", "sync_full") == before, "a full sync under writes had to start again");
+    site_.ChangeLink(0, 1, [&usual](sim::LinkOptions& link) { link = usual; });
+  }
+
+  // The backlog takes all the room above maxmemory, so a cache must hold less.
+  void EvictForBacklog() {
+    const int64_t usual_bytes = Number("replication", "repl_backlog_size");
+    const int64_t maxmemory = Number("memory", "maxmemory");
+    const auto configure = [this](std::string_view policy, int64_t backlog_bytes) {
+      primary_.Call(fmt::format("CONFIG SET maxmemory-policy {} repl-backlog-size {}", policy,
+                                backlog_bytes));
+    };
+    configure("allkeys-lru", Number("memory", "memory_limit") - maxmemory);
+    Overwrite();
+    site_.Await(CheckId::kOptionsHold, kBudgetPatience, [&] {
+      return Number("memory", "maxmemory_effective") < maxmemory ? "" : "the cache evicts nothing";
+    });
+    configure("noeviction", usual_bytes);
+    Overwrite();
   }
 
   // Leaves the replica blocked, and too far behind to resume.

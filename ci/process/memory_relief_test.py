@@ -1,0 +1,181 @@
+"""A full cache in a real cgroup makes producers wait and evicts before it refuses or disconnects. So do replicas and loads."""
+
+import os
+import random
+import resource
+import threading
+import unittest
+
+import cgroups
+import memory_loads
+from harness import EVENT_LOOP, HOST, NORN, FolderCase, Server, wait_for
+from link import Link
+from memory_loads import MB, NOISE, pipeline, together, values
+from replication import linked, offset
+from wire import encode
+
+LIMIT = 192 * MB
+FULL = LIMIT * 3 // 4
+
+
+def number(server: Server, field: str) -> int:
+    return int(server.info("default")[field])
+
+
+class LimitedCase(FolderCase):
+    PARENT = "/var/tmp"  # files in memory would count against the limit
+
+    def setUp(self) -> None:
+        super().setUp()
+        with Server() as probe:
+            if probe.info("memory")["mem_allocator"] != "jemalloc":
+                # reason: a build with sanitizers has no jemalloc; owner: net/client/memory_watcher.h
+                self.skipTest("a sanitizer takes memory of its own")
+        files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+        self.groups: dict[str, cgroups.MemoryGroup] = {}
+
+    def tearDown(self) -> None:
+        self.assertEqual({name: group.kills() for name, group in self.groups.items()}, dict.fromkeys(self.groups, 0))
+
+    def limited(self, flags: dict[str, str] | None = None, name: str = "primary", wait: bool = True) -> Server:
+        """A second call with the same name starts from the first server's files."""
+        if name not in self.groups:
+            try:
+                self.groups[name] = cgroups.MemoryGroup(name, LIMIT)
+            except cgroups.Unavailable as why:
+                # reason: it needs the right to make cgroups; owner: net/client/memory_watcher.h
+                self.skipTest(str(why))
+            self.addCleanup(self.groups[name].remove)
+            os.makedirs(self.path(name))
+        usual = {"maxmemory": "75%", "maxmemory-policy": "allkeys-lru", "save": "", "repl-diskless-sync-delay": "0", "rdbcompression": "no",
+                 **({"event-loop": EVENT_LOOP} if EVENT_LOOP else {})}
+        server = Server({**usual, **(flags or {})}, self.groups[name].launcher(NORN, self.path(name)), folder=self.path(name), wait=wait)
+        self.addCleanup(server.kill)
+        return server
+
+    def replica_of(self, port: int, flags: dict[str, str] | None = None) -> Server:
+        return self.limited({"replicaof": f"{HOST} {port}", **(flags or {})}, "replica")
+
+    def await_in_step(self, replica: Server, primary: Server) -> None:
+        wait_for(lambda: linked(replica) and offset(replica) == offset(primary), "the replica is in step", 120)
+
+
+class Clients(LimitedCase):
+    def test_prompt_clients_are_served_in_turn(self) -> None:
+        server = self.limited({"threads": "16", "io-threads-always-active": "yes"})
+        pipeline(server.port, values("string", 10_000, FULL, "old"))
+        together(server.port, 100, [["SET", "page", NOISE[:MB]]])
+        pipeline(server.port, values("hash", MB, MB, "read"))
+        together(server.port, 100, [["HGETALL", "read:hash:0"], ["GET", "page"]])
+        together(server.port, 32, [["EVAL", "local t = {} for i = 1, 50000 do t[i] = {i} end return #t", 0]])
+        for seed in (0, 1, 5):  # each kind of burst
+            memory_loads.messages(server.port, random.Random(seed))
+        self.assertEqual(number(server, "memory_budget_disconnections"), 0)
+        self.assertGreater(number(server, "memory_budget_waits"), 0)
+
+    def test_a_request_that_cannot_fit_is_told_so(self) -> None:
+        server = self.limited()
+        with server.wire() as wire:
+            self.assertRegex(str(wire.run("SET", "key", NOISE * 20)), "^OOM the request or transaction has")
+        with server.wire() as wire:
+            wire.send(encode(["MULTI"]) + encode(["SET", "key", NOISE[:MB]]) * 80 + encode(["EXEC"]))
+            self.assertIn(b"+QUEUED\r\n-OOM the request or transaction has", wire.read_until_closed())
+        self.assertEqual(server.ask("DBSIZE"), 0)
+
+    def test_a_refusal_below_maxmemory_names_the_limit(self) -> None:
+        server = self.limited({"maxmemory": "1gb", "maxmemory-policy": "noeviction"})
+        with self.assertRaisesRegex(memory_loads.Unserved, "close to its memory limit"):
+            pipeline(server.port, values("string", 10_000, LIMIT, "old"))
+        self.assertEqual(server.ask("FLUSHALL"), "OK")
+        wait_for(lambda: server.ask("SET", "key", 1) == "OK", "writes are accepted again")
+
+
+class Replicas(LimitedCase):
+    def test_a_cache_evicts_for_a_large_backlog_and_grows_again(self) -> None:
+        primary = self.limited({"repl-backlog-size": "48mb"})
+        replica = self.replica_of(primary.port)
+        self.await_in_step(replica, primary)
+        pipeline(primary.port, values("string", 10_000, LIMIT, "old"))
+        self.assertIn(number(primary, "maxmemory_effective"), range(FULL // 2, FULL))
+        primary.ask("CONFIG", "SET", "repl-backlog-size", "1mb")
+        wait_for(lambda: number(primary, "maxmemory_effective") == FULL, "the cache may fill again")
+
+    def test_a_full_sync_slows_writes_but_no_operator(self) -> None:
+        primary = self.limited()
+        pipeline(primary.port, values("string", 10_000, FULL, "old"))
+        link = Link(primary.port)
+        self.addCleanup(link.close)
+        replica = self.replica_of(link.port)
+        wait_for(lambda: number(primary, "sync_full") == 1, "the full sync begins")
+        writer = threading.Thread(target=pipeline, args=(primary.port, values("string", 10_000, FULL, "new")))
+        writer.start()
+        self.assertEqual((primary.ask("DEL", "nothing"), primary.ask("CONFIG", "SET", "hz", 20)), (0, "OK"))
+        writer.join()
+        self.await_in_step(replica, primary)
+        self.assertEqual(replica.ask("STRLEN", f"new:string:{FULL // 10_000 - 1}"), 10_000)
+        self.assertEqual((number(primary, "sync_full"), number(primary, "memory_budget_disconnections")), (1, 0))
+
+    def test_a_replica_that_is_too_small_says_so_and_follows_a_raised_limit(self) -> None:
+        primary = self.start({"repl-diskless-sync-delay": "0", "save": ""})
+        replica = self.replica_of(primary.port)
+        self.await_in_step(replica, primary)
+        pipeline(primary.port, values("string", 10_000, LIMIT, "old"))
+        wait_for(lambda: "Disconnecting from the primary: the primary's data does not fit" in replica.log(), "the replica gives up")
+        self.assertEqual(number(replica, "evicted_keys"), 0)
+        self.groups["replica"].resize(2 * LIMIT)
+        self.await_in_step(replica, primary)
+        self.assertEqual((number(replica, "maxmemory"), replica.ask("DBSIZE")), (2 * FULL, primary.ask("DBSIZE")))
+
+
+class Files(LimitedCase):
+    def test_a_large_value_never_exists_twice(self) -> None:
+        server = self.limited()
+        pipeline(server.port, (["SETBIT", "seen", bit, 1] for bit in range(110 * MB * 8, 0, -32768)))
+        pipeline(server.port, [["BGSAVE"], ["SETBIT", "seen", 1, 1]])
+        wait_for(lambda: number(server, "rdb_bgsave_in_progress") == 0, "the snapshot is written")
+        server.kill()
+        server = self.limited()
+        self.assertEqual((server.ask("BITCOUNT", "seen"), server.ask("GETBIT", "seen", 1)), (110 * 256, 0))
+        pipeline(server.port, [["FLUSHALL", "SYNC"], ["BF.INSERT", "filter", "CAPACITY", 90_000_000, "ITEMS", "a"], ["SAVE"]])
+        server.kill()
+        self.assertEqual(self.limited().ask("BF.MEXISTS", "filter", "a", "b"), [1, 0])
+
+    def test_a_log_of_growing_values_is_loaded(self) -> None:
+        flags = {"appendonly": "yes", "auto-aof-rewrite-percentage": "0", "maxmemory-policy": "allkeys-random"}
+        server = self.limited(flags)
+        pipeline(server.port, values("string", 1000, FULL, "old"))
+        pipeline(server.port, values("string", 10_000, FULL // 2, "new"))
+        pipeline(server.port, [["CONFIG", "SET", "maxmemory-policy", "noeviction"]])
+        keys = server.ask("DBSIZE")
+        self.assertEqual(server.stop(), 0)
+        self.assertEqual(self.limited({**flags, "maxmemory-policy": "noeviction"}).ask("DBSIZE"), keys)
+
+    def test_a_snapshot_that_cannot_fit_stops_the_start_and_stays(self) -> None:
+        server = self.limited()
+        pipeline(server.port, [*values("string", 10_000, 100 * MB, "old"), ["SAVE"]])
+        server.kill()
+        self.groups["primary"].resize(LIMIT // 2)
+        server = self.limited(wait=False)
+        self.assertEqual(server.wait_exit(), 1)
+        self.assertIn("does not fit this node's memory limit", server.log())
+        self.groups["primary"].resize(LIMIT)
+        self.assertEqual(self.limited().ask("DBSIZE"), 100 * MB // 10_000)
+
+    def test_an_index_that_does_not_fit_pauses_at_a_replica_and_after_a_restart(self) -> None:
+        flags, rng, fields = {"maxmemory-policy": "noeviction"}, random.Random(1), range(30)
+        primary = self.limited(flags)
+        replica = self.replica_of(primary.port, flags)
+        self.await_in_step(replica, primary)
+        pipeline(primary.port, values("string", 10_000, 80 * MB, "old"))
+        pipeline(primary.port, (["HSET", f"doc:{n}", *(word for field in fields for word in (field, rng.randbytes(24).hex()))] for n in range(25_000)))
+        pipeline(primary.port, [["FT.CREATE", "docs", "SCHEMA", *(word for field in fields for word in (field, "TAG", "SORTABLE"))], ["SAVE"]])
+        self.await_in_step(replica, primary)
+        primary.kill()
+        for server in (replica, self.limited(flags)):
+            wait_for(lambda server=server: "paused" in str(server.ask("FT.INFO", "docs")), "the backfill pauses")
+            self.assertEqual(server.ask("HLEN", "doc:0"), len(fields))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,170 @@
+"""Plays seeded mixes of ordinary loads and operations on full caches, each node in a memory cgroup of its own. Needs the right to make those.
+
+A mix fails if the kernel kills a node of norn at maxmemory 75%, or if norn does not serve what Valkey serves in the same mix.
+"""
+
+import argparse
+import contextlib
+import dataclasses
+import functools
+import os
+import random
+import resource
+import signal
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "process"))
+
+import cgroups
+import memory_loads
+from harness import HOST, NORN, Server, is_norn, wait_for
+from memory_loads import MB, Load, Unserved
+from wire import WireError
+
+LIMIT = 256 * MB
+PATIENCE_S = 90
+OPERATIONS = ("none", "replica", "full sync", "full sync", "save", "rewrite")
+# What went wrong, by the name of the load or step.
+Faults = dict[str, str]
+
+
+@dataclasses.dataclass(frozen=True)
+class Mix:
+    seed: int
+    threads: int
+    percent: int
+    policy: str
+    kind: str
+    size: int
+    operation: str
+    loads: list[Load]
+
+    def __str__(self) -> str:
+        return (f"seed {self.seed}: {self.threads} threads, {self.percent}%, {self.policy}, {self.kind} of {self.size}, {self.operation}; "
+                + ", ".join(load.__name__ for load in self.loads))
+
+
+def draw(seed: int) -> Mix:
+    rng = random.Random(seed)
+    return Mix(seed, rng.choice((2, 16)), rng.choice((75, 75, 75, 80, 85, 90)), "allkeys-" + rng.choice(("lru", "lru", "lfu", "random")),
+               rng.choice([kind for kind in memory_loads.CORE_KINDS if kind != "expiring"]), rng.choice(memory_loads.SIZES),
+               rng.choice(OPERATIONS), [memory_loads.writes, *rng.sample(memory_loads.CORE_LOADS + memory_loads.MODULE_LOADS, rng.randint(1, 3))])
+
+
+class Node:
+    def __init__(self, stack: contextlib.ExitStack, program: str, mix: Mix, name: str) -> None:
+        # Files in memory would count against the limit.
+        directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="norn-memory-", dir="/var/tmp"))
+        self.group = cgroups.MemoryGroup(name, LIMIT)
+        stack.callback(self.group.remove)
+        flags = {"maxmemory": str(LIMIT * mix.percent // 100), "maxmemory-policy": mix.policy, "save": "", "rdbcompression": "no",
+                 "repl-diskless-sync-delay": "0", "appendonly": "yes" if mix.operation == "rewrite" else "no"}
+        self.start = functools.partial(Server, flags, self.group.launcher(program, directory), threads=mix.threads, folder=directory)
+        self.server = self.start()
+        stack.callback(self.kill)
+
+    def kill(self) -> None:
+        self.server.kill()
+        with open(os.path.join(self.group.path, "cgroup.procs"), encoding="ascii") as forks:
+            for pid in forks.read().split():
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(int(pid), signal.SIGKILL)
+
+    def await_primary(self, primary: "Node") -> None:
+        end = int(primary.server.info("replication")["master_repl_offset"])
+
+        def in_step() -> bool:
+            primary.server.ask("PING")
+            info = self.server.info("replication")
+            return info["master_link_status"] == "up" and int(info["master_repl_offset"]) >= end
+        wait_for(in_step, "the replica is in step", PATIENCE_S)
+        if (count := int(primary.server.info("stats")["sync_full"])) > 2:
+            raise Unserved(f"{count} full syncs")
+
+    def restart_from_files(self) -> None:
+        def is_idle() -> bool:
+            info = self.server.info("persistence")
+            return bool(info["rdb_bgsave_in_progress"] == info["aof_rewrite_in_progress"] == "0")
+        wait_for(is_idle, "the files are written", PATIENCE_S)
+        self.kill()
+        self.server = self.start()
+        if not self.server.ask("DBSIZE"):
+            raise Unserved("no keys after a restart")
+
+
+def play(program: str, mix: Mix, shows_logs: bool) -> Faults:
+    faults: Faults = {}
+
+    def attempt(name: str, work: Callable[..., object], *args: object) -> None:
+        try:
+            work(*args)
+        except (Unserved, OSError, WireError, AssertionError) as why:
+            faults[name] = str(why)[-160:]
+
+    with contextlib.ExitStack() as stack:
+        has_replica = mix.operation in ("replica", "full sync")
+        nodes = [Node(stack, program, mix, name) for name in ("primary", "replica")[:1 + has_replica]]
+        primary, port = nodes[0], nodes[0].server.port
+        if mix.operation == "replica":
+            nodes[1].server.ask("REPLICAOF", HOST, port)
+            nodes[1].await_primary(primary)
+        attempt("fill", memory_loads.pipeline, port, memory_loads.values(mix.kind, mix.size, LIMIT * mix.percent // 100, "old"))
+        commands: dict[str, list[object]] = {"full sync": ["REPLICAOF", HOST, port], "save": ["BGSAVE"], "rewrite": ["BGREWRITEAOF"]}
+        attempt(mix.operation, nodes[-1].server.ask, *commands.get(mix.operation, ["PING"]))
+        with ThreadPoolExecutor(len(mix.loads)) as pool:
+            runs = [pool.submit(attempt, load.__name__, load, port, random.Random(f"{mix.seed} {load.__name__}"))
+                    for load in mix.loads if is_norn(program) or load not in memory_loads.MODULE_LOADS]
+        for run in runs:
+            run.result()
+        if has_replica:
+            attempt(mix.operation, nodes[1].await_primary, primary)
+        logs = [node.server.log()[-3000:] for node in nodes]
+        if mix.operation in ("save", "rewrite"):
+            attempt(mix.operation, primary.restart_from_files)
+        if any(kills := [node.group.kills() for node in nodes]):
+            faults["killed"] = str(kills)
+        if faults and shows_logs:
+            print(*logs, sep="\n")
+    return faults
+
+
+def failures(mix: Mix, norn: Faults, valkey: Faults) -> list[str]:
+    """Returns norn's faults that Valkey's do not excuse. A killed Valkey has served nothing."""
+    return [name for name in norn if (name == "killed" and mix.percent == 75) or not (name in valkey or "killed" in valkey)]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="ci/memory", description=__doc__)
+    parser.add_argument("--seeds", default="1..50", help="FIRST..LAST, or a list with commas (default: 1..50)")
+    parser.add_argument("--valkey", default=os.environ.get("VALKEY_SERVER"), help="the control; without it, every fault of norn fails")
+    parser.add_argument("--always-control", action="store_true", help="play Valkey also where norn has served everything")
+    parser.add_argument("--percent", type=int, help="maxmemory for all mixes (default: drawn from 75 to 90)")
+    parser.add_argument("--logs", action="store_true", help="print the ends of norn's logs after a fault")
+    options = parser.parse_args()
+    first, _, last = options.seeds.partition("..")
+    seeds = list(range(int(first), int(last) + 1) if last else map(int, first.split(",")))
+    files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    failed = 0
+    for drawn in map(draw, seeds):
+        mix, began = dataclasses.replace(drawn, percent=options.percent or drawn.percent), time.monotonic()
+        norn = play(NORN, mix, options.logs)
+        took_s = time.monotonic() - began
+        valkey = play(options.valkey, mix, shows_logs=False) if options.valkey and (norn or options.always_control) else {}
+        wrong = failures(mix, norn, valkey)
+        failed += bool(wrong)
+        print(f"{'FAILED' if wrong else 'ok':6} {mix} ({took_s:.0f} s)",
+              *(f"{name}: {faults}" for name, faults in (("norn", norn), ("Valkey", valkey)) if faults), sep="\n       ", flush=True)
+    print(f"{len(seeds) - failed} passed, {failed} failed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except cgroups.Unavailable as reason:
+        sys.exit(str(reason))

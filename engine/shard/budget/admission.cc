@@ -1,0 +1,193 @@
+#include "engine/shard/budget/admission.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "engine/base/cover.h"
+#include "engine/command/command.h"
+#include "engine/shard/budget/memory_budget.h"
+
+namespace norn {
+namespace {
+
+constexpr Duration kMemoryPoll = Duration::Millis(1);
+// For the waiters behind the first, which only look whether their clients are gone.
+constexpr Duration kQueuedPoll = Duration::Millis(100);
+constexpr Duration kWriteWaitMax = Duration::Seconds(5);
+constexpr Duration kDeletionWaitMax = Duration::Millis(100);
+constexpr Duration kTurnLease = Duration::Millis(200);
+// A script or a search does not renew it.
+constexpr Duration kRequestLease = Duration::Seconds(1);
+// The first waiter gets the turn after so long even if it does not fit. Stalled holders are then disconnected.
+constexpr Duration kTurnPatience = Duration::Seconds(1);
+constexpr Duration kTurnPatienceUnderPressure = Duration::Seconds(5);
+// A longer pipeline of deletions is a job's, not an operator's.
+constexpr size_t kOperatorCommandsMax = 16;
+
+// Parks until the caller is first in `queue` and `may_go` agrees, which is told how long it has been first.
+void WaitInQueue(ExecutorState& state, MemoryQueue& queue, absl::FunctionRef<bool(Duration)> may_go,
+                 IsGone gives_up) {
+  env::Executor& executor = state.env.executor();
+  env::Clock& clock = state.env.clock();
+  const Instant began = clock.Now();
+  bool has_parked = false;
+  {
+    const auto place = queue.insert(queue.end(), executor.Self());
+    const absl::Cleanup leave = [&] { queue.erase(place); };
+    for (Instant first_since = Instant::Never(); !gives_up(); has_parked = true) {
+      const Instant now = clock.Now();
+      const bool is_first = place == queue.begin();
+      if (is_first) {
+        first_since = std::min(first_since, now);
+        RefreshBudget(state);
+        if (!state.budget.on() || may_go(now - first_since)) break;
+      }
+      executor.Park(now + (is_first ? kMemoryPoll : kQueuedPoll));
+    }
+  }
+  if (!queue.empty()) executor.Wake(queue.front());
+  if (has_parked) CountMemoryWait(state, began);
+}
+
+bool IsOutOfPatience(const BudgetView& view, Duration waited) {
+  return waited >= (view.writes_wait ? kTurnPatienceUnderPressure : kTurnPatience);
+}
+
+bool HasRoomForReply(const BudgetView& view) {
+  return view.free_bytes > view.budget_bytes / 8 || view.client_bytes <= view.allowance_bytes / 4;
+}
+
+bool OnlyDeletes(const CommandSpec& spec) {
+  return spec.full_name == "del" || spec.full_name == "unlink" || spec.Has(kWholeDbs) ||
+         spec.full_name == "ft.dropindex";
+}
+
+// During a snapshot even a deletion takes memory, so many of them are slowed as a last resort.
+void DelayDeletion(ExecutorState& state) {
+  const Instant deadline = state.env.clock().Now() + kDeletionWaitMax;
+  while (state.budget.snapshot_is_behind && state.budget.pressure == MemoryPressure::kMax) {
+    const Instant now = state.env.clock().Now();
+    if (now >= deadline) return;
+    state.env.executor().Park(now + kMemoryPoll);
+    RefreshBudget(state);
+  }
+}
+
+}  // namespace
+
+void CountMemoryWait(ExecutorState& state, Instant began) {
+  ++state.stats.memory_budget_waits;
+  state.stats.memory_budget_wait_us +=
+      static_cast<uint64_t>((state.env.clock().Now() - began).micros());
+}
+
+void AwaitWriteRoom(ExecutorState& state, const CommandSpec& spec, uint64_t flags,
+                    size_t commands_behind, IsGone is_gone) {
+  if (spec.Has(kAdmin)) return;
+  if (OnlyDeletes(spec) && commands_behind < kOperatorCommandsMax) return DelayDeletion(state);
+  const BudgetView& view = state.budget;
+  const bool writes = (flags & (kWrite | kMayReplicate)) != 0;
+  const bool grows = (flags & (kDenyOom | kMayReplicate)) != 0;
+  const bool reads = (flags & kReadonly) != 0;
+  const auto may_run = [&](Duration /*waited*/) {
+    if (writes) return !view.drain_is_behind && !(grows && view.awaits_relief);
+    // Unsent replies fill the process.
+    return !reads || !view.awaits_relief || view.client_bytes <= view.allowance_bytes;
+  };
+  if (may_run({})) return;
+  NORN_COVER("budget_delays_write");
+  const Instant deadline = state.env.clock().Now() + kWriteWaitMax;  // A2
+  WaitInQueue(state, writes ? state.memory_queues.writes : state.memory_queues.reads, may_run,
+              [&] { return is_gone() || state.env.clock().Now() >= deadline; });
+}
+
+void PaceAccepts(ExecutorState& state) {
+  constexpr Duration kAcceptPause = Duration::Millis(2);
+  if (!state.budget.tight) return;
+  RefreshBudget(state);
+  if (!state.budget.awaits_relief) return;
+  const auto executors = static_cast<int64_t>(state.env.executor().Count());
+  const int64_t factor = state.budget.pressure == MemoryPressure::kMax ? 4 : 1;
+  state.env.executor().Park(state.env.clock().Now() + kAcceptPause * executors * factor);
+}
+
+bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes) {
+  const BudgetView& view = state.budget;
+  return !view.on() || (more_bytes < view.free_bytes &&
+                        view.client_bytes + more_bytes <= view.allowance_bytes / 4);
+}
+
+bool RequestsTakeTurns(ExecutorState& state) {
+  return state.budget.tight &&
+         state.memory->requests().Load(state.env.executor()) > state.budget.allowance_bytes / 4;
+}
+
+bool MemoryTurn::TryTake(ExecutorState& state, Duration lease) {
+  env::Executor& executor = state.env.executor();
+  env::SharedWord* const word = &state.memory->buffers().turn;
+  const Instant now = state.env.clock().Now();
+  const uint64_t found = LoadWord(executor, word);
+  const bool is_own = found == std::exchange(lease_, 0);
+  if (!is_own && found != BufferAccount::kTurnIsFree && std::cmp_greater(found, now.ns))
+    return false;
+  const auto until = static_cast<uint64_t>((now + lease).ns);
+  if (executor.CompareAndSwap(word, found, until) == found) lease_ = until;
+  return held();
+}
+
+void MemoryTurn::Renew(ExecutorState& state) {
+  if (held()) TryTake(state, kTurnLease);
+}
+
+void MemoryTurn::Release(ExecutorState& state) {
+  if (!held()) return;
+  env::Executor& executor = state.env.executor();
+  executor.CompareAndSwap(&state.memory->buffers().turn, std::exchange(lease_, 0),
+                          BufferAccount::kTurnIsFree);
+  // No waiter is woken: this executor's would always come before those of the others.
+}
+
+bool MemoryTurn::TryForReply(ExecutorState& state) {
+  const bool may = held() || (state.memory_queues.replies.empty() && HasRoomForReply(state.budget));
+  return may && TryTake(state, kTurnLease);
+}
+
+void MemoryTurn::AwaitForReply(ExecutorState& state, IsGone is_gone) {
+  NORN_COVER("budget_admits_in_turn");
+  const auto may_go = [&](Duration waited) {
+    return (HasRoomForReply(state.budget) || IsOutOfPatience(state.budget, waited)) &&
+           TryTake(state, kTurnLease);
+  };
+  WaitInQueue(state, state.memory_queues.replies, may_go, is_gone);
+}
+
+void MemoryTurn::AwaitForInput(ExecutorState& state, Input input, IsGone is_gone) {
+  MemoryQueue& queue = state.memory_queues.input;
+  if (held() ? TryTake(state, kTurnLease)
+             : queue.empty() && FitsWithoutTurn(state, input.more_bytes))
+    return;
+  NORN_COVER("budget_admits_in_turn");
+  const BudgetView& view = state.budget;
+  const auto may_go = [&](Duration waited) {
+    if (FitsWithoutTurn(state, input.more_bytes)) return true;
+    const uint64_t others = SaturatingSub(view.client_bytes, input.own_bytes);
+    const bool fits = others <= view.allowance_bytes / 4 || input.more_bytes < view.free_bytes;
+    return ((fits && !view.writes_wait) || IsOutOfPatience(view, waited)) &&
+           TryTake(state, kTurnLease);
+  };
+  WaitInQueue(state, queue, may_go, is_gone);
+}
+
+void MemoryTurn::AwaitForRequest(ExecutorState& state, IsGone is_gone) {
+  NORN_COVER("budget_admits_in_turn");
+  // One deadline for the whole queue: a request that runs for minutes must not delay each waiter again.
+  const Instant deadline = state.env.clock().Now() + kTurnPatience;
+  const auto may_go = [&](Duration /*waited*/) {
+    const bool is_due = !RequestsTakeTurns(state) || state.env.clock().Now() >= deadline;
+    return is_due && TryTake(state, kRequestLease);
+  };
+  WaitInQueue(state, state.memory_queues.requests, may_go, is_gone);
+}
+
+}  // namespace norn

@@ -1,0 +1,80 @@
+// The dispatcher's part in admission.h: commands that wait for memory, or start again in turn.
+
+#include <vector>
+
+#include "engine/shard/budget/admission.h"
+#include "engine/shard/dispatcher.h"
+#include "engine/shard/long_read.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/script_run.h"
+
+namespace norn {
+
+bool Dispatcher::AwaitMemory(const CommandRef& command, const Session& session) {
+  const bool is_queued = session.transaction.open && !command.spec->Has(kNotQueued);
+  if (session.from_primary || is_queued) return true;
+  AwaitWriteRoom(state_, *command.spec, FlagsWithScripts(command, session, state_), behind_.size(),
+                 [this] { return sink_->Gone(); });
+  runner_.RestartClock();
+  return !sink_->Gone();
+}
+
+void Dispatcher::RunLongRead(CommandRef command, Session& session, ReplyWriter& reply) {
+  const std::vector<uint32_t> shards = ShardsOf(command, state_.view());
+  const size_t begin = reply.out().size();
+  MemoryTurn turn;
+  bool lacks_turn = false;
+  bool has_waited = false;
+  int start = 1;
+  for (bool done = false; !done;) {
+    if (lacks_turn) {
+      if (reply.out().empty()) reply.out().Release();
+      session.handle->OnReplyGrowth();
+      turn.AwaitForReply(state_, [this] { return sink_->Gone(); });
+      has_waited = true;
+    }
+    TokenSet tokens(state_.env.executor(), state_.shards);
+    if (!TakeTokens(command, shards, tokens, session, reply)) break;
+    if (shards.size() > 1) ++state_.stats.multi_shard_commands;
+    runner_.RestartClock();
+    runner_.HoldShards(shards);
+    LongRead read(state_, runner_, tokens, shards, command, session, reply,
+                  start == LongRead::kStartsMax);
+    read.set_turn(&turn, /*may_wait=*/!has_waited);
+    try {
+      runner_.Run(command, session, reply);
+      done = true;
+    } catch (const ReadIsOutdated&) {
+      reply.out().Truncate(begin);
+      lacks_turn = read.lacks_turn();
+      if (!lacks_turn) ++start;
+    }
+    runner_.HoldShards({});
+    runner_.Settle();
+  }
+  turn.Release(state_);
+}
+
+void Dispatcher::RunWithOwnTokens(const CommandRef& command, Session& session, ReplyWriter& reply) {
+  constexpr int kAttemptsMax = 4;
+  const std::string_view name = command.spec->full_name;
+  const bool may_repeat = name == "ft.search" || name == "ft.aggregate" || name == "ft.hybrid";
+  const size_t begin = reply.out().size();
+  MemoryTurn turn;
+  for (int attempt = 1;; ++attempt) {
+    if (may_repeat && (attempt > 1 || RequestsTakeTurns(state_))) {
+      turn.AwaitForRequest(state_, [this] { return sink_->Gone(); });
+      runner_.RestartClock();
+    }
+    const uint64_t contended = state_.budget.contended_requests;
+    NextStep without_tokens;
+    runner_.Run(command, session, reply, nullptr, &without_tokens);
+    turn.Release(state_);
+    if (!may_repeat || attempt == kAttemptsMax || contended == state_.budget.contended_requests)
+      return;
+    if (reply.out().exceeded() || !reply.out().view().substr(begin).starts_with("-OOM ")) return;
+    reply.out().Truncate(begin);
+  }
+}
+
+}  // namespace norn
