@@ -149,6 +149,7 @@ CgroupLimits ReadMemoryLimit(const MemoryGroups& groups) {
     lower(directory, NumberInFile(directory + "/memory.max"));
     lower(directory, NumberInFile(directory + "/memory.high"));
   }
+  limits.charges_sockets = limits.memory_bytes.has_value();
   for (const std::string& directory : groups.v1) {
     lower(directory, NumberInFile(directory + "/memory.limit_in_bytes"));
   }

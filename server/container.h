@@ -15,6 +15,7 @@ struct CgroupLimits {
   std::optional<uint64_t> cpus;          // the quota, rounded up
   std::optional<uint64_t> memory_bytes;  // the kernel kills or throttles above it
   std::string memory_directory;          // of the group that sets it
+  bool charges_sockets = false;          // their buffers count against it
 };
 
 // `root` stands before every path: "" for this process.

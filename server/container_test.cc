@@ -61,6 +61,7 @@ TEST_F(Cgroups, TheThrottlingThresholdIsALimit) {
   Write("sys/fs/cgroup/system/memory.high", "1500");
   EXPECT_EQ(Read().memory_bytes, 1500U);
   EXPECT_TRUE(Read().memory_directory.ends_with("/system"));
+  EXPECT_TRUE(Read().charges_sockets);
 }
 
 TEST_F(Cgroups, TheKernelsMemoryCountsWithoutItsCaches) {

@@ -4,8 +4,10 @@
 #include <unistd.h>
 
 #include <array>
+#include <optional>
 
 #include "server/container.h"
+#include "server/event_loop.h"
 #include "server/process_stats.h"
 
 // Weak: null where the program was linked without jemalloc.
@@ -55,13 +57,35 @@ void SetThreadCache(bool enabled) {
   control.Call(nullptr, 0, &enabled, sizeof(enabled));
 }
 
+// The thread's own arena, while it allocates from another.
+thread_local std::optional<unsigned> own_arena;
+
+// A copy in another arena would fill no hole beside `block`: the process would grow until a whole slab had moved.
+void AllocateBeside(const void* block) {
+  static const JemallocControl lookup("arenas.lookup");
+  static const JemallocControl choose("thread.arena");
+  unsigned arena = 0;
+  unsigned before = 0;
+  if (!lookup.Call(&arena, sizeof(arena), static_cast<void*>(&block), sizeof(block))) return;
+  if (choose.Call(&before, sizeof(before), &arena, sizeof(arena)) && !own_arena) own_arena = before;
+}
+
+void AllocateInOwnArena() {
+  static const JemallocControl choose("thread.arena");
+  if (own_arena) choose.Call(nullptr, 0, &*own_arena, sizeof(*own_arena));
+  own_arena.reset();
+}
+
 }  // namespace
 
 uint64_t RealAllocator::WastedBytes(uint64_t in_pools) { return in_pools + ReadAllocatorWaste(); }
 
 void RealAllocator::BeginMoves() { SetThreadCache(false); }
 
-void RealAllocator::EndMoves() { SetThreadCache(true); }
+void RealAllocator::EndMoves() {
+  AllocateInOwnArena();
+  SetThreadCache(true);
+}
 
 bool RealAllocator::ShouldMove(const void* block) {
   static const JemallocControl control("experimental.utilization.query");
@@ -69,7 +93,9 @@ bool RealAllocator::ShouldMove(const void* block) {
   if (!control.Call(&use, sizeof(use), static_cast<void*>(&block), sizeof(block))) return false;
   const uintptr_t offset =
       reinterpret_cast<uintptr_t>(block) - reinterpret_cast<uintptr_t>(use.next_slab);
-  return use.free_regions * kSparsePart > use.regions && offset >= use.slab_bytes;
+  if (use.free_regions * kSparsePart <= use.regions || offset < use.slab_bytes) return false;
+  AllocateBeside(block);
+  return true;
 }
 
 // Without jemalloc this is a sanitizer's build, most of whose memory is the sanitizer's.
@@ -78,6 +104,7 @@ uint64_t RealAllocator::ResidentBytes() {
 }
 
 void RealAllocator::ReleaseFreedPages() {
+  if (EventLoop* const loop = EventLoop::Current()) loop->fibers().FreeUnusedStacks();
   static const JemallocControl control("arena.4096.purge");  // MALLCTL_ARENAS_ALL
   control.Call(nullptr, 0, nullptr, 0);
 }

@@ -57,15 +57,16 @@ absl::Status SetOwner(const std::string& path, const env::ListenOptions& options
   return absl::OkStatus();
 }
 
-// The kernel would take megabytes for each client that does not read, and charge them to the memory limit. What it does not take waits
+// The kernel would take megabytes for each client that does not read, and cgroup v2 charges them to the limit. What it does not take waits
 // in the client's own buffer, where the memory budget finds it.
 void LimitUnsentBytes(int fd) {
   constexpr uint64_t kSocketsInLimit = 2048;
   constexpr uint64_t kUnsentBytesMin = uint64_t{128} << 10;
   constexpr uint64_t kUsualBytesMax = uint64_t{4} << 20;
-  const env::Allocator::Limit limit = ReadUsableMemory();
-  if (!limit.enforced || limit.bytes / kSocketsInLimit >= kUsualBytesMax) return;
-  const auto bytes = static_cast<int>(std::max(limit.bytes / kSocketsInLimit, kUnsentBytesMin));
+  const CgroupLimits limits = ReadCgroupLimits("");
+  const uint64_t part = limits.memory_bytes.value_or(UINT64_MAX) / kSocketsInLimit;
+  if (!limits.charges_sockets || part >= kUsualBytesMax) return;
+  const auto bytes = static_cast<int>(std::max(part, kUnsentBytesMin));
   setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
 }
 

@@ -14,8 +14,8 @@ from wire import encode
 MB = 1 << 20
 SILENCE_S = 60
 END, ENDED = encode(["ECHO", "end-of-requests"]), b"end-of-requests\r\n"
-# Without line ends, so that only an error reply has a minus sign after one.
-NOISE = random.Random(1).randbytes(4 * MB).replace(b"\n", b" ")
+# Only an error reply has a minus sign after a line end.
+NOISE = random.Random(1).randbytes(4 * MB).replace(b"-", b" ")
 
 Command = Sequence[object]
 Load = Callable[[int, random.Random], None]

@@ -63,6 +63,8 @@ class FiberSet {
   // from a fiber.
   void KillAll();
 
+  void FreeUnusedStacks() { stacks_.Shrink(); }
+
  private:
   friend class Fiber;
 

@@ -66,4 +66,9 @@ void StackPool::Give(boost::context::stack_context stack) {
   }
 }
 
+void StackPool::Shrink() {
+  constexpr size_t kKeptStacks = 4;
+  for (; free_.size() > kKeptStacks; free_.pop_back()) Free(free_.back());
+}
+
 }  // namespace norn

@@ -38,6 +38,8 @@ class StackPool {
   // Throws std::bad_alloc.
   boost::context::stack_context Take();
   void Give(boost::context::stack_context stack);
+  // Frees all but a few of the unused stacks.
+  void Shrink();
 
  private:
   boost::context::stack_context Allocate();

@@ -7,6 +7,7 @@
 #include "engine/base/work.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/defragmenter.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/room.h"
 #include "engine/shard/token_set.h"
@@ -192,6 +193,7 @@ Duration ActiveDefrag::WalkShard(ExecutorState& state, uint32_t shard, int64_t p
       done = ++waits == kOpenReadWaitsMax;  // the next pass comes back
     }
     token.Release();
+    if (state.budget.tight) RefreshBudget(state);  // near the limit, that returns the emptied pages
     if (done) break;
     SleepFor(env_, rest);
   }

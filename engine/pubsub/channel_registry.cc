@@ -64,7 +64,7 @@ void ChannelRegistry::Deliver(ChannelKind kind, std::string_view channel, std::s
 
 void ChannelRegistry::Tell(const Clients& clients, const Message& message) {
   ByteBuffer encoded[2];  // RESP2, RESP3; made when a client needs it
-  constexpr size_t kSharedBytesMin = size_t{32} * 1024;
+  constexpr size_t kSharedBytesMin = 2048;
   const bool shares = message.text.size() >= kSharedBytesMin && clients.size() > 1;
   std::shared_ptr<const ByteBuffer> shared_encoded[2];
   for (const auto& [id, subscriber] : clients) {

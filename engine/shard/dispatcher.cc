@@ -14,6 +14,7 @@
 #include "engine/shard/access_gate.h"
 #include "engine/shard/budget/admission.h"
 #include "engine/shard/budget/memory_budget.h"
+#include "engine/shard/budget/publish_pace.h"
 #include "engine/shard/collect_or_refuse.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/debug_session.h"
@@ -328,6 +329,11 @@ void Dispatcher::RunSingle(Prepared& prepared, Session& session, ReplyWriter& re
   script_fenced_ = false;
   ++session.commands_processed;
   RunSingleNow(prepared, session, reply);
+  if (state_.budget.tight && !prepared.refused && prepared.ref.spec->Has(kPubSub) &&
+      reply.out().size() > reply_begin_) {
+    PacePublisher(state_, prepared.ref, session, reply.out().view().substr(reply_begin_));
+    clock_is_fresh_ = false;
+  }
   const bool dropped =
       session.reply_mode == ReplyMode::kOff || session.reply_mode == ReplyMode::kSkipThis;
   if (dropped && !reply.out().exceeded() &&

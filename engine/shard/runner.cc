@@ -52,6 +52,14 @@ bool CannotEraseExpired(const CommandSpec& spec, bool node_deletes, bool stuck) 
   return !node_deletes || TakesOwnTokens(spec, /*in_cluster=*/false);
 }
 
+// For a client's write on a replica. Replies the error if it returns true.
+[[gnu::noinline]] bool RefusesLocalGrowth(Runner& runner, ExecutorState& state,
+                                          const CommandRef& command, ReplyWriter& reply) {
+  if (BudgetAllowsGrowth(state, 1)) return false;
+  runner.Refuse(command.spec, OutOfMemoryText(state), reply);
+  return true;
+}
+
 // Reading the clock is a tenth of a GET.
 Duration LapOf(const CommandRef& command, TimeBase& time) {
   return command.is_repeated ? time.ShortLap() : time.Lap();
@@ -74,8 +82,7 @@ constexpr Duration kTurn = Duration::Millis(1);
     if (!refusal.empty()) return Refuse(command.spec, refusal, reply);
     if (ConditionFor(session).replica && !session.from_primary && command.spec->Has(kWrite)) {
       const bool grows = command.spec->Has(kDenyOom) && !session.executing;  // else asked already
-      if (grows && !BudgetAllowsGrowth(state_, 1))
-        return Refuse(command.spec, OutOfMemoryText(state_), reply);
+      if (grows && RefusesLocalGrowth(*this, state_, command, reply)) return;
       state_.node.NoteUnreplicatedChange();
     }
   }

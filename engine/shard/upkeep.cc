@@ -116,6 +116,11 @@ void Upkeep::GiveWayIfDue() {
   if (unyielded_ < UpkeepSlice()) return;
   if (NORN_PLANTED("upkeep-at-once")) return;
   unyielded_ = {};
+  // Eviction can keep every thread busy for seconds. The system would then preempt them, tokens in hand, for whole time slices.
+  if (!state_.budget.writes_wait && std::ranges::any_of(jobs_, &Job::evicts)) {
+    state_.env.executor().Park(state_.env.clock().Now() + UpkeepSlice() / 2);
+    return;
+  }
   state_.env.executor().Yield();
 }
 

@@ -32,7 +32,7 @@ struct BufferOwner {
 
 std::vector<BufferOwner> ClientsOf(Node& node, uint32_t executor) {
   std::vector<BufferOwner> owners;
-  const bool is_urgent = node.state(executor).budget.pressure != MemoryPressure::kNone;
+  const bool is_urgent = IsCongested(node.state(executor).budget);
   const Duration patience = is_urgent ? kClientPatienceUnderPressure : kClientPatience;
   for (const auto& [id, client] : node.clients().registry(executor)) {
     const uint64_t bytes = client->ReleasableBytes();
@@ -46,6 +46,11 @@ std::vector<BufferOwner> ClientsOf(Node& node, uint32_t executor) {
   return owners;
 }
 
+// Tells whether stalled holders must go.
+bool HoldTooMuch(uint64_t bytes, const BudgetView& budget) {
+  return bytes > budget.allowance_bytes / (IsCongested(budget) ? 2 : 1);
+}
+
 // Keeps in `owners` only those that must be disconnected for the others to fit.
 void KeepVictims(std::vector<BufferOwner>& owners, const BudgetView& budget) {
   uint64_t bytes = 0;
@@ -56,8 +61,12 @@ void KeepVictims(std::vector<BufferOwner>& owners, const BudgetView& budget) {
   // The sums count a shared value for each of its readers, so the process is measured again after a few that make progress.
   uint64_t others_bytes_max = budget.is_critical() ? budget.budget_bytes / 4 : 0;
   size_t count = 0;
-  for (; bytes > budget.allowance_bytes && (owners[count].stalled || others_bytes_max > 0);
-       ++count) {
+  const auto must_go = [&](const BufferOwner& owner) {
+    if (owner.stalled) return true;
+    const bool is_worth_it = owner.bytes > budget.budget_bytes / 16 || budget.exhausted;
+    return is_worth_it && others_bytes_max > 0 && bytes > budget.allowance_bytes;
+  };
+  for (; HoldTooMuch(bytes, budget) && must_go(owners[count]); ++count) {
     bytes -= owners[count].bytes;
     others_bytes_max = SaturatingSub(others_bytes_max, owners[count].bytes);
   }
@@ -154,7 +163,7 @@ void BudgetEnforcer::OnShortage() {
     for (Instant next_scan = Now(); NeedsRelief();) {
       const BudgetView& budget = state().budget;
       if (budget.is_critical() || Now() >= next_scan) {
-        if (budget.is_short()) Relieve();
+        if (HoldTooMuch(budget.held_bytes, budget)) Relieve();
         DropBlockingReaders();
         next_scan = Now() + kClientScanPeriod;
       }
@@ -169,7 +178,7 @@ void BudgetEnforcer::OnShortage() {
 bool BudgetEnforcer::NeedsRelief() {
   RefreshBudget(state());
   const BudgetView& budget = state().budget;
-  return budget.is_short() || budget.writes_wait || budget.exhausted ||
+  return HoldTooMuch(budget.held_bytes, budget) || budget.writes_wait || budget.exhausted ||
          account().blocked_writers.Load(node_.env().executor()) != 0;
 }
 

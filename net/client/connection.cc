@@ -21,6 +21,7 @@ namespace norn::net {
 namespace {
 
 constexpr size_t kReadBytes = 16 * 1024;
+constexpr size_t kFirstReadBytes = 2048;
 // A long word is read straight into place in steps of at most this.
 constexpr size_t kReadBytesMax = 1024 * 1024;
 // Requests from this length on are few for a read, however long it is, so that other clients do not wait for many.
@@ -351,6 +352,9 @@ std::span<char> Connection::RoomToRead(WorkArea& area) {
     const std::span<char> room = placed_->Room();
     return room.first(std::min(room.size(), kReadBytesMax));
   }
+  // While others wait to be read, the start of a request tells whether this one must wait too.
+  if (!state_->memory_queues.input.empty() && reserved_input_bytes_ == 0)
+    return {area.input.Reserve(kFirstReadBytes), kFirstReadBytes};
   // A long request, or a client that sent one last, gets all the room that the buffer has, and the room grows with the request.
   // Not after a long arg: the next one would arrive in the buffer whole.
   const size_t held = area.input.size();

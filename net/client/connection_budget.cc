@@ -20,6 +20,8 @@ namespace {
 constexpr uint64_t kSmallClientBytes = uint64_t{32} * 1024;
 // A client that reads nothing for this long may be one that sends its whole pipeline before it reads.
 constexpr Duration kReaderPatience = Duration::Seconds(1);
+// A request up to this length never waits to be read.
+constexpr uint64_t kUnreservedBytesMax = uint64_t{16} * 1024;
 // A refused client may go on sending for so long. Closing with unread bytes would reset the connection before it reads the error.
 constexpr Duration kDiscardMax = Duration::Seconds(5);
 // All executors together gather messages of an eighth of the budget.
@@ -94,6 +96,7 @@ void Connection::CountInBudget() {
   const BudgetView& budget = state_->budget;
   if (!budget.on() && budgeted_bytes_ == 0) return;
   if (!RecountInBudget() || budgeted_bytes_ <= kSmallClientBytes || !budget.is_critical()) return;
+  if (UnsentBytes() == 0 && area_ == nullptr) return;  // its input has a reservation
   const bool can_wait =
       area_ != nullptr && pushes_.empty() && area_->replies.size() < ReplyPace::kStepBytes;
   if (can_wait) return;
@@ -104,7 +107,7 @@ void Connection::CountInBudget() {
 bool Connection::ReserveInput(WorkArea& area) {
   const uint64_t bytes =
       InputBytes() + (FillsPlacedArg() ? 0 : parser_.BytesWanted(area.input.size()));
-  if (bytes <= kSmallClientBytes || !session_.authenticated) return true;
+  if (bytes <= kUnreservedBytesMax || !session_.authenticated) return true;
   const auto is_gone = [this] { return closing_; };
   if (bytes <= reserved_input_bytes_) {
     turn_.Renew(*state_);
@@ -119,7 +122,15 @@ bool Connection::ReserveInput(WorkArea& area) {
   // A forwarded request has left its socket already, and another node must not wait behind clients.
   if (!session_.endpoint.forwarded && session_.peer_link == nullptr) {
     const uint64_t more = wanted - std::max(InputBytes(), reserved_input_bytes_);
-    if (!FitsWithoutTurn(*state_, more) && !area.replies.empty() && !Drain()) return false;
+    if (!turn_.held() && !FitsWithoutTurn(*state_, more)) {  // it may wait, beside many others
+      if (!area.replies.empty() && !Drain()) return false;
+      area.replies.Release();
+      if (area.input.size() <= kUnreservedBytesMax) {
+        ByteBuffer fitting;
+        fitting.Append(area.input.view());
+        area.input.Swap(fitting);
+      }
+    }
     turn_.AwaitForInput(*state_, {.own_bytes = budgeted_bytes_, .more_bytes = more}, is_gone);
   }
   reserved_input_bytes_ = wanted;
@@ -158,7 +169,10 @@ void Connection::RefuseInput(WorkArea& area, uint64_t bytes) {
 }
 
 bool Connection::PushShared(const std::shared_ptr<const ByteBuffer>& bytes) {
-  if (area_ != nullptr || !state_->budget.on() || state_->options().maxmemory_clients != 0)
+  // Shorter messages leave together, as long as the socket takes them.
+  const bool would_stay = bytes->size() >= kSmallClientBytes || output_.pending_bytes() > 0;
+  if (!would_stay || area_ != nullptr || !state_->budget.tight ||
+      state_->options().maxmemory_clients != 0)
     return Push(bytes->view());
   FlushPushes();
   if (closing_ || session_.close_after_reply) return false;

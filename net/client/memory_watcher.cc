@@ -24,6 +24,8 @@ constexpr Duration kEvictionStepPeriod = Duration::Millis(150);
 // After a pass that has not helped: so many times its length, and the minimum.
 constexpr int64_t kPassRestFactor = 20;
 constexpr Duration kPassRestMin = Duration::Seconds(2);
+// Stalled clients are disconnected sooner (budget_enforcer.cc).
+constexpr Duration kCongestionPatience = Duration::Millis(700);
 constexpr Duration kReliefPatience = Duration::Seconds(1);
 constexpr uint64_t kReliefBytesMin = uint64_t{128} * 1024;
 constexpr Duration kWatcherLinePeriod = Duration::Seconds(10);
@@ -34,10 +36,12 @@ env::Allocator* MeasuringAllocator(env::Env& env) {
 }
 
 // W2. A buffer that has doubled can take twice its contents.
-uint64_t DrainingBytes(ExecutorState& state) {
+uint64_t DrainingBytes(ExecutorState& state, bool clients_stay) {
+  const uint64_t clients = BufferBytes(state, BufferKind::kClients);
   const uint64_t lasting =
       BufferBytes(state, BufferKind::kBacklog) + BufferBytes(state, BufferKind::kOverhead);
-  return SaturatingSub(BufferBytes(state), lasting) + BufferBytes(state, BufferKind::kClients);
+  return SaturatingSub(BufferBytes(state), lasting + clients) +
+         (clients_stay ? std::min(clients, state.budget.allowance_bytes / 2) : 2 * clients);
 }
 
 }  // namespace
@@ -136,8 +140,15 @@ uint64_t MemoryWatcher::Measure() {
 void MemoryWatcher::FindRoom(uint64_t process_bytes) {
   if (!MayEvict()) SetDataLimit(UINT64_MAX);
   const uint64_t target = config::ThresholdsOf(state_.options()).target_bytes;
-  const uint64_t excess = SaturatingSub(process_bytes, target + DrainingBytes(state_));
   const Instant now = Now();
+  if (IsCongested(state_.budget)) {
+    ReportShortage(state_);
+  } else {
+    uncongested_at_ = now;
+  }
+  const bool clients_stay = now - uncongested_at_ >= kCongestionPatience;
+  const uint64_t excess =
+      SaturatingSub(process_bytes, target + DrainingBytes(state_, clients_stay));
   if (excess == 0) {
     excess_bytes_ = 0;
     return RaiseDataLimit(SaturatingSub(target, process_bytes));
@@ -148,7 +159,10 @@ void MemoryWatcher::FindRoom(uint64_t process_bytes) {
   const bool writes_wait = state_.budget.awaits_relief;
   const bool wants_pass =
       pass_began_ ? !defrag.running() && defrag.was_productive() : now >= next_pass_;
-  if (wants_pass && allocator_ != nullptr) {  // W1
+  if (wants_pass && allocator_ != nullptr) {                 // W1
+    for (uint32_t i = 1; i < node_.executor_count(); ++i) {  // each has stacks of its own
+      PostCall(state_.env.executor(), i, [this] { allocator_->ReleaseFreedPages(); });
+    }
     defrag.BeginPass();
     pass_began_ = now;
   }

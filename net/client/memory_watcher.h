@@ -3,7 +3,8 @@
 // connections, libraries and the kernel's memory (config::ProcessThresholds). It also follows a limit that changes.
 //
 //   W1  Free pages are returned and holes are closed before a key is evicted.
-//   W2  Buffers that drain, those of clients above all, never lower the data limit.
+//   W2  Buffers that drain do not lower the data limit. Those of clients do once the stalled clients are gone, and the others still
+//       keep producers waiting.
 //   W3  The data limit stays at or above half of maxmemory, and rises again when there is room.
 //   W4  Producers wait only while memory is being freed (BudgetFlag).
 //
@@ -19,6 +20,11 @@ namespace norn::net {
 
 // Has every executor read the budget again. Never parks.
 void RefreshBudgetEverywhere(Node& node);
+
+// Tells whether producers wait, or are about to.
+inline bool IsCongested(const BudgetView& budget) {
+  return budget.free_bytes < budget.budget_bytes / 16;
+}
 
 class MemoryWatcher {
  public:
@@ -57,6 +63,7 @@ class MemoryWatcher {
   Instant next_step_ = Instant::Past();
   Instant next_pass_ = Instant::Past();
   MaybeInstant pass_began_;
+  Instant uncongested_at_;
 
   // ---- W4 ----
   MemoryPressure pressure_ = MemoryPressure::kNone;

@@ -172,7 +172,8 @@ void MemoryTurn::AwaitForInput(ExecutorState& state, Input input, IsGone is_gone
   const auto may_go = [&](Duration waited) {
     if (FitsWithoutTurn(state, input.more_bytes)) return true;
     const uint64_t others = SaturatingSub(view.client_bytes, input.own_bytes);
-    const bool fits = others <= view.allowance_bytes / 4 || input.more_bytes < view.free_bytes;
+    const bool fits = others <= view.allowance_bytes / 4 ||
+                      input.more_bytes < view.free_bytes + view.budget_bytes / 8;
     return ((fits && !view.writes_wait) || IsOutOfPatience(view, waited)) &&
            TryTake(state, kTurnLease);
   };

@@ -203,8 +203,11 @@ uint64_t ScriptCacheBytes(const ExecutorState& state) {
 
 uint64_t RequestInputBytesMax(const ExecutorState& state) {
   const bool journals = state.effect_sink != nullptr;
-  return (state.budget.allowance_bytes + state.budget.spare_bytes) /
-         (journals ? kCopiesOfJournaledRequest : kCopiesOfRequest);
+  const BudgetView& view = state.budget;
+  if (!view.on()) return UINT64_MAX;
+  // Long requests take turns, and one may use the room between high_bytes and max_bytes.
+  const uint64_t room = view.allowance_bytes + std::max(view.spare_bytes, view.budget_bytes / 4);
+  return room / (journals ? kCopiesOfJournaledRequest : kCopiesOfRequest);
 }
 
 size_t BusSendBytesMax(const ExecutorState& state) {
