@@ -166,15 +166,23 @@ void StagedDataset::Compact() {
     while (!keyspace->ReclaimSome(kFreedAtOnce)) state_->env.executor().Yield();
   }
   allocator.ReleaseFreedPages();
+  const config::ProcessThresholds thresholds = config::ThresholdsOf(states_[0]->options());
+  if (allocator.ResidentBytes() <= thresholds.high_bytes) return;
+  env::Clock& clock = state_->env.clock();
+  Instant turn_ends = clock.Now() + kLoadTurnMax;
+  allocator.BeginMoves();
   for (Keyspace* keyspace : pointers_) {
     Defragmenter walk(*keyspace, mover);
-    for (bool done = keyspace->databases_used() == 0; !done; state_->env.executor().Yield()) {
-      allocator.BeginMoves();
-      done = walk.Step();
+    while (keyspace->databases_used() != 0 && !walk.Step()) {
+      if (clock.Now() < turn_ends) continue;
       allocator.EndMoves();
+      allocator.ReleaseFreedPages();
+      state_->env.executor().Yield();
+      turn_ends = clock.Now() + kLoadTurnMax;
+      allocator.BeginMoves();
     }
-    allocator.ReleaseFreedPages();
   }
+  allocator.EndMoves();
 }
 
 absl::Status StagedDataset::LoadLibrary(std::string_view code) {

@@ -175,8 +175,8 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
     for (; !Draw(state, shard); ++steps) {
       if (limit != kUntilItFits && LeavesBacklog(state, purpose)) return {Room::kBehind, units};
       // An eviction would copy more into the snapshot than it frees.
-      if (state.budget.snapshot_is_behind && PolicyOf(state) != EvictionPolicy::kNoEviction &&
-          MayHaveVictims(state)) {
+      if (state.budget.snapshot_is_behind && purpose != RoomFor::kGrowth &&
+          PolicyOf(state) != EvictionPolicy::kNoEviction && MayHaveVictims(state)) {
         return {Room::kFits, units};
       }
       const bool looks = steps >= kStepsBetweenLooks;

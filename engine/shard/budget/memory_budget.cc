@@ -52,6 +52,16 @@ uint64_t SetReservation(ExecutorState& state, uint64_t bytes) {
   return state.memory->buffers().reserved.Add(state.env.executor(), change);
 }
 
+// Eviction may be behind. A cache then takes a result as it would take a request of that size.
+bool MayEvictFor(ExecutorState& state, uint64_t bytes) {
+  const config::Options& options = state.options();
+  if (options.maxmemory_policy == config::MaxmemoryPolicy::kNoEviction || state.condition.replica)
+    return false;
+  if (bytes > state.budget.budget_bytes / 16) return false;
+  RefreshBudget(state);
+  return state.budget.pressure != MemoryPressure::kMax;
+}
+
 void RefreshPressure(ExecutorState& state) {
   BudgetView& view = state.budget;
   const config::ProcessThresholds thresholds = config::ThresholdsOf(state.options());
@@ -224,6 +234,7 @@ bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes) {
   const auto room = [&] { return SaturatingSub(capacity, state.memory->NodeBytes(executor)); };
   const bool fits_alone = !view.exhausted && bytes <= room();
   if (bytes <= kSmallRequestBytes.value()) return fits_alone;
+  if (!fits_alone && MayEvictFor(state, bytes)) return true;
   if (fits_alone) {
     // The task runs once the command has ended or parks. By then a key or a reply counts for the result, or the command asks again.
     if (view.reserved_bytes == 0) {
