@@ -1,6 +1,7 @@
 #include "server/container.h"
 
 #include <sched.h>
+#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -160,6 +161,30 @@ CgroupLimits ReadMemoryLimit(const MemoryGroups& groups) {
   return limits;
 }
 
+// Tells whether the kernel kills at that limit of the group, and neither throttles nor swaps.
+bool IsHardLimit(const std::string& directory, uint64_t bytes) {
+  if (NumberInFile(directory + "/memory.high") == bytes &&
+      NumberInFile(directory + "/memory.max") != bytes)
+    return false;
+  struct sysinfo machine = {};
+  return (::sysinfo(&machine) == 0 && machine.totalswap == 0) ||
+         LinesOfFile(directory + "/memory.swap.max") == Fields{"0"} ||
+         LinesOfFile(directory + "/memory.swappiness") == Fields{"0"} ||
+         NumberInFile(directory + "/memory.memsw.limit_in_bytes") == bytes;
+}
+
+// Returns an upper bound for the kernel's memory behind this process's pages and descriptors.
+uint64_t OwnKernelBytesMax(uint64_t limit_bytes) {
+  constexpr uint64_t kBytesPerDescriptor = 4096;
+  constexpr std::string_view kDescriptors = "FDSize:\t";
+  uint64_t descriptors = 0;
+  for (const std::string& line : LinesOfFile("/proc/self/status")) {
+    if (line.starts_with(kDescriptors))
+      descriptors = ParseUint64(line.substr(kDescriptors.size())).value_or(0);
+  }
+  return limit_bytes / 256 + descriptors * kBytesPerDescriptor;
+}
+
 struct UsableMemory {
   const MemoryGroups groups = MemoryGroupsOf("");
   std::mutex mutex;
@@ -212,14 +237,14 @@ env::Allocator::Limit ReadUsableMemory() {
     memory.bytes = std::min(machine_bytes, limits.memory_bytes.value_or(UINT64_MAX));
     memory.directory = memory.bytes < machine_bytes ? limits.memory_directory : "";
   }
-  return {.bytes = memory.bytes, .enforced = !memory.directory.empty()};
+  return {.bytes = memory.bytes,
+          .enforced = !memory.directory.empty() && IsHardLimit(memory.directory, memory.bytes)};
 }
 
 env::Allocator::KernelMemory ReadKernelMemoryOf(const std::string& directory) {
-  // cgroup v1 does not charge socket buffers to the limit. Its figure includes caches, which can be of any size in a large group.
+  // cgroup v1 does not charge socket buffers to the limit.
   if (const auto bytes = NumberInFile(directory + "/memory.kmem.usage_in_bytes")) {
-    constexpr uint64_t kBelievedBytesMax = uint64_t{64} << 20;
-    return {.other_bytes = std::min(*bytes, kBelievedBytesMax)};
+    return {.other_bytes = *bytes};
   }
   const Fields lines = LinesOfFile(directory + "/memory.stat");
   env::Allocator::KernelMemory memory{.socket_bytes = StatOf(lines, "sock").value_or(0)};
@@ -232,8 +257,12 @@ env::Allocator::KernelMemory ReadKernelMemoryOf(const std::string& directory) {
 env::Allocator::KernelMemory ReadOwnKernelMemory() {
   UsableMemory& memory = OwnUsableMemory();
   const std::lock_guard lock(memory.mutex);
-  return memory.directory.empty() ? env::Allocator::KernelMemory()
-                                  : ReadKernelMemoryOf(memory.directory);
+  if (memory.directory.empty()) return {};
+  // The group that sets the limit may hold other containers too.
+  if (memory.groups.v1.empty()) return ReadKernelMemoryOf(memory.groups.v2.front());
+  // The figure of cgroup v1 includes caches that the kernel can reclaim.
+  return {.other_bytes = std::min(ReadKernelMemoryOf(memory.groups.v1.front()).other_bytes,
+                                  OwnKernelBytesMax(memory.bytes))};
 }
 
 }  // namespace norn::server

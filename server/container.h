@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+
 #include "engine/env/allocator.h"
 
 namespace norn::server {
@@ -31,7 +32,7 @@ env::Allocator::Limit ReadUsableMemory();
 
 // Of the group in `directory`.
 env::Allocator::KernelMemory ReadKernelMemoryOf(const std::string& directory);
-// Of the group whose limit is UsableMemoryBytes; nothing if there is none.
+// Of the process's own group; nothing if no group limits it.
 env::Allocator::KernelMemory ReadOwnKernelMemory();
 
 }  // namespace norn::server

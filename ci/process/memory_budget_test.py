@@ -131,6 +131,15 @@ class Clients(ReplicationCase):
             server.ask("DEL", "to")
             wait_for(lambda: server.ask("SET", "to", "kept") == "OK", "the node has room")
 
+    def test_a_large_pop_of_a_full_node_is_complete(self) -> None:
+        server = self.serve({"memory-limit": "104mb"})
+        members = [b"m%d" % i for i in range(260_000)]
+        server.ask("SADD", "set", *members)
+        server.ask("CONFIG", "SET", "maxmemory", "1mb")
+        popped = server.ask("SPOP", "set", 250_000)
+        self.assertEqual(len(popped), 250_000)
+        self.assertEqual(sorted([*popped, *server.ask("SMEMBERS", "set")]), sorted(members))
+
     def test_migrate_is_refused_for_keys_that_do_not_fit(self) -> None:
         server, target = self.full_with_large_collections(), self.serve()
         self.assertRegex(str(server.ask("MIGRATE", HOST, target.port, "list", 0, 5000)), "^OOM ")

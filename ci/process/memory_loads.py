@@ -103,6 +103,7 @@ def values(kind: str, size: int, total_bytes: int, prefix: str) -> Iterator[Comm
 
 
 CORE_KINDS = ("string", "expiring", "hash", "list", "set", "zset", "stream", "bitmap")
+BURSTS = ((1500, 1000, 60), (200, 10_000, 50), (100, MB // 2, 3))  # subscribers, bytes, messages
 SIZES = (1000, 3000, 10_000, 17_000, 50_000, 300_000, MB)
 
 
@@ -145,7 +146,10 @@ def scripts(port: int, rng: random.Random) -> None:
 
 
 def messages(port: int, rng: random.Random) -> None:
-    count, size, burst = rng.choice(((1500, 1000, 60), (200, 10_000, 50), (100, MB // 2, 3)))
+    publish(port, *rng.choice(BURSTS))
+
+
+def publish(port: int, count: int, size: int, burst: int) -> None:
     with connections(port, count + 1) as (publisher, *subscribers):
         exchange(dict.fromkeys(subscribers, encode(["SUBSCRIBE", "news"]) + encode(["PING", ENDED[:-2]])))
         request = encode(["PUBLISH", "news", NOISE[:size]]) * burst + encode(["PUBLISH", "news", ENDED[:-2]]) + END

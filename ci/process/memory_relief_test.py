@@ -9,7 +9,6 @@ import unittest
 import cgroups
 import memory_loads
 from harness import EVENT_LOOP, HOST, NORN, FolderCase, Server, wait_for
-from link import Link
 from memory_loads import MB, NOISE, pipeline, together, values
 from replication import linked, offset
 from wire import encode
@@ -48,7 +47,7 @@ class LimitedCase(FolderCase):
                 self.skipTest(str(why))
             self.addCleanup(self.groups[name].remove)
             os.makedirs(self.path(name))
-        usual = {"maxmemory": "75%", "maxmemory-policy": "allkeys-lru", "save": "", "repl-diskless-sync-delay": "0", "rdbcompression": "no",
+        usual = {"maxmemory": "75%", "maxmemory-policy": "allkeys-lru", "save": "", "repl-diskless-sync-delay": "0",
                  **({"event-loop": EVENT_LOOP} if EVENT_LOOP else {})}
         server = Server({**usual, **(flags or {})}, self.groups[name].launcher(NORN, self.path(name)), folder=self.path(name), wait=wait)
         self.addCleanup(server.kill)
@@ -69,10 +68,20 @@ class Clients(LimitedCase):
         pipeline(server.port, values("hash", MB, MB, "read"))
         together(server.port, 100, [["HGETALL", "read:hash:0"], ["GET", "page"]])
         together(server.port, 32, [["EVAL", "local t = {} for i = 1, 50000 do t[i] = {i} end return #t", 0]])
-        for seed in (0, 1, 5):  # each kind of burst
-            memory_loads.messages(server.port, random.Random(seed))
+        for burst in memory_loads.BURSTS:
+            memory_loads.publish(server.port, *burst)
         self.assertEqual(number(server, "memory_budget_disconnections"), 0)
         self.assertGreater(number(server, "memory_budget_waits"), 0)
+
+    def test_one_entry_reaches_many_blocked_readers(self) -> None:
+        server = self.limited()
+        pipeline(server.port, values("string", 10_000, FULL, "old"))
+        with memory_loads.connections(server.port, 601) as (writer, *readers):
+            for reader in readers:
+                reader.sendall(encode(["XREAD", "BLOCK", 0, "STREAMS", "events", 0]) + memory_loads.END)
+            wait_for(lambda: number(server, "blocked_clients") == len(readers), "all readers wait")
+            memory_loads.exchange({writer: encode(["XADD", "events", "*", "f", NOISE[:200_000]]) + memory_loads.END, **dict.fromkeys(readers, b"")})
+        self.assertEqual(number(server, "memory_budget_disconnections"), 0)
 
     def test_a_request_that_cannot_fit_is_told_so(self) -> None:
         server = self.limited()
@@ -101,20 +110,32 @@ class Replicas(LimitedCase):
         primary.ask("CONFIG", "SET", "repl-backlog-size", "1mb")
         wait_for(lambda: number(primary, "maxmemory_effective") == FULL, "the cache may fill again")
 
-    def test_a_full_sync_slows_writes_but_no_operator(self) -> None:
+    def test_a_full_sync_finishes_under_writes(self) -> None:
         primary = self.limited()
         pipeline(primary.port, values("string", 10_000, FULL, "old"))
-        link = Link(primary.port)
-        self.addCleanup(link.close)
-        replica = self.replica_of(link.port)
+        replica = self.replica_of(primary.port)
         wait_for(lambda: number(primary, "sync_full") == 1, "the full sync begins")
-        writer = threading.Thread(target=pipeline, args=(primary.port, values("string", 10_000, FULL, "new")))
-        writer.start()
-        self.assertEqual((primary.ask("DEL", "nothing"), primary.ask("CONFIG", "SET", "hz", 20)), (0, "OK"))
-        writer.join()
+        pipeline(primary.port, values("string", 10_000, FULL, "new"))
         self.await_in_step(replica, primary)
         self.assertEqual(replica.ask("STRLEN", f"new:string:{FULL // 10_000 - 1}"), 10_000)
         self.assertEqual((number(primary, "sync_full"), number(primary, "memory_budget_disconnections")), (1, 0))
+
+    def test_writes_wait_for_a_slow_replica_and_an_operator_does_not(self) -> None:
+        primary = self.limited()
+        pipeline(primary.port, values("string", 10_000, FULL, "old"))
+        with primary.wire() as replica, primary.wire() as operator:
+            replica.run("REPLCONF", "capa", "eof")
+            replica.send(encode(["PSYNC", "?", -1]))
+            replica.socket.recv(1)
+            writer = threading.Thread(target=pipeline, args=(primary.port, values("string", 10_000, 60 * MB, "new")))
+            writer.start()
+            wait_for(lambda: replica.socket.recv(MB // 8) and number(primary, "memory_budget_waits") > 2, "the writer waits")
+            # The replica reads no more, and the writer waits until it counts as stalled.
+            for _ in range(20):
+                self.assertEqual((operator.run("DEL", "nothing"), operator.run("CONFIG", "SET", "hz", 20)), (0, "OK"))
+            self.assertEqual(number(primary, "memory_budget_disconnections"), 0)
+            writer.join()
+            self.assertEqual(number(primary, "memory_budget_disconnections"), 1)
 
     def test_a_replica_that_is_too_small_says_so_and_follows_a_raised_limit(self) -> None:
         primary = self.start({"repl-diskless-sync-delay": "0", "save": ""})
@@ -161,6 +182,13 @@ class Files(LimitedCase):
         self.assertIn("does not fit this node's memory limit", server.log())
         self.groups["primary"].resize(LIMIT)
         self.assertEqual(self.limited().ask("DBSIZE"), 100 * MB // 10_000)
+
+    def test_without_maxmemory_only_the_kernels_limit_stops_a_load(self) -> None:
+        flags = {"maxmemory": "0", "memory-limit": "32mb"}
+        server = self.limited(flags)
+        pipeline(server.port, [*values("string", MB, 50 * MB, "old"), ["SAVE"]])
+        server.kill()
+        self.assertEqual(self.limited(flags).ask("DBSIZE"), 50)
 
     def test_an_index_that_does_not_fit_pauses_at_a_replica_and_after_a_restart(self) -> None:
         flags, rng, fields = {"maxmemory-policy": "noeviction"}, random.Random(1), range(30)

@@ -1,6 +1,6 @@
 """Plays seeded mixes of ordinary loads and operations on full caches, each node in a memory cgroup of its own. Needs the right to make those.
 
-A mix fails if the kernel kills a node of norn at maxmemory 75%, or if norn does not serve what Valkey serves in the same mix.
+A mix fails at maxmemory 75% if norn is killed or leaves anything unserved, and above that if it does not serve what Valkey serves.
 """
 
 import argparse
@@ -61,7 +61,8 @@ class Node:
         directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="norn-memory-", dir="/var/tmp"))
         self.group = cgroups.MemoryGroup(name, LIMIT)
         stack.callback(self.group.remove)
-        flags = {"maxmemory": str(LIMIT * mix.percent // 100), "maxmemory-policy": mix.policy, "save": "", "rdbcompression": "no",
+        flags = {"maxmemory": str(LIMIT * mix.percent // 100), "maxmemory-policy": mix.policy, "save": "",
+                 "rdbcompression": "yes" if is_norn(program) else "no",  # Valkey's full syncs would take too long
                  "repl-diskless-sync-delay": "0", "appendonly": "yes" if mix.operation == "rewrite" else "no"}
         self.start = functools.partial(Server, flags, self.group.launcher(program, directory), threads=mix.threads, folder=directory)
         self.server = self.start()
@@ -134,7 +135,7 @@ def play(program: str, mix: Mix, shows_logs: bool) -> Faults:
 
 def failures(mix: Mix, norn: Faults, valkey: Faults) -> list[str]:
     """Returns norn's faults that Valkey's do not excuse. A killed Valkey has served nothing."""
-    return [name for name in norn if (name == "killed" and mix.percent == 75) or not (name in valkey or "killed" in valkey)]
+    return [name for name in norn if mix.percent == 75 or not (name in valkey or "killed" in valkey)]
 
 
 def main() -> int:

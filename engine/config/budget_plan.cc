@@ -37,10 +37,13 @@ uint64_t CapacityForTwoDatasets(const Options& options) {
 ProcessThresholds ThresholdsOf(const Options& options) {
   // The kernel needs some pages for the program's code and for files, however small the budget is.
   constexpr uint64_t kMarginBytesMin = uint64_t{6} << 20;
+  // A lower maxmemory than 75% does not lower the thresholds any further.
+  constexpr uint64_t kStepBytesOfSmallLimit = uint64_t{8} << 20;
   const uint64_t limit = MemoryLimit(options);
   if (limit == 0) return {};
   const uint64_t budget = BufferBudget(options);
-  const uint64_t step = budget == 0 ? limit / 32 : budget / 4;
+  const uint64_t step =
+      budget == 0 ? limit / 32 : std::min(budget / 4, std::max(limit / 32, kStepBytesOfSmallLimit));
   const uint64_t margin = std::max(step, std::min(kMarginBytesMin, limit / 32));
   return {.target_bytes = limit - margin - 2 * step,
           .high_bytes = limit - margin - step,

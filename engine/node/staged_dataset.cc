@@ -32,6 +32,9 @@ constexpr int64_t kLoggedDatabases = 1024;
 
 // Between two measurements of the process, while a log is read.
 constexpr uint64_t kCheckedLogBytes = uint64_t{64} * 1024;
+// A compaction that leaves less room would have to be repeated at once.
+constexpr uint64_t kCompactedRoomBytesMin = uint64_t{512} * 1024;
+constexpr uint64_t kLoadMarginBytesMax = uint64_t{16} << 20;
 
 // Lets other fibers run every so many bytes, and ends the reading when memory runs out.
 class YieldingSource : public persist::ByteSource {
@@ -141,21 +144,27 @@ absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
   const config::Options& options = states_[0]->options();
   env::Allocator* const allocator = env::Allocator::Of(state_->env);
   const uint64_t resident = allocator == nullptr ? 0 : allocator->ResidentBytes();
-  const uint64_t bytes_max = config::ThresholdsOf(options).load_bytes;
+  uint64_t limit = config::MemoryLimit(options);
+  uint64_t bytes_max = config::ThresholdsOf(options).load_bytes;
+  // Without maxmemory nothing has kept the data below memory-limit, so only the kernel's limit stops a load.
+  const bool keeps_to_option = options.memory_limit != 0 && options.maxmemory != 0;
+  if (options.maxmemory == 0) {
+    limit = options.usable_memory_bytes;
+    bytes_max = limit - std::min(limit / 128, kLoadMarginBytesMax);
+  }
   if (resident == 0 || resident + more_bytes <= bytes_max / 8 * 7) return absl::OkStatus();
   const auto fits = [&] {
     const uint64_t kernel =
         options.memory_limit == 0 ? allocator->ReadKernelMemory().other_bytes : 0;
     return allocator->ResidentBytes() + kernel + more_bytes <= bytes_max;
   };
-  if (fits() || (options.memory_limit == 0 && !allocator->ReadLimit().enforced))
-    return absl::OkStatus();
+  if (fits() || (!keeps_to_option && !allocator->ReadLimit().enforced)) return absl::OkStatus();
   allocator->ReleaseFreedPages();
   if (fits()) return absl::OkStatus();
   return absl::ResourceExhaustedError(fmt::format(
       "the data does not fit this node's memory limit of {} bytes. No file was changed: "
       "raise the limit",
-      config::MemoryLimit(options)));
+      limit));
 }
 
 void StagedDataset::Compact() {
@@ -270,7 +279,7 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
     const uint64_t bytes = std::exchange(unchecked_bytes_, 0);
     if (!CheckMemory(bytes).ok()) {
       Compact();
-      if (absl::Status fits = CheckMemory(bytes); !fits.ok()) return fits;
+      if (absl::Status fits = CheckMemory(bytes + kCompactedRoomBytesMin); !fits.ok()) return fits;
     }
   }
   CommandRef command{

@@ -9,12 +9,33 @@
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
 #include "engine/fiber/spawn.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/held_writes.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/token_set.h"
 
 namespace norn {
 namespace {
+
+// One entry of a stream is copied for each reader. Returns true if the next reader is to serve itself (B2), once these have left.
+bool HasRepliedMuch(ExecutorState& state, ValueType type) {
+  BudgetView& budget = state.budget;
+  if (!budget.tight || type != ValueType::kStream ||
+      budget.gathered_push_bytes < budget.budget_bytes / 16)
+    return false;
+  budget.gathered_push_bytes = 0;
+  RefreshBudget(state);
+  return budget.free_bytes < budget.budget_bytes / 4;
+}
+
+void AwaitSentReplies(ExecutorState& state, const bool& ended) {
+  const Instant deadline = state.env.clock().Now() + Duration::Seconds(5);
+  for (RefreshBudget(state); state.budget.awaits_relief && !ended; RefreshBudget(state)) {
+    const Instant now = state.env.clock().Now();
+    if (now >= deadline) return;
+    state.env.executor().Park(now + Duration::Millis(1));
+  }
+}
 
 // Most slots have moved sooner. Their waiters get -MOVED, as in Valkey.
 constexpr Duration kRetryInMigratingSlot = Duration::Seconds(1);
@@ -100,7 +121,7 @@ void BlockedCommand::ServeKey(Serving& serving, uint32_t shard, const DbKey& key
     const bool filled = present && found->type() == waiter.type;
     const bool at_target = !present && here.routes.migrating.contains(name.slot);  // B7
     if (!filled && !at_target && !waiter.on_any_change) continue;
-    if (!serving.Reaches(waiter.shards_) ||
+    if (HasRepliedMuch(here, waiter.type) || !serving.Reaches(waiter.shards_) ||
         FindHeldValue(waiter.command_, waiter.db_, waiter.shards_, here)) {
       waiter.WakeFor(here, key.db, key);
       return;  // B1
@@ -120,6 +141,7 @@ bool BlockedCommand::Serve(ExecutorState& here) {
   runner.Run(command_, session_, reply, &again);
   retry_ms_ = again.retry_ms;
   if (again.asked) return false;
+  if (here.budget.tight) here.budget.gathered_push_bytes += reply_.size();
   if (!NORN_PLANTED("served-first")) runner.Settle();  // B3
   env::Task::run = ServedAtHome;
   if (NORN_PLANTED("served-late")) here.env.executor().Post(state_.index, this);
@@ -278,6 +300,8 @@ void BlockedCommand::Retry() {
 }
 
 void BlockedCommand::TryUnderAllTokens() {
+  if (state_.budget.tight && type == ValueType::kStream) AwaitSentReplies(state_, ended_);
+  if (ended_) return;
   TokenSet tokens(state_.env.executor(), state_.shards);
   tokens.Collect(shards_);
   if (!AwaitHeldValues(tokens)) return;

@@ -206,7 +206,8 @@ void Dispatcher::Prepare(const RawCommand& raw, const Session& session, Prepared
   Ask(session, out);
   if (out->refused) return;
   out->single_shard = RouteToOneShard(out->ref, state_.view());
-  if ((spec->flags & (kBlocking | kInSteps | kTakesPayload)) != 0 && MayPark(out->ref))
+  if ((spec->flags & (kBlocking | kInSteps | kTakesPayload | kPubSub)) != 0 &&
+      (MayPark(out->ref) || (spec->Has(kPubSub) && state_.budget.tight)))  // PacePublisher
     out->single_shard = false;
   if (out->single_shard && copies_.WantsMget(out->ref) && !own_keys_only_)
     out->single_shard = false;

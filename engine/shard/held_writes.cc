@@ -17,6 +17,7 @@ namespace {
 
 // While another client encodes the value.
 constexpr Duration kHeldValuePoll = Duration::Millis(2);
+constexpr Duration kHeldValuePatience = Duration::Seconds(5);
 
 // Looks for held values in the shards whose tokens the caller has.
 class HeldValueSearch {
@@ -77,23 +78,29 @@ class HeldValueSearch {
   ExecutorState& state_;
 };
 
-// Waits until the value's own reader has taken it. One that makes no progress is disconnected.
+// Waits until the value's own reader has taken it. After a while that may be disconnected for it.
 void AwaitTaken(const AwaitedValue& awaited, TokenSet& tokens, ExecutorState& state) {
   const auto is_too_large = [&] {
-    return !awaited.value->ended() && awaited.value->value_bytes() > CopiedValueBytesMax(state);
+    return !awaited.value->ended() &&
+           awaited.value->value_bytes() >
+               std::max(CopiedValueBytesMax(state), state.budget.free_bytes / 4);
   };
   if (!is_too_large()) return;
   env::Executor& executor = state.env.executor();
   const Instant began = state.env.clock().Now();
   SharedSum& blocked_writers = state.memory->buffers().blocked_writers;
-  blocked_writers.Add(executor, 1);
-  ReportShortage(state);
+  bool is_overdue = false;
   while (is_too_large()) {
+    if (!is_overdue && state.env.clock().Now() - began >= kHeldValuePatience) {
+      is_overdue = true;
+      blocked_writers.Add(executor, 1);
+      ReportShortage(state);
+    }
     tokens.Release();
     executor.Park(state.env.clock().Now() + kHeldValuePoll);
     tokens.Collect({awaited.shard});
   }
-  blocked_writers.Add(executor, -1);
+  if (is_overdue) blocked_writers.Add(executor, -1);
   CountMemoryWait(state, began);
 }
 

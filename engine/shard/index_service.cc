@@ -456,7 +456,8 @@ bool IndexService::IsOutOfMemory(bool is_load) {
   const bool follows = is_load || (first_.condition.replica && options.replica_ignore_maxmemory);
   if (!follows && bytes > DataLimit(first_)) return true;
   if (bytes > BackfillBytesMax(options)) return true;
-  return MeasureProcess(first_) > config::ThresholdsOf(options).high_bytes;
+  const config::ProcessThresholds thresholds = config::ThresholdsOf(options);
+  return MeasureProcess(first_) > (is_load ? thresholds.max_bytes : thresholds.high_bytes);
 }
 
 void IndexService::WakeWorker(std::vector<std::shared_ptr<LiveIndex>> dropped) {

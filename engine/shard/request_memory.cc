@@ -35,8 +35,9 @@ uint64_t RequestMemory::Reserve(uint64_t needed, std::string* error) {
     if (GrowTo(ample) || GrowTo(needed)) return reserved_bytes_;
     *error = "OOM the request needs more memory than 'maxmemory' leaves";
     const BudgetView& budget = state_.budget;
-    was_contended_ =
-        budget.tight && state_.memory->requests().Load(state_.env.executor()) > reserved_bytes_;
+    was_contended_ = budget.tight &&
+                     needed <= std::max(budget.allowance_bytes, budget.budget_bytes / 2) &&
+                     state_.memory->requests().Load(state_.env.executor()) > reserved_bytes_;
     if (was_contended_) ++state_.budget.contended_requests;
   } else {
     *error = fmt::format("OOM the request needs more than {} bytes of memory ('maxmemory-request')",
@@ -66,10 +67,12 @@ bool RequestMemory::GrowTo(uint64_t bytes) {
       const bool exceeds_limit =
           budget != 0 && account.NodeBytes(executor) + drawn > maxmemory + budget;
       const bool may_insist = insists_ && !exceeds_limit && bytes <= std::max(maxmemory, allowance);
+      const config::ProcessThresholds thresholds = config::ThresholdsOf(state_.options());
       // Only others are in its way, and the process has room.
-      const bool fits_process =
-          state_.budget.tight && bytes <= allowance && drawn <= 2 * allowance &&
-          MeasureProcess(state_) + more <= config::ThresholdsOf(state_.options()).high_bytes;
+      const bool fits_process = state_.budget.tight && bytes <= allowance &&
+                                (insists_ || drawn <= 2 * allowance) &&
+                                MeasureProcess(state_) + more <=
+                                    (insists_ ? thresholds.max_bytes : thresholds.high_bytes);
       if (!may_insist && !fits_process) {
         account.allowance_used().Add(executor, -static_cast<int64_t>(more));
         return false;

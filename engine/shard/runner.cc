@@ -192,16 +192,15 @@ void Runner::Handle(CommandContext& context, const CommandRef& command) {
 
 // The reply has grown.
 void Runner::OnStep() {
+  if (state_.budget.tight)
+    RefreshBudget(state_);  // near the limit, that returns the outgrown buffers
   if (reading_ == nullptr || pace_ == Pace::kNone) return;
   if (HasPauses(*reading_->spec)) {
     if (read_pause_ != nullptr) return read_pause_->OnStep();
     if (long_reads_apart_) throw ReadIsLong();
   }
-  if (state_.budget.tight) {
-    // Other replies would grow beside this one, which cannot wait.
-    RefreshBudget(state_);
-    if (state_.budget.free_bytes < state_.budget.budget_bytes / 4) return;
-  }
+  // Other replies would grow beside this one, which cannot wait.
+  if (state_.budget.free_bytes < state_.budget.budget_bytes / 16) return;
   GiveWay();
 }
 

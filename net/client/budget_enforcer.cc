@@ -186,7 +186,9 @@ void BudgetEnforcer::DropBlockingReaders() {
   const bool blocks_writers = account().blocked_writers.Load(node_.env().executor()) != 0;
   if (!blocks_writers && !state().budget.exhausted) return;
   for (const HeldBuffer& held : ListHeld()) {
-    if (held.holds_values && progress_.IsStalled(held, Now())) Drop(held);
+    // A replica's writer is its primary's stream, whose acknowledgements clients may wait for.
+    const bool blocks_stream = blocks_writers && state().condition.replica;
+    if (held.holds_values && (blocks_stream || progress_.IsStalled(held, Now()))) Drop(held);
   }
 }
 

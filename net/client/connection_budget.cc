@@ -84,7 +84,9 @@ Duration Connection::StalledFor() {
     return Duration{INT64_MAX};
   const uint64_t bytes = has_output ? output_.sent_bytes() : session_.net_input_bytes;
   const bool waits_for_node = !has_output && area_ != nullptr && !command_waits_;
-  if (!progress_at_ || waits_for_node || budgeted_bytes_ <= kSmallClientBytes ||
+  // Subscriptions and watched keys oblige a client to nothing.
+  const bool owes_progress = budgeted_bytes_ > kSmallClientBytes + NameBytes();
+  if (!progress_at_ || waits_for_node || !owes_progress ||
       bytes - progress_bytes_ >= kSmallClientBytes) {
     progress_bytes_ = bytes;
     progress_at_ = now;
@@ -109,10 +111,7 @@ bool Connection::ReserveInput(WorkArea& area) {
       InputBytes() + (FillsPlacedArg() ? 0 : parser_.BytesWanted(area.input.size()));
   if (bytes <= kUnreservedBytesMax || !session_.authenticated) return true;
   const auto is_gone = [this] { return closing_; };
-  if (bytes <= reserved_input_bytes_) {
-    turn_.Renew(*state_);
-    return true;
-  }
+  if (bytes <= reserved_input_bytes_) return true;
   if (bytes > RequestInputBytesMax(*state_)) RefreshBudget(*state_);
   if (bytes > RequestInputBytesMax(*state_)) {
     RefuseInput(area, bytes);
@@ -227,6 +226,12 @@ void Connection::CloseForBudget() {
   if (closing_) return;
   NORN_COVER("budget_drops_client");
   ++state_->stats.memory_budget_disconnections;
+  if (area_ != nullptr && area_->replies.exceeded()) {
+    state_->log.Warning(
+        "The memory budget is short: disconnecting a client whose replies exceed {} bytes: {}",
+        state_->budget.reply_bytes_max, Describe());
+    return Kill(false);
+  }
   state_->log.Warning(
       "The memory budget is short: disconnecting a client that holds {} bytes, of {} that all may "
       "hold: {}",

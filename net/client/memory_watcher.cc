@@ -38,9 +38,10 @@ env::Allocator* MeasuringAllocator(env::Env& env) {
 // W2. A buffer that has doubled can take twice its contents.
 uint64_t DrainingBytes(ExecutorState& state, bool clients_stay) {
   const uint64_t clients = BufferBytes(state, BufferKind::kClients);
+  const uint64_t sockets = BufferBytes(state, BufferKind::kSockets);
   const uint64_t lasting =
       BufferBytes(state, BufferKind::kBacklog) + BufferBytes(state, BufferKind::kOverhead);
-  return SaturatingSub(BufferBytes(state), lasting + clients) +
+  return SaturatingSub(BufferBytes(state), lasting + clients + (clients_stay ? sockets : 0)) +
          (clients_stay ? std::min(clients, state.budget.allowance_bytes / 2) : 2 * clients);
 }
 
@@ -94,6 +95,9 @@ Duration MemoryWatcher::Check() {
   if (!state_.budget.on()) {
     SetDataLimit(UINT64_MAX);
     SetBuffer(state_, BufferKind::kOverhead, 0);
+    SetBuffer(state_, BufferKind::kSockets, 0);
+    state_.memory->buffers().kernel_bytes.Store(state_.env.executor(), 0);
+    state_.memory->buffers().flags.Store(state_.env.executor(), 0);
     return Duration::Millis(kMeasurePeriodMaxMs);
   }
   RefreshBudget(state_);

@@ -395,11 +395,14 @@ bool ReplicaLink::AwaitMemory(const CommandBatch& batch, size_t batch_bytes) {
     RefreshBudget(state);
   }
   if (!state.budget.writes_wait && !state.budget.exhausted) return true;
-  const bool grows = std::ranges::any_of(batch.commands, [&](const ParsedCommand& parsed) {
+  uint64_t flags = 0;
+  for (const ParsedCommand& parsed : batch.commands) {
     const CommandSpec* const spec =
         state.names.Resolve({&batch.words[parsed.first_word], parsed.word_count}).spec;
-    return spec != nullptr && spec->Has(kDenyOom);
-  });
+    if (spec != nullptr) flags |= spec->flags;
+  }
+  if ((flags & (kWrite | kMayReplicate)) == 0) return true;
+  const bool grows = (flags & kDenyOom) != 0;
   const auto must_wait = [&] {
     return paused_ || (grows ? state.budget.writes_wait : state.budget.drain_is_behind);
   };

@@ -7,6 +7,7 @@
 #include "engine/base/plant.h"
 #include "engine/command/arguments.h"
 #include "engine/command/collection_scan.h"
+#include "engine/command/node_control.h"
 #include "engine/command/repeated_draw.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/sets/set_handlers.h"
@@ -85,6 +86,14 @@ void PopOne(CommandContext& c) {
   c.reply.Bulk(member);
 }
 
+// Drawn members are copies. Where those do not fit the process, the set is walked several times.
+size_t MembersDrawnAtOnce(CommandContext& c, size_t count) {
+  constexpr size_t kAtOnceMin = 50'000;
+  constexpr size_t kWalksMax = 16;
+  if (count <= kAtOnceMin || c.node.AllowsGrowth(2 * count * sizeof(std::string))) return count;
+  return std::max(kAtOnceMin, count / kWalksMax + 1);
+}
+
 void PopSeveral(CommandContext& c) {
   const std::optional<int64_t> count = IntegerAt(c, 2, kMustBePositive);
   if (!count) return;
@@ -102,16 +111,23 @@ void PopSeveral(CommandContext& c) {
     c.Notify(config::kNotifyGeneric, "del", key.bytes);
     return RepeatDeletion(c, key.bytes);
   }
-  const std::vector<std::string> drawn = Draw(reader, static_cast<size_t>(*count), PrngFor(c, key));
-  KeyPlace place = PlaceOf(c, key, *found, kType);
-  SetWriter writer(place, c.rules());
-  c.reply.Set(drawn.size());
-  for (const std::string& member : drawn) {
-    writer.Remove(member);
-    c.reply.Bulk(member);
+  auto left = static_cast<size_t>(*count);
+  const size_t at_once = MembersDrawnAtOnce(c, left);
+  c.reply.Set(left);
+  while (left > 0) {
+    const EntryRef set = c.DbFor(key).FindAny(key);  // a removal may have moved it
+    const std::vector<std::string> drawn =
+        Draw(SetReader(*set), std::min(left, at_once), PrngFor(c, key));
+    KeyPlace place = PlaceOf(c, key, set, kType);
+    SetWriter writer(place, c.rules());
+    for (const std::string& member : drawn) {
+      writer.Remove(member);
+      c.reply.Bulk(member);
+    }
+    left -= drawn.size();
+    if (left == 0) NotifyRemoval(c, config::kNotifySet, "spop", key, place);
+    RepeatRemoval(c, key.bytes, drawn);
   }
-  NotifyRemoval(c, config::kNotifySet, "spop", key, place);
-  RepeatRemoval(c, key.bytes, drawn);
 }
 
 void ReplyRandomMembers(CommandContext& c, const Key& key, const SetReader& reader, int64_t count) {

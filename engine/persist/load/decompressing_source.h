@@ -29,6 +29,7 @@ class DecompressingSource final : public ByteSource {
 
   // Requires room for kEnvelopeBytes in the first call. The end of the frame is the end.
   absl::StatusOr<size_t> Read(std::span<char> buf) override;
+  absl::Status Expands(size_t bytes) override { return source_.Expands(bytes); }
 
   // Known after the first Read. What follows requires it.
   bool is_compressed() const { return decoder_ != nullptr; }

@@ -17,13 +17,15 @@ constexpr Duration kQueuedPoll = Duration::Millis(100);
 constexpr Duration kWriteWaitMax = Duration::Seconds(5);
 constexpr Duration kDeletionWaitMax = Duration::Millis(100);
 constexpr Duration kTurnLease = Duration::Millis(200);
+// A slow sender keeps its reservation, but not the turn.
+constexpr Duration kInputLease = Duration::Millis(50);
 // A script or a search does not renew it.
 constexpr Duration kRequestLease = Duration::Seconds(1);
 // The first waiter gets the turn after so long even if it does not fit. Stalled holders are then disconnected.
 constexpr Duration kTurnPatience = Duration::Seconds(1);
 constexpr Duration kTurnPatienceUnderPressure = Duration::Seconds(5);
-// A longer pipeline of deletions is a job's, not an operator's.
-constexpr size_t kOperatorCommandsMax = 16;
+// More deletions at once are a job's, not an operator's.
+constexpr size_t kOperatorBatchMax = 100;
 
 // Parks until the caller is first in `queue` and `may_go` agrees, which is told how long it has been first.
 void WaitInQueue(ExecutorState& state, MemoryQueue& queue, absl::FunctionRef<bool(Duration)> may_go,
@@ -54,8 +56,13 @@ bool IsOutOfPatience(const BudgetView& view, Duration waited) {
   return waited >= (view.writes_wait ? kTurnPatienceUnderPressure : kTurnPatience);
 }
 
+// Otherwise stalled clients are disconnected (net/client/budget_enforcer.cc).
 bool HasRoomForReply(const BudgetView& view) {
-  return view.free_bytes > view.budget_bytes / 8 || view.client_bytes <= view.allowance_bytes / 4;
+  return view.free_bytes >= view.budget_bytes / 16 || view.client_bytes <= view.allowance_bytes / 2;
+}
+
+bool RequestsHoldMuch(ExecutorState& state) {
+  return state.memory->requests().Load(state.env.executor()) > state.budget.allowance_bytes / 4;
 }
 
 bool OnlyDeletes(const CommandSpec& spec) {
@@ -66,7 +73,7 @@ bool OnlyDeletes(const CommandSpec& spec) {
 // During a snapshot even a deletion takes memory, so many of them are slowed as a last resort.
 void DelayDeletion(ExecutorState& state) {
   const Instant deadline = state.env.clock().Now() + kDeletionWaitMax;
-  while (state.budget.snapshot_is_behind && state.budget.pressure == MemoryPressure::kMax) {
+  while (state.budget.snapshot_is_behind && state.budget.pressure != MemoryPressure::kNone) {
     const Instant now = state.env.clock().Now();
     if (now >= deadline) return;
     state.env.executor().Park(now + kMemoryPoll);
@@ -83,9 +90,9 @@ void CountMemoryWait(ExecutorState& state, Instant began) {
 }
 
 void AwaitWriteRoom(ExecutorState& state, const CommandSpec& spec, uint64_t flags,
-                    size_t commands_behind, IsGone is_gone) {
+                    size_t batch_size, IsGone is_gone) {
   if (spec.Has(kAdmin)) return;
-  if (OnlyDeletes(spec) && commands_behind < kOperatorCommandsMax) return DelayDeletion(state);
+  if (OnlyDeletes(spec) && batch_size < kOperatorBatchMax) return DelayDeletion(state);
   const BudgetView& view = state.budget;
   const bool writes = (flags & (kWrite | kMayReplicate)) != 0;
   const bool grows = (flags & (kDenyOom | kMayReplicate)) != 0;
@@ -119,8 +126,9 @@ bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes) {
 }
 
 bool RequestsTakeTurns(ExecutorState& state) {
-  return state.budget.tight &&
-         state.memory->requests().Load(state.env.executor()) > state.budget.allowance_bytes / 4;
+  if (!state.budget.tight || !RequestsHoldMuch(state)) return false;
+  RefreshBudget(state);
+  return state.budget.free_bytes < state.budget.budget_bytes;
 }
 
 bool MemoryTurn::TryTake(ExecutorState& state, Duration lease) {
@@ -134,10 +142,6 @@ bool MemoryTurn::TryTake(ExecutorState& state, Duration lease) {
   const auto until = static_cast<uint64_t>((now + lease).ns);
   if (executor.CompareAndSwap(word, found, until) == found) lease_ = until;
   return held();
-}
-
-void MemoryTurn::Renew(ExecutorState& state) {
-  if (held()) TryTake(state, kTurnLease);
 }
 
 void MemoryTurn::Release(ExecutorState& state) {
@@ -164,7 +168,7 @@ void MemoryTurn::AwaitForReply(ExecutorState& state, IsGone is_gone) {
 
 void MemoryTurn::AwaitForInput(ExecutorState& state, Input input, IsGone is_gone) {
   MemoryQueue& queue = state.memory_queues.input;
-  if (held() ? TryTake(state, kTurnLease)
+  if (held() ? TryTake(state, kInputLease)
              : queue.empty() && FitsWithoutTurn(state, input.more_bytes))
     return;
   NORN_COVER("budget_admits_in_turn");
@@ -172,10 +176,12 @@ void MemoryTurn::AwaitForInput(ExecutorState& state, Input input, IsGone is_gone
   const auto may_go = [&](Duration waited) {
     if (FitsWithoutTurn(state, input.more_bytes)) return true;
     const uint64_t others = SaturatingSub(view.client_bytes, input.own_bytes);
-    const bool fits = others <= view.allowance_bytes / 4 ||
-                      input.more_bytes < view.free_bytes + view.budget_bytes / 8;
+    // What others have reserved may not have arrived yet, so the measurement alone does not tell.
+    const bool is_covered = others <= std::max(view.allowance_bytes, view.budget_bytes / 2);
+    const bool fits = others <= view.allowance_bytes / 2 ||
+                      (is_covered && input.more_bytes < view.free_bytes + view.budget_bytes / 8);
     return ((fits && !view.writes_wait) || IsOutOfPatience(view, waited)) &&
-           TryTake(state, kTurnLease);
+           TryTake(state, kInputLease);
   };
   WaitInQueue(state, queue, may_go, is_gone);
 }
@@ -185,7 +191,7 @@ void MemoryTurn::AwaitForRequest(ExecutorState& state, IsGone is_gone) {
   // One deadline for the whole queue: a request that runs for minutes must not delay each waiter again.
   const Instant deadline = state.env.clock().Now() + kTurnPatience;
   const auto may_go = [&](Duration /*waited*/) {
-    const bool is_due = !RequestsTakeTurns(state) || state.env.clock().Now() >= deadline;
+    const bool is_due = !RequestsHoldMuch(state) || state.env.clock().Now() >= deadline;
     return is_due && TryTake(state, kRequestLease);
   };
   WaitInQueue(state, state.memory_queues.requests, may_go, is_gone);

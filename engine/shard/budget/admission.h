@@ -26,9 +26,9 @@ using IsGone = absl::FunctionRef<bool()>;
 // Counts a wait that is over, for INFO.
 void CountMemoryWait(ExecutorState& state, Instant began);
 
-// Parks while a client's command with these flags must wait. `commands_behind`: in its pipeline.
+// Parks while a client's command with these flags must wait. `batch_size`: its args and the commands behind it.
 void AwaitWriteRoom(ExecutorState& state, const CommandSpec& spec, uint64_t flags,
-                    size_t commands_behind, IsGone is_gone);
+                    size_t batch_size, IsGone is_gone);
 
 // After a connection was accepted: parks for a moment while the process is short of memory.
 void PaceAccepts(ExecutorState& state);
@@ -56,8 +56,6 @@ class MemoryTurn {
   // Parks until it has the turn, and other requests have given their memory back.
   void AwaitForRequest(ExecutorState& state, IsGone is_gone);
 
-  // Extends the lease, if it still has the turn. Never parks.
-  void Renew(ExecutorState& state);
   // Never parks.
   void Release(ExecutorState& state);
 

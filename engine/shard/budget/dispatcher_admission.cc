@@ -3,18 +3,37 @@
 #include <vector>
 
 #include "engine/shard/budget/admission.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/dispatcher.h"
 #include "engine/shard/long_read.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_run.h"
 
 namespace norn {
+namespace {
+
+// The data of a slot migration waits as a write does, but for less than its source's timeout.
+void PaceImport(ExecutorState& state, const CommandRef& command) {
+  constexpr size_t kControlBytesMax = 1024;
+  constexpr Duration kImportWaitMax = Duration::Seconds(2);
+  if (command.request_bytes <= kControlBytesMax) return;
+  const Instant began = state.env.clock().Now();
+  for (Instant now = began; state.budget.writes_wait && now - began < kImportWaitMax;
+       now = state.env.clock().Now()) {
+    state.env.executor().Park(now + Duration::Millis(1));
+    RefreshBudget(state);
+  }
+  CountMemoryWait(state, began);
+}
+
+}  // namespace
 
 bool Dispatcher::AwaitMemory(const CommandRef& command, const Session& session) {
   const bool is_queued = session.transaction.open && !command.spec->Has(kNotQueued);
   if (session.from_primary || is_queued) return true;
-  AwaitWriteRoom(state_, *command.spec, FlagsWithScripts(command, session, state_), behind_.size(),
-                 [this] { return sink_->Gone(); });
+  if (command.spec->full_name == "cluster|syncslots") PaceImport(state_, command);
+  AwaitWriteRoom(state_, *command.spec, FlagsWithScripts(command, session, state_),
+                 behind_.size() + command.word_count, [this] { return sink_->Gone(); });
   runner_.RestartClock();
   return !sink_->Gone();
 }

@@ -1,6 +1,7 @@
 #include "engine/shard/budget/memory_budget.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "engine/base/request_budget.h"
@@ -68,7 +69,8 @@ void RefreshPressure(ExecutorState& state) {
   uint64_t bytes = MeasureProcess(state);
   if (bytes > thresholds.high_bytes) {
     env::Allocator* const allocator = env::Allocator::Of(state.env);
-    const bool is_due = bytes > thresholds.max_bytes || state.env.clock().Now() >= view.next_purge;
+    const bool is_due = (bytes > thresholds.max_bytes && view.pressure != MemoryPressure::kMax) ||
+                        state.env.clock().Now() >= view.next_purge;
     if (allocator != nullptr && is_due) {  // it keeps freed pages for a second
       allocator->ReleaseFreedPages();
       view.next_purge = state.env.clock().Now() + kPurgePeriod;
@@ -78,6 +80,7 @@ void RefreshPressure(ExecutorState& state) {
   view.free_bytes = SaturatingSub(thresholds.high_bytes, bytes);
   view.pressure = bytes > thresholds.high_bytes ? MemoryPressure::kHigh : MemoryPressure::kNone;
   if (bytes > thresholds.max_bytes) view.pressure = MemoryPressure::kMax;
+  view.exhausted = bytes > thresholds.load_bytes;
 }
 
 // B3. `left_bytes`: of the budget, for buffers whose holder can be disconnected.
@@ -95,7 +98,7 @@ void RefreshWaits(ExecutorState& state, uint64_t left_bytes) {
   view.drain_is_behind =
       disk_is_behind || view.snapshot_is_behind || has(BudgetFlag::kPeerIsBehind);
   const bool is_at_max = view.pressure == MemoryPressure::kMax;
-  view.exhausted = is_at_max && has(BudgetFlag::kNoReliefAtMax);
+  view.exhausted |= is_at_max && has(BudgetFlag::kNoReliefAtMax);
   view.awaits_relief = view.pressure != MemoryPressure::kNone &&
                        !has(is_at_max ? BudgetFlag::kNoReliefAtMax : BudgetFlag::kNoReliefAtHigh);
   view.writes_wait = view.drain_is_behind || view.awaits_relief;
@@ -162,6 +165,10 @@ void RefreshBudget(ExecutorState& state) {
   view.tight = config::HasTightBudget(options);
   view.client_bytes = BufferBytes(state, BufferKind::kClients);
   view.spare_bytes = account.spare_bytes.Load(executor);
+  // Buffers double, so one that ends at a power of two never takes more than that.
+  if (view.spare_bytes >= budget / 4)
+    view.reply_bytes_max =
+        std::max(view.reply_bytes_max, std::bit_floor(left - lent + view.spare_bytes - budget / 4));
   const uint64_t data_bytes_max = account.data_bytes_max.Load(executor);
   view.data_bytes_max = data_bytes_max == 0 ? UINT64_MAX : data_bytes_max;
   view.fixed_excess_bytes = SaturatingSub(

@@ -21,7 +21,9 @@ inline void PacePublisher(ExecutorState& state, const CommandRef& command, const
   const uint64_t bytes = subscribers * command.request_bytes;
   if (bytes == 0) return;
   const uint64_t messages_ahead_max = std::max<uint64_t>(state.budget.budget_bytes / 16 / bytes, 1);
-  if (session.commands_processed % messages_ahead_max != 0) return;
+  // Multiples of the golden ratio spread evenly, whichever other commands stand between the messages.
+  constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
+  if (session.commands_processed * kGoldenRatio > UINT64_MAX / messages_ahead_max) return;
   env::Executor& executor = state.env.executor();
   OnEveryExecutor(executor, static_cast<uint32_t>(executor.Count()), [](uint32_t) {});
   RefreshBudget(state);
