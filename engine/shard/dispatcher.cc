@@ -36,6 +36,7 @@ namespace {
 
 // Of a command that goes from shard to shard.
 constexpr int kShardsAtOnce = 16;
+constexpr size_t kScarceReplyBytes = size_t{16} * 1024;
 
 // As long as it lives the runner gives way while it makes long replies.
 class PacedReplies {
@@ -102,6 +103,12 @@ bool IsPlainWithSlot(const CommandRef& command) {
          (command.spec->flags & (kPubSub | kAsksCluster)) == 0;
 }
 
+// Each of many pipelines may park with the replies that it has so far, which no sum counts.
+bool ShouldDrain(const ByteBuffer& replies, const BudgetView& budget) {
+  return IsMuch(replies) ||
+         (replies.size() >= kScarceReplyBytes && budget.free_bytes < budget.budget_bytes / 2);
+}
+
 bool MayPark(const CommandRef& command) {
   return HasLongPayload(*command.spec, command.Words()) || MayGoOn(command) ||
          (command.spec->Has(kBlocking) && MayWaitForKeys(command));
@@ -129,7 +136,7 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
         stopped_at_ = begin + ran;
         break;
       }
-      if (IsMuch(reply.out()) && !sink.Drain()) return;
+      if (ShouldDrain(reply.out(), state_.budget) && !sink.Drain()) return;
       if (ran < wave_.size()) {
         at = begin + ran;
         has_next_ = false;
@@ -155,7 +162,7 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     if (HoldsReplies()) NoteSingle(next_, session, reply);
     if (durability_change_ && !ChangeDurability()) return;
     ++at;
-    if (IsMuch(reply.out()) && !sink.Drain()) return;
+    if (ShouldDrain(reply.out(), state_.budget) && !sink.Drain()) return;
   }
   runner_.AwaitIndexes();
 }
@@ -313,6 +320,7 @@ size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
   CommandRef& command = wave_[ran];
   command.is_repeated = false;
   if (next == Wave::Need::kWait) {
+    if (state_.budget.tight && reply.out().size() >= kScarceReplyBytes) RefreshBudget(state_);
     RunWithTokens(command, session, reply);
     return ran + 1;
   }

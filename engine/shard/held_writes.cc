@@ -78,6 +78,28 @@ class HeldValueSearch {
   ExecutorState& state_;
 };
 
+// A long write copies several times its size into a snapshot, and many may have queued for their tokens since they were admitted.
+// Returns true if it has given the tokens back and waited.
+bool AwaitSnapshotRoom(const CommandRef& command, const Session& session, TokenSet& tokens,
+                       ExecutorState& state) {
+  constexpr size_t kLongWriteBytes = size_t{16} * 1024;
+  const bool is_long =
+      command.spec->Has(kRunsMulti)
+          ? session.transaction.queued_bytes >= kLongWriteBytes
+          : command.spec->Has(kDenyOom) && command.request_bytes >= kLongWriteBytes;
+  if (!state.budget.tight || !is_long || session.from_primary || command.spec->Has(kAdmin))
+    return false;
+  const auto gives_up = [&] {
+    return session.close_after_reply ||
+           state.env.clock().Now() - session.last_interaction >= kHeldValuePatience;
+  };
+  RefreshBudget(state);
+  if (!state.budget.writes_wait || gives_up()) return false;
+  tokens.Release();
+  AwaitWriteRoom(state, *command.spec, kWrite | kDenyOom, SIZE_MAX, gives_up);
+  return true;
+}
+
 // Waits until the value's own reader has taken it. After a while that may be disconnected for it.
 void AwaitTaken(const AwaitedValue& awaited, TokenSet& tokens, ExecutorState& state) {
   const auto is_too_large = [&] {
@@ -132,6 +154,7 @@ bool AwaitHeldValue(const CommandRef& command, const Session& session,
                     std::span<const uint32_t> shards, TokenSet& tokens, ExecutorState& state) {
   const HeldValueSearch search(shards, state);
   if (!search.MayFind()) return false;
+  if (AwaitSnapshotRoom(command, session, tokens, state)) return true;
   const AwaitedValue awaited = command.spec->Has(kRunsMulti)
                                    ? search.OfQueue(session)
                                    : search.OfCommand(*command.spec, command.Words(), session.db);

@@ -540,6 +540,11 @@ bool Connection::Drain() {
     return false;
   }
   const bool sent = SendNow(area_->replies);
+  if (state_->budget.tight && area_->replies.capacity() > 4 * kReadBytes) {
+    RefreshBudget(*state_);
+    // It may park next, beside many others.
+    if (state_->budget.free_bytes < state_->budget.budget_bytes / 2) area_->replies.Release();
+  }
   if (output_.pending_bytes() > 0) ThrottleReplies();
   LimitReplies(*area_);
   return sent && !closing_;

@@ -374,6 +374,9 @@ void FeedDirectory::ListHeld(std::vector<HeldBuffer>* held) {
   buffer.full_sync = {.queued_bytes = most, .done = is_copying ? CopyProgress() : 1};
   // Its copy may still be on its way to a file, or go over a connection of its own.
   if (is_copying) buffer.taken_bytes += node_.snapshots().progress().bytes_written;
+  if (replica->state != ReplicaState::kLoadsInParallel) return;
+  const auto channel = entries_.find(replica->facts.copy_client.value);
+  if (channel != entries_.end()) buffer.taken_bytes += channel->second.taken_bytes;
 }
 
 std::string FeedDirectory::DropSlowestReader(const SnapshotPayload& payload) {

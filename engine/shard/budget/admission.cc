@@ -115,8 +115,12 @@ void PaceAccepts(ExecutorState& state) {
   RefreshBudget(state);
   if (!state.budget.awaits_relief) return;
   const auto executors = static_cast<int64_t>(state.env.executor().Count());
-  const int64_t factor = state.budget.pressure == MemoryPressure::kMax ? 4 : 1;
-  state.env.executor().Park(state.env.clock().Now() + kAcceptPause * executors * factor);
+  const Instant deadline = state.env.clock().Now() + kTurnPatience;
+  do {
+    state.env.executor().Park(state.env.clock().Now() + kAcceptPause * executors);
+    RefreshBudget(state);
+  } while (state.budget.awaits_relief && state.budget.pressure == MemoryPressure::kMax &&
+           state.env.clock().Now() < deadline);
 }
 
 bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes) {

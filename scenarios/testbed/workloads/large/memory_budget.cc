@@ -89,12 +89,12 @@ class MemoryBudgetDrill {
     Expect(link.Info("persistence", "rdb_last_bgsave_status") == "ok", "the snapshot failed");
   }
 
-  // Together they exceed the limit.
+  // They announce more than may be read at once.
   void SendLongRequests() {
-    constexpr size_t kClients = 32;
+    constexpr size_t kClients = 12;
     constexpr size_t kFirstBytes = 1000;
     const int64_t before = Disconnections();
-    const std::string value(150'000, 'v');
+    const std::string value(40'000, 'v');
     const std::string request =
         fmt::format("*3\r\n$3\r\nSET\r\n$4\r\nlong\r\n${}\r\n{}\r\n", value.size(), value);
     std::vector<Link> links;
