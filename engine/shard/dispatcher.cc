@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "engine/base/plant.h"
 #include "engine/command/blocking.h"
 #include "engine/command/errors.h"
@@ -11,6 +12,9 @@
 #include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/access_gate.h"
+#include "engine/shard/budget/admission.h"
+#include "engine/shard/budget/memory_budget.h"
+#include "engine/shard/budget/publish_pace.h"
 #include "engine/shard/collect_or_refuse.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/debug_session.h"
@@ -18,7 +22,6 @@
 #include "engine/shard/held_replies.h"
 #include "engine/shard/held_writes.h"
 #include "engine/shard/long_payload.h"
-#include "engine/shard/long_read.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
@@ -33,6 +36,7 @@ namespace {
 
 // Of a command that goes from shard to shard.
 constexpr int kShardsAtOnce = 16;
+constexpr size_t kScarceReplyBytes = size_t{16} * 1024;
 
 // As long as it lives the runner gives way while it makes long replies.
 class PacedReplies {
@@ -99,6 +103,12 @@ bool IsPlainWithSlot(const CommandRef& command) {
          (command.spec->flags & (kPubSub | kAsksCluster)) == 0;
 }
 
+// Each of many pipelines may park with the replies that it has so far, which no sum counts.
+bool ShouldDrain(const ByteBuffer& replies, const BudgetView& budget) {
+  return IsMuch(replies) ||
+         (replies.size() >= kScarceReplyBytes && budget.free_bytes < budget.budget_bytes / 2);
+}
+
 bool MayPark(const CommandRef& command) {
   return HasLongPayload(*command.spec, command.Words()) || MayGoOn(command) ||
          (command.spec->Has(kBlocking) && MayWaitForKeys(command));
@@ -126,7 +136,7 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
         stopped_at_ = begin + ran;
         break;
       }
-      if (IsMuch(reply.out()) && !sink.Drain()) return;
+      if (ShouldDrain(reply.out(), state_.budget) && !sink.Drain()) return;
       if (ran < wave_.size()) {
         at = begin + ran;
         has_next_ = false;
@@ -152,7 +162,7 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     if (HoldsReplies()) NoteSingle(next_, session, reply);
     if (durability_change_ && !ChangeDurability()) return;
     ++at;
-    if (IsMuch(reply.out()) && !sink.Drain()) return;
+    if (ShouldDrain(reply.out(), state_.budget) && !sink.Drain()) return;
   }
   runner_.AwaitIndexes();
 }
@@ -203,7 +213,8 @@ void Dispatcher::Prepare(const RawCommand& raw, const Session& session, Prepared
   Ask(session, out);
   if (out->refused) return;
   out->single_shard = RouteToOneShard(out->ref, state_.view());
-  if ((spec->flags & (kBlocking | kInSteps | kTakesPayload)) != 0 && MayPark(out->ref))
+  if ((spec->flags & (kBlocking | kInSteps | kTakesPayload | kPubSub)) != 0 &&
+      (MayPark(out->ref) || (spec->Has(kPubSub) && state_.budget.tight)))  // PacePublisher
     out->single_shard = false;
   if (out->single_shard && copies_.WantsMget(out->ref) && !own_keys_only_)
     out->single_shard = false;
@@ -280,7 +291,8 @@ bool Dispatcher::MayJoinWave(const Prepared& prepared, const Session& session) c
          !session.asking && !(session.tracking != nullptr && session.tracking->caching) &&
          session.reply_mode == ReplyMode::kOn &&
          !(BringsKeyUnderLag(*prepared.ref.spec, state_) && held_ == nullptr) &&
-         (session.from_primary || state_.PauseInForce().mode == PauseMode::kNone);
+         (session.from_primary ||
+          (state_.PauseInForce().mode == PauseMode::kNone && !state_.budget.writes_wait));
 }
 
 [[gnu::flatten]] size_t Dispatcher::CollectWave(std::span<const RawCommand> commands, size_t begin,
@@ -308,38 +320,16 @@ size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
   CommandRef& command = wave_[ran];
   command.is_repeated = false;
   if (next == Wave::Need::kWait) {
+    if (state_.budget.tight && reply.out().size() >= kScarceReplyBytes) RefreshBudget(state_);
     RunWithTokens(command, session, reply);
     return ran + 1;
   }
+  if (state_.budget.tight && reply.out().empty()) reply.out().Release();  // many may yield here
   state_.env.executor().Yield();
   HasPauses(*command.spec) ? RunLongRead(command, session, reply)
                            : RunAgain(command, session, reply);
   if (NORN_PLANTED("wave-rest")) return wave_.size();
   return ran + 1;
-}
-
-void Dispatcher::RunLongRead(CommandRef command, Session& session, ReplyWriter& reply) {
-  const std::vector<uint32_t> shards = ShardsOf(command, state_.view());
-  const size_t begin = reply.out().size();
-  for (int start = 1;; ++start) {
-    TokenSet tokens(state_.env.executor(), state_.shards);
-    if (!TakeTokens(command, shards, tokens, session, reply)) return;
-    if (shards.size() > 1) ++state_.stats.multi_shard_commands;
-    runner_.RestartClock();
-    runner_.HoldShards(shards);
-    LongRead read(state_, runner_, tokens, shards, command, session, reply,
-                  start == LongRead::kStartsMax);
-    bool done = true;
-    try {
-      runner_.Run(command, session, reply);
-    } catch (const ReadIsOutdated&) {
-      reply.out().Truncate(begin);
-      done = false;
-    }
-    runner_.HoldShards({});
-    runner_.Settle();
-    if (done) return;
-  }
 }
 
 void Dispatcher::RunSingle(Prepared& prepared, Session& session, ReplyWriter& reply) {
@@ -348,6 +338,11 @@ void Dispatcher::RunSingle(Prepared& prepared, Session& session, ReplyWriter& re
   script_fenced_ = false;
   ++session.commands_processed;
   RunSingleNow(prepared, session, reply);
+  if (state_.budget.tight && !prepared.refused && prepared.ref.spec->Has(kPubSub) &&
+      reply.out().size() > reply_begin_) {
+    PacePublisher(state_, prepared.ref, session, reply.out().view().substr(reply_begin_));
+    clock_is_fresh_ = false;
+  }
   const bool dropped =
       session.reply_mode == ReplyMode::kOff || session.reply_mode == ReplyMode::kSkipThis;
   if (dropped && !reply.out().exceeded() &&
@@ -474,7 +469,8 @@ bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWrit
     refusal = RedirectOfQueued(command, session, state_, runner_.MomentOf(command, session),
                                runner_.instant());
   }
-  if (refusal.empty() && !runner_.FitsMemory(*command.spec, shards)) refusal.text = kOutOfMemory;
+  if (refusal.empty() && !runner_.FitsMemory(*command.spec, shards))
+    refusal.text = OutOfMemoryText(state_);
   runner_.Settle();
   if (refusal.empty()) return true;
   BreakTransaction(session);
@@ -489,6 +485,7 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
   const CommandSpec& spec = *command.spec;
   session.last_command = &spec;
   session.wrote |= Reaches(spec) || spec.placement == Placement::kDispatcher;
+  if (state_.budget.writes_wait && !AwaitMemory(command, session)) return;
   if (!AwaitPause(command, session)) return;
   if (session.transaction.open && !spec.Has(kNotQueued)) {
     const bool goes_home =
@@ -524,8 +521,7 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
   if (MayGoOn(command)) return RunInSteps(command, session, reply);
   if (TakesOwnTokens(spec, state_.slot_rules && !session.from_primary) ||
       (spec.Has(kAsksCluster) && state_.slot_rules)) {
-    NextStep without_tokens;
-    return runner_.Run(command, session, reply, nullptr, &without_tokens);
+    return RunWithOwnTokens(command, session, reply);
   }
   if (copies_.ServeMget(command, session, reply)) return;
   const auto run = [&] { RunWithTokens(command, session, reply); };
@@ -624,6 +620,12 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
   if (!call) return;
   bool wrote = false;
   for (bool done = false; !done;) {
+    MemoryTurn turn;
+    const absl::Cleanup release = [&] { turn.Release(state_); };
+    if (state_.budget.tight && !session.from_primary &&
+        (call->needs_turn() || RequestsTakeTurns(state_))) {
+      turn.AwaitForRequest(state_, [this] { return sink_->Gone(); });
+    }
     std::vector<uint32_t> shards = debugs ? EveryShard(state_.shard_count) : call->Shards(state_);
     TokenSet tokens(state_.env.executor(), state_.shards);
     if (call->NeedsLock(state_)) tokens.AllowGrowth(runner_.wall());

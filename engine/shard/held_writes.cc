@@ -9,12 +9,15 @@
 #include "engine/base/number.h"
 #include "engine/command/access.h"
 #include "engine/families/linked_keys.h"
+#include "engine/shard/budget/admission.h"
+#include "engine/shard/budget/memory_budget.h"
 
 namespace norn {
 namespace {
 
 // While another client encodes the value.
 constexpr Duration kHeldValuePoll = Duration::Millis(2);
+constexpr Duration kHeldValuePatience = Duration::Seconds(5);
 
 // Looks for held values in the shards whose tokens the caller has.
 class HeldValueSearch {
@@ -75,6 +78,54 @@ class HeldValueSearch {
   ExecutorState& state_;
 };
 
+// A long write copies several times its size into a snapshot, and many may have queued for their tokens since they were admitted.
+// Returns true if it has given the tokens back and waited.
+bool AwaitSnapshotRoom(const CommandRef& command, const Session& session, TokenSet& tokens,
+                       ExecutorState& state) {
+  constexpr size_t kLongWriteBytes = size_t{16} * 1024;
+  const bool is_long =
+      command.spec->Has(kRunsMulti)
+          ? session.transaction.queued_bytes >= kLongWriteBytes
+          : command.spec->Has(kDenyOom) && command.request_bytes >= kLongWriteBytes;
+  if (!state.budget.tight || !is_long || session.from_primary || command.spec->Has(kAdmin))
+    return false;
+  const auto gives_up = [&] {
+    return session.close_after_reply ||
+           state.env.clock().Now() - session.last_interaction >= kHeldValuePatience;
+  };
+  RefreshBudget(state);
+  if (!state.budget.writes_wait || gives_up()) return false;
+  tokens.Release();
+  AwaitWriteRoom(state, *command.spec, kWrite | kDenyOom, SIZE_MAX, gives_up);
+  return true;
+}
+
+// Waits until the value's own reader has taken it. After a while that may be disconnected for it.
+void AwaitTaken(const AwaitedValue& awaited, TokenSet& tokens, ExecutorState& state) {
+  const auto is_too_large = [&] {
+    return !awaited.value->ended() &&
+           awaited.value->value_bytes() >
+               std::max(CopiedValueBytesMax(state), state.budget.free_bytes / 4);
+  };
+  if (!is_too_large()) return;
+  env::Executor& executor = state.env.executor();
+  const Instant began = state.env.clock().Now();
+  SharedSum& blocked_writers = state.memory->buffers().blocked_writers;
+  bool is_overdue = false;
+  while (is_too_large()) {
+    if (!is_overdue && state.env.clock().Now() - began >= kHeldValuePatience) {
+      is_overdue = true;
+      blocked_writers.Add(executor, 1);
+      ReportShortage(state);
+    }
+    tokens.Release();
+    executor.Park(state.env.clock().Now() + kHeldValuePoll);
+    tokens.Collect({awaited.shard});
+  }
+  if (is_overdue) blocked_writers.Add(executor, -1);
+  CountMemoryWait(state, began);
+}
+
 }  // namespace
 
 AwaitedValue FindHeldValue(const CommandRef& command, DbIndex db, std::span<const uint32_t> shards,
@@ -90,6 +141,7 @@ void AwaitEncoded(const AwaitedValue& awaited, TokenSet& tokens, ExecutorState& 
     executor.Yield();
     tokens.Collect({awaited.shard});
   };
+  AwaitTaken(awaited, tokens, state);
   while (!awaited.value->ended() && !awaited.value->ReadForWriter(pause)) {
     tokens.Release();
     executor.Park(state.env.clock().Now() + kHeldValuePoll);
@@ -102,6 +154,7 @@ bool AwaitHeldValue(const CommandRef& command, const Session& session,
                     std::span<const uint32_t> shards, TokenSet& tokens, ExecutorState& state) {
   const HeldValueSearch search(shards, state);
   if (!search.MayFind()) return false;
+  if (AwaitSnapshotRoom(command, session, tokens, state)) return true;
   const AwaitedValue awaited = command.spec->Has(kRunsMulti)
                                    ? search.OfQueue(session)
                                    : search.OfCommand(*command.spec, command.Words(), session.db);

@@ -52,6 +52,14 @@ bool CannotEraseExpired(const CommandSpec& spec, bool node_deletes, bool stuck) 
   return !node_deletes || TakesOwnTokens(spec, /*in_cluster=*/false);
 }
 
+// For a client's write on a replica. Replies the error if it returns true.
+[[gnu::noinline]] bool RefusesLocalGrowth(Runner& runner, ExecutorState& state,
+                                          const CommandRef& command, ReplyWriter& reply) {
+  if (BudgetAllowsGrowth(state, 1)) return false;
+  runner.Refuse(command.spec, OutOfMemoryText(state), reply);
+  return true;
+}
+
 // Reading the clock is a tenth of a GET.
 Duration LapOf(const CommandRef& command, TimeBase& time) {
   return command.is_repeated ? time.ShortLap() : time.Lap();
@@ -74,7 +82,7 @@ constexpr Duration kTurn = Duration::Millis(1);
     if (!refusal.empty()) return Refuse(command.spec, refusal, reply);
     if (ConditionFor(session).replica && !session.from_primary && command.spec->Has(kWrite)) {
       const bool grows = command.spec->Has(kDenyOom) && !session.executing;  // else asked already
-      if (grows && !BudgetAllowsGrowth(state_, 1)) return Refuse(command.spec, kOutOfMemory, reply);
+      if (grows && RefusesLocalGrowth(*this, state_, command, reply)) return;
       state_.node.NoteUnreplicatedChange();
     }
   }
@@ -184,11 +192,15 @@ void Runner::Handle(CommandContext& context, const CommandRef& command) {
 
 // The reply has grown.
 void Runner::OnStep() {
+  if (state_.budget.tight)
+    RefreshBudget(state_);  // near the limit, that returns the outgrown buffers
   if (reading_ == nullptr || pace_ == Pace::kNone) return;
   if (HasPauses(*reading_->spec)) {
     if (read_pause_ != nullptr) return read_pause_->OnStep();
     if (long_reads_apart_) throw ReadIsLong();
   }
+  // Other replies would grow beside this one, which cannot wait.
+  if (state_.budget.free_bytes < state_.budget.budget_bytes / 16) return;
   GiveWay();
 }
 
@@ -455,7 +467,7 @@ void Runner::Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& r
 bool Runner::HasMemory(const CommandRef& command, ReplyWriter& reply) {
   if (state_.options().maxmemory == 0) return true;
   if (FitsMemory(*command.spec, HeldBy(command))) return true;
-  Refuse(command.spec, kOutOfMemory, reply);
+  Refuse(command.spec, OutOfMemoryText(state_), reply);
   return false;
 }
 
@@ -479,7 +491,9 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shard
       MakeRoom(state_, *this, shards, EvictionLimit(options.maxmemory_eviction_tenacity),
                grows ? RoomFor::kGrowth : RoomFor::kOther);
   evicted_units_ += room.units;
-  return room.outcome != Room::kFull;
+  if (room.outcome != Room::kFull) return true;
+  // A lowered limit only evicts.
+  return DataLimit(state_) < options.maxmemory && HasRoomToSpare(state_);
 }
 
 // A command that holds no token spends its time waiting: for replicas, the disk or other nodes. A search counts its own work.

@@ -66,6 +66,7 @@ bool MayExpire(const ExecutorState& state) {
   if (AwaitsFirstLease(state)) return false;
   // A deletion that cannot be committed would fail every reply that waits for all writes.
   if (state.fence.StopsCommits()) return false;
+  if (state.budget.snapshot_is_behind) return false;
   return !state.condition.replica && !state.options().import_mode && !IsPaused(state);
 }
 
@@ -115,6 +116,11 @@ void Upkeep::GiveWayIfDue() {
   if (unyielded_ < UpkeepSlice()) return;
   if (NORN_PLANTED("upkeep-at-once")) return;
   unyielded_ = {};
+  // Eviction can keep every thread busy for seconds. The system would then preempt them, tokens in hand, for whole time slices.
+  if (!state_.budget.writes_wait && std::ranges::any_of(jobs_, &Job::evicts)) {
+    state_.env.executor().Park(state_.env.clock().Now() + UpkeepSlice() / 2);
+    return;
+  }
   state_.env.executor().Yield();
 }
 
