@@ -5,6 +5,7 @@
 
 #include "engine/base/knob.h"
 #include "engine/base/work.h"
+#include "engine/config/budget_plan.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/defragmenter.h"
 #include "engine/shard/budget/memory_budget.h"
@@ -44,6 +45,14 @@ int64_t DefragPercent(const config::Options& options, uint64_t wasted_bytes, uin
   const int64_t most = options.active_defrag_cycle_max;
   const int64_t least = std::min(options.active_defrag_cycle_min, most);
   return waste >= upper ? most : least + (most - least) * (waste - lower) / (upper - lower);
+}
+
+// A page is freed only when all its blocks have moved, so a pass can grow the process at first. It ends before that is a danger.
+uint64_t ProcessBytesMaxOfPass(ExecutorState& state) {
+  if (!state.budget.tight) return UINT64_MAX;
+  const config::ProcessThresholds thresholds = config::ThresholdsOf(state.options());
+  return std::clamp(MeasureProcess(state) + state.budget.budget_bytes / 128,
+                    (thresholds.high_bytes + thresholds.max_bytes) / 2, thresholds.load_bytes);
 }
 
 // Returns how long it worked. Runs on executor 0.
@@ -149,7 +158,9 @@ void ActiveDefrag::RunPass(ExecutorState& state, int64_t percent) {
   Outcome outcome;
   // The last slices of shards. With many small ones, a rest after each would cost more than the work.
   Duration unrested;
+  const uint64_t process_bytes_max = ProcessBytesMaxOfPass(state);
   for (const uint32_t shard : state.KeptShards()) {
+    if (state.budget.tight && MeasureProcess(state) > process_bytes_max) break;
     const Duration worked = WalkShard(state, shard, percent, mover);
     const Duration slice = Duration::Micros(state.options().active_defrag_cycle_us);
     outcome.worked = outcome.worked + worked;
