@@ -187,8 +187,10 @@ absl::Status NodeAccess::SetUser(std::string_view name, std::span<const std::str
   const absl::Status status =
       acl::ChangeUser(&changed, name, rules, RulebookOf(node_.config().options, &roles()));
   if (!status.ok()) return status;
-  // A later change of rights at an endpoint must not bring back the passwords that the files had.
-  if (configured_->contains(name) && std::ranges::any_of(rules, acl::ChangesPasswords)) {
+  // A later change of rights at an endpoint must not bring back the passwords that the files had. For other users
+  // that change stores the new password, since it differs from the configured one.
+  if (with_configured_passwords_.contains(std::string(name)) && configured_->contains(name) &&
+      std::ranges::any_of(rules, acl::ChangesPasswords)) {
     acl::Users configured = *configured_;
     Overlay(changed, &configured);
     configured_ = std::make_shared<const acl::Users>(std::move(configured));
