@@ -51,7 +51,10 @@ int64_t DefragPercent(const config::Options& options, uint64_t wasted_bytes, uin
 uint64_t ProcessBytesMaxOfPass(ExecutorState& state) {
   if (!state.budget.tight) return UINT64_MAX;
   const config::ProcessThresholds thresholds = config::ThresholdsOf(state.options());
-  return std::clamp(MeasureProcess(state) + state.budget.budget_bytes / 128,
+  const uint64_t process_bytes = MeasureProcess(state);
+  // Writes are refused there, as after the limit was lowered, and only a pass can end that.
+  if (process_bytes >= thresholds.load_bytes) return UINT64_MAX;
+  return std::clamp(process_bytes + state.budget.budget_bytes / 128,
                     (thresholds.high_bytes + thresholds.max_bytes) / 2, thresholds.load_bytes);
 }
 

@@ -28,8 +28,8 @@ bool HasRepliedMuch(ExecutorState& state, ValueType type) {
   return budget.free_bytes < budget.budget_bytes / 4;
 }
 
-void AwaitSentReplies(ExecutorState& state, const bool& ended) {
-  const Instant deadline = state.env.clock().Now() + Duration::Seconds(5);
+void AwaitSentReplies(ExecutorState& state, const bool& ended, Instant timeout_at) {
+  const Instant deadline = std::min(timeout_at, state.env.clock().Now() + Duration::Seconds(5));
   for (RefreshBudget(state); state.budget.awaits_relief && !ended; RefreshBudget(state)) {
     const Instant now = state.env.clock().Now();
     if (now >= deadline) return;
@@ -300,10 +300,16 @@ void BlockedCommand::Retry() {
 }
 
 void BlockedCommand::TryUnderAllTokens() {
-  if (state_.budget.tight && type == ValueType::kStream) AwaitSentReplies(state_, ended_);
+  const bool waits = state_.budget.tight && type == ValueType::kStream;
+  if (waits) AwaitSentReplies(state_, ended_, deadline_);
   if (ended_) return;
   TokenSet tokens(state_.env.executor(), state_.shards);
-  tokens.Collect(shards_);
+  if (waits && command_.spec->Has(kWrite)) {
+    CollectAfterPause(tokens);
+    if (ended_) return;
+  } else {
+    tokens.Collect(shards_);
+  }
   if (!AwaitHeldValues(tokens)) return;
   Serving serving(state_, shards_);
   for (Wanted& wanted : wanted_) {
