@@ -247,7 +247,10 @@ std::string_view RdbInput::ReadCompressed(const Place* place) {
   if (!is_placed && ok()) text_.resize(bytes);
   char* const to = is_placed ? Allocate(bytes, *place) : text_.data();
   if (ok() && !LzfDecompress(compressed_, {to, bytes})) FailAt(at, "damaged compressed string");
-  if (compressed_.size() > kBufferBytes) std::string().swap(compressed_);
+  if (compressed_.size() > kBufferBytes) {
+    compressed_.clear();
+    compressed_.shrink_to_fit();
+  }
   pace_.NoteWork(bytes - announced_bytes);
   return ok() ? std::string_view(to, bytes) : std::string_view();
 }
