@@ -70,6 +70,7 @@ class Recovery(ClusterCase):
         primary = self.restart(primary)
         wait_for(lambda: replica.info("replication")["sync_replicas"] == "1", "the old primary is in the set")
         wait_for(lambda: not re.search(b"fail|disconnected", replica.ask("CLUSTER", "NODES")), "and answers on the bus")
+        time.sleep(1)  # it grants the lease only at the next request
         witness.kill()
         self.assertEqual(replica.ask("SET", "k", "later"), "OK")
 

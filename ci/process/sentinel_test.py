@@ -100,6 +100,7 @@ class Sentinels(ReplicationCase):
         self.second.stop()
         self.second = self.again(self.second)
         self.assertEqual(self.second.ask("ROLE")[0], b"master", "by the file that Sentinel had it write")
+        wait_for(lambda: all(self.master(s)[b"flags"] == b"master" for s in self.sentinels), "no sentinel suspects it after its restart", 60)
         self.first = self.again(self.first)
         await_role(lambda: linked(self.first), "the old primary follows the new one")
         self.holds(self.first, 2)

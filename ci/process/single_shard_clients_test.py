@@ -100,6 +100,7 @@ class Clients(SingleShardCase):
         cache.run("CLIENT", "TRACKING", "ON")
         replica.ask("CONFIG", "SET", "primaryuser", "retired", "primaryauth", "wrong")
         replica.ask("CLIENT", "KILL", "TYPE", "primary")
+        wait_for(lambda: replica.ask("ROLE")[3] != b"connected", "the replica has lost its link")
         self.assertIn("NOGOODSLAVE", str(self.ask_sentinel(witness, "FAILOVER", NAME)))
         wait_for(lambda: primary.ask("SET", "k", "new") == "OK", "the primary goes on alone")
         for server in (primary, witness):

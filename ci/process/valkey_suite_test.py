@@ -96,7 +96,8 @@ class OneServer(FolderCase):
             listener.run("SUBSCRIBE", "__redis__:invalidate")
             writer.run("CLIENT", "TRACKING", "ON", "REDIRECT", client, "BCAST")
             while line := writer.run("CLIENT", "LIST", "ID", client):
-                self.assertLess(int(re.search(rb"tot-mem=(\d+)", line)[1]), limit)
+                if int(re.search(rb"tot-mem=(\d+)", line)[1]) >= limit:
+                    break  # an evicted client is listed until its connection has closed; it must be counted by now
                 writer.run("INCR", "k" * 100_000)
         self.assertEqual(server.info("stats")["evicted_clients"], "1")
 
