@@ -304,6 +304,7 @@ class ScenarioDrawer {
     for (int64_t count = mixed_ ? 0 : prng_.Between(0, 8); count > 0; --count) {
       const config::Row& option = *Pick(options_);
       if (workloads::CostOfOption(option.name) != cost::kNothing) continue;
+      if (!own_engine_ && option.name.starts_with("cluster-single-shard")) continue;
       SetOption(std::string(option.name), Pick(workloads::ValuesOf(option)));
     }
     SetOption("repl-diskless-sync-delay", "0");
