@@ -71,6 +71,15 @@ class PushCase(EndpointCase):
         self.addCleanup(listener.close)
         return listener
 
+    def add_node(self):
+        fresh = self.member(self.FLAGS)
+        fresh.ask("CLUSTER", "MEET", HOST, str(self.high.port))
+        self.servers.append(fresh)
+        self.await_ok([fresh])
+        self.await_agreement(self.servers)
+        self.await_feeds(*self.servers[:-1])
+        return fresh
+
     def await_feeds(self, *endpoints):
         """A client waits only a second for a node, which a busy machine may need to open the link."""
         for endpoint in endpoints:
@@ -219,12 +228,7 @@ class Subscriptions(PushCase):
         check("after a move key by key")
         self.fail_over()
         check("after a failover")
-        fresh = self.member(self.FLAGS)
-        fresh.ask("CLUSTER", "MEET", HOST, str(self.high.port))
-        self.servers.append(fresh)
-        self.await_ok([fresh])
-        self.await_agreement(self.servers)
-        self.await_feeds(*self.servers[:-1])
+        fresh = self.add_node()
         self.move_whole(HIGH, self.high, fresh)
         check("in a new shard")
 
@@ -297,12 +301,7 @@ class Caching(PushCase):
         of_prefix = [self.tracker(server, "BCAST", "PREFIX", HIGH) for server in self.servers]
 
         def grow():
-            fresh = self.member(self.FLAGS)
-            fresh.ask("CLUSTER", "MEET", HOST, str(self.high.port))
-            self.servers.append(fresh)
-            self.await_ok([fresh])
-            self.await_agreement(self.servers)
-            self.await_feeds(*self.servers[:-1])
+            fresh = self.add_node()
             self.move_whole(LOW, self.replica, fresh)
         writer.run("SET", LOW, "v")
         for change in (lambda: self.move_whole(LOW, self.low, self.high), lambda: self.move_by_keys(LOW, self.high, self.low), self.fail_over, grow):
