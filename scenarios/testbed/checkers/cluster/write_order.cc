@@ -177,6 +177,9 @@ class KeyOrder {
            fmt::format("was lost, and came back: {}\n  in the {}\n  after the {}", Show(id),
                        Show(reigns_.all()[after.reign]), Show(reigns_.all()[before.reign])));
     }
+    for (const WriteId id : std::exchange(undecided_, {})) {
+      if (std::ranges::count(after.list, id) == 0) lost_.insert(id);
+    }
     const size_t common = before.CommonPrefix(after.list);
     for (size_t i = common; i < before.list.size(); ++i) {
       const WriteId id = before.list[i];
@@ -187,11 +190,20 @@ class KeyOrder {
                          Show(reigns_.all()[before.reign]), Show(reigns_.all()[after.reign])));
         continue;
       }
-      lost_.insert(id);
+      (IsOfLaterEpoch(id, before, after) ? undecided_ : lost_).insert(id);
       if (RestartedWithLess(before, after)) lost_by_restart_.insert(id);
       Lose(id, before, after);
     }
     CheckWaited(before, common, after);
+  }
+
+  // A primary may be elected again without having heard of its successor. What it answers from then on follows that one's reign.
+  bool IsOfLaterEpoch(WriteId id, const KeyReign& before, const KeyReign& after) const {
+    const ListWrite& write = history_.Write(id);
+    const Reign& successor = reigns_.all()[after.reign];
+    const int64_t by_ns = std::min(write.complete_ns, reigns_.all()[before.reign].end_ns);
+    return write.node == NodeOf(before) && by_ns > successor.begin_ns &&
+           reigns_.EpochOf(write.node, by_ns) > reigns_.EpochOf(successor.node, successor.end_ns);
   }
 
   // Tells whether a node began to lead this key's slot with old data, from the one reign to the other.
@@ -319,6 +331,7 @@ class KeyOrder {
   const ListRead* last_read_ = nullptr;  // at a primary, also after the time that is checked
   std::set<WriteId> lost_;
   std::set<WriteId> lost_by_restart_;  // of them, since the last change of primary
+  std::set<WriteId> undecided_;  // later than the last reign: lost if the next one lacks them too
   uint64_t lost_acked_ = 0;
 };
 

@@ -138,6 +138,30 @@ TEST_F(WriteOrder, ALossThatOnlyALaterWriteShowsNeedsACause) {
   EXPECT_EQ(fate_.lost, 1u);
 }
 
+TEST_F(WriteOrder, AWriteAfterAReelectionIsNotLostByTheIsolatedWinnerBeforeIt) {
+  const WriteId first = Write(kOld, 1);
+  Rules(kNew, 2);
+  Read(kNew, {first});
+  Rules(kOld, 3);
+  const WriteId second = Write(kOld, 2);
+  Ends(kOld);
+  Rules(kOld, 3);
+  Read(kOld, {first, second});
+  EXPECT_EQ(Verdict(), "");
+}
+
+TEST_F(WriteOrder, AWriteBeforeAReelectionThatTheWinnerLackedMayNotComeBack) {
+  const WriteId first = Write(kOld, 1);
+  Rules(kNew, 2);
+  const WriteId second = Write(kOld, 2);
+  Read(kNew, {first});
+  Rules(kOld, 3);
+  Ends(kOld);
+  Rules(kOld, 3);
+  Read(kOld, {first, second});
+  EXPECT_EQ(Verdict(), "no_resurrection ");
+}
+
 TEST_F(WriteOrder, AWriteThatComesBackAfterTheCheckedTimeNeedsNoCause) {
   const WriteId first = Write(kOld, 1);
   const WriteId second = Write(kOld, 2);

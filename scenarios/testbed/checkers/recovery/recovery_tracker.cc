@@ -11,7 +11,7 @@ std::vector<RecoveryTracker::Win> RecoveryTracker::Look() {
     NodeState& state = nodes_[node];
     const ServerHost& host = seen.host(node);
     if (state.life != host.deaths())
-      state = {.life = host.deaths(), .recovering = true, .followed = ""};
+      state = {.life = host.deaths(), .died = host.now(), .recovering = true, .followed = ""};
     if (!seen.Runs(node)) continue;
     if (!seen[node].primary_with_slots) {
       state.leads = false;
@@ -25,7 +25,8 @@ std::vector<RecoveryTracker::Win> RecoveryTracker::Look() {
     if (!state.leads && seen.HoldsLease(node)) {
       Win win{.node = node,
               .recovering = std::exchange(state.recovering, false),
-              .forced = observer_.allowances().ForNode(cost::kOverrules, node, host.now())};
+              .forced = observer_.allowances().ForNode(cost::kOverrules, node, host.now()) &&
+                        HappenedAt(observer_.disruptions(), node, cost::kOverrules, state.died)};
       const Win* const last = LastWinOfShard(node);
       win.unclean =
           win.recovering || win.forced || (last != nullptr && last->history != state.followed);

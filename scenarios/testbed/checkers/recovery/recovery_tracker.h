@@ -36,6 +36,8 @@ class RecoveryTracker {
  private:
   struct NodeState {
     uint32_t life = 0;
+    Instant died = Instant::Past();  // an order to fail over ends with the process
+
     bool recovering = false;
     bool leads = false;
     std::string followed;  // its last replication id as a replica
