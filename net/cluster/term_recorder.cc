@@ -1,6 +1,7 @@
 #include "net/cluster/term_recorder.h"
 
 #include <fmt/format.h>
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <utility>
@@ -72,7 +73,17 @@ void TermRecorder::BeginOwnTerm(const cluster::ShardRecovery::Term& term) {
 bool TermRecorder::MayGiveSync() const {
   if (!context_.loaded) return false;
   if (NORN_PLANTED("sync-unfit-copy")) return true;
-  return Source() != nullptr || context_.member->recovery().IsRecorded(stream().terms());
+  if (Source() != nullptr) return true;
+  // A replaced primary that has raised its epoch unheard may make its successor follow it (T6 of topology.h). That one is elected
+  // again for its later term, unless a sync erases it first.
+  const cluster::Topology& view = context_.member->view();
+  const auto is_successor = [&view](const cluster::ClusterNode* member) {
+    return member->data.eligible && member->history.reign > view.self().term();
+  };
+  const bool has_lease = context_.Now() < context_.member->election().WritableUntil();
+  if (!has_lease && std::ranges::any_of(view.MembersOf(view.self().shard), is_successor))
+    return false;
+  return context_.member->recovery().IsRecorded(stream().terms());
 }
 
 TermHistory TermRecorder::HistoryOfCopy(const persist::RdbInfo& copy) const {

@@ -388,6 +388,15 @@ TopologyEffects ClaimResolver::ApplyUpdate(const NodeId& owner, uint64_t config_
   TopologyEffects effects;
   ClusterNode* const node = view_.Mutable(owner);
   if (node == nullptr || node == view_.self_ || node->config_epoch > config_epoch) return effects;
+  // A node that is known only by gossip has not named its shard. It may be a forgotten predecessor, for which T6 holds.
+  const bool is_unheard = node->offset_at == Instant::Past() && node->told.norn_level == 0 &&
+                          !node->owns_slots() && !view_.SameShard(*node, *view_.self_);
+  const ClusterNode* const leader = view_.PrimaryOfShard(view_.self_->shard);
+  if (is_unheard && view_.voters().electorate().norn_rules &&
+      (has_lease || node->health != Health::kFailed) && leader != nullptr && leader->term() > 0 &&
+      slots.Intersects(ToSet(leader->slots))) {
+    return effects;
+  }
   // A replica tells its primary's epoch, but not its slots. So a known epoch is still news to the primary that it deposes.
   const bool deposes = view_.SameShard(*node, *view_.self_) &&
                        view_.self_->config_epoch < config_epoch &&

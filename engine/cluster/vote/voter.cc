@@ -145,7 +145,19 @@ LeaseGrant Voter::Grant(const LeaseRequest& request, Instant now) {
     answer.seen = std::max(answer.seen, latest->second);
     return answer;  // V3
   }
-  if (IsBound(request.shard, request.primary, now)) {
+  // V2 after a restart: no vote has ended the last leader's lease if this term is a TAKEOVER's.
+  const auto may_have_forgotten = [&] {
+    if (request.reign <= answer.seen || request.primary == view_.self().id) return false;
+    const bool is_new_term = latest == record_.reigns.end() || request.reign > latest->second;
+    if (!is_new_term || now >= started_ + options_.promise() || given_.contains(request.shard))
+      return false;
+    return std::ranges::any_of(view_.MembersOf(request.shard), [&](const ClusterNode* member) {
+      return member->is_primary() && member->id != request.primary && member->told.norn_level > 0 &&
+             member != &view_.self() && member->health == Health::kUp &&
+             !detector_.AnswersOnLink(member->id) && !detector_.IsGone(member->id);
+    });
+  };
+  if (IsBound(request.shard, request.primary, now) || may_have_forgotten()) {
     NORN_COVER("lease_bound");
     return answer;
   }

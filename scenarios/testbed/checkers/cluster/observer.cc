@@ -48,8 +48,11 @@ WriteChecker& Observer::CheckWrites(const WriteChecker::Settings& settings,
 }
 
 WriteFate Observer::CheckTerms(Costs exempting) {
-  return writes().CheckTerms(reigns_, std::bind_front(&LossBook::MayLeadOldData, &losses_),
-                             exempting);
+  const auto may_lead_old_data = [this](NodeNumber node, int64_t from_ns, int64_t to_ns) {
+    return losses_.MayLeadOldData(node, from_ns, to_ns) ||
+           HappenedAt(disruptions_, node, cost::kOldLife, Instant{from_ns}, Instant{to_ns});
+  };
+  return writes().CheckTerms(reigns_, may_lead_old_data, exempting);
 }
 
 std::vector<WriteId> Observer::HeldWrites(NodeNumber node) const {
@@ -153,7 +156,13 @@ void Observer::Hear(NodeNumber node, std::string_view line) {
 
 void Observer::Died(NodeNumber node, FilesKeep files) {
   SeeSuspicions(node);  // it may have told those that began since the last look
-  seen_.Died(node);
+  constexpr Duration kSaveTime = Duration::Millis(20);
+  const auto may_be_pause = [&](const Disruption& one) {
+    const Instant lately = Instant{seen_.now_ns()} - kSaveTime;
+    return one.node == node && one.costs == cost::kAbsence &&
+           one.Overlaps(cost::kAway, lately, lately);
+  };
+  seen_.Died(node, std::ranges::any_of(disruptions_, may_be_pause));
   reigns_.Ends(node, seen_.now_ns());
   forgotten_stays_.Died(node);
   best_promotions_.Died(node);

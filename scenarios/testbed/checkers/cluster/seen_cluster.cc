@@ -56,13 +56,14 @@ Sighting SeenCluster::Read(NodeNumber node, const NodeView& view) {
   return sighting;
 }
 
-void SeenCluster::Died(NodeNumber node) {
+void SeenCluster::Died(NodeNumber node, bool was_paused) {
   Life& life = lives_[node];
   nodes_[node].view = nullptr;
   nodes_[node].died_ns = now_ns();
   if (!std::exchange(life.unseen, true)) {
     life.heard_until_ns = now_ns();
-    const bool late = !life.unsaved.empty() && hosts_[node]->disk().counters().slowed > 0;
+    const bool late =
+        !life.unsaved.empty() && (was_paused || hosts_[node]->disk().counters().slowed > 0);
     life.unsaved_since_ns = late ? life.unsaved.front().second : INT64_MAX;
   }
   life.unsaved.clear();

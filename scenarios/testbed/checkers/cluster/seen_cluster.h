@@ -52,7 +52,8 @@ class SeenCluster {
 
   // Reads the node again. Returns nullopt if it is down or has not changed.
   std::optional<Sighting> Refresh(NodeNumber node);
-  void Died(NodeNumber node);
+  // `was_paused`: until a moment ago, so that it could not finish a save.
+  void Died(NodeNumber node, bool was_paused = false);
   void GiveUp(NodeNumber node) { nodes_[node].gone = true; }
 
   size_t size() const { return hosts_.size(); }

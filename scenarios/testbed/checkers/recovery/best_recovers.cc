@@ -79,7 +79,13 @@ class BestRecoversChecker final : public Checker {
 
   void Compare(NodeNumber member, NodeNumber winner) const {
     const std::vector<WriteId> won = context_.observer.HeldWrites(winner);
-    const std::vector<WriteId> had = context_.observer.HeldWrites(member);
+    std::vector<WriteId> had = context_.observer.HeldWrites(member);
+    // The winner may lack a write because it has run a later FLUSHALL.
+    std::erase_if(had, [&](WriteId id) {
+      const Instant sent{context_.observer.writes().history().Write(id).invoke_ns};
+      return !std::ranges::binary_search(won, id) &&
+             HappenedAt(context_.observer.disruptions(), winner, cost::kKeys, sent);
+    });
     const bool ahead = had.size() > won.size() && std::ranges::includes(had, won);
     context_.Examine(
         CheckId::kBestRecovers,

@@ -350,7 +350,10 @@ bool ScriptSteps::Restore(ScriptStep step) {
   constexpr std::string_view kDataIdPath = "nodes.conf.data-id";
   if (step.act == Act::kRestoreVolume && disk.Exists(kDataIdPath))
     files.emplace_back(kDataIdPath, disk.Contents(kDataIdPath));
+  const uint32_t life = site_.host(step.node).deaths();
   site_.Sleep(std::exchange(step.lasts, kRestoreTakes));
+  if (site_.host(step.node).deaths() != life)
+    stage_.Begin(step.node, cost::kOldLife).ended = site_.Now() + kRestoreTakes;
   return Replace(step, files);
 }
 

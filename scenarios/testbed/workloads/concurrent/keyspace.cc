@@ -137,6 +137,12 @@ class KeyspaceClient {
         Ask(key, site_.prng().OneIn(5) ? Commands{{"MULTI"}, {"DEL", name}, command, {"EXEC"}}
                                        : Commands{command});
     const ListRecorder::Fate fate = FateOf(answer);
+    // A transaction is not rolled back: if its script is refused for memory, only its DEL has run.
+    if (answer.ok() && answer.replies.back().elements.size() == 2) {
+      const std::vector<Reply>& results = answer.replies.back().elements;
+      if (!results[0].IsError() && ErrorCode(results[1].text) == "OOM")
+        history_.Write(id).deletes = true;
+    }
     stage_.lists.End(id, fate, answer.node, site_.Now());
     if (fate == ListRecorder::Fate::kAcknowledged && !deletes && site_.prng().OneIn(3))
       Confirm(id, streams);
