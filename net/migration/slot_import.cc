@@ -103,6 +103,12 @@ void SlotImports::OnSync(const ClusterCall& call) {
   // A primary of Redis 8 tells how far its slot moves are. The keys come as ordinary writes.
   if (WordIs(verb, "conf") && call.session.from_primary) return call.reply.Ok();
   if (WordIs(verb, "persist") && count == 6) return OnPersist(call);
+  // These write to the stream, whose end a replica has been told for a manual failover.
+  constexpr Duration kHandoverLook = Duration::Millis(2);
+  const bool writes =
+      (WordIs(verb, "establish") || WordIs(verb, "data")) && !call.session.executing;
+  while (writes && context_.Leads() && context_.member()->election().paused())
+    context_.node.env().executor().Park(context_.Now() + kHandoverLook);
   if (!context_.Leads()) return call.reply.Error(kTargetNotPrimary);
   if (WordIs(verb, "synclog") && count == 3) return durability_.OnSyncLog(call);
   if (WordIs(verb, "syncreplicas") && count == 3) return durability_.OnSyncReplicas(call);

@@ -81,7 +81,17 @@ class SimulatedFleet final : public Fleet {
     return had_effect;
   }
 
-  void NoteAddresses() override { machines_.RenewSeeds(); }
+  void NoteAddresses() override {
+    machines_.RenewSeeds();
+    // Real seeds are names, which also lead a running node to the new addresses.
+    for (const size_t node : site_.PresentNodes()) {
+      const NodeView* const view = stage_.observer.seen().view(static_cast<NodeNumber>(node));
+      if (view == nullptr || view->Find(stage_.observer.seen()[0].id) != nullptr) continue;
+      Caller(site_, kOrderTimeout)
+          .Ask(node, Commands{{"CONFIG", "SET", "cluster-seeds",
+                               site_.host(node).Option("cluster-seeds")}});
+    }
+  }
 
   void NoteReplicatedValues() override {
     load_.NoteReplicated();
