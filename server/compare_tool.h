@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <cstdio>
-#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,9 +11,9 @@
 
 #include "absl/status/statusor.h"
 #include "engine/base/status.h"
-#include "engine/base/words.h"
 #include "net/tools/compare/compare.h"
 #include "server/signals.h"
+#include "server/tool_dialer.h"
 #include "server/tool_node.h"
 
 namespace norn::server {
@@ -43,19 +42,7 @@ inline int RunCompareTool(const net::compare::Request& request, const config::Co
     const config::Options& options = node.config().options;
     tls = std::make_unique<net::TlsEndpoint>(node);
     if (absl::Status status = tls->Apply(options); !status.ok()) return status;
-    net::compare::Dialer dialer;
-    dialer.connect = [&tls](std::string_view address, Instant deadline) {
-      return tls->Connect(address, net::PeerLinkPurpose(*tls), deadline);
-    };
-    if (!options.requirepass.empty())
-      dialer.credentials.push_back({.password = options.requirepass});
-    if (!options.primaryauth.empty()) dialer.credentials.push_back(net::NodeCredentials(options));
-    if (const char* const password = std::getenv("REDISCLI_AUTH")) {
-      dialer.credentials.push_back({.password = password});
-    }
-    for (const config::Directive& rename : config.renames) {
-      if (!rename.words[2].empty()) dialer.renames[Lower(rename.words[1])] = rename.words[2];
-    }
+    const net::Dialer dialer = ToolDialer(config, *tls);
     return net::compare::CompareServers(node.env(), dialer, request, PrintLine);
   };
   return RunWithIdleNode(config, [&](Node& node) {

@@ -15,6 +15,9 @@ namespace norn::server {
 namespace {
 
 constexpr mode_t kLogMode = 0644;
+constexpr size_t kRetainedLineBytesMax = 2048;
+constexpr size_t kFirstLinesBytes = 8 << 10;
+constexpr size_t kLastLinesBytes = 64 << 10;
 
 int PriorityOf(env::LogLevel level) {
   switch (level) {
@@ -66,10 +69,32 @@ void LogFile::OpenSyslog(const std::string& ident, config::SyslogFacility facili
   syslog_ = true;
 }
 
-void LogFile::Write(env::LogLevel level, WallTime now, std::string_view line) {
+std::string LogFile::TextOf(env::LogLevel level, WallTime now, std::string_view line) const {
   const LogLine whole{getpid(), replica_.load(std::memory_order_relaxed), now, level, line};
-  WriteText(LogLineText(whole, style_.load(std::memory_order_relaxed)));
+  return LogLineText(whole, style_.load(std::memory_order_relaxed));
+}
+
+void LogFile::Write(env::LogLevel level, WallTime now, std::string_view line) {
+  if (level >= env::LogLevel::kNotice)
+    Retain(TextOf(level, now, line.substr(0, kRetainedLineBytesMax)));
+  WriteWithoutRetaining(level, now, line);
+}
+
+void LogFile::WriteWithoutRetaining(env::LogLevel level, WallTime now, std::string_view line) {
+  WriteText(TextOf(level, now, line));
   if (syslog_) syslog(PriorityOf(level), "%.*s", static_cast<int>(line.size()), line.data());
+}
+
+void LogFile::Retain(std::string_view text) {
+  const std::lock_guard lock(retained_mutex_);
+  (first_lines_.size() < kFirstLinesBytes ? first_lines_ : last_lines_) += text;
+  if (last_lines_.size() < 2 * kLastLinesBytes) return;
+  last_lines_.erase(0, last_lines_.rfind('\n', last_lines_.size() - kLastLinesBytes) + 1);
+}
+
+std::string LogFile::RetainedLines() {
+  const std::lock_guard lock(retained_mutex_);
+  return first_lines_ + last_lines_;
 }
 
 void LogFile::WriteText(std::string_view text) const {

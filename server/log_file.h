@@ -11,11 +11,13 @@
 #include <string>
 #include <string_view>
 
+#include <mutex>
 #include "absl/status/status.h"
+#include "engine/command/status_control.h"
 
 namespace norn::server {
 
-class LogFile {
+class LogFile final : public RetainingLog {
  public:
   // "": standard output. The file is opened for every line, so that it may be moved away or
   // truncated at any time.
@@ -26,6 +28,10 @@ class LogFile {
 
   // One line in one write. Any thread.
   void Write(env::LogLevel level, WallTime now, std::string_view line);
+
+  // The first and the latest lines of this process, from notices up. Any thread.
+  std::string RetainedLines() override;
+  void WriteWithoutRetaining(env::LogLevel level, WallTime now, std::string_view line) override;
 
   // What a signal asked for. Any thread. The legacy form has another beginning for it, as in Valkey:
   // "4711:signal-handler (1795169534) Received SIGTERM scheduling shutdown...".
@@ -41,6 +47,8 @@ class LogFile {
   const std::string& path() const { return path_; }
 
  private:
+  std::string TextOf(env::LogLevel level, WallTime now, std::string_view line) const;
+  void Retain(std::string_view text);
   void WriteText(std::string_view text) const;
   int Open() const;
 
@@ -49,6 +57,9 @@ class LogFile {
   bool syslog_ = false;
   std::atomic<bool> replica_{false};
   std::atomic<LogStyle> style_{LogStyle()};
+  std::mutex retained_mutex_;
+  std::string first_lines_;  // they name the node and its version
+  std::string last_lines_;
 };
 
 }  // namespace norn::server

@@ -317,6 +317,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"meter-counts-twice", "an owner counts each part of a command that an endpoint has counted"},
     {"meter-rate-per-node", "every node grants a user its whole rate"},
     {"meter-forgets", "a node that starts does not read what users have consumed"},
+    {"status-counts-nodes", "--status takes each lost node to have one vote"},
     {"first-route", "MOVED names the first node of the routing table"},
     {"budget-skips-replicas", "what replicas have yet to read is not counted in the memory budget"},
     {"budget-two-datasets",

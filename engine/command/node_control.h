@@ -43,6 +43,8 @@ namespace norn {
 class AccessControl;
 class ArchiveControl;
 class BackupControl;
+class RetainingLog;
+class StatusControl;
 class SharedConfigControl;
 class PeerLinks;
 class UsageControl;
@@ -145,6 +147,7 @@ struct HostFacts {
   std::string supervisor = "no";
   std::string sources = {};  // which decide in a cluster (engine/cluster/flight/sources.h)
   std::string event_loop = "simulated";
+  RetainingLog* log = nullptr;  // status_control.h; null: no lines are retained
 };
 
 struct ShutdownRequest {
@@ -241,7 +244,8 @@ class NodeControl {
   virtual ReplicationControl& replication() = 0;         // replication_control.h
   virtual MigrationControl& migration() = 0;  // of the current executor; migration_control.h
   virtual ClusterControl* cluster() = 0;      // cluster_control.h; null: this node is in no cluster
-  virtual PeerLinks* peers() { return nullptr; }  // peer_links.h; null likewise
+  virtual PeerLinks* peers() { return nullptr; }               // peer_links.h; null likewise
+  virtual StatusControl* status_service() { return nullptr; }  // status_control.h; may be null
 };
 
 }  // namespace norn

@@ -89,6 +89,8 @@ std::string ByGroup(std::string_view heading, PrintRow print) {
 
 constexpr std::string_view kUsage =
     R"(Usage: norn-server [FILE] [--option value ...] [-]
+       norn-server --status HOST:PORT        health, risks and recent failovers
+           ... --json | --web PORT | --html FILE | --bundle DIR
        norn-server --backup HOST:PORT URL    save a cluster or server
        norn-server --restore HOST:PORT URL   load a backup, archive or RDB file
        norn-server --check PATH              check any of these, or a log

@@ -27,6 +27,7 @@ constexpr ReachRow kReachRows[] = {
     {Reach::kAnywhere, "acl|getrole acl|roles acl|usage archive|mark"},
     {Reach::kConnection, "auth hello client|caching client|capa client|durability client|getname client|getredir client|id client|info"},
     {Reach::kConnection, "client|no-evict client|no-touch client|reply client|setinfo client|setname client|trackinginfo snapshot"},
+    {Reach::kConnection, "noderecords nodestatus"},
     {Reach::kPrimary, "function|dump function|list ts.mget ts.mrange ts.mrevrange ts.queryindex ts.querylabels"},
     {Reach::kPrimary, "ft._aliaslist ft._list ft.aggregate ft.aliasadd ft.aliasdel ft.aliaslist ft.aliasupdate ft.alter ft.create ft.dropindex ft.explain"},
     {Reach::kPrimary, "ft.explaincli ft.hybrid ft.info ft.profile ft.search ft.spellcheck ft.syndump ft.synupdate ft.tagvals"},

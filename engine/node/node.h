@@ -58,6 +58,7 @@ struct NodeParts {
   BackupControl* backup = nullptr;
   ArchiveControl* archive = nullptr;
   UsageControl* usage = nullptr;
+  StatusControl* status = nullptr;
   std::vector<MigrationControl*> migration;  // by executor
 };
 
@@ -167,6 +168,7 @@ class Node : public NodeControl {
   NodeAccess& access() override { return *access_; }
   SharedConfigControl* shared_config() override { return parts_.shared_config; }
   BackupControl* backup() override { return parts_.backup; }
+  StatusControl* status_service() override { return parts_.status; }
   ArchiveControl* archive() override { return parts_.archive; }
   UsageControl* usage() override { return parts_.usage; }
   NodeClients& clients() override { return *clients_; }

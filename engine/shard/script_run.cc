@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <utility>
 
+#include <string_view>
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/command/access.h"
 #include "engine/command/command_budget.h"
 #include "engine/command/errors.h"
+#include "engine/command/status_control.h"
 #include "engine/families/linked_keys.h"
 #include "engine/families/reach.h"
 #include "engine/families/scripting/script_errors.h"
@@ -614,15 +616,18 @@ std::optional<bool> ScriptRun::MayCall(std::span<const std::string_view> args) {
 }
 
 void ScriptRun::Log(ScriptLogLevel level, std::string_view text) {
+  const auto write = [&](env::LogLevel as) {
+    if (state_.log.Wants(as)) LogUserData(state_.node, as, text);
+  };
   switch (level) {
     case ScriptLogLevel::kDebug:
-      return state_.log.Debug("{}", text);
+      return write(env::LogLevel::kDebug);
     case ScriptLogLevel::kVerbose:
-      return state_.log.Verbose("{}", text);
+      return write(env::LogLevel::kVerbose);
     case ScriptLogLevel::kNotice:
-      return state_.log.Notice("{}", text);
+      return write(env::LogLevel::kNotice);
     case ScriptLogLevel::kWarning:
-      return state_.log.Warning("{}", text);
+      return write(env::LogLevel::kWarning);
   }
 }
 

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/base/words.h"
+#include "engine/command/status_control.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/client_filter.h"
 #include "engine/node/client_memory.h"
@@ -485,9 +487,13 @@ bool Connection::WithinQueryLimit(const WorkArea& area) {
   const auto limit = static_cast<size_t>(state_->options().client_query_buffer_limit);
   if (held <= limit && (session_.authenticated || held <= kUnauthenticatedBytesMax)) return true;
   ++state_->stats.query_buffer_limit_disconnections;
-  state_->log.Warning(
-      "Closing client that reached max query buffer length: {} (qbuf initial bytes: {})",
-      Describe(), ForLog(QuoteWord(area.input.view().substr(0, kShownBytes)), state_->options()));
+  if (!state_->log.Wants(env::LogLevel::kWarning)) return false;
+  LogUserData(
+      state_->node, env::LogLevel::kWarning,
+      fmt::format(
+          "Closing client that reached max query buffer length: {} (qbuf initial bytes: {})",
+          Describe(),
+          ForLog(QuoteWord(area.input.view().substr(0, kShownBytes)), state_->options())));
   return false;
 }
 

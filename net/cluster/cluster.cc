@@ -362,6 +362,11 @@ void Cluster::OnMessage(cluster::LinkId link, const cluster::BusMessage& message
 
 // ---- what the member and replication ask ----
 
+void Cluster::Pump() {
+  actions_.Pump();
+  for (ClusterExtension* extension : extensions_) extension->OnMemberInput();
+}
+
 void Cluster::JoinSync() {
   replication_.sync().Join(member_->view().self().id, [this] { StepSoon(); });
   replication_.sync().SetInfoSource([this] { return sync_.Info(routes_.fence()); });

@@ -70,7 +70,7 @@ class Cluster : public ClusterView,
   PeerDirectory& peers() override { return peers_; }
   SlotMigrations& migrations() override { return migrations_; }
   cluster::RecordedMember& member() override { return member_; }
-  void Pump() override { actions_.Pump(); }
+  void Pump() override;
   void SetDuty(NodeDuty duty) override;
 
   // ---- ClusterControl: from every executor ----

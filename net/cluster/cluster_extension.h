@@ -23,6 +23,8 @@ class ClusterExtension {
   }
   // The cluster has carried out a client's subcommand. May park only for RESET.
   virtual void OnClusterCommand(ClusterOrder /*order*/) {}
+  // The member has had an input, as it has at least every 100 ms. Never parks, and must be cheap.
+  virtual void OnMemberInput() {}
   // Returns lines of INFO cluster. Never parks.
   virtual std::string ClusterInfoLines() { return {}; }
 };

@@ -13,7 +13,6 @@
 namespace norn::net {
 namespace {
 
-constexpr std::string_view kFolder = "flight";
 constexpr std::string_view kEnding = ".rec";
 constexpr Duration kWriteEvery = Duration::Seconds(1);
 constexpr Duration kRetry = Duration::Seconds(5);
@@ -34,6 +33,8 @@ std::optional<uint64_t> NumberOf(std::string_view name) {
 
 FlightRecorder::FlightRecorder(Node& node)
     : node_(node), turn_(node.env().executor()), wrote_(node.env().executor()) {}
+
+bool FlightRecorder::IsFileName(std::string_view name) { return NumberOf(name).has_value(); }
 
 std::string FlightRecorder::PathOf(uint64_t number) {
   return fmt::format("{}/{:06}{}", kFolder, number, kEnding);

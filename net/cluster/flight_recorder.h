@@ -15,6 +15,7 @@
 #include <memory>
 #include <string>
 
+#include <string_view>
 #include "absl/status/status.h"
 #include "engine/cluster/flight/flight_log.h"
 #include "engine/cluster/flight/recorded_member.h"
@@ -26,6 +27,10 @@ namespace norn::net {
 
 class FlightRecorder {
  public:
+  static constexpr std::string_view kFolder = "flight";
+  // Tells whether a recording may have that name. Such a name is no path.
+  static bool IsFileName(std::string_view name);
+
   explicit FlightRecorder(Node& node);
 
   // Where the member notes what it is told, from its first moment on.

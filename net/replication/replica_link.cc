@@ -11,6 +11,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
+#include "engine/command/status_control.h"
 #include "engine/config/budget_plan.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/foreign_types.h"
@@ -549,8 +550,14 @@ void ReplicaLink::Miss(const MissedWrite& missed) {
         "a cluster CLUSTER REPLICATE) names the primary again: a new copy has what the command "
         "did. Before that, keep the primary from sending such commands.";
   }
-  log().Warning("== CRITICAL == A write command from the primary failed on this replica: {}. {}",
-                status_.error, what_next);
+  // An error may repeat the command's arguments.
+  if (log().Wants(env::LogLevel::kWarning)) {
+    LogUserData(
+        node_, env::LogLevel::kWarning,
+        fmt::format(
+            "== CRITICAL == A write command from the primary failed on this replica: {}. {}",
+            status_.error, what_next));
+  }
   waits_for_order_ = next == Next::kWait;
   if (next == Next::kExit) node_.env().Exit(1);
 }

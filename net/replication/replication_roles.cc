@@ -8,6 +8,7 @@
 
 #include <string_view>
 #include "engine/base/plant.h"
+#include "engine/command/status_control.h"
 #include "engine/fiber/spawn.h"
 #include "net/replication/replication.h"
 #include "net/wire/zero.h"
@@ -115,9 +116,9 @@ void Replication::BecomeReplica(const std::string& host, int64_t port, bool fail
 }
 
 void Replication::BecomePrimary() {
-  if (!link_.status().error.empty()) {
-    state().log.Warning("Promoted to primary without all data of the old primary: {}",
-                        link_.status().error);
+  if (!link_.status().error.empty() && state().log.Wants(env::LogLevel::kWarning)) {
+    LogUserData(node_, env::LogLevel::kWarning,
+                "Promoted to primary without all data of the old primary: " + link_.status().error);
   }
   link_.Stop();
   node_.replication_host().AbandonDroppedData();

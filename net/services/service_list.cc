@@ -8,6 +8,7 @@
 #include "net/services/sentinel/sentinel_port.h"
 #include "net/services/service.h"
 #include "net/services/shared_config/shared_config.h"
+#include "net/services/status/status_service.h"
 
 namespace norn::net {
 namespace {
@@ -32,6 +33,7 @@ constexpr ServiceKind kServiceKinds[] = {
     {InCluster<SharedConfig>},
     {OnEveryNode<backup::SnapshotOffer>},
     {archive::Archiver::Make, archive::Archiver::CheckOptions},
+    {OnEveryNode<status::StatusService>},
     // It comes last, since /ready says that all have started.
     {OnEveryNode<MetricsServer>, MetricsServer::CheckPort, kPortEffects},
 };

@@ -247,6 +247,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"no-failover", "scenarios/cluster/lost_during_move.toml", "bounded_outage or shard_recovers"},
     {"epoch-unread", "scenarios/cluster/heal_quorum.toml", "epochs_never_fall", 55},
     {"keys-stay", "scenarios/cluster/slot_migration.toml", "one_holder"},
+    {"status-counts-nodes", "scenarios/production/survival.toml", "replies_true"},
     {"first-route", "scenarios/cluster/calm.toml", "redirects_reach"},
     {"budget-skips-replicas", "scenarios/production/memory_budget.toml", "exit"},
     {"budget-two-datasets", "scenarios/production/memory_budget.toml", "exit"},

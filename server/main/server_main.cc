@@ -17,6 +17,7 @@
 #include <sstream>
 #include <thread>
 
+#include <memory>
 #include "engine/base/status.h"
 #include "engine/base/version.h"
 #include "engine/cluster/flight/sources.h"
@@ -43,6 +44,7 @@
 #include "server/real_disk.h"
 #include "server/real_env.h"
 #include "server/signals.h"
+#include "server/status_tool.h"
 #include "server/system_check.h"
 #include "server/watchdog.h"
 
@@ -95,8 +97,9 @@ absl::Status RingUse(const config::Options& options) {
   return absl::CancelledError("option event-loop");
 }
 
-HostFacts FactsOfHost(Supervisor supervisor, bool uses_ring) {
+HostFacts FactsOfHost(Supervisor supervisor, bool uses_ring, RetainingLog& log) {
   HostFacts facts;
+  facts.log = &log;
   facts.event_loop = uses_ring ? "io_uring" : "epoll";
   facts.sources = cluster::flight::DecisionSources();
   if (supervisor == Supervisor::kUpstart) facts.supervisor = "upstart";
@@ -330,7 +333,8 @@ int Serve(const char* program, config::Config config, local::LocalCluster* nodes
     });
   });
   return env.Run([&](env::Env& world) {
-    host = std::make_unique<net::NodeHost>(world, config, FactsOfHost(supervisor, ring.ok()));
+    host = std::make_unique<net::NodeHost>(world, config,
+                                           FactsOfHost(supervisor, ring.ok(), env.log_file()));
     const net::ProcessHooks hooks(
         {.apply_effect = [&](config::Effect effect,
                              const config::Options& after) { return process.Apply(effect, after); },
@@ -425,12 +429,16 @@ int Main(int argc, char** argv) {
   if (!backup.ok()) return Fail(std::string(MessageOf(backup.status())));
   const auto comparison = TakeCompareRequest(&args);
   if (!comparison.ok()) return Fail(std::string(MessageOf(comparison.status())));
+  const auto status_request = TakeStatusRequest(&args);
+  if (!status_request.ok()) return FailStatusTool(status_request.status());
   const bool claims = TakeClaimRequest(&args);
   const config::CommandLine command_line = config::ParseCommandLine(args);
   if (const std::optional<int> code = PrintOnly(command_line.action)) return *code;
   const config::FileAccess files{ReadFile, Glob, WorkingDirectory()};
   auto config = config::Load(command_line, command_line.from_stdin ? ReadStandardInput() : "",
                              files, variables);
+  if (*status_request)
+    return config.ok() ? RunStatusTool(**status_request, *config) : FailStatusTool(config.status());
   if (!config.ok()) return Fail(std::string(config.status().message()));
 
   if (absl::Status renames = CommandNames::Check(config->renames); !renames.ok()) {

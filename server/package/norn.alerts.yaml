@@ -51,6 +51,16 @@ groups:
         expr: increase(norn_cluster_elections_won_total[15m]) > 2
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} took its shard over {{ $value }} times in 15 minutes"}
+      - alert: NornNoMajority
+        expr: norn_cluster_votes_reachable < norn_cluster_votes_needed
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} reaches only {{ $value }} votes, too few for a failover"}
+      - alert: NornSinglePointOfFailure
+        expr: max by (job, namespace) (norn_cluster_fatal_nodes + norn_cluster_fatal_hosts + norn_cluster_fatal_zones) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "The loss of one node, host or zone would stop a shard: see norn-server --status"}
       - alert: NornFilesSetAside
         expr: norn_cluster_aside_files > 0
         labels: {severity: warning}

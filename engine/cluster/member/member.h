@@ -115,6 +115,7 @@ class Member {
   // ---- what others must know ----
   const Topology& view() const { return *context_.view; }
   FailureDetector& detector() { return *context_.detector; }
+  const FailureDetector& detector() const { return *context_.detector; }
   bool AnswersOnLink(const NodeId& id) const { return context_.detector->AnswersOnLink(id); }
   const Election& election() const { return *context_.election; }
   const ShardRecovery& recovery() const { return context_.recovery; }

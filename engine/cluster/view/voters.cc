@@ -49,10 +49,7 @@ uint32_t Voters::VotesOf(const std::set<NodeId>& nodes) const {
   return votes;
 }
 
-bool Voters::IsDecisive() const {
-  const Electorate& all = electorate();
-  return all.table > 0 && VotesOf(view_.self()) + all.quorum() > all.size;
-}
+bool Voters::IsDecisive() const { return electorate().IsDecisive(VotesOf(view_.self())); }
 
 bool Voters::Knows(const VoterTable& table) const {
   uint32_t known = 0;

@@ -27,6 +27,8 @@ struct Electorate {
       0;  // the version of the voter table that they are from; 0: they follow from the view
   uint32_t most = 1;  // votes of one node
   uint32_t quorum() const { return size / 2 + 1; }
+  // Tells whether, by the voter table, there is no majority without a node that has these votes.
+  bool IsDecisive(uint32_t votes) const { return table > 0 && votes + quorum() > size; }
 };
 
 class Voters {

@@ -32,11 +32,6 @@ struct Member {
 
 uint32_t QuorumOf(uint32_t votes) { return votes / 2 + 1; }
 
-uint32_t VotesOfPrimary(uint32_t primaries, uint32_t replicas) {
-  if (primaries == 1 && replicas > 1) return 1;
-  return 1 + replicas / primaries;
-}
-
 // By id; all members of shards that own slots, and witnesses.
 std::vector<Member> MembersOf(const Topology& view, Instant now, const NodeId& leaving) {
   const Duration gone_after = GoneAfter(view.options().node_timeout);
@@ -100,6 +95,11 @@ bool Fits(const std::vector<Member>& members, const Entries& full, const Entries
 }
 
 }  // namespace
+
+uint32_t VotesOfPrimary(uint32_t primaries, uint32_t replicas) {
+  if (primaries == 1 && replicas > 1) return 1;
+  return 1 + replicas / primaries;
+}
 
 Duration GoneAfter(Duration node_timeout) {
   const Duration least = Duration::Millis(static_cast<int64_t>(kGoneMinMs.value()));

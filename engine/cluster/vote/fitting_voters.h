@@ -22,6 +22,9 @@ namespace norn::cluster {
 
 class Topology;
 
+// Each replica and witness has one vote. Requires primaries > 0.
+uint32_t VotesOfPrimary(uint32_t primaries, uint32_t replicas);
+
 // For how long a failed node keeps its votes.
 Duration GoneAfter(Duration node_timeout);
 

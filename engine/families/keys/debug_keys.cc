@@ -7,6 +7,7 @@
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
 #include "engine/command/node_control.h"
+#include "engine/command/status_control.h"
 #include "engine/env/env.h"
 #include "engine/families/keys/key_handlers.h"
 #include "engine/families/lists/list_value.h"
@@ -115,9 +116,9 @@ void LogListpack(CommandContext& c, std::string_view listpack) {
   for (ListpackView::Position at = view.first(); at != view.end(); at = view.Next(at)) {
     const PackedValue value = view.At(at);
     PackedScratch scratch;
-    c.node.env().Log(env::LogLevel::kNotice,
-                     fmt::format("listpack element {}: {} {}", index++,
-                                 value.is_integer() ? "integer" : "text", value.View(scratch)));
+    LogUserData(c.node, env::LogLevel::kNotice,
+                fmt::format("listpack element {}: {} {}", index++,
+                            value.is_integer() ? "integer" : "text", value.View(scratch)));
   }
 }
 

@@ -16,6 +16,7 @@
 #include "engine/families/server/server_handlers.h"
 
 #include <fmt/format.h>
+#include "engine/command/status_control.h"
 
 namespace norn::handlers {
 namespace {
@@ -41,7 +42,7 @@ void SetActiveExpire(CommandContext& c) {
 }
 
 void Log(CommandContext& c) {
-  c.node.env().Log(env::LogLevel::kWarning, fmt::format("DEBUG LOG: {}", c.word(2)));
+  LogUserData(c.node, env::LogLevel::kWarning, fmt::format("DEBUG LOG: {}", c.word(2)));
   c.reply.Ok();
 }
 

@@ -57,6 +57,8 @@ void ReplicaOf(CommandContext& c);
 void Role(CommandContext& c);
 void ArchiveHelp(CommandContext& c);
 void ArchiveMark(CommandContext& c);
+void NodeRecords(CommandContext& c);
+void NodeStatus(CommandContext& c);
 void Snapshot(CommandContext& c);
 void Sync(CommandContext& c);
 void Wait(CommandContext& c);

@@ -1,10 +1,12 @@
 #include "engine/node/apply/stream_applier.h"
 
+#include <fmt/format.h>
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 #include "engine/base/words.h"
+#include "engine/command/status_control.h"
 #include "engine/command/table.h"
 #include "engine/node/apply/parallel_apply.h"
 
@@ -101,8 +103,10 @@ void StreamApplier::NoteFailure(std::span<const std::string_view> args, std::str
   if (changes_keys) {
     missed_ = MissedWrite{.command = name, .reason = text};
   } else if (!std::exchange(error_told_, true)) {
-    states_[0]->log.Warning("A command of the primary that changes no key failed here: {}: {}",
-                            name, text);
+    if (!states_[0]->log.Wants(env::LogLevel::kWarning)) return;
+    LogUserData(states_[0]->node, env::LogLevel::kWarning,
+                fmt::format("A command of the primary that changes no key failed here: {}: {}",
+                            name, text));
   }
 }
 

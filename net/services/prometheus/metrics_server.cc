@@ -20,6 +20,7 @@
 #include "net/endpoint/hub.h"
 #include "net/services/prometheus/child_figures.h"
 #include "net/wire/accept_loop.h"
+#include "net/wire/http_head.h"
 #include "net/wire/local_streams.h"
 #include "net/wire/write_all.h"
 
@@ -28,30 +29,12 @@ namespace {
 
 constexpr size_t kIdleConnectionsMax = 512;
 constexpr size_t kScrapesMax = 32;
-constexpr size_t kRequestBytesMax = 8192;
 constexpr Duration kRequestTime = Duration::Seconds(5);
 constexpr Duration kReplyTime = Duration::Seconds(10);
 
 constexpr std::string_view kPrometheusType = "text/plain; version=0.0.4; charset=utf-8";
 constexpr std::string_view kOpenMetricsType =
     "application/openmetrics-text; version=1.0.0; charset=utf-8";
-
-// Reads the bytes up to the empty line, or kRequestBytesMax and more. Returns false if they did not come. Puts back what it has read of
-// the body.
-bool ReadHead(std::unique_ptr<env::Stream>& stream, Instant until, std::string& head) {
-  char bytes[1024];
-  while (head.size() < kRequestBytesMax) {
-    const env::IoResult read = stream->Read(bytes, until);
-    if (!read.ok()) return false;
-    head.append(bytes, read.bytes);
-    const size_t end = head.find("\r\n\r\n");
-    if (end == std::string::npos) continue;
-    stream = Unread(head.substr(end + 4), std::move(stream));
-    head.resize(end);
-    break;
-  }
-  return true;
-}
 
 }  // namespace
 
@@ -184,7 +167,7 @@ void MetricsServer::Serve(const std::shared_ptr<env::Stream>& transport) {
   const Instant greeted = connection.tls ? env.clock().Now() : began;
   std::string head;
   // Sends no status in that case, because a status could make Prometheus drop its samples.
-  if (!ReadHead(connection.stream, greeted + kRequestTime, head)) return;
+  if (!ReadHttpHead(connection.stream, greeted + kRequestTime, head)) return;
   idle.reset();
   const std::optional<HttpResponse> response = Answer(head, connection);
   idle.emplace(*this, transport);
@@ -203,7 +186,7 @@ void MetricsServer::Serve(const std::shared_ptr<env::Stream>& transport) {
 
 std::optional<HttpResponse> MetricsServer::Answer(std::string_view head,
                                                   HttpConnection& connection) {
-  if (head.size() >= kRequestBytesMax) {
+  if (head.size() >= kHttpHeadBytesMax) {
     return HttpResponse{.status = 431, .body = "the head of the request is too long\n"};
   }
   const std::optional<HttpRequest> request = HttpRequest::Parse(head);

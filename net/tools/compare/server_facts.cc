@@ -28,22 +28,12 @@ bool NoteRefusal(std::string_view command, const Reply& reply, ServerFacts* fact
   return false;
 }
 
-Fields ParseInfo(const std::string& text) {
-  Fields fields;
-  const std::vector<std::string> lines = absl::StrSplit(text, "\r\n");
-  for (const std::string& line : lines) {
-    const size_t colon = line.find(':');
-    if (colon != std::string::npos) fields[line.substr(0, colon)] = line.substr(colon + 1);
-  }
-  return fields;
-}
-
 // "cmdstat_get:calls=2,usec=..."
 void ReadCalls(ServerLink& link, ServerFacts* facts) {
   constexpr std::string_view kPrefix = "cmdstat_", kCalls = "calls=";
   const Reply reply = link.Ask({"INFO", "commandstats"});
   if (!NoteRefusal("INFO", reply, facts)) return;
-  for (const auto& [name, value] : ParseInfo(reply.text)) {
+  for (const auto& [name, value] : ParseInfoFields(reply.text)) {
     if (!name.starts_with(kPrefix) || !value.starts_with(kCalls)) continue;
     const uint64_t calls =
         ParseUint64(value.substr(kCalls.size(), value.find(',') - kCalls.size())).value_or(0);
@@ -94,7 +84,7 @@ std::string ServerFacts::Info(std::string_view name) const {
 
 Fields ReadInfo(ServerLink& link, std::string_view section) {
   const Reply reply = link.Ask({"INFO", section});
-  return reply.IsError() ? Fields() : ParseInfo(reply.text);
+  return reply.IsError() ? Fields() : ParseInfoFields(reply.text);
 }
 
 ServerFacts ReadFacts(ServerLink& link) {

@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "net/tools/compare/server_link.h"
+#include "net/peer/server_link.h"
 
 namespace norn::net::compare {
 
 using Tell = std::function<void(const std::string& line)>;
-using Fields = std::map<std::string, std::string, std::less<>>;
+using Fields = InfoFields;
 
 struct KeysOfType {
   uint64_t count = 0;

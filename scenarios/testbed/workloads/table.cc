@@ -19,11 +19,11 @@ ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Propagation
     HotStrings, ParallelApply, UndeclaredKeys, Memory, MemoryBudget, Housekeeping, Caches,
     Subscribers, Functions, Scans, Edits, DamagedFiles, Connections, MovingClients, Users,
     Certificates, Refusals, ClusterOptions, SharedState, Metering, TypedSlots, Addresses, Seeds,
-    WitnessVotes, EmptyPrimaries, LogSwitches, DataTranscripts, ServerSessions, ClusterSessions,
-    SyncWindows, SyncChanges, SyncMassLoss, SyncMinimum, SyncOldNodes, SyncForced, SyncVoters,
-    SyncExpiry, SyncCleanSlots, SyncOff, SearchUpgrade, SearchCluster, SearchDefinitions,
-    SearchFailover, SearchGraph, SearchQueries, SearchLongQueries, SeriesCluster, SeriesQueries,
-    Script;
+    Survival, WitnessVotes, EmptyPrimaries, LogSwitches, DataTranscripts, ServerSessions,
+    ClusterSessions, SyncWindows, SyncChanges, SyncMassLoss, SyncMinimum, SyncOldNodes, SyncForced,
+    SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff, SearchUpgrade, SearchCluster,
+    SearchDefinitions, SearchFailover, SearchGraph, SearchQueries, SearchLongQueries, SeriesCluster,
+    SeriesQueries, Script;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,
@@ -159,6 +159,8 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "drill.rounds=1 node.threads=1..2 cluster-secret=the-secret-of-this-scenario cluster.node_timeout=1s..2s"},
     {.name = "witness", .exclusive = WitnessVotes, .needs = kCluster, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "options_hold copies_equal", .weight = 10,
      .settings = "node.threads=1 appendonly=yes target-sync-replicas=0|1 cluster.node_timeout=500ms..2s"},
+    {.name = "survival", .exclusive = Survival, .needs = kCluster, .shards_min = 1, .tolerates = kNoFaults, .examines = "replies_true", .weight = 4,
+     .settings = "drill.rounds=2 node.threads=1 appendonly=yes appendfsync=always target-sync-replicas=0|0|1|-1 cluster-require-full-coverage=yes|no cluster.shards=1..4 cluster.replicas=0|1|1|2|2 cluster.node_timeout=1s..2s"},
     {.name = "empty_primaries", .exclusive = EmptyPrimaries, .needs = kCluster, .shards_min = 3, .replicas_min = 1, .tolerates = kStalls, .examines = "replies_true options_hold copies_equal", .weight = 14,
      .settings = "node.threads=1 appendonly=no cluster.node_timeout=500ms..2s duration=6s"},
     {.name = "log_switches", .exclusive = LogSwitches, .needs = kStandalone, .replicas_min = 1, .tolerates = kReplicationFaults, .examines = "options_hold copies_equal", .weight = 3,

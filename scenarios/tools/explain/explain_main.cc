@@ -15,8 +15,12 @@
 #include <optional>
 #include <utility>
 
+#include <set>
+#include <string>
+#include <vector>
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
+#include "net/tools/status/bundle.h"
 #include "scenarios/testbed/trace/page/run_page.h"
 #include "scenarios/testbed/trace/recordings/recorded_files.h"
 #include "scenarios/tools/explain/clocks.h"
@@ -129,6 +133,31 @@ std::vector<std::string> FilesOf(const std::vector<std::string>& paths) {
   return files;
 }
 
+// Replaces each bundle of norn-server --status by its layout, and by the recordings and logs of its nodes.
+std::vector<std::string> ExpandBundles(const std::vector<std::string>& paths) {
+  namespace bundle = net::status;
+  std::vector<std::string> expanded;
+  std::error_code error;
+  for (const fs::path path : paths) {
+    if (!fs::exists(path / bundle::kBundleStatusFile, error) ||
+        !fs::exists(path / bundle::kBundleNodesDirectory, error)) {
+      expanded.push_back(path);
+      continue;
+    }
+    std::set<std::string> parts;
+    if (fs::exists(path / bundle::kBundleLayoutFile, error))
+      parts.insert(path / bundle::kBundleLayoutFile);
+    for (const auto& entry :
+         fs::recursive_directory_iterator(path / bundle::kBundleNodesDirectory, error)) {
+      const fs::path& part = entry.path();
+      if (part.extension() == ".rec") parts.insert(part.parent_path());
+      if (part.extension() == ".log" && fs::file_size(part, error) > 0) parts.insert(part);
+    }
+    expanded.insert(expanded.end(), parts.begin(), parts.end());
+  }
+  return expanded;
+}
+
 // Takes the folders with recordings out of `paths`. False: one cannot be read, and it was said why.
 bool TakeRecordings(std::vector<std::string>& paths, RecordedIncident& recorded) {
   bool readable = true;
@@ -195,7 +224,8 @@ CLI::App* ExplainCommand::AddTo(CLI::App& app) {
           "FILE", paths_,
           "logs, also gzip'd, rotated, or with the prefixes of journald, Docker and "
           "Kubernetes; nodes.conf or CLUSTER NODES for addresses; folders of these; folders "
-          "with recordings (flight-recorder), or of nodes that have some; - for stdin")
+          "with recordings (flight-recorder), or of nodes that have some; a bundle of norn-server "
+          "--status; - for stdin")
       ->required();
   explain->add_option("--report", report_,
                       "also write a page into this folder, or to this file if it ends with .html");
@@ -209,7 +239,7 @@ CLI::App* ExplainCommand::AddTo(CLI::App& app) {
 }
 
 int ExplainCommand::Run() const {
-  std::vector<std::string> paths = paths_;
+  std::vector<std::string> paths = ExpandBundles(paths_);
   RecordedIncident recorded;
   const bool readable = TakeRecordings(paths, recorded);
   std::vector<LogFile> files;

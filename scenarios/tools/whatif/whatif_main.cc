@@ -10,8 +10,10 @@
 #include <tuple>
 #include <utility>
 
+#include <string>
 #include "engine/base/number.h"
 #include "engine/base/status.h"
+#include "net/tools/status/bundle.h"
 #include "scenarios/testbed/nodes/load_engine.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/trace/page/run_page.h"
@@ -135,12 +137,23 @@ CLI::App* WhatIfCommand::AddTo(CLI::App& app, std::string& seeds) {
       ->allow_extra_args(false);
   CLI::Option* nodes = verb->add_option(
       "--nodes", nodes_, "a saved reply to CLUSTER NODES, or a nodes.conf; -: standard input");
+  const auto take_bundle = [this](const std::string& directory) {
+    nodes_ = fmt::format("{}/{}", directory, net::status::kBundleLayoutFile);
+    if (config_.empty())
+      config_ = fmt::format("{}/{}", directory, net::status::kBundleSettingsFile);
+  };
+  CLI::Option* bundle =
+      verb->add_option_function<std::string>(
+              "BUNDLE", take_bundle,
+              "a directory from norn-server --status --bundle: its nodes and settings")
+          ->check(CLI::ExistingDirectory)
+          ->excludes(nodes);
   verb->add_option("--shards", shards_, "without --nodes: primaries (default 3)")
       ->check(CLI::Range(size_t{1}, kSiteNodesMax))
-      ->excludes(nodes);
+      ->excludes(nodes, bundle);
   verb->add_option("--replicas", replicas_, "of each (default 1)")
       ->check(CLI::Range(size_t{0}, kSiteReplicasMax))
-      ->excludes(nodes);
+      ->excludes(nodes, bundle);
   CLI::Option* zones =
       verb->add_option("--zones", zones_,
                        "over which the nodes are spread, unless their zones are known (default 3)")
@@ -148,7 +161,7 @@ CLI::App* WhatIfCommand::AddTo(CLI::App& app, std::string& seeds) {
   verb->add_option("--zone", zone_rules_,
                    "NAME=GLOB: listed nodes whose address or hostname matches lie in that zone")
       ->allow_extra_args(false)
-      ->needs(nodes)
+
       ->excludes(zones);
   verb->add_option("--faults", faults_, "only these, with commas between")
       ->delimiter(',')
@@ -191,6 +204,8 @@ void WhatIfCommand::AddConditions(CLI::App& verb) {
 }
 
 absl::StatusOr<Site> WhatIfCommand::ReadSite() const {
+  if (nodes_.empty() && !zone_rules_.empty())
+    return absl::InvalidArgumentError("--zone requires --nodes or a bundle");
   if (nodes_.empty()) return SpreadSite(shards_, replicas_, zones_);
   std::vector<ZoneRule> rules;
   for (const std::string& rule : zone_rules_) {

@@ -181,6 +181,8 @@ constexpr auto kUndrawnCommands = std::to_array<Undrawn>({
     {"restore", "MIGRATE sends it"},
     {"restore-asking", "MIGRATE sends it"},
     {"psync", "replicas send it"},
+    {"nodestatus", "norn-server --status sends it"},
+    {"noderecords", "norn-server --status --bundle sends it"},
     {"snapshot", "norn-server --backup sends it"},
     {"archive", "the watcher `archive` sends its subcommand"},
     {"archive|help", "it replies a fixed text"},

@@ -1,10 +1,10 @@
-#include "scenarios/testbed/trace/page/json_text.h"
+#include "net/wire/json_text.h"
 
 #include <gtest/gtest.h>
 
 #include <type_traits>
 
-namespace norn::scenarios {
+namespace norn::net {
 namespace {
 
 static_assert(!std::is_convertible_v<double, JsonText>);
@@ -44,4 +44,4 @@ TEST(JsonOutput, NeitherKeysNorValuesCanEndAScript) {
 }
 
 }  // namespace
-}  // namespace norn::scenarios
+}  // namespace norn::net

@@ -1,25 +1,38 @@
-#include "net/tools/compare/server_link.h"
+#include "net/peer/server_link.h"
 
 #include <fmt/format.h>
 
 #include <optional>
 #include <utility>
 
+#include <algorithm>
+#include "absl/strings/str_split.h"
 #include "engine/base/words.h"
 #include "engine/keyspace/effect_log.h"
 
-namespace norn::net::compare {
+namespace norn::net {
 namespace {
 
 constexpr Duration kServerRepliesWithin = Duration::Seconds(20);
 
 }  // namespace
 
+InfoFields ParseInfoFields(const std::string& text) {
+  InfoFields fields;
+  const std::vector<std::string> lines = absl::StrSplit(text, "\r\n");
+  for (const std::string& line : lines) {
+    const size_t colon = line.find(':');
+    if (colon != std::string::npos) fields[line.substr(0, colon)] = line.substr(colon + 1);
+  }
+  return fields;
+}
+
 absl::StatusOr<ServerLink> ServerLink::Open(env::Env& env, const Dialer& dialer,
-                                            std::string address) {
-  auto stream = dialer.connect(address, env.clock().Now() + kServerRepliesWithin);
+                                            std::string address, Instant until) {
+  auto stream = dialer.connect(address, std::min(until, env.clock().Now() + kServerRepliesWithin));
   if (!stream.ok()) return stream.status();
   ServerLink link(env, dialer, std::move(address), *std::move(stream));
+  link.until_ = until;
   link.LogIn();
   const Reply pong = link.Ask({"PING"});
   if (!link.status().ok()) {
@@ -40,7 +53,7 @@ void ServerLink::LogIn() {
                                             : Command{"AUTH", login.user, login.password};
     if (Ask(auth).IsError()) continue;
     user_ = login.user.empty() ? "default" : login.user;
-    if (!Ask({"INFO", "server"}).text.starts_with("NOPERM")) return;
+    if (!Ask(dialer_->rights_probe).text.starts_with("NOPERM")) return;
   }
   if (user_ != "default" && !Ask({"AUTH", "default", ""}).IsError()) user_ = "default";
 }
@@ -60,7 +73,9 @@ Reply ServerLink::Ask(const Command& command) {
 std::vector<Reply> ServerLink::AskAll(const std::vector<Command>& commands) {
   ByteBuffer bytes;
   for (const Command& command : commands) AppendCommand(&bytes, command);
-  const auto deadline = [this] { return env_->clock().Now() + kServerRepliesWithin; };
+  const auto deadline = [this] {
+    return std::min(until_, env_->clock().Now() + kServerRepliesWithin);
+  };
   if (client_.connected() && !commands.empty()) client_.Send(bytes.view(), deadline());
   std::vector<Reply> replies;
   while (replies.size() < commands.size()) {
@@ -74,4 +89,4 @@ std::vector<Reply> ServerLink::AskAll(const std::vector<Command>& commands) {
   return replies;
 }
 
-}  // namespace norn::net::compare
+}  // namespace norn::net

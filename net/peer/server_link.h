@@ -1,5 +1,5 @@
 #pragma once
-// The tool's connection to one server. One fiber; every call parks.
+// A tool's connection to one server. One fiber; every call parks.
 
 #include <functional>
 #include <map>
@@ -13,23 +13,29 @@
 #include "net/peer/login.h"
 #include "net/wire/resp_client.h"
 
-namespace norn::net::compare {
+namespace norn::net {
+
+using InfoFields = std::map<std::string, std::string, std::less<>>;
+// Parses the reply to INFO or CLUSTER INFO.
+InfoFields ParseInfoFields(const std::string& text);
 
 struct Dialer {
   std::function<absl::StatusOr<std::unique_ptr<env::Stream>>(std::string_view address, Instant)>
       connect;
-  // Tried in this order, until one may run INFO. The two servers may want different ones, or none: that is one of the things to report.
+  // Tried in this order, until one may run `rights_probe`. Servers may want different ones, or none.
   std::vector<Credentials> credentials;
   // By rename-command: the new names by the old ones in lower case. Ask uses one where a server does not know the old one.
   std::map<std::string, std::string> renames = {};
+  std::vector<std::string_view> rights_probe = {"INFO", "server"};
 };
 
 class ServerLink {
  public:
   using Command = std::vector<std::string_view>;
 
-  // The dialer must outlive the link. Errors name the address, and never a password.
-  static absl::StatusOr<ServerLink> Open(env::Env& env, const Dialer& dialer, std::string address);
+  // The dialer must outlive the link. Errors name the address, and never a password. No call waits beyond `until`.
+  static absl::StatusOr<ServerLink> Open(env::Env& env, const Dialer& dialer, std::string address,
+                                         Instant until = Instant::Never());
 
   const std::string& address() const { return address_; }
   // The user that it is logged in as.
@@ -54,7 +60,8 @@ class ServerLink {
   std::string address_;
   std::string user_ = "default";
   RespClient client_;
+  Instant until_ = Instant::Never();
   absl::Status status_;
 };
 
-}  // namespace norn::net::compare
+}  // namespace norn::net

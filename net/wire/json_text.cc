@@ -1,4 +1,4 @@
-#include "scenarios/testbed/trace/page/json_text.h"
+#include "net/wire/json_text.h"
 
 #include <fmt/format.h>
 
@@ -11,7 +11,7 @@
 #pragma clang attribute pop
 #endif
 
-namespace norn::scenarios {
+namespace norn::net {
 namespace {
 
 // A rapidjson::Writer that appends to a string.
@@ -129,4 +129,4 @@ std::string HtmlText(std::string_view text) {
   return html;
 }
 
-}  // namespace norn::scenarios
+}  // namespace norn::net

@@ -1,0 +1,198 @@
+#include "net/tools/status/survey.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+#include "absl/strings/str_split.h"
+#include "engine/base/check.h"
+#include "engine/base/number.h"
+#include "engine/base/status.h"
+#include "engine/fiber/spawn.h"
+#include "net/wire/address_text.h"
+
+namespace norn::net::status {
+namespace {
+
+using Outcome = NodeReport::Outcome;
+
+constexpr Duration kNodeAnswersWithin = Duration::Seconds(2);
+// Of all views together, which grow with the square of the nodes.
+constexpr size_t kViewLinesMax = 10'000;
+constexpr size_t kSurveyedMax = 2000;
+constexpr size_t kErrorBytesMax = 160;
+
+class Survey {
+ public:
+  Survey(env::Env& env, const Target& target)
+      : env_(env), target_(target), until_(env.clock().Now() + kSurveyTime) {}
+
+  void Add(const NodeAddress& at) {
+    if (at.address.empty() || reports_.size() == kSurveyedMax || answered_.contains(at.id)) return;
+    if (!asked_.emplace(at.address, at.id).second) return;
+    ++running_;
+    SpawnFiber(env_.executor(), [this, report = &reports_.emplace_back(NodeReport{.at = at})] {
+      Ask(*report);
+      if (--running_ == 0) env_.executor().Wake(waiter_);
+    });
+  }
+
+  std::deque<NodeReport> Await() {
+    while (running_ > 0) env_.executor().Park(Instant::Never());
+    return std::move(reports_);
+  }
+
+ private:
+  void Ask(NodeReport& report) {
+    Dialer dialer = target_.dialer;
+    dialer.rights_probe = {"NODESTATUS", "SELF"};  // INFO waits for a busy thread
+    dialer.connect = [&](std::string_view address, Instant deadline) {
+      auto stream = target_.dialer.connect(address, deadline);
+      if (stream.ok()) report.outcome = Outcome::kSilent;
+      return stream;
+    };
+    auto link = ServerLink::Open(env_, dialer, report.at.address,
+                                 std::min(until_, env_.clock().Now() + kNodeAnswersWithin));
+    if (!link.ok()) {
+      report.error = MessageOf(link.status());
+      if (absl::IsUnauthenticated(link.status())) report.outcome = Outcome::kDenied;
+      return;
+    }
+    report.outcome = Outcome::kAnswered;
+    ReadView(*link, report);
+    FollowView(report);
+    if (report.outcome == Outcome::kAnswered && !report.is_endpoint) ReadInfo(*link, report);
+  }
+
+  void ReadView(ServerLink& link, NodeReport& report) {
+    report.lists_all = view_lines_ < kViewLinesMax;
+    view_lines_ += reports_.size();
+    ServerLink::Command command = {"NODESTATUS"};
+    if (!report.lists_all) command.emplace_back("SELF");
+    const std::vector<Reply> replies = link.AskAll({{"PING"}, command});
+    report.ping = replies[0].text;
+    std::string nodes;
+    if (const std::vector<Reply>& parts = replies[1].elements; parts.size() >= 3) {
+      report.fields = ParseInfoFields(parts[0].text);
+      report.is_endpoint = report.Number("status_endpoint") == 1;
+      report.failovers = ParseFailovers(parts[2].text);
+      nodes = parts[1].text;
+    } else if (&report == &reports_.front()) {
+      FollowOlderEndpoint(link, report);
+    }
+    report.has_votes = !nodes.empty();
+    if (nodes.empty() && !report.is_endpoint && report.lists_all &&
+        report.Text("cluster_enabled") != "0") {
+      if (Reply listing = link.Ask({"CLUSTER", "NODES"}); !listing.IsError())
+        nodes = std::move(listing.text);
+    }
+    if (auto parsed = ParseLayoutNodes(nodes, target_.tls); parsed.ok())
+      report.view.nodes = *std::move(parsed);
+    report.view.electorate = {.norn_rules = report.Number("status_norn_rules") == 1,
+                              .size = static_cast<uint32_t>(report.Number("cluster_votes")),
+                              .table = static_cast<uint64_t>(report.Number("status_voter_table"))};
+    report.lists_all &= report.view.Self() != nullptr;
+  }
+
+  // An endpoint before 0.6.0 names its primaries only to the backup tool.
+  void FollowOlderEndpoint(ServerLink& link, NodeReport& report) {
+    const std::vector<Reply> sources = link.Ask({"SNAPSHOT", "SOURCES"}).elements;
+    report.is_endpoint = !sources.empty() && sources[0].text == "endpoint";
+    for (const Reply& source : sources) {
+      const std::vector<Reply>& words = source.elements;
+      if (!report.is_endpoint || words.size() < 4) continue;
+      const std::string host =
+          words[1].text.empty() ? HostOfAddress(report.at.address) : words[1].text;
+      Add({AddressText(host, ParseInt64(words[target_.tls ? 3 : 2].text).value_or(0)),
+           cluster::NodeId::Parse(words[0].text).value_or(cluster::NodeId())});
+    }
+  }
+
+  void FollowView(NodeReport& report) {
+    const LayoutNode* const self = report.view.Self();
+    if (self == nullptr) return;
+    if (!report.at.id.empty() && report.at.id != self->line.id) {
+      report.outcome = Outcome::kOtherNode;
+      return;
+    }
+    report.at.id = self->line.id;
+    if (!report.is_endpoint) answered_.insert(report.at.id);
+    for (LayoutNode& node : report.view.nodes) {
+      if (&node == self && node.host.empty()) node.host = HostOfAddress(report.at.address);
+      Add({ClientAddress(node, target_.tls), node.line.id});
+    }
+  }
+
+  void ReadInfo(ServerLink& link, NodeReport& report) {
+    const bool in_cluster = !report.at.id.empty();
+    const Reply state = in_cluster ? link.Ask({"CLUSTER", "INFO"}) : Reply();
+    const Reply info = link.Ask({"INFO"});
+    for (const Reply* reply : {&state, &info}) {
+      if (reply->IsError()) report.error = reply->text.substr(0, kErrorBytesMax);
+      if (!reply->IsError()) report.fields.merge(ParseInfoFields(reply->text));
+    }
+    // The error of a replicated command may repeat its arguments.
+    const std::string link_error = report.Text("master_link_error");
+    if (const size_t at = link_error.find(" at offset "); at != std::string::npos)
+      report.fields["master_link_error"] = link_error.substr(0, link_error.find(':', at));
+    const bool is_busy = report.error.starts_with("BUSY") || report.error.starts_with("LOADING") ||
+                         !link.status().ok();
+    if (!report.error.empty() && !is_busy) report.outcome = Outcome::kDenied;
+    if (!in_cluster && report.Text("cluster_enabled") != "1") FollowReplication(report);
+  }
+
+  void FollowReplication(const NodeReport& report) {
+    if (!report.Text("master_host").empty())
+      Add({AddressText(report.Text("master_host"), report.Number("master_port"))});
+    for (size_t i = 0; report.fields.contains(fmt::format("slave{}", i)); ++i) {
+      std::map<std::string, std::string> replica =
+          absl::StrSplit(report.Text(fmt::format("slave{}", i)), absl::ByAnyChar(",="));
+      // redis-cli --rdb has no port.
+      if (const int64_t port = ParseInt64(replica["port"]).value_or(0); port > 0)
+        Add({AddressText(replica["ip"], port)});
+    }
+  }
+
+  env::Env& env_;
+  const Target& target_;
+  const Instant until_;
+  const env::FiberId waiter_ = env_.executor().Self();
+  std::deque<NodeReport> reports_;
+  std::set<std::pair<std::string, cluster::NodeId>> asked_;
+  std::set<cluster::NodeId> answered_;
+  size_t running_ = 0;
+  size_t view_lines_ = 0;
+};
+
+}  // namespace
+
+std::string NodeReport::Text(std::string_view field) const {
+  const auto found = fields.find(field);
+  return found == fields.end() ? std::string() : found->second;
+}
+
+int64_t NodeReport::Number(std::string_view field) const {
+  constexpr int64_t kSummableMax = int64_t{1} << 52;
+  return std::clamp<int64_t>(ParseInt64(Text(field)).value_or(0), 0, kSummableMax);
+}
+
+std::string ClientAddress(const LayoutNode& node, bool tls) {
+  const cluster::NodeLine& line = node.line;
+  const std::string& host = line.client_ipv4.empty() ? node.host : line.client_ipv4;
+  const uint16_t announced = tls ? line.client_tls_port : line.client_tcp_port;
+  const uint16_t own = tls ? line.tls_port : line.tcp_port;
+  const uint16_t port = announced != 0 ? announced : own;
+  return host.empty() || port == 0 ? std::string() : AddressText(host, port);
+}
+
+std::deque<NodeReport> SurveyNodes(env::Env& env, const Target& target,
+                                   std::span<const NodeAddress> known) {
+  CHECK(!target.address.empty());
+  Survey survey(env, target);
+  survey.Add({target.address});
+  for (const NodeAddress& at : known) survey.Add(at);
+  return survey.Await();
+}
+
+}  // namespace norn::net::status

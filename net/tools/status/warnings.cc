@@ -1,0 +1,95 @@
+// Faults that stop no shard, and work in progress. The nodes that have the same one share a line.
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
+#include "net/tools/status/problems.h"
+
+namespace norn::net::status {
+namespace {
+
+using Severity = Problem::Severity;
+
+struct Subject {
+  const LayoutNode& node;
+  NodeState state;
+  const NodeReport& report;
+  bool through_endpoint;
+  bool all_serve;
+};
+
+struct Warning {
+  Severity severity;
+  std::string_view code;
+  std::string_view text;
+  std::string_view advice;
+  bool (*holds)(const Subject&);
+  std::string_view detail_field = {};  // of INFO, shown of the first node
+};
+
+constexpr int64_t kArchiveLagMsMax = 60'000;
+
+bool IsDenied(const Subject& s) { return s.report.outcome == NodeReport::Outcome::kDenied; }
+bool IsOutOfReach(const Subject& s) { return s.state == NodeState::kUnasked && !IsDenied(s); }
+bool Syncs(const Subject& s) { return s.report.Number("master_sync_in_progress") == 1; }
+
+bool FailsToPersist(const Subject& s) {
+  return (s.node.up && s.node.disk_stalled) || s.report.Text("rdb_last_bgsave_status") == "err" ||
+         s.report.Text("aof_last_write_status") == "err" ||
+         s.report.Text("aof_last_bgrewrite_status") == "err";
+}
+
+bool IsFull(const Subject& s) {
+  const int64_t limit = s.report.Number("maxmemory");
+  return limit > 0 && s.report.Text("maxmemory_policy") == "noeviction" &&
+         s.report.Number("used_memory") - s.report.Number("mem_not_counted_for_evict") >=
+             limit - limit / 50;
+}
+
+// clang-format off
+constexpr Warning kWarnings[] = {
+    {Severity::kDegraded, "silent", "No answer from", "", [](const Subject& s) { return s.state == NodeState::kSilent; }},
+    {Severity::kDegraded, "replaced", "Another node answers at", "Let it join, and send CLUSTER FORGET of the old id.", [](const Subject& s) { return s.state == NodeState::kReplaced; }},
+    {Severity::kDegraded, "cut-off", "The cluster does not hear", "Check the port of the cluster bus, and cluster-secret.", [](const Subject& s) { return s.state == NodeState::kCutOff; }},
+    {Severity::kDegraded, "disagrees", "Other owners of slots are seen by", "That is normal for a moment after a failover or a slot move.", [](const Subject& s) { return s.state == NodeState::kDisagrees; }},
+    {Severity::kDegraded, "sees-down", "Clients still get CLUSTERDOWN from", "", [](const Subject& s) { return s.all_serve && s.node.up && s.report.Text("cluster_state") == "fail"; }},
+    {Severity::kDegraded, "denied", "The login, INFO or CLUSTER INFO is refused by", "", IsDenied},
+    {Severity::kDegraded, "unasked", "Only the cluster reaches", "Run this command in the nodes' network.", [](const Subject& s) { return IsOutOfReach(s) && !s.through_endpoint; }},
+    {Severity::kDegraded, "replica-busy", "INFO is not answered by", "", [](const Subject& s) { return s.state == NodeState::kUp && s.node.line.slots.empty() && !s.report.error.empty(); }},
+    {Severity::kDegraded, "full-sync", "A full sync or a load runs on", "", [](const Subject& s) { return s.node.up && !s.node.is_primary() && (Syncs(s) || s.node.loading); }},
+    {Severity::kDegraded, "link-down", "Replication is interrupted on", "", [](const Subject& s) { return s.node.up && s.node.link_broken && !Syncs(s) && !s.node.loading; }, "master_link_error"},
+    {Severity::kDegraded, "single-copy", "No replica confirms the writes of", "Start or add a replica.", [](const Subject& s) { return s.report.Text("sync_state") == "ok" && s.report.Text("sync_replicas") == "0"; }},
+    {Severity::kDegraded, "persistence", "Snapshots or the log cannot be written on", "The node's log names the cause.", FailsToPersist},
+    {Severity::kDegraded, "memory-full", "Memory is full, and noeviction refuses new data, on", "Delete keys, or raise maxmemory.", IsFull},
+    {Severity::kDegraded, "paused", "Clients are paused on", "CLIENT UNPAUSE ends that.", [](const Subject& s) { return s.report.Text("paused_reason") == "client_pause"; }},
+    {Severity::kDegraded, "archive", "The archive fails or is over a minute behind on", "", [](const Subject& s) { return s.report.Text("archive_state") == "failing" || s.report.Number("archive_lag_milliseconds") > kArchiveLagMsMax; }, "archive_last_error"},
+    {Severity::kDegraded, "aside-files", "Files with writes that their shard has lost were set aside on", "They are named *.aside-* in the data directory. Load one as dump.rdb into a server outside the cluster, or remove it.", [](const Subject& s) { return s.report.Number("cluster_aside_files") > 0; }},
+    {Severity::kNote, "unasked", "Only the endpoint's view is shown of", "Run this command in the nodes' network to see all problems.", [](const Subject& s) { return IsOutOfReach(s) && s.through_endpoint; }},
+    {Severity::kNote, "slots-out", "Slots are moving from", "", [](const Subject& s) { return s.report.Number("slot_migrations_out") > 0; }, "slot_migrations_out_slots"},
+    {Severity::kNote, "slots-in", "Slots are moving to", "", [](const Subject& s) { return s.node.is_primary() && s.report.Number("slot_migrations_in") > 0; }},
+    {Severity::kNote, "open-slots", "A key-by-key move is open on", "", [](const Subject& s) { return s.node.is_primary() && !s.node.line.open_slots.empty(); }},
+    {Severity::kNote, "follows-outside", "A server outside the cluster is replicated by", "", [](const Subject& s) { return !s.node.line.slots.empty() && s.report.Number("cluster_follows_outside") == 1; }},
+};
+// clang-format on
+
+}  // namespace
+
+void FindWarnings(ClusterStatus& status) {
+  const bool all_serve = status.unassigned.empty() && std::ranges::count(status.serves, false) == 0;
+  for (const Warning& warning : kWarnings) {
+    const std::vector<size_t> nodes = status.NodesWhere([&](size_t i) {
+      return warning.holds({status.layout.nodes[i], status.nodes[i].state, status.nodes[i].report,
+                            status.through_endpoint, all_serve});
+    });
+    if (nodes.empty()) continue;
+    std::string detail = status.nodes[nodes[0]].report.Text(warning.detail_field);
+    if (!detail.empty()) detail = fmt::format(" ({}: {})", warning.detail_field, detail);
+    status.problems.push_back({warning.severity, warning.code,
+                               fmt::format("{} {}{}.", warning.text, status.NamesOf(nodes), detail),
+                               std::string(warning.advice)});
+  }
+}
+
+}  // namespace norn::net::status

@@ -1,0 +1,28 @@
+#pragma once
+// norn-server --status HOST:PORT [CONFIG] [options] (net/tools/status). The options give passwords and TLS, as they do to a replica.
+
+#include <absl/status/statusor.h>
+#include <optional>
+#include <string>
+#include <vector>
+#include "engine/config/config.h"
+
+namespace norn::server {
+
+struct StatusRequest {
+  std::string address;
+  bool json = false;
+  std::optional<std::string> web_port = {};
+  std::optional<std::string> html_file = {};
+  std::optional<std::string> bundle_directory = {};
+};
+
+// Takes the request out of `args`, if they have one.
+absl::StatusOr<std::optional<StatusRequest>> TakeStatusRequest(std::vector<std::string>* args);
+
+// Returns the exit code: 0 for healthy, 1 for degraded, and 2 for down, unreachable or any error.
+int RunStatusTool(const StatusRequest& request, const config::Config& config);
+// Prints the error, and returns the exit code for it.
+int FailStatusTool(const absl::Status& error);
+
+}  // namespace norn::server
