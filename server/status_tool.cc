@@ -31,6 +31,10 @@ absl::Status StatusUsage() {
       "   or: norn-server --status HOST:PORT --web PORT [CONFIG] [options]");
 }
 
+bool IsPortNumber(std::string_view text) {
+  return ParseUint64(text).value_or(UINT64_MAX) <= UINT16_MAX;
+}
+
 // There is a connection to every node at once.
 void RaiseOpenFilesLimit() {
   rlimit limit = {};
@@ -74,6 +78,9 @@ absl::StatusOr<std::optional<StatusRequest>> TakeStatusRequest(std::vector<std::
   if (flag == args->end()) return std::optional<StatusRequest>();
   if (flag + 1 == args->end() || flag[1].find(':') == std::string::npos) return StatusUsage();
   StatusRequest request{.address = flag[1]};
+  if (!request.address.starts_with("unix:") &&
+      !IsPortNumber(request.address.substr(request.address.rfind(':') + 1)))
+    return StatusUsage();
   args->erase(flag, flag + 2);
   request.json = std::erase(*args, "--json") > 0;
   for (const auto& [name, value] :
@@ -86,9 +93,7 @@ absl::StatusOr<std::optional<StatusRequest>> TakeStatusRequest(std::vector<std::
     args->erase(at, at + 2);
   }
   const bool has_output = request.json || request.html_file || request.bundle_directory;
-  if (request.web_port &&
-      (has_output || ParseUint64(*request.web_port).value_or(UINT64_MAX) > UINT16_MAX))
-    return StatusUsage();
+  if (request.web_port && (has_output || !IsPortNumber(*request.web_port))) return StatusUsage();
   return std::optional(std::move(request));
 }
 

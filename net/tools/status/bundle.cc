@@ -70,7 +70,8 @@ class NodeCollector {
     if (const Reply pairs = link_.Ask({"CONFIG", "GET", "*"}); Succeeded(pairs))
       Write(kBundleSettingsFile, settings_ = SettingsText(pairs));
     const Reply log = link_.Ask({"NODERECORDS", "LOG"});
-    std::string collected = "settings only. Copy its log and its directory flight to " + directory_;
+    std::string collected =
+        "settings only. Copy its log, and any directory flight, to " + directory_;
     if (Succeeded(log)) {
       Write(kBundleLogFile, log.text);
       collected = fmt::format("settings, log, and {} bytes of recordings", CopyRecordings());
@@ -172,6 +173,8 @@ absl::Status WriteBundle(env::Env& env, const Target& target, const ClusterStatu
     result.Update(collected.status());
   };
   AskAll(env.executor(), rows.size(), collect, kCollectedAtOnce);
+  if (MessageOf(result).starts_with("\"NOPERM"))
+    tell("The user needs +noderecords +config|get. Remove the directory before you try again.");
   if (!settings.empty())
     result.Update(disk.Replace(path(kBundleSettingsFile), settings.begin()->second));
   if (std::ranges::none_of(status.nodes, &NodeStatus::has_answered))

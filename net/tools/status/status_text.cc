@@ -193,7 +193,8 @@ TextTable NodeTable(const ClusterStatus& status, std::span<const NodeRow> rows) 
       memory += fmt::format(" {}%", row.memory_bytes.value_or(0) * 100 / limit);
     const bool begins_shard = is_cluster && row.shard && !node.line.slots.empty();
     table.push_back(
-        {begins_shard ? fmt::format("{}: {}", *row.shard + 1, SlotsText(node.line.slots)) : "",
+        {begins_shard ? fmt::format("{}: {}", *row.shard + 1, SlotsText(node.line.slots))
+                      : (row.shard ? "" : "none"),
          status.nodes[row.node].name, std::string(row.role),
          std::string(NameOf(status.nodes[row.node].state)), node.line.availability_zone,
          row.version, is_cluster ? std::to_string(node.votes) : "",

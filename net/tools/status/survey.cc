@@ -10,6 +10,7 @@
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
+#include "net/endpoint/whole/whole_commands.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net::status {
@@ -57,6 +58,10 @@ class Survey {
     if (!link.ok()) {
       report.error = MessageOf(link.status());
       if (absl::IsUnauthenticated(link.status())) report.outcome = Outcome::kDenied;
+      if (report.outcome == Outcome::kSilent)
+        report.error =
+            "it accepts connections and does not answer. Ask another node, or give --tls-cluster "
+            "yes for a TLS port";
       return;
     }
     report.outcome = Outcome::kAnswered;
@@ -89,6 +94,12 @@ class Survey {
     }
     if (auto parsed = ParseLayoutNodes(nodes, target_.tls); parsed.ok())
       report.view.nodes = *std::move(parsed);
+    // An older endpoint shows one virtual node, which is always well.
+    if (report.view.nodes.size() == 1 &&
+        report.view.nodes[0].line.id.view() == endpoint::kVirtualNodeId) {
+      report.is_endpoint = true;
+      report.view.nodes.clear();
+    }
     report.view.electorate = {.norn_rules = report.Number("status_norn_rules") == 1,
                               .size = static_cast<uint32_t>(report.Number("cluster_votes")),
                               .table = static_cast<uint64_t>(report.Number("status_voter_table"))};
@@ -136,6 +147,7 @@ class Survey {
     const std::string link_error = report.Text("master_link_error");
     if (const size_t at = link_error.find(" at offset "); at != std::string::npos)
       report.fields["master_link_error"] = link_error.substr(0, link_error.find(':', at));
+    report.is_endpoint |= report.Text("master_replid") == endpoint::kVirtualNodeId;
     const bool is_busy = report.error.starts_with("BUSY") || report.error.starts_with("LOADING") ||
                          !link.status().ok();
     if (!report.error.empty() && !is_busy) report.outcome = Outcome::kDenied;

@@ -69,7 +69,7 @@ constexpr Warning kWarnings[] = {
     {Severity::kNote, "unasked", "Only the endpoint's view is shown of", "Run this command in the nodes' network to see all problems.", [](const Subject& s) { return IsOutOfReach(s) && s.through_endpoint; }},
     {Severity::kNote, "slots-out", "Slots are moving from", "", [](const Subject& s) { return s.report.Number("slot_migrations_out") > 0; }, "slot_migrations_out_slots"},
     {Severity::kNote, "slots-in", "Slots are moving to", "", [](const Subject& s) { return s.node.is_primary() && s.report.Number("slot_migrations_in") > 0; }},
-    {Severity::kNote, "open-slots", "A key-by-key move is open on", "", [](const Subject& s) { return s.node.is_primary() && !s.node.line.open_slots.empty(); }},
+    {Severity::kNote, "open-slots", "A key-by-key move is open on", "CLUSTER NODES there shows the slot in brackets, and cluster.md how to complete it.", [](const Subject& s) { return s.node.is_primary() && !s.node.line.open_slots.empty(); }},
     {Severity::kNote, "follows-outside", "A server outside the cluster is replicated by", "", [](const Subject& s) { return !s.node.line.slots.empty() && s.report.Number("cluster_follows_outside") == 1; }},
 };
 // clang-format on
