@@ -35,8 +35,8 @@ uint64_t CapacityForTwoDatasets(const Options& options);
 
 // Thresholds for the measured memory of the process, in rising order. All are UINT64_MAX if the limit is not known.
 struct ProcessThresholds {
-  uint64_t target_bytes =
-      UINT64_MAX;                    // for all but the buffers that drain; a cache evicts above it
+  // For all but the buffers that drain. A cache evicts above it.
+  uint64_t target_bytes = UINT64_MAX;
   uint64_t high_bytes = UINT64_MAX;  // producers wait
   uint64_t max_bytes = UINT64_MAX;   // commands are refused, and holders disconnected
   uint64_t load_bytes = UINT64_MAX;  // a load stops

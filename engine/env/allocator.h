@@ -46,8 +46,8 @@ class Allocator {
   virtual KernelMemory ReadKernelMemory() { return {}; }
   struct Limit {
     uint64_t bytes = 0;  // 0: not known
-    bool enforced =
-        false;  // by a cgroup; otherwise it is the machine's memory, which swap may extend
+    // The kernel kills above it, and neither throttles nor swaps.
+    bool enforced = false;
   };
   // Cheap enough for once a second.
   virtual Limit ReadLimit() { return {}; }

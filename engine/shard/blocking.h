@@ -20,7 +20,7 @@
 //       these at that moment is the exception: the waiter is woken, collects the tokens, and those behind it wait until it had its
 //       turn; others may take the element meanwhile, and then it goes on waiting. Valkey: one thread, no exception. (With one
 //       thread, or keys of one slot in a cluster, there is none here either.) The same happens to a waiter that would change a
-//       large value while that is being copied (held_writes.h).
+//       large value while that is being copied (held_writes.h), and to the readers of a stream while memory is short.
 //   B3  What serving repeats elsewhere follows what made the key ready, in the journal, and its reply waits for the journal as
 //       every reply does.
 //   B4  A wait ends once: by a reply, the deadline, CLIENT UNBLOCK, a lost slot, a lost connection or a changed role. The fiber

@@ -110,8 +110,8 @@ struct BudgetView {
   uint64_t free_bytes = UINT64_MAX;       // measured, up to high_bytes
   uint64_t spare_bytes = 0;               // as in BufferAccount
   uint64_t data_bytes_max = UINT64_MAX;   // likewise
-  uint64_t fixed_excess_bytes =
-      0;  // of the backlog and the overhead, beyond their part of the budget
+  // Of the backlog and the overhead, beyond the budget.
+  uint64_t fixed_excess_bytes = 0;
   MemoryPressure pressure = MemoryPressure::kNone;
   bool tight = false;               // config::HasTightBudget
   bool drain_is_behind = false;     // the disk or a reader: every write waits for it
