@@ -76,6 +76,19 @@ class Rotation(EndpointCase):
             wire.run("AUTH", "app", "third")
             self.assertIn("NOPERM", str(wire.run("ECHO", "x")))
 
+    def test_the_first_change_of_rights_stores_a_password_from_the_normal_port(self) -> None:
+        with open(self.path("users.acl"), "w", encoding="utf-8") as file:
+            file.write("user app on >first +@all\n")
+        endpoint = free_port()
+        flags = {"endpoint-port": str(endpoint), "cluster-secret": "a-secret-of-this-test", "aclfile": file.name}
+        server = self.node(flags=flags)
+        server.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        self.assertEqual(server.ask("ACL", "SETUSER", "app", "resetpass", ">second"), "OK")
+        with Wire((HOST, endpoint)) as wire:
+            wait_for(lambda: wire.run("ACL", "SETUSER", "app", "-echo") == "OK", "the endpoint takes the change")
+        self.assertEqual(server.stop(), 0)
+        self.assertEqual(valid_at(self.again(server, flags).port, "app"), {"second"})
+
     def test_no_error_repeats_a_password(self):
         server = self.start()
         for command in ("SETUSER u <sesame", "SETUSER u #sesame", "SETUSER u (+get >sesame)", "SETUSER u (>sesame", "SETROLE r (>sesame)"):
