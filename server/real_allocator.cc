@@ -60,16 +60,6 @@ void SetThreadCache(bool enabled) {
 // The thread's own arena, while it allocates from another.
 thread_local std::optional<unsigned> own_arena;
 
-// A copy in another arena would fill no hole beside `block`: the process would grow until a whole slab had moved.
-void AllocateBeside(const void* block) {
-  static const JemallocControl lookup("arenas.lookup");
-  static const JemallocControl choose("thread.arena");
-  unsigned arena = 0;
-  unsigned before = 0;
-  if (!lookup.Call(&arena, sizeof(arena), static_cast<void*>(&block), sizeof(block))) return;
-  if (choose.Call(&before, sizeof(before), &arena, sizeof(arena)) && !own_arena) own_arena = before;
-}
-
 void AllocateInOwnArena() {
   static const JemallocControl choose("thread.arena");
   if (own_arena) choose.Call(nullptr, 0, &*own_arena, sizeof(*own_arena));
@@ -98,6 +88,16 @@ bool RealAllocator::ShouldMove(const void* block) {
   return true;
 }
 
+// A copy in another arena would fill no hole beside `block`: the process would grow until a whole slab had moved.
+void RealAllocator::AllocateBeside(const void* block) {
+  static const JemallocControl lookup("arenas.lookup");
+  static const JemallocControl choose("thread.arena");
+  unsigned arena = 0;
+  unsigned before = 0;
+  if (!lookup.Call(&arena, sizeof(arena), static_cast<void*>(&block), sizeof(block))) return;
+  if (choose.Call(&before, sizeof(before), &arena, sizeof(arena)) && !own_arena) own_arena = before;
+}
+
 // Without jemalloc this is a sanitizer's build, most of whose memory is the sanitizer's.
 uint64_t RealAllocator::ResidentBytes() {
   return mallctlbymib == nullptr ? 0 : ReadAnonymousBytes();
@@ -105,6 +105,9 @@ uint64_t RealAllocator::ResidentBytes() {
 
 void RealAllocator::ReleaseFreedPages() {
   if (EventLoop* const loop = EventLoop::Current()) loop->fibers().FreeUnusedStacks();
+  // A thread caches up to several megabytes of freed blocks, which keep their pages in use.
+  static const JemallocControl flush("thread.tcache.flush");
+  flush.Call(nullptr, 0, nullptr, 0);
   static const JemallocControl control("arena.4096.purge");  // MALLCTL_ARENAS_ALL
   control.Call(nullptr, 0, nullptr, 0);
 }

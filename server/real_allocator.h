@@ -16,6 +16,7 @@ class RealAllocator : public env::Allocator {
   void EndMoves() override;
   bool ShouldMove(const void* block) override;
   bool ShouldMoveCell(bool pool_says) override { return pool_says; }
+  void AllocateBeside(const void* block) override;
   void Discard(void* begin, size_t bytes) override;
   uint64_t ResidentBytes() override;
   void ReleaseFreedPages() override;

@@ -28,6 +28,8 @@ class Allocator {
   virtual bool ShouldMove(const void* block) = 0;
   // The same for a cell of one of the engine's pools, which has this opinion.
   virtual bool ShouldMoveCell(bool pool_says) = 0;
+  // The next allocations fill the gaps around `block`, as they do after ShouldMove has returned true for it.
+  virtual void AllocateBeside(const void* /*block*/) {}
 
   // The pages that lie wholly within these bytes of a live block are not resident until they are written. Their contents are lost.
   virtual void Discard(void* begin, size_t bytes) = 0;

@@ -52,10 +52,12 @@ uint64_t ProcessBytesMaxOfPass(ExecutorState& state) {
   if (!state.budget.tight) return UINT64_MAX;
   const config::ProcessThresholds thresholds = config::ThresholdsOf(state.options());
   const uint64_t process_bytes = MeasureProcess(state);
-  // Writes are refused there, as after the limit was lowered, and only a pass can end that.
-  if (process_bytes >= thresholds.load_bytes) return UINT64_MAX;
+  const uint64_t limit = config::MemoryLimit(state.options());
+  const uint64_t ceiling = (thresholds.load_bytes + limit) / 2;
+  // Writes are refused there, as after memory-limit was lowered, and only a pass can end that.
+  if (process_bytes >= ceiling) return process_bytes + (limit - ceiling) / 2;
   return std::clamp(process_bytes + state.budget.budget_bytes / 128,
-                    (thresholds.high_bytes + thresholds.max_bytes) / 2, thresholds.load_bytes);
+                    (thresholds.high_bytes + thresholds.max_bytes) / 2, ceiling);
 }
 
 // Returns how long it worked. Runs on executor 0.
