@@ -14,6 +14,7 @@
 #include "engine/node/index_records.h"
 #include "engine/persist/foreign_types.h"
 #include "engine/persist/rdb_stream.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
@@ -275,7 +276,8 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   // A question about the cluster changes no data, and would wait for the end of this load.
   if (spec.group == "cluster" && !spec.Has(kWrite)) return absl::OkStatus();
   for (const std::string_view word : words) unchecked_bytes_ += word.size();
-  if (unchecked_bytes_ >= kCheckedLogBytes) {
+  if (std::max(unchecked_bytes_, grown_bytes_) >= kCheckedLogBytes) {
+    grown_bytes_ = 0;
     const uint64_t bytes = std::exchange(unchecked_bytes_, 0);
     if (!CheckMemory(bytes).ok()) {
       Compact();
@@ -284,7 +286,8 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   }
   CommandRef command{
       .spec = &spec, .words = words.data(), .word_count = static_cast<uint32_t>(words.size())};
-  RouteToOneShard(command, state_->view());
+  const bool has_one_shard = RouteToOneShard(command, state_->view());
+  const uint64_t used_bytes = has_one_shard ? pointers_[command.shard]->UsedBytes() : 0;
   if (applied_++ % kAppliedAtOnce.value() == 0 || state_->env.clock().Now() >= turn_ends_) {
     state_->env.executor().Yield();
     turn_ends_ = state_->env.clock().Now() + kLoadTurnMax;
@@ -297,6 +300,9 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   } else {
     runner_->Run(command, session_, reply);
   }
+  // A short command can add much: SETBIT, COPY, a filter.
+  grown_bytes_ += has_one_shard ? SaturatingSub(pointers_[command.shard]->UsedBytes(), used_bytes)
+                                : kCheckedLogBytes / 4;
   // Servers up to Redis 6 log a script also where it failed after its first writes: it does so again.
   const bool failed_before = spec.placement == Placement::kScript &&
                              !replies_.view().starts_with("-NOSCRIPT") &&

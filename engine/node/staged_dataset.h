@@ -92,6 +92,7 @@ class StagedDataset {
 
   uint64_t applied_ = 0;
   uint64_t unchecked_bytes_ = 0;  // of commands, since the last CheckMemory
+  uint64_t grown_bytes_ = 0;      // of the data, likewise
   Instant turn_ends_ = Instant::Never();
 };
 
