@@ -70,7 +70,7 @@ void SlotExports::ListHeld(std::vector<HeldBuffer>* held) {
     };
     held->push_back({.bytes = bytes,
                      .reader = "migration " + job->machine.row().name,
-                     .taken_bytes = job->sent_bytes,
+                     .taken_bytes = job->taken_bytes,
                      .holds_values = true,
                      .release = release});
   }
@@ -287,6 +287,7 @@ bool SlotExports::SendInParts(Export& job, ByteBuffer& message, std::string_view
     }
     if (EndsBy(job, reply)) return false;
     sent_bytes += message.size();
+    job.taken_bytes += message.size();
     message.Clear();
   }
   message.Append(more);
@@ -302,6 +303,7 @@ bool SlotExports::SendData(Export& job, std::string_view message, size_t in_part
   const auto reply = Request(job, context_.member()->view().Find(row.target), words, kTakeMax);
   if (EndsBy(job, reply)) return false;
   job.sent_bytes += in_parts_bytes + message.size();
+  job.taken_bytes += message.size();
   context_.totals.sent_bytes += in_parts_bytes + message.size();
   job.machine.row().acked_unix_s = context_.UnixSeconds();
   return true;

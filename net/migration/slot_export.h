@@ -74,8 +74,9 @@ class SlotExports {
     std::deque<Piece> pieces;
     ExportLag lag;
     uint64_t queued_bytes = 0;
-    uint64_t sent_bytes = 0;  // and run by the target
-    uint64_t epoch_max = 0;   // slot_migration.h, G4; 0: given up before a restart
+    uint64_t sent_bytes = 0;   // and run by the target
+    uint64_t taken_bytes = 0;  // the same, with the parts of a message that is under way
+    uint64_t epoch_max = 0;    // slot_migration.h, G4; 0: given up before a restart
     Instant held_since = Instant::Never();
     Instant pause_until = Instant::Never();
     Instant report_at = Instant::Never();
