@@ -3,7 +3,7 @@
 import os
 import re
 
-from harness import wait_for
+from harness import NORN, FolderCase, Server, wait_for
 
 
 class Unavailable(Exception):
@@ -61,3 +61,35 @@ class MemoryGroup:
                 return False
             return True
         wait_for(removed, f"{self.path} is removed")
+
+
+class CgroupCase(FolderCase):
+    """Gives each named server a group and a directory, and fails if the kernel kills one."""
+
+    PARENT = "/var/tmp"  # files in memory would count against the limit
+
+    def setUp(self) -> None:
+        super().setUp()
+        with Server() as probe:
+            if probe.info("memory")["mem_allocator"] != "jemalloc":
+                # reason: a build with sanitizers has no jemalloc; owner: net/client/memory_watcher.h
+                self.skipTest("a sanitizer takes memory of its own")
+        self.groups: dict[str, MemoryGroup] = {}
+
+    def tearDown(self) -> None:
+        self.assert_no_kills()
+
+    def assert_no_kills(self) -> None:
+        self.assertEqual({name: group.kills() for name, group in self.groups.items()}, dict.fromkeys(self.groups, 0))
+
+    def launcher(self, name: str, limit_bytes: int) -> str:
+        """Returns a program that runs norn in the group. The first call with a name makes the group and self.path(name)."""
+        if name not in self.groups:
+            try:
+                self.groups[name] = MemoryGroup(name, limit_bytes)
+            except Unavailable as why:
+                # reason: it needs the right to make cgroups; owner: net/client/memory_watcher.h
+                self.skipTest(str(why))
+            self.addCleanup(self.groups[name].remove)
+            os.makedirs(self.path(name))
+        return self.groups[name].launcher(NORN, self.path(name))

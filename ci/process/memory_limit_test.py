@@ -7,7 +7,6 @@ import re
 import shutil
 import signal
 import subprocess
-import tempfile
 import unittest
 
 import cgroups
@@ -43,16 +42,10 @@ def peak_bytes(server: Server) -> int:
     return (int(sizes["VmHWM"]) - int(sizes["RssFile"])) * 1024  # the program's pages are shared, and can be reclaimed
 
 
-class FullNodesInCgroups(ClusterCase):
+class FullNodesInCgroups(cgroups.CgroupCase, ClusterCase):
     def setUp(self):
         super().setUp()
-        with Server() as probe:
-            if probe.info("memory")["mem_allocator"] != "jemalloc":
-                # reason: a build with sanitizers has no jemalloc; owner: net/client/budget_enforcer.h
-                self.skipTest("a sanitizer takes memory of its own")
-        self.folder = tempfile.mkdtemp(prefix="norn-process-", dir="/var/tmp")  # files in memory would count against the limit
-        self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
-        self.groups, self.peaks, self.written = {}, {}, 0
+        self.peaks, self.written = {}, 0
         self.batches = [batch(first) for first in range(0, KEYS, BATCH)]
         self.primary, self.replica, self.target = (self.limited(name) for name in ("primary", "replica", "target"))
         self.primary.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
@@ -63,14 +56,7 @@ class FullNodesInCgroups(ClusterCase):
         self.await_replica()
 
     def limited(self, name):
-        try:
-            self.groups[name] = cgroups.MemoryGroup(name, LIMIT)
-        except cgroups.Unavailable as why:
-            # reason: it needs the right to make cgroups; owner: net/client/budget_enforcer.h
-            self.skipTest(str(why))
-        self.addCleanup(self.groups[name].remove)
-        os.makedirs(self.path(name))
-        server = self.node(path=self.groups[name].launcher(NORN, self.path(name)), flags=FLAGS, folder=self.path(name))
+        server = self.node(path=self.launcher(name, LIMIT), flags=FLAGS, folder=self.path(name))
         self.assertEqual(int(server.info("memory")["memory_limit"]), LIMIT)
         return server
 
@@ -200,7 +186,7 @@ class FullNodesInCgroups(ClusterCase):
                 shutil.rmtree(self.path("backup-2"), ignore_errors=True)
                 step()
         finally:
-            self.assertEqual({name: group.kills() for name, group in self.groups.items()}, dict.fromkeys(self.groups, 0))
+            self.assert_no_kills()
         self.assertEqual(self.replica.ask("DBSIZE"), self.primary.ask("DBSIZE"))
         for server in (self.primary, self.replica, self.target):
             self.note_peak(server)

@@ -146,13 +146,16 @@ def scripts(port: int, rng: random.Random) -> None:
 
 
 def messages(port: int, rng: random.Random) -> None:
-    publish(port, *rng.choice(BURSTS))
+    publish(port, *rng.choice(BURSTS), rng.choice(("plain", "script", "transaction")))
 
 
-def publish(port: int, count: int, size: int, burst: int) -> None:
+def publish(port: int, count: int, size: int, burst: int, form: str = "plain") -> None:
+    message: Command = ["PUBLISH", "news", NOISE[:size]]
+    forms: dict[str, list[Command]] = {"plain": [message], "script": [["EVAL", "return redis.call(unpack(ARGV))", 0, *message]],
+                                       "transaction": [["MULTI"], message, ["EXEC"]]}
     with connections(port, count + 1) as (publisher, *subscribers):
         exchange(dict.fromkeys(subscribers, encode(["SUBSCRIBE", "news"]) + encode(["PING", ENDED[:-2]])))
-        request = encode(["PUBLISH", "news", NOISE[:size]]) * burst + encode(["PUBLISH", "news", ENDED[:-2]]) + END
+        request = b"".join(map(encode, forms[form])) * burst + encode(["PUBLISH", "news", ENDED[:-2]]) + END
         exchange({publisher: request, **dict.fromkeys(subscribers, b"")})
 
 

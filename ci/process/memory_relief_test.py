@@ -1,14 +1,16 @@
 """A full cache in a real cgroup makes producers wait and evicts before it refuses or disconnects. So do replicas and loads."""
 
-import os
 import random
 import resource
 import threading
+import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import cgroups
 import memory_loads
-from harness import EVENT_LOOP, HOST, NORN, FolderCase, Server, wait_for
+from harness import EVENT_LOOP, HOST, Server, wait_for
+from memory_limit_test import peak_bytes
 from memory_loads import MB, NOISE, pipeline, together, values
 from replication import linked, offset
 from wire import encode
@@ -21,35 +23,17 @@ def number(server: Server, field: str) -> int:
     return int(server.info("default")[field])
 
 
-class LimitedCase(FolderCase):
-    PARENT = "/var/tmp"  # files in memory would count against the limit
-
+class LimitedCase(cgroups.CgroupCase):
     def setUp(self) -> None:
         super().setUp()
-        with Server() as probe:
-            if probe.info("memory")["mem_allocator"] != "jemalloc":
-                # reason: a build with sanitizers has no jemalloc; owner: net/client/memory_watcher.h
-                self.skipTest("a sanitizer takes memory of its own")
         files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
-        self.groups: dict[str, cgroups.MemoryGroup] = {}
-
-    def tearDown(self) -> None:
-        self.assertEqual({name: group.kills() for name, group in self.groups.items()}, dict.fromkeys(self.groups, 0))
 
     def limited(self, flags: dict[str, str] | None = None, name: str = "primary", wait: bool = True) -> Server:
         """A second call with the same name starts from the first server's files."""
-        if name not in self.groups:
-            try:
-                self.groups[name] = cgroups.MemoryGroup(name, LIMIT)
-            except cgroups.Unavailable as why:
-                # reason: it needs the right to make cgroups; owner: net/client/memory_watcher.h
-                self.skipTest(str(why))
-            self.addCleanup(self.groups[name].remove)
-            os.makedirs(self.path(name))
         usual = {"maxmemory": "75%", "maxmemory-policy": "allkeys-lru", "save": "", "repl-diskless-sync-delay": "0",
                  **({"event-loop": EVENT_LOOP} if EVENT_LOOP else {})}
-        server = Server({**usual, **(flags or {})}, self.groups[name].launcher(NORN, self.path(name)), folder=self.path(name), wait=wait)
+        server = Server({**usual, **(flags or {})}, self.launcher(name, LIMIT), folder=self.path(name), wait=wait)
         self.addCleanup(server.kill)
         return server
 
@@ -83,6 +67,43 @@ class Clients(LimitedCase):
             memory_loads.exchange({writer: encode(["XADD", "events", "*", "f", NOISE[:200_000]]) + memory_loads.END, **dict.fromkeys(readers, b"")})
         self.assertEqual(number(server, "memory_budget_disconnections"), 0)
 
+    def test_consumers_that_have_waited_for_memory_respect_a_pause(self) -> None:
+        server = self.limited()
+        pipeline(server.port, values("string", 10_000, FULL, "old"))
+        pipeline(server.port, (["XGROUP", "CREATE", "events", group, 0, "MKSTREAM"] for group in range(400)))
+        with memory_loads.connections(server.port, 400) as readers, ThreadPoolExecutor(1) as pool:
+            reading = pool.submit(memory_loads.exchange, {
+                reader: encode(["XREADGROUP", "GROUP", group, "c", "BLOCK", 0, "STREAMS", "events", ">"]) + memory_loads.END
+                for group, reader in enumerate(readers)})
+            wait_for(lambda: number(server, "blocked_clients") == len(readers), "all readers wait")
+            pipeline(server.port, [["MULTI"], ["XADD", "events", "*", "f", NOISE[:200_000]], ["CLIENT", "PAUSE", 60_000, "WRITE"], ["EXEC"]])
+            before = server.ask("XINFO", "GROUPS", "events")
+            time.sleep(1)  # nothing may happen
+            after, blocked = server.ask("XINFO", "GROUPS", "events"), number(server, "blocked_clients")
+            server.ask("CLIENT", "UNPAUSE")
+            reading.result()
+        self.assertGreater(blocked, 0)
+        self.assertEqual(after, before)
+
+    def test_scripts_and_transactions_that_publish_are_paced(self) -> None:
+        server = self.limited({"threads": "16", "io-threads-always-active": "yes"})
+        pipeline(server.port, values("string", 10_000, FULL, "old"))
+        for form in ("script", "transaction"):
+            memory_loads.publish(server.port, 32, 300_000, 100, form)
+        self.assertEqual(number(server, "memory_budget_disconnections"), 0)
+
+    def test_a_reply_may_use_the_free_memory_and_a_longer_one_is_an_error(self) -> None:
+        server = self.limited({"threads": "2"})
+        pipeline(server.port, [*values("string", 10_000, FULL, "old"), ["SET", "page", NOISE[:10_000]]])
+        pipeline(server.port, [["MGET", *["page"] * 2400]])
+        with server.wire() as wire:
+            self.assertRegex(str(wire.run("MGET", *["page"] * 10_000)), r"^ERR the reply exceeds the \d+ bytes that the memory limit")
+            self.assertEqual(wire.read_until_closed(), b"")
+        with server.wire() as wire:  # the error must not pass for the reply to INCR
+            wire.run("SET", "page", NOISE[:MB])
+            wire.send(encode(["INCR", "count"]) + encode(["MGET", *["page"] * 100]))
+            self.assertNotEqual(wire.read_until_closed()[:1], b"-")
+
     def test_a_request_that_cannot_fit_is_told_so(self) -> None:
         server = self.limited()
         with server.wire() as wire:
@@ -97,6 +118,25 @@ class Clients(LimitedCase):
         with self.assertRaisesRegex(memory_loads.Unserved, "close to its memory limit"):
             pipeline(server.port, values("string", 10_000, LIMIT, "old"))
         self.assertEqual(server.ask("FLUSHALL"), "OK")
+        wait_for(lambda: server.ask("SET", "key", 1) == "OK", "writes are accepted again")
+
+
+class Defragmentation(LimitedCase):
+    def test_a_pass_over_values_that_are_copied_does_not_grow_the_process(self) -> None:
+        server = self.limited({"threads": "16", "maxmemory": "0", "activedefrag": "no"})
+        pipeline(server.port, values("stream", 3000, 60 * MB, "old"))
+        before = peak_bytes(server)
+        server.ask("CONFIG", "SET", "activedefrag", "yes", "active-defrag-cycle-min", 25, "active-defrag-threshold-lower", 0, "active-defrag-ignore-bytes", 1)
+        wait_for(lambda: number(server, "active_defrag_key_hits") + number(server, "active_defrag_key_misses") >= server.ask("DBSIZE"), "a pass ends")
+        self.assertLess(peak_bytes(server) - before, 3 * MB)
+
+    def test_holes_are_closed_above_a_lowered_limit(self) -> None:
+        server = self.limited({"maxmemory-policy": "noeviction", "activedefrag": "no"})
+        pipeline(server.port, values("string", 1000, 100 * MB, "old"))
+        pipeline(server.port, (["DEL", f"old:string:{n}"] for n in range(100_000) if n % 4))
+        self.assertEqual(server.ask("CONFIG", "SET", "memory-limit", "80mb", "maxmemory", "60mb"), "OK")
+        wait_for(lambda: "close to its memory limit" in str(server.ask("SET", "key", 1)), "writes are refused")
+        server.ask("CONFIG", "SET", "activedefrag", "yes")
         wait_for(lambda: server.ask("SET", "key", 1) == "OK", "writes are accepted again")
 
 
@@ -137,6 +177,23 @@ class Replicas(LimitedCase):
             writer.join()
             self.assertEqual(number(primary, "memory_budget_disconnections"), 1)
 
+    def test_a_killed_client_stops_waiting_for_the_copy_of_a_large_value(self) -> None:
+        primary = self.limited({"rdbcompression": "no"})
+        primary.ask("SETBIT", "seen", 100 * MB * 8, 1)
+        change = ["SETBIT", "seen", 1, 1]
+        with primary.wire() as replica:
+            replica.run("REPLCONF", "capa", "eof")
+            replica.send(encode(["PSYNC", "?", -1]))
+            wait_for(lambda: len(replica.socket.recv(MB)) > 1000, "the value is being sent")
+            for commands in ([change], [["MULTI"], change, ["EXEC"]], [["EVAL", "redis.call(unpack(ARGV))", 0, *change]]):
+                with primary.wire() as writer:
+                    client, waits = writer.run("CLIENT", "ID"), number(primary, "memory_budget_waits")
+                    writer.send(b"".join(map(encode, commands)))
+                    wait_for(lambda client=client: "cmd=client" not in str(primary.ask("CLIENT", "LIST", "ID", client)), "the write has arrived")
+                    self.assertEqual(primary.ask("CLIENT", "KILL", "ID", client), 1)
+                    wait_for(lambda waits=waits: number(primary, "memory_budget_waits") > waits, "its wait ends")
+                self.assertEqual((primary.ask("GETBIT", "seen", 1), number(primary, "memory_budget_disconnections")), (0, 0))
+
     def test_a_replica_that_is_too_small_says_so_and_follows_a_raised_limit(self) -> None:
         primary = self.start({"repl-diskless-sync-delay": "0", "save": ""})
         replica = self.replica_of(primary.port)
@@ -171,6 +228,16 @@ class Files(LimitedCase):
         keys = server.ask("DBSIZE")
         self.assertEqual(server.stop(), 0)
         self.assertEqual(self.limited({**flags, "maxmemory-policy": "noeviction"}).ask("DBSIZE"), keys)
+
+    def test_a_log_of_short_commands_that_cannot_fit_stops_the_start(self) -> None:
+        flags = {"appendonly": "yes"}
+        server = self.limited(flags)
+        pipeline(server.port, [["SET", "page", NOISE[:300_000]], *(["COPY", "page", n] for n in range(400))])
+        self.assertEqual(server.stop(), 0)
+        self.groups["primary"].resize(LIMIT // 2)
+        server = self.limited(flags, wait=False)
+        self.assertEqual(server.wait_exit(), 1)
+        self.assertIn("does not fit this node's memory limit", server.log())
 
     def test_a_snapshot_that_cannot_fit_stops_the_start_and_stays(self) -> None:
         server = self.limited()

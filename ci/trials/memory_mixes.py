@@ -123,7 +123,7 @@ def play(program: str, mix: Mix, shows_logs: bool) -> Faults:
             run.result()
         if has_replica:
             attempt(mix.operation, nodes[1].await_primary, primary)
-        logs = [node.server.log()[-3000:] for node in nodes]
+        logs = [line[:330] for node in nodes for line in node.server.log().splitlines()[-20:]]
         if mix.operation in ("save", "rewrite"):
             attempt(mix.operation, primary.restart_from_files)
         if any(kills := [node.group.kills() for node in nodes]):

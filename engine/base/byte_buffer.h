@@ -142,6 +142,8 @@ class ByteBuffer {
   }
 
  private:
+  static constexpr size_t kLongBytes = size_t{1} << 20;
+
   void Exceed() {
     limit_->exceeded = true;
     Clear();
@@ -170,6 +172,9 @@ class ByteBuffer {
     } else {
       size_t wanted = allocated_ < 512 ? 512 : allocated_ * 2;
       while (wanted - size() < bytes) wanted *= 2;
+      // The old block and its copy together must not exceed the limit, so this is the last growth. Unwritten pages are not resident.
+      if (limit_ != nullptr && wanted > kLongBytes && wanted > limit_->bytes_max / 2)
+        wanted = std::max(wanted, limit_->bytes_max);
       std::unique_ptr<char, decltype(&std::free)> grown(static_cast<char*>(std::malloc(wanted)),
                                                         &std::free);
       if (grown == nullptr) throw std::bad_alloc();

@@ -34,19 +34,23 @@ uint64_t CapacityForTwoDatasets(const Options& options) {
   return capacity - std::min(capacity, static_cast<uint64_t>(options.repl_backlog_size));
 }
 
-ProcessThresholds ThresholdsOf(const Options& options) {
+ProcessThresholds ThresholdsOf(const Options& options, uint64_t threads) {
   // The kernel needs some pages for the program's code and for files, however small the budget is.
   constexpr uint64_t kMarginBytesMin = uint64_t{6} << 20;
   // A lower maxmemory than 75% does not lower the thresholds any further.
   constexpr uint64_t kStepBytesOfSmallLimit = uint64_t{8} << 20;
+  constexpr uint64_t kBytesPerThread = uint64_t{384} * 1024;
   const uint64_t limit = MemoryLimit(options);
   if (limit == 0) return {};
   const uint64_t budget = BufferBudget(options);
   const uint64_t step =
       budget == 0 ? limit / 32 : std::min(budget / 4, std::max(limit / 32, kStepBytesOfSmallLimit));
   const uint64_t margin = std::max(step, std::min(kMarginBytesMin, limit / 32));
-  return {.target_bytes = limit - margin - 2 * step,
-          .high_bytes = limit - margin - step,
+  // Every thread may have begun a reply or a write before it sees that producers wait. A step covers two threads.
+  const uint64_t more_threads = std::max<uint64_t>(threads, 2) - 2;
+  const uint64_t under_way = std::min(more_threads * std::min(kBytesPerThread, step / 16), step);
+  return {.target_bytes = limit - margin - under_way - 2 * step,
+          .high_bytes = limit - margin - under_way - step,
           .max_bytes = limit - margin,
           .load_bytes = limit - std::min(margin, limit / 32) / 2};
 }

@@ -41,6 +41,7 @@ struct ProcessThresholds {
   uint64_t max_bytes = UINT64_MAX;   // commands are refused, and holders disconnected
   uint64_t load_bytes = UINT64_MAX;  // a load stops
 };
-ProcessThresholds ThresholdsOf(const Options& options);
+// Many `threads` that serve clients lower target_bytes and high_bytes.
+ProcessThresholds ThresholdsOf(const Options& options, uint64_t threads = 1);
 
 }  // namespace norn::config

@@ -51,6 +51,14 @@ TEST(BudgetPlan, ALoadHasMoreRoomThanWritesHad) {
             (std::vector<uint64_t>{928, 960, 992, 1008}));
 }
 
+TEST(BudgetPlan, ProducersWaitEarlierWithManyThreads) {
+  const Options options = SetInContainer({}, {"maxmemory", "75%"}).after.options;
+  EXPECT_EQ(ThresholdsOf(options, 2).high_bytes, uint64_t{960} << 20);
+  EXPECT_EQ(ThresholdsOf(options, 18).high_bytes, uint64_t{954} << 20);
+  EXPECT_EQ(ThresholdsOf(options, 256).high_bytes, uint64_t{928} << 20);
+  EXPECT_EQ(ThresholdsOf(options, 256).max_bytes, uint64_t{992} << 20);
+}
+
 TEST(BudgetPlan, TheOptionTakesThePlaceOfTheContainersLimit) {
   const Options options =
       SetInContainer({}, {"maxmemory", "75%", "memory-limit", "256mb"}).after.options;

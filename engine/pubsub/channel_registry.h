@@ -43,6 +43,10 @@ class ChannelRegistry : private env::Task {
   // Sends what clients have gathered, before the end of the round.
   void FlushGathered();
 
+  // The messages that this executor has published, each counted for all its receivers.
+  uint64_t published_bytes() const { return published_bytes_; }
+  void CountPublished(uint64_t bytes) { published_bytes_ += bytes; }
+
   // All subscriptions of all clients.
   uint64_t subscriptions() const { return subscriptions_; }
   // The names of one kind, in order.
@@ -92,6 +96,7 @@ class ChannelRegistry : private env::Task {
   PatternIndex<Clients> pattern_index_;
   uint64_t subscriptions_ = 0;
   std::vector<ClientHandle*> unflushed_;
+  uint64_t published_bytes_ = 0;
   bool flush_posted_ = false;
 };
 

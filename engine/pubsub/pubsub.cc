@@ -150,6 +150,9 @@ ChannelAudience PubSub::AudienceIn(uint32_t shard, ChannelKind kind,
 uint64_t PubSub::PublishIn(uint32_t shard, const Message& message) {
   const ChannelAudience audience = AudienceIn(shard, message.kind, message.channel);
   for (const uint32_t executor : audience.executors) DeliverAt(executor, message);
+  constexpr size_t kFramingBytes = 32;
+  Here().CountPublished(audience.receivers *
+                        (message.channel.size() + message.text.size() + kFramingBytes));
   return audience.receivers;
 }
 

@@ -23,9 +23,11 @@ bool HasRepliedMuch(ExecutorState& state, ValueType type) {
   if (!budget.tight || type != ValueType::kStream ||
       budget.gathered_push_bytes < budget.budget_bytes / 16)
     return false;
-  budget.gathered_push_bytes = 0;
   RefreshBudget(state);
-  return budget.free_bytes < budget.budget_bytes / 4;
+  // The count stays: XREADGROUP makes its key ready again, so the caller comes back at once.
+  if (budget.free_bytes < budget.budget_bytes / 4) return true;
+  budget.gathered_push_bytes = 0;
+  return false;
 }
 
 void AwaitSentReplies(ExecutorState& state, const bool& ended, Instant timeout_at) {
@@ -274,6 +276,7 @@ void BlockedCommand::CollectAfterPause(TokenSet& tokens) {
 
 bool BlockedCommand::AwaitHeldValues(TokenSet& tokens) {
   while (!served_ && AwaitHeldValue(command_, session_, shards_, tokens, state_)) {
+    ended_ |= session_.close_after_reply;
     CollectAfterPause(tokens);
     if (ended_) return false;
   }
@@ -311,6 +314,7 @@ void BlockedCommand::TryUnderAllTokens() {
     tokens.Collect(shards_);
   }
   if (!AwaitHeldValues(tokens)) return;
+  if (waits) state_.budget.gathered_push_bytes = 0;
   Serving serving(state_, shards_);
   for (Wanted& wanted : wanted_) {
     if (served_ || !std::exchange(wanted.woken, false)) continue;

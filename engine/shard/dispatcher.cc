@@ -14,7 +14,6 @@
 #include "engine/shard/access_gate.h"
 #include "engine/shard/budget/admission.h"
 #include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/budget/publish_pace.h"
 #include "engine/shard/collect_or_refuse.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/debug_session.h"
@@ -107,6 +106,11 @@ bool IsPlainWithSlot(const CommandRef& command) {
 bool ShouldDrain(const ByteBuffer& replies, const BudgetView& budget) {
   return IsMuch(replies) ||
          (replies.size() >= kScarceReplyBytes && budget.free_bytes < budget.budget_bytes / 2);
+}
+
+bool MaySendMessages(const CommandSpec& spec) {
+  return (spec.Has(kPubSub) && spec.Has(kMayReplicate)) || spec.Has(kRunsMulti) ||
+         spec.placement == Placement::kScript;
 }
 
 bool MayPark(const CommandRef& command) {
@@ -338,9 +342,9 @@ void Dispatcher::RunSingle(Prepared& prepared, Session& session, ReplyWriter& re
   script_fenced_ = false;
   ++session.commands_processed;
   RunSingleNow(prepared, session, reply);
-  if (state_.budget.tight && !prepared.refused && prepared.ref.spec->Has(kPubSub) &&
-      reply.out().size() > reply_begin_) {
-    PacePublisher(state_, prepared.ref, session, reply.out().view().substr(reply_begin_));
+  if (state_.budget.tight && !prepared.refused && !session.from_primary &&
+      MaySendMessages(*prepared.ref.spec)) {
+    PacePublisher(state_);
     clock_is_fresh_ = false;
   }
   const bool dropped =
@@ -574,7 +578,10 @@ bool Dispatcher::TakeTokens(CommandRef& command, const std::vector<uint32_t>& sh
     }
     if (!CollectOrRefuse(tokens, shards, runner_, command.spec, reply)) return false;
     PrefetchTables(shards, state_, session.db);
-    if (AwaitHeldValue(command, session, shards, tokens, state_)) continue;
+    if (AwaitHeldValue(command, session, shards, tokens, state_)) {
+      if (session.close_after_reply) return false;
+      continue;
+    }
     // A pause that began while the tokens were collected waits for those who hold them, not for us. Likewise its slot.
     const PauseMode pause = state_.PauseInForce().mode;
     if (pause != PauseMode::kNone && HeldByPause(FlagsOf(command, session), pause)) {
@@ -645,7 +652,7 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
                   : call->Run(group, session, state_, runner_, reply);
     group.End();
     wrote = group.wrote();
-    call->AwaitCopy(tokens, state_);
+    if (!call->AwaitCopy(session, tokens, state_)) return;
   }
   script_fenced_ = call->fenced();
   if (script_fenced_ && !reply.out().exceeded() &&

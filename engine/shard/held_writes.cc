@@ -9,6 +9,7 @@
 #include "engine/base/number.h"
 #include "engine/command/access.h"
 #include "engine/families/linked_keys.h"
+#include "engine/session/client_registry.h"
 #include "engine/shard/budget/admission.h"
 #include "engine/shard/budget/memory_budget.h"
 
@@ -18,6 +19,8 @@ namespace {
 // While another client encodes the value.
 constexpr Duration kHeldValuePoll = Duration::Millis(2);
 constexpr Duration kHeldValuePatience = Duration::Seconds(5);
+// Most clients have given up by then, and their connections would pile up.
+constexpr Duration kHeldValueWaitMax = Duration::Seconds(60);
 
 // Looks for held values in the shards whose tokens the caller has.
 class HeldValueSearch {
@@ -100,19 +103,33 @@ bool AwaitSnapshotRoom(const CommandRef& command, const Session& session, TokenS
   return true;
 }
 
-// Waits until the value's own reader has taken it. After a while that may be disconnected for it.
-void AwaitTaken(const AwaitedValue& awaited, TokenSet& tokens, ExecutorState& state) {
+void CloseWaitingWriter(const Session& session, ExecutorState& state) {
+  ++state.stats.memory_budget_disconnections;
+  state.log.Warning(
+      "The memory budget is short: disconnecting client id={}, whose write has waited {} ms for a "
+      "copy of a large value",
+      session.id.value, kHeldValueWaitMax.micros() / 1000);
+  session.handle->Kill(/*after_reply=*/false);
+}
+
+// Waits until the value's own reader has taken it. After a while that may be disconnected for it. Returns false if the client is closed.
+bool AwaitTaken(const AwaitedValue& awaited, const Session& session, TokenSet& tokens,
+                ExecutorState& state) {
   const auto is_too_large = [&] {
     return !awaited.value->ended() &&
            awaited.value->value_bytes() >
                std::max(CopiedValueBytesMax(state), state.budget.free_bytes / 4);
   };
-  if (!is_too_large()) return;
+  if (!is_too_large()) return true;
+  const bool is_client = !session.from_primary && session.handle != nullptr;
+  const auto is_closed = [&] { return is_client && session.close_after_reply; };
   env::Executor& executor = state.env.executor();
   const Instant began = state.env.clock().Now();
   SharedSum& blocked_writers = state.memory->buffers().blocked_writers;
   bool is_overdue = false;
-  while (is_too_large()) {
+  while (is_too_large() && !is_closed()) {
+    if (is_client && state.env.clock().Now() - began >= kHeldValueWaitMax)
+      CloseWaitingWriter(session, state);
     if (!is_overdue && state.env.clock().Now() - began >= kHeldValuePatience) {
       is_overdue = true;
       blocked_writers.Add(executor, 1);
@@ -124,6 +141,7 @@ void AwaitTaken(const AwaitedValue& awaited, TokenSet& tokens, ExecutorState& st
   }
   if (is_overdue) blocked_writers.Add(executor, -1);
   CountMemoryWait(state, began);
+  return !is_closed();
 }
 
 }  // namespace
@@ -134,14 +152,15 @@ AwaitedValue FindHeldValue(const CommandRef& command, DbIndex db, std::span<cons
   return search.MayFind() ? search.OfCommand(*command.spec, command.Words(), db) : AwaitedValue();
 }
 
-void AwaitEncoded(const AwaitedValue& awaited, TokenSet& tokens, ExecutorState& state) {
+void AwaitEncoded(const AwaitedValue& awaited, const Session& session, TokenSet& tokens,
+                  ExecutorState& state) {
   env::Executor& executor = state.env.executor();
   const auto pause = [&] {
     tokens.Release();
     executor.Yield();
     tokens.Collect({awaited.shard});
   };
-  AwaitTaken(awaited, tokens, state);
+  if (!AwaitTaken(awaited, session, tokens, state)) return tokens.Release();
   while (!awaited.value->ended() && !awaited.value->ReadForWriter(pause)) {
     tokens.Release();
     executor.Park(state.env.clock().Now() + kHeldValuePoll);
@@ -159,7 +178,7 @@ bool AwaitHeldValue(const CommandRef& command, const Session& session,
                                    ? search.OfQueue(session)
                                    : search.OfCommand(*command.spec, command.Words(), session.db);
   if (!awaited) return false;
-  AwaitEncoded(awaited, tokens, state);
+  AwaitEncoded(awaited, session, tokens, state);
   return true;
 }
 

@@ -34,8 +34,10 @@ inline bool ChangesHeldValue(const CommandRef& command, DbIndex db, ExecutorStat
          FindHeldValue(command, db, {&command.shard, 1}, state);
 }
 
-// Gives `tokens` back, which include that of the value's shard, and parks until the value is encoded.
-void AwaitEncoded(const AwaitedValue& awaited, TokenSet& tokens, ExecutorState& state);
+// Gives `tokens` back, which include that of the value's shard, and parks until the value is encoded, or the client is closed
+// (Session::close_after_reply). Its command must not run then.
+void AwaitEncoded(const AwaitedValue& awaited, const Session& session, TokenSet& tokens,
+                  ExecutorState& state);
 
 // If the command, or the transaction that it runs, would change a held value: does the above, and returns true. `tokens` are those
 // of `shards`.

@@ -721,8 +721,10 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
   return true;
 }
 
-void ScriptCall::AwaitCopy(TokenSet& tokens, ExecutorState& state) {
-  if (awaited_) AwaitEncoded(std::exchange(awaited_, {}), tokens, state);
+bool ScriptCall::AwaitCopy(const Session& session, TokenSet& tokens, ExecutorState& state) {
+  if (!awaited_) return true;
+  AwaitEncoded(std::exchange(awaited_, {}), session, tokens, state);
+  return session.from_primary || !session.close_after_reply;
 }
 
 }  // namespace norn

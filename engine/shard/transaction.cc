@@ -195,7 +195,10 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& shar
                    kExecAbortedBecause)) {
       return false;
     }
-    if (AwaitHeldValue(command, session, shards, tokens, state)) continue;
+    if (AwaitHeldValue(command, session, shards, tokens, state)) {
+      if (session.close_after_reply && !session.from_primary) return false;
+      continue;
+    }
     // What is held back since then waits for those who hold tokens, not for us.
     if (session.from_primary) return true;
     const Pause pause = state.PauseInForce();

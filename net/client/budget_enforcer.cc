@@ -63,7 +63,9 @@ void KeepVictims(std::vector<BufferOwner>& owners, const BudgetView& budget) {
   size_t count = 0;
   const auto must_go = [&](const BufferOwner& owner) {
     if (owner.stalled) return true;
-    const bool is_worth_it = owner.bytes > budget.budget_bytes / 16 || budget.exhausted;
+    // A peer's buffer does not grow while writes wait, and its copy would begin again.
+    const bool is_worth_it =
+        budget.exhausted || (owner.held == nullptr && owner.bytes > budget.budget_bytes / 16);
     return is_worth_it && others_bytes_max > 0 && bytes > budget.allowance_bytes;
   };
   for (; HoldTooMuch(bytes, budget) && must_go(owners[count]); ++count) {

@@ -102,6 +102,7 @@ Connection::~Connection() {
 }
 
 void Connection::Unregister() {
+  if (running_input_bytes_ != 0) SetRunningInput(0);
   turn_.Release(*state_);
   node_.client_memory().Count(-std::exchange(counted_bytes_, 0));
   if (budgeted_bytes_ != 0) {
@@ -420,6 +421,7 @@ bool Connection::MayDeferReplies() const {
 }
 
 bool Connection::RunBatch(WorkArea& area) {
+  if (reserved_input_bytes_ != 0) SetRunningInput(InputBytes());
   if (reserved_input_bytes_ != 0 && !session_.transaction.open) EndReservation();
   was_authenticated_ |= session_.authenticated;
   if (HasPlacedArgs()) placed_->Complete(area.batch);
@@ -441,6 +443,7 @@ bool Connection::RunBatch(WorkArea& area) {
   } else {
     area.service->Run(area.commands, session_, reply, *this);
   }
+  if (running_input_bytes_ != 0) SetRunningInput(0);
   if (HasPlacedArgs()) placed_->Clear();
   if (reserved_input_bytes_ != 0 && !session_.transaction.open) EndReservation();  // after EXEC
   if (area.replies.exceeded()) CloseOverLimit();
@@ -465,6 +468,7 @@ void Connection::LimitReplies(WorkArea& area) {
   const size_t allowed = std::min<size_t>(OutputLimiter::BytesMax(state_->options(), client_class),
                                           state_->budget.reply_bytes_max);
   area.reply_limit = {.bytes_max = allowed - std::min(allowed, UnsentBytes())};
+  if (area.replies.empty()) answered_commands_ = session_.commands_processed;
 }
 
 void Connection::FailProtocol(WorkArea& area) {

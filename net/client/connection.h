@@ -182,6 +182,10 @@ class Connection : public LoginHandle, private ReplySink {
   bool ReserveInput(WorkArea& area);
   // When the request has arrived.
   void EndReservation();
+  // Replaces its part of BufferAccount::running_input. It has none while it waits to be read.
+  void SetRunningInput(uint64_t bytes);
+  // Sends an error in place of a reply that exceeds the budget, if the client can tell which command it answers. Never parks.
+  void RefuseReply();
   // Replies that the request can never fit, and discards its rest. Parks.
   void RefuseInput(WorkArea& area, uint64_t bytes);
   // Closes the client and returns false if it may not hold so much more.
@@ -206,6 +210,7 @@ class Connection : public LoginHandle, private ReplySink {
   std::unique_ptr<PlacedArgs>
       placed_;               // that command's long args; null while the client rests without any
   uint64_t drained_at_ = 0;  // of net_input_bytes, when replies last left
+  uint64_t answered_commands_ = 0;  // of commands_processed, when no reply was last being built
   Output output_;
   OutputLimiter limiter_;
   WorkArea* area_ = nullptr;   // while commands run
@@ -213,6 +218,7 @@ class Connection : public LoginHandle, private ReplySink {
   ByteBuffer pushes_;          // messages that have not joined the replies or the output yet
   int64_t counted_bytes_ = 0;  // of maxmemory-clients
   uint64_t budgeted_bytes_ = 0;
+  uint64_t running_input_bytes_ = 0;
   uint64_t reserved_input_bytes_ = 0;
   MemoryTurn turn_;
   uint64_t progress_bytes_ = 0;  // read or sent, at progress_at_

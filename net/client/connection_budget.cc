@@ -99,10 +99,11 @@ void Connection::CountInBudget() {
   if (!budget.on() && budgeted_bytes_ == 0) return;
   if (!RecountInBudget() || budgeted_bytes_ <= kSmallClientBytes || !budget.is_critical()) return;
   if (UnsentBytes() == 0 && area_ == nullptr) return;  // its input has a reservation
-  const bool can_wait =
-      area_ != nullptr && pushes_.empty() && area_->replies.size() < ReplyPace::kStepBytes;
-  if (can_wait) return;
+  const bool can_wait = area_ != nullptr && pushes_.empty();
+  if (can_wait && area_->replies.size() < ReplyPace::kStepBytes) return;
   RefreshBudget(*state_);
+  // A long read takes its turn next.
+  if (can_wait && !budget.exhausted && budgeted_bytes_ <= budget.budget_bytes / 16) return;
   if (budget.is_critical()) CloseForBudget();
 }
 
@@ -112,6 +113,7 @@ bool Connection::ReserveInput(WorkArea& area) {
   if (bytes <= kUnreservedBytesMax || !session_.authenticated) return true;
   const auto is_gone = [this] { return closing_; };
   if (bytes <= reserved_input_bytes_) return true;
+  SetRunningInput(0);
   if (bytes > RequestInputBytesMax(*state_)) RefreshBudget(*state_);
   if (bytes > RequestInputBytesMax(*state_)) {
     RefuseInput(area, bytes);
@@ -133,6 +135,7 @@ bool Connection::ReserveInput(WorkArea& area) {
     turn_.AwaitForInput(*state_, {.own_bytes = budgeted_bytes_, .more_bytes = more}, is_gone);
   }
   reserved_input_bytes_ = wanted;
+  SetRunningInput(bytes);
   RecountInBudget();
   return !closing_;
 }
@@ -140,6 +143,25 @@ bool Connection::ReserveInput(WorkArea& area) {
 void Connection::EndReservation() {
   reserved_input_bytes_ = 0;
   turn_.Release(*state_);
+}
+
+void Connection::SetRunningInput(uint64_t bytes) {
+  if (!state_->budget.tight || bytes < state_->budget.step_bytes) bytes = 0;  // B4
+  const auto change = static_cast<int64_t>(bytes - std::exchange(running_input_bytes_, bytes));
+  if (change != 0) state_->memory->buffers().running_input.Add(state_->env.executor(), change);
+}
+
+// Earlier replies in the buffer are lost too, and the client would take the error for the first of them.
+void Connection::RefuseReply() {
+  if (session_.commands_processed != answered_commands_ + 1 || extension_ != nullptr ||
+      session_.endpoint.forwarded || session_.reply_mode != ReplyMode::kOn)
+    return;
+  ByteBuffer line;
+  ReplyWriter(line, session_.resp)
+      .Error(fmt::format("ERR the reply exceeds the {} bytes that the memory limit leaves; the "
+                         "command is not undone",
+                         area_->reply_limit.bytes_max));
+  output_.Send(line);
 }
 
 void Connection::RefuseInput(WorkArea& area, uint64_t bytes) {
@@ -229,7 +251,8 @@ void Connection::CloseForBudget() {
   if (area_ != nullptr && area_->replies.exceeded()) {
     state_->log.Warning(
         "The memory budget is short: disconnecting a client whose replies exceed {} bytes: {}",
-        state_->budget.reply_bytes_max, Describe());
+        area_->reply_limit.bytes_max + UnsentBytes(), Describe());
+    RefuseReply();
     return Kill(false);
   }
   state_->log.Warning(

@@ -17,6 +17,8 @@ constexpr uint64_t kMeasurePeriodMinMs = 10;
 constexpr uint64_t kMeasurePeriodMaxMs = 1000;
 constexpr Duration kKernelPeriod = Duration::Millis(20);
 constexpr Duration kLimitPeriod = Duration::Seconds(1);
+// Proactive reclaim lowers memory.high for a moment, which must not evict keys.
+constexpr int kSoftLimitReadings = 3;
 // Half of it is for the program, its stacks and the allocator, which do not shrink with the limit.
 constexpr uint64_t kRoomBytesMin = uint64_t{48} << 20;
 // An excess that lasts less evicts nothing. Upkeep has evicted for the last step by then.
@@ -71,9 +73,13 @@ void MemoryWatcher::Start() {
 }
 
 void MemoryWatcher::FollowLimit() {
-  for (;;) {
-    const uint64_t bytes = allocator_->ReadLimit().bytes;
-    if (bytes != 0 && bytes != state_.options().usable_memory_bytes) node_.SetUsableMemory(bytes);
+  for (int lower_readings = 0;;) {
+    const env::Allocator::Limit limit = allocator_->ReadLimit();
+    const uint64_t known = state_.options().usable_memory_bytes;
+    lower_readings = limit.bytes < known ? std::min(lower_readings + 1, kSoftLimitReadings) : 0;
+    const bool lasts =
+        limit.bytes > known || limit.enforced || lower_readings == kSoftLimitReadings;
+    if (limit.bytes != 0 && limit.bytes != known && lasts) node_.SetUsableMemory(limit.bytes);
     WarnOfTooLittleRoom();
     state_.env.executor().Park(Now() + kLimitPeriod);
   }
@@ -143,7 +149,8 @@ uint64_t MemoryWatcher::Measure() {
 
 void MemoryWatcher::FindRoom(uint64_t process_bytes) {
   if (!MayEvict()) SetDataLimit(UINT64_MAX);
-  const uint64_t target = config::ThresholdsOf(state_.options()).target_bytes;
+  const uint64_t target =
+      config::ThresholdsOf(state_.options(), node_.executor_count()).target_bytes;
   const Instant now = Now();
   if (IsCongested(state_.budget)) {
     ReportShortage(state_);
@@ -194,6 +201,9 @@ bool MemoryWatcher::MayEvict() {
 
 bool MemoryWatcher::LowerDataLimit(uint64_t excess_bytes) {
   if (!MayEvict()) return false;
+  // Without defragmentation an eviction may free no page, so it is left until producers wait.
+  if (allocator_ != nullptr && !state_.options().activedefrag && !IsCongested(state_.budget))
+    return false;
   const uint64_t budget = state_.budget.budget_bytes;
   const uint64_t data = state_.memory->NodeBytes(state_.env.executor());
   const uint64_t limit = DataLimit(state_);

@@ -6,7 +6,9 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/cover.h"
 #include "engine/command/command.h"
+#include "engine/pubsub/pubsub.h"
 #include "engine/shard/budget/memory_budget.h"
+#include "engine/shard/gather.h"
 
 namespace norn {
 namespace {
@@ -24,8 +26,12 @@ constexpr Duration kRequestLease = Duration::Seconds(1);
 // The first waiter gets the turn after so long even if it does not fit. Stalled holders are then disconnected.
 constexpr Duration kTurnPatience = Duration::Seconds(1);
 constexpr Duration kTurnPatienceUnderPressure = Duration::Seconds(5);
+// Waiters that began together lose patience together. Where the process cannot take that, they wait up to so long.
+constexpr Duration kWaitMaxInDanger = Duration::Seconds(30);
 // More deletions at once are a job's, not an operator's.
 constexpr size_t kOperatorBatchMax = 100;
+// All executors together have undelivered messages of an eighth of the budget.
+constexpr uint64_t kStepsAheadOfDelivery = 8;
 
 // Parks until the caller is first in `queue` and `may_go` agrees, which is told how long it has been first.
 void WaitInQueue(ExecutorState& state, MemoryQueue& queue, absl::FunctionRef<bool(Duration)> may_go,
@@ -52,13 +58,28 @@ void WaitInQueue(ExecutorState& state, MemoryQueue& queue, absl::FunctionRef<boo
   if (has_parked) CountMemoryWait(state, began);
 }
 
+// It lasts only while memory is being freed (B3).
+bool IsInDanger(const BudgetView& view) {
+  return view.awaits_relief && view.pressure == MemoryPressure::kMax;
+}
+
 bool IsOutOfPatience(const BudgetView& view, Duration waited) {
+  if (IsInDanger(view)) return waited >= kWaitMaxInDanger;
   return waited >= (view.writes_wait ? kTurnPatienceUnderPressure : kTurnPatience);
 }
 
 // Otherwise stalled clients are disconnected (net/client/budget_enforcer.cc).
 bool HasRoomForReply(const BudgetView& view) {
   return view.free_bytes >= view.budget_bytes / 16 || view.client_bytes <= view.allowance_bytes / 2;
+}
+
+// Admitted requests may all arrive at once, and each is copied into a value and an effect. One that is far shorter does not wait for them.
+bool HasRoomForCopies(ExecutorState& state, MemoryTurn::Input input) {
+  constexpr uint64_t kCopies = 3;
+  constexpr uint64_t kFarShorterPart = 32;
+  const uint64_t bytes = std::min(state.memory->buffers().running_input.Load(state.env.executor()),
+                                  (input.own_bytes + input.more_bytes) * kFarShorterPart);
+  return kCopies * bytes <= state.budget.free_bytes + state.budget.budget_bytes / 8;
 }
 
 bool RequestsHoldMuch(ExecutorState& state) {
@@ -104,9 +125,26 @@ void AwaitWriteRoom(ExecutorState& state, const CommandSpec& spec, uint64_t flag
   };
   if (may_run({})) return;
   NORN_COVER("budget_delays_write");
-  const Instant deadline = state.env.clock().Now() + kWriteWaitMax;  // A2
+  const Instant began = state.env.clock().Now();
+  const auto gives_up = [&] {  // A2
+    const Duration waited = state.env.clock().Now() - began;
+    if (waited < kWriteWaitMax) return is_gone();
+    RefreshBudget(state);
+    return is_gone() || !IsInDanger(view) || waited >= kWaitMaxInDanger;
+  };
   WaitInQueue(state, writes ? state.memory_queues.writes : state.memory_queues.reads, may_run,
-              [&] { return is_gone() || state.env.clock().Now() >= deadline; });
+              gives_up);
+}
+
+void PacePublisher(ExecutorState& state) {
+  env::Executor& executor = state.env.executor();
+  ChannelRegistry& registry = state.node.pubsub().registry(state.index);
+  const uint64_t bytes = registry.published_bytes();
+  if (bytes - state.budget.delivered_at < state.budget.step_bytes * kStepsAheadOfDelivery) return;
+  // These posts arrive behind the messages.
+  OnEveryExecutor(executor, static_cast<uint32_t>(executor.Count()), [](uint32_t) {});
+  RefreshBudget(state);
+  state.budget.delivered_at = std::max(state.budget.delivered_at, bytes);
 }
 
 void PaceAccepts(ExecutorState& state) {
@@ -119,8 +157,7 @@ void PaceAccepts(ExecutorState& state) {
   do {
     state.env.executor().Park(state.env.clock().Now() + kAcceptPause * executors);
     RefreshBudget(state);
-  } while (state.budget.awaits_relief && state.budget.pressure == MemoryPressure::kMax &&
-           state.env.clock().Now() < deadline);
+  } while (IsInDanger(state.budget) && state.env.clock().Now() < deadline);
 }
 
 bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes) {
@@ -172,19 +209,22 @@ void MemoryTurn::AwaitForReply(ExecutorState& state, IsGone is_gone) {
 
 void MemoryTurn::AwaitForInput(ExecutorState& state, Input input, IsGone is_gone) {
   MemoryQueue& queue = state.memory_queues.input;
-  if (held() ? TryTake(state, kInputLease)
-             : queue.empty() && FitsWithoutTurn(state, input.more_bytes))
-    return;
+  const auto needs_no_turn = [&] {
+    return FitsWithoutTurn(state, input.more_bytes) && HasRoomForCopies(state, input);
+  };
+  if (held() ? TryTake(state, kInputLease) : queue.empty() && needs_no_turn()) return;
   NORN_COVER("budget_admits_in_turn");
   const BudgetView& view = state.budget;
   const auto may_go = [&](Duration waited) {
-    if (FitsWithoutTurn(state, input.more_bytes)) return true;
+    if (needs_no_turn()) return true;
     const uint64_t others = SaturatingSub(view.client_bytes, input.own_bytes);
     // What others have reserved may not have arrived yet, so the measurement alone does not tell.
     const bool is_covered = others <= std::max(view.allowance_bytes, view.budget_bytes / 2);
     const bool fits = others <= view.allowance_bytes / 2 ||
                       (is_covered && input.more_bytes < view.free_bytes + view.budget_bytes / 8);
-    return ((fits && !view.writes_wait) || IsOutOfPatience(view, waited)) &&
+    const bool has_room = HasRoomForCopies(state, input);
+    if (view.writes_wait && !has_room && waited < kWaitMaxInDanger) return false;
+    return ((fits && has_room && !view.writes_wait) || IsOutOfPatience(view, waited)) &&
            TryTake(state, kInputLease);
   };
   WaitInQueue(state, queue, may_go, is_gone);

@@ -30,6 +30,10 @@ void CountMemoryWait(ExecutorState& state, Instant began);
 void AwaitWriteRoom(ExecutorState& state, const CommandSpec& spec, uint64_t flags,
                     size_t batch_size, IsGone is_gone);
 
+// Follows a command that may have published. A message is multiplied only when the executors of its subscribers deliver it, so this
+// parks if they are far behind. Requires a budget.
+void PacePublisher(ExecutorState& state);
+
 // After a connection was accepted: parks for a moment while the process is short of memory.
 void PaceAccepts(ExecutorState& state);
 

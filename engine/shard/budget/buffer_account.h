@@ -69,6 +69,7 @@ struct BufferAccount {
   std::array<Sum, kBufferKinds> sums;
   Sum reserved;         // of all executors' reserved_bytes
   Sum blocked_writers;  // commands that wait until a reader has taken a large value
+  Sum running_input;    // of long requests that are admitted, and have not ended
   // When the lease of the MemoryTurn ends (admission.h), in nanoseconds.
   static constexpr uint64_t kTurnIsFree = 1;
   alignas(64) env::SharedWord turn{kTurnIsFree};
@@ -125,6 +126,8 @@ struct BudgetView {
   // The executor's net_input_bytes when it last read the sums, and when executor 0 last had all its effects.
   uint64_t refreshed_at = 0;
   uint64_t journaled_at = 0;
+  // Its ChannelRegistry::published_bytes when all its messages were last known to be delivered.
+  uint64_t delivered_at = 0;
   // What BudgetAllowsGrowth has granted to the running command, which no other sum counts yet.
   uint64_t reserved_bytes = 0;
   uint64_t gathered_push_bytes = 0;  // since the last early flush

@@ -1,7 +1,6 @@
 #include "engine/shard/budget/memory_budget.h"
 
 #include <algorithm>
-#include <bit>
 #include <utility>
 
 #include "engine/base/request_budget.h"
@@ -65,7 +64,8 @@ bool MayEvictFor(ExecutorState& state, uint64_t bytes) {
 
 void RefreshPressure(ExecutorState& state) {
   BudgetView& view = state.budget;
-  const config::ProcessThresholds thresholds = config::ThresholdsOf(state.options());
+  const config::ProcessThresholds thresholds =
+      config::ThresholdsOf(state.options(), state.env.executor().Count());
   uint64_t bytes = MeasureProcess(state);
   if (bytes > thresholds.high_bytes) {
     env::Allocator* const allocator = env::Allocator::Of(state.env);
@@ -160,15 +160,15 @@ void RefreshBudget(ExecutorState& state) {
   view.step_bytes = std::max<uint64_t>(budget / kStepsInBudget / executor.Count(), 1);
   view.allowance_bytes = std::max(left, budget / 4);  // B2
   view.held_bytes = RevocableBytes(state);
-  // A buffer that grows exists twice for a moment. The reserve covers part of that for the budget, but none for what maxmemory lends.
+  // The rest is for other clients, and for data that takes back what maxmemory lends.
   view.reply_bytes_max = std::max(left / 4 * 3 - lent / 4, budget / 4);
   view.tight = config::HasTightBudget(options);
   view.client_bytes = BufferBytes(state, BufferKind::kClients);
   view.spare_bytes = account.spare_bytes.Load(executor);
-  // Buffers double, so one that ends at a power of two never takes more than that.
-  if (view.spare_bytes >= budget / 4)
-    view.reply_bytes_max =
-        std::max(view.reply_bytes_max, std::bit_floor(left - lent + view.spare_bytes - budget / 4));
+  if (view.tight && view.spare_bytes >= budget / 8) {  // one reply may use the unused reserve too
+    const uint64_t room = left - lent / 2 + view.spare_bytes - budget / 8;
+    view.reply_bytes_max = std::max(view.reply_bytes_max, SaturatingSub(room, view.held_bytes));
+  }
   const uint64_t data_bytes_max = account.data_bytes_max.Load(executor);
   view.data_bytes_max = data_bytes_max == 0 ? UINT64_MAX : data_bytes_max;
   view.fixed_excess_bytes = SaturatingSub(

@@ -94,14 +94,21 @@ class MemoryBudgetDrill {
     constexpr size_t kClients = 12;
     constexpr size_t kFirstBytes = 1000;
     const int64_t before = Disconnections();
+    const int64_t waits_before = Number("stats", "memory_budget_waits");
     const std::string value(40'000, 'v');
     const std::string request =
         fmt::format("*3\r\n$3\r\nSET\r\n$4\r\nlong\r\n${}\r\n{}\r\n", value.size(), value);
     std::vector<Link> links;
     for (size_t i = 0; i < kClients; ++i)
       links.emplace_back(site_, 0).SendBytes(request.substr(0, kFirstBytes));
-    for (Link& link : links) link.SendBytes(request.substr(kFirstBytes, kFirstBytes));
-    for (Link& link : links) link.SendBytes(request.substr(2 * kFirstBytes));
+    // A length is reserved before the second read, and the network may join pieces.
+    size_t sent_bytes = kFirstBytes;
+    site_.Await(CheckId::kOptionsHold, kBudgetPatience, [&] {
+      for (Link& link : links) link.SendBytes(request.substr(sent_bytes, 1));
+      ++sent_bytes;
+      return Number("stats", "memory_budget_waits") > waits_before ? "" : "no long request waits";
+    });
+    for (Link& link : links) link.SendBytes(request.substr(sent_bytes));
     for (Link& link : links) Expect(link.Read({"SET"}).text == "OK", "a long write was refused");
     primary_.Call("DEL long");
     Expect(Disconnections() == before, "a client that sends promptly was disconnected");
