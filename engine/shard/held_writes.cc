@@ -19,6 +19,8 @@ namespace {
 // While another client encodes the value.
 constexpr Duration kHeldValuePoll = Duration::Millis(2);
 constexpr Duration kHeldValuePatience = Duration::Seconds(5);
+// Eviction is slow during a snapshot, which must first take what is evicted.
+constexpr Duration kSnapshotReliefWaitMax = Duration::Seconds(30);
 // Most clients have given up by then, and their connections would pile up.
 constexpr Duration kHeldValueWaitMax = Duration::Seconds(60);
 
@@ -93,8 +95,10 @@ bool AwaitSnapshotRoom(const CommandRef& command, const Session& session, TokenS
   if (!state.budget.tight || !is_long || session.from_primary || command.spec->Has(kAdmin))
     return false;
   const auto gives_up = [&] {
+    const Duration patience =
+        state.budget.awaits_relief ? kSnapshotReliefWaitMax : kHeldValuePatience;
     return session.close_after_reply ||
-           state.env.clock().Now() - session.last_interaction >= kHeldValuePatience;
+           state.env.clock().Now() - session.last_interaction >= patience;
   };
   RefreshBudget(state);
   if (!state.budget.writes_wait || gives_up()) return false;

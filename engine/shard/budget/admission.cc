@@ -6,6 +6,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/cover.h"
 #include "engine/command/command.h"
+#include "engine/config/budget_plan.h"
 #include "engine/pubsub/pubsub.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/gather.h"
@@ -59,13 +60,17 @@ void WaitInQueue(ExecutorState& state, MemoryQueue& queue, absl::FunctionRef<boo
 }
 
 // It lasts only while memory is being freed (B3).
-bool IsInDanger(const BudgetView& view) {
-  return view.awaits_relief && view.pressure == MemoryPressure::kMax;
+bool IsInDanger(ExecutorState& state) {
+  if (!state.budget.awaits_relief) return false;
+  const config::ProcessThresholds at =
+      config::ThresholdsOf(state.options(), state.env.executor().Count());
+  return MeasureProcess(state) > (at.high_bytes + at.max_bytes) / 2;
 }
 
-bool IsOutOfPatience(const BudgetView& view, Duration waited) {
-  if (IsInDanger(view)) return waited >= kWaitMaxInDanger;
-  return waited >= (view.writes_wait ? kTurnPatienceUnderPressure : kTurnPatience);
+bool IsOutOfPatience(ExecutorState& state, Duration waited) {
+  if (waited < (state.budget.writes_wait ? kTurnPatienceUnderPressure : kTurnPatience))
+    return false;
+  return waited >= kWaitMaxInDanger || !IsInDanger(state);
 }
 
 // Otherwise stalled clients are disconnected (net/client/budget_enforcer.cc).
@@ -130,7 +135,7 @@ void AwaitWriteRoom(ExecutorState& state, const CommandSpec& spec, uint64_t flag
     const Duration waited = state.env.clock().Now() - began;
     if (waited < kWriteWaitMax) return is_gone();
     RefreshBudget(state);
-    return is_gone() || !IsInDanger(view) || waited >= kWaitMaxInDanger;
+    return is_gone() || !IsInDanger(state) || waited >= kWaitMaxInDanger;
   };
   WaitInQueue(state, writes ? state.memory_queues.writes : state.memory_queues.reads, may_run,
               gives_up);
@@ -157,7 +162,8 @@ void PaceAccepts(ExecutorState& state) {
   do {
     state.env.executor().Park(state.env.clock().Now() + kAcceptPause * executors);
     RefreshBudget(state);
-  } while (IsInDanger(state.budget) && state.env.clock().Now() < deadline);
+  } while (state.budget.awaits_relief && state.budget.pressure == MemoryPressure::kMax &&
+           state.env.clock().Now() < deadline);
 }
 
 bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes) {
@@ -201,7 +207,7 @@ bool MemoryTurn::TryForReply(ExecutorState& state) {
 void MemoryTurn::AwaitForReply(ExecutorState& state, IsGone is_gone) {
   NORN_COVER("budget_admits_in_turn");
   const auto may_go = [&](Duration waited) {
-    return (HasRoomForReply(state.budget) || IsOutOfPatience(state.budget, waited)) &&
+    return (HasRoomForReply(state.budget) || IsOutOfPatience(state, waited)) &&
            TryTake(state, kTurnLease);
   };
   WaitInQueue(state, state.memory_queues.replies, may_go, is_gone);
@@ -224,7 +230,7 @@ void MemoryTurn::AwaitForInput(ExecutorState& state, Input input, IsGone is_gone
                       (is_covered && input.more_bytes < view.free_bytes + view.budget_bytes / 8);
     const bool has_room = HasRoomForCopies(state, input);
     if (view.writes_wait && !has_room && waited < kWaitMaxInDanger) return false;
-    return ((fits && has_room && !view.writes_wait) || IsOutOfPatience(view, waited)) &&
+    return ((fits && has_room && !view.writes_wait) || IsOutOfPatience(state, waited)) &&
            TryTake(state, kInputLease);
   };
   WaitInQueue(state, queue, may_go, is_gone);
