@@ -190,7 +190,7 @@ class Server:
 class FolderCase(unittest.TestCase):
     """Servers that share a folder, one after the other: what one leaves there the next finds. All have DEBUG."""
 
-    PARENT = None  # of the folder; by default the system's place for temporary files
+    PARENT: str | None = None  # of the folder; by default the system's place for temporary files
 
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="norn-process-", dir=self.PARENT)

@@ -85,11 +85,11 @@ class Clients(LimitedCase):
         self.assertGreater(blocked, 0)
         self.assertEqual(after, before)
 
-    def test_scripts_and_transactions_that_publish_are_paced(self) -> None:
+    def test_bursts_of_messages_from_scripts_and_transactions_are_delivered(self) -> None:
         server = self.limited({"threads": "16", "io-threads-always-active": "yes"})
         pipeline(server.port, values("string", 10_000, FULL, "old"))
         for form in ("script", "transaction"):
-            memory_loads.publish(server.port, 32, 300_000, 100, form)
+            memory_loads.publish(server.port, 1500, 1000, 60, form)
         self.assertEqual(number(server, "memory_budget_disconnections"), 0)
 
     def test_a_reply_may_use_the_free_memory_and_a_longer_one_is_an_error(self) -> None:
@@ -181,11 +181,12 @@ class Replicas(LimitedCase):
         primary = self.limited({"rdbcompression": "no"})
         primary.ask("SETBIT", "seen", 100 * MB * 8, 1)
         change = ["SETBIT", "seen", 1, 1]
+        forms: list[list[memory_loads.Command]] = [[change], [["MULTI"], change, ["EXEC"]], [["EVAL", "redis.call(unpack(ARGV))", 0, *change]]]
         with primary.wire() as replica:
             replica.run("REPLCONF", "capa", "eof")
             replica.send(encode(["PSYNC", "?", -1]))
             wait_for(lambda: len(replica.socket.recv(MB)) > 1000, "the value is being sent")
-            for commands in ([change], [["MULTI"], change, ["EXEC"]], [["EVAL", "redis.call(unpack(ARGV))", 0, *change]]):
+            for commands in forms:
                 with primary.wire() as writer:
                     client, waits = writer.run("CLIENT", "ID"), number(primary, "memory_budget_waits")
                     writer.send(b"".join(map(encode, commands)))

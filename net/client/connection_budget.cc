@@ -146,7 +146,8 @@ void Connection::EndReservation() {
 }
 
 void Connection::SetRunningInput(uint64_t bytes) {
-  if (!state_->budget.tight || bytes < state_->budget.step_bytes) bytes = 0;  // B4
+  // B4 of memory_budget.h
+  if (!state_->budget.tight || bytes < state_->budget.step_bytes) bytes = 0;
   const auto change = static_cast<int64_t>(bytes - std::exchange(running_input_bytes_, bytes));
   if (change != 0) state_->memory->buffers().running_input.Add(state_->env.executor(), change);
 }
