@@ -165,9 +165,12 @@ void RefreshBudget(ExecutorState& state) {
   view.tight = config::HasTightBudget(options);
   view.client_bytes = BufferBytes(state, BufferKind::kClients);
   view.spare_bytes = account.spare_bytes.Load(executor);
-  if (view.tight && view.spare_bytes >= budget / 8) {  // one reply may use the unused reserve too
-    const uint64_t room = left - lent / 2 + view.spare_bytes - budget / 8;
-    view.reply_bytes_max = std::max(view.reply_bytes_max, SaturatingSub(room, view.held_bytes));
+  const bool is_measured = view.spare_bytes != 0 || BufferBytes(state, BufferKind::kOverhead) != 0;
+  // One reply may fill the process to between high_bytes and max_bytes.
+  if (view.tight && is_measured) {
+    const uint64_t reserve = std::max(view.spare_bytes, budget / 4) - budget / 8;
+    view.reply_bytes_max =
+        std::max(view.reply_bytes_max, left - SaturatingSub(lent, budget) / 2 + reserve);
   }
   const uint64_t data_bytes_max = account.data_bytes_max.Load(executor);
   view.data_bytes_max = data_bytes_max == 0 ? UINT64_MAX : data_bytes_max;
