@@ -69,6 +69,7 @@ struct BufferAccount {
   std::array<Sum, kBufferKinds> sums;
   Sum reserved;         // of all executors' reserved_bytes
   Sum blocked_writers;  // commands that wait until a reader has taken a large value
+  Sum running_input;    // of long requests that are admitted, and have not ended
   // When the lease of the MemoryTurn ends (admission.h), in nanoseconds.
   static constexpr uint64_t kTurnIsFree = 1;
   alignas(64) env::SharedWord turn{kTurnIsFree};
@@ -110,8 +111,8 @@ struct BudgetView {
   uint64_t free_bytes = UINT64_MAX;       // measured, up to high_bytes
   uint64_t spare_bytes = 0;               // as in BufferAccount
   uint64_t data_bytes_max = UINT64_MAX;   // likewise
-  uint64_t fixed_excess_bytes =
-      0;  // of the backlog and the overhead, beyond their part of the budget
+  // Of the backlog and the overhead, beyond the budget.
+  uint64_t fixed_excess_bytes = 0;
   MemoryPressure pressure = MemoryPressure::kNone;
   bool tight = false;               // config::HasTightBudget
   bool drain_is_behind = false;     // the disk or a reader: every write waits for it
@@ -125,6 +126,8 @@ struct BudgetView {
   // The executor's net_input_bytes when it last read the sums, and when executor 0 last had all its effects.
   uint64_t refreshed_at = 0;
   uint64_t journaled_at = 0;
+  // Its ChannelRegistry::published_bytes when all its messages were last known to be delivered.
+  uint64_t delivered_at = 0;
   // What BudgetAllowsGrowth has granted to the running command, which no other sum counts yet.
   uint64_t reserved_bytes = 0;
   uint64_t gathered_push_bytes = 0;  // since the last early flush
