@@ -1,9 +1,10 @@
 #pragma once
-// norn-server --backup, --restore and --list, in place of serving.
+// norn-server --backup, --restore, --list and --forget, in place of serving.
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -14,7 +15,7 @@
 namespace norn::server {
 
 struct BackupRequest {
-  enum class Mode : uint8_t { kBackup, kRestore, kList };
+  enum class Mode : uint8_t { kBackup, kRestore, kList, kForget };
 
   Mode mode = Mode::kBackup;
   std::string address = {};
@@ -22,6 +23,9 @@ struct BackupRequest {
   net::backup::ArchiveMoment moment = {};
   net::backup::RestoreOptions restore = {};
 };
+
+// Takes each "FLAG VALUE" and "FLAG=VALUE" from `args`; the last wins. Returns false, and leaves the flag, if it has no value.
+bool TakeFlagValue(std::vector<std::string>* args, std::string_view flag, std::string* value);
 
 // Takes the mode with its arguments from the front of `args`, and its flags from anywhere; the others give the login, TLS and S3.
 // nullopt: none of these modes is asked for. An error says how to ask.

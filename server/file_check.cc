@@ -8,8 +8,9 @@
 #include "engine/node/file_check.h"
 #include "net/tools/backup/manifest.h"
 #include "net/tools/backup/shard_file.h"
-#include "net/tools/backup/stored/archive_report.h"
+#include "net/tools/backup/stored/archive_check.h"
 #include "net/tools/backup/stored/bucket_backup.h"
+#include "server/backup_tool.h"
 #include "server/signals.h"
 #include "server/stored_source.h"
 #include "server/tool_node.h"
@@ -53,11 +54,13 @@ FileCheck::Result CheckStored(Node& node, const FileCheckRequest& request) {
     const absl::StatusOr<ScratchDirectory> scratch = ScratchDirectory::Make();
     if (!scratch.ok()) return ResultOfError(scratch.status());
     const absl::Status status =
-        net::backup::DownloadBackup(*source->store, node.env().disk(), scratch->path());
+        net::backup::DownloadBackup(*source->store, node.env(), scratch->path(), PrintLine);
     if (!status.ok()) return ResultOfError(status);
     return CheckBackup(node.env().disk(), scratch->path(), request);
   }
-  const absl::Status status = net::backup::CheckArchive(*source->store, request.partial, PrintLine);
+  const net::backup::Tell tell = PrintLine;
+  net::backup::ArchiveView view(node.env(), *source->store, tell);
+  const absl::Status status = net::backup::CheckArchive(view, request.owner, request.partial);
   return status.ok() ? FileCheck::Result::kWhole : ResultOfError(status);
 }
 
@@ -76,6 +79,7 @@ std::optional<FileCheckRequest> TakeFileCheck(std::vector<std::string>* args) {
     request.path = path.has_parent_path() ? path.parent_path().string() : ".";
   }
   args->erase(args->begin(), args->begin() + 2);
+  TakeFlagValue(args, "--owner", &request.owner);
   return request;
 }
 

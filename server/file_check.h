@@ -12,7 +12,8 @@ namespace norn::server {
 struct FileCheckRequest {
   std::string path;
   bool repair = false;
-  bool partial = false;  // --partial: a backup may lack slots
+  bool partial = false;    // --partial: a backup may lack slots
+  std::string owner = {};  // --owner: only that one of an archive
 };
 
 // Takes the first two of `args` where they are --check or --repair and a path; the others say how a server would be started there.

@@ -49,7 +49,7 @@ class ScratchDirectory {
 struct StoredSource {
   enum class Kind : uint8_t { kNothing, kArchive, kBackup };
 
-  std::unique_ptr<net::store::ObjectStore> store;
+  std::unique_ptr<net::archive::SealedStore> store;
   Kind kind = Kind::kNothing;
 };
 
@@ -68,7 +68,8 @@ inline absl::StatusOr<StoredSource> OpenStore(Node& node, const std::string& url
   using Kind = StoredSource::Kind;
   for (const auto& [directory, kind] :
        {std::pair<std::string, Kind>(net::backup::kBucketBackupDirectory, Kind::kBackup),
-        std::pair<std::string, Kind>(net::archive::kHistoryDirectory, Kind::kArchive)}) {
+        std::pair<std::string, Kind>(net::archive::kHistoryDirectory, Kind::kArchive),
+        std::pair<std::string, Kind>(net::archive::kBaseDirectory, Kind::kArchive)}) {
     bool has_object = false;
     const absl::Status status = source.store->List(directory, "", [&](std::string_view) {
       has_object = true;

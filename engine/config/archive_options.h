@@ -26,6 +26,16 @@ struct ArchiveOptions {
   std::string s3_web_identity_file;
   std::string s3_role;
   std::string s3_token_service;
+  std::string s3_profile;
+  std::string s3_container_url;
+  std::string s3_container_host;
+  std::string s3_container_token;
+  std::string s3_container_token_file;
+  std::string s3_metadata_service;
+  std::string s3_server_side_encryption;
+  std::string s3_kms_key;
+  std::string s3_proxy;
+  int64_t s3_connections = 0;
 };
 
 }  // namespace norn::config

@@ -94,6 +94,7 @@ constexpr std::string_view kUsage =
        norn-server --check PATH              check any of these, or a log
            ... --partial                     these three accept missing slots
        norn-server --list URL                show what an archive can restore
+       norn-server --forget URL OWNER        remove a former owner from it
        norn-server --repair PATH             cut damage that prevents a start
        norn-server --compare OLD NEW         what differs if NEW replaces OLD
        norn-server --check-system            check this machine's settings

@@ -131,12 +131,6 @@ class Draft {
   bool signed_ = false;
 };
 
-// They cannot change while the server runs. If they came from the environment, the file would override newer ones there.
-bool IsS3Credential(std::string_view name) {
-  return name == "s3-access-key" || name == "s3-secret-key" || name == "s3-session-token" ||
-         name == "s3-credentials-file" || name == "s3-web-identity-file" || name == "s3-role";
-}
-
 FileContents ContentsOf(std::string_view text, const Config& config, const FileAccess* files) {
   const FileAccess none{[](const std::string& path) -> absl::StatusOr<std::string> {
                           return absl::NotFoundError(path);
@@ -162,6 +156,13 @@ std::vector<RewriteLine> OverridingLines(const Row& row, const Options& options)
 }
 
 }  // namespace
+
+bool IsS3Credential(std::string_view name) {
+  return name == "s3-access-key" || name == "s3-secret-key" || name == "s3-session-token" ||
+         name == "s3-credentials-file" || name == "s3-web-identity-file" || name == "s3-role" ||
+         name == "s3-profile" || name == "s3-container-url" || name == "s3-container-token" ||
+         name == "s3-container-token-file";
+}
 
 std::string Rewrite(std::string_view old_text, const Config& config,
                     const std::optional<std::vector<std::string>>& user_lines,

@@ -24,6 +24,10 @@ std::string Rewrite(std::string_view old_text, const Config& config,
                     const std::optional<std::vector<std::string>>& user_lines = std::nullopt,
                     const FileAccess* files = nullptr);
 
+// Rewrite leaves these options out. They cannot change while the server runs, and if they came from the environment, the file would
+// override newer ones there.
+bool IsS3Credential(std::string_view name);
+
 // The lines that set `row` to its value in `options`; see SpecialKind::lines.
 std::vector<RewriteLine> RewriteLines(const Row& row, const Options& options);
 

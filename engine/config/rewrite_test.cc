@@ -302,9 +302,12 @@ std::vector<std::string> ArbitraryWords(const Row& row) {
   return ArbitraryForm(row.name);
 }
 
-constexpr std::string_view kUnwrittenOptions[] = {"s3-access-key",        "s3-secret-key",
-                                                  "s3-session-token",     "s3-credentials-file",
-                                                  "s3-web-identity-file", "s3-role"};
+constexpr std::string_view kUnwrittenOptions[] = {
+    "s3-access-key",        "s3-secret-key",
+    "s3-session-token",     "s3-credentials-file",
+    "s3-web-identity-file", "s3-role",
+    "s3-profile",           "s3-container-url",
+    "s3-container-token",   "s3-container-token-file"};
 
 TEST(RewriteCredentials, ThoseOfS3AreNeitherAddedNorRemoved) {
   for (const std::string_view name : kUnwrittenOptions) {

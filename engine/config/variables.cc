@@ -87,7 +87,7 @@ void FindApiServer(const Variables& variables, Options& options) {
       v6 ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
 }
 
-// The variables of AWS's tools give credentials and the region, but never an address. Credentials from options win as a whole.
+// The variables of AWS's tools give credentials and the region, but never the address of the store. Credentials from options win as a whole.
 void FindS3Credentials(const Variables& variables, Options& options) {
   if (options.s3_endpoint.empty()) return;
   const auto fill = [&](std::string& option, const std::string& variable) {
@@ -95,9 +95,11 @@ void FindS3Credentials(const Variables& variables, Options& options) {
   };
   const auto has_credentials = [&options] {
     return !options.s3_access_key.empty() || !options.s3_secret_key.empty() ||
-           !options.s3_credentials_file.empty() || !options.s3_web_identity_file.empty();
+           !options.s3_credentials_file.empty() || !options.s3_web_identity_file.empty() ||
+           !options.s3_container_url.empty() || !options.s3_metadata_service.empty();
   };
   fill(options.s3_region, "AWS_REGION");
+  fill(options.s3_region, "AWS_DEFAULT_REGION");
   if (!has_credentials()) {
     fill(options.s3_access_key, "AWS_ACCESS_KEY_ID");
     fill(options.s3_secret_key, "AWS_SECRET_ACCESS_KEY");
@@ -106,6 +108,12 @@ void FindS3Credentials(const Variables& variables, Options& options) {
   if (!has_credentials()) fill(options.s3_web_identity_file, "AWS_WEB_IDENTITY_TOKEN_FILE");
   if (!has_credentials()) fill(options.s3_credentials_file, "AWS_SHARED_CREDENTIALS_FILE");
   if (!options.s3_web_identity_file.empty()) fill(options.s3_role, "AWS_ROLE_ARN");
+  if (!options.s3_credentials_file.empty()) fill(options.s3_profile, "AWS_PROFILE");
+  if (!has_credentials()) fill(options.s3_container_url, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+  if (!has_credentials()) fill(options.s3_container_url, "AWS_CONTAINER_CREDENTIALS_FULL_URI");
+  if (options.s3_container_url.empty() || !options.s3_container_token.empty()) return;
+  fill(options.s3_container_token_file, "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+  fill(options.s3_container_token, "AWS_CONTAINER_AUTHORIZATION_TOKEN");
 }
 
 }  // namespace

@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/status.h"
 #include "net/archive/sealed_store.h"
-#include "net/store/utc_time.h"
 
 namespace norn::net::archive {
 namespace {
@@ -27,61 +27,181 @@ const BaseName* NewestBaseUpTo(const ArchivedHistory& history, StreamOffset to) 
   return after == history.bases.begin() ? nullptr : &*(after - 1);
 }
 
-}  // namespace
-
-absl::StatusOr<Catalog> Catalog::LoadHeads(store::ObjectStore& store) {
-  Catalog catalog;
-  absl::Status status = store.List(kHistoryDirectory, "", [&](std::string_view text) {
-    if (const auto name = HistoryName::Parse(text)) catalog.histories_[name->id].name = *name;
-    return true;
-  });
-  if (!status.ok()) return status;
-  status = store.List(kBaseDirectory, "", [&](std::string_view text) {
-    const std::optional<BaseName> base = BaseName::Parse(text);
-    const auto history = base ? catalog.histories_.find(base->history) : catalog.histories_.end();
-    if (base && history != catalog.histories_.end()) history->second.bases.push_back(*base);
-    return true;
-  });
-  if (!status.ok()) return status;
-  return catalog;
+const BaseName* LastBaseBefore(const ArchivedHistory& history, int64_t unix_ms) {
+  const BaseName* last = nullptr;
+  for (const BaseName& base : history.bases) {
+    if (base.unix_ms <= unix_ms) last = &base;
+  }
+  return last;
 }
 
-absl::StatusOr<Catalog> Catalog::Load(store::ObjectStore& store, int64_t of_interest_unix_ms) {
-  absl::StatusOr<Catalog> catalog = LoadHeads(store);
-  if (!catalog.ok()) return catalog;
-  for (const auto& [id, history] : catalog->histories_) {
-    const absl::Status status = catalog->LoadLog(store, id, 0, of_interest_unix_ms);
-    if (!status.ok()) return status;
+// Requires the order of a listing.
+void AddListedSegment(const SegmentName& segment, ArchivedHistory* history) {
+  std::vector<ArchivedHistory::Run>& runs = history->runs;
+  std::vector<SegmentName>& landmarks = history->landmarks;
+  if (!runs.empty() && segment.start < runs.back().last.end) {  // N2
+    if (segment.end == runs.back().last.end && segment.start >= runs.back().last.start) return;
+    const auto is_part = [&](const SegmentName& other) { return other.end > segment.start; };
+    while (!runs.empty() && is_part(runs.back().first)) runs.pop_back();
+    while (!landmarks.empty() && is_part(landmarks.back())) landmarks.pop_back();
+    if (runs.empty() || runs.back().last.end < segment.start) runs.push_back({segment, segment});
+    landmarks.push_back(segment);
+  } else if (runs.empty() || runs.back().last.end != segment.start) {
+    if (!runs.empty() && landmarks.back() != runs.back().last)
+      landmarks.push_back(runs.back().last);
+    runs.push_back({segment, segment});
+    landmarks.push_back(segment);
+  } else {
+    const int64_t unix_ms = history->listed_for_unix_ms;
+    const bool is_of_interest = runs.back().last.unix_ms <= unix_ms && segment.unix_ms > unix_ms;
+    if (is_of_interest || segment.has_flush || segment.changes_slots) landmarks.push_back(segment);
+  }
+  runs.back().last = segment;
+}
+
+absl::Status ListLog(store::ObjectStore& store, StreamOffset from, ArchivedHistory* history) {
+  history->runs.clear();
+  history->landmarks.clear();
+  absl::Status status =
+      ListSegments(store, history->name.id, from, [&](const SegmentName& segment) {
+        history->segments = std::max(history->segments, segment.sequence + 1);
+        if (std::ranges::count(history->unreadable, segment,
+                               &ArchivedHistory::Unreadable::segment) == 0) {
+          AddListedSegment(segment, history);
+        }
+        return true;
+      });
+  if (!history->runs.empty() && history->landmarks.back() != history->runs.back().last) {
+    history->landmarks.push_back(history->runs.back().last);
+  }
+  return status;
+}
+
+}  // namespace
+
+const Note* ArchivedHistory::Find(Note::Kind kind) const {
+  const Note* found = nullptr;
+  for (const Note& note : notes) {
+    if (note.kind == kind && (found == nullptr || note.number > found->number)) found = &note;
+  }
+  return found;
+}
+
+std::string ArchivedHistory::Value(Note::Kind kind) const {
+  const Note* const note = Find(kind);
+  return note == nullptr ? "" : note->value;
+}
+
+bool ArchivedHistory::Has(Note::Kind kind, std::string_view value) const {
+  return std::ranges::any_of(
+      notes, [&](const Note& note) { return note.kind == kind && note.value == value; });
+}
+
+int64_t ArchivedHistory::begin_unix_ms() const {
+  return runs.empty() ? name.unix_ms : std::min(name.unix_ms, runs.front().first.unix_ms);
+}
+
+int64_t ArchivedHistory::end_unix_ms() const {
+  return runs.empty() ? name.unix_ms : runs.back().last.unix_ms;
+}
+
+// A writer stores a history's notes before its record, so they are listed after it.
+absl::StatusOr<Catalog> Catalog::LoadHeads(store::ObjectStore& store) {
+  const auto names = ListNames<HistoryName>(store, kHistoryDirectory);
+  if (!names.ok()) return names.status();
+  const auto notes = ListNames<Note>(store, kNoteDirectory);
+  if (!notes.ok()) return notes.status();
+  const auto bases = ListNames<BaseName>(store, kBaseDirectory);
+  if (!bases.ok()) return bases.status();
+  Catalog catalog;
+  for (const HistoryName& name : *names) catalog.histories_[name.id].name = name;
+  const auto entry = [&](const std::string& id) -> ArchivedHistory& {
+    return catalog.histories_.contains(id) ? catalog.histories_[id] : catalog.unrecorded_[id];
+  };
+  for (const BaseName& base : *bases) entry(base.history).bases.push_back(base);
+  for (const Note& note : *notes) {
+    if (note.kind == Note::Kind::kFormat && note.number > kArchiveFormat) {
+      return absl::UnimplementedError(
+          fmt::format("history {} is of a later version of norn", note.history));
+    }
+    entry(note.history).notes.push_back(note);
   }
   return catalog;
 }
 
+// Asks for the log that follows each known one.
+absl::Status Catalog::FindUnrecorded(store::ObjectStore& store) {
+  std::vector<std::string> known = {""};
+  for (const auto& [id, history] : histories_) known.push_back(id);
+  std::set<std::string> found;
+  absl::Status status = store.ForEach(known.size(), [&](size_t i) {
+    return store.List("log", known[i].empty() ? "" : known[i] + "0", [&](std::string_view path) {
+      const std::string id(path.substr(0, path.find('/')));
+      if (histories_.contains(id)) return false;
+      if (IsHistoryId(id)) found.insert(id);
+      return true;
+    });
+  });
+  if (!status.ok() || found.empty()) return status;
+  absl::StatusOr<Catalog> again = LoadHeads(store);  // they may have begun just now
+  if (!again.ok()) return again.status();
+  *this = *std::move(again);
+  for (const std::string& id : found) {
+    if (histories_.contains(id)) continue;
+    ArchivedHistory& history = histories_[id] = unrecorded_[id];
+    history.name.id = id;
+    history.has_record = false;
+    status.Update(LoadLog(store, id, 0));
+    if (history.runs.empty()) {
+      histories_.erase(id);
+    } else {
+      history.name.unix_ms = history.runs.front().first.unix_ms;
+    }
+  }
+  return status;
+}
+
+absl::Status Catalog::LoadLogs(store::ObjectStore& store, int64_t of_interest_unix_ms) {
+  std::vector<std::string> ids;
+  for (const auto& [id, history] : histories_) {
+    if (history.listed_from != 0 || history.listed_for_unix_ms != of_interest_unix_ms)
+      ids.push_back(id);
+  }
+  return store.ForEach(ids.size(),
+                       [&](size_t i) { return LoadLog(store, ids[i], 0, of_interest_unix_ms); });
+}
+
+absl::Status Catalog::LoadTails(store::ObjectStore& store, int64_t of_interest_unix_ms) {
+  return LoadTails(store, of_interest_unix_ms, [](const ArchivedHistory&) { return true; });
+}
+
+absl::Status Catalog::LoadTails(store::ObjectStore& store, int64_t of_interest_unix_ms,
+                                Filter filter) {
+  std::vector<const ArchivedHistory*> chosen;
+  for (const auto& [id, history] : histories_) {
+    if (filter(history)) chosen.push_back(&history);
+  }
+  return store.ForEach(chosen.size(), [&](size_t i) {
+    const ArchivedHistory& history = *chosen[i];
+    const BaseName* const base = LastBaseBefore(history, of_interest_unix_ms);
+    const bool is_first = base == history.bases.data() && history.name.parent.empty();
+    const StreamOffset from = base == nullptr || is_first ? 0 : base->offset;
+    absl::Status status = LoadLog(store, history.name.id, from, of_interest_unix_ms);
+    if (!status.ok() || from == 0 || !history.runs.empty()) return status;
+    return LoadLog(store, history.name.id, 0,
+                   of_interest_unix_ms);  // the log has not reached the base
+  });
+}
+
 absl::Status Catalog::LoadLog(store::ObjectStore& store, const std::string& id, StreamOffset from,
                               int64_t of_interest_unix_ms) {
-  const auto found = histories_.find(id);
-  CHECK(found != histories_.end());
-  std::vector<ArchivedHistory::Run>& runs = found->second.runs;
-  std::vector<SegmentName>& landmarks = found->second.landmarks;
-  runs.clear();
-  landmarks.clear();
-  const auto end_run = [&] {
-    if (!runs.empty() && landmarks.back() != runs.back().last)
-      landmarks.push_back(runs.back().last);
-  };
-  const absl::Status status = ListSegments(store, id, from, [&](const SegmentName& segment) {
-    if (runs.empty() || runs.back().last.end != segment.start) {
-      end_run();
-      runs.push_back({segment, segment});
-      landmarks.push_back(segment);
-      return true;
-    }
-    const bool is_of_interest =
-        runs.back().last.unix_ms <= of_interest_unix_ms && segment.unix_ms > of_interest_unix_ms;
-    if (is_of_interest || segment.has_flush || segment.changes_slots) landmarks.push_back(segment);
-    runs.back().last = segment;
-    return true;
-  });
-  end_run();
+  CHECK(histories_.contains(id));
+  ArchivedHistory& history = histories_[id];
+  history.listed_from = from;
+  history.listed_for_unix_ms = of_interest_unix_ms;
+  absl::Status status = ListLog(store, from, &history);
+  // A listing can miss both a merged segment and its parts.
+  if (status.ok() && history.runs.size() > 1) status = ListLog(store, from, &history);
   return status;
 }
 
@@ -91,13 +211,40 @@ absl::StatusOr<Chain> Catalog::LoadChainTo(store::ObjectStore& store, const std:
   StreamOffset to = offset;
   for (size_t left = histories_.size(); history != nullptr && left > 0; --left) {
     const BaseName* const base = NewestBaseUpTo(*history, to);
-    const absl::Status status = LoadLog(store, history->name.id, base ? base->offset : 0);
-    if (!status.ok()) return absl::UnavailableError(status.message());
+    const StreamOffset from = base == nullptr ? 0 : base->offset;
+    if (history->listed_from.value_or(kEndOfStream) > from) {
+      const absl::Status status =
+          LoadLog(store, history->name.id, from, history->listed_for_unix_ms);
+      if (!status.ok()) return absl::UnavailableError(status.message());
+    }
     if (base != nullptr) break;
     to = history->name.fork;
     history = Find(history->name.parent);
   }
   return ChainTo(id, offset);
+}
+
+void Catalog::Exclude(const BaseName& base) {
+  CHECK(histories_.contains(base.history));
+  std::erase(histories_[base.history].bases, base);
+}
+
+absl::Status Catalog::Exclude(store::ObjectStore& store, const std::string& id,
+                              ArchivedHistory::Unreadable segment) {
+  CHECK(histories_.contains(id));
+  ArchivedHistory& history = histories_[id];
+  history.unreadable.push_back(std::move(segment));
+  return LoadLog(store, id, 0, history.listed_for_unix_ms);
+}
+
+int64_t Catalog::complete_from_unix_ms() const {
+  int64_t unix_ms = 0;
+  for (const auto& [id, history] : histories_) {
+    if (history.listed_from == 0) continue;
+    const BaseName* const base = NewestBaseUpTo(history, history.listed_from.value_or(-1));
+    unix_ms = std::max(unix_ms, base == nullptr ? kEndOfTimeMs : base->unix_ms);
+  }
+  return unix_ms;
 }
 
 const ArchivedHistory* Catalog::Find(const std::string& id) const {
@@ -119,6 +266,9 @@ absl::StatusOr<Chain> Catalog::ChainTo(const std::string& id, StreamOffset offse
       return Chain{*base, std::move(links)};
     }
     const HistoryName& name = history->name;
+    if (base == nullptr && !history->has_record) {
+      return absl::NotFoundError(fmt::format("history {} lacks its record", name.id));
+    }
     if (base == nullptr && name.parent.empty()) {
       return absl::NotFoundError(
           fmt::format("history {} has no base at or before offset {}", name.id, link.to));
@@ -131,47 +281,6 @@ absl::StatusOr<Chain> Catalog::ChainTo(const std::string& id, StreamOffset offse
     links.push_back({.history = name.parent, .to = name.fork});
   }
   return absl::NotFoundError(fmt::format("history {} is missing", links.back().history));
-}
-
-absl::Status ListSegments(store::ObjectStore& store, const std::string& history, StreamOffset from,
-                          absl::FunctionRef<bool(const SegmentName&)> visit) {
-  return store.List(LogDirectory(history), SegmentName::ListFrom(from), [&](std::string_view text) {
-    const std::optional<SegmentName> segment = SegmentName::Parse(text);
-    return !segment || visit(*segment);
-  });
-}
-
-absl::StatusOr<std::vector<MarkName>> ListMarks(store::ObjectStore& store) {
-  std::vector<MarkName> marks;
-  const absl::Status status = store.List(kMarkDirectory, "", [&](std::string_view text) {
-    if (std::optional<MarkName> mark = MarkName::Parse(text)) marks.push_back(*std::move(mark));
-    return true;
-  });
-  if (!status.ok()) return status;
-  return marks;
-}
-
-absl::StatusOr<std::vector<int64_t>> ListSettingsTimes(store::ObjectStore& store) {
-  std::vector<int64_t> times;
-  const absl::Status status = store.List(kSettingsDirectory, "", [&](std::string_view text) {
-    if (const std::optional<int64_t> time = store::ParseDigits(text)) times.push_back(*time);
-    return true;
-  });
-  if (!status.ok()) return status;
-  return times;
-}
-
-absl::StatusOr<Segment> ReadSegment(store::ObjectStore& store, const std::string& history,
-                                    const SegmentName& name) {
-  const std::string path = name.Path(history);
-  absl::StatusOr<std::string> bytes = GetNeeded(store, path);
-  if (!bytes.ok()) return bytes.status();
-  std::optional<Segment> segment = DecodeSegment(*std::move(bytes));
-  if (!segment || std::cmp_not_equal(segment->stream.size(), name.end - name.start) ||
-      segment->header.samples.back().offset != name.end) {
-    return DamagedObject(path);
-  }
-  return *std::move(segment);
 }
 
 absl::StatusOr<BaseRecord> ReadBase(store::ObjectStore& store, const BaseName& name) {
@@ -187,7 +296,10 @@ absl::StatusOr<std::vector<ShardPosition>> ReadMark(store::ObjectStore& store,
   const absl::StatusOr<std::string> bytes = GetNeeded(store, name.Path());
   if (!bytes.ok()) return bytes.status();
   std::optional<std::vector<ShardPosition>> shards = DecodeMark(*bytes);
-  if (!shards) return DamagedObject(name.Path());
+  if (!shards || shards->empty()) return DamagedObject(name.Path());
+  std::ranges::partition(*shards, [](const ShardPosition& shard) {
+    return !shard.ownership.owned.empty() && shard.ownership.owned.front().first == SlotId{0};
+  });
   return *std::move(shards);
 }
 

@@ -14,6 +14,10 @@ namespace norn::net::archive {
 namespace {
 
 constexpr size_t kRunDigits = 6;
+// In the order of Note::Kind.
+constexpr std::string_view kNoteKindNames[] = {"format", "began", "shard", "cluster",
+                                               "stream", "from",  "after", "with",
+                                               "owner",  "ended", "lost"};
 
 // The fields of a name. A field that is missing or is no number reads as 0, and the caller's comparison with Path then fails.
 class NameFields {
@@ -121,8 +125,34 @@ bool IsMarkLabel(std::string_view label) {
          std::ranges::all_of(label, is_allowed);
 }
 
-std::string SettingsPath(int64_t unix_ms) {
-  return fmt::format("{}/{:015}", kSettingsDirectory, unix_ms);
+std::optional<SettingsName> SettingsName::Parse(std::string_view name) {
+  const NameFields fields(name);
+  SettingsName settings{fields.Number(0), fields.Text(1)};
+  const bool has_id = settings.history.empty() || IsHistoryId(settings.history);
+  if (!has_id || !EndsWithName(settings.Path(), name)) return std::nullopt;
+  return settings;
+}
+
+std::string SettingsName::Path() const {
+  return fmt::format("{}/{:015}{}{}", kSettingsDirectory, unix_ms, history.empty() ? "" : ".",
+                     history);
+}
+
+std::optional<Note> Note::Parse(std::string_view name) {
+  const NameFields fields(name);
+  const auto* const kind = std::ranges::find(kNoteKindNames, fields.Text(1));
+  if (kind == std::end(kNoteKindNames)) return std::nullopt;
+  Note note{fields.Text(0), static_cast<Kind>(kind - kNoteKindNames), fields.Text(2),
+            fields.Number(3)};
+  if (!IsHistoryId(note.history) || !EndsWithName(note.Path(), name)) return std::nullopt;
+  if (note.value == "-") note.value.clear();
+  return note;
+}
+
+std::string Note::Path() const {
+  return fmt::format("{}/{}.{}.{}.{}", kNoteDirectory, history,
+                     kNoteKindNames[static_cast<size_t>(kind)], value.empty() ? "-" : value,
+                     number);
 }
 
 }  // namespace norn::net::archive

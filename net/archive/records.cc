@@ -127,12 +127,36 @@ std::optional<Segment> DecodeSegment(std::string bytes) {
   return Segment{*std::move(header), std::move(bytes)};
 }
 
-std::vector<FlushRecord> FindFlushes(std::string_view stream, StreamOffset start, WorkPace& pace) {
+std::string_view Segment::Between(StreamOffset from, StreamOffset to) const {
+  from = std::clamp(from, start(), end());
+  to = std::clamp(to, from, end());
+  return std::string_view(stream).substr(static_cast<size_t>(from - start()),
+                                         static_cast<size_t>(to - from));
+}
+
+bool AppendSegment(const Segment& next, Segment* merged) {
+  SegmentHeader& header = merged->header;
+  const Sample& first = next.header.samples.front();
+  if (next.start() != merged->end() || first.offset < merged->end() ||
+      first.unix_ms < header.samples.back().unix_ms) {
+    return false;
+  }
+  for (Sample sample : next.header.samples) {
+    const Ownership& ownership = next.header.ownerships[sample.ownership];
+    if (ownership != header.ownerships.back()) header.ownerships.push_back(ownership);
+    sample.ownership = header.ownerships.size() - 1;
+    if (sample != header.samples.back()) header.samples.push_back(sample);
+  }
+  header.flushes.insert(header.flushes.end(), next.header.flushes.begin(),
+                        next.header.flushes.end());
+  header.silence_max_ms = std::max(header.silence_max_ms, next.header.silence_max_ms);
+  merged->stream += next.stream;
+  return true;
+}
+
+void VisitCommands(std::string_view stream, WorkPace& pace, CommandVisit visit) {
   constexpr size_t kCommandsAtOnce = 256;
   constexpr ParseLimits kLimits{.bulk_bytes_max = INT64_MAX, .arrays_only = true};
-  std::vector<FlushRecord> flushes;
-  bool in_transaction = false;
-  StreamOffset unit_start = start;  // of the command, or of its transaction
   RespParser parser;
   CommandBatch batch;
   for (size_t consumed = 1; consumed > 0; stream.remove_prefix(consumed)) {
@@ -140,16 +164,25 @@ std::vector<FlushRecord> FindFlushes(std::string_view stream, StreamOffset start
     consumed = 0;
     parser.Parse(stream, kLimits, kCommandsAtOnce, batch, &consumed);
     for (const ParsedCommand& command : batch.commands) {
-      const std::string_view name = batch.words[command.first_word];
-      if (!in_transaction) unit_start = start;
-      if (WordIs(name, "multi")) in_transaction = true;
-      if (WordIs(name, "exec")) in_transaction = false;
-      const bool all = WordIs(name, "flushall");
-      if (all || WordIs(name, "flushdb")) flushes.push_back({unit_start, all});
-      start += static_cast<StreamOffset>(command.request_bytes);
+      visit(std::span(batch.words).subspan(command.first_word, command.word_count),
+            command.request_bytes);
     }
     pace.NoteWork(consumed);
   }
+}
+
+std::vector<FlushRecord> FindFlushes(std::string_view stream, StreamOffset start, WorkPace& pace) {
+  std::vector<FlushRecord> flushes;
+  bool in_transaction = false;
+  StreamOffset unit_start = start;  // of the command, or of its transaction
+  VisitCommands(stream, pace, [&](std::span<const std::string_view> args, size_t bytes) {
+    if (!in_transaction) unit_start = start;
+    if (WordIs(args[0], "multi")) in_transaction = true;
+    if (WordIs(args[0], "exec")) in_transaction = false;
+    const bool all = WordIs(args[0], "flushall");
+    if (all || WordIs(args[0], "flushdb")) flushes.push_back({unit_start, all});
+    start += static_cast<StreamOffset>(bytes);
+  });
   return flushes;
 }
 

@@ -10,10 +10,12 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "engine/base/slot_set.h"
 #include "engine/base/varint_codec.h"
 #include "engine/base/work_pace.h"
@@ -60,6 +62,11 @@ struct SegmentHeader {
 };
 
 struct Segment {
+  StreamOffset end() const { return header.samples.back().offset; }
+  StreamOffset start() const { return end() - std::ssize(stream); }
+  // Returns what it has of the bytes [from, to).
+  std::string_view Between(StreamOffset from, StreamOffset to) const;
+
   SegmentHeader header;
   std::string stream;
 };
@@ -67,6 +74,14 @@ struct Segment {
 // The header follows the stream, so that neither direction copies it.
 std::string EncodeSegment(Segment segment);
 std::optional<Segment> DecodeSegment(std::string bytes);
+
+// Appends `next` to `merged`. Returns false, and changes nothing, if it does not continue it.
+bool AppendSegment(const Segment& next, Segment* merged);
+
+// Gets a command and its length in the stream.
+using CommandVisit = absl::FunctionRef<void(std::span<const std::string_view> args, size_t bytes)>;
+// Visits the whole commands of `stream`. Parks if `pace` does.
+void VisitCommands(std::string_view stream, WorkPace& pace, CommandVisit visit);
 
 // Returns the flushes among the whole commands of `stream`, which begins at offset `start`. Parks if `pace` does.
 std::vector<FlushRecord> FindFlushes(std::string_view stream, StreamOffset start, WorkPace& pace);

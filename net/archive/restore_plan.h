@@ -2,29 +2,31 @@
 // Decides which history supplies each slot, and at which offset.
 //
 // A mark says so itself. For any other time, each slot comes from the latest sample up to that time at which some history owned it. That
-// one rule covers failovers, lost branches and slot moves: between its two owners, a slot is as the source had it last.
+// one rule covers failovers, lost branches and slot moves: between its two owners, a slot is as the source had it last. Within a
+// shard, "latest" goes by lineage (O2 of owners.h).
 //
 //   P1  No slot is in the `slots` of two parts.
 //   P2  Every part has a chain.
 //   P3  Each key gets a value that it really had. The shards agree only as well as their clocks did.
+//   P4  Where the archive lacks the state that was asked for, a plan has the last earlier one, and says so in `shortfalls`.
 //
 // A slot that moves key by key has keys at both ends, and one that is in flight could be missed at both. So its source is cut
 // kClockAllowanceMs before its target, or where the slot was last whole if that is later.
 //
-// NotFound: the archive cannot restore that moment, and the message says why. Slots that no history has owned are left out. All
-// functions park.
+// Slots that no history has owned are left out. All functions park.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "engine/base/slot_set.h"
 #include "net/archive/catalog.h"
+#include "net/archive/owners.h"
 
 namespace norn::net::archive {
 
-inline constexpr int64_t kClockAllowanceMs = 1000;
 // Flushes that are so close count as one: they are its parts on different shards, or a client's repetitions. A FLUSHDB is neither of a
 // later FLUSHALL.
 inline constexpr int64_t kOneFlushWithinMs = 60'000;
@@ -39,27 +41,6 @@ struct PlanPart {
   StreamOffset offset() const { return chain.links.back().to; }
 };
 
-struct RestorePlan {
-  SlotSet slots() const;
-  // Both require a part.
-  int64_t oldest_unix_ms() const;
-  int64_t newest_unix_ms() const;
-
-  std::vector<PlanPart> parts = {};
-  std::string skipped = {};  // describes the latest state that was passed over for lack of a chain
-  std::string flush = {};    // describes the flush that it precedes, if it was planned for one
-};
-
-// Takes each slot as late as it can be restored, up to the catalog's time of interest. Requires a catalog with all logs, as do the next
-// two.
-absl::StatusOr<RestorePlan> PlanLatest(store::ObjectStore& store, const Catalog& catalog,
-                                       int64_t up_to_unix_ms = kEndOfTimeMs);
-absl::StatusOr<RestorePlan> PlanMark(store::ObjectStore& store, const Catalog& catalog,
-                                     const MarkName& mark);
-
-// Describes two histories that had the same slots at the same time, as when two clusters share a URL. Returns "" if it finds none.
-std::string DescribeRivalHistories(store::ObjectStore& store, const Catalog& catalog);
-
 struct FlushEvent {
   std::string history;
   FlushRecord record;
@@ -68,14 +49,39 @@ struct FlushEvent {
   SlotSet slots = {};  // that the shard had whole
 };
 
-// Returns the newest flushes up to that time, newest first: all within kOneFlushWithinMs of the newest, and then up to `count` in all.
-absl::StatusOr<std::vector<FlushEvent>> ReadFlushes(store::ObjectStore& store,
-                                                    const Catalog& catalog, int64_t up_to_unix_ms,
-                                                    size_t count);
+struct RestorePlan {
+  SlotSet slots() const;
+  // Both require a part.
+  int64_t oldest_unix_ms() const;
+  int64_t newest_unix_ms() const;
 
-// Refuses a time at which some slot was not being archived.
-absl::StatusOr<RestorePlan> PlanTime(store::ObjectStore& store, int64_t unix_ms);
+  std::vector<PlanPart> parts = {};
+  std::vector<std::string> shortfalls = {};  // P4
+  std::vector<std::string> warnings = {};
+  std::optional<FlushEvent> flush = {};  // that it precedes, if it was planned for one
+};
+
+// What a plan is made from. Planning lists the logs that it needs, and excludes damaged segments from the catalog.
+struct PlanScope {
+  store::ObjectStore& store;
+  Catalog& catalog;
+  const Owners& owners;
+  Histories histories;  // of one owner, in its order
+  SlotSet slots = SlotSet::All();
+};
+
+// With kEndOfTimeMs, takes each slot as late as it is archived.
+absl::StatusOr<RestorePlan> PlanTime(const PlanScope& scope, int64_t unix_ms);
+// `shards` is the content of the mark.
+absl::StatusOr<RestorePlan> PlanMark(const PlanScope& scope, const MarkName& mark,
+                                     const std::vector<ShardPosition>& shards);
 // Cuts each shard just before its first part of the last flush up to that time, and the other shards where the first part began.
-absl::StatusOr<RestorePlan> PlanBeforeFlush(store::ObjectStore& store, int64_t up_to_unix_ms);
+// NotFound: there is no flush.
+absl::StatusOr<RestorePlan> PlanBeforeFlush(const PlanScope& scope, int64_t up_to_unix_ms);
+
+// Returns the newest flushes up to that time, newest first: all within kOneFlushWithinMs of the newest, and then up to `count` in all.
+// Adds the errors of unreadable segments to `unread`.
+absl::StatusOr<std::vector<FlushEvent>> ReadFlushes(const PlanScope& scope, int64_t up_to_unix_ms,
+                                                    size_t count, std::vector<std::string>* unread);
 
 }  // namespace norn::net::archive

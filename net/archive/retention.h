@@ -1,27 +1,68 @@
 #pragma once
-// Removes from an archive what no moment of the last `keep_ms` needs.
+// Retention: removes from an archive what no moment within a history's archive-keep needs.
 //
 //   K1  It goes by time and never by count, so the small bases after a flush do not push out the good ones.
-//   K2  The latest restorable state of every slot stays, however old it is, and so does the latest before the window: a server may come
-//       back empty after a long outage.
+//   K2  The latest restorable state of every slot of every owner stays, however old it is, and so does that of a shard which came back
+//       empty. Only ForgetOwner removes an owner's.
 //   K3  Marks go first, and data stays for a while longer, so that a restore that has begun can end.
 //   K4  An object goes before those that it refers to, so an interrupted run leaves nothing that only seems restorable.
+//   K5  A history ages while it or a successor runs, by the durations that they have recorded. So neither a step of a clock nor an outage
+//       makes anything expire.
+//   K6  Nothing of another owner is touched while that one writes.
+//   K7  What outlives its window is sealed anew with the present key.
 //
-// Several nodes may run it at once. After an error it removes nothing more.
+// Several nodes may run it at once. An object that cannot be removed keeps only itself and what it refers to.
 
 #include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
 
-#include "absl/status/statusor.h"
-#include "net/store/object_store.h"
+#include "absl/status/status.h"
+#include "engine/base/time.h"
+#include "engine/replication/offset.h"
+#include "net/archive/sealed_store.h"
 
 namespace norn::net::archive {
 
-struct RetentionWindow {
-  int64_t now_unix_ms = 0;
-  int64_t keep_ms = 0;  // above 0
+// What one run leaves to the next.
+struct RetentionState {
+  struct Sighting {
+    int64_t segments = -1;
+    Instant since = {};
+  };
+  struct MarkPoint {
+    const std::string* history;  // in `history_ids`
+    StreamOffset offset;
+  };
+
+  std::map<std::string, Sighting> sightings;            // by history
+  std::map<std::string, std::vector<MarkPoint>> marks;  // by path; empty: it is unreadable
+  std::set<std::string> history_ids;
+  std::vector<std::string> key_ids;  // with which the marks were read, and `resealed` was sealed
+  std::set<std::string> resealed;    // paths
 };
 
-// Returns the number of objects that it has removed. Parks.
-absl::StatusOr<uint64_t> RemoveExpired(store::ObjectStore& store, RetentionWindow window);
+struct RetentionRequest {
+  std::string history = {};  // that the caller writes
+  int64_t now_unix_ms = 0;   // by its clock
+  Instant now = {};
+  int64_t legacy_keep_ms =
+      0;  // for its owner's histories of norn 0.5.0, which have recorded none; 0: for ever
+};
+
+struct RetentionResult {
+  absl::Status status = {};  // the first error
+  uint64_t removed = 0;
+  int64_t oldest_segment_age_ms = 0;  // of the caller's owner
+};
+
+// Both park.
+RetentionResult RemoveExpired(SealedStore& store, const RetentionRequest& request,
+                              RetentionState* state);
+// Removes all of an owner that no other one needs. Its writers must have stopped.
+RetentionResult ForgetOwner(SealedStore& store, const std::string& name);
 
 }  // namespace norn::net::archive

@@ -107,13 +107,24 @@ std::optional<std::string> Decompress(std::string_view frame, WorkPace& pace) {
   return bytes;
 }
 
+absl::Status MissingKey(const std::string& name, const std::string& id) {
+  return absl::UnauthenticatedError(
+      id == kNoKey
+          ? fmt::format(
+                "{} is not encrypted. To accept that, add the line none to archive-key-file", name)
+          : fmt::format("{} is encrypted with a key that archive-key-file does not have (id {})",
+                        name, id));
+}
+
+std::string KeyIdInHead(const std::string& object) {
+  if (object[kSealHeadBytes - 1] == '\0') return kNoKey;
+  return absl::BytesToHexString(object.substr(kSealHeadBytes, kKeyIdBytes));
+}
+
 // These two verify `object`, and return its frame.
 absl::StatusOr<std::string_view> FrameOfPlain(const std::string& name, std::string_view object,
                                               const KeyRing& ring, WorkPace& pace) {
-  if (!ring.reads_plain) {  // S1
-    return absl::UnauthenticatedError(fmt::format(
-        "{} is not encrypted. To accept that, add the line none to archive-key-file", name));
-  }
+  if (!ring.reads_plain) return MissingKey(name, kNoKey);  // S1
   if (object.size() < kSealHeadBytes + sizeof(uint64_t)) return DamagedObject(name);
   const std::string_view covered = object.substr(0, object.size() - sizeof(uint64_t));
   if (!object.ends_with(ChecksumOf(name, covered, pace))) return DamagedObject(name);
@@ -126,10 +137,7 @@ absl::StatusOr<std::string_view> FrameOfEncrypted(const std::string& name, std::
   if (object.size() < kFrameAt + AesGcm::kTagBytes) return DamagedObject(name);
   const std::string_view whole = object;
   const auto key = std::ranges::find(ring.keys, whole.substr(kSealHeadBytes, kKeyIdBytes), KeyIdOf);
-  if (key == ring.keys.end()) {
-    return absl::UnauthenticatedError(
-        fmt::format("{} is encrypted with a key that archive-key-file does not have", name));
-  }
+  if (key == ring.keys.end()) return MissingKey(name, KeyIdInHead(object));
   const size_t frame_bytes = object.size() - kFrameAt - AesGcm::kTagBytes;
   AesGcm cipher = CipherOf(AesGcm::Direction::kDecrypt, *key, whole.substr(0, kFrameAt), name);
   Transform(cipher, std::span(object).subspan(kFrameAt, frame_bytes), pace);
@@ -162,6 +170,14 @@ absl::StatusOr<KeyRing> KeyRing::Read(env::Disk& disk, const std::string& path) 
   if (!is_malformed && !ring.keys.empty()) return ring;
   return absl::InvalidArgumentError(fmt::format(
       "archive-key-file: {} must have keys of 64 hexadecimal digits, one on each line", path));
+}
+
+std::vector<std::string> KeyRing::Ids() const {
+  std::vector<std::string> ids;
+  ids.reserve(keys.size() + 1);
+  for (const std::string& key : keys) ids.push_back(absl::BytesToHexString(KeyIdOf(key)));
+  if (reads_plain) ids.emplace_back(kNoKey);
+  return ids;
 }
 
 WorkPace YieldingPace(env::Executor& executor) {
@@ -218,6 +234,33 @@ absl::StatusOr<std::string> SealedStore::Get(const std::string& name) {
   return *std::move(bytes);
 }
 
+absl::StatusOr<std::vector<std::string>> SealedStore::KeyIds() {
+  const absl::StatusOr<KeyRing> ring = KeyRing::Read(env_.disk(), key_file_);
+  if (!ring.ok()) return ring.status();
+  return ring->Ids();
+}
+
+absl::StatusOr<std::string> SealedStore::KeyOf(const std::string& name) {
+  constexpr size_t kBytes = kSealHeadBytes + kKeyIdBytes;
+  const absl::StatusOr<std::string> head = inner_->Peek(name, kBytes);
+  if (absl::IsNotFound(head.status())) return absl::DataLossError(name + " is missing");
+  if (!head.ok()) return head.status();
+  if (head->size() < kBytes || !head->starts_with(kSealMagic)) return DamagedObject(name);
+  return KeyIdInHead(*head);
+}
+
+absl::Status SealedStore::Probe(const std::string& name) {
+  const absl::StatusOr<std::string> id = KeyOf(name);
+  if (!id.ok()) return id.status();
+  const absl::StatusOr<std::vector<std::string>> ids = KeyIds();
+  if (!ids.ok()) return ids.status();
+  return std::ranges::count(*ids, *id) > 0 ? absl::OkStatus() : MissingKey(name, *id);
+}
+
+bool IsUnreadable(const absl::Status& error) {
+  return absl::IsDataLoss(error) || absl::IsUnauthenticated(error) || absl::IsUnimplemented(error);
+}
+
 absl::StatusOr<std::string> GetNeeded(store::ObjectStore& store, const std::string& name) {
   absl::StatusOr<std::string> bytes = store.Get(name);
   if (absl::IsNotFound(bytes.status())) return absl::DataLossError(name + " is missing");
@@ -228,14 +271,35 @@ absl::Status DamagedObject(std::string_view name) {
   return absl::DataLossError(fmt::format("{} is damaged", name));
 }
 
-absl::StatusOr<size_t> PartSource::Read(std::span<char> buf) {
-  while (read_bytes_ == part_.size() && next_ < parts_) {
-    absl::StatusOr<std::string> part = GetNeeded(store_, PartPath(prefix_, next_++));
+absl::Status PartSource::Fetch() {
+  const size_t at_once = std::clamp<size_t>(kBatchBytesMax / part_bytes_, 1, store_.parallelism());
+  std::deque<std::string> parts(std::min<uint64_t>(at_once, parts_ - next_));
+  absl::Status status = store_.ForEach(parts.size(), [&](size_t i) {
+    absl::StatusOr<std::string> part = GetNeeded(store_, PartPath(prefix_, next_ + i));
     if (!part.ok()) return part.status();
-    part_ = *std::move(part);
+    parts[i] = *std::move(part);
+    on_part_();
+    return absl::OkStatus();
+  });
+  if (!status.ok()) return status;
+  next_ += parts.size();
+  part_bytes_ = std::max<size_t>(parts.front().size(), 1);
+  fetched_ = std::move(parts);
+  return status;
+}
+
+absl::StatusOr<size_t> PartSource::Read(std::span<char> buf) {
+  while (fetched_.empty() || read_bytes_ == fetched_.front().size()) {
     read_bytes_ = 0;
+    if (!fetched_.empty()) {
+      fetched_.pop_front();
+    } else if (next_ == parts_) {
+      return 0;
+    } else if (absl::Status status = Fetch(); !status.ok()) {
+      return status;
+    }
   }
-  const size_t count = part_.copy(buf.data(), buf.size(), read_bytes_);
+  const size_t count = fetched_.front().copy(buf.data(), buf.size(), read_bytes_);
   read_bytes_ += count;
   return count;
 }

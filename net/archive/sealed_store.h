@@ -10,6 +10,8 @@
 //
 // The work is done in pieces of less than a millisecond, between which other fibers run.
 
+#include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -23,9 +25,15 @@
 
 namespace norn::net::archive {
 
+// The id of the key of an object that is not encrypted.
+inline constexpr char kNoKey[] = "none";
+
 struct KeyRing {
   // Without a path there are no keys. InvalidArgument: the file is malformed. Parks.
   static absl::StatusOr<KeyRing> Read(env::Disk& disk, const std::string& path);
+
+  // Returns the ids of the keys that it can read, the one that seals first. An id is hexadecimal, or kNoKey.
+  std::vector<std::string> Ids() const;
 
   std::vector<std::string> keys = {};  // the first encrypts
   bool reads_plain = true;
@@ -51,6 +59,18 @@ class SealedStore final : public store::ObjectStore {
     return inner_->List(directory, after, visit);
   }
   absl::Status Remove(const std::string& name) override { return inner_->Remove(name); }
+  size_t parallelism() const override { return inner_->parallelism(); }
+  absl::Status ForEach(size_t count, Work work) override { return inner_->ForEach(count, work); }
+  void CloseSpareConnections() override { inner_->CloseSpareConnections(); }
+
+  // For objects without contents.
+  store::ObjectStore& unsealed() { return *inner_; }
+  // KeyRing::Ids of the key file as it is now.
+  absl::StatusOr<std::vector<std::string>> KeyIds();
+  // Returns the id of the key that has sealed an object, from its first bytes. DataLoss: it is missing or damaged.
+  absl::StatusOr<std::string> KeyOf(const std::string& name);
+  // Finds those errors of GetNeeded that show in the first bytes.
+  absl::Status Probe(const std::string& name);
 
  private:
   env::Env& env_;
@@ -60,24 +80,36 @@ class SealedStore final : public store::ObjectStore {
 
 // Get for an object that others refer to: if it is missing, that is DataLoss.
 absl::StatusOr<std::string> GetNeeded(store::ObjectStore& store, const std::string& name);
+// Tells whether the error of GetNeeded will last: the object is gone or damaged, or its key is.
+bool IsUnreadable(const absl::Status& error);
 // Returns the error for an object that cannot be decoded.
 absl::Status DamagedObject(std::string_view name);
 
-// Reads a file that is stored as parts (PartPath).
+inline constexpr size_t kPartBytesMax = size_t{16} * 1024 * 1024;
+// What a tool transfers at once.
+inline constexpr size_t kBatchBytesMax = 8 * kPartBytesMax;
+
+// Reads a file that is stored as parts (PartPath), several of them at once.
 class PartSource final : public persist::ByteSource {
  public:
-  PartSource(store::ObjectStore& store, std::string prefix, uint64_t parts)
-      : store_(store), prefix_(std::move(prefix)), parts_(parts) {}
+  PartSource(
+      store::ObjectStore& store, std::string prefix, uint64_t parts,
+      std::function<void()> on_part = [] {})
+      : store_(store), prefix_(std::move(prefix)), parts_(parts), on_part_(std::move(on_part)) {}
 
   absl::StatusOr<size_t> Read(std::span<char> buf) override;
 
  private:
+  absl::Status Fetch();
+
   store::ObjectStore& store_;
   const std::string prefix_;
   const uint64_t parts_;
+  const std::function<void()> on_part_;
   uint64_t next_ = 0;
-  std::string part_;
-  size_t read_bytes_ = 0;  // of part_
+  size_t part_bytes_ = kPartBytesMax;
+  std::deque<std::string> fetched_;
+  size_t read_bytes_ = 0;  // of the first of them
 };
 
 }  // namespace norn::net::archive

@@ -9,6 +9,7 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/command/archive_control.h"
 #include "engine/fiber/spawn.h"
 #include "engine/replication/reply_errors.h"
 #include "engine/shard/routing.h"
@@ -31,6 +32,8 @@ namespace {
 // Between two looks at whether this node may still run them.
 constexpr Knob kCommandsAtOnce("move-batch-commands", 64);
 constexpr Duration kTellMax = Duration::Seconds(2);
+// Below the silence after which either side gives up.
+constexpr Duration kArchiveWaitMax = Duration::Millis(900);
 constexpr Duration kReportAfter = Duration::Seconds(1);
 constexpr Duration kReportEvery = Duration::Seconds(5);
 // Between what is known of epochs and what a claim takes (Member::ClaimAbove), and as much again.
@@ -258,6 +261,12 @@ void SlotImports::OnData(const ClusterCall& call) {
     return call.reply.Error(fmt::format("ERR expected offset {}", job->machine.applied()));
   }
   job->heard = context_.Now();
+  // Once the source has asked for a save, its clients may be waiting for the hand-over.
+  if (ArchiveControl* const archive = context_.node.archive(); archive && !job->saved_bytes) {
+    archive->AwaitRoom(context_.Now() + kArchiveWaitMax);
+    job->heard = context_.Now();
+    if (!job->machine.IsNext(*offset)) return call.reply.Error("ERR " + job->machine.row().message);
+  }
   std::string parts = std::exchange(job->parts, {});
   const std::string_view commands = parts.empty() ? call.words[5] : parts.append(call.words[5]);
   while (running_) context_.turn.Wait(Instant::Never());

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "engine/base/check.h"
-#include "engine/fiber/spawn.h"
+#include "engine/fiber/fan_out.h"
 
 namespace norn::net {
 
@@ -27,21 +27,7 @@ absl::StatusOr<std::string> CallPeerRaw(PeerPool& pool, const std::string& node,
 
 void AskAll(env::Executor& executor, size_t count, std::function<void(size_t)> ask,
             size_t fibers_max) {
-  CHECK(fibers_max > 0);
-  // Shared, because the fibers of a node that ends are unwound in any order.
-  struct Round {
-    std::function<void(size_t)> ask;
-    size_t running;
-    size_t next = 0;
-  };
-  const auto round = std::make_shared<Round>(Round{std::move(ask), std::min(count, fibers_max)});
-  for (size_t left = round->running; left > 0; --left) {
-    SpawnFiber(executor, [&executor, round, count, waiter = executor.Self()] {
-      while (round->next < count) round->ask(round->next++);
-      if (--round->running == 0) executor.Wake(waiter);
-    });
-  }
-  while (round->running > 0) executor.Park(Instant::Never());
+  FanOut(executor, count, std::move(ask), fibers_max);
 }
 
 }  // namespace norn::net

@@ -54,6 +54,16 @@ absl::StatusOr<std::string> DirectoryStore::Get(const std::string& name) {
   return persist::ReadWhole(env_.disk(), root_ + "/" + name);
 }
 
+absl::StatusOr<std::string> DirectoryStore::Peek(const std::string& name, size_t bytes) {
+  const auto file = env_.disk().Open(root_ + "/" + name, env::OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  std::string head(bytes, '\0');
+  const absl::StatusOr<size_t> count = (*file)->Read(0, head);
+  if (!count.ok()) return count.status();
+  head.resize(*count);
+  return head;
+}
+
 absl::Status DirectoryStore::List(const std::string& directory, std::string_view after,
                                   Visit visit) {
   const auto names = env_.disk().List(root_ + "/" + directory);

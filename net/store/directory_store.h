@@ -20,6 +20,7 @@ class DirectoryStore final : public ObjectStore {
   absl::StatusOr<std::string> Get(const std::string& name) override;
   absl::Status List(const std::string& directory, std::string_view after, Visit visit) override;
   absl::Status Remove(const std::string& name) override;
+  absl::StatusOr<std::string> Peek(const std::string& name, size_t bytes) override;
 
  private:
   absl::Status WriteSynced(const std::string& path, std::string_view bytes);

@@ -56,8 +56,16 @@ std::string HttpOrigin::Authority() const {
   return port == DefaultPort(tls) ? address.substr(0, address.rfind(':')) : address;
 }
 
-HttpClient::HttpClient(env::Env& env, HttpOrigin origin, std::string ca_path)
-    : env_(env), origin_(std::move(origin)), ca_path_(std::move(ca_path)), turns_(env.executor()) {}
+HttpClient::HttpClient(env::Env& env, HttpOrigin origin, std::string ca_path,
+                       std::optional<HttpOrigin> proxy)
+    : env_(env),
+      origin_(std::move(origin)),
+      ca_path_(std::move(ca_path)),
+      proxy_(std::move(proxy)) {}
+
+void HttpClient::CloseSpare() {
+  while (idle_.size() > 1) idle_.pop_back();
+}
 
 absl::StatusOr<HttpClient::Response> HttpClient::Call(std::string_view head,
                                                       std::string_view body) {
@@ -65,26 +73,31 @@ absl::StatusOr<HttpClient::Response> HttpClient::Call(std::string_view head,
   const std::string whole_head =
       fmt::format("{}User-Agent: norn/{}\r\n{}\r\n", head, kVersion,
                   has_length ? fmt::format("Content-Length: {}\r\n", body.size()) : "");
-  const bool was_kept = stream_ != nullptr;
-  absl::StatusOr<Response> response = Exchange(whole_head, body);
+  const bool was_kept = !idle_.empty();
+  Connection connection = was_kept ? std::move(idle_.back()) : Connection();
+  if (was_kept) idle_.pop_back();
+  absl::StatusOr<Response> response = Exchange(connection, whole_head, body);
   // The server may have closed the connection while it was idle.
-  return !response.ok() && was_kept ? Exchange(whole_head, body) : response;
+  if (!response.ok() && was_kept) response = Exchange(connection, whole_head, body);
+  if (connection.stream != nullptr) idle_.push_back(std::move(connection));
+  return response;
 }
 
-absl::StatusOr<HttpClient::Response> HttpClient::Exchange(std::string_view head,
+absl::StatusOr<HttpClient::Response> HttpClient::Exchange(Connection& connection,
+                                                          std::string_view head,
                                                           std::string_view body) {
-  deadline_ = env_.clock().Now() + kHttpExchangeMax;
-  if (stream_ == nullptr) {
-    if (absl::Status connected = Connect(); !connected.ok()) return connected;
+  connection.deadline = env_.clock().Now() + kHttpExchangeMax;
+  if (connection.stream == nullptr) {
+    if (absl::Status connected = Connect(connection); !connected.ok()) return connected;
   }
   // A server may refuse a request before it has read the body, and its response says why.
-  const bool sent = Send(head) && Send(body);
-  absl::StatusOr<Response> response = Receive();
+  const bool sent = Send(connection, head) && Send(connection, body);
+  absl::StatusOr<Response> response = Receive(connection);
   if (!sent && response.ok() && response->status < 300) {
     response = absl::UnavailableError("does not take the request");
   }
   // After a server error, another server behind the same address may be healthy.
-  if (!sent || !response.ok() || response->status >= 500) stream_ = nullptr;
+  if (!sent || !response.ok() || response->status >= 500) connection.stream = nullptr;
   return response;
 }
 
@@ -99,52 +112,79 @@ absl::Status HttpClient::LoadCas() {
   return absl::OkStatus();
 }
 
-absl::Status HttpClient::Connect() {
+absl::Status HttpClient::Connect(Connection& connection) {
   if (const absl::Status loaded = origin_.tls ? LoadCas() : absl::OkStatus(); !loaded.ok()) {
     return absl::FailedPreconditionError(
         fmt::format("cannot be verified (s3-ca-cert-file): {}", MessageOf(loaded)));
   }
-  auto transport = env_.network().Connect(AddressText(origin_.host, origin_.port), StallDeadline());
+  const HttpOrigin& peer = proxy_ ? *proxy_ : origin_;
+  auto transport =
+      env_.network().Connect(AddressText(peer.host, peer.port), StallDeadline(connection));
   if (!transport.ok()) {
     return absl::UnavailableError(
         fmt::format("cannot be reached: {}", MessageOf(transport.status())));
   }
+  if (proxy_) {
+    if (absl::Status s = OpenTunnel(**transport, StallDeadline(connection)); !s.ok()) return s;
+  }
   if (!origin_.tls) {
-    stream_ = *std::move(transport);
+    connection.stream = *std::move(transport);
     return absl::OkStatus();
   }
+  connection.context = context_;
+  const auto turns = turns_;  // the fibers of a node that ends are unwound in any order
   auto stream =
       std::make_unique<tls::Stream>(env_, *context_, *std::move(transport),
                                     tls::Stream::Side::kMade, tls::Stream::PeerCheck::kRequired);
-  if (const absl::Status agreed = stream->Handshake(turns_, StallDeadline()); !agreed.ok()) {  // H1
+  if (const absl::Status agreed = stream->Handshake(*turns, StallDeadline(connection));
+      !agreed.ok()) {  // H1
     return {absl::IsPermissionDenied(agreed) ? absl::StatusCode::kFailedPrecondition
                                              : absl::StatusCode::kUnavailable,
             fmt::format("fails the TLS handshake: {}", MessageOf(agreed))};
   }
-  stream_ = std::move(stream);
+  connection.stream = std::move(stream);
   return absl::OkStatus();
 }
 
-Instant HttpClient::StallDeadline() {
-  return std::min(deadline_, env_.clock().Now() + kHttpStallMax);
+// RFC 9110, section 9.3.6. Nothing follows the proxy's reply until the client has spoken.
+absl::Status HttpClient::OpenTunnel(env::Stream& proxy, Instant deadline) {
+  const std::string request = fmt::format("CONNECT {0} HTTP/1.1\r\nHost: {0}\r\n\r\n",
+                                          AddressText(origin_.host, origin_.port));
+  HttpReplyReader reader;
+  std::string piece(kHttpReplyHeadBytesMax, '\0');
+  for (bool goes_on = WriteAll(proxy, request, deadline); goes_on && reader.reply().status == 0;) {
+    const env::IoResult read = proxy.Read(piece, deadline);
+    goes_on =
+        read.ok() && reader.Feed({piece.data(), read.bytes}) == HttpReplyReader::Result::kMore;
+  }
+  const int status = reader.reply().status;
+  if (status / 100 == 2) return absl::OkStatus();
+  if (status == 0) return absl::UnavailableError("cannot be reached: s3-proxy does not reply");
+  return {status >= 500 ? absl::StatusCode::kUnavailable : absl::StatusCode::kFailedPrecondition,
+          fmt::format("cannot be reached: s3-proxy replies {}", status)};
 }
 
-bool HttpClient::Send(std::string_view bytes) {
+Instant HttpClient::StallDeadline(const Connection& connection) {
+  return std::min(connection.deadline, env_.clock().Now() + kHttpStallMax);
+}
+
+bool HttpClient::Send(Connection& connection, std::string_view bytes) {
   for (size_t at = 0; at < bytes.size(); at += kHttpPieceBytes) {
     if (at > 0) env_.executor().Yield();
-    if (!WriteAll(*stream_, bytes.substr(at, kHttpPieceBytes), StallDeadline())) return false;
+    if (!WriteAll(*connection.stream, bytes.substr(at, kHttpPieceBytes), StallDeadline(connection)))
+      return false;
   }
   return true;
 }
 
-absl::StatusOr<HttpClient::Response> HttpClient::Receive() {
+absl::StatusOr<HttpClient::Response> HttpClient::Receive(Connection& connection) {
   using Result = HttpReplyReader::Result;
   HttpReplyReader reader(kObjectBytesMax);
   std::string piece(kHttpPieceBytes, '\0');
   for (Result result = Result::kMore; result != Result::kDone;) {
-    const env::IoResult read = stream_->Read(piece, StallDeadline());
+    const env::IoResult read = connection.stream->Read(piece, StallDeadline(connection));
     if (read.code == env::IoCode::kEof && reader.EndsAtClose()) break;
-    if (read.code == env::IoCode::kDeadline || env_.clock().Now() >= deadline_) {
+    if (read.code == env::IoCode::kDeadline || env_.clock().Now() >= connection.deadline) {
       return absl::UnavailableError("does not reply in time");
     }
     if (!read.ok()) return absl::UnavailableError("has closed the connection");
@@ -154,7 +194,7 @@ absl::StatusOr<HttpClient::Response> HttpClient::Receive() {
     if (result == Result::kMore) env_.executor().Yield();
   }
   HttpReply& reply = reader.reply();
-  if (reply.closes) stream_ = nullptr;
+  if (reply.closes) connection.stream = nullptr;
   return Response{reply.status, ParseHttpDate(reader.date()), std::move(reply.body)};
 }
 

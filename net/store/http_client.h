@@ -1,16 +1,17 @@
 #pragma once
-// HttpClient: requests to one origin over a persistent HTTP/1.1 connection.
+// HttpClient: requests to one origin over persistent HTTP/1.1 connections.
 //
 //   H1  With TLS, nothing is sent to a server whose certificate is not of a CA in the file, or does not name the origin's host.
 //   H2  A request may reach the server twice.
 //
-// One call at a time, from fibers of one executor.
+// Fibers of one executor may call it at once; each call has a connection to itself.
 
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "engine/env/env.h"
@@ -40,30 +41,43 @@ class HttpClient {
     std::string body = {};
   };
 
-  HttpClient(env::Env& env, HttpOrigin origin, std::string ca_path);
+  // With a proxy, each connection is a tunnel through it.
+  HttpClient(env::Env& env, HttpOrigin origin, std::string ca_path,
+             std::optional<HttpOrigin> proxy = std::nullopt);
 
   const HttpOrigin& origin() const { return origin_; }
 
   // `head` is the request line and the headers, each with its CR LF, but without Content-Length. Parks.
   // Unavailable: there is no whole response. FailedPrecondition: H1. The message continues a sentence that begins with the server.
   absl::StatusOr<Response> Call(std::string_view head, std::string_view body);
+  // Closes all idle connections but one.
+  void CloseSpare();
 
  private:
-  absl::StatusOr<Response> Exchange(std::string_view head, std::string_view body);
-  absl::Status Connect();
+  struct Connection {
+    std::shared_ptr<const tls::Context> context;  // outlives the stream
+    std::unique_ptr<env::Stream> stream;          // null: it is closed
+    Instant deadline;                             // of the present exchange
+  };
+
+  absl::StatusOr<Response> Exchange(Connection& connection, std::string_view head,
+                                    std::string_view body);
+  absl::Status Connect(Connection& connection);
+  absl::Status OpenTunnel(env::Stream& proxy, Instant deadline);
   absl::Status LoadCas();
-  bool Send(std::string_view bytes);
-  absl::StatusOr<Response> Receive();
-  Instant StallDeadline();
+  bool Send(Connection& connection, std::string_view bytes);
+  absl::StatusOr<Response> Receive(Connection& connection);
+  Instant StallDeadline(const Connection& connection);
 
   env::Env& env_;
   const HttpOrigin origin_;
   const std::string ca_path_;
+  const std::optional<HttpOrigin> proxy_;
   std::string cas_;  // the text from which context_ was made
   std::shared_ptr<const tls::Context> context_;
-  tls::HandshakeTurns turns_;
-  std::unique_ptr<env::Stream> stream_;
-  Instant deadline_;  // of the present exchange
+  const std::shared_ptr<tls::HandshakeTurns> turns_ =
+      std::make_shared<tls::HandshakeTurns>(env_.executor());
+  std::vector<Connection> idle_;
 };
 
 }  // namespace norn::net::store

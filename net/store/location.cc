@@ -44,6 +44,19 @@ absl::Status CheckLocation(std::string_view url, const config::Options& options)
   if (UriEncode(options.s3_region) != options.s3_region) {
     return absl::InvalidArgumentError("s3-region is not the name of a region");
   }
+  const std::string& method = options.s3_server_side_encryption;
+  if (!method.empty() && method != "AES256" && method != "aws:kms" && method != "aws:kms:dsse") {
+    return absl::InvalidArgumentError(
+        "s3-server-side-encryption takes AES256, aws:kms or aws:kms:dsse");
+  }
+  if (!options.s3_kms_key.empty() && (method == "AES256" || !IsHeaderWord(options.s3_kms_key))) {
+    return absl::InvalidArgumentError(
+        "s3-kms-key takes the id or ARN of a key, and not with AES256");
+  }
+  const std::optional<HttpOrigin> proxy = HttpOrigin::Parse(options.s3_proxy);
+  if (!options.s3_proxy.empty() && (!proxy || proxy->tls)) {
+    return absl::InvalidArgumentError("s3-proxy takes http://HOST[:PORT]");
+  }
   return CheckCredentialOptions(options);
 }
 

@@ -1,8 +1,8 @@
 #pragma once
-// S3Credentials: the keys with which requests are signed. They come from the options themselves, from a file that is read again, or
-// from a token service (AssumeRoleWithWebIdentity) for a token in a file.
+// S3Credentials: the keys with which requests are signed. They come from the options themselves, from a file that is read again, from
+// a token service (AssumeRoleWithWebIdentity), from the container agent of EKS or ECS, or from an instance's metadata service.
 //
-// No message shows a secret. One call at a time, from fibers of one executor.
+// No message shows a secret. Fibers of one executor may call it at once.
 
 #include <optional>
 #include <string>
@@ -19,8 +19,8 @@ namespace norn::net::store {
 // InvalidArgument: the options name no source of credentials, several, or an incomplete one.
 absl::Status CheckCredentialOptions(const config::Options& options);
 
-// Returns the profile "default" of a file in the format of ~/.aws/credentials.
-S3Keys ParseCredentialsFile(std::string_view text);
+// Returns one profile of a file in the format of ~/.aws/credentials.
+S3Keys ParseCredentialsFile(std::string_view text, std::string_view profile = "default");
 
 class S3Credentials {
  public:
@@ -30,17 +30,29 @@ class S3Credentials {
   // Renews the keys when they are due. If that fails, the last ones serve until the store refuses them. Parks.
   absl::StatusOr<S3Keys> Get();
   // The store has refused the keys. Returns whether Get may find others.
-  bool Invalidate();
+  bool Invalidate(const S3Keys& refused);
 
  private:
+  absl::StatusOr<S3Keys> Fetch();
   absl::StatusOr<S3Keys> ReadFile();
   absl::StatusOr<S3Keys> AssumeRole();
+  absl::StatusOr<S3Keys> AskContainerAgent();
+  absl::StatusOr<S3Keys> AskMetadataService();
+  absl::StatusOr<std::string> ReadToken(std::string_view option, const std::string& path);
+  // `request` is a method and a path. A reply other than 200 is an error.
+  absl::StatusOr<HttpClient::Response> Ask(const std::string& request, const std::string& headers,
+                                           std::string_view body = {});
+  absl::StatusOr<S3Keys> AcceptJson(const absl::StatusOr<HttpClient::Response>& response);
+  // Schedules the renewal.
+  absl::StatusOr<S3Keys> Accept(S3Keys keys, std::string_view expiration,
+                                const HttpClient::Response& response);
+  absl::Status ServiceError(absl::StatusCode code, std::string_view what) const;
 
   env::Env& env_;
-  const std::string file_;
-  const std::string token_file_;
-  const std::string role_;
-  std::optional<HttpClient> token_service_;
+  const config::ArchiveOptions options_;
+  std::optional<HttpClient> service_;
+  bool is_fetching_ = false;
+  absl::Status fetch_error_ = absl::UnavailableError("the credentials were refused");
   std::optional<S3Keys> keys_;
   Instant renew_at_ = Instant::Past();
 };

@@ -1,7 +1,7 @@
 #pragma once
 // S3Store: the objects below one prefix of a bucket.
 //
-// A request is repeated after a lost connection, a 5xx or a 429, with growing random pauses, until `patience` has passed. It is repeated
+// A request is repeated after a lost connection or a transient error, with growing random pauses, until `patience` has passed. It is repeated
 // at once with new credentials if they were refused, and with the server's time if the clocks differ too much.
 
 #include <map>
@@ -30,6 +30,10 @@ class S3Store final : public ObjectStore {
   absl::StatusOr<std::string> Get(const std::string& name) override;
   absl::Status List(const std::string& directory, std::string_view after, Visit visit) override;
   absl::Status Remove(const std::string& name) override;
+  absl::StatusOr<std::string> Peek(const std::string& name, size_t bytes) override;
+  size_t parallelism() const override { return connections_; }
+  absl::Status ForEach(size_t count, Work work) override;
+  void CloseSpareConnections() override { client_.CloseSpare(); }
 
  private:
   struct Request {
@@ -37,13 +41,14 @@ class S3Store final : public ObjectStore {
     std::string key = {};  // empty: it is about the bucket
     std::map<std::string, std::string> query = {};
     std::string_view body = {};
+    std::map<std::string, std::string> headers = {};
   };
 
   // Returns the body of a 2xx response.
   absl::StatusOr<std::string> Call(const Request& request);
   // Aborted: a second attempt may succeed at once.
   absl::StatusOr<std::string> Attempt(const Request& request, const std::string& body_sha256);
-  absl::StatusCode CodeOfRefusal(const HttpClient::Response& response);
+  absl::StatusCode CodeOfRefusal(const HttpClient::Response& response, const S3Keys& keys);
   std::string HashOfBody(std::string_view body);
 
   env::Env& env_;
@@ -51,6 +56,9 @@ class S3Store final : public ObjectStore {
   const std::string region_;
   const bool path_style_;
   const Duration patience_;
+  const size_t connections_;
+  const std::map<std::string, std::string> encryption_headers_;
+  size_t spare_fibers_ = connections_ - 1;  // nested calls of ForEach share them
   HttpClient client_;
   S3Credentials credentials_;
   Prng pauses_;

@@ -74,6 +74,27 @@ std::string DescribeS3Error(int status, std::string_view body) {
   return text;
 }
 
+// A new bucket replies 307 until its name has spread in DNS.
+bool IsTransientReply(int status, std::string_view body) {
+  if (status >= 500 || status == 429 || status == 408 || status == 307) return true;
+  constexpr std::string_view kCodes[] = {"BadDigest",
+                                         "ConditionalRequestConflict",
+                                         "IDPCommunicationError",
+                                         "IncompleteBody",
+                                         "InternalError",
+                                         "OperationAborted",
+                                         "PriorRequestNotComplete",
+                                         "RequestLimitExceeded",
+                                         "RequestTimeout",
+                                         "RequestTimeoutException",
+                                         "ServiceUnavailable",
+                                         "SlowDown",
+                                         "TooManyRequestsException",
+                                         "XAmzContentSHA256Mismatch"};
+  const std::string code = XmlText(body, "Code");
+  return code.find("Throttl") != std::string::npos || std::ranges::count(kCodes, code) > 0;
+}
+
 bool IsHeaderWord(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
 }

@@ -19,6 +19,9 @@ std::string XmlText(std::string_view xml, std::string_view tag);
 // Returns "403 AccessDenied: Access Denied." for an error reply: short, and on one line.
 std::string DescribeS3Error(int status, std::string_view body);
 
+// Tells whether a request that got this error reply may succeed when it is repeated unchanged.
+bool IsTransientReply(int status, std::string_view body);
+
 // Tells whether `text` can be the value of a header or a part of one: it is not empty, and has only visible ASCII.
 bool IsHeaderWord(std::string_view text);
 

@@ -2,9 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <utility>
-#include <vector>
-
 #include "engine/base/hex.h"
 #include "engine/base/sha256.h"
 #include "net/store/s3_text.h"
@@ -23,9 +20,10 @@ std::string CanonicalQuery(const std::map<std::string, std::string>& parameters)
 std::string SignedHeaders(const SignedParts& request, const S3Keys& keys) {
   const std::string time = BasicIsoTime(request.unix_s);
   const std::string_view day = std::string_view(time).substr(0, time.find('T'));
-  std::vector<std::pair<std::string_view, std::string_view>> headers = {
+  std::map<std::string_view, std::string_view> headers = {
       {"host", request.host}, {"x-amz-content-sha256", request.body_sha256}, {"x-amz-date", time}};
-  if (!keys.session_token.empty()) headers.emplace_back("x-amz-security-token", keys.session_token);
+  if (!keys.session_token.empty()) headers.emplace("x-amz-security-token", keys.session_token);
+  for (const auto& [name, value] : request.more_headers) headers.emplace(name, value);
   std::string names;
   std::string canonical_headers;
   std::string lines;

@@ -9,6 +9,8 @@
 namespace norn::net::store {
 
 struct S3Keys {
+  bool operator==(const S3Keys&) const = default;
+
   std::string access_key = {};
   std::string secret_key = {};
   std::string session_token = {};  // empty: the keys are not temporary
@@ -22,6 +24,7 @@ struct SignedParts {
   std::string_view body_sha256;
   std::string_view region;
   int64_t unix_s = 0;
+  std::map<std::string, std::string> more_headers = {};  // by their names in lower case
 };
 
 // Returns the parameters sorted and encoded. Requires names that need no encoding.

@@ -66,7 +66,8 @@ void MakePathsAbsolute(config::Options* options) {
         &options->tls_alt_cert_file, &options->tls_alt_key_file, &options->tls_client_cert_file,
         &options->tls_client_key_file, &options->tls_dh_params_file, &options->tls_ca_cert_file,
         &options->tls_ca_cert_dir, &options->archive_key_file, &options->s3_ca_cert_file,
-        &options->s3_credentials_file, &options->s3_web_identity_file}) {
+        &options->s3_credentials_file, &options->s3_web_identity_file,
+        &options->s3_container_token_file}) {
     if (!path->empty()) *path = config::PathFrom(options->dir, *path);
   }
   if (!options->archive_url.empty() && !net::store::IsS3Url(options->archive_url)) {
@@ -159,6 +160,12 @@ std::string NodeConfigText(config::Config user, const Wiring& wiring, uint32_t n
     options.repl_diskless_sync_delay = 0;
   }
   std::string text = config::Rewrite("", user);
+  for (const config::Row& row : config::OptionTable()) {
+    if (!config::IsS3Credential(row.name)) continue;
+    for (const config::RewriteLine& line : config::RewriteLines(row, options)) {
+      if (line.force) text += line.text + '\n';
+    }
+  }
   for (const std::vector<config::Directive>* lines : {&user.users, &user.renames, &user.modules}) {
     for (const config::Directive& line : *lines) text += line.text + '\n';
   }

@@ -137,6 +137,15 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} keeps getting errors from its archive's store"}
+      - alert: NornArchiveShared
+        expr: norn_archive_other_owners > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} shares its archive with another server or cluster, or with lost data: see norn-server --list"}
+      - alert: NornArchiveMarksMissed
+        expr: increase(norn_archive_marks_missed_total[30m]) > 10
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} skips automatic marks, so its archive has few moments of all shards"}
       - alert: NornSearchIndexingFailures
         expr: increase(norn_search_indexing_failures_total[15m]) > 0
         labels: {severity: warning}

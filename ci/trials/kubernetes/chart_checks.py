@@ -26,6 +26,7 @@ _REFUSED = (("architecture=sharded", "architecture"), ("auth.pasword=x", "paswor
             ("archive.url=s3://b", "need archive.s3.endpoint"), ("restore.at=deploy", "need restore.url"),
             ("archive.url=s3://b,archive.s3.endpoint=https://s3.example", "give archive.s3.credentialsSecret"),
             ("archive.url=s3://b,restore.url=s3://b/,archive.s3.endpoint=https://s3.example,archive.s3.credentialsSecret=x", "must differ"),
+            ("archive.url=s3://b,archive.s3.endpoint=https://s3.example,archive.s3.credentialsSecret=x,archive.s3.podIdentity=true", "only one"),
             ("service.announceHost=x", "need architecture replication"),
             ("service.type=NodePort,service.nodePorts.sentinel=30000", "needs sentinel.enabled"),
             ("auth.existingSecret=x,auth.previousPassword=y", "goes with auth.password"))
@@ -36,8 +37,8 @@ _UNUSUAL: Object = {
     "nodeSelector": {"a": "b"}, "tolerations": [{"operator": "Exists"}], "priorityClassName": "system-cluster-critical", "zoneSpread": "DoNotSchedule",
     "service": {"type": "LoadBalancer", "annotations": {"a": "b"}, "loadBalancerSourceRanges": ["192.0.2.0/24"],
                 "nodePorts": {"redis": 30079}, "externalTrafficPolicy": "Local", "headlessAnnotations": {"a": "b"}},
-    "archive": {"url": "s3://b/new", "keySecret": "own", "s3": {"endpoint": "https://s3.example", "credentialsSecret": "own"}},
-    "restore": {"url": "s3://b/old", "at": "deploy"},
+    "archive": {"url": "s3://b/new", "keySecret": "own", "s3": {"endpoint": "https://s3.example", "credentialsSecret": "own", "caSecret": "own", "kmsKey": "alias/a"}},
+    "restore": {"url": "s3://b/old", "at": "deploy", "keepExisting": True, "extraArgs": ["--partial"]},
     "extraEnv": [{"name": "A", "value": "b"}], "extraConfig": "hz 20\nloglevel verbose", "metrics": {"dashboard": {"enabled": True}},
     "extraVolumes": [{"name": "more", "emptyDir": {}}], "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}],
     "networkPolicy": {"enabled": True, "clients": [{"namespaceSelector": {}}], "metrics": [{"podSelector": {}}]}, "commonAnnotations": {"a": "1"}}

@@ -50,10 +50,12 @@ Archiver::Archiver(const ServiceContext& context)
     : tracker_(context),
       log_(tracker_),
       bases_(tracker_),
+      merger_(tracker_),
       responder_(tracker_, log_),
       mark_worker_(context.node.env()),
       retention_worker_(context.node.env()),
-      coordinator_(context, tracker_, responder_, mark_worker_) {
+      coordinator_(context, tracker_, responder_, mark_worker_),
+      owner_(tracker_, coordinator_, context.cluster) {
   context.node.parts().archive = this;
 }
 
@@ -64,11 +66,13 @@ absl::Status Archiver::Prepare() {
 
 absl::Status Archiver::Start() {
   tracker_.log().Notice("The archive is {}", tracker_.options().archive_url);
-  tracker_.Start();
+  tracker_.Start(owner_.ReadPreviousHistory());
   log_.Start();
   bases_.Start();
-  mark_worker_.Start(tracker_.options());
-  retention_worker_.Start(tracker_.options());
+  merger_.Start();
+  owner_.Start();
+  mark_worker_.Start(tracker_.options(), kShortPatience);
+  retention_worker_.Start(tracker_.options(), kLongPatience);
   SpawnFiber(executor(), [this] { RunMarks(); });
   if (tracker_.options().archive_keep_s > 0) SpawnFiber(executor(), [this] { RunRetention(); });
   started_ = true;
@@ -91,11 +95,15 @@ void Archiver::Flush() {
     while (is_behind() && !history->ended && tracker_.Now() < deadline) tracker_.AwaitChange();
     if (is_behind())
       tracker_.log().Warning("The archive lacks the last writes before the shutdown");
+    owner_.NoteStop(deadline);
   });
 }
 
-void Archiver::Sleep(Duration span) {
-  for (const Instant until = tracker_.Now() + span; tracker_.Now() < until;) executor().Park(until);
+void Archiver::AwaitRoom(Instant deadline) {
+  if (!started_) return;
+  tracker_.SampleNow();
+  while (tracker_.IsCongested() && !log_.failing() && tracker_.Now() < deadline)
+    tracker_.AwaitChange();
 }
 
 bool Archiver::LeadsArchive() {
@@ -120,16 +128,16 @@ absl::StatusOr<std::string> Archiver::Mark(std::string_view name) {
       WithoutLineBreaks(fmt::format("TRYAGAIN No mark was stored: {}", MessageOf(mark.status()))));
 }
 
+absl::StatusOr<MarkName> Archiver::AttemptMark(const std::string& label, int64_t hold_ms) {
+  return coordinator_.Attempt(label, hold_ms,
+                              [this](const SettingsName& name) { return StoreSettings(name); });
+}
+
 absl::StatusOr<MarkName> Archiver::MakeNamedMark(const std::string& label) {
   const Instant give_up_at = tracker_.Now() + kNamedMarkPatience;
   stored_settings_.reset();  // their usual writer may be a second behind
-  for (int64_t hold_ms = kAutomaticHoldMs;; Sleep(kNamedMarkPause)) {
-    absl::StatusOr<MarkName> mark = absl::UnknownError("");
-    if (const absl::Status stored = StoreSettings(); stored.ok()) {
-      mark = coordinator_.Attempt(label, hold_ms);
-    } else {
-      mark = stored;
-    }
+  for (int64_t hold_ms = kAutomaticHoldMs;; tracker_.Sleep(kNamedMarkPause)) {
+    absl::StatusOr<MarkName> mark = AttemptMark(label, hold_ms);
     if (mark.ok() || tracker_.Now() >= give_up_at) return mark;
     if (absl::IsAborted(mark.status())) hold_ms = std::min(hold_ms * 4, kMarkHoldMaxMs);
   }
@@ -138,15 +146,18 @@ absl::StatusOr<MarkName> Archiver::MakeNamedMark(const std::string& label) {
 void Archiver::RunMarks() {
   for (Instant marked_at = tracker_.Now();;) {
     const Duration period = Duration::Millis(tracker_.options().archive_mark_interval_ms);
-    Sleep(period.ns == 0 ? kArchiveUpkeepPeriod : std::min(period, kArchiveUpkeepPeriod));
+    tracker_.Sleep(period.ns == 0 ? kArchiveUpkeepPeriod : std::min(period, kArchiveUpkeepPeriod));
     if (!LeadsArchive()) {
       stored_settings_.reset();
       continue;
     }
-    if (!log_.failing()) StoreSettings().IgnoreError();  // it is counted, and tried again
+    if (!log_.failing() && tracker_.history()->is_stored) {
+      // An error is counted, and the next round tries again.
+      StoreSettings({tracker_.WallMs(), tracker_.history()->id}).IgnoreError();
+    }
     if (period.ns == 0 || tracker_.Now() - marked_at < period) continue;
     marked_at = tracker_.Now();
-    const absl::StatusOr<MarkName> mark = coordinator_.Attempt("", kAutomaticHoldMs);
+    const absl::StatusOr<MarkName> mark = AttemptMark("", kAutomaticHoldMs);
     if (mark.ok()) continue;
     ++tracker_.counters().marks_missed;
     tracker_.log().Verbose("Skipped a mark in the archive: {}", MessageOf(mark.status()));
@@ -165,15 +176,14 @@ absl::StatusOr<std::string> Archiver::Answer(std::string_view /*node*/, std::str
 
 // ---- the whole archive ----
 
-absl::Status Archiver::StoreSettings() {
+absl::Status Archiver::StoreSettings(const SettingsName& name) {
   SharedConfigControl* const shared = tracker_.node().shared_config();
   if (shared == nullptr || shared->MayLackUsers()) return absl::OkStatus();
-  std::string script = shared->ExportSettings();
-  if (script == stored_settings_) return absl::OkStatus();
-  const std::string path = SettingsPath(tracker_.WallMs());
+  StoredSettings settings{shared->ExportSettings(), name.history, tracker_.counters().bases};
+  if (settings == stored_settings_) return absl::OkStatus();
   absl::Status status =
-      mark_worker_.Run([&](store::ObjectStore& store) { return store.Put(path, script); });
-  if (status.ok()) stored_settings_ = std::move(script);
+      mark_worker_.Run([&](SealedStore& store) { return store.Put(name.Path(), settings.script); });
+  if (status.ok()) stored_settings_ = std::move(settings);
   if (!status.ok()) tracker_.NoteError(status);
   return status;
 }
@@ -181,20 +191,29 @@ absl::Status Archiver::StoreSettings() {
 void Archiver::RunRetention() {
   const Duration keep = Duration::Seconds(tracker_.options().archive_keep_s);
   const Duration period = std::min(keep / 4, kRetentionPeriodMax);
-  for (Sleep(std::min(period, kFirstRetentionAfter));; Sleep(period)) {
+  RetentionState state;
+  for (tracker_.Sleep(std::min(period, kFirstRetentionAfter));; tracker_.Sleep(period)) {
     // A node that cannot archive removes nothing.
-    if (!LeadsArchive() || !tracker_.history()->base) continue;
-    const RetentionWindow window{.now_unix_ms = tracker_.WallMs(), .keep_ms = keep.millis()};
-    absl::StatusOr<uint64_t> removed;
-    const absl::Status status = retention_worker_.Run([&](store::ObjectStore& store) {
-      removed = RemoveExpired(store, window);
-      return removed.status();
-    });
-    if (!status.ok()) {
-      tracker_.NoteError(status);
-    } else if (*removed > 0) {
-      tracker_.log().Notice("Removed {} expired objects from the archive", *removed);
+    if (!LeadsArchive() || !tracker_.history()->is_verified) {
+      oldest_segment_age_ms_ = 0;
+      continue;
     }
+    // Until then, this node may yet turn out to be a clone (O1 of owners.h).
+    const bool is_settled =
+        tracker_.WallMs() - tracker_.history()->origin.unix_ms > tracker_.SilenceMaxMs();
+    const RetentionRequest request{.history = tracker_.history()->id,
+                                   .now_unix_ms = tracker_.WallMs(),
+                                   .now = tracker_.Now(),
+                                   .legacy_keep_ms = is_settled ? keep.millis() : 0};
+    RetentionResult result;
+    const absl::Status status = retention_worker_.Run([&](SealedStore& store) {
+      result = RemoveExpired(store, request, &state);
+      return result.status;
+    });
+    if (!status.ok()) tracker_.NoteError(status);
+    if (result.oldest_segment_age_ms > 0) oldest_segment_age_ms_ = result.oldest_segment_age_ms;
+    if (result.removed > 0)
+      tracker_.log().Notice("Removed {} expired objects from the archive", result.removed);
   }
 }
 
@@ -209,8 +228,10 @@ std::string Archiver::Info() {
 std::string_view Archiver::StateName() const {
   const LiveHistory* const history = tracker_.history().get();
   if (history == nullptr) return "standby";
-  if (log_.failing()) return "failing";
-  return history->CanRestore(history->uploaded) ? "ok" : "starting";
+  if (log_.failing() || history->fails_verification) return "failing";
+  const bool has_sample = history->segments >= std::max<int64_t>(history->wanted_segments, 1);
+  return history->is_verified && has_sample && history->CanRestore(history->uploaded) ? "ok"
+                                                                                      : "starting";
 }
 
 std::string Archiver::InfoHere() {
@@ -221,11 +242,15 @@ std::string Archiver::InfoHere() {
       "archive_state:{}\r\narchive_active:{:d}\r\narchive_history:{}\r\n"
       "archive_lag_milliseconds:{}\r\narchive_pending_bytes:{}\r\narchive_uploaded_bytes:{}\r\n"
       "archive_bases:{}\r\narchive_gaps:{}\r\narchive_marks:{}\r\narchive_marks_missed:{}\r\n"
+      "archive_owner:{}\r\narchive_newcomer:{:d}\r\narchive_other_owners:{}\r\n"
+      "archive_buffer_bytes:{}\r\narchive_congested:{:d}\r\narchive_oldest_segment_seconds:{}\r\n"
       "archive_errors:{}\r\narchive_last_error:{}\r\n",
       StateName(), history != nullptr, history == nullptr ? "" : history->id,
       tracker_.Lag().millis(), history == nullptr ? 0 : end - history->uploaded,
       counters.uploaded_bytes, counters.bases, counters.gaps, counters.marks, counters.marks_missed,
-      counters.errors, WithoutLineBreaks(counters.last_error));
+      owner_.finding().owner, owner_.finding().is_newcomer, owner_.finding().other_owners,
+      tracker_.buffer_bytes(), tracker_.IsCongested() && !log_.failing(),
+      oldest_segment_age_ms_ / 1000, counters.errors, WithoutLineBreaks(counters.last_error));
 }
 
 }  // namespace norn::net::archive

@@ -14,6 +14,8 @@
 #include "net/services/archive/base_writer.h"
 #include "net/services/archive/log_writer.h"
 #include "net/services/archive/mark_coordinator.h"
+#include "net/services/archive/owner_monitor.h"
+#include "net/services/archive/segment_merger.h"
 #include "net/services/service.h"
 
 namespace norn::net::archive {
@@ -34,27 +36,40 @@ class Archiver final : public Service, public ArchiveControl {
   // ---- ArchiveControl ----
   absl::StatusOr<std::string> Mark(std::string_view name) override;
   absl::StatusOr<std::string> Answer(std::string_view node, std::string_view request) override;
+  void AwaitRoom(Instant deadline) override;
   std::string Info() override;
 
  private:
   absl::StatusOr<MarkName> MakeNamedMark(const std::string& label);
   void RunMarks();
   void RunRetention();
-  absl::Status StoreSettings();
+  absl::Status StoreSettings(const SettingsName& name);
+  absl::StatusOr<MarkName> AttemptMark(const std::string& label, int64_t hold_ms);
   bool LeadsArchive();
   std::string_view StateName() const;
   std::string InfoHere();
-  void Sleep(Duration span);
   env::Executor& executor() { return tracker_.node().env().executor(); }
 
   ShardTracker tracker_;
   LogWriter log_;
   BaseWriter bases_;
+  SegmentMerger merger_;
   MarkResponder responder_;
   StoreWorker mark_worker_;
   StoreWorker retention_worker_;
   MarkCoordinator coordinator_;
-  std::optional<std::string> stored_settings_;  // by this node, while no other can have stored any
+  OwnerMonitor owner_;
+  // The script that this node has stored, while no other can have stored any. Each new history or base has it stored again, since
+  // damage or a change of keys may be the reason.
+  struct StoredSettings {
+    bool operator==(const StoredSettings&) const = default;
+
+    std::string script;
+    std::string history;
+    uint64_t bases;
+  };
+  std::optional<StoredSettings> stored_settings_;
+  int64_t oldest_segment_age_ms_ = 0;
   bool started_ = false;
 };
 

@@ -1,6 +1,7 @@
 #include "net/services/archive/base_writer.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,16 +14,10 @@ namespace norn::net::archive {
 namespace {
 
 constexpr int64_t kBaseAgeMaxS = int64_t{24} * 3600;
-constexpr Duration kVerifyPeriod = Duration::Seconds(3600);
-constexpr Duration kBaseProbePeriod = Duration::Seconds(10);
+constexpr Duration kVerifyAgainAfter = Duration::Seconds(2);
 constexpr Duration kBaseStallMax = Duration::Seconds(30);
 constexpr Duration kBasePauseMin = Duration::Millis(250);
 constexpr Duration kBasePauseMax = Duration::Seconds(60);
-
-// Tells whether the error of a read will last: the object is gone or damaged, or its key is.
-bool IsUnreadable(const absl::Status& error) {
-  return absl::IsDataLoss(error) || absl::IsUnauthenticated(error);
-}
 
 }  // namespace
 
@@ -90,14 +85,14 @@ class BaseWriter::PartSink final : public persist::RemoteSink {
     AwaitUpload();
     if (!Check().ok()) return;
     upload_->running = true;
-    SpawnFiber(tracker_.node().env().executor(),
-               [&tracker = tracker_, &worker = worker_, upload = upload_,
-                name = PartPath(prefix_, parts_++), part = std::exchange(part_, {})] {
-                 upload->status.Update(
-                     worker.Run([&](store::ObjectStore& store) { return store.Put(name, part); }));
-                 upload->running = false;
-                 tracker.Notify();
-               });
+    SpawnFiber(tracker_.node().env().executor(), [&tracker = tracker_, &worker = worker_,
+                                                  upload = upload_,
+                                                  name = PartPath(prefix_, parts_++),
+                                                  part = std::exchange(part_, {})] {
+      upload->status.Update(worker.Run([&](SealedStore& store) { return store.Put(name, part); }));
+      upload->running = false;
+      tracker.Notify();
+    });
   }
 
   ShardTracker& tracker_;
@@ -111,7 +106,7 @@ class BaseWriter::PartSink final : public persist::RemoteSink {
 };
 
 void BaseWriter::Start() {
-  worker_.Start(tracker_.options());
+  worker_.Start(tracker_.options(), kLongPatience);
   SpawnFiber(tracker_.node().env().executor(), [this] {
     for (;;) {
       while (tracker_.history() == nullptr || !tracker_.history()->is_stored)
@@ -123,30 +118,34 @@ void BaseWriter::Start() {
 }
 
 void BaseWriter::Maintain(LiveHistory& history) {
-  Instant verify_at = history.has_parent ? Instant::Past() : tracker_.Now() + kVerifyPeriod;
-  Instant probe_at = tracker_.Now() + kBaseProbePeriod;
-  Instant again_at = Instant::Past();
+  ChainVerifier verifier;
+  bool may_have_chain = history.has_parent;
+  Instant verify_at = Instant::Past();
+  Instant write_at = Instant::Past();
   Duration pause = kBasePauseMin;
   for (; !history.ended; tracker_.AwaitChange()) {
-    const bool verifies = tracker_.Now() >= verify_at;
-    if (tracker_.Now() < again_at || tracker_.node().IsShuttingDown()) continue;
+    if (tracker_.node().IsShuttingDown()) continue;
     if (worker_.busy()) continue;  // with a part of a base that has given up
-    if (!verifies && !IsDue(history)) {
-      if (tracker_.Now() < probe_at) continue;
-      if (IsLost(*history.base)) verify_at = Instant::Past();
-      probe_at = tracker_.Now() + kBaseProbePeriod;
+    absl::Status status;
+    if ((history.base || may_have_chain) && tracker_.Now() >= verify_at) {
+      status = VerifyChain(history, verifier);
+      history.fails_verification = !status.ok();
+      may_have_chain &= !status.ok();
+      verify_at = tracker_.Now() + (status.ok() ? ChainVerifier::kStepPeriod : kVerifyAgainAfter);
+      if (history.is_verified && !IsDue(history)) pause = kBasePauseMin;
+    } else if ((!may_have_chain || history.fails_verification) && tracker_.Now() >= write_at &&
+               IsDue(history)) {
+      // The pause also grows while the store loses each base that it gets.
+      status = WriteBase(history);
+      if (status.ok()) verify_at = Instant::Past();
+      if (status.ok() && history.is_verified) pause = kBasePauseMin;
+      write_at = tracker_.Now() + pause;
+      pause = std::min(pause * 2, kBasePauseMax);
+    } else {
       continue;
     }
-    const absl::Status status = verifies ? VerifyChain(history) : WriteBase(history);
     tracker_.Notify();
-    if (status.ok()) {
-      if (verifies) verify_at = tracker_.Now() + kVerifyPeriod;
-      pause = kBasePauseMin;
-      continue;
-    }
-    if (!absl::IsCancelled(status)) tracker_.NoteError(status);
-    again_at = tracker_.Now() + pause;
-    pause = std::min(pause * 2, kBasePauseMax);
+    if (!status.ok() && !absl::IsCancelled(status)) tracker_.NoteError(status);
   }
   if (const auto cut = std::exchange(last_cut_, std::nullopt)) WriteSample(history, *cut);
 }
@@ -164,57 +163,47 @@ void BaseWriter::WriteSample(const LiveHistory& history, const Cut& cut) {
                                              .ownerships = {cut.position.ownership},
                                              .samples = {{offset, cut.unix_ms, 0}}},
                                             ""});
-  const absl::Status status = worker_.Run([&](store::ObjectStore& store) {
-    return store.Put(name.Path(cut.position.history), object);
-  });
+  const absl::Status status = worker_.Run(
+      [&](SealedStore& store) { return store.Put(name.Path(cut.position.history), object); });
   if (!status.ok()) tracker_.NoteError(status);
 }
 
-bool BaseWriter::IsLost(BaseName base) {
-  return IsUnreadable(
-      worker_.Run([&](store::ObjectStore& store) { return ReadBase(store, base).status(); }));
-}
-
-absl::Status BaseWriter::VerifyChain(LiveHistory& history) {
-  const std::string id = history.id;
-  const StreamOffset offset = std::max(history.uploaded, history.base ? history.base->offset : 0);
-  absl::StatusOr<Chain> chain;
-  bool has_record = false;
-  const absl::Status listed = worker_.Run([&](store::ObjectStore& store) {
-    absl::StatusOr<Catalog> catalog = Catalog::LoadHeads(store);
-    if (!catalog.ok()) return catalog.status();
-    has_record = catalog->Find(id) != nullptr;
-    chain = catalog->LoadChainTo(store, id, offset);
-    if (!chain.ok()) return absl::IsNotFound(chain.status()) ? absl::OkStatus() : chain.status();
-    const absl::Status read = ReadBase(store, chain->base).status();
-    if (IsUnreadable(read)) chain = read;
-    return absl::OkStatus();
-  });
-  if (!listed.ok()) return listed;
-  if (chain.ok()) {
-    history.base = chain->base;
-    history.restorable_from = std::min(history.restorable_from, chain->base.offset);
-    return absl::OkStatus();
+absl::Status BaseWriter::VerifyChain(LiveHistory& history, ChainVerifier& verifier) {
+  const ChainVerifier::Request request{
+      .history = history.id,
+      .offset = std::max(history.uploaded, history.base ? history.base->offset : 0),
+      .base = history.base,
+      .now = tracker_.Now()};
+  absl::Status status =
+      worker_.Run([&](SealedStore& store) { return verifier.Step(store, request); });
+  if (status.ok()) {
+    history.base = verifier.base();
+    history.restorable_from = std::min(history.restorable_from, verifier.base().offset);
+    history.is_verified = true;
+    history.needs_base |= verifier.has_old_key();
+    return status;
   }
-  if (history.base || IsUnreadable(chain.status())) {
+  if (!absl::IsNotFound(status) && !IsUnreadable(status)) return status;
+  history.is_verified = false;
+  if (history.base || IsUnreadable(status)) {
     ++tracker_.counters().gaps;
     tracker_.log().Warning("The archive has lost its base, and a new one will follow: {}",
-                           MessageOf(chain.status()));
+                           MessageOf(status));
   } else {
-    tracker_.log().Notice("The archive needs a new base: {}", MessageOf(chain.status()));
+    tracker_.log().Notice("The archive needs a new base: {}", MessageOf(status));
   }
   history.base.reset();
   history.restorable_from = INT64_MAX;
-  if (!has_record && !history.ended) tracker_.EndHistory("earlier objects were removed");
+  if (!verifier.has_record() && !history.ended) tracker_.EndHistory("earlier objects were removed");
   return absl::OkStatus();
 }
 
 bool BaseWriter::IsDue(const LiveHistory& history) const {
-  if (!history.base) return true;
+  if (!history.base || history.needs_base) return true;
   const int64_t log_bytes = tracker_.replication().stream().offset() - history.base->offset;
   const int64_t keep_s = tracker_.options().archive_keep_s;
   const int64_t age_max_s = keep_s == 0 ? kBaseAgeMaxS : std::min(keep_s, kBaseAgeMaxS);
-  const bool is_old = tracker_.WallMs() - history.base->unix_ms >= age_max_s * 1000;
+  const bool is_old = std::abs(tracker_.WallMs() - history.base->unix_ms) >= age_max_s * 1000;
   const auto log_bytes_min = static_cast<int64_t>(4 * tracker_.buffer_bytes());
   return log_bytes > 0 && (is_old || log_bytes > std::max(2 * history.base->bytes, log_bytes_min));
 }
@@ -248,8 +237,11 @@ absl::Status BaseWriter::WriteBase(LiveHistory& history) {
   name.bytes = sink.bytes();
   record.parts = sink.parts();
   const absl::Status stored = worker_.Run(  // B1
-      [&](store::ObjectStore& store) { return store.Put(name.Path(), EncodeBase(record)); });
+      [&](SealedStore& store) { return store.Put(name.Path(), EncodeBase(record)); });
   if (!stored.ok()) return stored;
+  // The segment with the last sample may be what was lost, or have the old key.
+  if (!history.base || history.needs_base) history.wanted_segments = history.segments + 1;
+  history.needs_base = false;
   history.base = name;
   last_cut_ = std::move(cut);
   history.restorable_from = std::min(history.restorable_from, name.offset);

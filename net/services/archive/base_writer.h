@@ -1,7 +1,6 @@
 #pragma once
-// BaseWriter: uploads a snapshot when the history has no chain, when its base is a day old, and when its log has outgrown the base. It
-// checks the chain against the store's listing after a failover, and then every hour. Every ten seconds it reads the base's record, which
-// fails once the store has been emptied or the key replaced.
+// BaseWriter: uploads a snapshot when the history has no chain that can be read (chain_verifier.h), when its base is a day old or has an
+// old key, and when its log has outgrown the base.
 //
 //   B1  The base's record is written after all its parts.
 //   B2  A base gives up when the store stalls or the node shuts down, because other snapshots wait for it.
@@ -14,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "net/services/archive/chain_verifier.h"
 #include "net/services/archive/shard_tracker.h"
 #include "net/services/archive/store_worker.h"
 
@@ -34,8 +34,7 @@ class BaseWriter {
   };
 
   void Maintain(LiveHistory& history);
-  bool IsLost(BaseName base);
-  absl::Status VerifyChain(LiveHistory& history);
+  absl::Status VerifyChain(LiveHistory& history, ChainVerifier& verifier);
   bool IsDue(const LiveHistory& history) const;
   absl::Status WriteBase(LiveHistory& history);
   void WriteSample(const LiveHistory& history, const Cut& cut);

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "engine/fiber/spawn.h"
-#include "net/archive/catalog.h"
 #include "net/archive/sealed_store.h"
 
 namespace norn::net::archive {
@@ -14,38 +13,13 @@ namespace {
 constexpr Duration kUploadPauseMin = Duration::Millis(50);
 constexpr Duration kUploadPauseMax = Duration::Seconds(2);
 constexpr size_t kCopiedAtOnceBytes = size_t{256} * 1024;
-
-struct ParentLink {
-  std::string history = {};  // empty: there is none
-  StreamOffset fork = 0;
-  int64_t unix_ms = 0;        // of its last sample
-  bool has_ancestor = false;  // the archive has one, whether or not it can be continued
-};
-
-absl::Status FindParent(store::ObjectStore& store, const std::vector<Ancestor>& ancestors,
-                        StreamOffset backlog_begin, ParentLink* link) {
-  absl::StatusOr<Catalog> catalog = Catalog::LoadHeads(store);
-  if (!catalog.ok()) return catalog.status();
-  for (const Ancestor& ancestor : ancestors) {
-    for (const auto& [id, history] : catalog->histories()) {
-      if (!id.starts_with(ancestor.replication_id)) continue;
-      link->has_ancestor = true;
-      if (absl::Status s = catalog->LoadLog(store, id, backlog_begin); !s.ok()) return s;
-      for (const ArchivedHistory::Run& run : history.runs) {
-        const StreamOffset fork = std::min(run.last.end, ancestor.end);
-        if (fork < std::max(run.first.start, backlog_begin)) continue;
-        *link = {id, fork, history.runs.back().last.unix_ms, true};
-      }
-    }
-    if (!link->history.empty()) break;
-  }
-  return absl::OkStatus();
-}
+// Beyond that, the oldest stay as they are.
+constexpr size_t kUnmergedSegmentsMax = 4096;
 
 }  // namespace
 
 void LogWriter::Start() {
-  worker_.Start(tracker_.options());
+  worker_.Start(tracker_.options(), kShortPatience);
   SpawnFiber(tracker_.node().env().executor(), [this] {
     for (;;) {
       while (tracker_.history() == nullptr) tracker_.AwaitChange();
@@ -63,7 +37,9 @@ void LogWriter::Write(LiveHistory& history) {
     SegmentHeader header = AwaitSegment(history, due);
     if (history.ended) return;
     due = tracker_.Now() + Duration::Millis(tracker_.options().archive_interval_ms);
-    if (sequence == 0 && history.has_parent) header.begins_unix_ms = *parent_ms;
+    if (sequence == 0 && history.has_parent) {
+      header.begins_unix_ms = std::min(header.begins_unix_ms, *parent_ms);
+    }
     header.silence_max_ms = tracker_.SilenceMaxMs();
     const bool has_no_slots = header.ownerships == std::vector<Ownership>(1);
     if (!Upload(history, std::move(header), sequence)) return;
@@ -73,33 +49,40 @@ void LogWriter::Write(LiveHistory& history) {
 
 std::optional<int64_t> LogWriter::StoreRecord(LiveHistory& history) {
   const Backlog& backlog = tracker_.replication().stream().backlog();
-  const std::vector<Ancestor> ancestors = history.ancestors;
   const StreamOffset backlog_begin = backlog.begin();
-  ParentLink link;
-  const auto find = [&](store::ObjectStore& store) {
-    return FindParent(store, ancestors, backlog_begin, &link);
+  const HistoryOrigin origin = history.origin;
+  HistoryName name{.id = history.id, .unix_ms = origin.unix_ms};
+  absl::StatusOr<HistoryLinks> links;
+  const auto find = [&](SealedStore& store) {
+    links = FindLinks(store, name.id, origin, backlog_begin);
+    return links.status();
   };
-  if (!ancestors.empty() && !Insist(history, find)) return std::nullopt;
-  HistoryName name{.id = history.id, .unix_ms = tracker_.WallMs()};
-  history.has_parent = !link.history.empty() && backlog.Contains(link.fork);
+  if (!Insist(history, find)) return std::nullopt;
+  while (!tracker_.SampleNow() && !history.ended) tracker_.AwaitChange();  // L4
+  history.has_parent = !links->parent.empty() && backlog.Contains(links->fork);
   if (history.has_parent) {
-    name.parent = link.history;
-    name.fork = history.uploaded = history.sealed = link.fork;
-    history.samples.RaiseTimesTo(link.unix_ms + 1);  // the parent's clock may have been ahead
+    name.parent = links->parent;
+    name.fork = history.uploaded = history.sealed = links->fork;
   }
+  std::set<Note> notes = links->notes;
+  notes.insert(history.notes.begin(), history.notes.end());
+  history.notes = notes;
+  std::erase_if(history.notes, [&](const Note& note) { return note.history != name.id; });
   const std::string reason = history.reason;
-  const auto put = [&](store::ObjectStore& store) { return store.Put(name.Path(), reason); };
+  const auto put = [&](SealedStore& store) {
+    const absl::Status status = StoreNotes(store, &notes);
+    return status.ok() ? store.Put(name.Path(), reason) : status;
+  };
   if (!Insist(history, put)) return std::nullopt;
-  history.is_stored = true;
-  tracker_.Notify();
+  tracker_.OnStored();
   if (!history.has_parent) {
-    if (link.has_ancestor) ++tracker_.counters().gaps;
+    if (links->has_ancestor) ++tracker_.counters().gaps;
     tracker_.log().Notice("Archiving as history {}, which begins with a base: {}", name.id, reason);
     return 0;
   }
   tracker_.log().Notice("Archiving as history {}, which continues {} at offset {}", name.id,
                         name.parent, name.fork);
-  return link.unix_ms;
+  return links->parent_unix_ms;
 }
 
 // The header is empty if the history has ended.
@@ -112,10 +95,11 @@ SegmentHeader LogWriter::AwaitSegment(LiveHistory& history, Instant due) {
     const bool is_due = history.samples.HasNews()
                             ? is_urgent || tracker_.Now() >= due
                             : history.samples.waiting_ms() >= tracker_.HeartbeatMs();  // L3
-    if (!is_due) continue;
+    const bool is_wanted = history.wanted_segments > history.segments;
+    if (!is_due && !is_wanted) continue;
     // Samples without new bytes would make a segment at every tick while a caller waits for a commit.
     const StreamOffset end_max = tracker_.CommittedEnd();  // L2
-    if (end_max <= history.uploaded && tracker_.Now() < due) continue;
+    if (end_max <= history.uploaded && tracker_.Now() < due && !is_wanted) continue;
     if (auto header = history.samples.Take({full_at, end_max})) return *std::move(header);
   }
   return {};
@@ -153,7 +137,7 @@ bool LogWriter::Upload(LiveHistory& history, SegmentHeader header, int64_t seque
   const std::string id = history.id;
   env::Executor& executor = tracker_.node().env().executor();
   std::string object;
-  const bool stored = Insist(history, [&](store::ObjectStore& store) {
+  const bool stored = Insist(history, [&](SealedStore& store) {
     if (object.empty()) {  // L1
       WorkPace pace = YieldingPace(executor);
       header.flushes = FindFlushes(*stream, name.start, pace);
@@ -164,6 +148,9 @@ bool LogWriter::Upload(LiveHistory& history, SegmentHeader header, int64_t seque
   });
   if (!stored) return false;
   history.uploaded = name.end;
+  ++history.segments;
+  if (history.unmerged.size() == kUnmergedSegmentsMax) history.unmerged.pop_front();
+  history.unmerged.push_back(name);
   tracker_.SampleNow();  // for the lag: the next segment may be sealed before the next tick
   tracker_.counters().uploaded_bytes += static_cast<uint64_t>(name.end - name.start);
   tracker_.Notify();

@@ -7,6 +7,7 @@
 //   L1  A segment is repeated unchanged until it is stored or its history ends.
 //   L2  With synchronous replication, only committed writes are uploaded.
 //   L3  An idle primary uploads an empty segment now and then, so that a restore can tell a pause from a gap.
+//   L4  A history claims to follow those that it has found only if its node still leads afterwards.
 //
 // Executor 0.
 

@@ -19,7 +19,8 @@ constexpr Duration kMarkReplyWithin = MarkResponder::kAwaitMax + Duration::Secon
 
 }  // namespace
 
-absl::StatusOr<MarkName> MarkCoordinator::Attempt(const std::string& label, int64_t hold_ms) {
+absl::StatusOr<MarkName> MarkCoordinator::Attempt(const std::string& label, int64_t hold_ms,
+                                                  StoreSettings store_settings) {
   absl::StatusOr<std::vector<Primary>> primaries = Probe();
   if (!primaries.ok()) return primaries.status();
   MarkName name{.label = label};
@@ -31,15 +32,27 @@ absl::StatusOr<MarkName> MarkCoordinator::Attempt(const std::string& label, int6
   status = ForEach(*primaries, 0, [this](const Primary& primary) {
     return Ask(primary.node, {.step = MarkStep::kAwait, .position = primary.cut}).status();
   });
+  const auto leader = std::ranges::find_if(cuts, [](const ShardPosition& cut) {
+    return SetOfRanges(cut.ownership.owned).Contains(SlotId{0});
+  });
+  if (status.ok()) status = store_settings({name.unix_ms, leader->history});
   if (!status.ok()) return status;
-  status = worker_.Run(
-      [&](store::ObjectStore& store) { return store.Put(name.Path(), EncodeMark(cuts)); });
+  status =
+      worker_.Run([&](SealedStore& store) { return store.Put(name.Path(), EncodeMark(cuts)); });
   if (!status.ok()) {
     tracker_.NoteError(status);
     return status;
   }
   ++tracker_.counters().marks;
   return name;
+}
+
+// A cut without a hold only takes a sample.
+std::string MarkCoordinator::AskHistoryOfLeader() {
+  CHECK(cluster_ != nullptr);
+  const cluster::ClusterNode* const leader = cluster_->view().OwnerOf(SlotId{0});
+  if (leader == nullptr) return "";
+  return Ask(leader->id.str(), {.step = MarkStep::kCut}).value_or(MarkResponse()).position.history;
 }
 
 // Only its source knows a target that has no slots yet.

@@ -25,8 +25,14 @@ class MarkCoordinator {
         own_(own),
         worker_(worker) {}
 
+  // Stores what else a mark needs, under the name that it gets.
+  using StoreSettings = absl::FunctionRef<absl::Status(const SettingsName&)>;
+
+  // Returns the history of the owner of slot 0, or "" if that does not answer. Requires a cluster. Parks.
+  std::string AskHistoryOfLeader();
   // Makes one attempt. Aborted: the shards were not held at one moment, and a longer hold may succeed. Parks.
-  absl::StatusOr<MarkName> Attempt(const std::string& label, int64_t hold_ms);
+  absl::StatusOr<MarkName> Attempt(const std::string& label, int64_t hold_ms,
+                                   StoreSettings store_settings);
 
  private:
   struct Primary {

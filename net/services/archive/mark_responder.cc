@@ -32,7 +32,10 @@ MarkResponse MarkResponder::Respond(const MarkRequest& request) {
 MarkResponse MarkResponder::Probe() {
   if (!tracker_.SampleNow()) return {.refusal = kLeadsNoShard};
   if (log_.failing()) return {.refusal = "cannot upload: " + tracker_.counters().last_error};
-  if (!tracker_.history()->base) return {.refusal = "has no base in the archive yet"};
+  if (tracker_.history()->fails_verification) {
+    return {.refusal = "cannot read the archive: " + tracker_.counters().last_error};
+  }
+  if (!tracker_.history()->is_verified) return {.refusal = "has no base in the archive yet"};
   return {.migration_targets = tracker_.MigrationTargets()};
 }
 

@@ -26,11 +26,6 @@ void SampleQueue::Add(StreamOffset offset, int64_t unix_ms, Instant now,
   entries_.push_back(std::move(entry));
 }
 
-void SampleQueue::RaiseTimesTo(int64_t unix_ms) {
-  CHECK(taken_ == 0);
-  for (Entry& entry : entries_) entry.unix_ms = std::max(entry.unix_ms, unix_ms);
-}
-
 std::optional<SegmentHeader> SampleQueue::Take(Limits limits) {
   size_t count = taken_;
   while (count < entries_.size() && entries_[count].offset <= limits.end_max) {

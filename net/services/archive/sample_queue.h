@@ -21,8 +21,6 @@ class SampleQueue {
 
   // Requires that offsets do not fall. A time that falls is raised.
   void Add(StreamOffset offset, int64_t unix_ms, Instant now, const Ownership& ownership);
-  // No sample will be earlier than this. Requires that none was taken.
-  void RaiseTimesTo(int64_t unix_ms);
 
   struct Limits {
     StreamOffset wanted_end = 0;  // exceeded only where no sample before it has new bytes

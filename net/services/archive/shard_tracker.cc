@@ -1,24 +1,29 @@
 #include "net/services/archive/shard_tracker.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <set>
 #include <utility>
 
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
+#include "net/archive/catalog.h"
 #include "net/migration/slot_migration.h"
 
 namespace norn::net::archive {
 namespace {
 
 constexpr size_t kAncestorsMax = 4;
+constexpr size_t kHistoriesOfTermMax = 64;
 constexpr int64_t kHeartbeatMinMs = 10'000;
 // A heartbeat may be late by an upload.
-constexpr int64_t kHeartbeatSlackMs = 2000;
+constexpr int64_t kHeartbeatSlackMs = kUsualSilenceMaxMs - kHeartbeatMinMs;
 // T2
 constexpr Duration kDivergencePauseMin = Duration::Millis(10);
 constexpr Duration kDivergencePauseMax = Duration::Seconds(3600);
-constexpr size_t kArchiveObjectBytesMax = size_t{16} * 1024 * 1024;
+// Bulk work waits for no store that has been silent for so long, or that the clients alone have just overrun.
+constexpr Duration kUploadStalledAfter = Duration::Seconds(30);
+constexpr Duration kOverrunFor = Duration::Seconds(10);
 
 template <typename OpenSlots>
 SlotRanges RangesOfOpenSlots(const OpenSlots& open) {
@@ -37,7 +42,12 @@ ShardTracker::ShardTracker(const ServiceContext& context)
       cluster_(context.cluster),
       changed_(context.node.env().executor()) {}
 
-void ShardTracker::Start() {
+void ShardTracker::Start(std::string previous) {
+  previous_ = std::move(previous);
+  if (!previous_.empty()) of_term_ = {previous_};
+  // Files without keys may be what a flush has left, and then they tell their offset.
+  const bool has_data = node_.replication_host().persistence().found_keys() || stream_.offset() > 0;
+  began_ = has_data && node_.replication_host().found_data() ? kBeganFromFiles : kBeganEmpty;
   stream_.Retain(0, buffer_bytes());
   if (!stream_.active()) {
     stream_.Activate();
@@ -54,7 +64,32 @@ void ShardTracker::Start() {
 }
 
 int64_t ShardTracker::WallMs() const {
-  return std::max<int64_t>(node_.env().clock().Wall().unix_ms(), 0);
+  const int64_t wall_ms = node_.env().clock().Wall().unix_ms();
+  const int64_t steady_ms = (Now() - Instant()).millis() + clock_offset_ms_;
+  const bool has_stepped = history_ != nullptr && std::abs(wall_ms - steady_ms) > kClockAllowanceMs;
+  return std::max<int64_t>(has_stepped ? steady_ms : wall_ms, 0);
+}
+
+// T3
+void ShardTracker::FollowClock() {
+  const int64_t offset_ms = node_.env().clock().Wall().unix_ms() - (Now() - Instant()).millis();
+  const int64_t step_ms = offset_ms - clock_offset_ms_;
+  if (history_ != nullptr && std::abs(step_ms) > kClockAllowanceMs) {
+    if (!stepped_at_) {
+      stepped_at_ = history_->wanted = stream_.offset();
+      history_->wanted_segments = history_->segments + 1;
+    }
+    if (history_->uploaded < *stepped_at_ || history_->segments < history_->wanted_segments) return;
+    log().Notice("The clock has stepped by {} ms, so the archive begins a new history", step_ms);
+    EndHistory("the clock has stepped");
+    continues_previous_ = true;
+  }
+  stepped_at_.reset();
+  clock_offset_ms_ = offset_ms;
+}
+
+void ShardTracker::Sleep(Duration span) const {
+  for (const Instant until = Now() + span; Now() < until;) node_.env().executor().Park(until);
 }
 
 int64_t ShardTracker::HeartbeatMs() const {
@@ -70,7 +105,7 @@ size_t ShardTracker::buffer_bytes() const {
 }
 
 size_t ShardTracker::object_bytes() const {
-  return std::clamp<size_t>(buffer_bytes() / 4, 1, kArchiveObjectBytesMax);
+  return std::clamp<size_t>(buffer_bytes() / 4, 1, kPartBytesMax);
 }
 
 bool ShardTracker::Leads() const {
@@ -98,6 +133,23 @@ std::vector<std::string> ShardTracker::MigrationTargets() const {
   return {targets.begin(), targets.end()};
 }
 
+std::set<Note> ShardTracker::ClusterNotes(const std::string& history) const {
+  if (cluster_ == nullptr) return {};
+  std::string least;
+  for (const auto& [id, node] : cluster_->view().nodes()) {
+    if (node.owns_slots() && (least.empty() || id.view() < least)) least = id.str();
+  }
+  std::set<Note> notes = {{history, Note::Kind::kCluster, cluster_->view().self().id.str()}};
+  if (!least.empty()) notes.insert({history, Note::Kind::kCluster, least});
+  return notes;
+}
+
+bool ShardTracker::IsCongested() const {
+  return history_ != nullptr &&
+         std::cmp_greater(stream_.offset() - history_->uploaded, buffer_bytes() / 2) &&
+         Now() < history_->progress_at + kUploadStalledAfter && Now() >= gap_at_ + kOverrunFor;
+}
+
 // A new shard begins with its first import, so that its base is ready when it gets the slots.
 bool ShardTracker::NeedsHistory() const {
   const Ownership ownership = OwnershipNow();
@@ -118,6 +170,27 @@ void ShardTracker::NoteLineage() {
   for (Ancestor& ancestor : ancestors_) ancestor.end = std::min(ancestor.end, lineage.second_end());
 }
 
+// A replica that was seeded with a copy of its primary's directory has deposed no one.
+void ShardTracker::NoteFollowing() {
+  const uint64_t streams = replication_.streams_followed();
+  if (std::exchange(streams_followed_, streams) == streams) return;
+  began_ = kBeganPromoted;
+  if (cluster_ == nullptr) first_of_term_.clear();
+  for (std::string& id : std::exchange(of_term_, {})) {
+    if (!id.starts_with(replication_id_)) deposed_.push_back(std::move(id));
+  }
+}
+
+void ShardTracker::OnStored() {
+  CHECK(history_ != nullptr);
+  history_->is_stored = true;
+  began_ = kBeganRunning;
+  previous_ = history_->id;
+  if (of_term_.size() == kHistoriesOfTermMax) of_term_.erase(of_term_.begin());
+  of_term_.push_back(previous_);
+  Notify();
+}
+
 void ShardTracker::EndIfBroken() {
   if (stream_.following()) return EndHistory("the node has become a primary");
   if (history_ == nullptr) return;
@@ -130,6 +203,7 @@ void ShardTracker::EndIfBroken() {
   }
   if (stream_.backlog().Contains(history_->uploaded)) return;
   ++counters_.gaps;
+  gap_at_ = Now();
   log().Warning(
       "The archive has a gap: more than {} bytes (archive-buffer) have waited for the store. A new "
       "base will follow.",
@@ -139,6 +213,7 @@ void ShardTracker::EndIfBroken() {
 
 void ShardTracker::EndHistory(std::string next_reason) {
   next_reason_ = std::move(next_reason);
+  continues_previous_ = false;
   if (history_ == nullptr) return;
   history_->ended = true;
   history_ = nullptr;
@@ -149,27 +224,49 @@ void ShardTracker::EndIfUnneeded() {
 }
 
 void ShardTracker::BeginHistory() {
-  history_ = std::make_shared<LiveHistory>(LiveHistory{.id = HistoryId(replication_id_, ++runs_),
-                                                       .reason = next_reason_,
-                                                       .uploaded = stream_.offset(),
-                                                       .sealed = stream_.offset()});
+  // A shard that begins by importing has lost nothing.
+  HistoryOrigin origin{
+      .began = OwnershipNow().owned.empty() && began_ != kBeganPromoted ? kBeganRunning : began_,
+      .unix_ms = WallMs(),
+      .offset = stream_.offset(),
+      .shard = cluster_ == nullptr ? "" : cluster_->view().self().shard.str(),
+      .previous = previous_,
+      .ancestors = ancestors_};
+  std::string id = HistoryId(replication_id_, ++runs_);
   divergences_ = stream_.divergences();
-  if (!stream_.diverged()) {
-    if (std::exchange(linked_id_, replication_id_) != replication_id_) {
-      history_->ancestors = ancestors_;
-    }
-    return;
+  if (stream_.diverged()) {
+    // This data is not that of the replicas at the same offset, so none of them may continue the history.
+    Prng ids(node_.env().entropy().Next());
+    const uint64_t a = ids.Next();
+    const uint64_t b = ids.Next();
+    id = HistoryId(ReplicationIdFrom(a, b, ids.Next()), runs_);
+  } else if (std::exchange(linked_id_, replication_id_) != replication_id_) {
+    origin.may_continue = true;
+  } else if (continues_previous_) {
+    origin.may_continue = true;
+    origin.ancestors = {{replication_id_, origin.offset}};
   }
-  // This data is not that of the replicas at the same offset, so none of them may find the history and continue it.
-  Prng ids(node_.env().entropy().Next());
-  const uint64_t a = ids.Next();
-  const uint64_t b = ids.Next();
-  history_->id = HistoryId(ReplicationIdFrom(a, b, ids.Next()), runs_);
+  std::set<Note> notes = ClusterNotes(id);
+  notes.insert({id, Note::Kind::kFormat, "", kArchiveFormat});
+  notes.insert({id, Note::Kind::kBegan, origin.began, options().archive_keep_s});
+  if (cluster_ != nullptr) notes.insert({id, Note::Kind::kShard, origin.shard});
+  if (stream_.diverged()) notes.insert({id, Note::Kind::kStream, replication_id_});
+  if (first_of_term_.empty()) first_of_term_ = id;
+  if (first_of_term_ != id) notes.insert({id, Note::Kind::kWith, first_of_term_});
+  history_ = std::make_shared<LiveHistory>(LiveHistory{.id = id,
+                                                       .reason = next_reason_,
+                                                       .origin = std::move(origin),
+                                                       .notes = std::move(notes),
+                                                       .uploaded = stream_.offset(),
+                                                       .sealed = stream_.offset(),
+                                                       .progress_at = Now()});
 }
 
 std::optional<ShardPosition> ShardTracker::SampleNow() {
   NoteLineage();
+  NoteFollowing();
   EndIfBroken();
+  FollowClock();
   const bool leads = Leads();
   if (history_ == nullptr && leads && NeedsHistory()) BeginHistory();
   const bool knows_start = history_ != nullptr && history_->is_stored;
@@ -180,6 +277,7 @@ std::optional<ShardPosition> ShardTracker::SampleNow() {
   }
   LiveHistory& history = *history_;
   ShardPosition position{history.id, stream_.offset(), OwnershipNow()};
+  if (history.is_stored && history.uploaded == history.sealed) history.progress_at = Now();
   history.samples.Add(position.offset, leads ? WallMs() : 0, Now(), position.ownership);  // T1
   if (history.CanRestore(history.uploaded) && history.uploaded == history.sealed) {
     behind_since_ = history.samples.FirstBeyond(history.uploaded);

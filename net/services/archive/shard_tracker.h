@@ -7,29 +7,28 @@
 //   T1  A sample's time advances only while no other node can lead the shard. So a deposed primary never seems later than its successor.
 //   T2  A script may change data outside the stream at every call, and each new history costs a base. So the pause between two such
 //       histories doubles, up to an hour.
+//   T3  A history has one steady clock. When the wall clock steps, it uploads what it has, and a new one continues it.
 //
 // It also holds what the writers share. Executor 0; only the functions that say so park.
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/base/line_pace.h"
 #include "engine/fiber/wait_queue.h"
 #include "net/archive/object_names.h"
 #include "net/replication/replication.h"
+#include "net/services/archive/history_links.h"
 #include "net/services/archive/sample_queue.h"
 #include "net/services/service.h"
 
 namespace norn::net::archive {
-
-// This node's stream agrees with that of `replication_id` up to `end`.
-struct Ancestor {
-  std::string replication_id;
-  StreamOffset end = 0;
-};
 
 struct LiveHistory {
   bool CanRestore(StreamOffset offset) const {
@@ -37,9 +36,10 @@ struct LiveHistory {
   }
 
   std::string id = {};
-  std::string reason = {};               // why it has begun
-  std::vector<Ancestor> ancestors = {};  // that it may continue, the nearest first
-  bool is_stored = false;                // its record is in the archive
+  std::string reason = {};  // why it has begun
+  HistoryOrigin origin = {};
+  std::set<Note> notes = {};  // that the archive has of it, or gets with its record
+  bool is_stored = false;     // its record is in the archive
   bool has_parent = false;
   bool ended = false;
   StreamOffset uploaded = 0;  // where its next segment starts
@@ -48,6 +48,13 @@ struct LiveHistory {
   StreamOffset restorable_from = INT64_MAX;  // the lowest offset that is known to have a chain
   std::optional<BaseName> base = {};         // the newest of that chain
   SampleQueue samples = {};
+  int64_t segments = 0;         // that are uploaded
+  int64_t wanted_segments = 0;  // so many are uploaded without delay, be they empty
+  std::deque<SegmentName> unmerged = {};
+  Instant progress_at = {};         // when no upload was last under way
+  bool is_verified = false;         // its chain was read back
+  bool fails_verification = false;  // the store does not let it be read
+  bool needs_base = false;          // although it has a chain
 };
 
 struct ArchiveCounters {
@@ -66,8 +73,12 @@ class ShardTracker {
 
   explicit ShardTracker(const ServiceContext& context);
 
-  // Switches the stream on, and begins to sample. Parks.
-  void Start();
+  // Switches the stream on, and begins to sample. `previous` is the last history of an earlier process, or empty. Parks.
+  void Start(std::string previous);
+  // The record of the present history is in the archive.
+  void OnStored();
+  // Returns the histories of this node that another primary has replaced since the last call.
+  std::vector<std::string> TakeDeposed() { return std::exchange(deposed_, {}); }
 
   // Null: the node archives nothing now.
   const std::shared_ptr<LiveHistory>& history() const { return history_; }
@@ -85,6 +96,10 @@ class ShardTracker {
 
   // Returns the ids of the nodes to which keys are moving one by one.
   std::vector<std::string> MigrationTargets() const;
+  // Returns notes that the primaries of one cluster have in common.
+  std::set<Note> ClusterNotes(const std::string& history) const;
+  // Tells whether bulk work should wait for the uploads, and that waiting helps.
+  bool IsCongested() const;
   // Returns the offset up to which synchronous replication lets the stream be uploaded.
   StreamOffset CommittedEnd() const;
   int64_t HeartbeatMs() const;
@@ -105,13 +120,18 @@ class ShardTracker {
   const config::Options& options() const { return node_.state(0).options(); }
   env::Logger& log() const { return node_.state(0).log; }
   Instant Now() const { return node_.env().clock().Now(); }
+  // T3
   int64_t WallMs() const;
+  // Parks.
+  void Sleep(Duration span) const;
 
  private:
   bool Leads() const;
   Ownership OwnershipNow() const;
   bool NeedsHistory() const;
   void NoteLineage();
+  void NoteFollowing();
+  void FollowClock();
   void EndIfBroken();
   void BeginHistory();
 
@@ -129,6 +149,16 @@ class ShardTracker {
   uint32_t runs_ = 0;
   std::string next_reason_ = "the node has started";
   Instant behind_since_ = Instant::Never();
+  Instant gap_at_ = Instant::Past();
+  std::string began_;  // for the next history, as are the next two
+  std::string previous_;
+  bool continues_previous_ = false;
+  std::string first_of_term_;         // the first history since the node last followed another
+  std::vector<std::string> of_term_;  // the last stored ones since then
+  std::vector<std::string> deposed_;
+  uint64_t streams_followed_ = 0;
+  int64_t clock_offset_ms_ = 0;  // of the history's clock from the monotonic one
+  std::optional<StreamOffset> stepped_at_;
   ArchiveCounters counters_;
   LinePace error_pace_;
   WaitQueue changed_;

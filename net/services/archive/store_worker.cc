@@ -9,29 +9,27 @@
 #include "net/store/location.h"
 
 namespace norn::net::archive {
-namespace {
 
-// Callers repeat a job themselves, and count its errors.
-constexpr Duration kWorkerPatience = Duration::Seconds(1);
-
-}  // namespace
-
-void StoreWorker::Start(const config::Options& options) {
+void StoreWorker::Start(const config::Options& options, Duration patience) {
   // CONFIG SET dir must not move these.
   const auto fixed = std::make_shared<config::Options>(options);
   for (std::string* path : {&fixed->archive_url, &fixed->archive_key_file, &fixed->s3_ca_cert_file,
-                            &fixed->s3_credentials_file, &fixed->s3_web_identity_file}) {
+                            &fixed->s3_credentials_file, &fixed->s3_web_identity_file,
+                            &fixed->s3_container_token_file}) {
     if (!path->empty() && !store::IsS3Url(*path)) *path = config::PathFrom(options.dir, *path);
   }
-  PostCall(env_.executor(), home(),
-           [this, fixed] { SpawnFiber(env_.executor(), [this, fixed] { Serve(*fixed); }); });
+  fixed->s3_connections = (fixed->s3_connections + 1) / 2;
+  PostCall(env_.executor(), home(), [this, fixed, patience] {
+    SpawnFiber(env_.executor(), [this, fixed, patience] { Serve(*fixed, patience); });
+  });
 }
 
-void StoreWorker::Serve(const config::Options& options) {
-  const auto archive = SealedStore::Open(env_, options.archive_url, options, kWorkerPatience);
+void StoreWorker::Serve(const config::Options& options, Duration patience) {
+  const auto archive = SealedStore::Open(env_, options.archive_url, options, patience);
   for (;;) {
     while (job_ == nullptr) work_.Wait(Instant::Never());
     absl::Status result = (*std::exchange(job_, nullptr))(*archive);
+    archive->CloseSpareConnections();
     PostCall(env_.executor(), 0, [this, result = std::move(result)] {
       result_ = result;
       changed_.WakeAll();

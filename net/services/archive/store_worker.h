@@ -1,5 +1,5 @@
 #pragma once
-// StoreWorker: a fiber on the node's last executor that owns one connection to the archive, so that compression and encryption do not
+// StoreWorker: a fiber on the node's last executor that owns its connections to the archive, so that compression and encryption do not
 // delay the journal on executor 0.
 
 #include <cstddef>
@@ -10,22 +10,26 @@
 #include "engine/config/options.h"
 #include "engine/env/env.h"
 #include "engine/fiber/wait_queue.h"
-#include "net/store/object_store.h"
+#include "net/archive/sealed_store.h"
 
 namespace norn::net::archive {
 
 // How many a node has. With a directory, each may block a thread of the disk.
-inline constexpr size_t kStoreWorkers = 4;
+inline constexpr size_t kStoreWorkers = 6;
+
+// For jobs of one request, whose callers report the error and try again; and for long jobs, which a transient error must not end.
+inline constexpr Duration kShortPatience = Duration::Seconds(1);
+inline constexpr Duration kLongPatience = Duration::Seconds(20);
 
 class StoreWorker {
  public:
-  using Job = absl::FunctionRef<absl::Status(store::ObjectStore&)>;
+  using Job = absl::FunctionRef<absl::Status(SealedStore&)>;
 
   explicit StoreWorker(env::Env& env)
       : env_(env), changed_(env.executor()), work_(env.executor()) {}
 
-  // Once, before Run. Requires store::CheckLocation for archive-url.
-  void Start(const config::Options& options);
+  // Once, before Run. Requires store::CheckLocation for archive-url. A request that fails is repeated for `patience`.
+  void Start(const config::Options& options, Duration patience);
 
   // Runs `job` on the worker, after those of earlier callers. It may use the caller's variables, but nothing else of executor 0. Parks.
   absl::Status Run(Job job);
@@ -33,7 +37,7 @@ class StoreWorker {
 
  private:
   size_t home() const { return env_.executor().Count() - 1; }
-  void Serve(const config::Options& options);
+  void Serve(const config::Options& options, Duration patience);
 
   env::Env& env_;
   // ---- executor 0's ----

@@ -78,6 +78,10 @@ class Primaries {
   std::map<std::string, RespClient> links_;  // by address
 };
 
+// Return a field of a reply of INFO; "" and 0 if it has none.
+std::string_view FieldOfInfo(std::string_view info, std::string_view name);
+uint64_t NumberOfInfo(std::string_view info, std::string_view name);
+
 // Converts an error reply to a status by the rule above.
 absl::Status ErrorOfReply(std::string_view address, std::string_view error);
 

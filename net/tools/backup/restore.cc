@@ -18,6 +18,7 @@
 #include "engine/persist/rdb_format.h"
 #include "engine/shared_config/settings_script.h"
 #include "net/tools/backup/key_sender.h"
+#include "net/tools/backup/target_archives.h"
 #include "net/tools/backup/target_memory.h"
 
 namespace norn::net::backup {
@@ -61,13 +62,27 @@ class BackupRestorer {
         memory_(env, primaries_, tell),
         sender_(env, primaries_, tell, options.existing != RestoreOptions::Existing::kKeep) {}
 
+  absl::Status Check() {
+    return Insist([this] { return CheckTarget(); });
+  }
+
   absl::Status Run() {
-    if (absl::Status status = Insist([this] { return CheckTarget(); }); !status.ok()) return status;
-    const uint64_t evicted_before = is_live_ ? memory_.AskEvictedKeys() : 0;
+    const Definitions& found = backup_.definitions;
+    if (found.selected_keys == 0 && !options_.keys.has_all()) {
+      return absl::NotFoundError("no key matches --match, --db and --slots");
+    }
+    if (absl::Status status = Check(); !status.ok()) return status;
+    if (options_.dry_run) {
+      tell_(fmt::format("Would restore {} keys, {} into {} shards. Nothing was written.",
+                        found.selected_keys - found.expired_keys, found.Describe(),
+                        primaries_.list().size()));
+      return absl::OkStatus();
+    }
+    const uint64_t evicted_before = memory_.AskEvictedKeys();
     absl::Status status = Insist([this] { return LoadLibraries(); });
     if (status.ok()) status = DefineIndexes();
     if (status.ok()) status = SendKeys();
-    if (status.ok() && !is_live_) status = CheckCount();
+    if (status.ok() && !is_live_) status = CheckCount(evicted_before);
     if (!status.ok()) {
       tell_(is_live_
                 ? "The target may have a part of the backup. The restore can be repeated."
@@ -78,8 +93,7 @@ class BackupRestorer {
       tell_("The target has all keys, but not on its disk. Keep the backup until SAVE succeeds.");
       return status;
     }
-    if (const uint64_t evicted = is_live_ ? memory_.AskEvictedKeys() : 0;
-        evicted > evicted_before) {
+    if (const uint64_t evicted = memory_.AskEvictedKeys(); evicted > evicted_before) {
       tell_(fmt::format("Warning: the target has evicted {} keys meanwhile",
                         evicted - evicted_before));
     }
@@ -110,6 +124,7 @@ class BackupRestorer {
   absl::Status CheckTarget() {
     SlotSet unowned;
     for (const ShardEntry& shard : backup_.manifest.shards) unowned |= shard.slots;
+    unowned &= options_.keys.slots;
     for (const Primary& primary : primaries_.list()) unowned -= primary.slots;
     if (const std::optional<SlotId> first = unowned.NextFrom(0)) {
       return absl::FailedPreconditionError(fmt::format(
@@ -227,7 +242,7 @@ class BackupRestorer {
         if (slots.empty()) continue;
         Definitions again;
         const auto read = ReadShardFile(env_.disk(), backup_.PathOf(shard.name),
-                                        {slots, {options_.pattern}, send}, &again);
+                                        {slots, options_.keys, send}, &again);
         if (!read.ok()) return read.status();
         if (absl::Status status = sender_.Flush(); !status.ok()) return status;
       }
@@ -255,6 +270,10 @@ class BackupRestorer {
     }
     progress_.Note("keys", ++sent_);
     absl::Status status = sender_.Add(entry, payload);
+    if (status.ok() && archives_.IsDueAfter(entry.key.size() + payload.size())) {
+      status = sender_.Flush();
+      if (status.ok()) archives_.AwaitRoom();
+    }
     if (!status.ok() || !memory_.IsDueAfter(entry.key.size() + payload.size())) return status;
     status = sender_.Flush();
     return status.ok() ? memory_.AwaitRoom() : status;
@@ -330,7 +349,7 @@ class BackupRestorer {
   }
 
   // R3
-  absl::Status CheckCount() {
+  absl::Status CheckCount(uint64_t evicted_before) {
     uint64_t expected = 0;
     const int64_t next_minute = env_.clock().Wall().unix_ms() / kMinuteMs + 1;
     for (const auto& [minute, keys] : by_minute_) expected += minute > next_minute ? keys : 0;
@@ -339,6 +358,9 @@ class BackupRestorer {
     for (int count = 0; count < kCountsMax; ++count) {
       const absl::Status status = Insist([&] { return CountKeys(&keys); });
       if (!status.ok() || keys >= expected) return status;
+      const uint64_t missing = expected - keys;
+      if (missing <= expected / 10 && memory_.AskEvictedKeys() >= evicted_before + missing)
+        return status;
       pauses.TriesAgain(absl::UnavailableError("keys are missing"));
     }
     return absl::DataLossError(fmt::format(
@@ -375,6 +397,7 @@ class BackupRestorer {
   const bool is_live_;  // the target may have keys
   Primaries primaries_;
   TargetMemory memory_;
+  TargetArchives archives_{env_, primaries_, tell_};
   KeySender sender_;
   Progress progress_{env_, tell_};
   int64_t began_ms_ = 0;
@@ -387,6 +410,11 @@ class BackupRestorer {
 };
 
 }  // namespace
+
+absl::Status CheckRestoreTarget(env::Env& env, const Access& access, const Backup& backup,
+                                const Tell& tell, const RestoreOptions& options) {
+  return BackupRestorer(env, access, backup, tell, options).Check();
+}
 
 absl::Status RestoreVerified(env::Env& env, const Access& access, const Backup& backup,
                              const Tell& tell, const RestoreOptions& options) {

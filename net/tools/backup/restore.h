@@ -6,6 +6,7 @@
 //   R2  If a key was at both ends of an open slot, the owner's copy wins, as it did for clients.
 //   R3  At the end the target has at least as many keys as were sent and still live. So eviction, and a failover that loses
 //       writes, are errors. A target that had keys is not counted, nor is a hash whose fields expire.
+//       A cache may evict a tenth, with a warning: one that was full has no room for the restore's own buffers.
 //   R4  Success is reported only after every primary that has save points or a log has the keys on its disk.
 
 #include <cstdint>
@@ -22,17 +23,23 @@ struct RestoreOptions {
   enum class Existing : uint8_t { kRefuse, kKeep, kReplace };
 
   KeySelection SelectionAt(WallTime now) const {
-    return {pattern, shifts_expiry ? 0 : now.unix_ms()};
+    KeySelection selection = keys;
+    selection.expired_unix_ms = shifts_expiry ? 0 : now.unix_ms();
+    return selection;
   }
 
-  std::string pattern = "*";
+  KeySelection keys = {};
   Existing existing = Existing::kRefuse;
   bool shifts_expiry = false;  // each key gets the TTL that it had in the backup
   bool with_settings = false;  // also the shared users and options
+  bool dry_run = false;        // stops before the first write
 };
 
 // All park.
 
+// R1, as far as `backup` is known: its files need not exist yet.
+absl::Status CheckRestoreTarget(env::Env& env, const Access& access, const Backup& backup,
+                                const Tell& tell, const RestoreOptions& options);
 // `backup` was read with the options' selection.
 absl::Status RestoreVerified(env::Env& env, const Access& access, const Backup& backup,
                              const Tell& tell, const RestoreOptions& options);

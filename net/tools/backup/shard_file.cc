@@ -111,6 +111,8 @@ class ShardReader final : public persist::RdbVisitor {
     if (key != kIndexRecordName) return absl::OkStatus();
     absl::StatusOr<IndexService::Command> command = ParseIndexRecord(value);
     if (!command.ok()) return absl::DataLossError(command.status().message());
+    const std::set<uint32_t>& dbs = read_.selection.dbs;
+    if (!dbs.empty() && !dbs.contains(command->db.value)) return absl::OkStatus();
     const bool known = std::ranges::any_of(found_.indexes, [&](const IndexService::Command& other) {
       return other.db == command->db && other.args[0] == command->args[0] &&
              other.args[1] == command->args[1];
@@ -129,8 +131,7 @@ class ShardReader final : public persist::RdbVisitor {
     absl::Status status;
     if (const SlotId slot = KeySlot(entry.key); slots_.Contains(slot)) {
       ++keys_;
-      const std::string& pattern = read_.selection.pattern;
-      if (pattern == "*" || GlobMatch(pattern, entry.key)) status = Select(entry, value, slot, end);
+      if (read_.selection.Has(entry.db, slot, entry.key)) status = Select(entry, value, slot, end);
     }
     note_.clear();
     source_.ForgetBefore(end);
@@ -152,6 +153,7 @@ class ShardReader final : public persist::RdbVisitor {
   absl::Status Select(const persist::RdbEntry& entry, const DetachedValue& value, SlotId slot,
                       uint64_t end) {
     constexpr uint64_t kKeyOverheadBytesMin = 16;
+    ++found_.selected_keys;
     found_.last_db = std::max(found_.last_db, entry.db.value);
     const std::string_view raw = source_.Between(entry.offset, end);
     // A payload cannot refer to a template of the file.
@@ -165,6 +167,8 @@ class ShardReader final : public persist::RdbVisitor {
     if (entry.deadline_ms == kNoDeadline || entry.deadline_ms > read_.selection.expired_unix_ms) {
       found_.bytes_by_slot.resize(kSlotCount);
       found_.bytes_by_slot[slot.value] += entry_bytes + kKeyOverheadBytesMin;
+    } else {
+      ++found_.expired_keys;
     }
     if (!read_.visit) return absl::OkStatus();
     return read_.visit(entry, has_template ? payload_.view() : PayloadOf(raw));
@@ -220,6 +224,14 @@ absl::StatusOr<ShardEntry> ReadShardFile(env::Disk& disk, const std::string& pat
   std::string magic(persist::kCompressedMagic.size(), '\0');
   if (const auto count = (*file)->Read(0, magic); !count.ok()) return count.status();
   return ShardReader(**file, path, magic == persist::kCompressedMagic, read, *found).Read();
+}
+
+bool KeySelection::Has(DbIndex db, SlotId slot, std::string_view key) const {
+  const auto matches = [key](const std::string& pattern) {
+    return pattern == "*" || GlobMatch(pattern, key);
+  };
+  return slots.Contains(slot) && (dbs.empty() || dbs.contains(db.value)) &&
+         (patterns.empty() || std::ranges::any_of(patterns, matches));
 }
 
 std::string Definitions::Describe() const {

@@ -25,6 +25,8 @@ using Tell = std::function<void(const std::string& line)>;
 struct Definitions {
   std::set<std::string> libraries = {};             // their code
   std::vector<IndexService::Command> indexes = {};  // FT.CREATE and FT.ALIASADD, once for each name
+  uint64_t selected_keys = 0;
+  uint64_t expired_keys = 0;  // among them
   uint32_t last_db = 0;
   uint64_t largest_payload_bytes = 0;
   std::vector<uint64_t> bytes_by_slot =
@@ -42,7 +44,12 @@ using KeyVisit =
 
 // The keys that a restore wants.
 struct KeySelection {
-  std::string pattern = "*";
+  bool Has(DbIndex db, SlotId slot, std::string_view key) const;
+  bool has_all() const { return patterns.empty() && dbs.empty() && slots.count() == kSlotCount; }
+
+  std::vector<std::string> patterns = {};  // a key matches one of them; empty: any
+  std::set<uint32_t> dbs = {};             // likewise
+  SlotSet slots = SlotSet::All();
   int64_t expired_unix_ms = 0;  // keys that expire up to then need no memory
 };
 
@@ -50,7 +57,7 @@ struct ShardRead {
   SlotSet slots;
   KeySelection selection = {};
   KeyVisit visit =
-      {};  // gets the keys of `slots` that match the pattern; with it, no SHA-256 is computed
+      {};  // gets the keys of `slots` that are selected; with it, no SHA-256 is computed
 };
 
 // Reads the whole file, and adds to `found`. Returns the entry's `bytes`, `sha256` and `keys` as found in the file, whatever the

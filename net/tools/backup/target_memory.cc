@@ -6,26 +6,12 @@
 #include <numeric>
 #include <string>
 
-#include "engine/base/number.h"
-
 namespace norn::net::backup {
 namespace {
 
 // Above the highest elastic-grow-memory, and two steps below full.
 constexpr uint64_t kNearlyFullPercent = 92;
 constexpr uint64_t kStepsInMemory = 64;
-
-std::string_view FieldOfInfo(std::string_view info, std::string_view name) {
-  const std::string start = fmt::format("\n{}:", name);
-  const size_t at = info.find(start);
-  if (at == std::string_view::npos) return {};
-  info.remove_prefix(at + start.size());
-  return info.substr(0, info.find('\r'));
-}
-
-uint64_t NumberOfInfo(std::string_view info, std::string_view name) {
-  return ParseUint64(FieldOfInfo(info, name)).value_or(0);
-}
 
 }  // namespace
 

@@ -23,7 +23,7 @@ ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Propagation
     SyncWindows, SyncChanges, SyncMassLoss, SyncMinimum, SyncOldNodes, SyncForced, SyncVoters,
     SyncExpiry, SyncCleanSlots, SyncOff, SearchUpgrade, SearchCluster, SearchDefinitions,
     SearchFailover, SearchGraph, SearchQueries, SearchLongQueries, SeriesCluster, SeriesQueries,
-    Script;
+    ArchiveOwners, Script;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,
@@ -91,6 +91,8 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
     // A concurrent form of the same workload follows in a row of its own, since its needs and settings differ.
     {.name = "long_reads", .exclusive = LongReads, .needs = kStandalone, .tolerates = kNoFaults, .examines = "replies_true", .weight = 1,
      .settings = "drill.rounds=4 node.threads=1..4 network.latency=10us..30us network.jitter=0s..20us"},
+    {.name = "archive_owners", .exclusive = ArchiveOwners, .needs = kStandalone | kOwnEngine | kPlaintext, .tolerates = kNoFaults, .examines = "replies_true", .weight = 4,
+     .settings = "drill.rounds=6"},
     {.name = "big_values", .exclusive = BigValues, .needs = kStandalone, .replicas_min = 1, .tolerates = kReplicationFaults | kReplicaDeaths, .examines = "copies_equal", .weight = 4,
      .settings = "drill.rounds=2 drill.users_percent=25 node.threads=1..2 dual-channel-replication-enabled=yes|no appendonly=yes|yes|yes|no aof-use-rdb-preamble=yes|no|no repl-diskless-sync=yes|no repl-diskless-load=disabled|swapdb rdbcompression=yes|no bf.bloom-redis-format=yes|no hll-sparse-max-bytes=200|3000 list-compress-depth=0|1 lazyfree-lazy-server-del=yes|no network.latency=1ms..3ms duration=2s repl-backlog-size=|16kb"},
     {.name = "big_values", .concurrent = RunBigValuesClient, .needs = kOwnEngine, .weight = 4},

@@ -129,6 +129,13 @@ archive:
     credentialsSecret: ""
     credentialsSecretKey: credentials
     tokenService: ""
+    podIdentity: false  # or EKS Pod Identity, which gives the pods the address of its agent
+    metadataService: ""  # or the role of the machine, from http://HOST[:PORT]
+    serverSideEncryption: ""  # AES256, aws:kms or aws:kms:dsse
+    kmsKey: ""
+    proxy: ""  # http://HOST[:PORT]
+    caSecret: ""  # a Secret with the store's private CA
+    caSecretKey: ca.crt
 
 # Fills a new release from an archive or a backup, by a Job that `helm install` waits for. Upgrades ignore it.
 restore:
@@ -136,6 +143,8 @@ restore:
   at: ""  # a time or a mark; empty: the latest moment
   beforeFlush: false
   withSettings: false
+  keepExisting: false
+  extraArgs: []  # such as [--owner, NAME] or [--before-restart]
   resources: {}  # the Job needs the memory of the largest shard, and ephemeral storage for all
 
 service:

@@ -10,12 +10,12 @@
 
 #include "engine/base/status.h"
 #include "engine/base/version.h"
-#include "engine/base/words.h"
 #include "engine/node/staged_dataset.h"
 #include "engine/persist/file_sink.h"
 #include "net/archive/restore_plan.h"
 #include "net/archive/sealed_store.h"
 #include "net/store/utc_time.h"
+#include "net/tools/backup/primaries.h"
 #include "net/wire/resp_parser.h"
 
 namespace norn::net::backup {
@@ -24,77 +24,46 @@ namespace {
 using archive::RestorePlan;
 using store::IsoTime;
 
-struct ChosenPlan {
-  RestorePlan plan;
-  bool is_exact = false;
-  std::string rivals = {};  // from DescribeRivalHistories
-};
-
-absl::StatusOr<ChosenPlan> WithExactness(absl::StatusOr<RestorePlan> plan, bool is_exact) {
-  if (!plan.ok()) return plan.status();
-  return ChosenPlan{*std::move(plan), is_exact};
+// These two return Aborted if the object is unreadable, once the catalog has excluded it.
+absl::Status PassOver(ArchiveView& view, const archive::BaseName& base, const absl::Status& error) {
+  if (!archive::IsUnreadable(error)) return error;
+  view.catalog().Exclude(base);
+  return absl::AbortedError(error.message());
 }
 
-absl::StatusOr<ChosenPlan> ChoosePlan(store::ObjectStore& store, const ArchiveMoment& moment) {
-  const bool is_latest = moment.at == "latest";
-  std::optional<int64_t> unix_ms =
-      is_latest ? archive::kEndOfTimeMs : store::ParseIsoTime(moment.at);
-  if (!unix_ms && !archive::IsMarkLabel(moment.at)) {
-    return absl::InvalidArgumentError(
-        fmt::format("--at takes latest, the name of a mark, or a time with its zone, such as "
-                    "2026-12-29T14:03:10Z; not {}",
-                    QuoteWord(moment.at)));
-  }
-  std::optional<archive::MarkName> mark;
-  if (!is_latest) {
-    const auto marks = archive::ListMarks(store);
-    if (!marks.ok()) return marks.status();
-    for (const archive::MarkName& one : *marks) {
-      if (unix_ms ? one.unix_ms == *unix_ms : one.label == moment.at) mark = one;
-    }
-    if (mark) unix_ms = mark->unix_ms;
-  }
-  if (!unix_ms) return absl::NotFoundError("it has no mark of that name");
-  if (moment.before_flush) return WithExactness(archive::PlanBeforeFlush(store, *unix_ms), false);
-  if (!mark && !is_latest) return WithExactness(archive::PlanTime(store, *unix_ms), false);
-  const auto catalog = archive::Catalog::Load(store, archive::kEndOfTimeMs);
-  if (!catalog.ok()) return catalog.status();
-  if (mark) return WithExactness(archive::PlanMark(store, *catalog, *mark), true);
-  absl::StatusOr<ChosenPlan> latest = WithExactness(archive::PlanLatest(store, *catalog), false);
-  if (latest.ok()) latest->rivals = archive::DescribeRivalHistories(store, *catalog);
-  return latest;
+absl::Status PassOver(ArchiveView& view, const std::string& history,
+                      const archive::SegmentName& segment, const absl::Status& error) {
+  const auto& known = view.catalog().Find(history)->unreadable;
+  const bool is_known =
+      std::ranges::count(known, segment, &archive::ArchivedHistory::Unreadable::segment) > 0;
+  if (!archive::IsUnreadable(error) || is_known) return error;
+  const absl::Status status =
+      view.catalog().Exclude(view.store(), history, {segment, std::string(MessageOf(error))});
+  return status.ok() ? absl::AbortedError(error.message()) : status;
 }
 
-absl::Status CheckPlanSlots(const RestorePlan& plan, bool partial) {
-  const SlotSet slots = plan.slots();
-  if (slots.empty()) return absl::NotFoundError("it has no base from then or earlier");
-  const std::optional<SlotId> first = slots.NextGapFrom(0);
-  if (!first || partial) return absl::OkStatus();
-  return absl::NotFoundError(
-      fmt::format("it lacks {} slots, the first is {}. To accept that, give --partial",
-                  kSlotCount - slots.count(), first->value));
-}
-
-std::string DescribeMoment(const ChosenPlan& chosen) {
-  const RestorePlan& plan = chosen.plan;
-  const std::string newest = IsoTime(plan.newest_unix_ms());
-  if (chosen.is_exact) return fmt::format("The mark of {} is one moment of all shards", newest);
-  if (plan.parts.size() == 1) return fmt::format("The data is that of {}", newest);
-  return fmt::format(
-      "The shards are cut between {} and {}, each by its own clock. Writes to different shards "
-      "within these {} ms and the difference of the clocks may be restored out of order.",
-      IsoTime(plan.oldest_unix_ms()), newest, plan.newest_unix_ms() - plan.oldest_unix_ms());
+// Finds parts that are missing, in cold storage, or sealed with another key.
+absl::Status ProbeWholeBase(archive::SealedStore& store, const archive::BaseName& name) {
+  const absl::StatusOr<archive::BaseRecord> base = archive::ReadBase(store, name);
+  if (!base.ok()) return base.status();
+  return store.ForEach(
+      base->parts, [&](size_t i) { return store.Probe(archive::PartPath(name.PartPrefix(), i)); });
 }
 
 class PartReplay {
  public:
-  PartReplay(ExecutorState* const* states, store::ObjectStore& store)
-      : state_(*states[0]), store_(store), dataset_(states, StagedDataset::Takes::kLog) {}
+  PartReplay(ExecutorState* const* states, ArchiveView& view)
+      : state_(*states[0]),
+        view_(view),
+        store_(view.store()),
+        progress_(view.env(), view.tell()),
+        dataset_(states, StagedDataset::Takes::kLog) {}
 
+  // Aborted: as for PassOver.
   absl::Status Run(const archive::Chain& chain) {
-    absl::Status status = LoadBase(chain.base);
+    absl::Status status = PassOver(view_, chain.base, LoadBase(chain.base));
     for (const archive::Chain::Link& link : chain.links) {
-      if (status.ok() && link.from < link.to) status = Replay(link);
+      if (status.ok()) status = Replay(link);
     }
     return status;
   }
@@ -111,7 +80,10 @@ class PartReplay {
   absl::Status LoadBase(const archive::BaseName& name) {
     const absl::StatusOr<archive::BaseRecord> base = archive::ReadBase(store_, name);
     if (!base.ok()) return base.status();
-    archive::PartSource source(store_, name.PartPrefix(), base->parts);
+    uint64_t fetched = 0;
+    archive::PartSource source(store_, name.PartPrefix(), base->parts, [&] {
+      progress_.Note(fmt::format("of {} parts of a base", base->parts), ++fetched);
+    });
     const auto loaded = dataset_.ReadSnapshot(
         source, ReadOptionsOf(state_.options(), name.Path()),
         {.now_ms = name.unix_ms, .drop_expired = false, .keep_unfinished_imports = true});
@@ -122,26 +94,24 @@ class PartReplay {
   }
 
   absl::Status Replay(const archive::Chain::Link& link) {
+    const absl::StatusOr<std::vector<archive::SegmentName>> names =
+        archive::SegmentsOf(store_, link);
+    if (!names.ok()) return names.status();
+    const std::string of_all = fmt::format("of {} segments", names->size());
     StreamOffset at = link.from;
+    uint64_t done = 0;
     absl::Status status;
-    const auto replay = [&](const archive::SegmentName& name) {
-      if (name.end <= at) return true;
-      if (name.start > at) return false;
-      const auto segment = archive::ReadSegment(store_, link.history, name);
+    const auto replay = [&](const archive::SegmentName& name,
+                            const absl::StatusOr<archive::Segment>& segment) {
       const StreamOffset end = std::min(name.end, link.to);
-      status = !segment.ok() ? segment.status()
-                             : ApplyStream(std::string_view(segment->stream)
-                                               .substr(static_cast<size_t>(at - name.start),
-                                                       static_cast<size_t>(end - at)),
-                                           name.Path(link.history));
+      status = segment.ok() ? ApplyStream(segment->Between(at, end), name.Path(link.history))
+                            : PassOver(view_, link.history, name, segment.status());
       at = end;
-      return status.ok() && at < link.to;
+      progress_.Note(of_all, ++done);
+      return status.ok();
     };
-    const absl::Status listed = archive::ListSegments(store_, link.history, link.from + 1, replay);
-    status.Update(listed);
-    if (!status.ok() || at == link.to) return status;
-    return absl::DataLossError(
-        fmt::format("history {} lacks the segment at offset {}", link.history, at));
+    archive::ReadSegments(store_, link.history, *names, replay);
+    return status;
   }
 
   absl::Status ApplyStream(std::string_view stream, const std::string& path) {
@@ -166,62 +136,98 @@ class PartReplay {
   }
 
   ExecutorState& state_;
+  ArchiveView& view_;
   store::ObjectStore& store_;
+  Progress progress_;
   StagedDataset dataset_;
 };
 
-absl::StatusOr<std::string> SettingsAt(store::ObjectStore& store, int64_t unix_ms) {
-  const absl::StatusOr<std::vector<int64_t>> times = archive::ListSettingsTimes(store);
-  if (!times.ok()) return times.status();
-  const auto later = std::ranges::upper_bound(*times, unix_ms);
-  if (later == times->begin()) return std::string();
-  return archive::GetNeeded(store, archive::SettingsPath(*(later - 1)));
-}
+class Extraction {
+ public:
+  Extraction(ExecutorState* const* states, archive::SealedStore& store,
+             const ExtractRequest& request, const Tell& tell)
+      : states_(states),
+        request_(request),
+        view_(states[0]->env, store, tell),
+        choice_(view_, request.moment, request.selection.slots) {}
+
+  absl::StatusOr<Backup> Run() {
+    if (absl::Status status = choice_.Resolve(); !status.ok()) return Refusal(status);
+    for (;;) {
+      const absl::StatusOr<RestorePlan> plan = choice_.Plan();
+      if (!plan.ok()) return Refusal(plan.status());
+      Backup backup{.folder = request_.folder,
+                    .manifest = {.taken_unix_ms = static_cast<uint64_t>(plan->newest_unix_ms()),
+                                 .version = std::string(kVersion)}};
+      absl::Status status = Check(*plan, &backup);
+      for (size_t i = 0; i < plan->parts.size() && status.ok(); ++i)
+        status = Replay(plan->parts[i], &backup.manifest.shards[i]);
+      if (status.ok()) status = SurveyFiles(view_.env().disk(), request_.selection, &backup);
+      if (status.ok()) return backup;
+      if (!absl::IsAborted(status)) return status;
+      if (damage_.empty()) damage_ = fmt::format("{}, so ", MessageOf(status));
+      view_.tell()(fmt::format("Warning: {}. Trying without it", MessageOf(status)));
+    }
+  }
+
+ private:
+  absl::Status Refusal(const absl::Status& status) const {
+    if (!absl::IsNotFound(status)) return status;
+    const std::string_view why = MessageOf(status);
+    return absl::NotFoundError(
+        fmt::format("the archive cannot restore {}{}: {}{}{}See --list.",
+                    request_.moment.before_flush ? "the moment before a flush up to " : "",
+                    request_.moment.at, damage_, why, why.ends_with('\n') ? "" : ". "));
+  }
+
+  absl::Status Check(const RestorePlan& plan, Backup* backup) {
+    for (const archive::PlanPart& part : plan.parts) {
+      backup->manifest.shards.push_back({.slots = part.slots, .importing = part.importing});
+    }
+    if (request_.with_settings) {
+      absl::StatusOr<std::string> settings = choice_.ReadSettings(plan);
+      if (!settings.ok()) return settings.status();
+      backup->settings = *std::move(settings);
+    }
+    if (absl::Status status = request_.check(*backup); !status.ok()) return status;
+    return view_.store().ForEach(plan.parts.size(), [&](size_t i) {
+      const archive::BaseName& base = plan.parts[i].chain.base;
+      return PassOver(view_, base, ProbeWholeBase(view_.store(), base));
+    });
+  }
+
+  absl::Status Replay(const archive::PlanPart& part, ShardEntry* entry) {
+    const auto known = std::ranges::find_if(replayed_, [&](const archive::PlanPart& other) {
+      return other.chain == part.chain && other.slots == part.slots &&
+             other.importing == part.importing;
+    });
+    entry->name = ShardFileName(static_cast<size_t>(known - replayed_.begin()));
+    if (known != replayed_.end()) return absl::OkStatus();
+    const auto replay = std::make_unique<PartReplay>(states_, view_);
+    absl::Status status = replay->Run(part.chain);
+    if (status.ok())
+      status = replay->Save(part.slots | part.importing, request_.folder + "/" + entry->name);
+    if (!status.ok()) return status;
+    replayed_.push_back(part);
+    view_.tell()(fmt::format("Replayed {} slots up to {}: history {}, offset {}",
+                             part.slots.count(), IsoTime(part.as_of_unix_ms), part.history(),
+                             part.offset()));
+    return status;
+  }
+
+  ExecutorState* const* states_;
+  const ExtractRequest& request_;
+  ArchiveView view_;
+  ArchiveChoice choice_;
+  std::vector<archive::PlanPart> replayed_;  // by the numbers of their files
+  std::string damage_;                       // the first that was passed over
+};
 
 }  // namespace
 
-absl::StatusOr<Backup> ExtractArchive(ExecutorState* const* states, store::ObjectStore& store,
-                                      const ArchiveMoment& moment, const KeySelection& selection,
-                                      const std::string& folder, const Tell& tell) {
-  const absl::StatusOr<ChosenPlan> chosen = ChoosePlan(store, moment);
-  absl::Status status =
-      chosen.ok() ? CheckPlanSlots(chosen->plan, moment.partial) : chosen.status();
-  if (absl::IsNotFound(status)) {
-    return absl::NotFoundError(
-        fmt::format("the archive cannot restore {}{}: {}. See --list.",
-                    moment.before_flush ? "the moment before a flush up to " : "", moment.at,
-                    MessageOf(status)));
-  }
-  if (!status.ok()) return status;
-  if (!chosen->plan.flush.empty()) tell("Going back to before " + chosen->plan.flush);
-  tell(DescribeMoment(*chosen));
-  if (!chosen->rivals.empty()) tell("Warning: " + chosen->rivals);
-  if (!chosen->plan.skipped.empty()) tell("Warning: " + chosen->plan.skipped);
-  const int64_t newest_ms = chosen->plan.newest_unix_ms();
-  Backup backup{.folder = folder,
-                .manifest = {.taken_unix_ms = static_cast<uint64_t>(newest_ms),
-                             .version = std::string(kVersion)}};
-  for (const archive::PlanPart& part : chosen->plan.parts) {
-    std::vector<ShardEntry>& shards = backup.manifest.shards;
-    shards.push_back(
-        {.name = ShardFileName(shards.size()), .slots = part.slots, .importing = part.importing});
-    const auto replay = std::make_unique<PartReplay>(states, store);
-    status = replay->Run(part.chain);
-    if (status.ok()) {
-      status = replay->Save(part.slots | part.importing, backup.PathOf(shards.back().name));
-    }
-    if (!status.ok()) return status;
-    tell(fmt::format("Replayed {} slots up to {}: history {}, offset {}", part.slots.count(),
-                     IsoTime(part.as_of_unix_ms), part.history(), part.offset()));
-  }
-  status = SurveyFiles(states[0]->env.disk(), selection, &backup);
-  if (!status.ok()) return status;
-  const bool is_latest = moment.at == "latest" && !moment.before_flush;
-  absl::StatusOr<std::string> settings =
-      SettingsAt(store, is_latest ? archive::kEndOfTimeMs : newest_ms);
-  if (!settings.ok()) return settings.status();
-  backup.settings = *std::move(settings);
-  return backup;
+absl::StatusOr<Backup> ExtractArchive(ExecutorState* const* states, archive::SealedStore& store,
+                                      const ExtractRequest& request, const Tell& tell) {
+  return std::make_unique<Extraction>(states, store, request, tell)->Run();
 }
 
 }  // namespace norn::net::backup

@@ -3,27 +3,31 @@
 //
 // Each part of the plan is replayed by itself into a dataset in this process, as a log is loaded: nothing expires, and no limit applies.
 // So the tool needs the memory of the largest shard, and disk space for all.
+//
+// An object that turns out to be unreadable counts as missing, and the moment is planned again. Parts that are unchanged are not repeated.
 
+#include <functional>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "engine/shard/executor_state.h"
-#include "net/store/object_store.h"
 #include "net/tools/backup/shard_file.h"
+#include "net/tools/backup/stored/archive_choice.h"
 
 namespace norn::net::backup {
 
-struct ArchiveMoment {
-  // "latest", a time in ISO 8601, or a mark's name. The time of a mark means that mark.
-  std::string at = "latest";
-  bool before_flush = false;  // before the last flush up to `at`
-  bool partial = false;       // slots may be missing
+struct ExtractRequest {
+  ArchiveMoment moment = {};
+  KeySelection selection = {};
+  bool with_settings = false;
+  std::string folder = {};  // it exists
+  // Called before the replay, with a backup that has only its slots and settings. An error ends the extraction.
+  std::function<absl::Status(const Backup&)> check = [](const Backup&) { return absl::OkStatus(); };
 };
 
-// `states` are those of a node that is not started; its data is not touched. `folder` exists. NotFound: the archive cannot restore that
-// moment. Executor 0; parks.
-absl::StatusOr<Backup> ExtractArchive(ExecutorState* const* states, store::ObjectStore& store,
-                                      const ArchiveMoment& moment, const KeySelection& selection,
-                                      const std::string& folder, const Tell& tell);
+// `states` are those of a node that is not started; its data is not touched. NotFound: the archive cannot restore that moment.
+// Executor 0; parks.
+absl::StatusOr<Backup> ExtractArchive(ExecutorState* const* states, archive::SealedStore& store,
+                                      const ExtractRequest& request, const Tell& tell);
 
 }  // namespace norn::net::backup

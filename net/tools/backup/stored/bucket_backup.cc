@@ -2,16 +2,17 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "engine/base/varint_codec.h"
 #include "net/archive/object_names.h"
 #include "net/archive/sealed_store.h"
+#include "net/tools/backup/primaries.h"
 
 namespace norn::net::backup {
 namespace {
-
-constexpr size_t kBucketPartBytes = size_t{16} * 1024 * 1024;
 
 std::string InBucketBackup(std::string_view name) {
   return fmt::format("{}/{}", kBucketBackupDirectory, name);
@@ -19,40 +20,54 @@ std::string InBucketBackup(std::string_view name) {
 
 // Returns the number of parts.
 absl::StatusOr<uint64_t> UploadFile(env::File& file, const std::string& name,
-                                    store::ObjectStore& store) {
-  std::string part(kBucketPartBytes, '\0');
-  for (uint64_t number = 0;; ++number) {
-    const absl::StatusOr<size_t> bytes = file.Read(number * kBucketPartBytes, part);
-    if (!bytes.ok()) return bytes.status();
-    if (*bytes == 0) return number;
-    const absl::Status status =
-        store.Put(archive::PartPath(InBucketBackup(name), number), {part.data(), *bytes});
+                                    store::ObjectStore& store, Progress& progress) {
+  constexpr size_t kPartBytes = archive::kPartBytesMax;
+  for (uint64_t number = 0;;) {
+    std::vector<std::string> parts;
+    while (parts.size() < std::min(archive::kBatchBytesMax / kPartBytes, store.parallelism())) {
+      std::string part(kPartBytes, '\0');
+      const absl::StatusOr<size_t> bytes = file.Read((number + parts.size()) * kPartBytes, part);
+      if (!bytes.ok()) return bytes.status();
+      if (*bytes == 0) break;
+      part.resize(*bytes);
+      parts.push_back(std::move(part));
+    }
+    if (parts.empty()) return number;
+    const absl::Status status = store.ForEach(parts.size(), [&](size_t i) {
+      return store.Put(archive::PartPath(InBucketBackup(name), number + i), parts[i]);
+    });
     if (!status.ok()) return status;
+    number += parts.size();
+    progress.Note(fmt::format("parts of {} uploaded", name), number);
   }
 }
 
 absl::Status DownloadFile(store::ObjectStore& store, const std::string& name, uint64_t parts,
-                          env::File& file) {
-  uint64_t offset = 0;
-  for (uint64_t number = 0; number < parts; ++number) {
-    const auto part = archive::GetNeeded(store, archive::PartPath(InBucketBackup(name), number));
-    if (!part.ok()) return part.status();
-    if (absl::Status status = file.Write(offset, *part); !status.ok()) return status;
-    offset += part->size();
+                          env::File& file, Progress& progress) {
+  archive::PartSource source(store, InBucketBackup(name), parts);
+  std::string piece(size_t{1} << 20, '\0');
+  for (uint64_t offset = 0;;) {
+    const absl::StatusOr<size_t> bytes = source.Read(piece);
+    if (!bytes.ok() || *bytes == 0) return bytes.status();
+    if (absl::Status s = file.Write(offset, {piece.data(), *bytes}); !s.ok()) return s;
+    offset += *bytes;
+    progress.Note(fmt::format("bytes of {} downloaded", name), offset);
   }
-  return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::Status UploadBackup(env::Disk& disk, const std::string& folder, store::ObjectStore& store) {
+absl::Status UploadBackup(env::Env& env, const std::string& folder, store::ObjectStore& store,
+                          const Tell& tell) {
+  env::Disk& disk = env.disk();
+  Progress progress(env, tell);
   const absl::StatusOr<std::vector<std::string>> names = disk.List(folder);
   if (!names.ok()) return names.status();
   VarintEncoder index;
   for (const std::string& name : *names) {
     const auto file = disk.Open(fmt::format("{}/{}", folder, name), env::OpenMode::kRead);
     if (!file.ok()) return file.status();
-    const absl::StatusOr<uint64_t> parts = UploadFile(**file, name, store);
+    const absl::StatusOr<uint64_t> parts = UploadFile(**file, name, store, progress);
     if (!parts.ok()) return parts.status();
     index.Text(name);
     index.Uint(*parts);
@@ -60,7 +75,10 @@ absl::Status UploadBackup(env::Disk& disk, const std::string& folder, store::Obj
   return store.Put(InBucketBackup("index"), index.Take());
 }
 
-absl::Status DownloadBackup(store::ObjectStore& store, env::Disk& disk, const std::string& folder) {
+absl::Status DownloadBackup(store::ObjectStore& store, env::Env& env, const std::string& folder,
+                            const Tell& tell) {
+  env::Disk& disk = env.disk();
+  Progress progress(env, tell);
   const absl::StatusOr<std::string> index = store.Get(InBucketBackup("index"));
   if (absl::IsNotFound(index.status())) return absl::DataLossError("the backup was not finished");
   if (!index.ok()) return index.status();
@@ -72,7 +90,7 @@ absl::Status DownloadBackup(store::ObjectStore& store, env::Disk& disk, const st
     if (!in.ok() || !is_name) return archive::DamagedObject(InBucketBackup("index"));
     const auto file = disk.Open(fmt::format("{}/{}", folder, name), env::OpenMode::kCreateNew);
     if (!file.ok()) return file.status();
-    if (absl::Status s = DownloadFile(store, name, parts, **file); !s.ok()) return s;
+    if (absl::Status s = DownloadFile(store, name, parts, **file, progress); !s.ok()) return s;
   }
   return absl::OkStatus();
 }

@@ -9,15 +9,18 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "engine/env/disk.h"
+#include "engine/env/env.h"
 #include "net/store/object_store.h"
+#include "net/tools/backup/shard_file.h"
 
 namespace norn::net::backup {
 
 inline constexpr char kBucketBackupDirectory[] = "backup";
 
-absl::Status UploadBackup(env::Disk& disk, const std::string& folder, store::ObjectStore& store);
+absl::Status UploadBackup(env::Env& env, const std::string& folder, store::ObjectStore& store,
+                          const Tell& tell);
 // `folder` exists and is empty. DataLoss: the backup is unfinished or damaged.
-absl::Status DownloadBackup(store::ObjectStore& store, env::Disk& disk, const std::string& folder);
+absl::Status DownloadBackup(store::ObjectStore& store, env::Env& env, const std::string& folder,
+                            const Tell& tell);
 
 }  // namespace norn::net::backup

@@ -105,6 +105,8 @@ SimulatedS3::Reply SimulatedS3::Answer(env::Env& env, const net::HttpRequest& re
   if (request.path == kBucketPath) return List(request);
   const std::string key(request.path.substr(kBucketPath.size() + 1));
   if (request.method == "PUT") {
+    if (request.Header("content-md5").empty())
+      return {400, S3ErrorBody("InvalidRequest")};  // Object Lock
     objects_[key] = std::make_shared<const std::string>(std::move(body));
     return {};
   }
@@ -136,6 +138,10 @@ SimulatedS3::Reply SimulatedS3::Authenticate(env::Env& env, const net::HttpReque
                                              std::string_view body) {
   const std::string token(request.Header("x-amz-security-token"));
   const std::string body_sha256 = Sha256Hex(body);
+  std::map<std::string, std::string> more_headers;
+  for (const char* name : {"content-md5", "range"}) {
+    if (!request.Header(name).empty()) more_headers[name] = request.Header(name);
+  }
   const std::string expected = net::store::SignedHeaders(
       {.method = request.method,
        .host = request.Header("host"),
@@ -143,7 +149,8 @@ SimulatedS3::Reply SimulatedS3::Authenticate(env::Env& env, const net::HttpReque
        .query = request.query,
        .body_sha256 = body_sha256,
        .region = "us-east-1",
-       .unix_s = SecondsOfAmzDate(request.Header("x-amz-date"))},
+       .unix_s = SecondsOfAmzDate(request.Header("x-amz-date")),
+       .more_headers = more_headers},
       {token.empty() ? std::string(kS3OperatorKey) : token, std::string(kS3Secret), token});
   if (request.Header("authorization") != net::HttpHeader(expected, "authorization")) {
     return {403, S3ErrorBody("SignatureDoesNotMatch")};

@@ -31,6 +31,7 @@ class SimulatedS3 : public std::enable_shared_from_this<SimulatedS3> {
 
   // By their keys in the bucket.
   const Objects& objects() const { return objects_; }
+  void Lose(const std::string& key) { objects_.erase(key); }
   void EndTrouble() { troubled_ = false; }
 
  private:

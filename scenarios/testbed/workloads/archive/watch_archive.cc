@@ -12,16 +12,12 @@
 #include <utility>
 #include <vector>
 
-#include "engine/base/check.h"
-#include "engine/base/status.h"
 #include "engine/config/table.h"
-#include "engine/node/node.h"
 #include "net/archive/catalog.h"
 #include "net/archive/sealed_store.h"
 #include "net/store/utc_time.h"
-#include "net/tools/backup/restore.h"
-#include "net/tools/backup/stored/archive_restore.h"
-#include "scenarios/testbed/workloads/archive/simulated_s3.h"
+#include "scenarios/testbed/spec/fault_set.h"
+#include "scenarios/testbed/workloads/archive/archive_restorer.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 #include "scenarios/testbed/workloads/reference/dataset.h"
@@ -36,86 +32,17 @@ constexpr int kAddTriesMax = 20;
 constexpr Duration kArchiveRoundPause = Duration::Millis(150);
 constexpr Duration kArchiveSurelyKept = Duration::Seconds(1);  // well below archive-keep
 constexpr Duration kMarkRefusedWithin = Duration::Seconds(8);
+constexpr Duration kArchiveClockSpread = Duration::Millis(20);
 constexpr Duration kArchiveIdleWrites = Duration::Millis(300);
 
 using ArchivedNumbers = std::set<size_t>;
-
-class BucketCopy final : public net::store::ObjectStore {
- public:
-  explicit BucketCopy(SimulatedS3::Objects objects) : objects_(std::move(objects)) {}
-
-  absl::Status Put(const std::string&, std::string_view) override { return ReadOnly(); }
-  absl::Status Remove(const std::string&) override { return ReadOnly(); }
-  absl::StatusOr<std::string> Get(const std::string& name) override {
-    const auto found = objects_.find(name);
-    if (found == objects_.end()) return absl::NotFoundError(name);
-    return *found->second;
-  }
-  absl::Status List(const std::string& directory, std::string_view after, Visit visit) override {
-    const std::string prefix = directory + "/";
-    for (auto at = objects_.upper_bound(prefix + std::string(after));
-         at != objects_.end() && at->first.starts_with(prefix); ++at) {
-      if (!visit(std::string_view(at->first).substr(prefix.size()))) break;
-    }
-    return absl::OkStatus();
-  }
-
- private:
-  static absl::Status ReadOnly() { return absl::PermissionDeniedError("a restore must not write"); }
-
-  const SimulatedS3::Objects objects_;
-};
-
-// norn-server --restore, into the reference server.
-class ArchiveRestorer {
- public:
-  explicit ArchiveRestorer(Site& site)
-      : site_(site),
-        target_(site),
-        tool_(std::make_unique<Node>(site.env(), ToolConfig(), HostFacts{})) {
-    CHECK(site.env().disk().MakeDir(kFolder).ok());
-  }
-
-  ReferenceServer& target() { return target_; }
-
-  void Restore(net::store::ObjectStore& store, const std::string& at) {
-    const net::backup::Tell tell = [](const std::string&) {};
-    const auto backup =
-        net::backup::ExtractArchive(tool_->states(), store, {.at = at}, {}, kFolder, tell);
-    absl::Status status = backup.status();
-    if (status.ok()) {
-      target_.Ask({{"FLUSHALL"}, {"FUNCTION", "FLUSH"}, {"SELECT", "0"}});
-      status = net::backup::RestoreVerified(site_.env(), AccessToReference(site_, target_), *backup,
-                                            tell, {});
-    }
-    site_.Judge(CheckId::kRepliesTrue,
-                status.ok()
-                    ? ""
-                    : fmt::format("archive: {} cannot be restored: {}", at, MessageOf(status)));
-  }
-
- private:
-  static constexpr char kFolder[] = "extracted";
-
-  static config::Config ToolConfig() {
-    config::Config config{};
-    config.options = config::Defaults();
-    config.options.save.clear();  // as in RunWithIdleNode
-    config::Settle(config.options);
-    return config;
-  }
-
-  Site& site_;
-  ReferenceServer target_;
-  const std::unique_ptr<Node> tool_;
-};
 
 class ArchiveWatcher {
  public:
   explicit ArchiveWatcher(Stage& stage)
       : stage_(stage),
         site_(stage.site),
-        s3_(StartStore(site_)),
+        s3_(StartSimulatedS3(site_)),
         restorer_(site_),
         seeker_(site_, Duration::Seconds(1)),
         caller_(site_, kOrderTimeout) {}
@@ -124,6 +51,7 @@ class ArchiveWatcher {
     for (size_t round = 0; !stage_.calm && !stage_.CannotHeal(); ++round) {
       MarkDuringWrites(round);
       MarkAtRest(round);
+      if (round % 2 == 1) RestoreToTime();
       CheckOldest();
       // Writes without a mark behind them are those that a failover leaves to the next primary.
       for (const Instant until = site_.Now() + kArchiveIdleWrites; site_.Now() < until;) {
@@ -135,20 +63,9 @@ class ArchiveWatcher {
   }
 
  private:
-  static std::shared_ptr<SimulatedS3> StartStore(Site& site) {
-    auto s3 = std::make_shared<SimulatedS3>(site.prng().Fork());
-    site.Outside([&] {
-      sim::Node* const machine = site.world().AddNode({.name = "s3", .ip = std::string(kS3Ip)});
-      site.world().Start(machine, [s3](env::Env& env) { s3->Serve(env); });
-    });
-    return s3;
-  }
-
   std::string SetOf(size_t tag) const { return stage_.tags[tag] + "archived"; }
 
-  net::archive::SealedStore CopyOfStore() {
-    return {site_.env(), std::make_unique<BucketCopy>(s3_->objects()), ""};
-  }
+  net::archive::SealedStore CopyOfStore() { return CopyOfBucket(site_, *s3_); }
 
   bool Add(size_t number) {
     const size_t tag = number % kScriptTags;
@@ -175,12 +92,12 @@ class ArchiveWatcher {
   }
 
   // Returns nullopt if retention has removed the mark, or an action has voided all guarantees.
-  std::optional<ArchivedNumbers> Restored(net::store::ObjectStore& store, const std::string& at) {
+  std::optional<ArchivedNumbers> Restored(net::archive::SealedStore& store, const std::string& at) {
     const std::vector<net::archive::MarkName> marks = net::archive::ListMarks(store).value();
     const bool is_gone = net::archive::IsMarkLabel(at) &&
                          std::ranges::count(marks, at, &net::archive::MarkName::label) == 0;
     if (is_gone || stage_.CannotHeal()) return std::nullopt;
-    restorer_.Restore(store, at);
+    restorer_.Restore(store, {.at = at, .restart = net::backup::ArchiveMoment::Restart::kAfter});
     ArchivedNumbers numbers;
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       const Reply set = restorer_.target().AskOne({"SMEMBERS", SetOf(tag)});
@@ -189,7 +106,8 @@ class ArchiveWatcher {
     return numbers;
   }
 
-  void Expect(net::store::ObjectStore& store, const std::string& at, const ArchivedNumbers& shown) {
+  void Expect(net::archive::SealedStore& store, const std::string& at,
+              const ArchivedNumbers& shown) {
     const std::optional<ArchivedNumbers> restored = Restored(store, at);
     if (!restored) return;
     std::vector<size_t> differing;
@@ -261,6 +179,37 @@ class ArchiveWatcher {
     Expect(store, name, *before);
   }
 
+  // Returns the earliest and the latest of the nodes' clocks.
+  std::pair<int64_t, int64_t> ClocksMs() const {
+    std::set<int64_t> clocks;
+    for (const size_t node : site_.PresentNodes())
+      clocks.insert(site_.host(node).node()->clock().Wall().unix_ms());
+    return {*clocks.begin(), *clocks.rbegin()};
+  }
+
+  // The first mark makes every shard take a sample before that time, and the second has the later writes uploaded.
+  void RestoreToTime() {
+    const LossWindow window(stage_);
+    const Instant began = site_.Now();
+    const std::optional<ArchivedNumbers> before = ReadCluster();
+    if (!before || !Mark("earlier")) return;
+    const int64_t unix_ms = ClocksMs().second + 1;
+    site_.Sleep(kArchiveClockSpread);
+    if (ReadCluster() != before || ClocksMs().first <= unix_ms) return;
+    if (!Add(next_++) || !Mark("later")) return;
+    net::archive::SealedStore store = CopyOfStore();
+    bool is_known =
+        site_.Now() - began < kArchiveSurelyKept && !window.OwnersChanged() &&
+        !window.MayHaveLostWrites() && !window.MayHaveHadTwoWriters() &&
+        !stage_.allowances.ForAnyShard(cost::kPromise | cost::kOverrules | cost::kMending, began);
+    // A history follows a step of its clock only after an upload.
+    for (size_t kind = 0; kind < faults::kFaultKinds; ++kind) {
+      is_known &= !HasKind(kClockFaults, static_cast<faults::FaultKind>(kind)) ||
+                  site_.fault_counts()[kind].fired == 0;
+    }
+    if (is_known) Expect(store, net::store::IsoTime(unix_ms), *before);
+  }
+
   void CheckOldest() {
     net::archive::SealedStore store = CopyOfStore();
     const std::vector<net::archive::MarkName> marks = net::archive::ListMarks(store).value();
@@ -308,7 +257,7 @@ void CheckFinalArchive(Stage& stage) {
     const Answer marked =
         Caller(site, kMarkRefusedWithin).Ask(site.DrawNode(), "ARCHIVE MARK final");
     if (!marked.ok()) return "archive: no mark: " + marked.text();
-    restorer.Restore(*store, "final");
+    restorer.Restore(*store, {.at = "final"});
     after = ReadClusterDataset(site);
     return before && after ? "" : "archive: a primary does not show its keys";
   });

@@ -76,15 +76,15 @@
 {{- if not $v.archive.s3.endpoint }}
 {{- fail "archive.url and restore.url need archive.s3.endpoint" }}
 {{- end }}
-{{- if eq (empty $v.archive.s3.credentialsSecret) (empty $v.archive.s3.tokenService) }}
-{{- fail "give archive.s3.credentialsSecret or archive.s3.tokenService" }}
+{{- if ne 1 (list $v.archive.s3.credentialsSecret $v.archive.s3.tokenService $v.archive.s3.podIdentity $v.archive.s3.metadataService | compact | len) }}
+{{- fail "give archive.s3.credentialsSecret, tokenService, podIdentity or metadataService, and only one" }}
 {{- end }}
 {{- if eq (trimSuffix "/" $v.archive.url) (trimSuffix "/" (($v.restore).url | default "")) }}
-{{- fail "archive.url must differ from restore.url: the new, empty release would become its latest moment" }}
+{{- fail "archive.url must differ from restore.url: the new, empty release would become a second owner there" }}
 {{- end }}
 {{- end }}
-{{- if and (not ($v.restore).url) (or ($v.restore).at ($v.restore).beforeFlush ($v.restore).withSettings) }}
-{{- fail "restore.at, restore.beforeFlush and restore.withSettings need restore.url" }}
+{{- if and (not ($v.restore).url) (or ($v.restore).at ($v.restore).beforeFlush ($v.restore).withSettings ($v.restore).keepExisting ($v.restore).extraArgs) }}
+{{- fail "the other values of restore need restore.url" }}
 {{- end }}
 {{- if and $v.metrics.prometheusRule.enabled (not $v.metrics.serviceMonitor.enabled) }}
 {{- fail "metrics.prometheusRule needs metrics.serviceMonitor, which sets the labels that the alerts select" }}

@@ -6,6 +6,8 @@
 {{- with $v.restore.at }}{{ $args = concat $args (list "--at" .) }}{{ end }}
 {{- if $v.restore.beforeFlush }}{{ $args = append $args "--before-flush" }}{{ end }}
 {{- if $v.restore.withSettings }}{{ $args = append $args "--with-settings" }}{{ end }}
+{{- if $v.restore.keepExisting }}{{ $args = append $args "--keep-existing" }}{{ end }}
+{{- with $v.restore.extraArgs }}{{ $args = concat $args . }}{{ end }}
 {{- range $name, $value := include "norn.storeOptions" . | fromJson }}{{ $args = concat $args (list (print "--" $name) $value) }}{{ end }}
 {{- if $v.tls.enabled }}
 {{- $args = concat $args (splitList " " "--tls-cluster yes --tls-ca-cert-file /etc/norn-tls/ca.crt --tls-cert-file /etc/norn-tls/tls.crt --tls-key-file /etc/norn-tls/tls.key") }}

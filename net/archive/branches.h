@@ -1,0 +1,31 @@
+#pragma once
+// Finds where an owner's data has lost archived writes: a shard came back empty or from older files, or failed over to a replica that
+// was behind. Both functions park, and require that the ends of the logs are listed.
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "net/archive/restore_plan.h"
+
+namespace norn::net::archive {
+
+struct Branch {
+  enum class Cause : uint8_t { kEmpty, kOlderFiles, kFailover };
+
+  std::string Describe() const;
+
+  const ArchivedHistory* history = nullptr;  // that lacks the writes
+  const ArchivedHistory* lost = nullptr;     // that has them
+  Cause cause = Cause::kEmpty;
+  SlotSet slots = {};
+};
+
+// Returns those that concern the scope's slots, the earliest first.
+absl::StatusOr<std::vector<Branch>> FindBranches(const PlanScope& scope);
+
+// Histories of norn 0.5.0 do not tell their owners. Describes two that had the same slots at the same time, or returns "".
+std::string DescribeLegacyRivals(const PlanScope& scope);
+
+}  // namespace norn::net::archive
