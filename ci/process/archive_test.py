@@ -6,10 +6,9 @@ import shutil
 import subprocess
 import time
 import unittest
-from datetime import datetime, timezone
 from pathlib import Path
 
-from archives import WITHIN_S, ArchiveCase, address, digest
+from archives import WITHIN_S, ArchiveCase, address, digest, now
 from certificates import Certificates
 from cluster import me, slot_of
 from endpoints import HIGH, LOW
@@ -20,14 +19,6 @@ from peer import REDIS_8, VALKEY_9
 from replication import linked, offset
 from valkey92_test import in_lz4, in_zstd, snapshot
 from wire import ErrorReply
-
-
-def now() -> str:
-    """A time that no sample of an earlier or later write has."""
-    time.sleep(0.05)
-    text = datetime.now(timezone.utc).isoformat(timespec="milliseconds")
-    time.sleep(0.05)
-    return text
 
 
 class OneServer(ArchiveCase):
@@ -82,6 +73,23 @@ class OneServer(ArchiveCase):
         self.assertEqual(server.ask("MGET", "cart:1", "cart:2", "user"), [b"new", b"old", b"new"])
         self.tool(*restore, "--replace")
         self.assertEqual(server.ask("MGET", "cart:1", "cart:2", "user"), [b"old", b"old", b"new"])
+
+    def test_flags_select_keys_and_a_dry_run_writes_nothing(self) -> None:
+        server = self.server(self.archiving())
+        server.ask("MSET", "a", "1", "b", "1", "c", "1")
+        with server.wire() as wire:
+            for command in (["SELECT", 1], ["SET", "d", "1"], ["FLUSHDB"]):
+                wire.run(*command)
+                self.await_archived(server)
+        self.assertIn("FLUSHDB in database 1 ", self.tool("--list", self.url))
+        self.assertEqual(list(digest(self.restored("--before-flush", "--db", "1"))), [(1, b"d")])
+        self.assertEqual(sorted(self.restored("--match", "a", "--match=c").ask("KEYS", "*")), [b"a", b"c"])
+        self.assertEqual(self.restored("--slots", f"0,{slot_of('b')}", "--at=-0s").ask("KEYS", "*"), [b"b"])
+        self.assertIn("no key matches", self.refused("--match", "x*"))
+        target = self.server()
+        self.assertIn("Would restore 3 keys", self.tool("--restore", address(target), self.url, "--dry-run"))
+        self.assertEqual(target.ask("DBSIZE"), 0)
+        self.assertNotIn("Replayed", self.tool("--restore", address(server), self.url, code=1))
 
     def test_a_clean_restart_and_a_promotion_need_no_base(self) -> None:
         slow = self.archiving({"archive-interval": "3600000"})
@@ -149,16 +157,6 @@ class OneServer(ArchiveCase):
         self.mark(server, "flushed")
         self.assertIn("before the FLUSHALL of", self.tool("--restore", address(server), self.url, "--before-flush"))
         self.assertEqual(server.ask("KEYS", "*"), [b"kept"])
-
-    def test_two_servers_on_one_url_are_reported(self) -> None:
-        servers = [self.server(self.archiving()) for _ in range(2)]
-        for pause_s in (0, 1.5):
-            time.sleep(pause_s)
-            for server in servers:
-                server.ask("INCR", "n")
-                self.mark(server, "written")
-        for words in (["--list"], ["--check"], ["--restore", address(self.server())]):
-            self.assertIn("share this URL", self.tool(*words, self.url))
 
     def test_scripts_that_do_not_replicate_cause_few_bases(self) -> None:
         server = self.server(self.archiving())

@@ -2,6 +2,8 @@
 
 import os
 import subprocess
+import time
+from datetime import datetime, timezone
 from typing import Any, Optional
 
 from cluster import Client, Writer, me, slot_of
@@ -16,6 +18,14 @@ WITHIN_S = 120
 
 def address(server: Server) -> str:
     return f"{HOST}:{server.port}"
+
+
+def now() -> str:
+    """A time that no sample of an earlier or later write has."""
+    time.sleep(0.05)
+    text = datetime.now(timezone.utc).isoformat(timespec="milliseconds")
+    time.sleep(0.05)
+    return text
 
 
 def words_of(flags: dict[str, str]) -> list[str]:
@@ -63,6 +73,22 @@ class ArchiveCase(EndpointCase):
         target = self.server()
         self.tool("--restore", address(target), self.url, *flags)
         return target
+
+    def refused(self, *flags: str) -> str:
+        """Returns what a restore says that fails and writes nothing."""
+        target = self.server()
+        said = self.tool("--restore", address(target), self.url, *flags, code=1)
+        self.assertEqual(target.info("keyspace"), {})
+        return said
+
+    def write(self, server: Server, key: str, value: str) -> None:
+        """Returns once it is archived."""
+        self.await_archived(server)
+        self.assertEqual(server.ask("SET", key, value), "OK")
+        self.await_archived(server)
+
+    def await_info(self, server: Server, field: str, value: str) -> None:
+        wait_for(lambda: server.info("persistence")[field] == value, f"{field} is {value}", WITHIN_S)
 
     def mark(self, server: Server, name: str) -> str:
         """Returns its time."""

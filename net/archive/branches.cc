@@ -99,15 +99,32 @@ absl::StatusOr<bool> HasWritesBeyond(const PlanScope& scope, const ArchivedHisto
   return false;
 }
 
+void AddReassignments(const PlanScope& scope, const std::vector<HistoryEnds>& ends,
+                      std::vector<Branch>* branches) {
+  for (size_t i = 0; i < ends.size(); ++i) {
+    const Note* const assigned = scope.histories[i]->Find(Note::Kind::kAssigned);
+    for (size_t j = 0; assigned != nullptr && j < ends.size(); ++j) {
+      const ArchivedHistory* const lost = scope.histories[j];
+      const SlotSet slots =
+          (ends[i].last_slots - ends[i].first_slots) & ends[j].last_slots & scope.slots;
+      const bool was_gone = scope.owners.Successors(lost->name.id).empty() &&
+                            lost->end_unix_ms() <= assigned->number + kClockAllowanceMs;
+      if (i == j || slots.empty() || !was_gone || !lost->may_have_data()) continue;
+      branches->push_back(
+          {scope.histories[i], lost, Branch::Cause::kReassigned, slots, assigned->number});
+    }
+  }
+}
+
 }  // namespace
 
 std::string Branch::Describe() const {
   constexpr std::string_view kCauses[] = {"began empty", "began from older files",
-                                          "failed over to a replica that was behind"};
+                                          "failed over to a replica that was behind",
+                                          "were assigned to another shard"};
   return fmt::format("at {}, {} slots {}, without writes that history {} has archived up to {}",
-                     store::IsoTime(history->begin_unix_ms()), slots.count(),
-                     kCauses[static_cast<size_t>(cause)], lost->name.id,
-                     store::IsoTime(lost->end_unix_ms()));
+                     store::IsoTime(unix_ms), slots.count(), kCauses[static_cast<size_t>(cause)],
+                     lost->name.id, store::IsoTime(lost->end_unix_ms()));
 }
 
 absl::StatusOr<std::vector<Branch>> FindBranches(const PlanScope& scope) {
@@ -129,11 +146,13 @@ absl::StatusOr<std::vector<Branch>> FindBranches(const PlanScope& scope) {
     if (cause != Cause::kEmpty || before->Has(Note::Kind::kBegan, kBeganEmpty)) {
       has_lost = HasWritesBeyond(scope, before, cause == Cause::kEmpty ? 0 : own.first_offset);
     }
-    if (has_lost.value_or(false)) branches[i] = {scope.histories[i], before, cause, slots};
+    if (has_lost.value_or(false))
+      branches[i] = {scope.histories[i], before, cause, slots, scope.histories[i]->begin_unix_ms()};
     return has_lost.status();
   });
   if (!status.ok()) return status;
   std::erase_if(branches, [](const Branch& branch) { return branch.history == nullptr; });
+  AddReassignments(scope, *ends, &branches);
   return branches;
 }
 

@@ -17,7 +17,7 @@ constexpr size_t kRunDigits = 6;
 // In the order of Note::Kind.
 constexpr std::string_view kNoteKindNames[] = {"format", "began", "shard", "cluster",
                                                "stream", "from",  "after", "with",
-                                               "owner",  "ended", "lost"};
+                                               "owner",  "ended", "lost",  "assigned"};
 
 // The fields of a name. A field that is missing or is no number reads as 0, and the caller's comparison with Path then fails.
 class NameFields {

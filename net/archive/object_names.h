@@ -107,9 +107,10 @@ struct Note {
     kFrom,  // its data descends from the history `value`, and equals it at most up to the offset `number`
     kAfter,  // when it began, the history `value` of the same shard had `number` segments
     kWith,   // its writer was in contact with that of the history `value`, or is the same process
-    kOwner,  // its writer has found its owner to be `value`; the greatest `number` counts
-    kEnded,  // `value` is one of kEnded...
+    kOwner,  // its writer has found its owner to be `value`; the greatest `number` counts. It follows the first segment
+    kEnded,  // `value` is one of kEnded..., and its log has reached the offset `number`
     kLost,   // its shard came back without data
+    kAssigned,  // at the time `number`, it got slots that it had not imported
   };
 
   auto operator<=>(const Note&) const = default;

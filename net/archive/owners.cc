@@ -66,6 +66,14 @@ bool Owner::HasData() const {
   return std::ranges::any_of(histories, &ArchivedHistory::may_have_data);
 }
 
+bool Owner::IsVoid() const {
+  const Note* const ended = histories.back()->Find(Note::Kind::kEnded);
+  return ended != nullptr && !HasData() &&
+         std::ranges::all_of(histories, [](const ArchivedHistory* history) {
+           return history->listed_from.has_value();
+         });
+}
+
 bool Owner::WasWritingAt(int64_t unix_ms, int64_t silence_ms) const {
   return std::ranges::any_of(histories, [&](const ArchivedHistory* history) {
     return history->begin_unix_ms() <= unix_ms && unix_ms - history->end_unix_ms() <= silence_ms;
@@ -246,6 +254,10 @@ void Owners::Finish() {
     int64_t& end_ms = owners_[At(history).owner].end_unix_ms;
     if (At(history).successors.empty()) end_ms = std::max(end_ms, history->end_unix_ms());
   }
+}
+
+size_t Owners::count() const {
+  return static_cast<size_t>(std::ranges::count(owners_, false, &Owner::IsVoid));
 }
 
 const Owner* Owners::Named(std::string_view name) const {

@@ -32,6 +32,8 @@ struct Owner {
   int64_t begin_unix_ms() const { return histories.front()->begin_unix_ms(); }
   // Returns false if it began empty and never took a write.
   bool HasData() const;
+  // It has ended without data, as a new server does that is made a replica.
+  bool IsVoid() const;
   // Tells whether a history had begun by then, and ended at most `silence_ms` before.
   bool WasWritingAt(int64_t unix_ms, int64_t silence_ms) const;
 
@@ -47,6 +49,8 @@ class Owners {
 
   // The earliest first.
   const std::vector<Owner>& all() const { return owners_; }
+  // Returns how many are not void.
+  size_t count() const;
   // Each returns null if there is none.
   const Owner* Named(std::string_view name) const;
   const Owner* Of(const std::string& history) const;

@@ -316,6 +316,10 @@ class TimePlanner {
         return plan->shortfalls.push_back(lost.why);
       }
     }
+    const Note* const ended = history.Find(Note::Kind::kEnded);
+    if (ended != nullptr && claim.offset == history.end_offset() && claim.offset < ended->number) {
+      plan->shortfalls.push_back(fmt::format("history {} lacks its last segments", claim.history));
+    }
     for (const ArchivedHistory::Run& run : history.runs) {
       if (run.last.end != claim.offset || run.last.unix_ms > unix_ms_ ||
           &run == &history.runs.back())
@@ -327,7 +331,8 @@ class TimePlanner {
       if (next->begin_unix_ms() > unix_ms_ || std::ranges::count(scope_.histories, next) == 0)
         continue;
       const bool lacks_start = next->runs.empty()
-                                   ? !next->unreadable.empty() || !next->bases.empty()
+                                   ? !next->unreadable.empty() || !next->bases.empty() ||
+                                         next->Find(Note::Kind::kOwner) != nullptr
                                    : !next->name.parent.empty() && next->listed_from == 0 &&
                                          next->runs.front().first.start > next->name.fork;
       if (lacks_start)

@@ -28,7 +28,7 @@ struct HistoryWindow {
 
 class RetentionRun {
  public:
-  RetentionRun(SealedStore& store, const RetentionRequest& request, RetentionState& state)
+  RetentionRun(store::ObjectStore& store, const RetentionRequest& request, RetentionState& state)
       : store_(store), request_(request), state_(state) {}
 
   RetentionResult Expire() {
@@ -45,7 +45,6 @@ class RetentionRun {
     }
     Sweep();
     RemoveUnrecorded();
-    Reseal();
     return result_;
   }
 
@@ -77,17 +76,11 @@ class RetentionRun {
 
   // Marks and settings are listed first: the catalog then has all that they refer to.
   absl::Status Load() {
-    std::vector<std::string> key_ids;
-    absl::Status status = Take(store_.KeyIds(), &key_ids);
-    if (status.ok()) status = Take(ListMarks(store_), &marks_);
+    absl::Status status = Take(ListMarks(store_), &marks_);
     if (status.ok()) status = Take(ListSettings(store_), &settings_);
     if (status.ok()) status = Take(Catalog::LoadHeads(store_), &catalog_);
     if (status.ok()) status = catalog_.LoadLogs(store_);
     if (!status.ok()) return status;
-    if (std::exchange(state_.key_ids, key_ids) != key_ids) {
-      state_.marks.clear();
-      state_.resealed.clear();
-    }
     owners_ = std::make_unique<Owners>(catalog_);
     auto before = std::exchange(state_.sightings, {});
     for (const auto* histories : {&catalog_.histories(), &catalog_.unrecorded()}) {
@@ -317,7 +310,7 @@ class RetentionRun {
       if (IsExpired(bases[i]) && Remove(bases[i].Path())) return absl::OkStatus();
       kept.insert(bases[i].PartPrefix());
       windows_[bases[i].history].keeps_record = true;
-      if (HasEndedBeforeWindow(bases[i].history)) outliving_.push_back(bases[i].Path());
+      if (HasEndedBeforeWindow(bases[i].history)) result_.outliving.push_back(bases[i].Path());
       return absl::OkStatus();
     }));
     std::vector<std::string> expired;
@@ -328,7 +321,7 @@ class RetentionRun {
       if (!kept.contains(part->PartPrefix()) && IsExpired(*part)) {
         expired.push_back(path);
       } else if (HasEndedBeforeWindow(part->history)) {
-        outliving_.push_back(path);
+        result_.outliving.push_back(path);
       }
       return true;
     }));
@@ -361,7 +354,7 @@ class RetentionRun {
           continue;
         }
         windows_[history_of(names[i])].keeps_record = true;
-        if (is_old(names[i])) outliving_.push_back(names[i].Path());
+        if (is_old(names[i])) result_.outliving.push_back(names[i].Path());
       }
     }
     for (const SettingsName& name : settings_) {
@@ -369,6 +362,19 @@ class RetentionRun {
       if (is_old && owners_->Of(name) == nullptr) expired.push_back(name.Path());
     }
     RemoveAll(expired);
+  }
+
+  // Without its notes, an earlier history whose clock was ahead would seem to be the latest.
+  bool OrdersWrongClock(const ArchivedHistory& history) const {
+    const Owner* const owner = owners_->Of(history.name.id);
+    const auto end = owner == forgotten_ ? owner->histories.begin()
+                                         : std::ranges::find(owner->histories, &history);
+    return std::any_of(owner->histories.begin(), end, [&](const ArchivedHistory* earlier) {
+      return !earlier->runs.empty() &&
+             earlier->end_unix_ms() > history.end_unix_ms() + kClockAllowanceMs &&
+             !owners_->Successors(earlier->name.id).empty() &&
+             earlier->Value(Note::Kind::kShard) == history.Value(Note::Kind::kShard);
+    });
   }
 
   void RemoveLog(const ArchivedHistory& history) {
@@ -400,12 +406,13 @@ class RetentionRun {
       note_kept(segment.unix_ms);
       // The others go with their base, which a live history replaces.
       const bool stays = HasEndedBeforeWindow(id) || segment.end == window.needed_from;
-      if (is_old && stays) outliving_.push_back(segment.Path(id));
+      if (is_old && stays) result_.outliving.push_back(segment.Path(id));
       return is_old;
     }));
     flush();
-    if (!listed || has_stray_parts_ || window.keeps_record || window.needed_from != kEndOfStream) {
-      outliving_.push_back(history.name.Path());
+    if (!listed || OrdersWrongClock(history) || has_stray_parts_ || window.keeps_record ||
+        window.needed_from != kEndOfStream) {
+      result_.outliving.push_back(history.name.Path());
     } else if (Remove(history.name.Path())) {
       RemoveNotes(history);
     }
@@ -431,31 +438,7 @@ class RetentionRun {
     }
   }
 
-  // K7. Objects are rewritten one at a time, since they may be large.
-  void Reseal() {
-    if (state_.key_ids.size() < 2) return;
-    const std::set<std::string> known = std::exchange(state_.resealed, {});
-    std::vector<std::string> stale;
-    Succeeds(store_.ForEach(outliving_.size(), [&](size_t i) {
-      const std::string& path = outliving_[i];
-      const absl::StatusOr<std::string> key =
-          known.contains(path) ? state_.key_ids.front() : store_.KeyOf(path);
-      if (!key.ok()) return IsUnreadable(key.status()) ? absl::OkStatus() : key.status();
-      if (*key == state_.key_ids.front()) {
-        state_.resealed.insert(path);
-      } else if (std::ranges::count(state_.key_ids, *key) > 0) {
-        stale.push_back(path);
-      }
-      return absl::OkStatus();
-    }));
-    for (const std::string& path : stale) {
-      const absl::StatusOr<std::string> bytes = GetNeeded(store_, path);
-      if (IsUnreadable(bytes.status())) continue;
-      if (!Succeeds(bytes.ok() ? store_.Put(path, *bytes) : bytes.status())) return;
-    }
-  }
-
-  SealedStore& store_;
+  store::ObjectStore& store_;
   const RetentionRequest& request_;
   RetentionState& state_;
   std::vector<MarkName> marks_;
@@ -465,7 +448,6 @@ class RetentionRun {
   const Owner* own_ = nullptr;
   const Owner* forgotten_ = nullptr;
   std::map<std::string, HistoryWindow> windows_;  // by history
-  std::vector<std::string> outliving_;            // paths, for K7
   bool has_stray_parts_ = false;  // only their history's record lets a later run find them
   uint64_t failed_removals_ = 0;
   RetentionResult result_;
@@ -473,14 +455,44 @@ class RetentionRun {
 
 }  // namespace
 
-RetentionResult RemoveExpired(SealedStore& store, const RetentionRequest& request,
+RetentionResult RemoveExpired(store::ObjectStore& store, const RetentionRequest& request,
                               RetentionState* state) {
   return RetentionRun(store, request, *state).Expire();
 }
 
-RetentionResult ForgetOwner(SealedStore& store, const std::string& name) {
+RetentionResult ForgetOwner(store::ObjectStore& store, const std::string& name) {
   RetentionState state;
   return RetentionRun(store, {}, state).Forget(name);
+}
+
+absl::Status Reseal(SealedStore& store, const std::vector<std::string>& paths,
+                    RetentionState* state) {
+  const absl::StatusOr<std::vector<std::string>> keys = store.KeyIds();
+  if (!keys.ok()) return keys.status();
+  if (std::exchange(state->key_ids, *keys) != *keys) {
+    std::erase_if(state->marks, [](const auto& mark) { return mark.second.empty(); });
+    state->resealed.clear();
+  }
+  if (keys->size() < 2) return absl::OkStatus();
+  const std::set<std::string> known = std::exchange(state->resealed, {});
+  std::vector<std::string> stale;
+  absl::Status status = store.ForEach(paths.size(), [&](size_t i) {
+    const absl::StatusOr<std::string> key =
+        known.contains(paths[i]) ? keys->front() : store.KeyOf(paths[i]);
+    if (!key.ok()) return IsUnreadable(key.status()) ? absl::OkStatus() : key.status();
+    if (*key == keys->front()) {
+      state->resealed.insert(paths[i]);
+    } else if (std::ranges::count(*keys, *key) > 0) {
+      stale.push_back(paths[i]);
+    }
+    return absl::OkStatus();
+  });
+  for (size_t i = 0; i < stale.size() && status.ok(); ++i) {
+    const absl::StatusOr<std::string> bytes = GetNeeded(store, stale[i]);
+    if (!IsUnreadable(bytes.status()))
+      status = bytes.ok() ? store.Put(stale[i], *bytes) : bytes.status();
+  }
+  return status;
 }
 
 }  // namespace norn::net::archive

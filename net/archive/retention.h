@@ -56,13 +56,18 @@ struct RetentionRequest {
 struct RetentionResult {
   absl::Status status = {};  // the first error
   uint64_t removed = 0;
-  int64_t oldest_segment_age_ms = 0;  // of the caller's owner
+  int64_t oldest_segment_age_ms = 0;        // of the caller's owner
+  std::vector<std::string> outliving = {};  // paths, for Reseal
 };
 
-// Both park.
-RetentionResult RemoveExpired(SealedStore& store, const RetentionRequest& request,
+// All park.
+RetentionResult RemoveExpired(store::ObjectStore& store, const RetentionRequest& request,
                               RetentionState* state);
 // Removes all of an owner that no other one needs. Its writers must have stopped.
-RetentionResult ForgetOwner(SealedStore& store, const std::string& name);
+RetentionResult ForgetOwner(store::ObjectStore& store, const std::string& name);
+
+// K7. Objects are rewritten one at a time, since they may be large.
+absl::Status Reseal(SealedStore& store, const std::vector<std::string>& paths,
+                    RetentionState* state);
 
 }  // namespace norn::net::archive

@@ -74,5 +74,13 @@ TEST(Location, HasNoDefaultForAnAddress) {
   }
 }
 
+TEST(Location, HasNoDefaultForTheHostOfAContainerAgent) {
+  config::Options options;
+  options.s3_container_url = "/v2/credentials/task";
+  EXPECT_FALSE(CheckCredentialOptions(options).ok());
+  options.s3_container_host = "http://127.0.0.1:9002";
+  EXPECT_TRUE(CheckCredentialOptions(options).ok());
+}
+
 }  // namespace
 }  // namespace norn::net::store

@@ -1,10 +1,14 @@
 #include "server/local/node_configs.h"
 
+#include <set>
+#include <variant>
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "engine/base/status.h"
 #include "engine/config/file.h"
+#include "engine/config/table.h"
 
 namespace norn::server::local {
 namespace {
@@ -51,6 +55,31 @@ TEST(NodeConfigs, ANodeListensOnLoopbackAndTheEndpointWhereTheUserSays) {
   EXPECT_EQ(parent.port, 40010);
   EXPECT_EQ(parent.metrics_port, 9121);
   EXPECT_TRUE(parent.endpoint_only);
+}
+
+TEST(NodeConfigs, EveryOptionReachesTheNodesUnlessTheParentSetsIt) {
+  std::set<std::string_view> replaced;
+  const config::Config plain = UserSays("");
+  const std::string usual = NodeConfigText(plain, kTestWiring, 3, kTestPorts);
+  for (const config::Row& row : config::OptionTable()) {
+    std::vector<std::string> values = {"yes", "no", "7", "1000", "100000", "77mb"};
+    if (const auto* kind = std::get_if<config::EnumKind>(&row.kind)) {
+      for (const auto& one : kind->names) values.emplace_back(one.name);
+    }
+    for (const std::string& value : values) {
+      config::Config user = plain;
+      if (!config::Assign(row, std::vector{value}, user.options).empty()) continue;
+      if (config::Format(row, user.options) == config::Format(row, plain.options)) continue;
+      if (!CheckParentOptions(user.options).ok()) break;
+      if (NodeConfigText(user, kTestWiring, 3, kTestPorts) == usual) replaced.insert(row.name);
+      break;
+    }
+  }
+  EXPECT_THAT(replaced,
+              ElementsAre("bind", "bind-source-addr", "cluster-enabled", "daemonize",
+                          "elastic-provider-address", "endpoint-bind", "endpoint-port",
+                          "endpoint-read-port", "log-format", "log-timestamp-format", "logfile",
+                          "metrics-port", "pidfile", "port", "supervised", "syslog-enabled"));
 }
 
 TEST(NodeConfigs, OtherOptionsReachTheNodesAsTheyWereMeant) {

@@ -87,12 +87,15 @@ void Archiver::Flush() {
     const std::shared_ptr<LiveHistory> history = tracker_.history();
     if (history == nullptr) return;
     history->wanted = tracker_.replication().stream().offset();
+    history->wanted_segments =
+        history->segments + 1;  // for its last slots, and the time of its end
     tracker_.Notify();
     const Instant deadline = tracker_.Now() + kLastUploadWithin;
     const auto is_behind = [&] {
       return !history->is_stored || history->uploaded < history->wanted;
     };
-    while (is_behind() && !history->ended && tracker_.Now() < deadline) tracker_.AwaitChange();
+    const auto waits = [&] { return is_behind() || history->segments < history->wanted_segments; };
+    while (waits() && !history->ended && tracker_.Now() < deadline) tracker_.AwaitChange();
     if (is_behind())
       tracker_.log().Warning("The archive lacks the last writes before the shutdown");
     owner_.NoteStop(deadline);
@@ -208,6 +211,7 @@ void Archiver::RunRetention() {
     RetentionResult result;
     const absl::Status status = retention_worker_.Run([&](SealedStore& store) {
       result = RemoveExpired(store, request, &state);
+      result.status.Update(Reseal(store, result.outliving, &state));
       return result.status;
     });
     if (!status.ok()) tracker_.NoteError(status);

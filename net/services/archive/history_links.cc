@@ -84,7 +84,9 @@ absl::StatusOr<HistoryLinks> FindLinks(store::ObjectStore& store, const std::str
   const ArchivedHistory* const ancestor = HistoryOfAncestors(*catalog, owners, origin.ancestors);
   const ArchivedHistory* source = catalog->Find(origin.previous);
   const bool has_followed = origin.began == kBeganPromoted && ancestor != nullptr;
-  if (source == nullptr || has_followed) source = ancestor;
+  const bool was_replica =
+      ancestor != nullptr && source != nullptr && source->Has(Note::Kind::kEnded, kEndedDeposed);
+  if (source == nullptr || has_followed || was_replica) source = ancestor;
   if (source != nullptr) {
     const bool has_forked = origin.may_continue && !origin.ancestors.empty();
     links.notes.insert({id, Note::Kind::kFrom, source->name.id,

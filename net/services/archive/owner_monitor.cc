@@ -72,7 +72,7 @@ void OwnerMonitor::RunFileWriter() {
 void OwnerMonitor::NoteStop(Instant deadline) {
   const std::shared_ptr<LiveHistory> history = tracker_.history();
   if (history == nullptr || !history->is_stored) return;
-  Add(*history, {history->id, Note::Kind::kEnded, kEndedStopped});
+  Add(*history, {history->id, Note::Kind::kEnded, kEndedStopped, history->uploaded});
   tracker_.Notify();
   while (!pending_.empty() && tracker_.Now() < deadline) tracker_.AwaitChange();
 }
@@ -83,8 +83,7 @@ void OwnerMonitor::Add(LiveHistory& history, const Note& note) {
 
 void OwnerMonitor::Run() {
   for (Instant join_at = Instant::Past();; tracker_.AwaitChange()) {
-    for (const std::string& id : tracker_.TakeDeposed())
-      pending_.insert({id, Note::Kind::kEnded, kEndedDeposed});
+    pending_.merge(tracker_.TakeNotes());
     const std::shared_ptr<LiveHistory> history = tracker_.history();
     const bool archives = history != nullptr && history->is_stored;
     if (history == nullptr) finding_ = {};
@@ -104,7 +103,7 @@ void OwnerMonitor::Run() {
       status = worker_.Run([&](SealedStore& store) { return StoreNotes(store, &left); });
       std::erase_if(pending_,
                     [&](const Note& note) { return sent.contains(note) && !left.contains(note); });
-    } else if (archives && tracker_.Now() >= survey_at_) {
+    } else if (archives && history->segments > 0 && tracker_.Now() >= survey_at_) {
       status = Survey(*history);
       survey_at_ = tracker_.Now() + std::clamp((tracker_.Now() - changed_at_) / 4, kSurveyPeriodMin,
                                                kSurveyPeriodMax);
@@ -143,7 +142,12 @@ absl::Status OwnerMonitor::Survey(LiveHistory& history) {
     if (absl::Status s = LoadPossibleRivals(store, *catalog, stored); !s.ok()) return s;
     const Owners owners(*catalog);
     const Owner* const own = owners.Of(id);
-    finding = {own->name, owners.all().size() - 1, own != owners.all().data()};
+    finding.owner = own->name;
+    for (const Owner& other : owners.all()) {
+      if (&other == own || other.IsVoid()) continue;
+      ++finding.other_owners;
+      finding.is_newcomer |= &other < own;
+    }
     has_foreign_base = owners.Of(base_history) != own;
     return absl::OkStatus();
   });

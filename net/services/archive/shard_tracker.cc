@@ -177,8 +177,22 @@ void ShardTracker::NoteFollowing() {
   began_ = kBeganPromoted;
   if (cluster_ == nullptr) first_of_term_.clear();
   for (std::string& id : std::exchange(of_term_, {})) {
-    if (!id.starts_with(replication_id_)) deposed_.push_back(std::move(id));
+    if (!id.starts_with(replication_id_))
+      new_notes_.insert({std::move(id), Note::Kind::kEnded, kEndedDeposed});
   }
+}
+
+void ShardTracker::NoteAssignedSlots(const Ownership& ownership) {
+  if (cluster_ == nullptr) return;
+  imported_ |= cluster_->migrations().imports().importing();
+  for (const SlotRange range : ownership.importing) imported_.SetRange(range);
+  if (ownership.owned == owned_) return;
+  const SlotSet owned = SetOfRanges(ownership.owned);
+  const SlotSet assigned = owned - SetOfRanges(std::exchange(owned_, ownership.owned)) - imported_;
+  imported_ -= owned;
+  if (assigned.empty() || Now() < assigned_at_ + Duration::Millis(kClockAllowanceMs)) return;
+  assigned_at_ = Now();
+  new_notes_.insert({history_->id, Note::Kind::kAssigned, "", WallMs()});
 }
 
 void ShardTracker::OnStored() {
@@ -224,14 +238,14 @@ void ShardTracker::EndIfUnneeded() {
 }
 
 void ShardTracker::BeginHistory() {
+  owned_ = OwnershipNow().owned;
   // A shard that begins by importing has lost nothing.
-  HistoryOrigin origin{
-      .began = OwnershipNow().owned.empty() && began_ != kBeganPromoted ? kBeganRunning : began_,
-      .unix_ms = WallMs(),
-      .offset = stream_.offset(),
-      .shard = cluster_ == nullptr ? "" : cluster_->view().self().shard.str(),
-      .previous = previous_,
-      .ancestors = ancestors_};
+  HistoryOrigin origin{.began = owned_.empty() && began_ != kBeganPromoted ? kBeganRunning : began_,
+                       .unix_ms = WallMs(),
+                       .offset = stream_.offset(),
+                       .shard = cluster_ == nullptr ? "" : cluster_->view().self().shard.str(),
+                       .previous = previous_,
+                       .ancestors = ancestors_};
   std::string id = HistoryId(replication_id_, ++runs_);
   divergences_ = stream_.divergences();
   if (stream_.diverged()) {
@@ -278,6 +292,7 @@ std::optional<ShardPosition> ShardTracker::SampleNow() {
   LiveHistory& history = *history_;
   ShardPosition position{history.id, stream_.offset(), OwnershipNow()};
   if (history.is_stored && history.uploaded == history.sealed) history.progress_at = Now();
+  NoteAssignedSlots(position.ownership);
   history.samples.Add(position.offset, leads ? WallMs() : 0, Now(), position.ownership);  // T1
   if (history.CanRestore(history.uploaded) && history.uploaded == history.sealed) {
     behind_since_ = history.samples.FirstBeyond(history.uploaded);

@@ -77,8 +77,8 @@ class ShardTracker {
   void Start(std::string previous);
   // The record of the present history is in the archive.
   void OnStored();
-  // Returns the histories of this node that another primary has replaced since the last call.
-  std::vector<std::string> TakeDeposed() { return std::exchange(deposed_, {}); }
+  // Returns the notes that have come up since the last call.
+  std::set<Note> TakeNotes() { return std::exchange(new_notes_, {}); }
 
   // Null: the node archives nothing now.
   const std::shared_ptr<LiveHistory>& history() const { return history_; }
@@ -131,6 +131,7 @@ class ShardTracker {
   bool NeedsHistory() const;
   void NoteLineage();
   void NoteFollowing();
+  void NoteAssignedSlots(const Ownership& ownership);
   void FollowClock();
   void EndIfBroken();
   void BeginHistory();
@@ -155,7 +156,10 @@ class ShardTracker {
   bool continues_previous_ = false;
   std::string first_of_term_;         // the first history since the node last followed another
   std::vector<std::string> of_term_;  // the last stored ones since then
-  std::vector<std::string> deposed_;
+  std::set<Note> new_notes_;
+  SlotRanges owned_;  // at the last sample
+  SlotSet imported_;  // slots that were being imported, and are not owned yet
+  Instant assigned_at_ = Instant::Past();
   uint64_t streams_followed_ = 0;
   int64_t clock_offset_ms_ = 0;  // of the history's clock from the monotonic one
   std::optional<StreamOffset> stepped_at_;

@@ -155,6 +155,10 @@ class ScenarioDrawer {
         // No other workload fills a node. By the seed alone, so that the other draws stay as they are.
         if (profile_ == Profile::kExclusive && scenario_.seed % 23 == 5)
           return one.name == "memory_budget";
+        const bool archives =
+            profile_ == Profile::kExclusive && own_engine_ && scenario_.seed % 23 == 6;
+        if (archives || one.name == "archive_owners")
+          return archives && one.name == "archive_owners";
         return profile_ == Profile::kPhased ? one.make != nullptr : one.exclusive != nullptr;
       });
       return DrawPlannedScenario(scenario_, *row, prng_);

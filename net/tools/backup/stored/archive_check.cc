@@ -26,8 +26,8 @@ class ArchiveCheck {
         progress_(view.env(), tell_) {}
 
   absl::Status Run(bool partial) {
-    if (owners_.size() > 1)
-      tell_(fmt::format("Warning: {} servers or clusters share this URL", owners_.size()));
+    if (owners_.size() > 1 && view_.owners().count() > 1)
+      tell_(fmt::format("Warning: {} servers or clusters share this URL", view_.owners().count()));
     absl::Status status = store_.ForEach(view_.marks().size(),
                                          [this](size_t i) { return CheckMark(view_.marks()[i]); });
     for (const archive::Owner* owner : owners_) {

@@ -98,7 +98,7 @@ int64_t ArchiveChoice::UnsettledUntil() const {
   const archive::Owners& owners = view_.owners();
   int64_t until_ms = owners.UnsettledUntil(view_.env().clock().Wall().unix_ms());
   if (until_ms - archive::kUsualSilenceMaxMs >= unix_ms_) until_ms = 0;
-  if (owners.all().size() < 2 || moment_.is_latest() || !moment_.owner.empty()) return until_ms;
+  if (owners.count() < 2 || moment_.is_latest() || !moment_.owner.empty()) return until_ms;
   for (const Owner& owner : owners.all()) {
     const bool has_stopped =
         owner.histories.back()->Has(archive::Note::Kind::kEnded, archive::kEndedStopped);
@@ -191,7 +191,7 @@ absl::Status ArchiveChoice::ChooseOwner() {
     return absl::NotFoundError(choices);
   }
   owner_ = found->front();
-  if (const size_t count = view_.owners().all().size(); count > 1 && moment_.owner.empty()) {
+  if (const size_t count = view_.owners().count(); count > 1 && moment_.owner.empty()) {
     view_.tell()(
         fmt::format("Warning: {} servers or clusters share this URL. This is the data of owner {}",
                     count, owner_->name));
@@ -218,10 +218,30 @@ void ArchiveChoice::IgnoreFrom(const ArchivedHistory& history) {
   });
 }
 
+// The history that took the slots has others too, so all shards go back to the time of the loss.
+void ArchiveChoice::Undo(const Branch& branch) {
+  if (branch.cause != Branch::Cause::kReassigned) return IgnoreFrom(*branch.history);
+  unix_ms_ = std::min(unix_ms_, branch.lost->end_unix_ms());
+}
+
+// Nothing else shows that the last segments of a writer that has crashed are missing.
+absl::Status ArchiveChoice::CompareWithLastMark(RestorePlan* plan) const {
+  if (view_.marks().empty() || view_.marks().back().unix_ms > unix_ms_) return absl::OkStatus();
+  const auto shards = archive::ReadMark(view_.store(), view_.marks().back());
+  if (!shards.ok())
+    return archive::IsUnreadable(shards.status()) ? absl::OkStatus() : shards.status();
+  for (const archive::ShardPosition& shard : *shards) {
+    if (std::ranges::count(plan->parts, shard.history, &archive::PlanPart::history) == 0) continue;
+    if (view_.catalog().Find(shard.history)->end_offset() >= shard.offset) continue;
+    plan->shortfalls.push_back(fmt::format("history {} ends before the last mark", shard.history));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<bool> ArchiveChoice::HasNamedMarkSince(const Branch& branch) {
   const archive::Histories later = From(*branch.history);
   for (auto mark = view_.marks().rbegin(); mark != view_.marks().rend(); ++mark) {
-    if (mark->label.empty() || mark->unix_ms < branch.history->begin_unix_ms()) continue;
+    if (mark->label.empty() || mark->unix_ms < branch.unix_ms) continue;
     const auto shards = archive::ReadMark(view_.store(), *mark);
     if (archive::IsUnreadable(shards.status())) continue;
     if (!shards.ok()) return shards.status();
@@ -244,12 +264,12 @@ absl::Status ArchiveChoice::ChooseBranch() {
     const bool is_restart = branch.cause != Branch::Cause::kFailover;
     if (is_restart && moment_.restart == Restart::kBefore && !undone.Intersects(branch.slots)) {
       undone |= branch.slots;
-      IgnoreFrom(*branch.history);
+      Undo(branch);
       view_.tell()("Going back to before this: " + branch.Describe());
       continue;
     }
     if (branch.lost->name.id == moment_.until) {
-      IgnoreFrom(*branch.history);
+      Undo(branch);
       continue;
     }
     absl::StatusOr<bool> is_accepted =
@@ -267,7 +287,7 @@ absl::Status ArchiveChoice::ChooseBranch() {
     return absl::NotFoundError("no restart of that owner has lost data");
   if (losses.empty()) return absl::OkStatus();
   return absl::NotFoundError(fmt::format(
-      "a restart has lost data:\n{}Choose one:\n"
+      "the latest state lacks archived data:\n{}Choose one:\n"
       "  --before-restart  each of these shards as it was before its last such restart\n"
       "  --after-restart   the latest state, without the lost writes\n"
       "  --at TIME|MARK    any other moment\n",
@@ -308,6 +328,9 @@ absl::StatusOr<RestorePlan> ArchiveChoice::Plan() {
     plan = archive::PlanMark(Scope(), mark_->name, mark_->shards);
   } else {
     plan = archive::PlanTime(Scope(), unix_ms_);
+    if (plan.ok() && plan->shortfalls.empty()) {
+      if (absl::Status status = CompareWithLastMark(&*plan); !status.ok()) return status;
+    }
   }
   if (!plan.ok()) return plan;
   if (absl::Status status = CheckConsent(*plan); !status.ok()) return status;
@@ -325,7 +348,8 @@ absl::StatusOr<RestorePlan> ArchiveChoice::Plan() {
 absl::StatusOr<std::string> ArchiveChoice::ReadSettings(const RestorePlan& plan) {
   absl::StatusOr<std::vector<archive::SettingsName>> names = archive::ListSettings(view_.store());
   if (!names.ok()) return names.status();
-  const bool is_latest = moment_.is_latest() && histories_ == owner_->histories;
+  const bool is_latest =
+      moment_.is_latest() && unix_ms_ == archive::kEndOfTimeMs && histories_ == owner_->histories;
   std::erase_if(*names, [&](const archive::SettingsName& name) {
     return !is_latest && name.unix_ms > plan.newest_unix_ms();
   });

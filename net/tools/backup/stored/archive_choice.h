@@ -66,6 +66,8 @@ class ArchiveChoice {
   // Returns that history and those that follow it.
   archive::Histories From(const archive::ArchivedHistory& history) const;
   void IgnoreFrom(const archive::ArchivedHistory& history);
+  void Undo(const archive::Branch& branch);
+  absl::Status CompareWithLastMark(archive::RestorePlan* plan) const;
   absl::Status CheckConsent(const archive::RestorePlan& plan) const;
   archive::PlanScope Scope() const;
 

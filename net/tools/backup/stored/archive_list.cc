@@ -210,8 +210,9 @@ absl::Status ListArchive(ArchiveView& view, const std::string& owner) {
   if (absl::Status status = view.Load(ArchiveView::Logs::kAll); !status.ok()) return status;
   const auto owners = view.OwnersNamed(owner);
   if (!owners.ok()) return owners.status();
-  if (owners->size() > 1)
-    view.tell()(fmt::format("Warning: {} servers or clusters share this URL", owners->size()));
+  if (owners->size() > 1 && view.owners().count() > 1)
+    view.tell()(
+        fmt::format("Warning: {} servers or clusters share this URL", view.owners().count()));
   absl::Status unreadable;
   bool has_readable = false;
   for (const archive::Owner* one : *owners) {
