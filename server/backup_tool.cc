@@ -163,7 +163,8 @@ class BackupTool {
       net::backup::ArchiveView view(env_, *source->store, tell);
       return request_.mode == BackupMode::kList
                  ? net::backup::ListArchive(view, request_.moment.owner)
-                 : net::backup::ForgetInArchive(view, request_.moment.owner);
+                 : net::backup::ForgetInArchive(view, request_.moment.owner,
+                                                request_.restore.dry_run);
     }
     return absl::FailedPreconditionError(place_ + " is a backup, and no archive: use --check");
   }
@@ -295,13 +296,15 @@ absl::StatusOr<std::optional<BackupRequest>> TakeBackupRequest(std::vector<std::
     const bool lists = mode == "--list";
     BackupRequest request{.mode = lists ? BackupMode::kList : BackupMode::kForget};
     const bool has_flags = !lists || TakeFlagValue(args, "--owner", &request.moment.owner);
+    request.restore.dry_run = !lists && std::erase(*args, "--dry-run") > 0;
     const ptrdiff_t count = lists ? 2 : 3;
     const auto is_flag = [](const std::string& arg) { return arg.starts_with("--"); };
     if (!has_flags || std::ssize(*args) < count ||
         std::any_of(args->begin() + 1, args->begin() + count, is_flag)) {
       return absl::InvalidArgumentError(
           lists ? "usage: norn-server --list FOLDER|URL [CONFIG] [options] [--owner NAME]"
-                : "usage: norn-server --forget FOLDER|URL OWNER|HISTORY [CONFIG] [options]");
+                : "usage: norn-server --forget FOLDER|URL OWNER|HISTORY [CONFIG] [options] "
+                  "[--dry-run]");
     }
     request.places = {(*args)[1]};
     if (!lists) request.moment.owner = (*args)[2];

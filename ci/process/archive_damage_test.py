@@ -69,7 +69,7 @@ class Damage(ArchiveCase):
                 self.write(server, "v", value)
             histories.append(server.info("persistence")["archive_history"])
             self.assertEqual(server.stop(), 0)
-        for path in (*self.objects(f"history/{histories[1]}*"), self.writes_of(histories[1])[0], self.writes_of(histories[0])[-1],
+        for path in (*self.objects(f"history/{histories[1]}*"), *self.writes_of(histories[1]), self.writes_of(histories[0])[-1],
                      Path(self.url, "log", histories[1])):
             with self.subTest(path):
                 shutil.move(path, self.path("aside"))

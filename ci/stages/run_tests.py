@@ -189,7 +189,7 @@ SEEDS = {"scenarios": 3, "scenarios/cluster": 2, "scenarios/durability": 5, "sce
          **{f"scenarios/sync/sync_{name}.toml": 100 for name in ("off", "expiry", "clean_slots", "windows", "changes")}}
 LONG_SEEDS = {"scenarios": 50, "scenarios/cluster": 1000, "scenarios/durability": 2000, "scenarios/replication": 2000,
               "scenarios/upgrade": 1000, "scenarios/production": 2000, "scenarios/sync": 2000, "scenarios/search": 2000,
-              "scenarios/elastic": 200, "scenarios/elastic/capacity.toml": 5, SMOKE: 1000}
+              "scenarios/elastic": 200, "scenarios/elastic/capacity.toml": 5, "scenarios/production/archive_owners.toml": 300, SMOKE: 1000}
 # Only ci/nightly and --long play these. They find no planted mistake, and their first seeds run no line that the other stories miss.
 NIGHT_STORIES = {"scenarios/throughput.toml", "scenarios/elastic/capacity.toml", "scenarios/sync/sync_failover.toml",
                  *(f"scenarios/cluster/{name}.toml" for name in (

@@ -242,7 +242,8 @@ int64_t Catalog::complete_from_unix_ms() const {
   for (const auto& [id, history] : histories_) {
     if (history.listed_from == 0) continue;
     const BaseName* const base = NewestBaseUpTo(history, history.listed_from.value_or(-1));
-    unix_ms = std::max(unix_ms, base == nullptr ? kEndOfTimeMs : base->unix_ms);
+    unix_ms =
+        std::max(unix_ms, base == nullptr ? kEndOfTimeMs : std::max<int64_t>(base->unix_ms, 1));
   }
   return unix_ms;
 }

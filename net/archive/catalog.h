@@ -53,6 +53,11 @@ struct ArchivedHistory {
   int64_t end_unix_ms() const;
   StreamOffset end_offset() const { return runs.empty() ? name.fork : runs.back().last.end; }
   bool may_have_data() const { return end_offset() > 0 || !Has(Note::Kind::kBegan, kBeganEmpty); }
+  // Its shard came back empty, and it has not gone on since.
+  bool is_lost() const {
+    const Note* const lost = Find(Note::Kind::kLost);
+    return lost != nullptr && segments <= lost->number + 1;
+  }
 
   HistoryName name;
   bool has_record = true;  // without it, `name` has only the id and an estimated time

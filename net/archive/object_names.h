@@ -109,7 +109,7 @@ struct Note {
     kWith,   // its writer was in contact with that of the history `value`, or is the same process
     kOwner,  // its writer has found its owner to be `value`; the greatest `number` counts. It follows the first segment
     kEnded,  // `value` is one of kEnded..., and its log has reached the offset `number`
-    kLost,   // its shard came back without data
+    kLost,   // its shard came back without data when it had `number` segments
     kAssigned,  // at the time `number`, it got slots that it had not imported
   };
 

@@ -63,6 +63,10 @@ bool IsReplacedBy(const ArchivedHistory& earlier, const ArchivedHistory& later, 
 }  // namespace
 
 bool Owner::HasData() const {
+  const Note* const from = histories.front()->Find(Note::Kind::kFrom);
+  const bool is_copy = name.size() > kFamilyNameChars && from != nullptr && histories.size() == 1;
+  if (is_copy && WasDeposed(*histories.front()) && histories.front()->end_offset() == from->number)
+    return false;
   return std::ranges::any_of(histories, &ArchivedHistory::may_have_data);
 }
 

@@ -30,7 +30,7 @@ using Histories = std::vector<const ArchivedHistory*>;
 
 struct Owner {
   int64_t begin_unix_ms() const { return histories.front()->begin_unix_ms(); }
-  // Returns false if it began empty and never took a write.
+  // Returns false if it never took a write, and began empty or is a copy that has become a replica.
   bool HasData() const;
   // It has ended without data, as a new server does that is made a replica.
   bool IsVoid() const;

@@ -1,5 +1,6 @@
 #pragma once
-// The contents of an archive's objects, as values and as bytes. The record of a history is a line of text that says why it began.
+// The contents of an archive's objects, as values and as bytes. The record of a history is a line of text that says why it began,
+// and since format 2 where its writer runs, in parentheses.
 //
 // A restore can cut a stream only at a sample, or just before a flush. Both lie between transactions.
 //

@@ -40,8 +40,9 @@ class RetentionRun {
     }
     // A shard may have been replaced after an outage that was longer than the window.
     if (const int64_t from_ms = windows_[request_.history].data_from_ms; from_ms > 0) {
+      if (!Succeeds(catalog_.LoadLogs(store_, from_ms))) return result_;
       const absl::Status kept = KeepPlan(*own_, from_ms);
-      if (!IsUnreadable(kept) && !Succeeds(kept)) return result_;
+      if (!absl::IsUnauthenticated(kept) && !Succeeds(kept)) return result_;
     }
     Sweep();
     RemoveUnrecorded();
@@ -182,7 +183,6 @@ class RetentionRun {
   }
 
   absl::Status KeepPlan(const Owner& owner, int64_t unix_ms) {
-    if (absl::Status s = catalog_.LoadLogs(store_, unix_ms); !s.ok()) return s;
     const absl::StatusOr<RestorePlan> plan =
         PlanTime({store_, catalog_, *owners_, owner.histories}, unix_ms);
     if (!plan.ok()) return plan.status();
@@ -196,8 +196,7 @@ class RetentionRun {
     for (const ArchivedHistory* history : owner.histories) {
       const std::string& id = history->name.id;
       const bool may_live = owners_->Successors(id).empty() && SilentMs(id) <= kUsualSilenceMaxMs;
-      if (may_live || history->Find(Note::Kind::kLost) != nullptr)
-        KeepPoint(id, history->end_offset());
+      if (may_live || history->is_lost()) KeepPoint(id, history->end_offset());
     }
     return Succeeds(KeepPlan(owner, kEndOfTimeMs));
   }

@@ -104,8 +104,14 @@ absl::StatusOr<HistoryLinks> FindLinks(store::ObjectStore& store, const std::str
   if (!listed.ok()) return listed;
   for (const ArchivedHistory* history : last) {
     links.notes.insert({id, Note::Kind::kAfter, history->name.id, history->segments});
-    if (origin.began == kBeganEmpty && history->may_have_data())
-      links.notes.insert({history->name.id, Note::Kind::kLost});
+    if (origin.began == kBeganEmpty && history->may_have_data()) {
+      links.notes.insert({history->name.id, Note::Kind::kLost, "", history->segments});
+      links.lost = history->name.id;
+    }
+  }
+  if (origin.began == kBeganFromFiles && source != nullptr) {
+    const LogRange beyond{source->name.id, origin.offset, source->end_offset()};
+    if (HasWrites(store, beyond).value_or(false)) links.lost = source->name.id;
   }
   return links;
 }

@@ -35,6 +35,7 @@ struct HistoryLinks {
   StreamOffset fork = 0;
   int64_t parent_unix_ms = 0;  // of its last sample
   bool has_ancestor = false;   // that it should have continued
+  std::string lost = {};       // a history with writes that the files of this node lack
   std::set<Note> notes = {};
 };
 

@@ -1,5 +1,7 @@
 #include "net/services/archive/log_writer.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -69,12 +71,21 @@ std::optional<int64_t> LogWriter::StoreRecord(LiveHistory& history) {
   history.notes = notes;
   std::erase_if(history.notes, [&](const Note& note) { return note.history != name.id; });
   const std::string reason = history.reason;
+  const config::Options& options = tracker_.options();
+  const std::string record =
+      fmt::format("{} (port {}, dir {})", reason,
+                  options.port == 0 ? options.tls_port : options.port, options.dir);
   const auto put = [&](SealedStore& store) {
     const absl::Status status = StoreNotes(store, &notes);
-    return status.ok() ? store.Put(name.Path(), reason) : status;
+    return status.ok() ? store.Put(name.Path(), record) : status;
   };
   if (!Insist(history, put)) return std::nullopt;
   tracker_.OnStored();
+  if (!links->lost.empty()) {
+    tracker_.log().Warning(
+        "The archive has writes that this node lacks, in history {}. See norn-server --list.",
+        links->lost);
+  }
   if (!history.has_parent) {
     if (links->has_ancestor) ++tracker_.counters().gaps;
     tracker_.log().Notice("Archiving as history {}, which begins with a base: {}", name.id, reason);

@@ -122,9 +122,10 @@ absl::StatusOr<int64_t> ResolveLocalTime(int64_t civil_ms, bool may_be_utc,
     return absl::InvalidArgumentError("does not exist in the local zone");
   if (may_be_utc) meanings.insert(civil_ms);
   if (meanings.size() == 1) return *meanings.begin();
-  return AmbiguousTime(fmt::format("it may mean {} or {}. Give it with its zone",
-                                   store::IsoTime(*meanings.begin()),
-                                   store::IsoTime(*meanings.rbegin())));
+  std::string listed;
+  for (const int64_t unix_ms : meanings)
+    listed += (listed.empty() ? "" : " or ") + store::IsoTime(unix_ms);
+  return AmbiguousTime(fmt::format("it may mean {}. Give it with its zone", listed));
 }
 
 // "2026-12-29" or "29 dec 2026". Returns the first form, unchecked.

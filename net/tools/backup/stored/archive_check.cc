@@ -31,7 +31,8 @@ class ArchiveCheck {
     absl::Status status = store_.ForEach(view_.marks().size(),
                                          [this](size_t i) { return CheckMark(view_.marks()[i]); });
     for (const archive::Owner* owner : owners_) {
-      if (owners_.size() > 1) tell_(fmt::format("owner {} {}", owner->name, DescribeOwner(*owner)));
+      if (owners_.size() > 1)
+        tell_(fmt::format("owner {} {}", owner->name, view_.DescribeOwner(*owner)));
       for (const ArchivedHistory* history : owner->histories) {
         if (status.ok()) status = CheckHistory(*history);
       }
@@ -102,7 +103,7 @@ class ArchiveCheck {
     }
   }
 
-  // Retention leaves holes, while it runs, in what has no base any more. B3 of the base's writer leaves a run of one empty segment.
+  // Retention leaves holes, while it runs, in what has no base any more. A base that has outlasted its log has a run of one empty segment.
   void CheckHoles(const ArchivedHistory& history) {
     for (size_t i = 1; i < history.runs.size(); ++i) {
       const StreamOffset from = history.runs[i - 1].last.end;
@@ -163,7 +164,7 @@ class ArchiveCheck {
     if (!latest.ok() && !archive::IsUnreadable(latest.status())) return latest.status();
     if (latest.ok()) {
       for (const std::string& shortfall : latest->shortfalls) Defect(shortfall);
-      tell_(DescribeLatest(*latest));
+      if (defects_.empty() && without_key_ == 0) tell_(DescribeLatest(*latest));
     }
     const uint32_t slots = latest.ok() ? latest->slots().count() : 0;
     if (slots == 0 || (slots < kSlotCount && !partial)) {

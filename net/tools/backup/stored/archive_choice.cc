@@ -71,10 +71,10 @@ absl::Status ArchiveChoice::Resolve() {
   if (!moment_.until.empty()) {
     for (const ArchivedHistory* next : view_.owners().Successors(moment_.until)) IgnoreFrom(*next);
   }
-  if (mark_) return status;
+  if (mark_) return HasRestarted(*owner_) ? WarnOfEarlierLosses() : status;
   if (const std::string rivals = archive::DescribeLegacyRivals(Scope()); !rivals.empty())
     view_.tell()("Warning: " + rivals);
-  return moment_.is_latest() ? ChooseBranch() : status;
+  return moment_.is_latest() ? ChooseBranch() : WarnOfEarlierLosses();
 }
 
 absl::Status ArchiveChoice::Load() {
@@ -160,6 +160,37 @@ absl::StatusOr<ArchiveChoice::OwnerList> ArchiveChoice::OwnersAtLastFlush(
   return OwnersAt(candidates, last_ms);
 }
 
+bool ArchiveChoice::HasRestarted(const Owner& owner) const {
+  return std::ranges::any_of(owner.histories, [this](const ArchivedHistory* history) {
+    const std::string began = history->Value(archive::Note::Kind::kBegan);
+    return (began == archive::kBeganEmpty || began == archive::kBeganFromFiles) &&
+           !view_.owners().Predecessors(history->name.id).empty();
+  });
+}
+
+// To the operator, a start without files is a restart too, although it begins another owner.
+void ArchiveChoice::ChooseAcrossTotalLoss(OwnerList* candidates) {
+  using Restart = ArchiveMoment::Restart;
+  const Owner* const last = candidates->back();
+  OwnerList earlier(candidates->begin(), candidates->end() - 1);
+  std::erase_if(earlier, [](const Owner* owner) { return !owner->HasData(); });
+  if (moment_.restart == Restart::kAsk || !moment_.is_latest() || earlier.size() != 1) return;
+  if (earlier.front()->end_unix_ms > last->begin_unix_ms() || HasRestarted(*last)) return;
+  *candidates = {moment_.restart == Restart::kBefore ? earlier.front() : last};
+  moment_.restart = Restart::kAfter;
+}
+
+absl::Status ArchiveChoice::WarnOfEarlierLosses() {
+  absl::Status status = view_.catalog().LoadTails(
+      view_.store(), unix_ms_, [](const ArchivedHistory& history) { return !history.listed_from; });
+  if (!status.ok()) return status;
+  const absl::StatusOr<std::vector<Branch>> branches = archive::FindBranches(Scope());
+  for (const Branch& branch : branches.value_or(std::vector<Branch>())) {
+    if (branch.unix_ms <= unix_ms_) view_.tell()("Warning: " + branch.Describe());
+  }
+  return branches.status();
+}
+
 // C1
 absl::Status ArchiveChoice::ChooseOwner() {
   absl::StatusOr<OwnerList> candidates = view_.OwnersNamed(moment_.owner);
@@ -172,6 +203,7 @@ absl::Status ArchiveChoice::ChooseOwner() {
   }
   absl::StatusOr<OwnerList> found = FindMark(*candidates);
   if (found.ok() && found->empty()) {
+    ChooseAcrossTotalLoss(&*candidates);
     if (std::ranges::any_of(*candidates, &Owner::HasData)) {
       std::erase_if(*candidates, [](const Owner* owner) { return !owner->HasData(); });
     }
@@ -187,7 +219,7 @@ absl::Status ArchiveChoice::ChooseOwner() {
         "several servers or clusters share this URL. Choose one, or give --at a mark or a time "
         "that only one has:\n";
     for (const Owner* owner : *found)
-      choices += fmt::format("  --owner {}  {}\n", owner->name, DescribeOwner(*owner));
+      choices += fmt::format("  --owner {}  {}\n", owner->name, view_.DescribeOwner(*owner));
     return absl::NotFoundError(choices);
   }
   owner_ = found->front();
@@ -303,8 +335,11 @@ absl::Status ArchiveChoice::CheckConsent(const RestorePlan& plan) const {
   std::vector<std::string> shortfalls = plan.shortfalls;
   shortfalls.insert(shortfalls.end(), unread_marks_.begin(), unread_marks_.end());
   if (plan.slots().empty()) {
-    return absl::NotFoundError(shortfalls.empty() ? "it has no base from then or earlier"
-                                                  : shortfalls.front());
+    return absl::NotFoundError(
+        shortfalls.empty()
+            ? fmt::format("it has no base from then or earlier, or no log after it. Its owner {}",
+                          view_.DescribeOwner(*owner_))
+            : shortfalls.front());
   }
   const SlotSet missing = slots_ - plan.slots();
   if (const std::optional<SlotId> first = missing.NextFrom(0)) {

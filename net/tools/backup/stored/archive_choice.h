@@ -60,8 +60,11 @@ class ArchiveChoice {
   bool Matches(const archive::MarkName& mark) const;
   absl::StatusOr<OwnerList> FindMark(const OwnerList& candidates);
   absl::StatusOr<OwnerList> OwnersAtLastFlush(const OwnerList& candidates);
+  void ChooseAcrossTotalLoss(OwnerList* candidates);
   absl::Status ChooseOwner();
   absl::Status ChooseBranch();
+  absl::Status WarnOfEarlierLosses();
+  bool HasRestarted(const archive::Owner& owner) const;
   absl::StatusOr<bool> HasNamedMarkSince(const archive::Branch& branch);
   // Returns that history and those that follow it.
   archive::Histories From(const archive::ArchivedHistory& history) const;
@@ -72,7 +75,7 @@ class ArchiveChoice {
   archive::PlanScope Scope() const;
 
   ArchiveView& view_;
-  const ArchiveMoment moment_;
+  ArchiveMoment moment_;
   const SlotSet slots_;
   int64_t unix_ms_ = archive::kEndOfTimeMs;
   std::optional<Mark> mark_;

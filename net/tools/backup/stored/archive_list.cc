@@ -48,7 +48,7 @@ class OwnerListing {
       : view_(view), store_(view.store()), tell_(view.tell()), owner_(owner) {}
 
   absl::Status Run() {
-    tell_(fmt::format("owner {} {}", owner_.name, DescribeOwner(owner_)));
+    tell_(fmt::format("owner {} {}", owner_.name, view_.DescribeOwner(owner_)));
     absl::Status status = ListHistories();
     if (status.ok()) status = ListLosses();
     if (status.ok()) status = ListKeys();
@@ -87,7 +87,7 @@ class OwnerListing {
                                  archive::SetOfRanges(last->header.ownerships.back().owned).count())
                    : fmt::format("but {}", MessageOf(last.status()));
     }
-    if (history.Find(archive::Note::Kind::kLost) != nullptr)
+    if (history.is_lost())
       *text += "\n  its shard came back empty, so its end stays until --forget";
     return absl::OkStatus();
   }

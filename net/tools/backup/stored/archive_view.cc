@@ -126,13 +126,15 @@ void ArchiveView::AwaitHeartbeat(int64_t span_ms) const {
   while (env_.clock().Now() < until) env_.executor().Park(until);
 }
 
-std::string DescribeOwner(const archive::Owner& owner) {
+std::string ArchiveView::DescribeOwner(const archive::Owner& owner) const {
+  const std::string record = store_.Get(owner.histories.back()->name.Path()).value_or("");
   const archive::ArchivedHistory& first = *owner.histories.front();
   std::string_view origin;
-  if (owner.name.find('-') != std::string::npos) origin = ", and began as a copy of another";
+  if (owner.name.find('-') != std::string::npos) origin = ", and began with the data of another";
   if (first.Has(archive::Note::Kind::kBegan, archive::kBeganEmpty)) origin = ", and began empty";
-  return fmt::format("wrote from {} to {}{}", store::IsoTime(owner.begin_unix_ms()),
-                     store::IsoTime(owner.end_unix_ms), origin);
+  return fmt::format("wrote from {} to {}{}{}", store::IsoTime(owner.begin_unix_ms()),
+                     store::IsoTime(owner.end_unix_ms), origin,
+                     record.substr(std::min(record.find(" ("), record.size())));
 }
 
 std::string DescribeLatest(const archive::RestorePlan& plan) {
@@ -141,12 +143,16 @@ std::string DescribeLatest(const archive::RestorePlan& plan) {
                      store::IsoTime(plan.oldest_unix_ms()), store::IsoTime(plan.newest_unix_ms()));
 }
 
-absl::Status ForgetInArchive(ArchiveView& view, const std::string& name) {
+absl::Status ForgetInArchive(ArchiveView& view, const std::string& name, bool dry_run) {
   if (absl::Status s = view.Load(ArchiveView::Logs::kTails); !s.ok()) return s;
   if (const archive::ArchivedHistory* const history = view.catalog().Find(name)) {
-    absl::Status status =
-        view.store().Remove(archive::Note{history->name.id, archive::Note::Kind::kLost}.Path());
-    if (status.ok()) view.tell()("That history now expires like any other");
+    absl::Status status;
+    for (const archive::Note& note : history->notes) {
+      if (note.kind == archive::Note::Kind::kLost && !dry_run)
+        status.Update(view.store().Remove(note.Path()));
+    }
+    if (status.ok())
+      view.tell()(fmt::format("That history {} expire like any other", dry_run ? "would" : "will"));
     return status;
   }
   const archive::Owner* owner = view.owners().Named(name);
@@ -163,6 +169,10 @@ absl::Status ForgetInArchive(ArchiveView& view, const std::string& name) {
       return absl::FailedPreconditionError(
           fmt::format("owner {} still writes: stop it first", name));
     }
+  }
+  if (dry_run) {
+    view.tell()(fmt::format("Would remove owner {}, which {}", name, view.DescribeOwner(*owner)));
+    return absl::OkStatus();
   }
   const archive::RetentionResult result = archive::ForgetOwner(view.store(), name);
   view.tell()(fmt::format("Removed {} objects of owner {}", result.removed, name));

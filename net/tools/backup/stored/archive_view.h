@@ -38,6 +38,8 @@ class ArchiveView {
   }
   // Returns "FLUSHALL", or "FLUSHDB" with its database if the log shortly before tells that. Parks.
   std::string DescribeFlush(const archive::FlushEvent& flush);
+  // Returns "wrote from ... to ..., and began empty (port 6379, dir /data)". Parks.
+  std::string DescribeOwner(const archive::Owner& owner) const;
   // Says why, and parks.
   void AwaitHeartbeat(int64_t span_ms) const;
 
@@ -50,11 +52,9 @@ class ArchiveView {
   std::unique_ptr<archive::Owners> owners_;
 };
 
-// Returns "wrote from ... to ..., and began empty".
-std::string DescribeOwner(const archive::Owner& owner);
 std::string DescribeLatest(const archive::RestorePlan& plan);
 
 // --forget: removes an owner that has stopped, or lets the end of a history expire whose shard came back empty. Parks.
-absl::Status ForgetInArchive(ArchiveView& view, const std::string& name);
+absl::Status ForgetInArchive(ArchiveView& view, const std::string& name, bool dry_run);
 
 }  // namespace norn::net::backup
