@@ -53,6 +53,20 @@ class Damage(ArchiveCase):
             self.assertIn("latest: 16384 slots", self.tool("--list", self.url))
             self.tool("--check", self.url, code=1)
 
+    def test_a_last_segment_with_an_unknown_key_or_gone_before_a_mark_needs_consent(self) -> None:
+        Path(self.path("keys")).write_text(os.urandom(32).hex(), encoding="ascii")
+        self.store = {"archive-key-file": self.path("keys")}
+        server = self.server(self.archiving())
+        for value in "12":
+            self.write(server, "v", value)
+        self.mark(server, "last")
+        server.kill()
+        last = self.writes_of()[-1]
+        for harm in (lambda: last.write_bytes(last.read_bytes()[:6] + bytes(8) + last.read_bytes()[14:]), last.unlink):
+            harm()
+            self.assertIn("With --partial", self.refused())
+            self.assertEqual(self.restored("--partial").ask("GET", "v"), b"1")
+
     def test_a_primary_replaces_a_chain_with_a_damaged_segment(self) -> None:
         server = self.server(self.archiving())
         self.write(server, "v", "1")

@@ -46,6 +46,8 @@ class OneServer(OwnersCase):
         self.assertEqual([self.owner(first), self.owner(clone)], names)
         for flags in ([], ["--at", shared]):
             self.assertIn(f"--owner {names[1]}", self.refused(*flags))
+        for mode in ("--list", "--check"):
+            self.assertIn("share this URL", self.tool(mode, self.url))
         self.assertEqual(self.restored("--at", "early").ask("GET", "who"), b"first")
         self.assertEqual([self.restored("--owner", name).ask("GET", "who") for name in names], [b"first", b"clone"])
         self.assertEqual(clone.stop(), 0)
@@ -87,6 +89,17 @@ class OneServer(OwnersCase):
         self.mark(server, "accepted")
         (history,) = re.findall(r"Warning: .*--until (\S+)", self.tool("--restore", address(self.server()), self.url))
         self.assertEqual(sorted(self.restored("--until", history).ask("KEYS", "*")), [b"lost", b"saved"])
+
+    def test_a_start_from_the_snapshot_of_another_server_needs_a_choice(self) -> None:
+        other = self.server(self.archiving({"archive-url": self.path("elsewhere")}))
+        self.write(other, "other", "x" * 1000)
+        other.ask("SAVE")
+        server = self.server(self.archiving(SAVES), name="node")
+        self.write(server, "own", "1")
+        self.assertEqual(server.stop(), 0)
+        shutil.copy(Path(other.folder, "dump.rdb"), self.path("node"))
+        self.await_archived(self.server(self.archiving(SAVES), name="node"))
+        self.assertIn("--before-restart", self.refused())
 
     def test_a_detached_replica_is_a_rival_until_its_primary_follows_it(self) -> None:
         old = self.server(self.archiving())

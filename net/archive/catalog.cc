@@ -119,13 +119,7 @@ absl::StatusOr<Catalog> Catalog::LoadHeads(store::ObjectStore& store) {
     return catalog.histories_.contains(id) ? catalog.histories_[id] : catalog.unrecorded_[id];
   };
   for (const BaseName& base : *bases) entry(base.history).bases.push_back(base);
-  for (const Note& note : *notes) {
-    if (note.kind == Note::Kind::kFormat && note.number > kArchiveFormat) {
-      return absl::UnimplementedError(
-          fmt::format("history {} is of a later version of norn", note.history));
-    }
-    entry(note.history).notes.push_back(note);
-  }
+  for (const Note& note : *notes) entry(note.history).notes.push_back(note);
   return catalog;
 }
 

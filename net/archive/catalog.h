@@ -43,6 +43,11 @@ struct ArchivedHistory {
   // Returns its value, or "".
   std::string Value(Note::Kind kind) const;
   bool Has(Note::Kind kind, std::string_view value) const;
+  // Its owner is neither restored nor removed.
+  bool has_later_format() const {
+    const Note* const format = Find(Note::Kind::kFormat);
+    return format != nullptr && format->number > kArchiveFormat;
+  }
   // Written by norn 0.5.0.
   bool is_legacy() const {
     return Find(Note::Kind::kFormat) == nullptr && Find(Note::Kind::kBegan) == nullptr;
@@ -85,7 +90,7 @@ class Catalog {
  public:
   using Filter = absl::FunctionRef<bool(const ArchivedHistory&)>;
 
-  // Lists the histories with their notes and bases. Unimplemented: one is of a later format.
+  // Lists the histories with their notes and bases.
   static absl::StatusOr<Catalog> LoadHeads(store::ObjectStore& store);
   // Adds the histories that have a log, but no record.
   absl::Status FindUnrecorded(store::ObjectStore& store);

@@ -43,14 +43,15 @@ absl::Status ListRange(store::ObjectStore& store, const std::string& history, si
                     });
 }
 
-absl::StatusOr<std::vector<SegmentName>> ListSegmentsOnce(store::ObjectStore& store,
-                                                          const LogRange& range) {
+absl::StatusOr<std::vector<SegmentName>> ListSegmentsOnce(
+    store::ObjectStore& store, const LogRange& range, const std::vector<SegmentName>& excluded) {
   std::vector<SegmentName> names;
   const auto end = [&] { return names.empty() ? range.from : names.back().end; };
   if (range.from >= range.to) return names;
   const absl::Status status =
       ListSegments(store, range.history, range.from + 1, [&](const SegmentName& name) {
-        if (name.end <= end() || name.start > end()) return true;
+        if (name.end <= end() || name.start > end() || std::ranges::count(excluded, name) > 0)
+          return true;
         while (!names.empty() && names.back().start >= name.start) names.pop_back();
         names.push_back(name);
         return name.end < range.to;
@@ -118,10 +119,11 @@ absl::Status ListSegments(store::ObjectStore& store, const std::string& history,
 }
 
 absl::StatusOr<std::vector<SegmentName>> SegmentsOf(store::ObjectStore& store,
-                                                    const LogRange& range) {
-  absl::StatusOr<std::vector<SegmentName>> names = ListSegmentsOnce(store, range);
+                                                    const LogRange& range,
+                                                    const std::vector<SegmentName>& excluded) {
+  absl::StatusOr<std::vector<SegmentName>> names = ListSegmentsOnce(store, range, excluded);
   // A listing can miss both a merged segment and its parts.
-  if (absl::IsDataLoss(names.status())) names = ListSegmentsOnce(store, range);
+  if (absl::IsDataLoss(names.status())) names = ListSegmentsOnce(store, range, excluded);
   return names;
 }
 

@@ -31,9 +31,10 @@ struct LogRange {
 absl::Status ListSegments(store::ObjectStore& store, const std::string& history, StreamOffset from,
                           absl::FunctionRef<bool(const SegmentName&)> visit);
 
-// Returns the fewest segments that have the range, in order. DataLoss: bytes are missing.
+// Returns the fewest segments that have the range, in order, and none of `excluded`. DataLoss: bytes are missing.
 absl::StatusOr<std::vector<SegmentName>> SegmentsOf(store::ObjectStore& store,
-                                                    const LogRange& range);
+                                                    const LogRange& range,
+                                                    const std::vector<SegmentName>& excluded = {});
 
 // Returns that segment, or the one into which it was merged. DataLoss: it is missing or malformed.
 absl::StatusOr<Segment> ReadSegment(store::ObjectStore& store, const std::string& history,

@@ -184,7 +184,8 @@ std::vector<SlotClaim> AgreeingLastClaims(const PlanScope& scope, const ClaimQue
 absl::Status ExcludeIfDamaged(const PlanScope& scope, const Landmark& landmark,
                               const absl::Status& error) {
   const size_t excluded = scope.catalog.Find(*landmark.history)->unreadable.size();
-  if (!absl::IsDataLoss(error) || excluded >= kUnreadableSegmentsMax) return error;
+  const bool is_lost = scope.skips_missing_keys ? IsUnreadable(error) : absl::IsDataLoss(error);
+  if (!is_lost || excluded >= kUnreadableSegmentsMax) return error;
   const absl::Status status = scope.catalog.Exclude(scope.store, *landmark.history,
                                                     {landmark.name, std::string(MessageOf(error))});
   return status.ok() ? absl::AbortedError(error.message()) : status;
@@ -217,6 +218,13 @@ absl::StatusOr<std::vector<SlotClaim>> FindClaims(const PlanScope& scope, ClaimQ
     decide_down_to(latest_ms);
     if (query.slots.empty()) break;
     const absl::StatusOr<SegmentHeader>& header = headers.At(i);
+    // One such segment may be damaged. After a second, there is no point in trying all before it.
+    if (scope.skips_missing_keys && absl::IsUnauthenticated(header.status()) &&
+        !scope.catalog.Find(*landmark.history)->unreadable.empty()) {
+      if (query.skipped != nullptr && query.skipped->empty())
+        *query.skipped = MessageOf(header.status());
+      continue;
+    }
     if (!header.ok()) return ExcludeIfDamaged(scope, landmark, header.status());
     for (SlotClaim& claim : ClaimsInSegment(*landmark.history, *header, query)) {
       const int64_t order_ms = std::min(claim.seen_unix_ms, landmark.cap_unix_ms);
@@ -286,6 +294,10 @@ class TimePlanner {
         scope_,
         {.unix_ms = unix_ms_, .slots = slots, .role = SlotRole::kOwned, .skipped = &skipped});
     if (!owners.ok()) return owners.status();
+    for (const ArchivedHistory* history : scope_.histories) {
+      if (owners->empty() && skipped.empty() && !history->unreadable.empty())
+        skipped = history->unreadable.front().why;
+    }
     if (!skipped.empty()) plan->shortfalls.push_back(skipped);
     SlotSet open;
     for (SlotClaim& claim : *owners) {

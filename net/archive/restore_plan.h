@@ -68,6 +68,7 @@ struct PlanScope {
   const Owners& owners;
   Histories histories;  // of one owner, in its order
   SlotSet slots = SlotSet::All();
+  bool skips_missing_keys = false;  // as it does damage; otherwise they are an error
 };
 
 // With kEndOfTimeMs, takes each slot as late as it is archived.

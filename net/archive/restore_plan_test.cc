@@ -70,7 +70,7 @@ class ArchivePlans : public ::testing::Test {
     Add(history, Note::Kind::kAfter, Id(parent), segments_[parent]);
   }
   void Base(char history, StreamOffset offset) {
-    store_.objects[BaseName{Id(history), offset}.Path()];
+    store_.objects[BaseName{Id(history), offset}.Path()] = EncodeBase({});
   }
   // Appends a segment with one new sample, and returns its path.
   std::string Log(char history, StreamOffset end, int64_t unix_ms,
@@ -321,6 +321,16 @@ TEST_F(ArchivePlans, AnotherOwnerExpiresOnlyAfterItsEndAndByItsOwnRetention) {
   EXPECT_THAT(Latest(), UnorderedElementsAre("a@400000 a-400000: 16384+0"));
   ASSERT_TRUE(ForgetOwner(store_, owners_->all()[0].name).status.ok());
   EXPECT_EQ(OwnersText(), "b");
+}
+
+TEST_F(ArchivePlans, APreviousOwnerKeepsAnOlderBaseIfItsLastIsDamaged) {
+  Start('a', 0);
+  Log('a', 10, 10);
+  store_.objects[BaseName{Id('a'), 15}.Path()] = EncodeBase({.parts = 1});
+  Log('a', 20, 20);
+  Start('b', 30);
+  Log('b', 10, 40);
+  for (const int64_t unix_ms : {100'000, 200'000}) EXPECT_EQ(Expire('b', unix_ms).removed, 0U);
 }
 
 TEST_F(ArchivePlans, AnObjectThatCannotBeRemovedKeepsNoOther) {

@@ -12,6 +12,7 @@ namespace {
 
 constexpr int64_t kRetentionGraceMaxMs = int64_t{3600} * 1000;
 constexpr int64_t kNeverExpiresMs = -1;
+constexpr StreamOffset kEveryBase = -1;  // as an offset from which all is needed
 constexpr size_t kRemovedAtOnce = 2048;
 constexpr size_t kFailedRemovalsMax = 256;
 
@@ -36,6 +37,7 @@ class RetentionRun {
     own_ = owners_->Of(request_.history);
     if (own_ == nullptr) return result_;
     for (const Owner& owner : owners_->all()) {
+      if (std::ranges::any_of(owner.histories, &ArchivedHistory::has_later_format)) continue;
       if ((&owner == own_ || HasStopped(owner)) && KeepLatest(owner)) SetWindows(owner);  // K6
     }
     // A shard may have been replaced after an outage that was longer than the window.
@@ -46,6 +48,9 @@ class RetentionRun {
     }
     Sweep();
     RemoveUnrecorded();
+    const auto foreign = std::ranges::partition(
+        result_.outliving, [this](const std::string& path) { return OwnerOfPath(path) == own_; });
+    result_.own_outliving = result_.outliving.size() - foreign.size();
     return result_;
   }
 
@@ -108,6 +113,13 @@ class RetentionRun {
       }
       return absl::OkStatus();
     });
+  }
+
+  const Owner* OwnerOfPath(std::string_view path) const {
+    const std::string_view name = path.substr(path.find('/') + 1);
+    if (const std::optional<SettingsName> settings = SettingsName::Parse(name))
+      return owners_->Of(*settings);
+    return owners_->Of(std::string(name.substr(0, name.find_first_of("./"))));
   }
 
   // ---- ages ----
@@ -182,11 +194,40 @@ class RetentionRun {
     for (const Chain::Link& link : chain->links) Keep(link.history, link.from);
   }
 
+  // Reads it once. One that cannot be read now does not count as whole.
+  bool IsWhole(const BaseName& base) {
+    if (state_.is_whole.contains(base.Path())) return state_.is_whole[base.Path()];
+    const absl::StatusOr<BaseRecord> record = ReadBase(store_, base);
+    absl::Status status = record.status();
+    for (uint64_t i = 0; status.ok() && i < record->parts; ++i)
+      status = GetNeeded(store_, PartPath(base.PartPrefix(), i)).status();
+    if (status.ok() || absl::IsDataLoss(status)) state_.is_whole[base.Path()] = status.ok();
+    return status.ok();
+  }
+
+  // No writer would replace its base, so if that is damaged, all that an older one needs stays.
+  void KeepLastPoint(const std::string& id, StreamOffset offset) {
+    KeepPoint(id, offset);
+    const absl::StatusOr<Chain> chain = catalog_.ChainTo(id, offset);
+    const ArchivedHistory* history = chain.ok() ? catalog_.Find(chain->base.history) : nullptr;
+    if (history == nullptr) return;
+    const bool has_older =
+        history->bases.front() != chain->base || catalog_.Find(history->name.parent) != nullptr;
+    if (!has_older || IsWhole(chain->base)) return;
+    for (size_t left = catalog_.histories().size(); history != nullptr && left > 0; --left) {
+      Keep(history->name.id, kEveryBase);
+      history = catalog_.Find(history->name.parent);
+    }
+  }
+
   absl::Status KeepPlan(const Owner& owner, int64_t unix_ms) {
     const absl::StatusOr<RestorePlan> plan =
         PlanTime({store_, catalog_, *owners_, owner.histories}, unix_ms);
     if (!plan.ok()) return plan.status();
-    for (const PlanPart& part : plan->parts) KeepPoint(part.history(), part.offset());
+    for (const PlanPart& part : plan->parts) {
+      &owner == own_ ? KeepPoint(part.history(), part.offset())
+                     : KeepLastPoint(part.history(), part.offset());
+    }
     return absl::OkStatus();
   }
 
@@ -196,7 +237,8 @@ class RetentionRun {
     for (const ArchivedHistory* history : owner.histories) {
       const std::string& id = history->name.id;
       const bool may_live = owners_->Successors(id).empty() && SilentMs(id) <= kUsualSilenceMaxMs;
-      if (may_live || history->is_lost()) KeepPoint(id, history->end_offset());
+      if (history->is_lost()) KeepLastPoint(id, history->end_offset());
+      if (may_live) KeepPoint(id, history->end_offset());
     }
     return Succeeds(KeepPlan(owner, kEndOfTimeMs));
   }
@@ -291,7 +333,8 @@ class RetentionRun {
   bool IsExpired(const BaseName& base) {
     const ArchivedHistory* const history = catalog_.Find(base.history);
     const HistoryWindow& window = windows_[base.history];
-    if (history == nullptr || window.data_from_ms < 0) return false;
+    if (history == nullptr || window.data_from_ms < 0 || window.needed_from == kEveryBase)
+      return false;
     if (base.offset < window.needed_from) return true;
     return std::ranges::any_of(history->bases, [&](const BaseName& later) {
       return later.offset == base.offset && later.unix_ms > base.unix_ms &&
@@ -464,24 +507,26 @@ RetentionResult ForgetOwner(store::ObjectStore& store, const std::string& name) 
   return RetentionRun(store, {}, state).Forget(name);
 }
 
-absl::Status Reseal(SealedStore& store, const std::vector<std::string>& paths,
-                    RetentionState* state) {
+absl::Status Reseal(SealedStore& store, const RetentionResult& run, RetentionState* state) {
   const absl::StatusOr<std::vector<std::string>> keys = store.KeyIds();
   if (!keys.ok()) return keys.status();
   if (std::exchange(state->key_ids, *keys) != *keys) {
     std::erase_if(state->marks, [](const auto& mark) { return mark.second.empty(); });
     state->resealed.clear();
   }
+  state->own_keys.insert(keys->front());
   if (keys->size() < 2) return absl::OkStatus();
   const std::set<std::string> known = std::exchange(state->resealed, {});
+  const std::vector<std::string>& paths = run.outliving;
   std::vector<std::string> stale;
   absl::Status status = store.ForEach(paths.size(), [&](size_t i) {
     const absl::StatusOr<std::string> key =
         known.contains(paths[i]) ? keys->front() : store.KeyOf(paths[i]);
     if (!key.ok()) return IsUnreadable(key.status()) ? absl::OkStatus() : key.status();
+    if (i < run.own_outliving) state->own_keys.insert(*key);
     if (*key == keys->front()) {
       state->resealed.insert(paths[i]);
-    } else if (std::ranges::count(*keys, *key) > 0) {
+    } else if (std::ranges::count(*keys, *key) > 0 && state->own_keys.contains(*key)) {
       stale.push_back(paths[i]);
     }
     return absl::OkStatus();

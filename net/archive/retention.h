@@ -9,7 +9,7 @@
 //   K5  A history ages while it or a successor runs, by the durations that they have recorded. So neither a step of a clock nor an outage
 //       makes anything expire.
 //   K6  Nothing of another owner is touched while that one writes.
-//   K7  What outlives its window is sealed anew with the present key.
+//   K7  What outlives its window is sealed anew with the present key; another owner's objects only if their key was this one's too.
 //
 // Several nodes may run it at once. An object that cannot be removed keeps only itself and what it refers to.
 
@@ -40,6 +40,8 @@ struct RetentionState {
 
   std::map<std::string, Sighting> sightings;            // by history
   std::map<std::string, std::vector<MarkPoint>> marks;  // by path; empty: it is unreadable
+  std::map<std::string, bool> is_whole;  // by the path of a base that no writer verifies
+  std::set<std::string> own_keys;        // ids of those that have sealed objects of this owner
   std::set<std::string> history_ids;
   std::vector<std::string> key_ids;  // with which the marks were read, and `resealed` was sealed
   std::set<std::string> resealed;    // paths
@@ -58,6 +60,7 @@ struct RetentionResult {
   uint64_t removed = 0;
   int64_t oldest_segment_age_ms = 0;        // of the caller's owner
   std::vector<std::string> outliving = {};  // paths, for Reseal
+  size_t own_outliving = 0;                 // so many of them, the first, are of the caller's owner
 };
 
 // All park.
@@ -67,7 +70,6 @@ RetentionResult RemoveExpired(store::ObjectStore& store, const RetentionRequest&
 RetentionResult ForgetOwner(store::ObjectStore& store, const std::string& name);
 
 // K7. Objects are rewritten one at a time, since they may be large.
-absl::Status Reseal(SealedStore& store, const std::vector<std::string>& paths,
-                    RetentionState* state);
+absl::Status Reseal(SealedStore& store, const RetentionResult& run, RetentionState* state);
 
 }  // namespace norn::net::archive

@@ -211,7 +211,7 @@ void Archiver::RunRetention() {
     RetentionResult result;
     const absl::Status status = retention_worker_.Run([&](SealedStore& store) {
       result = RemoveExpired(store, request, &state);
-      result.status.Update(Reseal(store, result.outliving, &state));
+      result.status.Update(Reseal(store, result, &state));
       return result.status;
     });
     if (!status.ok()) tracker_.NoteError(status);

@@ -87,11 +87,6 @@ absl::StatusOr<HistoryLinks> FindLinks(store::ObjectStore& store, const std::str
   const bool was_replica =
       ancestor != nullptr && source != nullptr && source->Has(Note::Kind::kEnded, kEndedDeposed);
   if (source == nullptr || has_followed || was_replica) source = ancestor;
-  if (source != nullptr) {
-    const bool has_forked = origin.may_continue && !origin.ancestors.empty();
-    links.notes.insert({id, Note::Kind::kFrom, source->name.id,
-                        has_forked ? origin.ancestors.front().end : origin.offset});
-  }
   if (has_followed && !origin.shard.empty() &&
       (ancestor->is_legacy() || ancestor->Has(Note::Kind::kShard, origin.shard))) {
     links.notes.insert({id, Note::Kind::kWith, ancestor->name.id});
@@ -109,10 +104,18 @@ absl::StatusOr<HistoryLinks> FindLinks(store::ObjectStore& store, const std::str
       links.lost = history->name.id;
     }
   }
-  if (origin.began == kBeganFromFiles && source != nullptr) {
-    const LogRange beyond{source->name.id, origin.offset, source->end_offset()};
-    if (HasWrites(store, beyond).value_or(false)) links.lost = source->name.id;
+  if (source == nullptr) return links;
+  const bool has_forked = origin.may_continue && !origin.ancestors.empty();
+  StreamOffset common_end = has_forked ? origin.ancestors.front().end : origin.offset;
+  if (origin.began == kBeganFromFiles && common_end != source->end_offset()) {
+    // The offsets of another server's files say nothing about this history.
+    const bool is_related =
+        ancestor != nullptr && owners.Of(ancestor->name.id) == owners.Of(source->name.id);
+    if (has_forked && !is_related) common_end = 0;
+    if (HasWrites(store, {source->name.id, common_end, source->end_offset()}).value_or(false))
+      links.lost = source->name.id;
   }
+  links.notes.insert({id, Note::Kind::kFrom, source->name.id, common_end});
   return links;
 }
 

@@ -139,6 +139,9 @@ absl::Status OwnerMonitor::Survey(LiveHistory& history) {
     absl::StatusOr<Catalog> catalog = Catalog::LoadHeads(store);
     if (!catalog.ok() || catalog->Find(id) == nullptr) return catalog.status();
     stored = *catalog->Find(id);
+    // A replica that was started from a copy of this node's directory has taken the history for its own.
+    if (stored.Has(Note::Kind::kEnded, kEndedDeposed))
+      return store.Remove(Note{id, Note::Kind::kEnded, kEndedDeposed}.Path());
     if (absl::Status s = LoadPossibleRivals(store, *catalog, stored); !s.ok()) return s;
     const Owners owners(*catalog);
     const Owner* const own = owners.Of(id);

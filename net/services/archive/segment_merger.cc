@@ -46,6 +46,8 @@ absl::StatusOr<SegmentName> StoreMerged(SealedStore& store, const std::string& h
   name.changes_slots = merged->header.ownerships.size() > 1;
   status = store.Put(name.Path(history), EncodeSegment(*std::move(merged)));
   if (status.ok()) status = GetNeeded(store, name.Path(history)).status();
+  if (absl::IsDataLoss(status) && name != parts.back())
+    store.Remove(name.Path(history)).IgnoreError();
   if (!status.ok()) return status;
   return name;
 }

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <map>
+#include <numeric>
 #include <optional>
 #include <set>
 #include <utility>
@@ -58,6 +59,7 @@ class BackupRestorer {
         backup_(backup),
         options_(options),
         is_live_(options.existing != RestoreOptions::Existing::kRefuse),
+        is_partial_(access.partial),
         primaries_(env, access),
         memory_(env, primaries_, tell),
         sender_(env, primaries_, tell, options.existing != RestoreOptions::Existing::kKeep) {}
@@ -348,6 +350,14 @@ class BackupRestorer {
     return absl::OkStatus();
   }
 
+  uint64_t EvictionsAllowed(uint64_t keys) const {
+    constexpr uint64_t kBufferBytes = uint64_t{1} << 20;
+    if (is_partial_) return keys;
+    const std::vector<uint64_t>& sizes = backup_.definitions.bytes_by_slot;
+    const uint64_t key_bytes = std::accumulate(sizes.begin(), sizes.end(), uint64_t{0}) / keys + 1;
+    return std::min(keys / 10, primaries_.list().size() * (kBufferBytes / key_bytes + 1));
+  }
+
   // R3
   absl::Status CheckCount(uint64_t evicted_before) {
     uint64_t expected = 0;
@@ -359,7 +369,8 @@ class BackupRestorer {
       const absl::Status status = Insist([&] { return CountKeys(&keys); });
       if (!status.ok() || keys >= expected) return status;
       const uint64_t missing = expected - keys;
-      if (missing <= expected / 10 && memory_.AskEvictedKeys() >= evicted_before + missing)
+      if (missing <= EvictionsAllowed(expected) &&
+          memory_.AskEvictedKeys() >= evicted_before + missing)
         return status;
       pauses.TriesAgain(absl::UnavailableError("keys are missing"));
     }
@@ -395,6 +406,7 @@ class BackupRestorer {
   const Backup& backup_;
   const RestoreOptions& options_;
   const bool is_live_;  // the target may have keys
+  const bool is_partial_;
   Primaries primaries_;
   TargetMemory memory_;
   TargetArchives archives_{env_, primaries_, tell_};

@@ -6,7 +6,7 @@
 //   R2  If a key was at both ends of an open slot, the owner's copy wins, as it did for clients.
 //   R3  At the end the target has at least as many keys as were sent and still live. So eviction, and a failover that loses
 //       writes, are errors. A target that had keys is not counted, nor is a hash whose fields expire.
-//       A cache may evict a tenth, with a warning: one that was full has no room for the restore's own buffers.
+//       A cache that was full may evict as much as the restore's own buffers take, with a warning; with `partial`, more.
 //   R4  Success is reported only after every primary that has save points or a log has the keys on its disk.
 
 #include <cstdint>

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "engine/base/status.h"
@@ -35,8 +36,9 @@ std::vector<const Owner*> OwnersAt(const std::vector<const Owner*>& candidates, 
 }
 
 // C1
-std::vector<const Owner*> OwnersAtEnd(std::vector<const Owner*> owners) {
+std::vector<const Owner*> OwnersAtEnd(std::vector<const Owner*> owners, int64_t now_unix_ms) {
   const int64_t first_end_ms = owners.front()->end_unix_ms;
+  if (first_end_ms > now_unix_ms + archive::kClockAllowanceMs) return owners;
   const auto has_gone = [&](const Owner* other) {
     return other->end_unix_ms + archive::kUsualSilenceMaxMs < first_end_ms;
   };
@@ -68,6 +70,9 @@ absl::Status ArchiveChoice::Resolve() {
   if (status.ok()) status = ChooseOwner();
   if (!status.ok()) return status;
   histories_ = owner_->histories;
+  if (std::ranges::any_of(histories_, &ArchivedHistory::has_later_format)) {
+    return absl::UnimplementedError("a later version of norn has written to this archive");
+  }
   if (!moment_.until.empty()) {
     for (const ArchivedHistory* next : view_.owners().Successors(moment_.until)) IgnoreFrom(*next);
   }
@@ -210,7 +215,8 @@ absl::Status ArchiveChoice::ChooseOwner() {
     if (moment_.before_flush && candidates->size() > 1) {
       found = OwnersAtLastFlush(*candidates);
     } else {
-      found = moment_.is_latest() ? OwnersAtEnd(*candidates) : OwnersAt(*candidates, unix_ms_);
+      found = moment_.is_latest() ? OwnersAtEnd(*candidates, view_.env().clock().Wall().unix_ms())
+                                  : OwnersAt(*candidates, unix_ms_);
     }
   }
   if (!found.ok()) return found.status();
@@ -245,8 +251,14 @@ archive::Histories ArchiveChoice::From(const ArchivedHistory& history) const {
 void ArchiveChoice::IgnoreFrom(const ArchivedHistory& history) {
   for (const ArchivedHistory* later : From(history)) std::erase(histories_, later);
   if (!history.is_legacy()) return;
+  const auto slots_of = [this](const ArchivedHistory& one) {
+    if (one.runs.empty()) return SlotSet::All();
+    const auto last = archive::ReadSegment(view_.store(), one.name.id, one.runs.back().last);
+    return last.ok() ? archive::SetOfRanges(last->header.ownerships.back().owned) : SlotSet::All();
+  };
+  const SlotSet slots = slots_of(history);
   std::erase_if(histories_, [&](const ArchivedHistory* other) {
-    return other->begin_unix_ms() > history.begin_unix_ms();
+    return other->begin_unix_ms() > history.begin_unix_ms() && slots_of(*other).Intersects(slots);
   });
 }
 
@@ -257,17 +269,27 @@ void ArchiveChoice::Undo(const Branch& branch) {
 }
 
 // Nothing else shows that the last segments of a writer that has crashed are missing.
-absl::Status ArchiveChoice::CompareWithLastMark(RestorePlan* plan) const {
-  if (view_.marks().empty() || view_.marks().back().unix_ms > unix_ms_) return absl::OkStatus();
-  const auto shards = archive::ReadMark(view_.store(), view_.marks().back());
-  if (!shards.ok())
-    return archive::IsUnreadable(shards.status()) ? absl::OkStatus() : shards.status();
-  for (const archive::ShardPosition& shard : *shards) {
-    if (std::ranges::count(plan->parts, shard.history, &archive::PlanPart::history) == 0) continue;
-    if (view_.catalog().Find(shard.history)->end_offset() >= shard.offset) continue;
-    plan->shortfalls.push_back(fmt::format("history {} ends before the last mark", shard.history));
-  }
-  return absl::OkStatus();
+absl::Status ArchiveChoice::CompareWithLaterMarks(RestorePlan* plan) const {
+  constexpr int kMarksReadMax = 4;  // the next ones may be of other owners
+  const std::vector<archive::MarkName>& marks = view_.marks();
+  return view_.store().ForEach(plan->parts.size(), [&](size_t i) {
+    const ArchivedHistory& history = *view_.catalog().Find(plan->parts[i].history());
+    if (history.end_unix_ms() >= unix_ms_) return absl::OkStatus();
+    auto mark =
+        std::ranges::lower_bound(marks, history.end_unix_ms(), {}, &archive::MarkName::unix_ms);
+    for (int left = kMarksReadMax; left > 0 && mark != marks.end(); --left, ++mark) {
+      const auto shards = archive::ReadMark(view_.store(), *mark);
+      if (archive::IsUnreadable(shards.status())) continue;
+      if (!shards.ok()) return shards.status();
+      const auto own =
+          std::ranges::find(*shards, history.name.id, &archive::ShardPosition::history);
+      if (own == shards->end() || own->offset <= history.end_offset()) continue;
+      plan->shortfalls.push_back(fmt::format("history {} ends before the mark of {}", own->history,
+                                             IsoTime(mark->unix_ms)));
+      break;
+    }
+    return absl::OkStatus();
+  });
 }
 
 absl::StatusOr<bool> ArchiveChoice::HasNamedMarkSince(const Branch& branch) {
@@ -290,11 +312,19 @@ absl::Status ArchiveChoice::ChooseBranch() {
   absl::StatusOr<std::vector<Branch>> branches = archive::FindBranches(Scope());
   if (!branches.ok()) return branches.status();
   std::ranges::reverse(*branches);
+  std::set<const Branch*> unaccepted;
+  for (const Branch& branch : *branches) {
+    if (branch.cause == Branch::Cause::kFailover) continue;
+    const absl::StatusOr<bool> has_mark = HasNamedMarkSince(branch);
+    if (!has_mark.ok()) return has_mark.status();
+    if (!*has_mark) unaccepted.insert(&branch);
+  }
   SlotSet undone;
   std::string losses;
   for (const Branch& branch : *branches) {
-    const bool is_restart = branch.cause != Branch::Cause::kFailover;
-    if (is_restart && moment_.restart == Restart::kBefore && !undone.Intersects(branch.slots)) {
+    const bool is_meant = unaccepted.empty() ? branch.cause != Branch::Cause::kFailover
+                                             : unaccepted.contains(&branch);
+    if (is_meant && moment_.restart == Restart::kBefore && !undone.Intersects(branch.slots)) {
       undone |= branch.slots;
       Undo(branch);
       view_.tell()("Going back to before this: " + branch.Describe());
@@ -304,11 +334,8 @@ absl::Status ArchiveChoice::ChooseBranch() {
       Undo(branch);
       continue;
     }
-    absl::StatusOr<bool> is_accepted =
-        !is_restart || moment_.restart != Restart::kAsk || !moment_.until.empty();
-    if (!*is_accepted) is_accepted = HasNamedMarkSince(branch);
-    if (!is_accepted.ok()) return is_accepted.status();
-    if (*is_accepted) {
+    if (!unaccepted.contains(&branch) || moment_.restart != Restart::kAsk ||
+        !moment_.until.empty()) {
       view_.tell()(fmt::format("Warning: {}. To get those instead, give --until {}",
                                branch.Describe(), branch.lost->name.id));
     } else {
@@ -320,14 +347,15 @@ absl::Status ArchiveChoice::ChooseBranch() {
   if (losses.empty()) return absl::OkStatus();
   return absl::NotFoundError(fmt::format(
       "the latest state lacks archived data:\n{}Choose one:\n"
-      "  --before-restart  each of these shards as it was before its last such restart\n"
+      "  --before-restart  each of these shards as it was before its last such restart;\n"
+      "                    for slots that were assigned to another, all shards as they were then\n"
       "  --after-restart   the latest state, without the lost writes\n"
       "  --at TIME|MARK    any other moment\n",
       losses));
 }
 
 archive::PlanScope ArchiveChoice::Scope() const {
-  return {view_.store(), view_.catalog(), view_.owners(), histories_, slots_};
+  return {view_.store(), view_.catalog(), view_.owners(), histories_, slots_, true};
 }
 
 // C3
@@ -364,7 +392,7 @@ absl::StatusOr<RestorePlan> ArchiveChoice::Plan() {
   } else {
     plan = archive::PlanTime(Scope(), unix_ms_);
     if (plan.ok() && plan->shortfalls.empty()) {
-      if (absl::Status status = CompareWithLastMark(&*plan); !status.ok()) return status;
+      if (absl::Status status = CompareWithLaterMarks(&*plan); !status.ok()) return status;
     }
   }
   if (!plan.ok()) return plan;

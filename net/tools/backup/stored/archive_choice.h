@@ -70,7 +70,7 @@ class ArchiveChoice {
   archive::Histories From(const archive::ArchivedHistory& history) const;
   void IgnoreFrom(const archive::ArchivedHistory& history);
   void Undo(const archive::Branch& branch);
-  absl::Status CompareWithLastMark(archive::RestorePlan* plan) const;
+  absl::Status CompareWithLaterMarks(archive::RestorePlan* plan) const;
   absl::Status CheckConsent(const archive::RestorePlan& plan) const;
   archive::PlanScope Scope() const;
 

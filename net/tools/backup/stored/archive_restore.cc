@@ -94,8 +94,11 @@ class PartReplay {
   }
 
   absl::Status Replay(const archive::Chain::Link& link) {
+    std::vector<archive::SegmentName> excluded;
+    for (const auto& lost : view_.catalog().Find(link.history)->unreadable)
+      excluded.push_back(lost.segment);
     const absl::StatusOr<std::vector<archive::SegmentName>> names =
-        archive::SegmentsOf(store_, link);
+        archive::SegmentsOf(store_, link, excluded);
     if (!names.ok()) return names.status();
     const std::string of_all = fmt::format("of {} segments", names->size());
     StreamOffset at = link.from;

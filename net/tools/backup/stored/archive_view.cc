@@ -63,7 +63,7 @@ int64_t SilenceOfOwnerMs(ArchiveView& view, const archive::Owner& owner) {
   int64_t silence_ms = 0;
   for (const archive::ArchivedHistory* history : owner.histories) {
     const std::string& id = history->name.id;
-    if (history->Find(archive::Note::Kind::kEnded) != nullptr ||
+    if (history->Has(archive::Note::Kind::kEnded, archive::kEndedStopped) ||
         !view.owners().Successors(id).empty())
       continue;
     silence_ms = std::max(silence_ms, archive::kUsualSilenceMaxMs);
