@@ -292,7 +292,7 @@ absl::StatusOr<std::vector<ShardPosition>> ReadMark(store::ObjectStore& store,
   if (!bytes.ok()) return bytes.status();
   std::optional<std::vector<ShardPosition>> shards = DecodeMark(*bytes);
   if (!shards || shards->empty()) return DamagedObject(name.Path());
-  std::ranges::partition(*shards, [](const ShardPosition& shard) {
+  std::partition(shards->begin(), shards->end(), [](const ShardPosition& shard) {
     return !shard.ownership.owned.empty() && shard.ownership.owned.front().first == SlotId{0};
   });
   return *std::move(shards);

@@ -48,9 +48,10 @@ class RetentionRun {
     }
     Sweep();
     RemoveUnrecorded();
-    const auto foreign = std::ranges::partition(
-        result_.outliving, [this](const std::string& path) { return OwnerOfPath(path) == own_; });
-    result_.own_outliving = result_.outliving.size() - foreign.size();
+    std::vector<std::string>& paths = result_.outliving;
+    const auto is_own = [this](const std::string& path) { return OwnerOfPath(path) == own_; };
+    result_.own_outliving =
+        static_cast<size_t>(std::partition(paths.begin(), paths.end(), is_own) - paths.begin());
     return result_;
   }
 

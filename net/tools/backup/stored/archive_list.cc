@@ -25,7 +25,7 @@ using store::IsoTime;
 constexpr size_t kFlushesListed = 100;
 constexpr size_t kFlushesWithDatabase = 10;
 // The last hour's worth, by default.
-constexpr size_t kAutomaticMarksListed = 60;
+constexpr ptrdiff_t kAutomaticMarksListed = 60;
 
 // Returns nullopt if no moment of the run can be restored.
 std::optional<int64_t> RestorableFrom(const Catalog& catalog, const ArchivedHistory& history,
@@ -176,13 +176,13 @@ class OwnerListing {
       return is_shared && mark.label.empty() &&
              !owner_.WasWritingAt(mark.unix_ms, archive::kUsualSilenceMaxMs);
     });
-    const auto automatic = std::ranges::stable_partition(
-        marks, [](const archive::MarkName& mark) { return !mark.label.empty(); });
-    if (automatic.size() > kAutomaticMarksListed) {
-      tell_(fmt::format("{} earlier automatic marks since {}",
-                        automatic.size() - kAutomaticMarksListed,
-                        IsoTime(automatic.front().unix_ms)));
-      marks.erase(automatic.begin(), marks.end() - kAutomaticMarksListed);
+    const auto automatic =
+        std::stable_partition(marks.begin(), marks.end(),
+                              [](const archive::MarkName& mark) { return !mark.label.empty(); });
+    if (const ptrdiff_t unlisted = marks.end() - automatic - kAutomaticMarksListed; unlisted > 0) {
+      tell_(fmt::format("{} earlier automatic marks since {}", unlisted,
+                        IsoTime(automatic->unix_ms)));
+      marks.erase(automatic, automatic + unlisted);
     }
     std::vector<bool> is_own(marks.size(), !is_shared);
     absl::Status status = store_.ForEach(is_shared ? marks.size() : 0, [&](size_t i) {
