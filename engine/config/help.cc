@@ -93,8 +93,7 @@ constexpr std::string_view kUsage =
        norn-server --restore HOST:PORT URL   load a backup, archive or RDB file
        norn-server --check PATH              check any of these, or a log
            ... --partial                     these three accept missing slots
-       norn-server --list URL                show what an archive can restore
-       norn-server --forget URL OWNER        remove a former owner from it
+       norn-server --list|--forget URL       show an archive; remove an owner
        norn-server --repair PATH             cut damage that prevents a start
        norn-server --compare OLD NEW         what differs if NEW replaces OLD
        norn-server --check-system            check this machine's settings

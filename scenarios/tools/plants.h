@@ -97,7 +97,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"torn-transaction", "scenarios/replication/torn_transactions.toml", "continue_along_history"},
     {"backup-one-by-one", "scenarios/production/backups.toml", "replies_true"},
     {"archive-missing-tail", "scenarios/production/archive.toml", "replies_true or loss_model"},
-    {"archive-wrong-branch", "scenarios/production/archive.toml", "replies_true or one_order"},
+    {"archive-wrong-branch", "scenarios/production/archive.toml", "replies_true or one_order", 17},
     {"archive-base-removed", "scenarios/production/archive.toml", "replies_true"},
     {"archive-slot-twice", "scenarios/production/archive.toml", "replies_true"},
     {"archive-mark-unheld", "scenarios/production/archive.toml", "replies_true"},
