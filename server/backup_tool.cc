@@ -17,6 +17,7 @@
 #include "net/tools/backup/typed_time.h"
 #include "server/signals.h"
 #include "server/stored_source.h"
+#include "server/tool_dialer.h"
 #include "server/tool_node.h"
 
 namespace norn::server {
@@ -132,19 +133,12 @@ class BackupTool {
  private:
   // With endpoint-tls alone, only the given address speaks TLS, as on the servers.
   absl::Status MakeAccess() {
-    config::Options options = node_.config().options;
-    const bool nodes_speak_tls = options.tls_cluster || options.tls_replication;
-    // A server's configuration file also tells which ports are those of endpoints.
-    const auto is_port = [this](int64_t port) {
-      return request_.address.ends_with(fmt::format(":{}", port));
-    };
-    const bool may_be_endpoint = options.endpoint_port == 0 || is_port(options.endpoint_port) ||
-                                 is_port(options.endpoint_read_port);
-    options.tls_cluster |= options.endpoint_tls && may_be_endpoint;
-    if (absl::Status status = tls_.Apply(options); !status.ok()) return status;
+    const config::Options& options = node_.config().options;
+    if (absl::Status status = tls_.Apply(WithTlsFor(request_.address, options)); !status.ok())
+      return status;
     access_ = {.address = request_.address,
                .credentials = net::NodeCredentials(options),
-               .tls = nodes_speak_tls,
+               .tls = NodesSpeakTls(options),
                .partial = request_.moment.partial,
                .connect = [this](std::string_view address, Instant deadline) {
                  const bool may_be_tls = access_.tls || address == access_.address;

@@ -1,5 +1,5 @@
 #pragma once
-// How --compare and --status connect and log in: by the options of a replica, or by the variable of redis-cli.
+// How the tools connect and log in: by the options of a replica, or by the variable of redis-cli.
 
 #include <fmt/format.h>
 #include <cstdlib>

@@ -101,10 +101,8 @@ constexpr std::string_view kUsage =
        norn-server --check-system            check this machine's settings
        norn-server --print-config | --version | --help
 
-Examples:
-       norn-server /etc/norn/6379.conf --loglevel verbose
-       norn-server --port 7777 --maxmemory 1gb
-       echo 'maxmemory 128mb' | norn-server -
+Examples: norn-server /etc/norn/6379.conf --port 7777 --maxmemory 1gb
+          echo 'maxmemory 128mb' | norn-server -
 
 Write an option as "name value" in FILE, or as "--name value"; "-" reads a file
 from standard input. The last value wins. A variable such as NORN_MAXMEMORY sets
