@@ -34,6 +34,7 @@ class RetentionRun {
 
   RetentionResult Expire() {
     if (!Succeeds(Load())) return result_;
+    std::erase_if(state_.is_whole, [](const auto& base) { return base.second; });
     own_ = owners_->Of(request_.history);
     if (own_ == nullptr) return result_;
     for (const Owner& owner : owners_->all()) {
@@ -59,6 +60,8 @@ class RetentionRun {
     if (!Succeeds(Load())) return result_;
     forgotten_ = owners_->Named(name);
     if (forgotten_ == nullptr) return {absl::NotFoundError("the archive has no owner " + name)};
+    if (std::ranges::any_of(forgotten_->histories, &ArchivedHistory::has_later_format))
+      return {absl::UnimplementedError("a later version of norn has written that owner's data")};
     for (const ArchivedHistory* history : forgotten_->histories) {
       windows_[history->name.id] = {.marks_from_ms = kEndOfTimeMs, .data_from_ms = kEndOfTimeMs};
     }
@@ -195,7 +198,7 @@ class RetentionRun {
     for (const Chain::Link& link : chain->links) Keep(link.history, link.from);
   }
 
-  // Reads it once. One that cannot be read now does not count as whole.
+  // Reads it once in each run, unless it is damaged. One that cannot be read now does not count as whole.
   bool IsWhole(const BaseName& base) {
     if (state_.is_whole.contains(base.Path())) return state_.is_whole[base.Path()];
     const absl::StatusOr<BaseRecord> record = ReadBase(store_, base);

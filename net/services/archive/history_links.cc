@@ -114,6 +114,8 @@ absl::StatusOr<HistoryLinks> FindLinks(store::ObjectStore& store, const std::str
     if (has_forked && !is_related) common_end = 0;
     if (HasWrites(store, {source->name.id, common_end, source->end_offset()}).value_or(false))
       links.lost = source->name.id;
+    if (has_forked && !is_related && links.lost == source->name.id)
+      links.notes.insert({source->name.id, Note::Kind::kLost, "", source->segments});
   }
   links.notes.insert({id, Note::Kind::kFrom, source->name.id, common_end});
   return links;

@@ -352,7 +352,7 @@ class BackupRestorer {
 
   uint64_t EvictionsAllowed(uint64_t keys) const {
     constexpr uint64_t kBufferBytes = uint64_t{1} << 20;
-    if (is_partial_) return keys;
+    if (is_partial_) return keys / 10;
     const std::vector<uint64_t>& sizes = backup_.definitions.bytes_by_slot;
     const uint64_t key_bytes = std::accumulate(sizes.begin(), sizes.end(), uint64_t{0}) / keys + 1;
     return std::min(keys / 10, primaries_.list().size() * (kBufferBytes / key_bytes + 1));

@@ -181,6 +181,8 @@ void ArchiveChoice::ChooseAcrossTotalLoss(OwnerList* candidates) {
   std::erase_if(earlier, [](const Owner* owner) { return !owner->HasData(); });
   if (moment_.restart == Restart::kAsk || !moment_.is_latest() || earlier.size() != 1) return;
   if (earlier.front()->end_unix_ms > last->begin_unix_ms() || HasRestarted(*last)) return;
+  // The flag may then be meant for a restart of the earlier owner.
+  if (HasRestarted(*earlier.front())) return;
   *candidates = {moment_.restart == Restart::kBefore ? earlier.front() : last};
   moment_.restart = Restart::kAfter;
 }
@@ -270,14 +272,17 @@ void ArchiveChoice::Undo(const Branch& branch) {
 
 // Nothing else shows that the last segments of a writer that has crashed are missing.
 absl::Status ArchiveChoice::CompareWithLaterMarks(RestorePlan* plan) const {
-  constexpr int kMarksReadMax = 4;  // the next ones may be of other owners
+  constexpr int kMarksReadMax =
+      4;  // of the next ones, and of the last; some may be of other owners
   const std::vector<archive::MarkName>& marks = view_.marks();
   return view_.store().ForEach(plan->parts.size(), [&](size_t i) {
     const ArchivedHistory& history = *view_.catalog().Find(plan->parts[i].history());
     if (history.end_unix_ms() >= unix_ms_) return absl::OkStatus();
     auto mark =
         std::ranges::lower_bound(marks, history.end_unix_ms(), {}, &archive::MarkName::unix_ms);
-    for (int left = kMarksReadMax; left > 0 && mark != marks.end(); --left, ++mark) {
+    for (int read = 0; mark != marks.end(); ++read, ++mark) {
+      if (read == kMarksReadMax && marks.end() - mark > kMarksReadMax)
+        mark = marks.end() - kMarksReadMax;
       const auto shards = archive::ReadMark(view_.store(), *mark);
       if (archive::IsUnreadable(shards.status())) continue;
       if (!shards.ok()) return shards.status();
