@@ -100,6 +100,7 @@ class OneServer(OwnersCase):
         shutil.copy(Path(other.folder, "dump.rdb"), self.path("node"))
         self.await_archived(self.server(self.archiving(SAVES), name="node"))
         self.assertIn("--before-restart", self.refused())
+        self.assertIn("stays until --forget", self.tool("--list", self.url))
 
     def test_a_detached_replica_is_a_rival_until_its_primary_follows_it(self) -> None:
         old = self.server(self.archiving())

@@ -187,6 +187,8 @@ class Backup(EndpointCase):
             full.ask("SET", number, b"x" * 100_000)  # which a snapshot compresses, so that they seem to fit
         self.succeeds("--backup", address(full), self.path("compressed"))
         self.fails("evicted", "--restore", address(small), self.path("compressed"))
+        small.ask("FLUSHALL")
+        self.fails("evicted", "--restore", address(small), self.path("compressed"), "--partial")
 
     def test_a_client_that_leaves_holds_no_write_for_long(self):
         server = self.server("server")

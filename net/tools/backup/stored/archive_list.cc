@@ -88,7 +88,7 @@ class OwnerListing {
                    : fmt::format("but {}", MessageOf(last.status()));
     }
     if (history.is_lost())
-      *text += "\n  its shard came back empty, so its end stays until --forget";
+      *text += "\n  its shard came back without its data, so its end stays until --forget";
     return absl::OkStatus();
   }
 
