@@ -104,7 +104,13 @@ void Connection::CountInBudget() {
   RefreshBudget(*state_);
   // A long read takes its turn next.
   if (can_wait && !budget.exhausted && budgeted_bytes_ <= budget.budget_bytes / 16) return;
-  if (budget.is_critical()) CloseForBudget();
+  if (!budget.is_critical()) return;
+  // The memory has run out before the reply has reached its limit.
+  if (can_wait && !closing_ && !area_->replies.exceeded()) {
+    area_->reply_limit.bytes_max = area_->replies.size();
+    RefuseReply();
+  }
+  CloseForBudget();
 }
 
 bool Connection::ReserveInput(WorkArea& area) {
