@@ -309,6 +309,14 @@ std::string_view WriteChecker::WhyLost(WriteId id) const {
   if (MustSurvive(id)) return "";
   if (IsSynchronous(id)) {
     if (AtMember(id, cost::kWarned, sent - settings_.recovery)) return "forced";
+    // A node that took over behind a partition overrules the other side when that ends, however late.
+    const auto overrules = [&](const Takeover& takeover) {
+      return takeover.began <= sent && sent <= takeover.ended && takeover.node != write.node &&
+             members_.Was(takeover.node, SlotOf(id), takeover.began) &&
+             HeldAt(id, takeover.node) == Instant::Past() &&
+             HappenedAt(disruptions_, takeover.node, cost::kWarned, takeover.began, takeover.began);
+    };
+    if (std::ranges::any_of(takeovers_, overrules)) return "forced";
     const auto unseen = [&](const Takeover& takeover) { return WasRolledBackUnseen(takeover, id); };
     return std::ranges::any_of(takeovers_, unseen) ? "restored-id" : "";
   }

@@ -16,6 +16,8 @@
 namespace norn::scenarios {
 namespace {
 
+constexpr Duration kOrderReplyTime = Duration::Millis(10);
+
 class PositionChecker final : public Checker {
  public:
   using Checker::Checker;
@@ -30,7 +32,13 @@ class PositionChecker final : public Checker {
           std::exchange(lives_[node], seen.host(node).deaths()) != seen.host(node).deaths();
       const cluster::History before = std::exchange(reports_[node], reported);
       if (!reported.has_data) continue;
-      NoteTerm(node, reported, starts ? reported : before);
+      // A TAKEOVER that has waited for the start runs before the first look.
+      const bool took_over =
+          starts && HappenedAt(context_.observer.disruptions(), node, cost::kOverrules,
+                               context_.world.now() - kOrderReplyTime);
+      const cluster::History loaded{.reign = took_over ? 0 : reported.reign,
+                                    .offset = reported.offset};
+      NoteTerm(node, reported, starts ? loaded : before);
       const std::string wrong = WhatIsWrong(terms_[seen[node].shard], reported,
                                             starts ? seen.host(node).data().history : "");
       context_.Examine(CheckId::kPositionTrue,
