@@ -169,6 +169,7 @@ class Clusters(OwnersCase):
 
     def test_slots_of_a_lost_shard_that_another_takes_need_a_choice(self) -> None:
         kept, lost = self.cluster("first")
+        self.write(lost, HIGH, "first")  # all shards are cut at its last write, which must follow the other half of the MSET
         node = me(lost)
         lost.kill()
         self.assertEqual(kept.ask("CLUSTER", "FORGET", node.id), "OK")
