@@ -57,6 +57,29 @@ class Clients(LimitedCase):
         self.assertEqual(number(server, "memory_budget_disconnections"), 0)
         self.assertGreater(number(server, "memory_budget_waits"), 0)
 
+    def test_thousands_of_short_writes_fit_while_writes_wait(self) -> None:
+        server = self.limited()
+        pipeline(server.port, values("string", 10_000, FULL, "old"))
+        with memory_loads.connections(server.port, 3001) as (replica, *clients), ThreadPoolExecutor(2) as pool:
+            memory_loads.exchange(dict.fromkeys(clients, memory_loads.END))
+            served = threading.Event()
+
+            def read_slowly() -> None:
+                replica.sendall(encode(["REPLCONF", "capa", "eof"]) + encode(["SYNC"]))
+                while not served.wait(0.02) and replica.recv(MB // 8):
+                    pass
+                replica.close()
+            pool.submit(read_slowly)
+            try:
+                waits = number(server, "memory_budget_waits")
+                writes = pool.submit(pipeline, server.port, values("string", 10_000, 40 * MB, "old"))
+                wait_for(lambda: number(server, "memory_budget_waits") > waits + 3, "writes wait")
+                memory_loads.exchange(dict.fromkeys(clients, encode(["INCR", "count"]) + memory_loads.END))
+            finally:
+                served.set()
+            writes.result()
+        self.assertEqual(server.ask("INCRBY", "count", 0), len(clients))
+
     def test_one_entry_reaches_many_blocked_readers(self) -> None:
         server = self.limited()
         pipeline(server.port, values("string", 10_000, FULL, "old"))

@@ -45,8 +45,6 @@ constexpr size_t kShownBytes = 64;
 constexpr Knob kPushedBytesMax("push-bytes", 64 * 1024);
 // How long a client may take to read the last replies before its connection goes.
 constexpr Duration kFarewell = Duration::Seconds(30);
-// Whoever has been silent for so long may stay so.
-constexpr Duration kSilentUntilRest = Duration::Seconds(1);
 
 // A shorter connection would not earn what its move costs.
 constexpr uint64_t kCommandsBeforeMove = 8;
@@ -198,32 +196,6 @@ int64_t Connection::IdleTimeout() const {
                  session_.endpoint.forwarded
              ? 0
              : timeout_s;
-}
-
-bool Connection::AwaitInput() {
-  const int64_t timeout_s = IdleTimeout();
-  const Instant deadline =
-      timeout_s == 0 ? Instant::Never() : state_->env.clock().Now() + Duration::Seconds(timeout_s);
-  waits_ = true;
-  const env::IoResult result = stream_->Read({}, deadline);
-  waits_ = false;
-  NoteChange();
-  if (arrival_.awaited && result.code == env::IoCode::kDeadline) {
-    rests_ = true;
-    return false;
-  }
-  // It came just then, and so did the task, which must have its turn before anything else can happen to this connection.
-  while (arrival_.awaited) state_->env.executor().Yield();
-  if (result.code == env::IoCode::kDeadline && !closing_)
-    state_->log.Verbose("Closing idle client");
-  return result.ok() && !closing_;
-}
-
-void Connection::MayRest() {
-  if (!waits_ || arrival_.awaited || keeper_ == nullptr || quiet_ == nullptr) return;
-  if (state_->env.clock().Now() - session_.last_interaction < kSilentUntilRest) return;
-  ShrinkBuffers();
-  arrival_.awaited = quiet_->PostWhenReadable(&arrival_);
 }
 
 bool Connection::BeginWait() {

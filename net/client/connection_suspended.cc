@@ -1,5 +1,7 @@
-// A connection whose last command is blocked. It releases its work area and its fiber, and is treated like an idle client until
-// the command is due or the client sends something. From then on it waits on a fiber, like any other blocked command.
+// A connection without a fiber. An idle one gives its fiber up after a second, or at once while memory is short.
+//
+// One whose last command is blocked also releases its work area, and is treated like an idle client until the command is due or the
+// client sends something. From then on it waits on a fiber, like any other blocked command.
 
 #include <utility>
 
@@ -7,6 +9,53 @@
 #include "net/client/connection.h"
 
 namespace norn::net {
+namespace {
+
+// A client that has been silent for so long may stay so.
+constexpr Duration kSilentUntilRest = Duration::Seconds(1);
+
+// All clients may send a request at the same moment. If their stacks would not fit, none keeps its fiber between requests.
+bool LacksRoomForStacks(Node& node, const ExecutorState& state) {
+  constexpr uint64_t kResidentStackBytes = uint64_t{16} * 1024;
+  const uint64_t clients = node.clients().registry(state.index).size() * node.executor_count();
+  return clients * kResidentStackBytes > state.budget.free_bytes + state.budget.budget_bytes / 8;
+}
+
+}  // namespace
+
+bool Connection::AwaitInput() {
+  const bool can_rest = keeper_ != nullptr && quiet_ != nullptr;
+  if (state_->budget.tight && can_rest && LacksRoomForStacks(node_, *state_) &&
+      stream_->Read({}, Instant::Past()).code == env::IoCode::kDeadline) {
+    if (closing_) return false;  // other fibers may have run during the read
+    ShrinkBuffers();
+    rests_ = arrival_.awaited = quiet_->PostWhenReadable(&arrival_);
+    if (rests_) return false;
+  }
+  const int64_t timeout_s = IdleTimeout();
+  const Instant deadline =
+      timeout_s == 0 ? Instant::Never() : state_->env.clock().Now() + Duration::Seconds(timeout_s);
+  waits_ = true;
+  const env::IoResult result = stream_->Read({}, deadline);
+  waits_ = false;
+  NoteChange();
+  if (arrival_.awaited && result.code == env::IoCode::kDeadline) {
+    rests_ = true;
+    return false;
+  }
+  // It came just then, and so did the task, which must have its turn before anything else can happen to this connection.
+  while (arrival_.awaited) state_->env.executor().Yield();
+  if (result.code == env::IoCode::kDeadline && !closing_)
+    state_->log.Verbose("Closing idle client");
+  return result.ok() && !closing_;
+}
+
+void Connection::MayRest() {
+  if (!waits_ || arrival_.awaited || keeper_ == nullptr || quiet_ == nullptr) return;
+  if (state_->env.clock().Now() - session_.last_interaction < kSilentUntilRest) return;
+  ShrinkBuffers();
+  arrival_.awaited = quiet_->PostWhenReadable(&arrival_);
+}
 
 // An endpoint drains its clients and forwarded sessions by whether they have a work area.
 bool Connection::MaySuspend(const std::string_view* args) const {

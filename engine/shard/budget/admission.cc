@@ -162,8 +162,8 @@ void PaceAccepts(ExecutorState& state) {
   do {
     state.env.executor().Park(state.env.clock().Now() + kAcceptPause * executors);
     RefreshBudget(state);
-  } while (state.budget.awaits_relief && state.budget.pressure == MemoryPressure::kMax &&
-           state.env.clock().Now() < deadline);
+    // During a snapshot, eviction frees less than new connections take.
+  } while (IsInDanger(state) && state.env.clock().Now() < deadline);
 }
 
 bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes) {

@@ -1,5 +1,6 @@
 // The dispatcher's part in admission.h: commands that wait for memory, or start again in turn.
 
+#include <algorithm>
 #include <vector>
 
 #include "engine/shard/budget/admission.h"
@@ -26,12 +27,31 @@ void PaceImport(ExecutorState& state, const CommandRef& command) {
   CountMemoryWait(state, began);
 }
 
+// A waiting client keeps a stack and a work area, so thousands of them would take the memory that they wait for.
+bool HasRoomForWaiter(ExecutorState& state) {
+  constexpr uint64_t kWaiterBytes = uint64_t{32} * 1024;
+  const size_t waiters = state.memory_queues.writes.size() + state.memory_queues.reads.size();
+  if (waiters * kWaiterBytes * state.env.executor().Count() < state.budget.budget_bytes / 8)
+    return true;
+  RefreshBudget(state);
+  return state.budget.pressure == MemoryPressure::kNone;
+}
+
+// Tells whether it takes less memory to run the command, and as many like it, than to keep its client waiting.
+bool IsCheaperToRun(const CommandRef& command, const Session& session, size_t commands_behind) {
+  constexpr size_t kCheapBytesMax = size_t{8} * 1024;
+  constexpr size_t kCommandBytesMin = 512;
+  const size_t bytes = command.request_bytes + session.transaction.queued_bytes;
+  return std::max(bytes, kCommandBytesMin) * (commands_behind + 1) <= kCheapBytesMax;
+}
+
 }  // namespace
 
 bool Dispatcher::AwaitMemory(const CommandRef& command, const Session& session) {
   const bool is_queued = session.transaction.open && !command.spec->Has(kNotQueued);
   if (session.from_primary || is_queued) return true;
   if (command.spec->full_name == "cluster|syncslots") PaceImport(state_, command);
+  if (IsCheaperToRun(command, session, behind_.size()) && !HasRoomForWaiter(state_)) return true;
   AwaitWriteRoom(state_, *command.spec, FlagsWithScripts(command, session, state_),
                  behind_.size() + command.word_count, [this] { return sink_->Gone(); });
   runner_.RestartClock();
