@@ -6,6 +6,12 @@
 #include "engine/fiber/spawn.h"
 
 namespace norn::net {
+namespace {
+
+// Under a memory budget, a burst of requests reuses so many stacks instead of taking one for each client.
+constexpr size_t kStartingFibersMax = 16;
+
+}  // namespace
 
 void ConnectionSet::Serve(std::unique_ptr<Connection> connection) {
   connection->set_keeper(this);
@@ -48,13 +54,31 @@ void ConnectionSet::StartTimer(Connection& connection) {
 }
 
 bool ConnectionSet::Attend(Connection& connection) {
+  if (state_.budget.tight && starting_ >= kStartingFibersMax) {
+    queued_.push_back(&connection);
+  } else if (!Start(connection)) {
+    return false;
+  }
+  timers_.erase(TimerOf(connection));
+  return true;
+}
+
+void ConnectionSet::StartQueued() {
+  while (!queued_.empty() && starting_ < kStartingFibersMax && Start(*queued_.front()))
+    queued_.pop_front();
+}
+
+bool ConnectionSet::Start(Connection& connection) {
   try {
     SpawnFiber(state_.env.executor(), [this, at = connection.place()] {
       std::unique_ptr<Connection> own = std::move(*at);
       resting_->erase(at);
+      --starting_;
+      StartQueued();
       Serve(std::move(own));
+      StartQueued();  // there may have been no memory for a stack
     });
-    timers_.erase(TimerOf(connection));
+    ++starting_;
     return true;
   } catch (const std::bad_alloc&) {
     return false;

@@ -9,6 +9,7 @@
 //
 // Belongs to its executor.
 
+#include <deque>
 #include <functional>
 #include <list>
 #include <map>
@@ -47,6 +48,9 @@ class ConnectionSet final : private ConnectionKeeper {
   void KeepUntilTheEnd();
 
  private:
+  // Spawns its fiber. Returns false without memory for a stack.
+  bool Start(Connection& connection);
+  void StartQueued();
   bool Attend(Connection& connection) override;
   void ServeFrames(env::Stream& stream, const Session& link, std::string_view first) override {
     endpoint_.serve_frames(stream, link, first);
@@ -68,6 +72,8 @@ class ConnectionSet final : private ConnectionKeeper {
   std::map<TimerKey, Connection*> timers_;  // of idle connections
   std::optional<env::FiberId> timer_fiber_;
   Instant timer_fiber_wakes_at_ = Instant::Never();
+  size_t starting_ = 0;             // fibers that have not run yet
+  std::deque<Connection*> queued_;  // resting connections with input, behind those
 };
 
 }  // namespace norn::net
