@@ -273,7 +273,12 @@ void HeartbeatReader::LearnForgotten(const Heartbeat& beat, Instant now) {
     // An owner of slots goes only by an order to this node itself: its replica still has to replace it, and whoever spread the word
     // may not have known what it owns. Valkey: goes.
     if (node == nullptr || node->owns_slots()) continue;
-    if (!forgetting_.IsPardoned(forgotten, now)) forgetting_.Remove(forgotten.id, now);
+    if (forgetting_.IsPardoned(forgotten, now)) continue;
+    const bool is_own_replica =
+        context_.self().owns_slots() && node->shard == context_.self().shard;
+    if (!forgetting_.Remove(forgotten.id, now) || !is_own_replica) continue;
+    speaker_.TellSoon();
+    speaker_.TellEveryone(now);
   }
 }
 

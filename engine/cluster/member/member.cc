@@ -316,9 +316,9 @@ void Member::Seek(const NodeId& id, const NodeEndpoint& endpoint, Instant now) {
 
 void Member::Forget(const NodeId& id, Instant now) {
   forgetting_.RemoveByOrder(id, now);
-  for (const auto& [other, node] : context_.view->nodes()) {
-    if (&node != &context_.self()) speaker_.SendBeat(other, Heartbeat::Kind::kPing, now);
-  }
+  // In full heartbeats, which arrive before the next request for the lease (L4 of lease.h).
+  speaker_.TellSoon();
+  speaker_.TellEveryone(now);
   reactions_.Hurry();
 }
 

@@ -250,8 +250,7 @@ TEST(Member, ForgettingIsToldAndHolds) {
   room.Of(1).Forget(Node(3), room.now());
   room.Settle();
   EXPECT_FALSE(room.Knows(1, 3));
-  room.Run(500);
-  EXPECT_FALSE(room.Knows(2, 3));  // by the extension
+  EXPECT_FALSE(room.Knows(2, 3));  // by the extension, at once
   room.Run(3000);
   EXPECT_FALSE(room.Knows(1, 3));  // although it still speaks
   EXPECT_FALSE(room.Knows(2, 3));
