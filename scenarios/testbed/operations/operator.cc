@@ -45,8 +45,16 @@ bool Operator::Answers(NodeNumber node) const {
 std::optional<std::string> Operator::Order(NodeNumber node, const Words& words) {
   Wire& wire = *wires_[node];
   if (!wire.Connect(*env_, kCallMax)) return std::nullopt;
+  // A MEET overrules a FORGET until its handshake ends.
+  const bool meets = words.size() > 1 && words[1] == "MEET";
+  const OperatorCommands::Id id = observer_.commands().Sent(node, meets ? words : Words());
   const auto replies = wire.Call(*env_, {words}, kCallMax);
-  if (!replies || replies->front().IsError()) return std::nullopt;
+  if (!replies) return std::nullopt;
+  if (replies->front().IsError()) {
+    observer_.commands().Refused(id);
+    return std::nullopt;
+  }
+  observer_.commands().Accepted(id);
   return replies->front().text;
 }
 
@@ -189,7 +197,6 @@ void Operator::Introduce(NodeNumber node) {
     if (i == node || !Answers(i) || !Answers(node)) continue;
     if (world_.now() < alone_until_[node] || world_.now() < alone_until_[i]) continue;
     if (hosts_[i]->view()->Find(observer_.IdOf(node)) != nullptr) continue;
-    observer_.MayMeet(i, observer_.IdOf(node));
     Order(i, {"CLUSTER", "MEET", hosts_[node]->node()->ip(), std::to_string(kServerPort)});
   }
 }
@@ -202,7 +209,6 @@ void Operator::TakeIn(NodeNumber node) {
   if (!owner || *owner == node || !Answers(*owner)) return;
   const cluster::NodeId primary = observer_.IdOf(*owner);
   if (view.Find(primary) == nullptr) {
-    observer_.MayMeet(node, primary);
     Order(node, {"CLUSTER", "MEET", hosts_[*owner]->node()->ip(), std::to_string(kServerPort)});
     return;
   }

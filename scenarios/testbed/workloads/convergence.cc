@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,6 +28,8 @@ class ConvergenceWorkload final : public Workload {
     if (run_.scenario().ending.kind == Ending::kHealQuorum) KillMinority();
     copies_before_ = run_.observer().full_copies();
   }
+
+  void OnNodeStopped(size_t node, bool /*in_order*/) override { restarted_.insert(node); }
 
   void Check() override {
     Close();
@@ -55,7 +58,7 @@ class ConvergenceWorkload final : public Workload {
     }
   }
 
-  // Another node of its shard lives and has the data.
+  // Another node of its shard lives and has the data. A replica that has only its files waits for its primary, as in Valkey.
   bool MayGo(NodeNumber node) const {
     for (NodeNumber other = 0; other < run_.hosts().size(); ++other) {
       const NodeView* const view = run_.hosts()[other]->view();
@@ -63,8 +66,9 @@ class ConvergenceWorkload final : public Workload {
           run_.layout().ShardOf(other) != run_.layout().ShardOf(node))
         continue;
       const std::optional<size_t> follows = run_.PrimaryOf(other);
-      if (run_.observer().IsPrimary(other) ||
-          (follows && *follows == node && view->self().history.has_data)) {
+      const bool has_only_files = restarted_.contains(other) && view->self().told.no_failover;
+      const bool has_data = view->self().history.has_data && !has_only_files;
+      if (run_.observer().IsPrimary(other) || (follows && *follows == node && has_data)) {
         return true;
       }
     }
@@ -132,6 +136,7 @@ class ConvergenceWorkload final : public Workload {
   Run& run_;
   ClusterRecord& record_;
   std::unique_ptr<Closing> closing_;
+  std::set<size_t> restarted_;
   uint64_t copies_before_ = 0;  // the end of the faults
 };
 
