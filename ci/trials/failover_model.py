@@ -1,4 +1,4 @@
-"""Compares `norn-sim whatif --server both` with real Valkey and real norn: five faults in three layouts.
+"""Compares `norn-sim whatif --server both` with real Valkey and real norn: up to five faults in each of six layouts.
 
 Prints the table of the manual. Fails unless each predicted median outage is within 25% or one second of the measured one, and both agree
 on whether writes are lost and whether the outage ends.
@@ -17,7 +17,7 @@ from typing import Any, NamedTuple, Sequence
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import tree
 from durability_hosts import UNSHARE
-from failover_run import FAULTS, LAYOUTS, Layout
+from failover_run import LAYOUTS, Layout
 
 sys.path.insert(0, os.path.join(tree.ROOT, "ci", "process"))
 from harness import NORN  # noqa: E402
@@ -53,12 +53,18 @@ def listing(layout: Layout) -> str:
         for number, host in enumerate(hosts, primary):
             role, owned = ("master -", f" {slots[0]}-{slots[-1]}") if number == primary else (f"slave {primary:040x}", "")
             lines.append(f"{number:040x} 192.0.2.{ord(host)}:{7000 + number}@{17000 + number} {role} 0 0 {shard + 1} connected{owned}\n")
+    for number, host in enumerate(layout.witnesses, len(lines) + 1):
+        lines.append(f"{number:040x} 192.0.2.{ord(host)}:{7000 + number}@{17000 + number} master - 0 0 0 connected\n")
     return "".join(lines)
+
+
+def servers_of(layout: Layout) -> Sequence[str]:
+    return ("norn",) if layout.witnesses else SERVERS
 
 
 def predict(layout: Layout, server: str) -> dict[str, Figures]:
     settings = [word for name, value in layout.options().items() for word in ("--set", f"{name}={value}")]
-    argv = [NORN_SIM, "whatif", "--server", server, "--nodes", "-", *settings, "--faults", ",".join(FAULTS), "--seeds", "1..9",
+    argv = [NORN_SIM, "whatif", "--server", server, "--nodes", "-", *settings, "--faults", ",".join(layout.faults), "--seeds", "1..9",
             "--writes-per-second", "75", "--no-advice", "--json"]
     done = subprocess.run(argv, input=listing(layout), capture_output=True, text=True, check=False)
     if done.returncode != 0:
@@ -94,19 +100,20 @@ def main(argv: Sequence[str]) -> int:
     args = parser.parse_args(argv)
     os.makedirs(args.out, exist_ok=True)
     seeds = range(1, args.runs + 1)
-    names = [f"{server}-{layout}-{fault}-{seed}" for seed in seeds for server in SERVERS for layout in LAYOUTS for fault in FAULTS]
+    names = [f"{server}-{name}-{fault}-{seed}" for seed in seeds for name, layout in LAYOUTS.items() for server in servers_of(layout)
+             for fault in layout.faults]
     with ThreadPoolExecutor(args.jobs) as pool:
         runs = dict(zip(names, pool.map(lambda name: measure(name, args.out, args.valkey), names)))
     print("| layout | fault | Valkey, predicted | measured | norn, predicted | measured |\n|---|---|---|---|---|---|")
     wrong = []
     for name, layout in LAYOUTS.items():
-        predicted = {server: predict(layout, server) for server in SERVERS}
-        for fault in FAULTS:
+        predicted = {server: predict(layout, server) for server in servers_of(layout)}
+        for fault in layout.faults:
             pairs = {server: (predicted[server][fault], medians([runs[f"{server}-{name}-{fault}-{seed}"] for seed in seeds]))
-                     for server in SERVERS}
+                     for server in predicted}
             wrong += [f"{server}, {name}, {fault}" for server, pair in pairs.items() if not agree(*pair)]
-            cells = " | ".join(str(figures) for pair in pairs.values() for figures in pair)
-            print(f"| {layout.title if fault == FAULTS[0] else ''} | `{fault}` | {cells} |", flush=True)
+            cells = " | ".join(str(figures) for server in SERVERS for figures in pairs.get(server, ("", "")))
+            print(f"| {layout.title if fault == layout.faults[0] else ''} | `{fault}` | {cells} |", flush=True)
     for cell in wrong:
         print(f"WRONG: {cell}")
     return 1 if wrong else 0

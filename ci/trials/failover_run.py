@@ -23,8 +23,6 @@ from cluster import slot_of  # noqa: E402
 from harness import is_norn, wait_for  # noqa: E402
 from wire import Wire, WireError  # noqa: E402
 
-TIMEOUT_S = 5
-FAULT_S = 2 * TIMEOUT_S + 4  # as in whatif
 WRITE_EVERY_S = 0.04
 GAP_MIN_S = 4 * WRITE_EVERY_S  # a shorter time without a write is noise
 NO_SUCH_MAC = "02:00:00:00:00:01"
@@ -35,10 +33,13 @@ FAULTS = ("kill", "host", "return", "partition", "restart")
 class Layout:
     title: str
     shards: tuple[str, ...]  # a letter for the host of each node, the primary first
-    persistence: dict[str, str]
+    settings: dict[str, str]
+    timeout_s: int = 5
+    faults: tuple[str, ...] = FAULTS
+    witnesses: str = ""  # a letter for the host of each; Valkey has none
 
     def options(self) -> dict[str, str]:
-        return {"cluster-node-timeout": str(TIMEOUT_S * 1000), "repl-diskless-sync-delay": "0", **self.persistence}
+        return {"cluster-node-timeout": str(self.timeout_s * 1000), "repl-diskless-sync-delay": "0", **self.settings}
 
     def slots(self, shard: int) -> range:
         return range(shard * 16384 // len(self.shards), (shard + 1) * 16384 // len(self.shards))
@@ -48,6 +49,11 @@ LAYOUTS = {
     "spread": Layout("3 shards on 6 hosts, no persistence", ("ad", "be", "cf"), {"save": ""}),
     "packed": Layout("3 shards on 3 hosts, two primaries on one, snapshots", ("ac", "ab", "cb"), {"save": "3600 1"}),
     "two": Layout("2 shards of 3 nodes, `appendfsync always`", ("ace", "bdf"), {"save": "", "appendonly": "yes", "appendfsync": "always"}),
+    "default": Layout("3 shards of 3 nodes, node timeout 15 s", ("adg", "beh", "cfi"), {"save": ""}, 15, ("kill", "host")),
+    "handover": Layout("3 shards, `shutdown-on-sigterm failover`", ("ad", "be", "cf"), {"save": "", "shutdown-on-sigterm": "failover"},
+                       faults=("restart",)),
+    "single": Layout("a primary, a synchronous replica and a witness", ("ab",),
+                     {"save": "", "cluster-single-shard": "yes", "target-sync-replicas": "1"}, witnesses="c"),
 }
 
 
@@ -97,6 +103,7 @@ class Cluster:
         self.muted: list[Host] = []
         self.shards = [[Host(next(numbers), folder, argv) for _ in hosts] for hosts in layout.shards]
         self.nodes = [node for shard in self.shards for node in shard]
+        self.nodes += [Host(next(numbers), folder, [*argv, "--cluster-witness", "yes"]) for _ in layout.witnesses]
         self.keys = [next(f"k{n}" for n in range(999) if slot_of(f"k{n}") in layout.slots(i)) for i in range(len(self.shards))]
 
     def await_all(self, holds: Callable[[Host], object], what: str) -> None:
@@ -120,14 +127,18 @@ class Cluster:
             node.ask("CLUSTER", "SET-CONFIG-EPOCH", str(i + 1))
             for other in self.nodes[:i]:
                 node.ask("CLUSTER", "MEET", other.ip, str(PORT))
+        # At its shutdown, Valkey fails over only to a replica that it knew when that replica connected.
+        names = [node.ask("CLUSTER", "MYID") for node in self.nodes]
+        self.await_all(lambda node: set(names) <= set(node.ask("CLUSTER", "NODES").split()), "all nodes to know all")
         for primary, *replicas in self.shards:
             order = ("CLUSTER", "REPLICATE", primary.ask("CLUSTER", "MYID").decode())
             self.await_all(lambda node: node not in replicas or node.ask(*order) == "OK", "replicas")  # noqa: B023
-        self.await_all(lambda node: node.ask("CLUSTER", "NODES").count(b"slave") == len(self.nodes) - len(self.shards), "all roles")
+        replica_count = sum(len(shard) - 1 for shard in self.shards)
+        self.await_all(lambda node: node.ask("CLUSTER", "NODES").count(b"slave") == replica_count, "all roles")
         self.await_health()
 
     def on_host_of(self, shard: int) -> list[Host]:
-        hosts = "".join(self.layout.shards)
+        hosts = "".join(self.layout.shards) + self.layout.witnesses
         return [node for node, host in zip(self.nodes, hosts) if host == self.layout.shards[shard][0]]
 
     def mute(self, node: Host, towards: Iterable[str]) -> None:
@@ -145,7 +156,9 @@ class Cluster:
         kept: set[bytes] = set()
         for key, shard in zip(self.keys, self.shards):
             def read() -> list[list[bytes]]:
-                return [reply for node in shard if isinstance(reply := node.ask("SMEMBERS", key), list)]  # noqa: B023
+                # The replica of a single shard serves reads too.
+                primaries = [node for node in shard if node.info("INFO", "replication").get("role") == "master"]  # noqa: B023
+                return [reply for node in primaries if isinstance(reply := node.ask("SMEMBERS", key), list)]  # noqa: B023
             kept.update(wait_for(lambda: len(replies := read()) == 1 and replies, "one primary", 60)[0])
         return sum(member not in kept for writer in writers for member in writer.acknowledged)
 
@@ -164,7 +177,7 @@ def restart_all(cluster: Cluster, draw: random.Random) -> None:
 def strike(cluster: Cluster, fault: str, shard: int) -> None:
     primary = cluster.shards[shard][0]
     others = [node for node in cluster.nodes if node is not primary]
-    began = time.monotonic()
+    began, timeout_s = time.monotonic(), cluster.layout.timeout_s
     if fault == "kill":
         primary.kill()
     elif fault == "partition":
@@ -176,10 +189,10 @@ def strike(cluster: Cluster, fault: str, shard: int) -> None:
             cluster.mute(node, [f"{NETWORK}.254"] + [other.ip for other in cluster.nodes if other is not node])
         for node in cluster.on_host_of(shard):
             node.kill()
-    time.sleep(max(0, began + TIMEOUT_S / 2 - time.monotonic()))
+    time.sleep(max(0, began + timeout_s / 2 - time.monotonic()))
     if fault == "return":
         cluster.heal()
-    time.sleep(FAULT_S - TIMEOUT_S / 2)
+    time.sleep(1.5 * timeout_s + 4)  # two node timeouts and 4 s in all, as in whatif
 
 
 def measure(cluster: Cluster, fault: str, seed: int) -> dict[str, Optional[float]]:
@@ -189,7 +202,7 @@ def measure(cluster: Cluster, fault: str, seed: int) -> dict[str, Optional[float
     everyone = [writer for shard in writers for writer in shard]
     for writer in everyone:
         writer.start()
-    time.sleep(draw.uniform(2, 2 + TIMEOUT_S / 2))  # pings are at any phase
+    time.sleep(draw.uniform(2, 2 + cluster.layout.timeout_s / 2))  # pings are at any phase
     if fault == "restart":
         restart_all(cluster, draw)
     else:
