@@ -53,6 +53,7 @@
 #include "scenarios/tools/processes/progress.h"
 #include "scenarios/tools/reached.h"
 #include "scenarios/tools/replay/replay_command.h"
+#include "scenarios/tools/run_bounds.h"
 #include "scenarios/tools/serve/serve_command.h"
 #include "scenarios/tools/story_files.h"
 #include "scenarios/tools/usage_hints.h"
@@ -75,7 +76,11 @@ struct SeedRange {
 };
 
 struct Arguments {
-  std::string Again() const { return plant.empty() ? file : file + " --plant " + plant; }
+  std::string Again() const {
+    std::string text = plant.empty() ? file : file + " --plant " + plant;
+    for (const std::string& flag : bounds.Flags()) text += " " + flag;
+    return text;
+  }
 
   std::string program;
   std::string file;
@@ -86,6 +91,7 @@ struct Arguments {
   std::string report;  // the folder of pages
   std::string plant;
   std::string junit;
+  RunBounds bounds;
   bool json = false;  // in place of the seeds' lines
   bool first_failure = false;
   std::string until;  // a worker's run ends as soon as this check has failed
@@ -152,12 +158,15 @@ Played PlaySeed(const Scenario& scenario, const Arguments& arguments, const RunO
     });
     watched.timeline = &timeline;
   }
-  const RunResult result = RunScenario(scenario, ServersOfAllReleases(), watched);
+  RunResult result = RunScenario(scenario, ServersOfAllReleases(), watched);
+  const bool checks_held = result.passed();
+  arguments.bounds.Apply(result);
   const double wall_s = Now() - begun;
   if (!result.passed()) {
     fmt::print(stderr, "{}", FailureText(result, arguments.program, arguments.Again()));
     static bool diagnosed = false;  // of many seeds that fail, only a process's first
-    if (!std::exchange(diagnosed, true)) fmt::print(stderr, "{}", Diagnosis(result));
+    if (!checks_held && !std::exchange(diagnosed, true))
+      fmt::print(stderr, "{}", Diagnosis(result));
   }
   return {ResultLine(result, wall_s), result.hash, Finished(result, wall_s)};
 }
@@ -235,6 +244,7 @@ class Worker {
                                       std::to_string(stride)};
     if (!arguments.report.empty()) words.insert(words.end(), {"--report", arguments.report});
     if (!arguments.plant.empty()) words.insert(words.end(), {"--plant", arguments.plant});
+    for (const std::string& flag : arguments.bounds.Flags()) words.push_back(flag);
     return process_.Start(std::move(words), {});
   }
 
@@ -378,11 +388,11 @@ int ConcludeRun(const Scenario& scenario, const Arguments& arguments, const Camp
   for (const std::string& idler : summary.idlers) {
     fmt::print(stderr, "  FAIL: {} in {} runs\n", idler, totals.runs);
   }
-  if (scenario.checks.empty()) {
+  if (scenario.checks.empty() && arguments.bounds.Flags().empty()) {
     fmt::print(
         stderr,
         "  WARNING: nothing was checked: the scenario has no `checks`, so it passes whatever "
-        "is lost. Add checks = \"all\"; --json has the figures for a bound of your own.\n");
+        "is lost. Add checks = \"all\", or give --max-lost and --max-outage.\n");
   }
   if (arguments.json) fmt::print("{}", RunJson(scenario, state.runs(), summary.idlers));
   const CampaignSession session{.program = arguments.program, .verb = "run"};
@@ -587,6 +597,7 @@ CLI::App* AddRun(CLI::App& app, Arguments& arguments) {
   run->add_option("--report", arguments.report,
                   "write a page that shows the run into this folder; with --seeds one for each "
                   "seed that fails");
+  arguments.bounds.AddTo(*run);
   run->add_flag("--json", arguments.json,
                 "print JSON: each seed's verdict, outage and lost writes");
   run->add_option("--junit", arguments.junit, "write the result to this file as JUnit XML");
@@ -735,7 +746,7 @@ int Main(int argc, char** argv) {
   CLI::App* checked = truth.AddTo(app, arguments.seeds);
   auto* help =
       app.add_subcommand("help", "describe the verbs, one verb, or the keys of scenario files");
-  help->add_option("TOPIC", topic, "a verb, or: all, scenario");
+  help->add_option("TOPIC", topic, "a verb, or: all, scenario, keys");
   const VerbHelp verbs(app);
   try {
     app.parse(argc, argv);

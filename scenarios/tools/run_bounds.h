@@ -1,0 +1,80 @@
+#pragma once
+// `norn-sim run --max-outage` and `--max-lost`: a seed above a bound fails as if a check had failed.
+
+#include <fmt/format.h>
+#include <CLI/CLI.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "scenarios/testbed/run/report.h"
+#include "scenarios/testbed/spec/scenario_file.h"
+
+namespace norn::scenarios {
+
+class RunBounds {
+ public:
+  // This must outlive the parsing.
+  void AddTo(CLI::App& verb) {
+    const auto take = [this](const std::string& text) -> std::string {
+      return ParseDuration(text, &outage_ns_.emplace())
+                 ? ""
+                 : "takes a time with its unit, as 6s or 500ms";
+    };
+    verb.add_option("--max-outage")
+        ->description("fail a seed whose outage is longer, or does not end: 6s, 500ms")
+        ->type_name("TIME")
+        ->check(take);
+    verb.add_option("--max-lost", lost_, "fail a seed that loses more acknowledged writes")
+        ->check(CLI::Range(0, 1'000'000'000));
+  }
+
+  // Returns the arguments that give another process the same bounds.
+  std::vector<std::string> Flags() const {
+    std::vector<std::string> flags;
+    if (outage_ns_) flags.push_back("--max-outage=" + FormatDuration(*outage_ns_));
+    if (lost_) flags.push_back(fmt::format("--max-lost={}", *lost_));
+    return flags;
+  }
+
+  // Keeps an earlier failure. A figure that was not measured meets no bound.
+  void Apply(RunResult& result) const {
+    for (const auto& [check, excess] : {std::pair("max_lost", LossExcess(result)),
+                                        std::pair("max_outage", OutageExcess(result))}) {
+      if (!result.passed() || excess.empty()) continue;
+      result.failed_check = check;
+      result.message = excess;
+    }
+  }
+
+ private:
+  std::string LossExcess(const RunResult& result) const {
+    if (!lost_) return "";
+    if (!CountsLosses(result))
+      return "lost writes were not counted: that needs acknowledged writes of workload.write in a "
+             "cluster, or of workload.ledger";
+    if (result.writes_lost <= *lost_) return "";
+    return fmt::format("{} acknowledged writes were lost, and the bound is {}", result.writes_lost,
+                       *lost_);
+  }
+
+  std::string OutageExcess(const RunResult& result) const {
+    if (!outage_ns_) return "";
+    if (result.outages_measured == 0) return "no outage was measured: the nodes never took writes";
+    if (result.outages_unended > 0)
+      return "an outage lasted until the scenario's end, which meets no bound";
+    // In milliseconds, as it is printed.
+    if (std::cmp_less_equal((result.outage_us + 500) / 1000, Duration::Nanos(*outage_ns_).millis()))
+      return "";
+    return fmt::format("the longest outage took {:.3f} s, and the bound is {}",
+                       OutageSeconds(result), FormatDuration(*outage_ns_));
+  }
+
+  std::optional<int64_t> outage_ns_;
+  std::optional<uint64_t> lost_;
+};
+
+}  // namespace norn::scenarios
