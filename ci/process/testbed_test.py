@@ -93,7 +93,8 @@ class Testbed(unittest.TestCase):
         self.assertNotIn("hunter2", "".join([first.stdout, first.stderr, worse.stdout, *written]))
 
     def test_a_cluster_that_takes_no_writes_is_never_green(self):
-        self.assertIn("no figures", self.sim("whatif", *SMALL, "--set", "min-replicas-to-write=2", "--faults", "kill", code=1).stdout)
+        self.assertIn("no figures", self.sim("whatif", *SMALL, "--set", "min-replicas-to-write=2", "--replicas", "1", "--faults", "kill",
+                                            code=1).stdout)
         self.write("idle.toml", 'name = "idle"\nduration = "1s"\n[node.options]\nmin-replicas-to-write = 2\n'
                    '[cluster]\nshards = 3\nseed_config = true\n[workload]\nwrite = 1\n')
         said = self.sim("run", "idle.toml", code=1).stderr
@@ -112,8 +113,36 @@ class Testbed(unittest.TestCase):
         for words in ("--help", "help"):
             self.assertEqual(verbs(words), ["whatif", "run", "explore", "serve", "explain"])
         self.assertLessEqual({"whatif", "minimise", "campaign", "replay"}, set(verbs("help", "all")))
-        for topic in ("all", "scenario", *verbs("help", "all")):
+        for topic in ("all", "scenario", "keys", *verbs("help", "all")):
             self.assertNotRegex(self.sim("help", topic).stdout, r"\bstory\b|(?<!norn-sim )\bstories\b(?!  )", topic)
+
+    def test_help_scenario_is_short_and_its_example_meets_or_exceeds_bounds(self) -> None:
+        guide, keys = self.sim("help", "scenario").stdout, self.sim("help", "keys").stdout
+        self.assertLess(guide.count("\n"), 60)
+        for kind in re.findall(r"^  (\w+)  ", guide, re.M):
+            self.assertIn(f"[faults.{kind}]", keys)
+        self.write("example.toml", "\n".join(re.findall(r"^    (.*)$", guide, re.M)))
+        run = json.loads(self.sim("run", "example.toml", "--json").stdout)["runs"][0]
+        self.sim("run", "example.toml", "--max-lost", str(run["writes_lost"]), "--max-outage", f"{run['outage_s']}s")
+        self.assertIn("check=max_lost", self.sim("run", "example.toml", "--max-lost", str(run["writes_lost"] - 1), code=1).stdout)
+        failed = self.sim("run", "example.toml", "--seeds", "1..2", "--max-outage", "10ms", "--junit", "run.xml", code=1)
+        self.assertEqual(failed.stdout.count("check=max_outage"), 2)
+        self.assertIn("the bound is 10ms", self.read("run.xml"))
+        self.assertIn("with its unit", self.sim("run", "example.toml", "--max-outage", "6", code=2).stderr)
+
+    def test_a_figure_that_was_not_measured_meets_no_bound(self) -> None:
+        self.write("reads.toml", 'name = "reads"\nduration = "200ms"\n[clients]\ncount = 1\n[workload]\nread = 1\n')
+        self.assertIn("were not counted", self.sim("run", "reads.toml", "--max-lost", "0", code=1).stderr)
+
+    def test_the_shard_that_replaces_sentinel_fails_over_and_passes_all_checks(self) -> None:
+        self.write("sentinel.conf", "sentinel monitor shop 192.0.2.1 6379 2\n")
+        said = self.sim("whatif", "--config", "sentinel.conf", *SMALL, "--endpoints", "2", "--set", "target-sync-replicas=1", "--faults",
+                        "host,restart", "--writes-per-second", "50", "--max-outage", "2s", "--max-lost", "0", "--no-advice", "--report", "out").stdout
+        self.assertIn("5 nodes (with 1 witness and 2 endpoint-only nodes) in 1 shard", said)
+        self.assertIn("Sentinel itself is not modelled", said)
+        written = next(name for name in os.listdir(os.path.join(self.folder, "out")) if re.fullmatch(r"host-\d\.toml", name))
+        self.write("all.toml", re.sub(r"checks = \[.*?\]", 'checks = "all"', self.read("out/" + written), flags=re.S))
+        self.sim("run", "all.toml", "--max-outage", "2s")
 
     def test_an_upgrade_without_its_engine_is_refused(self):
         self.assertIn("norn-engine.so is missing", self.sim("whatif", "--faults", "upgrade", code=2).stderr)

@@ -4,6 +4,7 @@
 
 #include "engine/cluster/file/norn_memory.h"
 #include "scenarios/testbed/nodes/server.h"
+#include "scenarios/testbed/spec/shard_zones.h"
 
 namespace norn::scenarios {
 namespace {
@@ -60,10 +61,14 @@ cluster::NodesFile SeededConfig::FileOf(NodeNumber node) const {
     line.ip = *cluster::IpText::Parse(ips_[i]);
     (tls_ ? line.tls_port : line.tcp_port) = kServerPort;
     line.bus_port = kBusPort;
-    line.shard_id = shards_[shard];
+    line.shard_id =
+        HoldsData(shard) ? shards_[shard] : *cluster::ClusterShardId::Parse(ids_[i].view());
     line.flags = i == node ? cluster::node_flag::kMyself : cluster::NodeFlags{0};
     line.config_epoch = shard + 1;
-    if (layout_.IsPrimary(i)) {
+    if (!HoldsData(shard)) {
+      line.flags |= cluster::node_flag::kPrimary;
+      line.config_epoch = ++file.current_epoch;
+    } else if (layout_.IsPrimary(i)) {
       line.flags |= cluster::node_flag::kPrimary;
       line.slots.SetRange(layout_.SlotsOf(shard));
     } else {

@@ -7,9 +7,14 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/base/words.h"
 #include "engine/cluster/file/nodes_file.h"
+#include "engine/fiber/spawn.h"
 #include "engine/persist/file_source.h"
+#include "scenarios/testbed/clients/wire.h"
+#include "scenarios/testbed/nodes/layout.h"
 #include "scenarios/testbed/nodes/slow_full_sync.h"
+#include "scenarios/testbed/nodes/valkey_bus_link.h"
 #include "scenarios/testbed/nodes/wrapped_env.h"
 
 namespace norn::scenarios {
@@ -19,6 +24,8 @@ namespace {
 constexpr std::string_view kLastRunFile = "simulated-last-run";
 constexpr std::string_view kEndedInOrder = "stopped";
 constexpr Duration kValkeyAckEvery = Duration::Seconds(1);
+// Valkey looks this often whether a shutdown can finish.
+constexpr Duration kValkeyCronEvery = Duration::Millis(100);
 // Valkey counts this from the end of the load, and the engine from its own start.
 constexpr Duration kValkeyWritableDelay = Duration::Seconds(2);
 
@@ -27,6 +34,10 @@ struct ServerModel {
   DataModel data;
   bool logs = false;
   bool saves = false;
+  bool fails_over = false;  // Valkey, at SIGTERM
+  ValkeyPings pings = {};
+
+  Duration save_time() const { return saves ? data.load_time() : Duration{}; }
 };
 
 absl::Status SetModelOption(const std::string& name, const std::string& value, ServerModel& model) {
@@ -43,6 +54,19 @@ absl::Status SetModelOption(const std::string& name, const std::string& value, S
   *figure = ParseMemory(value).value_or(0);
   if (*figure > 0) return absl::OkStatus();
   return absl::InvalidArgumentError(name + " takes bytes, more than 0, as 500mb");
+}
+
+// Parks.
+ValkeyPings ReadValkeyPings(env::Disk& disk, const ServerOptions& options) {
+  int64_t timeout_ms = 0;
+  int64_t interval_ms = 0;
+  for (const auto& [name, value] : options) {
+    if (name == "cluster-node-timeout") timeout_ms = ParseInt64(value).value_or(0);
+    if (name == "cluster-ping-interval") interval_ms = ParseInt64(value).value_or(0);
+  }
+  if (interval_ms <= 0 || interval_ms > timeout_ms / 2) interval_ms = timeout_ms / 2;
+  const absl::StatusOr<cluster::NodesFile> file = cluster::LoadNodesFile(disk, "nodes.conf", false);
+  return ValkeyPings::Of(file.ok() ? file->nodes.size() : 1, Duration::Millis(interval_ms));
 }
 
 void SleepUntil(env::Env& env, Instant until) {
@@ -82,7 +106,8 @@ class ModelEnv final : public WrappedEnv {
     const Duration load =
         formed_ && (model_.logs || model_.saves) ? model_.data.load_time() : Duration{};
     Duration silent = model_.valkey ? Duration{} : load;
-    if (formed_ && *last == kEndedInOrder) silent = silent + StopTime();
+    if (formed_ && *last == kEndedInOrder && !model_.fails_over)
+      silent = silent + model_.save_time();
     SleepUntil(plain_, clock().Now() + silent);
     if (!model_.valkey) return absl::OkStatus();
     if (load > Duration{}) opens_at_ = clock().Now() + load + kValkeyWritableDelay;  // V3
@@ -90,6 +115,23 @@ class ModelEnv final : public WrappedEnv {
   }
 
   void AwaitLoad() { SleepUntil(plain_, opens_at_); }
+
+  // V2. Parks.
+  void PauseWrites(const std::string& own_ip) {
+    const uint64_t wait_ns = entropy().Next() % static_cast<uint64_t>(kValkeyAckEvery.ns);
+    const Duration pause = Duration::Nanos(static_cast<int64_t>(wait_ns)) + kValkeyCronEvery +
+                           (model_.fails_over ? model_.save_time() : Duration{});
+    const Instant until = clock().Now() + pause;
+    Wire wire(fmt::format("{}:{}", own_ip, kServerPort));
+    // The engine's own pause takes over before this one ends.
+    const std::string pause_ms = std::to_string((pause + kValkeyCronEvery).millis());
+    if (wire.Connect(plain_, pause))
+      wire.Call(plain_, {{"CLIENT", "PAUSE", pause_ms, "WRITE"}}, pause);
+    wire.Close();
+    SleepUntil(plain_, until);
+  }
+
+  bool is_valkey() const { return model_.valkey; }
 
   void Exit(int code) override {
     if (code == 0) disk().Replace(kLastRunFile, kEndedInOrder).IgnoreError();
@@ -99,13 +141,6 @@ class ModelEnv final : public WrappedEnv {
  private:
   static bool IsClientPort(std::string_view address) {
     return address.ends_with(fmt::format(":{}", kServerPort));
-  }
-
-  Duration StopTime() {
-    const Duration save = model_.saves ? model_.data.load_time() : Duration{};
-    if (!model_.valkey) return save;
-    const uint64_t wait_ns = entropy().Next() % static_cast<uint64_t>(kValkeyAckEvery.ns);  // V2
-    return save + Duration::Nanos(static_cast<int64_t>(wait_ns));
   }
 
   // V1
@@ -127,6 +162,8 @@ class ModelEnv final : public WrappedEnv {
   absl::StatusOr<std::unique_ptr<env::Stream>> Connect(std::string_view address,
                                                        Instant deadline) override {
     auto stream = plain_.network().Connect(address, deadline);
+    if (stream.ok() && model_.valkey && address.ends_with(fmt::format(":{}", kBusPort)))
+      return AsValkeyBusLink(*std::move(stream), plain_, model_.pings);  // V4
     if (!stream.ok() || !IsClientPort(address) || model_.data.bytes == 0) return stream;
     return WithSlowFullSync(*std::move(stream), clock(), [this] {
       return std::exchange(formed_, true) ? model_.data.full_sync_time() : Duration{};
@@ -151,12 +188,25 @@ class ModelServer final : public Server {
     return started;
   }
 
-  void Stop(std::function<void()> refused) override { server_->Stop(std::move(refused)); }
+  void Stop(std::function<void()> refused) override {
+    if (!env_.is_valkey() || !HasReplicas()) return server_->Stop(std::move(refused));
+    paused_ = true;
+    PostCall(env_.executor(), 0, [this, refused = std::move(refused)] {
+      SpawnFiber(env_.executor(), [this, refused] {
+        env_.PauseWrites(view()->self().endpoint.ip);
+        server_->Stop([this, refused] {
+          paused_ = false;
+          refused();
+        });
+      });
+    });
+  }
+
   bool keeps_all_at_end() const override { return server_->keeps_all_at_end(); }
   std::string_view release() const override { return server_->release(); }
   const NodeView* view() override { return server_->view(); }
   DataPlace data() override { return server_->data(); }
-  bool refuses_writes() override { return server_->refuses_writes(); }
+  bool refuses_writes() override { return paused_ || server_->refuses_writes(); }
   std::optional<KeyState> Peek(int64_t db, std::string_view key) override {
     return server_->Peek(db, key);
   }
@@ -174,8 +224,16 @@ class ModelServer final : public Server {
   }
 
  private:
+  bool HasReplicas() {
+    const NodeView* const own = view();
+    return own != nullptr && std::ranges::any_of(own->nodes(), [own](const auto& node) {
+             return node.second.primary == own->self().id;
+           });
+  }
+
   ModelEnv env_;
   const std::unique_ptr<Server> server_;
+  bool paused_ = false;  // V2
 };
 
 }  // namespace
@@ -199,12 +257,19 @@ ServerFactory WithModels(ServerFactory plain) {
     for (const auto& [name, value] : options) {
       if (name == "appendonly") model.logs = value == "yes";
       if (name == "save") model.saves = !value.empty();
+      if (name == "shutdown-on-sigterm")
+        model.fails_over = Lower(value).find("failover") != std::string::npos;
       // One that is wrong is left to the engine, which refuses to start.
       if (!IsModelOption(name) || !SetModelOption(name, value, model).ok())
         others.emplace_back(name, value);
     }
     if (!model.valkey && model.data.bytes == 0) return plain(env, others);
-    if (model.valkey) others.emplace_back("cluster-old-bus", "yes");
+    model.fails_over = model.fails_over && model.valkey;
+    if (model.valkey) {
+      model.pings = ReadValkeyPings(env.disk(), options);
+      others.emplace_back("cluster-old-bus", "yes");
+      others.emplace_back("cluster-ping-interval", std::to_string(model.pings.news_every.millis()));
+    }
     return std::make_unique<ModelServer>(env, model, plain, others);
   };
 }

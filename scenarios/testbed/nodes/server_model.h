@@ -3,13 +3,16 @@
 //
 // Valkey. The engine follows Valkey's rules among nodes that are not norn, and with cluster-old-bus every node is such a one: only
 // primaries with slots vote, failures are detected by timeout, replicas wait by rank, there is no lease, and SIGTERM hands nothing over.
-// The model adds what Valkey does around a restart:
+// The model adds what else Valkey does:
 //   V1  nodes.conf has nothing of norn, so a primary keeps its role whatever data it comes back with.
-//   V2  After SIGTERM a primary pauses writes until its replicas' next acknowledgement, for up to a second.
+//   V2  After SIGTERM a primary pauses writes until its replicas' next acknowledgement, for up to a second. Only then does
+//       `shutdown-on-sigterm failover` order a replica to take over.
 //   V3  It answers on the cluster bus while it loads its data, so it is not replaced meanwhile.
+//   V4  The node timeout starts about half a timeout after a node has died (valkey_bus_link.h).
 //
 // Data. The simulated keys stay few, and only the time is spent: for the load at each restart with persistence, for the snapshot at
-// SIGTERM, and for each full sync after the cluster has formed. The time of V2 and of that snapshot passes before the next start.
+// SIGTERM, and for each full sync after the cluster has formed. The time of that snapshot passes before the next start, or within the
+// pause of V2 if a failover follows it.
 
 #include <cstdint>
 #include <string>

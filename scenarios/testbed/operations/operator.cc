@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "scenarios/testbed/operations/node_roles.h"
+
 namespace norn::scenarios {
 namespace {
 
@@ -137,7 +139,7 @@ bool Operator::AllOk() const {
   return std::all_of(hosts_.begin(), hosts_.end(), [this](const ServerHost* host) {
     const NodeView* const view = host->view();
     return view != nullptr && view->ok() && view->nodes().size() == hosts_.size() &&
-           (!view->self().is_primary() || view->self().owns_slots());
+           (!view->self().is_primary() || view->self().owns_slots() || !IsDataHost(*host));
   });
 }
 
@@ -148,6 +150,8 @@ bool Operator::BeginsInStep() const {
 
 std::string Operator::Missing() const {
   for (NodeNumber i = 0; BeginsInStep() && i < hosts_.size(); ++i) {
+    if (AwaitsVote(*hosts_[i], hosts_))
+      return fmt::format("the witness, node {}, has no vote\n  ", i);
     const NodeView* const view = hosts_[i]->view();
     if (view == nullptr || view->self().is_primary() || hosts_[i]->HasCopyFrom(hosts_)) continue;
     return fmt::format("node {} has not copied its primary's data: {}\n  ", i,
@@ -160,7 +164,7 @@ bool Operator::AllTakeWrites() const {
   const auto counts = [](const OptionChoice& option) { return option.name.ends_with("-to-write"); };
   if (std::ranges::none_of(scenario_.node.options, counts)) return true;
   return std::ranges::all_of(hosts_, [](const ServerHost* host) {
-    return host->view() != nullptr && (!host->view()->self().is_primary() || host->TakesWrites());
+    return host->view() != nullptr && (!host->view()->self().owns_slots() || host->TakesWrites());
   });
 }
 
@@ -171,7 +175,7 @@ void Operator::TendAll() {
     if (!Answers(i)) continue;
     const NodeView& view = *hosts_[i]->view();
     const cluster::ClusterNode& self = view.self();
-    if (!self.is_primary() || self.owns_slots()) {
+    if (!self.is_primary() || self.owns_slots() || !IsDataHost(*hosts_[i])) {
       slotless_since_[i] = Instant::Never();
     } else {
       slotless_since_[i] = std::min(slotless_since_[i], world_.now());

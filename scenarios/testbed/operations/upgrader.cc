@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "scenarios/testbed/nodes/releases.h"
+#include "scenarios/testbed/operations/node_roles.h"
 
 namespace norn::scenarios {
 namespace {
@@ -99,6 +100,8 @@ bool Upgrader::AllWell() const {
   for (NodeNumber i = 0; i < hosts_.size(); ++i) {
     const NodeView* const view = hosts_[i]->view();
     if (view == nullptr || !view->ok() || view->nodes().size() != hosts_.size()) return false;
+    if (AwaitsVote(*hosts_[i], hosts_)) return false;
+    if (!IsDataHost(*hosts_[i])) continue;
     if (view->self().is_primary() ? !view->self().owns_slots() : !hosts_[i]->HasCopyFrom(hosts_))
       return false;
   }

@@ -28,7 +28,6 @@ void LeavePlacesOut(const Scenario& scenario, ServerOptions* options) {
   std::erase_if(*options, [](const auto& one) { return IsPlaceOption(one.first, one.second); });
 }
 
-// The first drawn.shards of the layout: their primaries, then the replicas of one shard after another.
 void Place(const std::string& layout, Drawn& drawn) {
   const ShardZones shards = ParseShardZones(layout);
   const auto add = [&drawn](size_t shard, const std::string& name) {
@@ -39,10 +38,9 @@ void Place(const std::string& layout, Drawn& drawn) {
   };
   drawn.zones.clear();
   drawn.shard_replicas = 0;
-  for (size_t i = 0; i < drawn.shards; ++i) add(i, shards[i][0]);
+  for (const LayoutEntry& node : LayoutEntries(layout, drawn.shards)) add(node.shard, node.zone);
   for (size_t i = 0; i < drawn.shards; ++i) {
     drawn.shard_replicas = std::max(drawn.shard_replicas, shards[i].size() - 1);
-    for (size_t rank = 1; rank < shards[i].size(); ++rank) add(i, shards[i][rank]);
   }
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 #include "scenarios/testbed/run/fault_costs.h"
+#include "scenarios/testbed/spec/shard_zones.h"
 
 namespace norn::scenarios {
 namespace {
@@ -42,14 +43,16 @@ std::unique_ptr<Observer> MakeObserver(const Scenario& scenario, const Drawn& dr
   const WriteChecker::Settings writes = WriteSettingsOf(scenario, drawn, hosts.size());
   const ClusterLayout layout = drawn.layout();
   const bool has_replicas = layout.shards > 0 && layout.replicas > 0;
-  ServiceBounds bounds{
-      .outage_ns = drawn.node_timeout.ns * scenario.cluster.outage_timeouts +
-                   scenario.cluster.outage_extra_ns,
-      .recovery = writes.recovery,
-      .cluster = layout.shards > 0,
-      .synchronous = writes.synchronous,
-      .survives_one = has_replicas && !IsNonZero(drawn, "min-sync-replicas") && layout.nodes() >= 3,
-      .keeps_quorum = has_replicas && scenario.fleet.enabled()};
+  const auto endpoints =
+      static_cast<size_t>(std::ranges::count(drawn.places, kShardOfEndpoint, &NodePlace::shard));
+  ServiceBounds bounds{.outage_ns = drawn.node_timeout.ns * scenario.cluster.outage_timeouts +
+                                    scenario.cluster.outage_extra_ns,
+                       .recovery = writes.recovery,
+                       .cluster = layout.shards > 0,
+                       .synchronous = writes.synchronous,
+                       .survives_one = has_replicas && !IsNonZero(drawn, "min-sync-replicas") &&
+                                       layout.nodes() - endpoints >= 3,
+                       .keeps_quorum = has_replicas && scenario.fleet.enabled()};
   bounds.old_data_ns = std::max(bounds.old_data_ns, 2 * drawn.node_timeout.ns);
   std::vector<SlotId> watched;
   for (size_t shard = 0; shard < layout.shards; ++shard)

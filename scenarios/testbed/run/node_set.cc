@@ -7,6 +7,7 @@
 #include <string_view>
 #include "engine/base/check.h"
 #include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/spec/shard_zones.h"
 
 namespace norn::scenarios {
 namespace {
@@ -27,6 +28,15 @@ std::string StateOfHost(const ServerHost& host) {
         fmt::format("{}, offset {}, ", stream->following ? "replica" : "primary", stream->offset);
   }
   return text + (host.TakesWrites() ? "takes writes" : "takes no writes");
+}
+
+void AddRoleOptions(LayoutRole role, const Drawn& drawn, ServerOptions& options) {
+  if (role == LayoutRole::kNoFailover) options.emplace_back("cluster-replica-no-failover", "yes");
+  if (role == LayoutRole::kWitness) options.emplace_back("cluster-witness", "yes");
+  if (role != LayoutRole::kEndpoint) return;
+  options.emplace_back("endpoint-only", "yes");
+  if (drawn.Option("endpoint-port").empty())
+    options.emplace_back("endpoint-port", workloads::kProxyPort);
 }
 
 }  // namespace
@@ -73,6 +83,8 @@ ServerOptions NodeSet::OptionsOf(size_t node, const Scenario& scenario, const Dr
   }
   if (old_bus_nodes_.contains(static_cast<NodeNumber>(node)))
     options.emplace_back("cluster-old-bus", "yes");
+  if (node < drawn.places.size())
+    AddRoleOptions(LayoutEntries(scenario.cluster.layout, drawn.shards)[node].role, drawn, options);
   const size_t data_nodes =
       std::max(drawn.layout().nodes(), static_cast<size_t>(scenario.fleet.machines));
   if (cluster && node >= data_nodes &&

@@ -11,6 +11,7 @@
 #include "scenarios/testbed/run/guarantees.h"
 #include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/drill_rows.h"
+#include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/testbed/trace/bus_tap.h"
 #include "scenarios/testbed/trace/cluster_roles.h"
@@ -25,6 +26,18 @@ namespace {
 constexpr Duration kControlledRunMax = Duration::Seconds(86400);
 constexpr Costs kCostOfDeath = cost::kAbsence | cost::kDeath | cost::kOlderCopy;
 constexpr size_t kKeptLogBytesMax = size_t{16} << 20;
+
+// Tells whether clients depend on the endpoint-only nodes of a layout, and none of these serves.
+bool AllEndpointsAreDown(const Drawn& drawn, const std::vector<ServerHost*>& hosts) {
+  bool has_any = false;
+  for (size_t node = 0; node < drawn.places.size(); ++node) {
+    if (drawn.places[node].shard != kShardOfEndpoint) continue;
+    if (hosts[node]->serving() && hosts[node]->node()->state() == sim::NodeState::kRunning)
+      return false;
+    has_any = true;
+  }
+  return has_any && drawn.Option("endpoint-port").empty();
+}
 
 }  // namespace
 
@@ -200,9 +213,9 @@ void Run::OnStep() {
   if (world_.now() < outage_due_at_) return;
   outage_due_at_ = world_.now() + Duration::Millis(1);
   const bool any_may_lead = drawn_.shards > 0 || scenario_.drill.enabled();
-  outage_.Look(
-      any_may_lead ? nodes_.AllSlotsTakeWrites() : hosts()[services_.primary()]->TakesWrites(),
-      world_.now().ns);
+  outage_.Look(any_may_lead ? nodes_.AllSlotsTakeWrites() && !AllEndpointsAreDown(drawn_, hosts())
+                            : hosts()[services_.primary()]->TakesWrites(),
+               world_.now().ns);
 }
 
 void Run::Sees(sim::World& world, const sim::Node& machine) { onlooker_->Sees(world, machine); }

@@ -511,7 +511,14 @@ std::string LayoutContradiction(const Scenario& scenario) {
     return fmt::format("cluster.layout: has {} shards, fewer than cluster.shards", shards.size());
   }
   const auto odd = [](const auto& zones) { return zones.empty() || zones.size() > kShardNodesMax; };
-  return std::ranges::any_of(shards, odd) ? "cluster.layout: a shard has 1 to 6 nodes" : "";
+  if (shards.empty() || std::ranges::any_of(shards, odd))
+    return "cluster.layout: a shard has 1 to 6 nodes";
+  for (const LayoutEntry& node : LayoutEntries(scenario.cluster.layout, shards.size())) {
+    if (node.zone.empty()) return "cluster.layout: a role needs a zone, as in witness:c";
+    if (!HoldsData(node.shard) && !scenario.cluster.seed_config)
+      return "cluster.layout: witnesses and endpoints need cluster.seed_config = true";
+  }
+  return "";
 }
 
 // What no single key can say.

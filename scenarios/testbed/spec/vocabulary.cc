@@ -255,10 +255,12 @@ void AddBeginningRows(std::vector<Row>& rows) {
                           "with seed_config, clients and faults begin when every replica has its "
                           "primary's data (default); else as soon as the slots are served",
                           &Value::flag, [](S s) -> bool& { return s.cluster.begins_in_step; }));
-  rows.push_back(PlainRow(at, "layout", Form::kText,
-                          "in place of replicas and node.zones: the zones of each shard's nodes, "
-                          "the primary's first, as \"a b c, b c, c a b\"",
-                          &Value::text, [](S s) -> std::string& { return s.cluster.layout; }));
+  rows.push_back(
+      PlainRow(at, "layout", Form::kText,
+               "in place of replicas and node.zones: the zones of each shard's nodes, "
+               "the primary's first, as \"a b c, b c, c a b\"; also witness:ZONE, endpoint:ZONE "
+               "and nofailover:ZONE. Clients use the endpoints of a layout, if it has any",
+               &Value::text, [](S s) -> std::string& { return s.cluster.layout; }));
 }
 
 void AddClusterRows(std::vector<Row>& rows) {

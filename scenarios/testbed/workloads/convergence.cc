@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 #include "scenarios/testbed/operations/closing.h"
+#include "scenarios/testbed/operations/node_roles.h"
 #include "scenarios/testbed/run/run.h"
 
 namespace norn::scenarios {
@@ -45,7 +46,8 @@ class ConvergenceWorkload final : public Workload {
          ++attempt) {
       const NodeNumber node = static_cast<NodeNumber>(prng.Below(run_.layout().nodes()));
       const size_t shard = run_.layout().ShardOf(node);
-      if (shard_hit[shard] || run_.IsLost(node) || !MayGo(node)) continue;
+      if (!IsDataHost(*run_.hosts()[node]) || shard_hit[shard] || run_.IsLost(node) || !MayGo(node))
+        continue;
       shard_hit[shard] = true;
       ++lost;
       run_.Lose(node);
@@ -74,7 +76,8 @@ class ConvergenceWorkload final : public Workload {
   void Close() {
     ClosingSettings settings;
     for (NodeNumber i = 0; i < run_.hosts().size(); ++i) {
-      if (!run_.IsLost(i)) settings.nodes.push_back(run_.AddressOf(i));
+      if (!run_.IsLost(i) && IsDataHost(*run_.hosts()[i]))
+        settings.nodes.push_back(run_.AddressOf(i));
     }
     for (size_t shard = 0; shard < run_.layout().shards; ++shard) {
       const cluster::SlotRange slots = run_.layout().SlotsOf(shard);

@@ -78,17 +78,33 @@ class ListAppendWorkload final : public Workload {
   }
 
  private:
+  // Returns the endpoints of a layout that has any, and otherwise the normal ports.
+  std::vector<std::string> ClientAddresses() const {
+    std::vector<std::string> addresses;
+    for (size_t i = 0; i < run_.drawn().places.size(); ++i) {
+      const ServerHost& host = *run_.hosts()[i];
+      const std::string port = host.Option("endpoint-port");
+      if (!port.empty() && port != "0")
+        addresses.push_back(fmt::format("{}:{}", host.node()->ip(), port));
+    }
+    if (!addresses.empty()) return addresses;
+    for (size_t i = 0; i < run_.hosts().size(); ++i) addresses.push_back(run_.AddressOf(i));
+    return addresses;
+  }
+
   void AddClient(size_t index) {
     ClusterClientSettings settings =
         ClusterClientSettings::Of(run_.scenario(), index, run_.world());
     settings.stop_at = stop_at_;
     settings.replicas = static_cast<int64_t>(run_.layout().replicas);
     RouterSettings router;
-    for (size_t i = 0; i < run_.hosts().size(); ++i) router.nodes.push_back(run_.AddressOf(i));
+    router.nodes = ClientAddresses();
     router.timeout = run_.drawn().timeout;
     router.patience = run_.drawn().timeout * 4;
     router.give_up_at = stop_at_;
     router.refused = [this](const std::string& address, const std::string& error) {
+      if (record_.number_of(address) == kUnknownNode)
+        return;  // an endpoint passes on the errors of other nodes
       run_.observer().Refused(record_.number_of(address), error);
       run_.CheckRefusal(address, error);
     };

@@ -27,8 +27,13 @@ std::optional<int64_t> FigureAt(const rapidjson::Value& in, const std::string& p
 std::optional<std::array<int64_t, 2>> FiguresAt(const rapidjson::Value& row,
                                                 const std::string& rank) {
   const auto outage_ms = FigureAt(row, "/outage/" + rank + "/seconds", 1000);
-  const auto lost = FigureAt(row, "/lost/" + rank + "/writes", 1);
+  std::optional<int64_t> lost = FigureAt(row, "/lost/" + rank + "/writes", 1);
   if (!outage_ms || !lost) return std::nullopt;
+  const rapidjson::Value* const shard =
+      rapidjson::Pointer(("/lost/" + rank + "/shard").c_str()).Get(row);
+  if (shard != nullptr && shard->IsString())
+    lost = shard->GetString() == ValueText(kLostAllData, Measure::kLost) ? kLostAllData
+                                                                         : kLostSinceSnapshot;
   const rapidjson::Value* const ended =
       rapidjson::Pointer(("/outage/" + rank + "/ended").c_str()).Get(row);
   return std::array{ended != nullptr && ended->IsFalse() ? kUnended : *outage_ms, *lost};
@@ -60,7 +65,8 @@ absl::StatusOr<Baseline> ReadBaseline(std::string_view bytes, std::string_view s
     const rapidjson::Value* const name = rapidjson::Pointer("/name").Get(row);
     if (name == nullptr || !name->IsString()) return wrong;
     const auto p50 = FiguresAt(row, "p50"), worst = FiguresAt(row, "worst");
-    if (p50 && worst) baseline.rows.push_back({name->GetString(), *p50, *worst});
+    const bool knows_shard_loss = rapidjson::Pointer("/lost/worst/shard").Get(row) != nullptr;
+    if (p50 && worst) baseline.rows.push_back({name->GetString(), *p50, *worst, knows_shard_loss});
   }
   return baseline;
 }

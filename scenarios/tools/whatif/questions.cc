@@ -5,11 +5,13 @@
 #include <algorithm>
 #include <numeric>
 #include <string>
+#include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/prng.h"
 #include "scenarios/testbed/nodes/server.h"
+#include "scenarios/testbed/nodes/valkey_bus_link.h"
 #include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/story_options.h"
 #include "scenarios/tools/explore/scenario_draw.h"
@@ -17,7 +19,7 @@
 namespace norn::scenarios {
 namespace {
 
-// A fault comes within the second after this: clients have written, and timers are at any phase.
+// A fault comes within FaultWindowOf after this: clients have written, and timers are at any phase.
 constexpr Duration kBeforeFault = Duration::Seconds(1);
 // A fault lasts two node timeouts and this. An outage that is still on by then waits for the nodes' return.
 constexpr Duration kBeyondTimeouts = Duration::Seconds(4);
@@ -28,6 +30,14 @@ constexpr int64_t kWritesOfClient = 25;  // a second
 Duration NodeTimeoutOf(const Setting& setting) {
   return Duration::Millis(
       ParseInt64(setting.options.ValueOf(std::string(kNodeTimeoutOption))).value());
+}
+
+// Simulated nodes start together, so they ping together. Valkey's detection depends on the time since the last ping.
+Duration FaultWindowOf(const Setting& setting) {
+  const Duration second = Duration::Seconds(1);
+  if (!setting.valkey) return second;
+  return std::max(
+      second, ValkeyPings::Of(setting.site.Nodes().size(), NodeTimeoutOf(setting) / 2).news_every);
 }
 
 // What the size of the data adds to one restart at most: a snapshot, a load and a full sync.
@@ -66,9 +76,12 @@ Scenario CalmStory(const Setting& setting) {
   ShardZones zones;
   for (const Site::Shard& shard : setting.site.shards) {
     zones.emplace_back();
-    for (const SiteNode& node : shard) zones.back().push_back(node.zone);
+    for (const SiteNode& node : shard) zones.back().push_back(LayoutWord(node.role, node.zone));
   }
   story.cluster.layout = ShardZonesText(zones);
+  if (!setting.site.others.empty()) story.cluster.layout += ",";
+  for (const SiteNode& node : setting.site.others)
+    story.cluster.layout += " " + LayoutWord(node.role, node.zone);
   story.cluster.shards = {std::ssize(zones), std::ssize(zones)};
   story.cluster.seed_config = true;
   story.network.latency_ns = {setting.latency_ns, setting.latency_ns};
@@ -131,6 +144,14 @@ faults::FaultPlan PlanOf(const Site& site, Question question, uint64_t seed,
 
 }  // namespace
 
+Setting SettingOfValkey(Setting setting) {
+  setting.valkey = true;
+  setting.options = OptionsOfValkey(std::move(setting.options));
+  if (!std::exchange(setting.site.others, {}).empty())
+    setting.site.notes.emplace_back("Valkey has no witnesses or endpoints: they are left out.");
+  return setting;
+}
+
 Scenario StoryOf(const Setting& setting, Question question, uint64_t seed) {
   Scenario story = CalmStory(setting);
   story.name = RowOf(question).name;
@@ -139,18 +160,16 @@ Scenario StoryOf(const Setting& setting, Question question, uint64_t seed) {
   const Duration timeouts = NodeTimeoutOf(setting) * 2;
   if (question == Question::kRestart || question == Question::kUpgrade) {
     const bool upgrades = question == Question::kUpgrade;
-    const bool fails_over =
-        setting.valkey &&
-        setting.options.ValueOf("shutdown-on-sigterm").find("failover") != std::string::npos;
     story.upgrade.from = upgrades && !setting.valkey ? kLastRelease : kThisRelease;
-    story.upgrade.hands_over = upgrades || fails_over;
+    story.upgrade.hands_over = upgrades;
     story.upgrade.every_ns = {Duration::Seconds(1).ns, Duration::Seconds(2).ns};
     story.upgrade.ends_story = true;
     story.duration_ns =
         (timeouts + kRestartMax + DataTimeOf(setting)).ns * std::ssize(setting.site.Nodes());
     return story;
   }
-  const Duration at = kBeforeFault + Duration::Millis(Prng(seed).Between(0, 999));
+  const Duration at =
+      kBeforeFault + Duration::Millis(Prng(seed).Between(0, FaultWindowOf(setting).millis() - 1));
   const Duration lasts = timeouts + kBeyondTimeouts;
   if (question == Question::kReturn) {
     const Duration away = NodeTimeoutOf(setting) / 2;

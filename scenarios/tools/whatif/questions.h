@@ -53,6 +53,9 @@ struct Setting {
   std::string_view server() const { return valkey ? "valkey" : "norn"; }
 };
 
+// Leaves out the nodes and options that only norn has.
+Setting SettingOfValkey(Setting setting);
+
 // The seed chooses the victim, the most exposed first, and the moment.
 Scenario StoryOf(const Setting& setting, Question question, uint64_t seed);
 

@@ -1,11 +1,9 @@
 #include "scenarios/tools/whatif/site.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "engine/base/glob.h"
@@ -16,6 +14,7 @@
 #include "engine/config/words.h"
 #include "scenarios/testbed/nodes/layout.h"
 #include "scenarios/testbed/spec/shard_zones.h"
+#include "scenarios/tools/whatif/site_risks.h"
 
 namespace norn::scenarios {
 namespace {
@@ -23,7 +22,6 @@ namespace {
 using cluster::NodeLine;
 
 constexpr size_t kListingBytesMax = 4 << 20;
-constexpr size_t kShardsNamedMax = 4;
 
 absl::Status CheckSiteSize(size_t nodes) {
   if (nodes <= kSiteNodesMax) return absl::OkStatus();
@@ -78,28 +76,51 @@ absl::StatusOr<std::vector<NodeLine>> NodeLinesOf(std::string_view text) {
   return nodes;
 }
 
+bool MatchesLine(const std::string& glob, const NodeLine& line, const SiteNode& node) {
+  return GlobMatch(glob, line.ip.view()) || GlobMatch(glob, node.name) ||
+         GlobMatch(glob, line.hostname) || glob == line.id.view();
+}
+
 SiteNode SiteNodeOf(const NodeLine& line, const std::vector<ZoneRule>& rules) {
-  const std::string ip(line.ip.view());
-  SiteNode node{
-      .name = fmt::format("{}:{}", ip, line.tcp_port != 0 ? line.tcp_port : line.tls_port),
-      .host = ip,
-      .zone = line.availability_zone};
-  // A cluster on loopback stands for one on many hosts.
-  if (ip.empty() || ip.starts_with("127.") || ip == "::1") node.host = line.id.str();
-  const auto rule = std::ranges::find_if(rules, [&](const ZoneRule& one) {
-    return GlobMatch(one.glob, ip) || GlobMatch(one.glob, node.name) ||
-           GlobMatch(one.glob, line.hostname);
-  });
-  if (rule != rules.end()) node.zone = rule->zone;
-  // A layout separates names by these.
-  std::ranges::replace_if(
-      node.zone, [](char c) { return c == ',' || (c >= 0 && c <= ' '); }, '_');
+  SiteNode node =
+      SiteNodeAt(std::string(line.ip.view()), line.tcp_port != 0 ? line.tcp_port : line.tls_port);
+  const auto rule = std::ranges::find_if(
+      rules, [&](const ZoneRule& one) { return MatchesLine(one.glob, line, node); });
+  node.zone = rule != rules.end() ? rule->zone : line.availability_zone;
+  if ((line.flags & cluster::node_flag::kNoFailover) != 0) node.role = LayoutRole::kNoFailover;
   return node;
+}
+
+absl::Status AddSlotlessNodes(const std::vector<NodeLine>& lines,
+                              const std::vector<ZoneRule>& zones, const SlotlessRoles& roles,
+                              Site& site) {
+  using namespace cluster::node_flag;
+  std::vector<SlotlessRoles::Rule> unused = roles.rules;
+  for (const NodeLine& line : lines) {
+    if (!line.replica_of.empty() || !line.slots.empty()) continue;
+    SiteNode node = SiteNodeOf(line, zones);
+    const auto matches = [&](const SlotlessRoles::Rule& rule) {
+      return MatchesLine(rule.glob, line, node);
+    };
+    std::erase_if(unused, matches);
+    if ((line.flags & (kFailed | kNoAddress | kHandshake | kReplica)) != 0) continue;
+    const auto rule = std::ranges::find_if(roles.rules, matches);
+    if (rule == roles.rules.end()) site.unknown.push_back(node.name);
+    const std::optional<LayoutRole> role = rule == roles.rules.end() ? roles.otherwise : rule->role;
+    if (!role) continue;
+    node.role = *role;
+    site.others.push_back(std::move(node));
+  }
+  std::ranges::sort(site.others, {}, &SiteNode::name);
+  std::ranges::sort(site.unknown);
+  const auto idle = std::ranges::find_if(unused, &SlotlessRoles::Rule::must_match);
+  if (idle == unused.end()) return absl::OkStatus();
+  return absl::InvalidArgumentError(fmt::format("no node without slots matches {}", idle->glob));
 }
 
 // Shards in the order of their slots. Says which nodes are left out.
 absl::StatusOr<Site> SiteOfLines(const std::vector<NodeLine>& lines,
-                                 const std::vector<ZoneRule>& rules) {
+                                 const std::vector<ZoneRule>& rules, const SlotlessRoles& roles) {
   using namespace cluster::node_flag;
   std::map<uint16_t, const NodeLine*> primaries;
   size_t slots = 0;
@@ -122,11 +143,6 @@ absl::StatusOr<Site> SiteOfLines(const std::vector<NodeLine>& lines,
     }
     // Each node lists the others in an order of its own.
     std::ranges::sort(shard.begin() + 1, shard.end(), {}, &SiteNode::name);
-    if (shard.size() > 1 + kSiteReplicasMax) {
-      return absl::InvalidArgumentError(fmt::format("{} has {} replicas; at most {} are simulated",
-                                                    shard[0].name, shard.size() - 1,
-                                                    kSiteReplicasMax));
-    }
   }
   const auto failing = std::ranges::count_if(primaries, [](const auto& primary) {
     return (primary.second->flags & (kFailed | kPossiblyFailed)) != 0;
@@ -136,55 +152,12 @@ absl::StatusOr<Site> SiteOfLines(const std::vector<NodeLine>& lines,
         "The listing marks {} of its primaries as failing; they are simulated as healthy.",
         failing));
   }
+  if (absl::Status added = AddSlotlessNodes(lines, rules, roles, site); !added.ok()) return added;
   if (const size_t others = lines.size() - site.Nodes().size(); others > 0) {
-    site.notes.push_back(
-        fmt::format("{} nodes are left out: failed replicas, and nodes without slots or a primary "
-                    "(witnesses too).",
-                    others));
+    site.notes.push_back(fmt::format(
+        "Left out as failed, spare or without a role: {} of the listed nodes.", others));
   }
   return site;
-}
-
-// Shard by shard, a host that has no zone yet gets the one that its shard, and then the site, uses least.
-void SpreadHosts(Site& site, size_t zones) {
-  std::map<std::string, size_t> zone_of;
-  std::vector<size_t> hosts(zones);
-  for (Site::Shard& shard : site.shards) {
-    std::vector<size_t> used(zones);
-    for (const SiteNode& node : shard) {
-      if (zone_of.contains(node.host)) ++used[zone_of[node.host]];
-    }
-    for (SiteNode& node : shard) {
-      if (!zone_of.contains(node.host)) {
-        size_t best = 0;
-        for (size_t i = 1; i < zones; ++i) {
-          if (std::pair(used[i], hosts[i]) < std::pair(used[best], hosts[best])) best = i;
-        }
-        zone_of[node.host] = best;
-        ++used[best];
-        ++hosts[best];
-      }
-      node.zone = ZoneName(zone_of[node.host]);
-    }
-  }
-}
-
-// "shard 2 (10.0.0.5:6379), ..." of the shards of which it holds; "": of none.
-template <typename Predicate>
-std::string ShardsWhere(const Site& site, Predicate holds) {
-  std::vector<std::string> names;
-  size_t count = 0;
-  for (size_t i = 0; i < site.shards.size(); ++i) {
-    if (!holds(site.shards[i]) || ++count > kShardsNamedMax) continue;
-    names.push_back(fmt::format("shard {} ({})", i, site.shards[i][0].name));
-  }
-  if (count > names.size()) names.push_back(fmt::format("and {} more", count - names.size()));
-  return fmt::format("{}", fmt::join(names, ", "));
-}
-
-bool LiesWithinOne(const Site::Shard& shard, std::string SiteNode::*place) {
-  const auto same = [&](const SiteNode& node) { return node.*place == shard[0].*place; };
-  return shard.size() > 1 && std::ranges::all_of(shard, same);
 }
 
 }  // namespace
@@ -193,6 +166,7 @@ std::vector<SiteNode> Site::Nodes() const {
   std::vector<SiteNode> nodes;
   for (const Shard& shard : shards) nodes.push_back(shard[0]);
   for (const Shard& shard : shards) nodes.insert(nodes.end(), shard.begin() + 1, shard.end());
+  nodes.insert(nodes.end(), others.begin(), others.end());
   return nodes;
 }
 
@@ -204,90 +178,82 @@ std::vector<std::string> Site::Zones() const {
   return zones;
 }
 
-absl::StatusOr<Site> SpreadSite(size_t shards, size_t replicas, size_t zones) {
+size_t Site::Count(LayoutRole role) const {
+  return static_cast<size_t>(std::ranges::count(Nodes(), role, &SiteNode::role));
+}
+
+SiteNode SiteNodeAt(const std::string& ip, uint16_t port) {
+  const std::string name = fmt::format("{}:{}", ip, port);
+  // A cluster on loopback stands for one on many hosts.
+  const bool is_local = ip.empty() || ip.starts_with("127.") || ip == "::1" || ip == "localhost";
+  return {name, is_local ? name : ip, ""};
+}
+
+absl::StatusOr<Site> SpreadSite(size_t shards, size_t replicas, size_t zones,
+                                const std::vector<LayoutRole>& others) {
   const ClusterLayout layout{shards, replicas};
-  if (const absl::Status size = CheckSiteSize(layout.nodes()); !size.ok()) return size;
+  if (const absl::Status size = CheckSiteSize(layout.nodes() + others.size()); !size.ok())
+    return size;
   Site site;
   site.shards.resize(shards);
   for (NodeNumber i = 0; i < layout.nodes(); ++i) {
     const std::string name = fmt::format("node{}", i);
     site.shards[layout.ShardOf(i)].push_back({name, name, ZoneName(layout.ZoneOf(i, zones))});
   }
+  for (const LayoutRole role : others) {
+    const std::string name = fmt::format("node{}", layout.nodes() + site.others.size());
+    site.others.push_back({name, name, "", role});
+  }
+  AssumeZones(site, zones);
+  return site;
+}
+
+absl::StatusOr<Site> WithZones(Site site, const std::vector<ZoneRule>& rules, size_t zones) {
+  const auto name_zone = [&rules](SiteNode& node) {
+    for (const ZoneRule& rule : rules) {
+      if (node.zone.empty() && (GlobMatch(rule.glob, node.host) || GlobMatch(rule.glob, node.name)))
+        node.zone = rule.zone;
+    }
+    // A layout separates names and roles by these.
+    std::ranges::replace_if(
+        node.zone, [](char c) { return c == ',' || c == ':' || (c >= 0 && c <= ' '); }, '_');
+  };
+  for (Site::Shard& shard : site.shards) {
+    std::ranges::for_each(shard, name_zone);
+    if (shard.size() <= 1 + kSiteReplicasMax) continue;
+    return absl::InvalidArgumentError(fmt::format("{} has {} replicas; at most {} are simulated",
+                                                  shard[0].name, shard.size() - 1,
+                                                  kSiteReplicasMax));
+  }
+  std::ranges::for_each(site.others, name_zone);
+  const std::vector<SiteNode> nodes = site.Nodes();
+  if (const absl::Status size = CheckSiteSize(nodes.size()); !size.ok()) return size;
+  const auto nowhere = std::ranges::find(nodes, "", &SiteNode::zone);
+  if (nowhere == nodes.end()) return site;
+  if (!rules.empty() || site.Zones().size() > 1) {
+    return absl::InvalidArgumentError(
+        fmt::format("{} lies in no zone; name its zone with --zone NAME=GLOB", nowhere->name));
+  }
+  AssumeZones(site, zones);
+  if (zones > 1) {
+    site.notes.push_back(
+        fmt::format("No zones are named: the hosts are ASSUMED to be spread well over {}. Name the "
+                    "real ones: --zone 'a=10.0.1.*'",
+                    site.Zones().size()));
+  }
   return site;
 }
 
 absl::StatusOr<Site> ListedSite(std::string_view bytes, const std::vector<ZoneRule>& rules,
-                                size_t zones) {
+                                size_t zones, const SlotlessRoles& roles) {
   if (bytes.size() > kListingBytesMax) return absl::InvalidArgumentError("is longer than 4 MiB");
   const absl::StatusOr<std::string> text = PlainText(bytes);
   if (!text.ok()) return text.status();
   const absl::StatusOr<std::vector<NodeLine>> lines = NodeLinesOf(Unquoted(*text));
   if (!lines.ok()) return lines.status();
-  absl::StatusOr<Site> site = SiteOfLines(*lines, rules);
+  absl::StatusOr<Site> site = SiteOfLines(*lines, rules, roles);
   if (!site.ok()) return site;
-  const std::vector<SiteNode> nodes = site->Nodes();
-  if (const absl::Status size = CheckSiteSize(nodes.size()); !size.ok()) return size;
-  const auto nowhere = std::ranges::find(nodes, "", &SiteNode::zone);
-  if (nowhere == nodes.end()) return site;
-  if (!rules.empty() || site->Zones().size() > 1) {
-    return absl::InvalidArgumentError(
-        fmt::format("{} lies in no zone; name its zone with --zone NAME=GLOB", nowhere->name));
-  }
-  SpreadHosts(*site, zones);
-  if (zones > 1) {
-    site->notes.push_back(
-        fmt::format("The listing names no zones: its hosts are ASSUMED to be spread well over {}. "
-                    "Name the real ones: "
-                    "--zone 'a=10.0.1.*'",
-                    zones));
-  }
-  return site;
-}
-
-std::vector<std::string> SiteWarnings(const Site& site, bool all_vote) {
-  std::vector<std::string> warnings;
-  const auto warn = [&warnings](std::string_view what, const std::string& shards) {
-    if (!shards.empty()) warnings.push_back(fmt::format("{}: {}.", what, shards));
-  };
-  warn("No replica can take over",
-       ShardsWhere(site, [](const Site::Shard& shard) { return shard.size() == 1; }));
-  warn("A whole shard lies on one host, and falls with it",
-       ShardsWhere(site, [](const auto& shard) { return LiesWithinOne(shard, &SiteNode::host); }));
-  warn("A whole shard lies within one zone, and falls with it",
-       ShardsWhere(site, [](const auto& shard) { return LiesWithinOne(shard, &SiteNode::zone); }));
-  if (!all_vote) return warnings;
-  const std::vector<SiteNode> nodes = site.Nodes();
-  if (nodes.size() == 2) warnings.emplace_back("One of two nodes is no majority: add a third.");
-  const std::vector<std::string> zones = site.Zones();
-  for (const std::string& zone : zones) {
-    const auto there = static_cast<size_t>(std::ranges::count(nodes, zone, &SiteNode::zone));
-    if (zones.size() == 1 || 2 * there < nodes.size()) continue;
-    warnings.push_back(fmt::format("Zone {} has {} of the {} nodes: the others may be no majority.",
-                                   zone, there, nodes.size()));
-  }
-  return warnings;
-}
-
-std::vector<std::string> ValkeyWarnings(const Site& site) {
-  constexpr std::string_view kRule = "In Valkey and Redis only primaries vote";
-  const size_t voters = site.shards.size();
-  if (voters < 3) {
-    return {fmt::format("{}: with fewer than three, no majority is left when one fails.", kRule)};
-  }
-  std::vector<std::string> warnings;
-  const auto warn = [&](std::string_view kind, std::string SiteNode::*place) {
-    std::map<std::string, size_t> primaries;
-    for (const Site::Shard& shard : site.shards) ++primaries[shard[0].*place];
-    for (const auto& [name, there] : primaries) {
-      if (2 * there < voters) continue;
-      warnings.push_back(fmt::format(
-          "{}: {} {} has {} of the {} primaries, and without it the others are no majority.", kRule,
-          kind, name, there, voters));
-    }
-  };
-  warn("host", &SiteNode::host);
-  if (site.Zones().size() > 1) warn("zone", &SiteNode::zone);
-  return warnings;
+  return WithZones(*std::move(site), rules, zones);
 }
 
 }  // namespace norn::scenarios

@@ -19,10 +19,13 @@ namespace {
 constexpr int64_t kTimeoutMsMin = 100;
 constexpr int64_t kTimeoutMsMax = 60'000;
 
+// In place of the real one, which may be the normal port of a simulated node.
+constexpr int64_t kSimulatedEndpointPort = 6380;
+
 constexpr std::string_view kOfAccess = "passwords, users and TLS";
 constexpr std::string_view kOfPlaces = "addresses and files";
 constexpr std::string_view kOfSize = "the simulated keys are few";
-constexpr std::string_view kOfRoles = "all nodes are simulated alike";
+constexpr std::string_view kOfRoles = "the layout gives each node its role";
 constexpr std::string_view kOfNoBearing = "no bearing on failovers";
 constexpr std::string_view kOfNoUse = "no effect in norn";
 
@@ -33,6 +36,7 @@ std::string_view WhyLeftOut(const config::Row& row) {
     return std::ranges::any_of(
         parts, [&row](std::string_view part) { return row.name.find(part) != row.name.npos; });
   };
+  if (row.name == "endpoint-port" || row.name == "endpoint-timeout") return "";
   if (row.Has(config::kUnused)) return kOfNoUse;
   if (row.Has(config::kSensitive) || row.group == Group::kTls || row.group == Group::kSecurity ||
       has({"secret", "protected-mode"})) {
@@ -41,9 +45,10 @@ std::string_view WhyLeftOut(const config::Row& row) {
   if (has({"announce-", "port", "bind", "file", "dir", "socket", "-name", "seeds", "founders"})) {
     return kOfPlaces;
   }
-  if (has({"replicaof", "witness", "endpoint-", "elastic-", "availability-zone"})) return kOfRoles;
+  if (has({"replicaof", "witness", "endpoint-only", "elastic-", "availability-zone"}))
+    return kOfRoles;
   if (row.group == Group::kMemory || row.group == Group::kEncodings) return kOfSize;
-  if (has({"flight-recorder"})) return kOfNoBearing;
+  if (has({"flight-recorder", "endpoint-", "single-shard-mode"})) return kOfNoBearing;
   const bool bears = row.group == Group::kSnapshots || row.group == Group::kAppendLog ||
                      row.group == Group::kReplication || row.group == Group::kCluster ||
                      row.name == "hz" || row.name.starts_with("shutdown-");
@@ -131,10 +136,6 @@ void NoteDirectives(const config::Config& config, SiteOptions& site) {
   if (!config.renames.empty()) site.left_out[std::string(kOfAccess)].emplace_back("rename-command");
   if (!config.modules.empty()) site.left_out[std::string(kOfNoUse)].emplace_back("loadmodule");
   site.notes = config.remarks;  // which show no values
-  if (!config.file.empty() && !config.options.cluster_enabled) {
-    site.notes.emplace_back(
-        "The file does not say cluster-enabled yes; a cluster is simulated all the same.");
-  }
   const config::Row& password = *config::FindOption("requirepass");
   const config::Row& login = *config::FindOption("primaryauth");
   if (!config::Format(password, config.options).empty() &&
@@ -167,6 +168,10 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
   if (!file.empty() && config->options == plain->options) {
     return absl::InvalidArgumentError(file + ": changes no option; is it the right file?");
   }
+  // cluster-enabled may be on the server's command line.
+  const bool has_cluster_options =
+      config->options.cluster_node_timeout != plain->options.cluster_node_timeout &&
+      config->options.replicaof.host.empty();
   for (const std::string& setting : settings) {
     if (const absl::Status status = Apply(setting, config->options); !status.ok()) return status;
   }
@@ -176,7 +181,14 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
                                                   kNodeTimeoutOption, timeout_ms, kTimeoutMsMin,
                                                   kTimeoutMsMax));
   }
+  config::Options& options = config->options;
+  if (options.endpoint_port != 0) options.endpoint_port = kSimulatedEndpointPort;
   SiteOptions site;
+  site.elastic_shards = static_cast<size_t>(options.elastic_shards.least);
+  site.elastic_replicas = static_cast<size_t>(options.elastic_replicas);
+  site.standalone = !file.empty() && !options.cluster_enabled && !has_cluster_options &&
+                    !options.cluster_single_shard && site.elastic_shards == 0;
+  site.holds_data = !options.cluster_witness && !options.endpoint_only;
   for (const config::Row& row : config::OptionTable()) {
     const std::string value = config::Format(row, config->options);
     // Simulated nodes have no save points unless they are told.
@@ -195,8 +207,9 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
 }
 
 SiteOptions OptionsOfValkey(SiteOptions options) {
-  for (const char* const name : {"cluster-single-shard", "durability-max-lag", "min-sync-replicas",
-                                 "rdb-write-version", "sync-eligible", "target-sync-replicas"}) {
+  for (const char* const name :
+       {"cluster-single-shard", "durability-max-lag", "endpoint-port", "endpoint-timeout",
+        "min-sync-replicas", "rdb-write-version", "sync-eligible", "target-sync-replicas"}) {
     if (options.simulated.erase(name) > 0)
       options.left_out["only norn has them"].emplace_back(name);
   }

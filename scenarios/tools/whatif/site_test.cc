@@ -6,13 +6,16 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <map>
 #include <set>
 #include <string>
 
+#include "engine/base/prng.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "scenarios/tools/whatif/site_options.h"
+#include "scenarios/tools/whatif/site_risks.h"
 
 namespace norn::scenarios {
 namespace {
@@ -90,9 +93,43 @@ TEST(SiteWarnings, NameWhatCannotSurvive) {
   EXPECT_THAT(SiteWarnings(ListedSite(kListing, kByNet, 3).value()),
               ElementsAre(HasSubstr("on one host, and falls with it: shard 1 (10.0.2.2:6379)"),
                           HasSubstr("within one zone, and falls with it: shard 1"),
-                          HasSubstr("Zone b has 3 of the 5 nodes")));
+                          HasSubstr("Zone b has 4 of the 7 votes")));
   EXPECT_THAT(SiteWarnings(SpreadSite(6, 0, 3).value()),
               ElementsAre(HasSubstr("shard 3 (node3), and 2 more")));
+}
+
+TEST(SiteWarnings, CountVotesAndNotNodes) {
+  Site site = SpreadSite(3, 2, 3).value();
+  for (Site::Shard& shard : site.shards) {
+    for (size_t rank = 0; rank < shard.size(); ++rank) shard[rank].zone = ZoneName(rank);
+  }
+  EXPECT_THAT(SiteWarnings(site), ElementsAre(HasSubstr("Zone a has 9 of the 15 votes")));
+  EXPECT_THAT(SiteWarnings(SpreadSite(1, 1, 3, {LayoutRole::kWitness}).value()), IsEmpty());
+  EXPECT_THAT(SiteWarnings(SpreadSite(1, 1, 3, {LayoutRole::kEndpoint}).value()),
+              ElementsAre(HasSubstr("One of two voters")));
+}
+
+// Every placement in three zones is tried, as the reference.
+TEST(AssumeZones, AddsNoRiskThatAnotherPlacementAvoids) {
+  Prng prng(1);
+  for (int round = 0; round < 200; ++round) {
+    Site site = SpreadSite(1 + prng.Below(6), 1 + prng.Below(2), 1).value();
+    const uint64_t hosts = 3 + prng.Below(3);
+    std::vector<SiteNode*> nodes;
+    for (Site::Shard& shard : site.shards) {
+      for (SiteNode& node : shard) nodes.push_back(&node);
+    }
+    for (SiteNode* node : nodes) *node = {node->name, std::to_string(prng.Below(hosts)), ""};
+    AssumeZones(site, 3);
+    const bool valkey = !ZonesAddRisk(site, false);
+    if (!ZonesAddRisk(site, valkey)) continue;
+    constexpr std::array<size_t, 6> kPowers = {1, 3, 9, 27, 81, 243};
+    for (size_t placement = 0; placement < kPowers[hosts]; ++placement) {
+      for (SiteNode* node : nodes)
+        node->zone = ZoneName(placement / kPowers[std::stoul(node->host)] % 3);
+      ASSERT_TRUE(ZonesAddRisk(site, valkey)) << round << ": " << Described(site);
+    }
+  }
 }
 
 TEST(ValkeyWarnings, NameWhatHoldsHalfOfThePrimaries) {

@@ -8,7 +8,7 @@
 
 #include "engine/base/number.h"
 #include "scenarios/testbed/run/report.h"
-#include "scenarios/testbed/run/runner.h"
+#include "scenarios/testbed/run/run.h"
 #include "scenarios/testbed/spec/story_options.h"
 #include "scenarios/tools/processes/percentile.h"
 
@@ -91,7 +91,7 @@ std::vector<const Finding*> WorstFindings(const Study& study, Measure measure) {
   }
   std::ranges::stable_sort(ranked, std::greater(), worst);
   const auto ended =
-      std::ranges::find_if(ranked, [&](const Finding* one) { return worst(one) != kUnended; });
+      std::ranges::find_if(ranked, [&](const Finding* one) { return IsFiniteFigure(worst(one)); });
   if (ended != ranked.end() && ended != ranked.begin()) return {ranked[0], *ended};
   ranked.resize(std::min<size_t>(ranked.size(), 1));
   return ranked;
@@ -148,14 +148,19 @@ std::string CauseText(const Setting& setting, const std::vector<Remedy>& remedie
 }
 
 void JudgeAgainst(const Baseline::Row& row, int64_t tolerance_percent, Finding& finding) {
+  Finding compared = finding;
+  for (Trial& trial : compared.trials) {
+    if (!row.knows_shard_loss) trial.shard_loss = ShardLoss::kNone;
+  }
   for (const Measure measure : kMeasures) {
     const auto at = static_cast<size_t>(measure);
     for (const auto& [percent, then] :
          {std::pair(50, row.p50[at]), std::pair(100, row.worst[at])}) {
-      if (then == kUnended) continue;
-      const int64_t slack =
-          std::max(then * tolerance_percent / 100, measure == Measure::kOutage ? kNoiseMs : 0);
-      const Trial trial = finding.At(percent, measure);
+      const int64_t slack = !IsFiniteFigure(then)
+                                ? 0
+                                : std::max(then * tolerance_percent / 100,
+                                           measure == Measure::kOutage ? kNoiseMs : 0);
+      const Trial trial = compared.At(percent, measure);
       if (ValueOf(trial, measure) <= then + slack) continue;
       finding.fails.push_back(fmt::format(
           "{} {}: {} with seed {}, and {} in the baseline", percent == 50 ? "p50" : "worst",
@@ -191,15 +196,48 @@ void JudgeFigures(const Bounds& bounds, Finding& finding) {
       "the baseline has no figures for it; make a new one, or choose with --faults");
 }
 
+// Tells whether some shard has lost even its oldest write, which its replicas had before the fault.
+bool LostOldestWrite(Run& run, int64_t replicated_before_ns) {
+  const ClusterHistory& history = run.lists().history;
+  for (size_t shard = 0; shard < run.layout().shards; ++shard) {
+    const cluster::SlotRange slots = run.layout().SlotsOf(shard);
+    const auto oldest = std::ranges::find_if(history.writes, [&](const ListWrite& write) {
+      const SlotId slot = history.keys[write.key].slot;
+      return write.outcome == Outcome::kAcked && slots.first <= slot && slot <= slots.last;
+    });
+    if (oldest == history.writes.end() || oldest->complete_ns >= replicated_before_ns) continue;
+    const auto id = static_cast<WriteId>(oldest - history.writes.begin() + 1);
+    const auto last = std::ranges::find(history.reads.rbegin(), history.reads.rend(), oldest->key,
+                                        &ListRead::key);
+    if (last != history.reads.rend() && std::ranges::count(last->list, id) == 0) return true;
+  }
+  return false;
+}
+
+ShardLoss ShardLossOf(Run& run, const RunResult& result) {
+  // The run's writes may all be in the unsynced end of a log.
+  if (result.writes_lost == 0 || run.drawn().Option("appendonly") == "yes") return ShardLoss::kNone;
+  const faults::FaultPlan& plan = run.drawn().plan;
+  const int64_t lag_ns = 2 * run.scenario().network.latency_ns.high + Duration::Millis(10).ns;
+  const int64_t before_ns =
+      plan.empty() ? INT64_MAX
+                   : static_cast<int64_t>(result.begun_s * 1e9) + plan[0].at.ns - lag_ns;
+  if (!LostOldestWrite(run, before_ns)) return ShardLoss::kNone;
+  return run.drawn().Option("save").empty() ? ShardLoss::kAllData : ShardLoss::kSinceSnapshot;
+}
+
 }  // namespace
 
 Trial PlayTrial(const Scenario& story, const ServerFactory& servers) {
-  const RunResult result = RunScenario(story, servers, {.seed = static_cast<uint64_t>(story.seed)});
+  const RunOptions options{.seed = static_cast<uint64_t>(story.seed)};
+  Run run(story, servers, options);
+  const RunResult result = run.Play();
   Trial trial{.seed = result.seed,
               .outage_ms = static_cast<int64_t>((result.outage_us + 500) / 1000),
               .unended = result.outages_unended > 0,
               .lost = static_cast<int64_t>(result.writes_lost),
-              .acknowledged = static_cast<int64_t>(result.writes_lost + result.writes_survived)};
+              .acknowledged = static_cast<int64_t>(result.writes_lost + result.writes_survived),
+              .shard_loss = ShardLossOf(run, result)};
   const std::vector<std::string> missed = MissedFaults(story, Totals::Of(result, 0));
   std::string problem;
   if (!result.passed()) {
@@ -214,11 +252,14 @@ Trial PlayTrial(const Scenario& story, const ServerFactory& servers) {
 }
 
 int64_t ValueOf(const Trial& trial, Measure measure) {
-  if (measure == Measure::kLost) return trial.lost;
-  return trial.unended ? kUnended : trial.outage_ms;
+  if (measure == Measure::kOutage) return trial.unended ? kUnended : trial.outage_ms;
+  if (trial.shard_loss == ShardLoss::kNone) return trial.lost;
+  return trial.shard_loss == ShardLoss::kAllData ? kLostAllData : kLostSinceSnapshot;
 }
 
 std::string ValueText(int64_t value, Measure measure) {
+  if (measure == Measure::kLost && !IsFiniteFigure(value))
+    return value == kLostAllData ? "all data" : "unsaved";
   if (measure == Measure::kLost) return std::to_string(value);
   return value == kUnended ? "no end" : fmt::format("{:.3f} s", static_cast<double>(value) / 1000);
 }

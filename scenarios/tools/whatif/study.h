@@ -15,6 +15,9 @@
 
 namespace norn::scenarios {
 
+// A loss that is larger than the writes of the run: the data that a real shard had before goes with them.
+enum class ShardLoss : uint8_t { kNone, kSinceSnapshot, kAllData };
+
 // One run. Plain bytes: it comes from another process.
 struct Trial {
   uint64_t seed = 0;
@@ -22,6 +25,7 @@ struct Trial {
   bool unended = false;   // it lasted until the fault was healed
   int64_t lost = 0;       // acknowledged writes
   int64_t acknowledged = 0;
+  ShardLoss shard_loss = ShardLoss::kNone;
   std::array<char, 400> problem = {};  // why its figures mean nothing; empty: they hold
 };
 
@@ -33,8 +37,12 @@ inline constexpr std::array<Measure, 2> kMeasures = {Measure::kOutage, Measure::
 
 // Milliseconds or writes. An outage that did not end is longer than any that did.
 inline constexpr int64_t kUnended = INT64_MAX;
+// Likewise, a ShardLoss is more than any number of writes.
+inline constexpr int64_t kLostAllData = INT64_MAX;
+inline constexpr int64_t kLostSinceSnapshot = INT64_MAX - 1;
+inline bool IsFiniteFigure(int64_t value) { return value < kLostSinceSnapshot; }
 int64_t ValueOf(const Trial& trial, Measure measure);
-// "5.12 s", "no end", "14".
+// "5.12 s", "no end", "14", "unsaved", "all data".
 std::string ValueText(int64_t value, Measure measure);
 
 struct Finding {
@@ -87,6 +95,7 @@ struct Baseline {
     std::string name;
     std::array<int64_t, 2> p50;  // by Measure
     std::array<int64_t, 2> worst;
+    bool knows_shard_loss = true;  // false: it is of a release that only counted writes
   };
   uint64_t first_seed = 0;
   uint64_t last_seed = 0;

@@ -13,6 +13,7 @@
 #include "scenarios/testbed/trace/page/json_text.h"
 #include "scenarios/tools/campaign/campaign_junit.h"
 #include "scenarios/tools/explore/scenario_draw.h"
+#include "scenarios/tools/whatif/site_risks.h"
 
 namespace norn::scenarios {
 namespace {
@@ -42,6 +43,31 @@ std::string ServerTitle(const Study& study) {
 
 constexpr std::string_view kModelNote = "norn's engine follows Valkey's failover rules";
 
+std::string NodesText(const Setting& setting) {
+  const Site& site = setting.site;
+  const auto counted = [](size_t count, std::string_view one, std::string_view ending = "s") {
+    return fmt::format("{} {}{}", count, one, count == 1 ? "" : ending);
+  };
+  Texts others;
+  if (const size_t count = site.Count(LayoutRole::kWitness); count > 0)
+    others.push_back(counted(count, "witness", "es"));
+  if (const size_t count = site.Count(LayoutRole::kEndpoint); count > 0)
+    others.push_back(counted(count, "endpoint-only node"));
+  return fmt::format("{}{} in {} and {}", counted(site.Nodes().size(), "node"),
+                     others.empty() ? "" : fmt::format(" (with {})", fmt::join(others, " and ")),
+                     counted(site.shards.size(), "shard"), counted(site.Zones().size(), "zone"));
+}
+
+Texts NotesOf(const Setting& setting) {
+  Texts notes = setting.site.notes;
+  notes.insert(notes.end(), setting.options.notes.begin(), setting.options.notes.end());
+  if (setting.site.Count(LayoutRole::kEndpoint) > 0 ||
+      setting.options.simulated.contains("endpoint-port"))
+    notes.emplace_back(
+        "The clients write through the endpoints, and change to another one when theirs fails.");
+  return notes;
+}
+
 std::string ConditionsText(const Study& study) {
   const Setting& setting = study.setting;
   const std::string data =
@@ -50,11 +76,9 @@ std::string ConditionsText(const Study& study) {
           : fmt::format(" Each node loads or saves its data in {}, and a full sync takes {}.",
                         FormatDuration(setting.data.load_time().ns),
                         FormatDuration(setting.data.full_sync_time().ns));
-  return fmt::format(
-      "{} nodes in {} shards and {} zones, seeds {}..{}, {} writes a second, {} between hosts.{}",
-      setting.site.Nodes().size(), setting.site.shards.size(), setting.site.Zones().size(),
-      study.first_seed, study.last_seed, setting.writes_per_second,
-      FormatDuration(setting.latency_ns), data);
+  return fmt::format("{}, seeds {}..{}, {} writes a second, {} between hosts.{}",
+                     NodesText(setting), study.first_seed, study.last_seed,
+                     setting.writes_per_second, FormatDuration(setting.latency_ns), data);
 }
 
 std::string StudyHeadline(const Study& study) {
@@ -70,10 +94,33 @@ std::string ComparisonHeadline(const Study& study) {
                      ConditionsText(study));
 }
 
-// For norn they tell of Valkey too, which most users' files are from.
-Texts WarningsOf(const Setting& setting) {
-  Texts warnings = SiteWarnings(setting.site, !setting.valkey);
-  for (std::string& one : ValkeyWarnings(setting.site)) warnings.push_back(std::move(one));
+Texts ShardLossWarnings(const Study& study) {
+  Texts warnings;
+  for (const Finding& finding : study.findings) {
+    if (!finding.has_figures()) continue;
+    const Trial worst = finding.At(100, Measure::kLost);
+    if (worst.shard_loss == ShardLoss::kNone) continue;
+    warnings.push_back(fmt::format(
+        "{}, seed {}: {}, not only the {} writes of this run.", TitleOf(study, finding.question),
+        worst.seed,
+        worst.shard_loss == ShardLoss::kAllData
+            ? "a shard is emptied, and all its data is lost"
+            : "a shard returns to its last snapshot, and all its data since then is lost",
+        worst.lost));
+  }
+  return warnings;
+}
+
+// For norn they tell of Valkey too, which most users' files are from, unless only norn has such a deployment.
+Texts WarningsOf(const Study& study) {
+  const Setting& setting = study.setting;
+  Texts warnings = ShardLossWarnings(study);
+  for (std::string& one : SiteWarnings(setting.site, !setting.valkey))
+    warnings.push_back(std::move(one));
+  if (setting.options.single_shard() || !setting.site.others.empty()) return warnings;
+  for (std::string& one :
+       ValkeyWarnings(setting.site, setting.valkey || !setting.site.zones_assumed))
+    warnings.push_back(std::move(one));
   const SiteOptions& options = setting.options;
   if (setting.valkey && options.ValueOf("appendonly") == "no" && options.ValueOf("save").empty()) {
     warnings.emplace_back(
@@ -124,7 +171,7 @@ using Remarks = std::vector<std::pair<std::string, Texts>>;
 
 Remarks RemarksOf(const Study& study) {
   const SiteOptions& options = study.setting.options;
-  Texts advice, simulated, left_out, notes = study.setting.site.notes, fails;
+  Texts advice, simulated, left_out, fails;
   for (const Advice& one : study.advice) advice.push_back(AdviceText(study, one));
   for (const auto& [name, value] : options.simulated) {
     simulated.push_back(fmt::format("{} {}", name, value.empty() ? "\"\"" : value));
@@ -132,17 +179,16 @@ Remarks RemarksOf(const Study& study) {
   for (const auto& [why, names] : options.left_out) {
     left_out.push_back(fmt::format("{}: {}", why, fmt::join(names, ", ")));
   }
-  notes.insert(notes.end(), options.notes.begin(), options.notes.end());
   for (const Finding& finding : study.findings) {
     for (const std::string& why : finding.fails)
       fails.push_back(TitleOf(study, finding.question) + ": " + why);
   }
   return {
-      {"Warnings", WarningsOf(study.setting)},
+      {"Warnings", WarningsOf(study)},
       {"What would help most, in the worst runs", advice},
       {"Simulated options, beside the defaults", {fmt::format("{}", fmt::join(simulated, ", "))}},
       {"Options left out", left_out},
-      {"Notes", notes},
+      {"Notes", NotesOf(study.setting)},
       {"FAILED", fails}};
 }
 
@@ -191,7 +237,12 @@ constexpr std::string_view kLegend =
 
 JsonText TrialJson(const Trial& trial, Measure measure) {
   if (measure == Measure::kLost) {
-    return JsonObject({{"writes", trial.lost}, {"of", trial.acknowledged}, {"seed", trial.seed}});
+    const int64_t value = ValueOf(trial, measure);
+    const JsonText shard = IsFiniteFigure(value) ? nullptr : JsonText(ValueText(value, measure));
+    return JsonObject({{"writes", trial.lost},
+                       {"of", trial.acknowledged},
+                       {"seed", trial.seed},
+                       {"shard", shard}});
   }
   return JsonObject({{"seconds", JsonFixed(static_cast<double>(trial.outage_ms) / 1000, 3)},
                      {"ended", !trial.unended},
@@ -233,9 +284,11 @@ JsonText AdviceJson(const Advice& advice) {
 std::string DistributionSvg(const Study& study, Measure measure) {
   constexpr int kLeft = 170, kWide = 600, kRow = 44, kNoEndAt = kLeft + kWide + 60;
   int64_t most = 1;
+  int64_t beyond = measure == Measure::kOutage ? kUnended : 0;  // what stands right of the scale
   for (const Finding& finding : study.findings) {
     for (const Trial& trial : finding.trials) {
-      if (ValueOf(trial, measure) != kUnended) most = std::max(most, ValueOf(trial, measure));
+      int64_t& largest = IsFiniteFigure(ValueOf(trial, measure)) ? most : beyond;
+      largest = std::max(largest, ValueOf(trial, measure));
     }
   }
   // Ticks at 1, 2 or 5 times a power of ten.
@@ -254,7 +307,7 @@ std::string DistributionSvg(const Study& study, Measure measure) {
             : fmt::format("{} s", static_cast<double>(value) / 1000));
   };
   for (int64_t value = 0; value <= most; value += step) tick(kLeft + kWide * value / most, value);
-  if (measure == Measure::kOutage) tick(kNoEndAt, kUnended);
+  if (beyond > 0) tick(kNoEndAt, beyond);
   int y = 0;
   for (const Finding& finding : study.findings) {
     y += kRow;
@@ -264,7 +317,7 @@ std::string DistributionSvg(const Study& study, Measure measure) {
     std::map<int64_t, int64_t> stacked;
     for (const Trial& trial : finding.trials) {
       const int64_t value = ValueOf(trial, measure);
-      const int64_t x = value == kUnended ? kNoEndAt : kLeft + kWide * value / most;
+      const int64_t x = !IsFiniteFigure(value) ? kNoEndAt : kLeft + kWide * value / most;
       const int64_t above = stacked[x / 4]++ * (kRow - 14) / std::ssize(finding.trials);
       svg += fmt::format(R"(<circle cx="{}" cy="{}" r="4"><title>seed {}: {}</title></circle>)", x,
                          y - 10 - above, trial.seed, ValueText(value, measure));
@@ -360,10 +413,9 @@ JsonText StudyObject(const Study& study) {
   const Setting& setting = study.setting;
   const auto finding_json = [&study](const Finding& one) { return FindingJson(study, one); };
   const JsonMembers simulated(setting.options.simulated.begin(), setting.options.simulated.end());
-  Texts left_out, notes = setting.site.notes;
+  Texts left_out;
   for (const auto& [why, names] : setting.options.left_out)
     left_out.insert(left_out.end(), names.begin(), names.end());
-  notes.insert(notes.end(), setting.options.notes.begin(), setting.options.notes.end());
   return JsonObject({{"format", 1},
                      {"server", setting.server()},
                      {"simulates", ServerTitle(study)},
@@ -374,13 +426,15 @@ JsonText StudyObject(const Study& study) {
                      {"data_bytes", setting.data.bytes},
                      {"nodes", setting.site.Nodes().size()},
                      {"shards", setting.site.shards.size()},
+                     {"witnesses", setting.site.Count(LayoutRole::kWitness)},
+                     {"endpoints", setting.site.Count(LayoutRole::kEndpoint)},
                      {"zones", JsonArray(setting.site.Zones())},
                      {"faults", JsonArray(study.findings, finding_json)},
-                     {"warnings", JsonArray(WarningsOf(setting))},
+                     {"warnings", JsonArray(WarningsOf(study))},
                      {"advice", JsonArray(study.advice, AdviceJson)},
                      {"options", JsonObject(simulated)},
                      {"options_left_out", JsonArray(left_out)},
-                     {"notes", JsonArray(notes)}});
+                     {"notes", JsonArray(NotesOf(setting))}});
 }
 
 std::string JunitSuite(const Study& study) {

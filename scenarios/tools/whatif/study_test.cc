@@ -171,6 +171,25 @@ TEST(Study, AnOutageWithoutEndMeetsNoBoundAndNoBaseline) {
   }
 }
 
+TEST(Study, AnEmptiedShardMeetsNoBound) {
+  Study study = StudyByFormula("5000");
+  const Baseline before = ReadBaseline(StudyJson(study)).value();
+  Baseline only_counted = before;
+  only_counted.rows[1].knows_shard_loss = false;
+  study.findings[1].trials[2].shard_loss = ShardLoss::kAllData;
+  EXPECT_THAT(StudyText(study),
+              HasSubstr("partition, seed 3: a shard is emptied, and all its data is lost"));
+  const auto passes = [&study](const Bounds& bounds) {
+    Study judged = study;
+    JudgeStudy(judged, bounds);
+    return judged.passed();
+  };
+  EXPECT_FALSE(passes({{std::nullopt, 1000}, std::nullopt}));
+  EXPECT_FALSE(passes({{}, before}));
+  EXPECT_TRUE(passes({{}, only_counted}));
+  EXPECT_TRUE(passes({{}, ReadBaseline(StudyJson(study)).value()}));
+}
+
 TEST(Study, NamesOfTheUserStayText) {
   Study study = StudyByFormula("5000");
   study.setting.site.notes = {"<script>\x1b"};
@@ -205,6 +224,7 @@ TEST(PlayTrial, APartitionCostsTheNodeTimeoutAndWrites) {
   EXPECT_LT(trial.outage_ms, 1000);
   EXPECT_FALSE(trial.unended);
   EXPECT_GT(trial.lost, 0);
+  EXPECT_EQ(trial.shard_loss, ShardLoss::kNone);
 }
 
 Trial PlayModel(Setting setting, Question question, bool valkey) {
@@ -223,10 +243,47 @@ TEST(ValkeyModel, WaitsForTheNodeTimeoutAndAMajorityOfPrimaries) {
   EXPECT_TRUE(PlayModel(setting, Question::kKill, true).unended);
 }
 
+TEST(ValkeyModel, StartsTheNodeTimeoutHalfATimeoutAfterTheKill) {
+  EXPECT_NEAR(
+      static_cast<double>(PlayModel(SmallSetting(3, "15000"), Question::kKill, true).outage_ms),
+      23'000, 1500);
+}
+
+TEST(ValkeyModel, PausesWritesBeforeItFailsOverAtSigterm) {
+  Setting setting = SmallSetting(3, "5000");
+  setting.options.simulated["shutdown-on-sigterm"] = "failover";
+  const Trial trial = PlayTrial(StoryOf(SettingOfValkey(setting), Question::kRestart, 1),
+                                WithModels(ReleasesFactory(NornServerFactory(), nullptr)));
+  EXPECT_STREQ(trial.problem.data(), "");
+  EXPECT_THAT(trial.outage_ms, testing::AllOf(testing::Gt(100), testing::Lt(1500)));
+  EXPECT_EQ(trial.lost, 0);
+}
+
+TEST(PlayTrial, AWitnessVotesAndAnEndpointDoesNot) {
+  Setting setting = SmallSetting();
+  setting.options.simulated["cluster-single-shard"] = "yes";
+  for (const LayoutRole role : {LayoutRole::kEndpoint, LayoutRole::kWitness}) {
+    setting.site = SpreadSite(1, 1, 3, {role}).value();
+    EXPECT_EQ(PlayModel(setting, Question::kKill, false).unended, role == LayoutRole::kEndpoint);
+  }
+  setting.site.shards[0][1].role = LayoutRole::kNoFailover;
+  EXPECT_TRUE(PlayModel(setting, Question::kKill, false).unended);
+}
+
+TEST(PlayTrial, TheLossOfTheOnlyEndpointIsAnOutage) {
+  Setting setting = SmallSetting();
+  setting.site.others = {{"proxy", setting.site.shards[0][0].host, "a", LayoutRole::kEndpoint}};
+  EXPECT_TRUE(PlayModel(setting, Question::kHost, false).unended);
+  setting.options.simulated["endpoint-port"] = "6380";
+  EXPECT_FALSE(PlayModel(setting, Question::kHost, false).unended);
+}
+
 TEST(ValkeyModel, APrimaryThatReturnsEmptyKeepsItsRole) {
   Setting setting = SmallSetting(3, "1000");
   setting.options.simulated["save"] = "";
-  EXPECT_GT(PlayModel(setting, Question::kReturn, true).lost, 0);
+  const Trial emptied = PlayModel(setting, Question::kReturn, true);
+  EXPECT_GT(emptied.lost, 0);
+  EXPECT_EQ(emptied.shard_loss, ShardLoss::kAllData);
   EXPECT_EQ(PlayModel(setting, Question::kReturn, false).lost, 0);
 }
 

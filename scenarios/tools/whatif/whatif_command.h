@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "scenarios/tools/whatif/deployment.h"
 #include "scenarios/tools/whatif/study.h"
 
 namespace norn::scenarios {
@@ -21,7 +22,7 @@ class WhatIfCommand {
 
  private:
   void AddConditions(CLI::App& verb);
-  absl::StatusOr<Site> ReadSite() const;
+  void AddDeployment(CLI::App& verb);
   absl::StatusOr<Setting> ReadSetting() const;
   absl::StatusOr<DataModel> ReadData() const;
   // One for each server; Valkey's comes first.
@@ -30,11 +31,11 @@ class WhatIfCommand {
   bool WriteRuns(const Study& study, const std::string& folder) const;
   absl::Status WriteFiles(const std::vector<Study>& studies) const;
 
-  std::string config_, nodes_, baseline_, junit_, report_, max_outage_;
-  std::string server_ = "norn", latency_ = "500us";
+  DeploymentFlags deployment_;
+  std::string baseline_, junit_, report_, max_outage_;
+  std::string latency_ = "500us";
   std::string data_size_, bandwidth_, load_speed_;
-  std::vector<std::string> settings_, zone_rules_, faults_;
-  size_t shards_ = 3, replicas_ = 1, zones_ = 3;
+  std::vector<std::string> faults_;
   std::optional<int64_t> max_lost_;
   int64_t tolerance_percent_ = Bounds().tolerance_percent;
   int64_t writes_per_second_ = Setting().writes_per_second;

@@ -13,7 +13,6 @@
 #include <string>
 #include "engine/base/number.h"
 #include "engine/base/status.h"
-#include "net/tools/status/bundle.h"
 #include "scenarios/testbed/nodes/load_engine.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/trace/page/run_page.h"
@@ -58,15 +57,19 @@ std::vector<std::string> MatchingFiles(const std::string& pattern) {
 }
 
 // A file that was copied from its server names includes that are not here: they are looked for beside it. `notes` tells of that.
-config::FileAccess FilesBeside(const std::string& config, std::vector<std::string>& notes) {
+config::FileAccess FilesOf(const DeploymentFlags& flags, std::vector<std::string>& notes) {
   namespace fs = std::filesystem;
-  const auto beside = [folder = fs::path(config).parent_path()](const std::string& path) {
-    return (folder / fs::path(path).filename()).string();
-  };
-  const auto read = [beside, &notes](const std::string& path) {
+  const auto read = [&flags, &notes](const std::string& path) {
     absl::StatusOr<std::string> bytes = ReadInput(path);
-    if (!absl::IsNotFound(bytes.status()) || !(bytes = ReadInput(beside(path))).ok()) return bytes;
-    notes.push_back(fmt::format("{} was read in place of {}.", beside(path), path));
+    const bool is_argument = path == flags.nodes || std::ranges::count(flags.config, path) > 0 ||
+                             (!flags.bundle.empty() && path.starts_with(flags.bundle + "/"));
+    for (const std::string& config : flags.config) {
+      if (is_argument || !absl::IsNotFound(bytes.status())) break;
+      const std::string beside =
+          (fs::path(config).parent_path() / fs::path(path).filename()).string();
+      bytes = ReadInput(beside);
+      if (bytes.ok()) notes.push_back(fmt::format("{} was read in place of {}.", beside, path));
+    }
     return bytes;
   };
   const auto glob = [&notes](const std::string& pattern) {
@@ -129,40 +132,10 @@ CLI::App* WhatIfCommand::AddTo(CLI::App& app, std::string& seeds) {
   }
   verb->footer(footer +
                "Exit code 1: a bound or the baseline is exceeded, or a run gave no figures.");
-  verb->add_option("--server", server_,
+  verb->add_option("--server", deployment_.server,
                    "norn (default); valkey: a model of its failover rules; both: side by side")
       ->check(CLI::IsMember({"norn", "valkey", "both"}));
-  verb->add_option("--config", config_, "a valkey.conf or redis.conf, for all nodes");
-  verb->add_option("--set", settings_, "an option on top of it: --set cluster-node-timeout=2000")
-      ->allow_extra_args(false);
-  CLI::Option* nodes = verb->add_option(
-      "--nodes", nodes_, "a saved reply to CLUSTER NODES, or a nodes.conf; -: standard input");
-  const auto take_bundle = [this](const std::string& directory) {
-    nodes_ = fmt::format("{}/{}", directory, net::status::kBundleLayoutFile);
-    if (config_.empty())
-      config_ = fmt::format("{}/{}", directory, net::status::kBundleSettingsFile);
-  };
-  CLI::Option* bundle =
-      verb->add_option_function<std::string>(
-              "BUNDLE", take_bundle,
-              "a directory from norn-server --status --bundle: its nodes and settings")
-          ->check(CLI::ExistingDirectory)
-          ->excludes(nodes);
-  verb->add_option("--shards", shards_, "without --nodes: primaries (default 3)")
-      ->check(CLI::Range(size_t{1}, kSiteNodesMax))
-      ->excludes(nodes, bundle);
-  verb->add_option("--replicas", replicas_, "of each (default 1)")
-      ->check(CLI::Range(size_t{0}, kSiteReplicasMax))
-      ->excludes(nodes, bundle);
-  CLI::Option* zones =
-      verb->add_option("--zones", zones_,
-                       "over which the nodes are spread, unless their zones are known (default 3)")
-          ->check(CLI::Range(1, 26));
-  verb->add_option("--zone", zone_rules_,
-                   "NAME=GLOB: listed nodes whose address or hostname matches lie in that zone")
-      ->allow_extra_args(false)
-
-      ->excludes(zones);
+  AddDeployment(*verb);
   verb->add_option("--faults", faults_, "only these, with commas between")
       ->delimiter(',')
       ->check(CLI::IsMember(names));
@@ -187,6 +160,53 @@ CLI::App* WhatIfCommand::AddTo(CLI::App& app, std::string& seeds) {
   return verb;
 }
 
+void WhatIfCommand::AddDeployment(CLI::App& verb) {
+  DeploymentFlags& flags = deployment_;
+  const auto add_list = [&verb](const char* name, std::vector<std::string>& list, const char* doc) {
+    return verb.add_option(name, list, doc)->allow_extra_args(false);
+  };
+  add_list("--config", flags.config,
+           "the valkey.conf of a data node, or a sentinel.conf; repeat it for both");
+  add_list("--set", flags.set, "an option on top of it: --set cluster-node-timeout=2000");
+  verb.add_option("--primary", flags.primary, "its name, if the sentinel.conf monitors several");
+  CLI::Option* nodes = verb.add_option(
+      "--nodes", flags.nodes, "a saved reply to CLUSTER NODES, or a nodes.conf; -: standard input");
+  CLI::Option* bundle =
+      verb.add_option("BUNDLE", flags.bundle,
+                      "a directory from norn-server --status --bundle: its nodes and settings")
+          ->check(CLI::ExistingDirectory)
+          ->excludes(nodes);
+  add_list("--witness", flags.witness,
+           "GLOB: listed nodes without slots whose address or hostname matches are witnesses");
+  add_list("--endpoint", flags.endpoint, "GLOB: they are endpoint-only nodes");
+  add_list("--spare", flags.spare, "GLOB: they have no role, and are left out");
+  verb.add_option("--shards", flags.shards,
+                  "without --nodes: primaries (default 3, or what the options imply)")
+      ->check(CLI::Range(size_t{1}, kSiteNodesMax))
+      ->excludes(nodes, bundle);
+  verb.add_option("--replicas", flags.replicas,
+                  "of each (default: one more than the options require)")
+      ->check(CLI::Range(size_t{0}, kSiteReplicasMax))
+      ->excludes(nodes, bundle);
+  verb.add_option(
+          "--witnesses", flags.witnesses,
+          "nodes that only vote (default 1 for cluster-single-shard with one replica, else 0)")
+      ->check(CLI::Range(size_t{0}, kSiteNodesMax))
+      ->excludes(nodes, bundle);
+  verb.add_option("--endpoints", flags.endpoints,
+                  "endpoint-only nodes, which the clients use (default 0)")
+      ->check(CLI::Range(size_t{0}, kSiteNodesMax))
+      ->excludes(nodes, bundle);
+  CLI::Option* zones =
+      verb.add_option("--zones", flags.zones,
+                      "over which the hosts are spread, unless their zones are known (default 3, "
+                      "or as many as it takes to survive the loss of one)")
+          ->check(CLI::Range(1, 26));
+  add_list("--zone", flags.zone,
+           "NAME=GLOB: listed nodes whose address or hostname matches lie in that zone")
+      ->excludes(zones);
+}
+
 void WhatIfCommand::AddConditions(CLI::App& verb) {
   verb.add_option("--writes-per-second", writes_per_second_,
                   "of all clients together (default 200)")
@@ -201,24 +221,6 @@ void WhatIfCommand::AddConditions(CLI::App& verb) {
   verb.add_option("--load-speed", load_speed_,
                   "bytes a second at which a node loads and saves its data (default 100m)")
       ->needs(size);
-}
-
-absl::StatusOr<Site> WhatIfCommand::ReadSite() const {
-  if (nodes_.empty() && !zone_rules_.empty())
-    return absl::InvalidArgumentError("--zone requires --nodes or a bundle");
-  if (nodes_.empty()) return SpreadSite(shards_, replicas_, zones_);
-  std::vector<ZoneRule> rules;
-  for (const std::string& rule : zone_rules_) {
-    const size_t equals = rule.find('=');
-    if (equals == 0 || equals >= rule.size() - 1) {
-      return absl::InvalidArgumentError("--zone takes NAME=GLOB, as 'a=10.0.1.*'");
-    }
-    rules.push_back({rule.substr(0, equals), rule.substr(equals + 1)});
-  }
-  const absl::StatusOr<std::string> bytes = ReadInput(nodes_);
-  if (!bytes.ok()) return InFile(nodes_, bytes.status());
-  absl::StatusOr<Site> site = ListedSite(*bytes, rules, zones_);
-  return site.ok() ? site : InFile(nodes_, site.status());
 }
 
 absl::StatusOr<DataModel> WhatIfCommand::ReadData() const {
@@ -237,16 +239,14 @@ absl::StatusOr<DataModel> WhatIfCommand::ReadData() const {
 }
 
 absl::StatusOr<Setting> WhatIfCommand::ReadSetting() const {
-  absl::StatusOr<Site> site = ReadSite();
-  if (!site.ok()) return site.status();
   std::vector<std::string> notes;
-  absl::StatusOr<SiteOptions> options =
-      ReadSiteOptions(config_, settings_, FilesBeside(config_, notes));
-  if (!options.ok()) return options.status();
-  options->notes.insert(options->notes.end(), notes.begin(), notes.end());
+  absl::StatusOr<Deployment> deployment = ReadDeployment(deployment_, FilesOf(deployment_, notes));
+  if (!deployment.ok()) return deployment.status();
+  auto& [site, options] = *deployment;
+  options.notes.insert(options.notes.end(), notes.begin(), notes.end());
   const absl::StatusOr<DataModel> data = ReadData();
   if (!data.ok()) return data.status();
-  Setting setting{*std::move(site), *std::move(options), writes_per_second_};
+  Setting setting{std::move(site), std::move(options), writes_per_second_};
   setting.data = *data;
   if (!ParseDuration(latency_, &setting.latency_ns) ||
       setting.latency_ns > Duration::Millis(200).ns) {
@@ -265,10 +265,9 @@ absl::StatusOr<std::vector<Study>> WhatIfCommand::Prepare(uint64_t first_seed,
   if (!setting.ok()) return setting.status();
   std::vector<Study> studies;
   for (const bool valkey : {true, false}) {
-    if (server_ == (valkey ? "norn" : "valkey")) continue;
+    if (deployment_.server == (valkey ? "norn" : "valkey")) continue;
     Study& study = studies.emplace_back(Study{*setting, first_seed, last_seed, {}, {}});
-    study.setting.valkey = valkey;
-    if (valkey) study.setting.options = OptionsOfValkey(setting->options);
+    if (valkey) study.setting = SettingOfValkey(*setting);
     for (const QuestionRow& row : kQuestions) {
       if (!faults_.empty() && std::ranges::find(faults_, row.name) == faults_.end()) continue;
       Finding& finding = study.findings.emplace_back(Finding{.question = row.question});
