@@ -82,6 +82,17 @@ class Status(StatusCase):
             self.assertIn(said, done.stdout)
         self.assertIn("is not empty", run_status(address(servers[0]), "--bundle", bundle).stderr)
 
+    def test_whatif_plays_the_witness_of_a_bundle(self) -> None:
+        witness = self.shard()[2]
+        self.await_status(witness, lambda status: status["verdict"] == "healthy")
+        bundle = self.path("bundle")
+        run_status(address(witness), "--bundle", bundle)
+        words = ["--seeds", "1..1", "--no-advice", "--faults", "kill", "--writes-per-second", "25", "--max-outage", "2s"]
+        done = subprocess.run([NORN_SIM, "whatif", bundle, *words], capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertIn("3 nodes (with 1 witness) in 1 shard", done.stdout)
+        self.assertNotIn("ASSUMED to be the shard's witness", done.stdout)
+
     def test_only_an_admin_gets_records_and_only_recordings(self):
         server = self.node()
         self.assertEqual(str(server.ask("NODERECORDS", "READ", "../nodes.conf", "0")), "ERR syntax error")

@@ -278,8 +278,9 @@ class DeploymentReader {
   }
 
   std::vector<LayoutRole> OtherRoles() const {
-    const bool needs_witness = (options_.single_shard() || options_.elastic_shards > 0) &&
-                               Shards() == 1 && Replicas() == 1;
+    const bool needs_witness =
+        (options_.single_shard() || options_.elastic_shards > 0 || !flags_.replicas) &&
+        Shards() == 1 && Replicas() == 1;
     std::vector<LayoutRole> roles(flags_.witnesses.value_or(needs_witness ? 1 : 0),
                                   LayoutRole::kWitness);
     roles.insert(roles.end(), flags_.endpoints, LayoutRole::kEndpoint);

@@ -71,6 +71,8 @@ TEST_F(DeploymentTest, ASingleShardGetsWhatItNeedsToFailOverUnlessFlagsSayOtherw
               StartsWith("a c b;"));
   EXPECT_THAT(Read({.config = {"/shard.conf"}, .witnesses = 0}), StartsWith("a c;"));
   EXPECT_THAT(Read({.config = {"/shard.conf"}, .shards = 3}), HasSubstr("allows one shard"));
+  EXPECT_THAT(Read({.shards = 1}), StartsWith("a c, witness:b;"));
+  EXPECT_THAT(Read({.shards = 1, .replicas = 1}), StartsWith("a c;"));
   EXPECT_THAT(Read({.set = {"elastic-shards=1..4"}}), StartsWith("a c, witness:b;"));
   EXPECT_THAT(Read({.set = {"cluster-witness=yes"}}), HasSubstr("give those of a data node"));
 }

@@ -242,6 +242,9 @@ Trial PlayTrial(const Scenario& story, const ServerFactory& servers) {
   std::string problem;
   if (!result.passed()) {
     problem = result.failed_check + ": " + result.message.substr(0, result.message.find('\n'));
+    if (result.failed_check == "slots_served")
+      problem =
+          "a shard stayed down after its nodes returned, and may need an operator; " + problem;
   } else if (!missed.empty()) {
     problem = missed[0];
   } else if (trial.acknowledged == 0 || result.outages_measured == 0) {

@@ -261,13 +261,22 @@ TEST(ValkeyModel, PausesWritesBeforeItFailsOverAtSigterm) {
 
 TEST(PlayTrial, AWitnessVotesAndAnEndpointDoesNot) {
   Setting setting = SmallSetting();
-  setting.options.simulated["cluster-single-shard"] = "yes";
+  setting.options.simulated.insert({{"cluster-single-shard", "yes"}, {"appendonly", "yes"}});
   for (const LayoutRole role : {LayoutRole::kEndpoint, LayoutRole::kWitness}) {
     setting.site = SpreadSite(1, 1, 3, {role}).value();
     EXPECT_EQ(PlayModel(setting, Question::kKill, false).unended, role == LayoutRole::kEndpoint);
   }
   setting.site.shards[0][1].role = LayoutRole::kNoFailover;
   EXPECT_TRUE(PlayModel(setting, Question::kKill, false).unended);
+}
+
+TEST(PlayTrial, CountsTheLostWritesOfEndpoints) {
+  Setting setting = SmallSetting();
+  setting.site = SpreadSite(1, 0, 3, {LayoutRole::kEndpoint}).value();
+  setting.options.simulated["save"] = "";
+  const Trial trial = PlayModel(setting, Question::kReturn, false);
+  EXPECT_GT(trial.lost, 20);
+  EXPECT_EQ(trial.shard_loss, ShardLoss::kAllData);
 }
 
 TEST(PlayTrial, TheLossOfTheOnlyEndpointIsAnOutage) {
