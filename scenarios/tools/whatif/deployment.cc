@@ -37,6 +37,7 @@ class DeploymentReader {
     if (options_.single_shard() && site->shards.size() > 1)
       return Refusal("cluster-single-shard allows one shard, and the layout has {}",
                      site->shards.size());
+    ChooseClients(*site);
     NoteLimits(*site);
     site->notes.insert(site->notes.begin(), notes_.begin(), notes_.end());
     return Deployment{*std::move(site), options_};
@@ -332,6 +333,23 @@ class DeploymentReader {
       }
       return site;
     }
+  }
+
+  // A client of an isolated endpoint soon waits for another shard, and so writes little that can be lost. Assuming such clients would
+  // hide what cluster clients lose.
+  void ChooseClients(const Site& site) {
+    if (site.shards.size() == 1 || !options_.simulated.contains("endpoint-port") ||
+        IsSet("endpoint-port"))
+      return;
+    if (site.Count(LayoutRole::kEndpoint) > 0) {
+      notes_.emplace_back(
+          "No client is ASSUMED to use the normal ports, where a partition can lose more writes.");
+      return;
+    }
+    options_.simulated.erase("endpoint-port");
+    notes_.emplace_back(
+        "Cluster clients are ASSUMED. If all clients use the endpoints, add --set "
+        "endpoint-port=6380.");
   }
 
   void NoteLimits(const Site& site) {

@@ -144,6 +144,14 @@ TEST_F(DeploymentTest, ValkeyWithoutAClusterGetsNoFigures) {
               StartsWith("a c, b a, c b;"));
 }
 
+TEST_F(DeploymentTest, SeveralShardsHaveClusterClientsUnlessAFlagAsksForEndpoints) {
+  files_["/e.conf"] = "cluster-enabled yes\nendpoint-port 6379\n";
+  EXPECT_THAT(Read({.config = {"/e.conf"}}),
+              AllOf(HasSubstr("15000 save="), HasSubstr("Cluster clients are ASSUMED")));
+  EXPECT_THAT(Read({.config = {"/e.conf"}, .shards = 1}), HasSubstr("endpoint-port=6380 save="));
+  EXPECT_THAT(Read({.set = {"endpoint-port=1"}}), HasSubstr("endpoint-port=6380 save="));
+}
+
 TEST_F(DeploymentTest, TheNumberOfZonesIsAssumedOnlyIfNoFlagGivesIt) {
   EXPECT_THAT(Read({.server = "valkey", .shards = 4}), HasSubstr("4 zones are ASSUMED"));
   EXPECT_THAT(Read({.server = "valkey", .shards = 4, .zones = 3}),
