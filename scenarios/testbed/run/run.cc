@@ -11,6 +11,7 @@
 #include "scenarios/testbed/run/guarantees.h"
 #include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/drill_rows.h"
+#include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/testbed/trace/bus_tap.h"
 #include "scenarios/testbed/trace/cluster_roles.h"
@@ -25,6 +26,44 @@ namespace {
 constexpr Duration kControlledRunMax = Duration::Seconds(86400);
 constexpr Costs kCostOfDeath = cost::kAbsence | cost::kDeath | cost::kOlderCopy;
 constexpr size_t kKeptLogBytesMax = size_t{16} << 20;
+
+// Tells whether clients depend on the endpoint-only nodes of a layout, and none of these serves.
+bool AllEndpointsAreDown(const Drawn& drawn, const std::vector<ServerHost*>& hosts) {
+  bool has_any = false;
+  for (size_t node = 0; node < drawn.places.size(); ++node) {
+    if (drawn.places[node].shard != kShardOfEndpoint) continue;
+    if (hosts[node]->serving() && hosts[node]->node()->state() == sim::NodeState::kRunning)
+      return false;
+    has_any = true;
+  }
+  return has_any && drawn.Option("endpoint-port").empty();
+}
+
+// Returns how many writes that endpoints have acknowledged are missing from the last read of their key, and marks them on the timeline, if
+// there is one. CheckTerms cannot count them: it needs the node that ran each write.
+uint64_t CountLostAtEndpoints(const ClusterHistory& history, const Reigns& terms,
+                              Timeline* timeline) {
+  std::vector<const ListRead*> last(history.keys.size());
+  for (const ListRead& read : history.reads) {
+    if (!read.of_replica) last[read.key] = &read;
+  }
+  uint64_t lost = 0;
+  for (WriteId id = 1; id <= history.writes.size(); ++id) {
+    const ListWrite& write = history.Write(id);
+    const ListRead* const read = last[write.key];
+    if (write.outcome != Outcome::kAcked || write.node != kUnknownNode || read == nullptr) continue;
+    if (read->invoke_ns <= write.complete_ns || std::ranges::count(read->list, id) > 0) continue;
+    ++lost;
+    if (timeline == nullptr) continue;
+    // Of two primaries at one time, it is the older that loses writes.
+    for (const ReignNumber term : terms.Succession(history.keys[write.key].slot)) {
+      if (terms.all()[term].end_ns < write.invoke_ns) continue;
+      timeline->Lost(terms.all()[term].node, write.complete_ns);
+      break;
+    }
+  }
+  return lost;
+}
 
 }  // namespace
 
@@ -200,9 +239,9 @@ void Run::OnStep() {
   if (world_.now() < outage_due_at_) return;
   outage_due_at_ = world_.now() + Duration::Millis(1);
   const bool any_may_lead = drawn_.shards > 0 || scenario_.drill.enabled();
-  outage_.Look(
-      any_may_lead ? nodes_.AllSlotsTakeWrites() : hosts()[services_.primary()]->TakesWrites(),
-      world_.now().ns);
+  outage_.Look(any_may_lead ? nodes_.AllSlotsTakeWrites() && !AllEndpointsAreDown(drawn_, hosts())
+                            : hosts()[services_.primary()]->TakesWrites(),
+               world_.now().ns);
 }
 
 void Run::Sees(sim::World& world, const sim::Node& machine) { onlooker_->Sees(world, machine); }
@@ -376,6 +415,8 @@ void Run::Decide() {
         observer_->CheckTerms(HasSteps(scenario_) ? cost::kBreaksTerms : cost::kNothing);
     result_.writes_survived = fate.survived;
     result_.writes_lost = fate.lost;
+    if (!drawn_.places.empty())
+      result_.writes_lost += CountLostAtEndpoints(lists_.history, observer_->reigns(), timeline());
     if (recorder_ != nullptr && fate.lost > 0) MarkLostWrites(lists_.history, *timeline());
   }
   if (const CheckRow* const failed = FirstFailedCheck(tallies(), scenario_)) {
