@@ -19,7 +19,7 @@ import redis
 from redis.cluster import ClusterNode, RedisCluster
 from redis.exceptions import RedisClusterException
 
-from harness import HOST, ROOT, wait_for
+from harness import HOST, ROOT, require_application, wait_for
 from node_client_test import NODE, install_client
 from wire import Wire
 
@@ -168,9 +168,11 @@ class Serve(unittest.TestCase):
         self.assertIn("1 failed, 4 passed", said)
 
     def test_the_sweep_finds_the_bugs_of_the_lock_and_of_rq_and_its_lines_repeat_them(self) -> None:
-        said = self.run_pytest("--norn-sweep", "test_lock.py", "test_queue.py", code=1)
-        lock = re.search(r"FAILS at command 1, the reply is dropped: SET invoice:7 .* NX.*\n.*assert False\n  repeat: pytest (.*)", said)
-        queue = re.search(r"the reply is dropped: LPOP rq:queue:default\n.*the job is in no queue\n  repeat: pytest (.*)", said)
+        require_application("RQ")
+        said = self.run_pytest("--norn-sweep", "--norn-faults=drop-reply,drop-request", "test_lock.py", "test_queue.py", code=1)
+        rest = r"\n(?:  .*\n)*?  repeat: pytest (.*)"
+        lock = re.search(r"FAILS at command 1, the reply is dropped: SET invoice:7 .* NX.*(?:\n  .*)+?assert False" + rest, said)
+        queue = re.search(r"the reply is dropped: LPOP rq:queue:default(?:\n  .*)+?the job is in no queue" + rest, said)
         assert lock and queue, said
         self.assertNotIn("the request is dropped: SET", said)
         self.assertIn("1 failed", self.run_pytest(*shlex.split(lock[1]), code=1))
@@ -184,12 +186,13 @@ class Serve(unittest.TestCase):
     def test_serve_sweeps_any_program(self) -> None:
         def sweep(command: str, code: int) -> str:
             program = f'cli() {{ redis-cli -e -p $NORN_PORT "$@" || redis-cli -e -p $NORN_PORT "$@"; }}; cli {command}; test "$(cli get n)" = 1'
-            return self.run_example(NORN_SIM, "serve", "--port", "0", "--as", "single", "--sweep", "--run", program, code=code)
+            return self.run_example(NORN_SIM, "serve", "--port", "0", "--as", "single", "--sweep", "--set", "appendfsync=always", "--faults",
+                                    "drop-reply,drop-request,kill-before,kill-after,lose-write", "--run", program, code=code)
 
-        self.assertIn("2 commands, 8 runs with a fault: 0 failed", sweep("set n 1", 0))
+        self.assertIn("2 commands, 9 runs with a fault: 0 failed", sweep("set n 1", 0))
         said = sweep("incr n", 1)
-        self.assertEqual(re.findall("FAILS at (.*)", said),
-                         ["command 1, the reply is dropped: incr n", "command 1, the primary fails just after: incr n"])
+        self.assertEqual(re.findall("FAILS at (.*)", said), ["command 1, the reply is dropped: incr n"])
+        self.assertIn("the same in 1 more: 1:kill-after", said)
         self.assertIn("2", self.run_example(NORN_SIM, *shlex.split(re.findall("repeat: norn-sim (.*)", said)[0]), code=1).split())
 
     def test_in_stepped_time_a_blocked_client_waits_in_real_time(self) -> None:

@@ -309,14 +309,16 @@ def stage_simulate(run):
 
 
 def stage_package(run):
-    """the Debian package is built and unpacked elsewhere, and its programs run from there; so do the tarball's; the image; licence notices"""
+    """the Debian package is built and unpacked elsewhere, and its programs run from there; so do the tarball's; the images; licence notices"""
     if not build(run, "release", "norn-server", "norn-sim"):
         return
     packaged = run.step("ci/package --unpack", ["ci/package", "--unpack"], limit_s=900)
     imaged = run.step("ci/image", ["ci/image", "--server", "build/release/norn-server"])
     if packaged and run.step("ci/tarball", ["ci/tarball", *glob.glob("build/package/*.deb")]) and imaged:
-        image = max(glob.glob("build/image/*.tar"), key=os.path.getmtime)
-        run.step("check notices", [sys.executable, "ci/checks/check_notices.py", preset_dir("release"), image, *glob.glob("build/package/norn_*")])
+        if not run.step("ci/image --sim", ["ci/image", "--sim", *glob.glob("build/package/*.tar.gz")]):
+            return
+        images = sorted(glob.glob("build/image/*.tar"), key=os.path.getmtime)[-2:]
+        run.step("check notices", [sys.executable, "ci/checks/check_notices.py", preset_dir("release"), *images, *glob.glob("build/package/norn_*")])
 
 
 def failures_minimise(run):

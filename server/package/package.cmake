@@ -25,7 +25,8 @@ file(WRITE ${PROJECT_BINARY_DIR}/pytest_norn-1.0.dist-info/entry_points.txt "[py
 install(DIRECTORY ${PROJECT_BINARY_DIR}/pytest_norn-1.0.dist-info DESTINATION lib/python3/dist-packages)
 install(FILES ${SERVE}/pytest/pytest_norn.py ${SERVE}/pytest/setup.py DESTINATION ${CMAKE_INSTALL_DATADIR}/norn/pytest)
 install(FILES ${SERVE}/examples/test_checkout.py ${SERVE}/examples/test_payment.py ${SERVE}/examples/test_lock.py
-              ${SERVE}/examples/test_queue.py DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+              ${SERVE}/examples/test_queue.py ${SERVE}/examples/test_invoices.py ${SERVE}/examples/invoices.test.js
+        DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/server/manual DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/.github/SECURITY.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/manual)
 install(CODE "set(MANUAL \"${CMAKE_INSTALL_DOCDIR}/manual\")")

@@ -1,31 +1,61 @@
 #pragma once
-// The faults of a sweep. Each strikes one command of a test, which is named by its number among those that Relay lists.
+// Injects the faults of a sweep into a served cluster.
+//
+// No fault edits data. To lose a write, it delays what makes the write durable, and crashes the primary once the node has replied:
+//
+//   delay replication --> the write runs --> reply --> crash, failover --> the client gets the reply
+//
+// The delay ends by itself. So a node that waits for its replica or its disk replies a little later, and loses nothing.
 
-#include <array>
-#include <cstdint>
-#include <string_view>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <vector>
 
-#include "absl/status/statusor.h"
-#include "scenarios/tools/serve/traps.h"
+#include "faults/wires.h"
+#include "scenarios/tools/serve/fault_points.h"
+#include "scenarios/tools/serve/served_cluster.h"
 
 namespace norn::scenarios {
 
-struct CommandFault {
-  std::string_view name;
-  std::string_view doc;
-  Trap::Action action;
-  bool kills;
+class CommandFaults {
+ public:
+  // Keeps both references.
+  CommandFaults(ServedCluster& cluster, faults::Wires& wires) : cluster_(cluster), wires_(wires) {}
+
+  // Sets the trap for that point.
+  void Set(const FaultPoint& point);
+
+ private:
+  // Begins some work, and returns what tells its end; null if it is done already.
+  using Step = std::function<OrderPending()>;
+  using Steps = std::vector<Step>;
+  // The shard that a fault has struck.
+  struct Victim;
+  using VictimPtr = std::shared_ptr<Victim>;
+
+  Steps StepsOf(const FaultPoint& point, const VictimPtr& victim);
+  VictimPtr VictimOf(size_t node) const;
+
+  // Waits until the cluster is settled, or a failover would be over.
+  Step Settle();
+  // Waits until a crash would lose no earlier write.
+  Step MakeDurable(const VictimPtr& victim);
+  // Delays replication; in a shard without replicas, the disk's syncs.
+  Step DelayDurability(const VictimPtr& victim);
+  // Sets a trap that crashes and replaces the primary before the client gets the reply to that command.
+  Step CrashAtReply(const FaultPoint& point, uint64_t number, const VictimPtr& victim);
+  Step Crash(const VictimPtr& victim, sim::UnsyncedFate unsynced);
+  // Keeps the replicas from taking over for the fault's time, while clients go on.
+  Step BeginOutage(const VictimPtr& victim);
+  // Lets a replica take over if one can, restarts the primary, and waits until writes are taken.
+  Step Recover(const VictimPtr& victim);
+
+  void Block(Victim& victim, const std::vector<size_t>& others);
+  void EndDelay(Victim& victim);
+
+  ServedCluster& cluster_;
+  faults::Wires& wires_;
 };
-
-inline constexpr std::array<CommandFault, 4> kCommandFaults = {{
-    {"drop-reply", "the reply is dropped", Trap::Action::kCutReply, false},
-    {"drop-request", "the request is dropped", Trap::Action::kCutRequest, false},
-    {"kill-before", "the primary fails just before", Trap::Action::kBefore, true},
-    {"kill-after", "the primary fails just after", Trap::Action::kCutReply, true},
-}};
-
-// Returns the trap for a point such as "3:drop-reply". A primary that fails is back, as a replica if it `has_replicas`, before its client
-// goes on. InvalidArgument: what to write.
-absl::StatusOr<Trap> TrapAt(std::string_view point, bool has_replicas);
 
 }  // namespace norn::scenarios

@@ -73,7 +73,9 @@ Socket Reserve(uint16_t port) {
   // A port that was asked for by number stays this socket's while it does not listen.
   const uint16_t chosen = PortOf(socket);
   socket = Socket();
-  return Reserve(chosen);
+  socket = Reserve(chosen);
+  if (!socket && errno == EADDRINUSE) return Reserve(0);  // another process was faster
+  return socket;
 }
 
 Doors::Doors(ServedCluster& cluster, Orders& orders, std::vector<Socket> nodes, Socket control)
@@ -81,7 +83,7 @@ Doors::Doors(ServedCluster& cluster, Orders& orders, std::vector<Socket> nodes, 
       orders_(orders),
       listeners_(std::move(nodes)),
       poll_(::epoll_create1(EPOLL_CLOEXEC)) {
-  CHECK(listeners_.size() == cluster_.size() * cluster_.form().ports_of_node());
+  CHECK(listeners_.size() == cluster_.form().PortCount(cluster_.size()));
   listeners_.push_back(std::move(control));
   open_.assign(listeners_.size(), true);
   next_tag_ = listeners_.size();
@@ -98,7 +100,7 @@ void Doors::Watch(int how, int socket, uint32_t events, uint64_t tag) const {
 // A port whose node is down refuses connections. In stepped time it resets them instead: an attempt that is not seen moves no time.
 void Doors::MatchNodes() {
   for (size_t i = 0; i + 1 < listeners_.size() && !cluster_.form().stepped; ++i) {
-    const bool open = !cluster_.Refuses(i % cluster_.size());
+    const bool open = !cluster_.Refuses(cluster_.NodeAt(i));
     if (open == open_[i]) continue;
     const int socket = listeners_[i].number();
     if (open) {
@@ -181,11 +183,16 @@ void Doors::Read(Clients::iterator at) {
 
 void Doors::Write(Clients::iterator at) {
   Client& client = at->second;
+  Tunnel::Far far = client.line != nullptr ? client.line->far() : Tunnel::Far::kOpen;
+  // With the real clock, the seed no longer fixes whether a crash resets or closes. A client must get the same error in each run.
+  if (far == Tunnel::Far::kReset && cluster_.form().real_clock) far = Tunnel::Far::kShut;
+  // Likewise, the last reply and the end arrive together.
+  const int flags = MSG_NOSIGNAL | (far == Tunnel::Far::kShut ? MSG_MORE : 0);
   for (;;) {
     const std::string_view left =
         client.line != nullptr ? client.line->received() : client.session->output();
     if (left.empty()) break;
-    const ssize_t count = ::send(client.socket.number(), left.data(), left.size(), MSG_NOSIGNAL);
+    const ssize_t count = ::send(client.socket.number(), left.data(), left.size(), flags);
     if (count < 0 && errno == EINTR) continue;
     if (count < 0 && errno == EAGAIN) return Await(at->first, client);
     if (count < 0) return Drop(at);
@@ -197,10 +204,10 @@ void Doors::Write(Clients::iterator at) {
   }
   if (client.session != nullptr) {
     if (client.session->over()) return Drop(at);
-  } else if (client.line->far() == Tunnel::Far::kReset) {
+  } else if (far == Tunnel::Far::kReset) {
     client.socket.Reset();
     return Drop(at);
-  } else if (client.line->far() == Tunnel::Far::kShut) {
+  } else if (far == Tunnel::Far::kShut) {
     if (client.ended) return Drop(at);
     if (!std::exchange(client.told_end, true)) ::shutdown(client.socket.number(), SHUT_WR);
   }

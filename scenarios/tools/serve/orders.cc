@@ -17,7 +17,6 @@
 #include "scenarios/testbed/nodes/logged_in.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/trace/page/json_text.h"
-#include "scenarios/tools/serve/command_faults.h"
 
 namespace norn::scenarios {
 
@@ -107,7 +106,7 @@ std::span<const OrderRow> OrderRow::All() {
       {"wait", "settled [SPAN]", "until all slots are served, all nodes agree and replicas have the data (30s)", &Orders::Wait, true},
       {"on", "COMMAND [KEYS] ACTION [ORDER] [then ORDER]...", "a trap for the next command of that name (or: write, any) with a key that matches", &Orders::SetTrap},
       {"commands", "", "those that clients have sent, as JSON; a sweep numbers them from 1", &Orders::ListCommands, true},
-      {"fault", "NUMBER:KIND", "a trap for the command of that number: drop-reply, drop-request, kill-before, kill-after", &Orders::SetFault},
+      {"fault", "NUMBER:KIND", "a fault of a sweep at the command of that number", &Orders::SetFault},
       {"traps", "", "those that still wait, and their orders that failed, as JSON", &Orders::ListTraps, true},
       {"writes", "", "acknowledged writes that are lost, writes that ran twice or had no reply, as JSON", &Orders::ListWrites, true},
       {"check", "[strict] [unknown COUNT]", "heals, waits, and is an error if a write is lost, ran twice or has an unknown fate, if none was acknowledged, or a trap never fired; strict: also if one took effect without a reply", &Orders::CheckWrites},
@@ -125,6 +124,7 @@ Orders::Orders(ServedCluster& cluster, double speed)
     : cluster_(cluster),
       desk_(cluster.world(), "operator"),
       wires_(cluster.world().fabric()),
+      command_faults_(cluster, wires_),
       speed_(speed) {
   cluster_.relay().hands().give = [this](Words words) { return Give(std::move(words)); };
 }
@@ -164,7 +164,8 @@ std::string Orders::Help() {
          "command's key)\n"
          "ACTION: before (the orders, then the command), after (the command, the orders, its "
          "reply), drop-reply, cut-reply BYTES, cut-request BYTES (these close the connection)\n"
-         "SPAN, LATENCY: 500us, 20ms, 1.5s, 2m\n";
+         "SPAN, LATENCY: 500us, 20ms, 1.5s, 2m\nKIND: " +
+         CommandFaultNames() + "\n";
 }
 
 bool Orders::OnlyReads(std::string_view verb) {
@@ -484,15 +485,14 @@ OrderPending Orders::SetTrap(const Call& call) {
 }
 
 OrderPending Orders::SetFault(const Call& call) {
-  absl::StatusOr<Trap> trap =
-      TrapAt(call.all.size() == 1 ? call.all[0] : "", cluster_.has_replicas());
-  error_ = MessageOf(trap.status());
-  if (trap.ok()) cluster_.relay().Set(*std::move(trap));
+  const auto point = FaultPoint::Parse(call.all.size() == 1 ? call.all[0] : "");
+  error_ = MessageOf(point.status());
+  if (point.ok()) command_faults_.Set(*point);
   return Done();
 }
 
 OrderPending Orders::ListCommands(const Call& /*call*/) {
-  return Now({true, JsonArray(cluster_.relay().commands()).text()});
+  return Now({true, JsonArray(cluster_.relay().commands(), &SentCommand::shown).text()});
 }
 
 OrderPending Orders::ListTraps(const Call& /*call*/) {
@@ -567,6 +567,7 @@ OrderPending Orders::Report(const Call& /*call*/) {
     text +=
         fmt::format("{:10.3f} s  {}\n", (event.at - cluster_.formed_at()).seconds(), event.text);
   }
+  if (const std::string hint = cluster_.ClockHint(); !hint.empty()) text += hint + "\n";
   return Now({true, text});
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "faults/wires.h"
+#include "scenarios/tools/serve/command_faults.h"
 #include "scenarios/tools/serve/served_cluster.h"
 
 namespace norn::scenarios {
@@ -21,6 +22,7 @@ class Orders {
   explicit Orders(ServedCluster& cluster, double speed = 1);
 
   OrderPending Give(Words words);
+  CommandFaults& command_faults() { return command_faults_; }
 
   // Virtual seconds that pass in one of the caller's.
   double speed() const { return speed_; }
@@ -83,6 +85,7 @@ class Orders {
   ServedCluster& cluster_;
   OutsideHost desk_;
   faults::Wires wires_;
+  CommandFaults command_faults_;
   std::map<uint64_t, Undo> lasting_;
   uint64_t next_lasting_ = 0;
   double speed_;

@@ -12,6 +12,7 @@ namespace {
 
 // For bytes that need have no reply.
 constexpr Duration kUnpairedPatience = Duration::Seconds(1);
+constexpr size_t kListedWordBytesMax = 200;
 
 // "": the reply is no error.
 std::string_view CodeOfReply(std::string_view reply) {
@@ -22,9 +23,9 @@ std::string_view CodeOfReply(std::string_view reply) {
 
 // ---- clients ----
 
-std::shared_ptr<Line> Relay::Open(size_t node, const std::string& address, uint64_t tag) {
-  auto line = std::make_shared<Line>(tag, node, address);
-  if (!stepped_) line->tunnel_ = tunnels_.Open(address, tag);
+std::shared_ptr<Line> Relay::Open(size_t door, uint64_t tag) {
+  auto line = std::make_shared<Line>(tag, door);
+  if (!stepped_) line->tunnel_ = tunnels_.Open(hands_.address(door), tag);
   CHECK(lines_.emplace(tag, line).second);
   return line;
 }
@@ -79,6 +80,7 @@ void Relay::Cut(Line& line) {
 void Relay::Pump() {
   for (const auto& tunnel : tunnels_.News()) stirred_.insert(tunnel->tag);
   if (std::exchange(pumping_, true)) return;  // an order of a trap lets time pass
+  while (!holds_.empty() && holds_.front()()) holds_.pop_front();
   for (const uint64_t tag : std::exchange(stirred_, {})) {
     const auto found = lines_.find(tag);
     if (found != lines_.end()) Move(*std::shared_ptr(found->second));
@@ -87,6 +89,7 @@ void Relay::Pump() {
 }
 
 Relay::Wait Relay::Admit() {
+  if (!holds_.empty()) return Wait::kNodes;
   Wait wait = world_.now() < rest_until_ ? Wait::kNodes : Wait::kNothing;
   for (const auto& [tag, line] : lines_) {
     const auto is_idle = [&line = *line] { return line.asked_.empty() && !line.sprung_; };
@@ -96,8 +99,8 @@ Relay::Wait Relay::Admit() {
     if (is_idle() && line->ended_ && line->far_ == Tunnel::Far::kOpen) Cut(*line);
     const bool expects = !line->asked_.empty() || line->unpaired_;
     if (!line->sprung_ && !(expects && world_.now() < line->patient_until_)) continue;
-    const bool blocked =
-        !line->sprung_ && !line->asked_.empty() && line->asked_.front().request.blocks;
+    const bool blocked = !line->sprung_ && !line->asked_.empty() &&
+                         (line->asked_.front().request.blocks || world_.now() < line->late_until_);
     wait = std::max(wait, blocked ? Wait::kOtherClients : Wait::kNodes);
   }
   return wait;
@@ -116,7 +119,7 @@ void Relay::Move(Line& line) {
 // ---- commands ----
 
 void Relay::Forward(Line& line, std::string_view bytes) {
-  if (line.tunnel_ == nullptr) line.tunnel_ = tunnels_.Open(line.address_, line.tag);
+  if (line.tunnel_ == nullptr) line.tunnel_ = tunnels_.Open(hands_.address(line.door_), line.tag);
   tunnels_.Send(*line.tunnel_, bytes);
   line.patient_until_ = world_.now() + (line.unpaired_ ? kUnpairedPatience : kPatience);
 }
@@ -129,6 +132,24 @@ void Relay::Ask(Line& line, Request request, std::string_view bytes) {
                                                             request.hash, request.written, line.tag)
                                                : 0;
   line.asked_.push_back({std::move(request), write});
+}
+
+// Gives the request its number, if it gets one.
+void Relay::List(const Line& line, Request& request) {
+  const Request::Command& last = request.commands.back();
+  seen_.request = true;
+  seen_.cluster_command |= last.name == "cluster";
+  if (request.queued || request.sets_up || request.ends_pairing || commands_.size() == kCommandsMax)
+    return;
+  const auto write = std::ranges::find(request.commands, true, &Request::Command::writes);
+  const Request::Command& main = write == request.commands.end() ? last : *write;
+  const std::string name = &main == &last ? last.name : last.name + " " + main.name;
+  commands_.push_back({.shown = request.shown,
+                       .name = name.substr(0, kListedWordBytesMax),
+                       .key = main.keys.empty() ? "" : main.keys[0].substr(0, kListedWordBytesMax),
+                       .writes = main.writes,
+                       .reads_replica = !main.writes && hands_.is_replica(line.door_)});
+  request.number = commands_.size();
 }
 
 bool Relay::MoveRequest(Line& line) {
@@ -151,28 +172,39 @@ bool Relay::MoveRequest(Line& line) {
   line.wants_more_ = batch.commands.empty();
   if (line.wants_more_) return false;
   Request request = line.reader_.Read(batch.words);
-  if (!request.queued && !request.sets_up && !request.ends_pairing &&
-      commands_.size() < kCommandsMax) {
-    commands_.push_back(request.shown);
-    request.number = commands_.size();
-  }
-  std::optional<Trap> trap = TakeTrap(line, request, "");
-  if (!trap) {
+  List(line, request);
+  line.sprung_ = TakeTrap(line, request, "");
+  if (!line.sprung_) {
     Ask(line, std::move(request), bytes);
     return true;
   }
-  std::function<void()> then = [this, &line] { Cut(line); };
-  if (trap->cuts()) {
-    Forward(line, bytes.substr(0, std::min(trap->bytes, bytes.size() - 1)));
+  const Trap& trap = line.sprung_->trap;
+  if (trap.cuts()) {
+    Forward(line, bytes.substr(0, std::min(trap.bytes, bytes.size() - 1)));
+    line.sprung_->then = [this, &line] { Cut(line); };
   } else {
-    then = [this, &line, request, held = std::string(bytes)] { Ask(line, request, held); };
+    line.sprung_->then = [this, &line, request, held = std::string(bytes),
+                          delay = trap.reply_delay] {
+      Ask(line, request, held);
+      if (!line.unpaired_) line.asked_.back().reply_delay = delay;
+    };
   }
-  line.sprung_ = {*std::move(trap), nullptr, std::move(then)};
   stirred_.insert(line.tag);
   return true;
 }
 
 // ---- replies ----
+
+// The delay counts from the reply's first byte, and ends when the client gives up.
+bool Relay::HoldsLateReply(Line& line) {
+  if (!line.asked_.empty() && line.asked_.front().reply_delay > Duration{}) {
+    line.late_until_ = world_.now() + std::exchange(line.asked_.front().reply_delay, {});
+    line.patient_until_ = line.late_until_ + kPatience;
+  }
+  if (line.ended_ || world_.now() >= line.late_until_) return false;
+  stirred_.insert(line.tag);
+  return true;
+}
 
 bool Relay::MoveReply(Line& line) {
   if (line.tunnel_ == nullptr || (!stepped_ && line.to_client_.size() >= Tunnel::kBytesMax))
@@ -183,7 +215,7 @@ bool Relay::MoveReply(Line& line) {
     if (pairs) line.replies_.Append(more);
     tunnels_.Take(*line.tunnel_, more.size());
   }
-  if (line.from_node_.empty()) return false;
+  if (line.from_node_.empty() || HoldsLateReply(line)) return false;
   const auto next = pairs ? line.replies_.Next() : net::ReplyParser::Result::kMalformed;
   if (next == net::ReplyParser::Result::kMore) return false;
   if (next == net::ReplyParser::Result::kMalformed) {
@@ -200,19 +232,19 @@ bool Relay::MoveReply(Line& line) {
   }
   const Line::Asked asked = std::move(line.asked_.front());
   line.asked_.pop_front();
-  std::optional<Trap> trap = TakeTrap(line, asked.request, reply);
-  const size_t bytes =
-      trap && trap->cuts() ? std::min(trap->bytes, reply.size() - 1) : reply.size();
+  line.sprung_ = TakeTrap(line, asked.request, reply);
+  const bool cuts = line.sprung_ && line.sprung_->trap.cuts();
+  const size_t bytes = cuts ? std::min(line.sprung_->trap.bytes, reply.size() - 1) : reply.size();
   Answer(line, asked, reply, bytes);
-  if (!trap) {
+  if (!line.sprung_) {
     Deliver(line, reply);
     return true;
   }
-  const auto then = [this, &line, cuts = trap->cuts(), held = std::string(reply.substr(0, bytes))] {
+  line.sprung_->then = [this, &line, cuts, held = std::string(reply.substr(0, bytes))] {
     Deliver(line, held);
-    if (cuts) Cut(line);
+    // If the node has died meanwhile, a reset could overtake the reply.
+    if (cuts || (stepped_ && line.tunnel_->far() == Tunnel::Far::kReset)) Cut(line);
   };
-  line.sprung_ = {*std::move(trap), nullptr, then};
   return true;
 }
 
@@ -258,8 +290,8 @@ void Relay::MoveEnds(Line& line) {
 
 // ---- traps ----
 
-std::optional<Trap> Relay::TakeTrap(const Line& line, const Request& request,
-                                    std::string_view reply) {
+std::optional<Line::Sprung> Relay::TakeTrap(const Line& line, const Request& request,
+                                            std::string_view reply) {
   const auto found = std::ranges::find_if(traps_, [&](const Trap& one) {
     if (reply.starts_with('-') && one.number == 0) return false;
     return one.waits_for_reply() == !reply.empty() && one.Matches(request);
@@ -267,18 +299,23 @@ std::optional<Trap> Relay::TakeTrap(const Line& line, const Request& request,
   if (found == traps_.end()) return std::nullopt;
   Trap trap = std::move(*found);
   traps_.erase(found);
-  const std::string victim = hands_.victim(line.node_, request);
-  for (OrderWords& order : trap.orders) std::ranges::replace(order, std::string("this"), victim);
+  seen_.fault |= trap.number != 0;
+  const size_t victim = hands_.victim(line.door_, request);
+  for (OrderWords& order : trap.orders)
+    std::ranges::replace(order, std::string("this"), hands_.name(victim));
   hands_.note(fmt::format(
       "{}{} fires `{}`", request.commands.size() > 1 && request.writes() ? "EXEC of " : "",
       request.writes() ? request.text : request.commands.back().name, trap.said));
-  return trap;
+  OrderPending work = trap.work == nullptr ? nullptr : trap.work(victim);
+  return Line::Sprung{std::move(trap), nullptr, nullptr, std::move(work)};
 }
 
 // Gives the orders of the trap that holds the line, one after another. False: one is not done yet.
 bool Relay::CarryOut(Line& line) {
   if (!line.sprung_) return true;
   Line::Sprung& sprung = *line.sprung_;
+  if (sprung.work != nullptr && !sprung.work()) return false;
+  sprung.work = nullptr;
   for (auto& orders = sprung.trap.orders; !orders.empty(); orders.erase(orders.begin())) {
     if (sprung.pending == nullptr) sprung.pending = hands_.give(orders.front());
     const std::optional<OrderAnswer> answer = sprung.pending();

@@ -21,6 +21,7 @@
 
 #include "net/wire/reply_parser.h"
 #include "net/wire/resp_parser.h"
+#include "scenarios/tools/serve/fault_points.h"
 #include "scenarios/tools/serve/requests.h"
 #include "scenarios/tools/serve/traps.h"
 #include "scenarios/tools/serve/tunnels.h"
@@ -31,8 +32,7 @@ namespace norn::scenarios {
 // One connection, as its client sees it.
 class Line {
  public:
-  Line(uint64_t tag, size_t node, std::string address)
-      : tag(tag), node_(node), address_(std::move(address)) {}
+  Line(uint64_t tag, size_t door) : tag(tag), door_(door) {}
 
   const uint64_t tag;  // the caller's name for it
   Tunnel::Far far() const { return far_; }
@@ -47,16 +47,17 @@ class Line {
   struct Asked {
     Request request;
     WriteBook::Id write = 0;
+    Duration reply_delay = {};
   };
   // A trap that has fired: nothing passes until its orders are done.
   struct Sprung {
     Trap trap;
     OrderPending pending;  // of its first order; null: that is yet to be given
     std::function<void()> then;
+    OrderPending work;  // null: none, or done
   };
 
-  const size_t node_;
-  const std::string address_;
+  const size_t door_;
   std::shared_ptr<Tunnel> tunnel_;  // in stepped time, from the first command on
   std::string from_client_;
   size_t parsed_ = 0;        // of from_client_
@@ -65,6 +66,7 @@ class Line {
   RequestReader reader_;
   std::deque<Asked> asked_;
   Instant patient_until_{0};
+  Instant late_until_{0};  // replies are held until then
   std::string from_node_;
   net::ReplyParser replies_;  // has the same bytes
   std::string to_client_;
@@ -85,8 +87,12 @@ class Relay {
 
   struct Hands {
     std::function<OrderPending(OrderWords)> give;
-    // What `this` means in the orders of a trap that a request to that node fired.
-    std::function<std::string(size_t node, const Request&)> victim;
+    // Where a new connection to that door leads.
+    std::function<std::string(size_t door)> address;
+    std::function<bool(size_t door)> is_replica;
+    // The node that `this` means in the orders of a trap that a request to that door fired.
+    std::function<size_t(size_t door, const Request&)> victim;
+    std::function<std::string(size_t node)> name;
     std::function<void(std::string)> note;
     std::function<double()> age_s;
   };
@@ -96,7 +102,7 @@ class Relay {
   Hands& hands() { return hands_; }
 
   // ---- for clients; as those of Tunnels ----
-  std::shared_ptr<Line> Open(size_t node, const std::string& address, uint64_t tag);
+  std::shared_ptr<Line> Open(size_t door, uint64_t tag);
   void Send(Line& line, std::string_view bytes);
   void ShutNear(Line& line);
   void Take(Line& line, size_t bytes);
@@ -114,7 +120,15 @@ class Relay {
   // ---- for a sweep ----
   static constexpr size_t kCommandsMax = 10'000;
   // The first so many that clients have sent, without those that set up a connection. A transaction is one.
-  const std::vector<std::string>& commands() const { return commands_; }
+  const std::vector<SentCommand>& commands() const { return commands_; }
+  struct Seen {
+    bool request = false;
+    bool cluster_command = false;
+    bool fault = false;  // a trap with a number has fired
+  };
+  const Seen& seen() const { return seen_; }
+  // Polls `work` until it is done. In stepped time, no command is passed on meanwhile.
+  void HoldCommands(OrderPending work) { holds_.push_back(std::move(work)); }
 
   // ---- traps ----
   void Set(Trap trap) { traps_.push_back(std::move(trap)); }
@@ -129,13 +143,16 @@ class Relay {
   bool MoveRequest(Line& line);
   void Forward(Line& line, std::string_view bytes);
   void Ask(Line& line, Request request, std::string_view bytes);
+  void List(const Line& line, Request& request);
+  bool HoldsLateReply(Line& line);
   bool MoveReply(Line& line);
   void Answer(Line& line, const Line::Asked& asked, std::string_view reply, size_t bytes);
   void MoveEnds(Line& line);
   void Deliver(Line& line, std::string_view bytes);
   void Cut(Line& line);
   // `reply`: "" while the request is yet to be sent.
-  std::optional<Trap> TakeTrap(const Line& line, const Request& request, std::string_view reply);
+  std::optional<Line::Sprung> TakeTrap(const Line& line, const Request& request,
+                                       std::string_view reply);
   bool CarryOut(Line& line);
 
   sim::World& world_;
@@ -146,7 +163,9 @@ class Relay {
   std::map<uint64_t, std::shared_ptr<Line>> lines_;  // by tag
   std::set<uint64_t> stirred_;                       // something may move
   std::set<uint64_t> news_;
-  std::vector<std::string> commands_;
+  std::vector<SentCommand> commands_;
+  Seen seen_;
+  std::deque<OrderPending> holds_;
   std::vector<Trap> traps_;
   std::vector<std::string> failed_orders_;
   Instant rest_until_{0};

@@ -23,13 +23,15 @@ using ::testing::StartsWith;
 class SteppedRoom {
  public:
   // One shard with two replicas; a single server has no log.
-  explicit SteppedRoom(Offer offer = Offer::kCluster) {
+  explicit SteppedRoom(Offer offer = Offer::kCluster,
+                       const std::vector<OptionChoice>& options = {}) {
     const ServedForm form{.offer = offer, .stepped = true};
     const int64_t replicas = offer == Offer::kSingle ? 0 : 2;
     scenario_.cluster.shards = {1, 1};
     scenario_.cluster.replicas = {replicas, replicas};
     if (offer == Offer::kSingle) scenario_.node.options.clear();
-    std::vector<uint16_t> ports(static_cast<size_t>(1 + replicas) * form.ports_of_node());
+    for (const OptionChoice& option : options) scenario_.node.options.push_back(option);
+    std::vector<uint16_t> ports(form.PortCount(static_cast<size_t>(1 + replicas)));
     std::iota(ports.begin(), ports.end(), 7000);
     cluster_.emplace(scenario_, 1, ports, NornServerFactory(), form);
     EXPECT_EQ(cluster_->Form(std::nullopt).message(), "");
@@ -185,6 +187,82 @@ TEST(Sweep, EachFaultStrikesItsCommand) {
     EXPECT_EQ(room.AskPrimary("INCR a\r\n"), runs ? ":3\r\n" : ":2\r\n") << fault;
     EXPECT_EQ(room.Order("traps"), R"({"waiting":[],"failed":[]})");
   }
+}
+
+constexpr size_t kPrimaryDoor = 3;  // of Offer::kShard
+
+// The counter after three acknowledged increments, of which the second has the fault.
+std::string CountAfter(const std::string& fault, Offer offer,
+                       const std::vector<OptionChoice>& options) {
+  SteppedRoom room(offer, options);
+  const size_t door = offer == Offer::kShard ? kPrimaryDoor : 0;
+  room.Order("fault 2:" + fault);
+  EXPECT_EQ(room.Ask(door, "INCR a\r\n"), ":1\r\n");
+  EXPECT_THAT(room.Ask(door, "INCR a\r\n"), StartsWith(":2\r\n"));
+  EXPECT_THAT(room.Ask(door, "INCR a\r\n"), StartsWith(":"));
+  EXPECT_EQ(room.cluster().host(0).deaths(), 1u);
+  return room.Ask(door, "INCRBY a 0\r\n");
+}
+
+TEST(Sweep, AnAcknowledgedWriteIsLostOnlyWhereTheGuaranteesAllowIt) {
+  const OptionChoice log{"appendonly", {"yes"}};
+  for (const auto& [fault, left] : {std::pair("lose-write", ":2\r\n"), {"lose-later", ":1\r\n"}}) {
+    SCOPED_TRACE(fault);
+    EXPECT_EQ(CountAfter(fault, Offer::kShard, {}), left);
+    EXPECT_EQ(CountAfter(fault, Offer::kShard, {{"target-sync-replicas", {"1"}}}), ":3\r\n");
+    EXPECT_EQ(CountAfter(fault, Offer::kSingle, {log}), left);
+    EXPECT_EQ(CountAfter(fault, Offer::kSingle, {log, {"appendfsync", {"always"}}}), ":3\r\n");
+  }
+}
+
+TEST(Sweep, AnOutageRefusesAttemptsForItsTimeAndLosesNothing) {
+  SteppedRoom room(Offer::kShard);
+  room.Order("fault 2:outage");
+  EXPECT_EQ(room.Ask(kPrimaryDoor, "INCR a\r\n"), ":1\r\n");
+  for (int i = 0; i < 15; ++i) EXPECT_EQ(room.Ask(kPrimaryDoor, "INCR a\r\n"), "<closed>") << i;
+  EXPECT_EQ(room.Ask(kPrimaryDoor, "INCR a\r\n"), ":2\r\n");
+  EXPECT_NE(room.primary(), 0u);
+}
+
+TEST(Sweep, ALateReplyArrivesAfterItsTimeUnlessTheClientGivesUp) {
+  SteppedRoom room(Offer::kSingle);
+  ServedCluster& cluster = room.cluster();
+  room.Order("fault 1:late-reply");
+  EXPECT_EQ(room.Ask(0, "INCR a\r\n"), ":1\r\n");
+  EXPECT_NEAR(cluster.age().seconds(), 1.5, 0.01);
+  room.Order("fault 2:late-reply");
+  const std::shared_ptr<Line> impatient = cluster.Connect(0, 99);
+  cluster.relay().Send(*impatient, "INCR b\r\n");
+  for (const Instant timeout = cluster.now() + Duration::Millis(200);
+       cluster.Step(false, timeout);) {
+  }
+  EXPECT_EQ(impatient->received(), "");
+  cluster.relay().Close(*impatient);
+  EXPECT_EQ(room.Ask(0, "INCR b\r\n"), ":2\r\n");
+  EXPECT_EQ(room.Order("check"), "ran 2 times: INCR b");
+}
+
+TEST(Sweep, AReplicaShowsOldDataForTheFaultsTime) {
+  SteppedRoom room(Offer::kShard);
+  room.Order("fault 1:stale-read");
+  EXPECT_EQ(room.Ask(kPrimaryDoor, "SET a 1\r\n"), "+OK\r\n");
+  room.cluster().PassIdle(Duration::Seconds(1));
+  EXPECT_EQ(room.Ask(1, "EXISTS a\r\n"), ":0\r\n");
+  room.cluster().PassIdle(Duration::Seconds(1));
+  EXPECT_EQ(room.Ask(1, "EXISTS a\r\n"), ":1\r\n");
+  EXPECT_TRUE(room.cluster().relay().commands().back().reads_replica);
+}
+
+TEST(Stepped, AFollowedDateMovesWithItsClockAndNotWithAFailover) {
+  SteppedRoom room(Offer::kShard);
+  WallTime date{2'000'000'000'000'000};
+  room.cluster().FollowDate([&date] { return date; });
+  room.Order("fault 1:kill-after");
+  EXPECT_EQ(room.Ask(kPrimaryDoor, "SET a 1 PXAT 2000000000100\r\n"), "<closed>");
+  date.us += 90'000;
+  EXPECT_EQ(room.Ask(kPrimaryDoor, "EXISTS a\r\n"), ":1\r\n");
+  date.us += 20'000;
+  EXPECT_EQ(room.Ask(kPrimaryDoor, "EXISTS a\r\n"), ":0\r\n");
 }
 
 TEST(Traps, ARepeatedWriteWhoseReplyWasDroppedRanTwice) {

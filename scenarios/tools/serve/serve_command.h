@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "scenarios/testbed/spec/scenario.h"
-#include "scenarios/tools/serve/served_form.h"
+#include "scenarios/tools/serve/sweep_suite.h"
 
 namespace norn::scenarios {
 
@@ -24,44 +24,27 @@ class ServeCommand {
   int Run(const Load& load);
 
  private:
-  // What came of serving once.
-  struct Outcome {
-    int code = 0;  // the exit code, traps aside
-    bool timed_out = false;
-    std::vector<std::string> commands = {};    // Relay::commands
-    std::vector<std::string> idle_traps = {};  // Relay::TrapFailures
-  };
-
   void AddSweep(CLI::App& serve);
-  // `fault`: as "3:drop-reply", or "". `repeats`: it is a run of a sweep after the first, which is silent and has a time limit.
-  Outcome Serve(const std::string& fault, bool repeats);
-  int Sweep();
-  // The command line that repeats one run of the sweep.
-  std::string RepeatLine(const std::string& fault) const;
-  bool Settle(const Load& load);
+  bool Given(const char* option) const { return verb_->count(option) > 0; }
+  int Serve(Offer offer) const;
+  int Sweep(Offer offer);
+  suite::SweepTarget TargetFor(const suite::ServeSetup& setup) const;
+  // The scenario, with what the command line says. InvalidArgument: what is wrong.
+  absl::StatusOr<suite::ServeSetup> SetupFor(Offer offer) const;
   // "": done; else what is wrong.
-  std::string SettleForm();
-  std::string SettleOptions();
-  // Prints where it listens; returns the same as variables for a program.
-  std::vector<std::string> Announce(const std::vector<uint16_t>& ports, uint16_t control,
-                                    uint64_t seed) const;
+  std::string SettleForm(suite::ServeSetup& setup) const;
+  std::string SettleOptions(suite::ServeSetup& setup) const;
 
+  const CLI::App* verb_ = nullptr;
   std::string file_;
-  uint16_t port_ = 7000;
-  std::optional<uint16_t> control_;
+  std::string offer_ = "cluster";
   std::optional<int64_t> shards_, replicas_, zones_, timeout_ms_;
   std::optional<uint64_t> seed_;
   std::vector<std::string> options_;
-  std::string program_, fault_;
+  std::string program_, driver_, fault_, fault_time_;
   bool sweep_ = false;
-  int64_t sweep_timeout_s_ = 30;
-  const CLI::App* verb_ = nullptr;
-  std::string offer_ = "cluster";
-  ServedForm form_;
-  double speed_ = 1;
-  bool json_ = false;
-  bool parent_ = false;
-  Scenario scenario_;
+  suite::ServeSetup setup_;
+  suite::SuiteOptions suite_;
 };
 
 }  // namespace norn::scenarios

@@ -60,7 +60,7 @@ ServedCluster::ServedCluster(const Scenario& scenario, uint64_t seed, std::vecto
       factory_(std::move(factory)),
       writes_(std::bind_front(&ServedCluster::SightOf, this)),
       world_(MakeWorld()) {
-  CHECK(ports_.size() == layout_.nodes() * form_.ports_of_node());
+  CHECK(ports_.size() == form_.PortCount(layout_.nodes()));
   AddNodes();
   AddRelay();
   if (!single()) SeedConfigs();
@@ -95,7 +95,8 @@ ServerOptions ServedCluster::OptionsOf(size_t node) const {
   options.emplace_back("cluster-node-timeout", std::to_string(drawn_.node_timeout.millis()));
   options.emplace_back("cluster-port", std::to_string(kBusPort));
   options.emplace_back("cluster-announce-client-ipv4", kClientsIp);
-  if (form_.offer == Offer::kCluster) return options;
+  if (form_.offer == Offer::kShard) options.emplace_back("cluster-single-shard", "yes");
+  if (form_.ports_of_node() == 1) return options;
   const std::string second_port = std::to_string(ports_[layout_.nodes() + node]);
   if (form_.offer == Offer::kEndpoint) {
     options.emplace_back("endpoint-port", second_port);
@@ -135,9 +136,13 @@ void ServedCluster::AddRelay() {
   Relay::Hands& hands = relay_.emplace(world_, *tunnels_, writes_, form_.stepped).hands();
   hands.note = [this](std::string text) { Note(std::move(text)); };
   hands.age_s = [this] { return age().seconds(); };
-  hands.victim = [this](size_t node, const Request& request) {
+  hands.address = [this](size_t door) { return AddressOf(door); };
+  hands.is_replica = [this](size_t door) { return door < size() && PrimaryOf(door); };
+  hands.name = [this](size_t node) { return NameOf(node); };
+  hands.victim = [this](size_t door, const Request& request) {
+    const size_t node = NodeAt(door);
     const std::vector<std::string>& keys = request.commands.back().keys;
-    return NameOf(keys.empty() ? node : OwnerOf(KeySlot(keys[0])).value_or(node));
+    return keys.empty() ? node : OwnerOf(KeySlot(keys[0])).value_or(node);
   };
 }
 
@@ -185,7 +190,8 @@ absl::Status ServedCluster::Form(std::optional<WallTime> date) {
   if (failed != nullptr) return absl::UnavailableError(failed->LastWords());
   if (now() >= deadline) return absl::UnavailableError("no cluster came to be: " + Unsettled());
   const Instant pinged_by = now() + kPingedMax;
-  while (!single() && !ShowsReplicas() && now() < pinged_by) world_.RunFor(kLookEvery);
+  while (!single() && !(ShowsReplicas() && PrimariesTakeWrites()) && now() < pinged_by)
+    world_.RunFor(kLookEvery);
   for (const auto& host : hosts_) {
     sim::SimClock& clock = host->node()->sim_clock();
     if (date) clock.StepWall(Duration::Micros(date->us - clock.Wall().us));
@@ -269,8 +275,42 @@ bool ServedCluster::Step(bool order_waits, Instant blocked_until) {
   const Relay::Wait wait = relay_->Admit();
   const bool may_pass = wait == Relay::Wait::kOtherClients && now() + kStep <= blocked_until;
   if (wait != Relay::Wait::kNodes && !may_pass && !order_waits) return false;
-  AdvanceTo(now() + kStep);
+  StepBy(kStep);
   return true;
+}
+
+void ServedCluster::PassIdle(Duration real) {
+  const double speed = idle_speed_.value_or(form_.real_clock ? 1 : 0);
+  const auto span =
+      Duration::Micros(static_cast<int64_t>(static_cast<double>(real.micros()) * speed));
+  if (span > Duration{}) StepBy(span);
+}
+
+// The date is corrected for the step's end, so that a long step expires no key early.
+void ServedCluster::StepBy(Duration span) {
+  if (followed_date_ != nullptr) {
+    const WallTime before = std::exchange(stepped_date_, followed_date_());
+    const Duration correction = Duration::Micros(stepped_date_.us - before.us) - span;
+    for (const auto& host : hosts_) host->node()->sim_clock().StepWall(correction);
+  }
+  AdvanceTo(now() + span);
+}
+
+void ServedCluster::FollowDate(std::function<WallTime()> date) {
+  CHECK(form_.stepped);
+  followed_date_ = std::move(date);
+  stepped_date_ = followed_date_();
+  // A command runs at the beginning of its step.
+  for (const auto& host : hosts_) {
+    sim::SimClock& clock = host->node()->sim_clock();
+    clock.StepWall(Duration::Micros(stepped_date_.us - clock.Wall().us) + kStep);
+  }
+}
+
+std::string ServedCluster::ClockHint() const {
+  if (!form_.stepped || form_.real_clock || !writes_.has_seen_ttl()) return "";
+  return "in stepped time the date is in 2023, and no key expires while a client sleeps; a test "
+         "that sleeps past a TTL or uses EXPIREAT needs --real-clock (pytest: --norn-real-clock)";
 }
 
 // What a node became, and processes that ended by themselves.
@@ -297,6 +337,7 @@ void ServedCluster::Look() {
     }
     if (role == roles_[i] || role.empty()) continue;
     roles_[i] = role;
+    if (IsPrimary(i)) last_primary_ = i;
     Note(fmt::format("{} is {}", NameOf(i), role));
   }
   recorder_->Look();
@@ -322,12 +363,19 @@ std::string ServedCluster::Page() {
 
 std::string ServedCluster::NameOf(size_t node) const { return std::to_string(ports_[node]); }
 
+size_t ServedCluster::NodeAt(size_t door) const {
+  if (form_.offer != Offer::kShard || door < size()) return door % size();
+  return OwnerOf(SlotId{0}).value_or(last_primary_);
+}
+
 std::string ServedCluster::AddressOf(size_t door) const {
-  return fmt::format("{}:{}", hosts_[door % size()]->node()->ip(), ports_[door]);
+  const size_t node = NodeAt(door);
+  return fmt::format("{}:{}", hosts_[node]->node()->ip(),
+                     ports_[form_.offer == Offer::kShard ? node : door]);
 }
 
 std::shared_ptr<Line> ServedCluster::Connect(size_t door, uint64_t tag) {
-  return relay_->Open(door % size(), AddressOf(door), tag);
+  return relay_->Open(door, tag);
 }
 
 bool ServedCluster::Refuses(size_t node) {
@@ -338,6 +386,13 @@ bool ServedCluster::IsPrimary(size_t node) const {
   if (single()) return hosts_[node]->serving();
   const NodeView* const view = hosts_[node]->view();
   return view != nullptr && view->self().is_primary() && view->self().owns_slots();
+}
+
+bool ServedCluster::PrimariesTakeWrites() const {
+  for (size_t i = 0; i < size(); ++i) {
+    if (TakesPart(i) && IsPrimary(i) && !hosts_[i]->TakesWrites()) return false;
+  }
+  return true;
 }
 
 std::optional<size_t> ServedCluster::PrimaryOf(size_t replica) const {

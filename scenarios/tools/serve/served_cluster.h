@@ -38,7 +38,7 @@ class ServedCluster {
     std::string text;
   };
 
-  // `ports`: one a node, and then their second ones; none twice. The scenario outlives this.
+  // `ports`: one a node, and then the others that the form has; none twice. The scenario outlives this.
   ServedCluster(const Scenario& scenario, uint64_t seed, std::vector<uint16_t> ports,
                 ServerFactory factory, ServedForm form = {});
   ~ServedCluster();
@@ -58,11 +58,19 @@ class ServedCluster {
   // In stepped time: takes clients' next commands, and lets a millisecond pass if a client or `order_waits`. False: none does.
   // For clients that are blocked, as in BLPOP, time passes only up to `blocked_until`.
   bool Step(bool order_waits, Instant blocked_until = Instant::Never());
+  // In stepped time: clients were idle for so much real time. It passes only with ServedForm::real_clock, or during a fault.
+  void PassIdle(Duration real);
+  // Simulated seconds that pass in an idle real one. Nullopt: as the form says.
+  void SetIdleSpeed(std::optional<double> speed) { idle_speed_ = speed; }
+  // From now on the nodes have that date, however fast the steps are. The orders `pass` and `jump` add to it. Requires stepped time.
+  void FollowDate(std::function<WallTime()> date);
+  // What to tell the author of a failed test whose keys expire in stepped time; else "".
+  std::string ClockHint() const;
+  Duration node_timeout() const { return drawn_.node_timeout; }
   const ServedForm& form() const { return form_; }
 
   // ---- nodes, by number ----
   size_t size() const { return hosts_.size(); }
-  bool has_replicas() const { return layout_.nodes() > layout_.shards; }
   uint16_t port(size_t node) const { return ports_[node]; }
   const std::string& ZoneOf(size_t node) const { return drawn_.zones[drawn_.ZoneOf(node)]; }
   std::string password() const { return drawn_.Option("requirepass"); }
@@ -71,6 +79,7 @@ class ServedCluster {
   // Its machine answers that nobody listens.
   bool Refuses(size_t node);
   bool IsPrimary(size_t node) const;
+  bool PrimariesTakeWrites() const;
   // As the node itself says; nullopt: it is none, or does not run.
   std::optional<size_t> PrimaryOf(size_t replica) const;
   // As the nodes that run say with the greatest epoch.
@@ -88,6 +97,8 @@ class ServedCluster {
   // ---- the rest ----
   // `door`: an index of the constructor's ports.
   std::shared_ptr<Line> Connect(size_t door, uint64_t tag);
+  // The node to which a new connection leads.
+  size_t NodeAt(size_t door) const;
   // A node's address inside of the simulated network.
   std::string AddressOf(size_t door) const;
   Relay& relay() { return *relay_; }
@@ -117,6 +128,7 @@ class ServedCluster {
   faults::Targets FaultTargets();
   void BeginFaults();
   void Look();
+  void StepBy(Duration span);
   std::string NameOf(size_t node) const;
   bool TakesPart(size_t node) const;
 
@@ -134,6 +146,10 @@ class ServedCluster {
   std::vector<Event> events_;
   Instant formed_at_{0};
   bool formed_ = false;
+  size_t last_primary_ = 0;  // of a single shard
+  std::optional<double> idle_speed_;
+  std::function<WallTime()> followed_date_;
+  WallTime stepped_date_;  // what steps have made of it
   std::unique_ptr<faults::Injector> faults_;
   const CheckTallies tallies_{};
   Timeline timeline_;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "engine/base/time.h"
 #include "scenarios/tools/serve/requests.h"
 
 namespace norn::scenarios {
@@ -37,6 +38,9 @@ struct Trap {
   Action action = Action::kBefore;
   size_t bytes = 0;  // that pass before the connection is closed
   std::vector<OrderWords> orders;
+  // Done before the orders. It gets the node that `this` names, and must begin only when it is polled.
+  std::function<OrderPending(size_t node)> work;
+  Duration reply_delay;  // with kBefore: the reply is so late, unless the client gives up
 
   bool waits_for_reply() const { return action >= Action::kAfter; }
   bool cuts() const { return action == Action::kCutRequest || action == Action::kCutReply; }

@@ -86,6 +86,7 @@ void WriteBook::Credit(Value& value, Id id, bool alone) {
 bool WriteBook::LookAt(const KeyName& key, Trail& trail, Id replied) {
   const std::optional<Sight> sight = look_(key, trail.holder);
   if (!sight) return false;
+  has_seen_ttl_ |= sight->state.deadline_ms >= 0;
   if (trail.values.empty()) trail.values.push_back({sight->state, {}});
   if (trail.holder != 0 && trail.holder != sight->holder) {
     // A write that waited for the new primary, at an endpoint, may have changed the key before it was seen there.

@@ -69,6 +69,8 @@ class WriteBook {
   void LookAtAll();
   Fates Judge();
   void Forget();
+  // Whether a key that a client wrote had a TTL.
+  bool has_seen_ttl() const { return has_seen_ttl_; }
 
  private:
   struct Write {
@@ -114,6 +116,7 @@ class WriteBook {
   std::map<uint64_t, Id> unanswered_;  // by hash: it ran, and the client does not know
   Id last_id_ = 0;
   uint64_t unwatched_ = 0;
+  bool has_seen_ttl_ = false;
 };
 
 }  // namespace norn::scenarios

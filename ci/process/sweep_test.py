@@ -1,0 +1,203 @@
+#!/usr/bin/env python3
+"""`norn-sim serve --sweep` on suites that do not know norn, and `pytest --norn-sweep`."""
+
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import socket
+import subprocess
+import tempfile
+import unittest
+from xml.etree import ElementTree
+
+import yaml
+
+from harness import HOST, ROOT, free_port, require_application, wait_for
+from node_client_test import NODE, install_client
+from serve_test import EXAMPLES, NORN_SIM, PLUGIN, PYTHON
+
+LIMIT_S = 300
+# No run of these tests counts as hanging because the machine is busy.
+PATIENT = ("--sweep-timeout", "100")
+CLI = 'cli() { redis-cli -e -u $REDIS_URL "$@"; }; retry() { until cli "$@" 2>/dev/null; do :; done; }; '
+TWO_HOLDERS = "lost write | SET lock:* | AssertionError"
+
+EXPIRY = """
+import time
+
+def check_expiry(db):
+    db.set("session", 1, px=100)
+    db.set("offer", 1, pxat=int(time.time() * 1000) + 100)
+    time.sleep(0.2)
+    assert db.exists("session", "offer") == 0
+"""
+WITH_FIXTURE = """
+import pytest
+
+@pytest.fixture
+def db(norn):
+    client = norn.client()
+    assert client.incr("fixture") == 1
+    return client
+
+@pytest.mark.norn(kind="shard")
+def test_count(db):
+    print("counting <1>")
+    assert db.incr("n") == 1
+"""
+EACH_KIND = """
+import pytest
+
+@pytest.mark.parametrize("_", [pytest.param(0, marks=pytest.mark.norn(kind=kind)) for kind in ("single", "shard", "sentinel", "endpoint", "cluster")])
+def test_set(norn, _):
+    assert norn.client().set("a", 1)
+"""
+
+
+def findings(report: str) -> set[str]:
+    return set(re.findall(r"^  accept: (.*)", report, re.M))
+
+
+class SweepCase(unittest.TestCase):
+    def setUp(self) -> None:
+        folder = tempfile.TemporaryDirectory(prefix="norn-sweep-")
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+
+    def call(self, *argv: str, code: int, **variables: str) -> str:
+        env = {**os.environ, "NORN_SIM": NORN_SIM, "PYTHONDONTWRITEBYTECODE": "1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", **variables}
+        done = subprocess.run(argv, cwd=self.folder, env=env, capture_output=True, text=True, timeout=LIMIT_S, check=False)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stderr + done.stdout
+
+    def sweep(self, program: str, *words: str, code: int, **variables: str) -> str:
+        return self.call(NORN_SIM, "serve", "--sweep", "--jobs", "2", *PATIENT, *words, "--run", program, code=code, **variables)
+
+
+class UnchangedSuites(SweepCase):
+    def test_python(self) -> None:
+        shutil.copy(os.path.join(EXAMPLES, "test_invoices.py"), self.folder)
+        program = f"{PYTHON} -m unittest test_invoices"
+        said = self.sweep(program, "--faults", "kill-after,lose-write,outage", code=1)
+        self.assertEqual(findings(said), {TWO_HOLDERS, "lost reply | INCRBY invoices | AssertionError"})
+        self.assertIn("2 commands skipped", said)
+        repeat = re.findall(r"repeat: norn-sim (.*lose-write.*)", said)[0]
+        self.assertIn("two holders", self.call(NORN_SIM, *shlex.split(repeat), code=1))
+        self.sweep(program, "--faults", "lose-write", "--set", "target-sync-replicas=1", code=0)
+
+    def test_node_with_the_command_of_the_manuals_ci_job(self) -> None:
+        install_client()
+        shutil.copy(os.path.join(EXAMPLES, "invoices.test.js"), self.folder)
+        page = pathlib.Path(ROOT, "server", "manual", "sweep.md").read_text(encoding="utf-8")
+        steps = yaml.safe_load(re.findall(r"```yaml\n(.*?)```", page, re.S)[0])["jobs"]["sweep"]["steps"]
+        line = next(step["run"] for step in steps if "--sweep" in step.get("run", "")).replace("npm test", "node invoices.test.js")
+        (self.folder / "sweep-accepted.txt").write_text("lost reply | INCR invoices | AssertionError\n")
+        said = self.call(NORN_SIM, *shlex.split(line)[1:], *PATIENT, code=1, NODE_PATH=os.path.join(NODE, "node_modules"))
+        self.assertEqual(findings(said), {TWO_HOLDERS})
+        self.assertIn("2 accepted", said)
+        self.assertIn("the lock has two holders", ElementTree.parse(self.folder / "sweep.xml").findtext(".//failure"))
+
+    def test_keys_expire_by_the_real_clock(self) -> None:
+        (self.folder / "suite.py").write_text(EXPIRY + "import os, redis\ncheck_expiry(redis.from_url(os.environ['REDIS_URL']))")
+        self.sweep(f"{PYTHON} suite.py", "--faults", "lose-write", code=0)
+        self.assertIn("needs --real-clock", self.sweep(f"{PYTHON} suite.py", "--stepped", "--as", "single", code=1))
+
+    def test_a_cluster_client_gets_a_cluster(self) -> None:
+        (self.folder / "suite.py").write_text("import os, redis\nassert redis.RedisCluster.from_url(os.environ['REDIS_URL']).incr('n') == 1")
+        self.assertRegex(self.sweep(f"{PYTHON} suite.py", "--faults", "drop-reply", code=1), "repeat: .*1:drop-reply --as cluster")
+
+    def test_a_fixed_port_follows_the_primary(self) -> None:
+        port = free_port()
+        said = self.sweep(f"until redis-cli -e -p {port} -n 3 mset a 1 b 2; do :; done", "--port", str(port), "--control", "0",
+                          "--faults", "kill-before,outage", code=0)
+        self.assertIn("2 runs with a fault", said)
+        self.assertIn("--jobs is 1", said)
+
+    def test_inherited_variables_are_replaced(self) -> None:
+        names = "NORN_PORT NORN_PORTS NORN_SENTINELS NORN_CONTROL REDIS_URL VALKEY_URL REDIS_HOST REDIS_PORT".split()
+        said = self.call(NORN_SIM, "serve", "--port", "0", "--as", "single", "--run", "echo $" + " $".join(names), code=0, **dict.fromkeys(names, "old"))
+        self.assertRegex(said, r"^(\d+) \1 \d+ (redis://127.0.0.1:\1) \2 127.0.0.1 \1$")
+
+
+class Reports(SweepCase):
+    def test_only_new_findings_fail_though_commands_move_and_keys_are_random(self) -> None:
+        counts = 'test $(retry incr "n:$(tr -dc a-z </dev/urandom | head -c 12)") = 1'
+        words = ("--faults", "drop-reply", "--accept", "accepted.txt")
+        self.assertIn("--accept-new creates it", self.sweep(CLI + counts, *words, code=2))
+        (self.folder / "accepted.txt").write_text("# ours", encoding="utf-16")
+        self.sweep(CLI + counts, *words, "--accept-new", code=0)
+        self.assertEqual((self.folder / "accepted.txt").read_text(), "# ours\nlost reply | INCR n:* | exit code 1\n")
+        self.assertIn("1 accepted", self.sweep(CLI + "retry get x; " + counts, *words, code=0))
+        said = self.sweep(CLI + "test $(retry rpush q 1) = 1 && " + counts, *words, code=1)
+        self.assertEqual(findings(said), {"lost reply | RPUSH q | exit code 1"})
+
+    def test_any_output_stays_text(self) -> None:
+        self.sweep(CLI + r"cli get '<a&' || { printf ']]><b>\0\377\033[31m\357\277\277\303\251'; exit 3; }", "--faults", "drop-reply",
+                   "--junit", "out/sweep.xml", code=1)
+        self.assertIn("| ]]><b>???é", ElementTree.parse(self.folder / "out/sweep.xml").findtext(".//testcase[@name='GET <a&']/failure"))
+
+    def test_a_sweep_without_a_valid_result_fails_whatever_is_accepted(self) -> None:
+        (self.folder / "all.txt").write_text("any | any | any")
+        for program, why in (("true", "must connect to $REDIS_URL"), ("cli flushdb", "each command sets up"),
+                             ("echo broken; false", "| broken"), ("cli get a; mkdir once", "a second time"),
+                             ("if mkdir a || mkdir b; then cli get a; fi", "no later run sent"),
+                             ("(mkdir c || mkdir d) && cli get a", "failed before its fault")):
+            with self.subTest(program):
+                self.assertIn(why, self.sweep(CLI + program, "--faults", "drop-reply", "--accept", "all.txt", "--junit", "out.xml", code=1))
+                self.assertIn(why, ElementTree.parse(self.folder / "out.xml").findtext(".//failure"))
+
+    def test_a_hang_is_waited_for_once(self) -> None:
+        program = CLI + "for i in 1 2 3; do cli get k:$i || { echo stuck; sleep 1000; }; done"
+        said = self.call(NORN_SIM, "serve", "--sweep", "--port", "0", "--faults", "drop-reply", "--run", program, code=1)
+        self.assertEqual(findings(said), {"lost reply | GET k:* | no end"})
+        self.assertIn("| stuck", said)
+        self.assertIn("2 left out", said)
+
+    def test_runs_are_parallel_and_end_when_the_sweep_is_killed(self) -> None:
+        with socket.create_server((HOST, 0)) as listener:
+            listener.settimeout(LIMIT_S)
+            program = CLI + f"cli get a || redis-cli -p {listener.getsockname()[1]} ping"  # which is never answered
+            with subprocess.Popen([NORN_SIM, "serve", "--sweep", "--jobs", "2", "--sweep-timeout", "1000", "--run", program],
+                                  stderr=subprocess.DEVNULL) as sweep:
+                try:
+                    runs = [listener.accept()[0] for _ in range(2)]
+                finally:
+                    sweep.kill()
+        for run in runs:
+            with run:
+                run.settimeout(LIMIT_S)
+                wait_for(lambda: not run.recv(100), "the end of a run")
+        self.assertEqual(sweep.returncode, -9)
+
+
+class Plugin(SweepCase):
+    def pytest(self, text: str, *words: str, code: int) -> str:
+        (self.folder / "test_it.py").write_text(text)
+        return self.call(PYTHON, "-m", "pytest", "-q", "-p", "pytest_norn", "--norn-sweep-timeout=100", *words, code=code, PYTHONPATH=PLUGIN)
+
+    def test_it_groups_skips_fixtures_and_accepts(self) -> None:
+        words = ("--norn-sweep", "--norn-faults=drop-reply,kill-after,outage")
+        said = self.pytest(WITH_FIXTURE, *words, code=1)
+        self.assertIn("2 failed, 1 cause, 1 command skipped", said)
+        self.assertIn("| counting <1>", said)
+        self.assertEqual(findings(said), {"lost reply | INCRBY n | AssertionError"})
+        (self.folder / "accepted.txt").write_text(findings(said).pop())
+        self.assertIn("3 runs with a fault", self.pytest(WITH_FIXTURE, *words, "--norn-accept=accepted.txt", code=0))
+
+    def test_it_fails_if_no_test_uses_the_fixture(self) -> None:
+        self.assertIn("injected no fault", self.pytest("def test_plain(): pass", "--norn-sweep", code=1))
+
+    def test_the_client_of_each_kind_survives_each_fault_in_parallel(self) -> None:
+        require_application("pytest-xdist")
+        self.assertIn("35 runs with a fault", self.pytest(EACH_KIND, "--norn-sweep", "-p", "xdist.plugin", "-n", "2", code=0))
+
+    def test_a_test_that_sleeps_is_told_of_the_real_clock(self) -> None:
+        text = EXPIRY + "def test_it(norn): check_expiry(norn.client())"
+        self.assertIn("--norn-real-clock", self.pytest(text, code=1))
+        self.pytest(text, "--norn-real-clock", code=0)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,83 @@
+#pragma once
+// Collects the runs of a sweep, groups the failures by cause, and writes the result as text and as JUnit XML.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "scenarios/tools/serve/accepted_findings.h"
+#include "scenarios/tools/serve/fault_points.h"
+#include "scenarios/tools/serve/program_error.h"
+
+namespace norn::scenarios::suite {
+
+struct FaultRun {
+  enum class Result : uint8_t {
+    kPassed,
+    kFailed,
+    kMissed,              // it passed, and never sent the command
+    kFailedWithoutFault,  // it failed, and never sent the command
+    kLeftOut,             // an earlier run with that outcome and pattern did not end
+  };
+
+  FaultPoint point;
+  Result result = Result::kPassed;
+  std::string command = {};
+  std::string pattern = {};
+  ProgramError error = {};
+  std::string end = {};  // "exit code 1", "no end within 7 s"
+
+  FindingKey key() const { return {std::string(point.fault->outcome), pattern, error.name}; }
+};
+
+class SweepReport {
+ public:
+  // Returns the command line that repeats a run.
+  using RepeatLine = std::function<std::string(const FaultPoint&)>;
+
+  SweepReport(std::vector<FindingKey> accepted, RepeatLine repeat_line)
+      : accepted_(std::move(accepted)), repeat_line_(std::move(repeat_line)) {}
+
+  void SetCommands(size_t sent, size_t skipped);
+  void Add(FaultRun run);
+  // A reason why the sweep has no valid result. No file can accept it.
+  void AddProblem(std::string text) { problems_.push_back(std::move(text)); }
+
+  bool has_problems() const { return !problems_.empty(); }
+  // The number of runs whose fault struck.
+  size_t injected() const;
+  // As lines of the file of accepted findings.
+  std::set<std::string> NewFindings() const;
+  std::vector<std::string> UnusedAccepted() const;
+
+  // Its last line has the counts.
+  std::string Text() const;
+  // A test case for each outcome and pattern, so that names stay the same from run to run.
+  std::string Junit() const;
+
+ private:
+  using Runs = std::vector<const FaultRun*>;
+
+  size_t Count(FaultRun::Result result) const;
+  bool IsNew(const FaultRun& run) const;
+  // The new failures, in the order of their first commands.
+  std::vector<Runs> Causes() const;
+  std::string CauseText(const Runs& runs) const;
+  std::string Summary() const;
+
+  const std::vector<FindingKey> accepted_;
+  const RepeatLine repeat_line_;
+  size_t commands_ = 0;
+  size_t skipped_commands_ = 0;
+  std::vector<FaultRun> runs_;
+  std::vector<std::string> problems_;
+};
+
+// The program's output, with a bar before each line.
+std::string QuotedOutput(const std::string& excerpt);
+
+}  // namespace norn::scenarios::suite

@@ -1,0 +1,319 @@
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <cstdio>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <set>
+#include <thread>
+#include <utility>
+
+#include "engine/base/plain_text.h"
+#include "engine/base/status.h"
+#include "scenarios/testbed/trace/page/json_text.h"
+#include "scenarios/tools/campaign/result_files.h"
+#include "scenarios/tools/processes/progress.h"
+#include "scenarios/tools/processes/seed_jobs.h"
+#include "scenarios/tools/serve/relay.h"
+#include "scenarios/tools/serve/sweep_report.h"
+#include "scenarios/tools/serve/sweep_suite.h"
+
+namespace norn::scenarios::suite {
+namespace {
+
+constexpr Duration kBaselineLimit = Duration::Seconds(600);
+// A run with a fault may take that many times as long as one without, the fault's time, and the margin.
+constexpr int64_t kSlowdownMax = 4;
+constexpr Duration kLimitMargin = Duration::Seconds(6);
+constexpr size_t kBaselineLinesShown = 40;
+constexpr size_t kHangLinesShown = 10;
+
+template <size_t kBytesMax>
+struct FixedText {
+  std::array<char, kBytesMax + 1> bytes;
+
+  void Set(std::string_view text) { bytes[text.copy(bytes.data(), kBytesMax)] = '\0'; }
+  std::string Get() const { return bytes.data(); }
+};
+
+// A FaultRun, as it comes back from a worker process.
+struct PackedRun {
+  FaultRun::Result result;
+  FixedText<600> command, pattern, end;
+  FixedText<ProgramError::kNameBytesMax> error;
+  FixedText<ProgramError::kExcerptBytesMax> excerpt;
+  FixedText<600> problem;  // why there was no run
+};
+
+absl::Status FileError(const std::string& path, std::string_view what) {
+  return absl::InvalidArgumentError(fmt::format("{}: {}", path, what));
+}
+
+absl::Status WriteText(const std::string& path, const std::string& text, std::ios::openmode mode) {
+  std::error_code ignored;  // opening tells
+  std::filesystem::create_directories(std::filesystem::path(path).parent_path(), ignored);
+  std::ofstream file(path, std::ios::binary | mode);
+  file << text << std::flush;
+  return file ? absl::OkStatus() : FileError(path, std::strerror(errno));
+}
+
+absl::StatusOr<std::vector<FindingKey>> ReadAccepted(const SuiteOptions& options) {
+  const std::string& path = options.accept_path;
+  if (path.empty()) return std::vector<FindingKey>();
+  if (options.accept_new) {
+    if (absl::Status status = WriteText(path, "", std::ios::app); !status.ok()) return status;
+  }
+  if (::access(path.c_str(), R_OK) != 0) {
+    return FileError(
+        path, errno == ENOENT ? "no such file; --accept-new creates it" : std::strerror(errno));
+  }
+  if (std::filesystem::is_directory(path)) return FileError(path, "is a directory");
+  auto keys = ParseAcceptedFindings(ReadWhole(path));
+  return keys.ok() ? keys : FileError(path, MessageOf(keys.status()));
+}
+
+// Appends, since several test runners may do so at once. A file in another encoding is rewritten as UTF-8.
+absl::Status AddAccepted(const std::string& path, const std::set<std::string>& findings) {
+  if (findings.empty()) return absl::OkStatus();
+  const std::string bytes = ReadWhole(path);
+  const std::string text = PlainText(bytes).value_or(bytes);
+  std::string lines = text.empty() || text.ends_with('\n') ? "" : "\n";
+  for (const std::string& finding : findings) lines += finding + "\n";
+  return text == bytes ? WriteText(path, lines, std::ios::app)
+                       : WriteText(path, text + lines, std::ios::trunc);
+}
+
+class SuiteSweeper {
+ public:
+  SuiteSweeper(Program& program, const SuiteOptions& options, std::vector<FindingKey> accepted)
+      : program_(program),
+        options_(options),
+        report_(std::move(accepted), [this](const FaultPoint& point) {
+          return target_->repeat_head + point.Text() + target_->repeat_tail;
+        }) {}
+
+  // Returns the exit code.
+  absl::StatusOr<int> Run(std::span<const SweepTarget> targets) {
+    SetLimit(kBaselineLimit);
+    if (absl::Status status = ChooseTarget(targets); !status.ok()) return status;
+    if (!CheckBaseline("without a fault")) return Conclude();
+    const ServedRun first = baseline_;
+    if (absl::Status status = RunBaseline(*target_); !status.ok()) return status;
+    if (!CheckBaseline("without a fault when it runs a second time")) return Conclude();
+    patterns_.emplace(first.commands, baseline_.commands);
+    PointFilter filter = options_.filter;
+    filter.range = baseline_.end.range;
+    const PlannedPoints plan = PlanPoints(baseline_.commands, *patterns_, filter);
+    report_.SetCommands(baseline_.commands.size(), plan.skipped_commands);
+    if (!plan.points.empty()) {
+      RunPoints(plan.points);
+      if (report_.injected() == 0)
+        report_.AddProblem("no fault was injected: no later run sent the commands again");
+    } else if (!options_.driven) {
+      report_.AddProblem(
+          "no fault was injected: each command sets up the server, or is left out by --skip or "
+          "--faults");
+    }
+    return Conclude();
+  }
+
+ private:
+  void SetLimit(Duration by_default) {
+    limit_ = options_.timeout_s ? Duration::Millis(static_cast<int64_t>(*options_.timeout_s * 1000))
+                                : by_default;
+  }
+
+  std::string EndText(const ProgramEnd& end) const {
+    return end.timed_out ? fmt::format("{} within {:g} s", kNoEnd, limit_.seconds())
+                         : fmt::format("exit code {}", end.code);
+  }
+
+  // ---- without a fault ----
+
+  absl::Status RunBaseline(const SweepTarget& target) {
+    auto run = ServeOnce(target.setup, {.program = &program_, .limit = limit_});
+    if (!run.ok()) return run.status();
+    target_ = &target;
+    baseline_ = *std::move(run);
+    return absl::OkStatus();
+  }
+
+  absl::Status ChooseTarget(std::span<const SweepTarget> targets) {
+    if (absl::Status status = RunBaseline(targets.front()); !status.ok()) return status;
+    const bool may_need_cluster =
+        baseline_.asked_for_slots || (baseline_.connected && !baseline_.passed());
+    if (targets.size() == 1 || !may_need_cluster) return absl::OkStatus();
+    ServedRun on_shard = baseline_;
+    if (absl::Status status = RunBaseline(targets.back()); !status.ok()) return status;
+    if (baseline_.passed() || (baseline_.asked_for_slots && !on_shard.passed()))
+      return absl::OkStatus();
+    target_ = &targets.front();
+    baseline_ = std::move(on_shard);
+    return absl::OkStatus();
+  }
+
+  std::string BaselineHint() const {
+    if (options_.driven) return "";
+    if (!baseline_.connected)
+      return "; it must connect to $REDIS_URL, or --port must name the port that it uses";
+    if (baseline_.passed()) return "";
+    if (target_->setup.form.offer == Offer::kCluster && !baseline_.asked_for_slots)
+      return "; a client without cluster support needs --as shard or --as endpoint";
+    return baseline_.clock_hint.empty() ? "" : "; " + baseline_.clock_hint;
+  }
+
+  bool CheckBaseline(std::string_view when) {
+    report_.SetCommands(baseline_.commands.size(), 0);
+    std::string problem;
+    if (!baseline_.passed() || !baseline_.idle_traps.empty()) {
+      problem = fmt::format("the program fails {} ({})", when,
+                            baseline_.passed() ? baseline_.idle_traps[0] : EndText(baseline_.end));
+    } else if (baseline_.commands.empty()) {
+      problem = "the program sent no command, so no fault was injected";
+    } else if (baseline_.commands.size() == Relay::kCommandsMax) {
+      problem = fmt::format("a sweep takes fewer than {} commands; sweep a part of the suite",
+                            Relay::kCommandsMax);
+    } else {
+      return true;
+    }
+    report_.AddProblem(problem + BaselineHint() + "\n" +
+                       QuotedOutput(OutputTail(baseline_.end.output, kBaselineLinesShown)));
+    return false;
+  }
+
+  // ---- with faults ----
+
+  void RunPoints(const std::vector<FaultPoint>& points) {
+    const uint64_t cores = std::max(1U, std::thread::hardware_concurrency());
+    const uint64_t jobs = std::min(options_.jobs == 0 ? cores : options_.jobs, points.size());
+    const auto jobs_of_core = static_cast<int64_t>((jobs + cores - 1) / cores);
+    const Duration limit = baseline_.took * kSlowdownMax * jobs_of_core +
+                           target_->setup.form.fault_time + kLimitMargin;
+    SetLimit(Duration::Seconds(limit.millis() / 1000));
+    fmt::print(stderr,
+               "Without a fault: {} commands in {:.1f} s, --as {}. {} runs, {} at a time.\n",
+               baseline_.commands.size(), baseline_.took.seconds(),
+               OfferName(target_->setup.form.offer), points.size(), jobs);
+    Progress progress(points.size(), Progress::InLogs::kTenths);
+    const pid_t parent = ::getppid();
+    const bool finished = PlaySeeds<PackedRun>(
+        {.first = 0, .last = points.size() - 1, .jobs = jobs},
+        [&](uint64_t i) { return RunPoint(points[i]); },
+        [&](uint64_t i, PackedRun run) {
+          progress.Show(i + 1, "runs");
+          if (target_->setup.ends_with_parent && ::getppid() != parent)
+            run.problem.Set("the parent process has ended");
+          return Record(points[i], run);
+        });
+    if (!finished) report_.AddProblem("a worker process died");
+  }
+
+  // Runs that are expected to hang if one of them does.
+  std::string HangGroup(const FaultPoint& point) const {
+    return std::string(point.fault->outcome) + patterns_->Of(baseline_.commands[point.number - 1]);
+  }
+
+  // Runs in a worker process, if there are several jobs.
+  PackedRun RunPoint(const FaultPoint& point) {
+    using Result = FaultRun::Result;
+    PackedRun packed{};
+    packed.result = Result::kLeftOut;
+    if (hung_in_worker_.contains(HangGroup(point))) return packed;
+    const auto run = ServeOnce(target_->setup, {&program_, point, limit_});
+    if (!run.ok()) {
+      packed.problem.Set(MessageOf(run.status()));
+      return packed;
+    }
+    if (point.number <= run->commands.size()) {
+      packed.command.Set(run->commands[point.number - 1].shown);
+      packed.pattern.Set(patterns_->Of(run->commands[point.number - 1]));
+    }
+    if (run->passed()) {
+      packed.result = run->fault_waits ? Result::kMissed : Result::kPassed;
+      return packed;
+    }
+    packed.result = run->fault_began ? Result::kFailed : Result::kFailedWithoutFault;
+    const ProgramEnd& end = run->end;
+    if (end.timed_out) hung_in_worker_.insert(HangGroup(point));
+    const ProgramError error =
+        end.timed_out ? ProgramError{std::string(kNoEnd), OutputTail(end.output, kHangLinesShown)}
+                      : ReadProgramError(end.output, end.code, baseline_.end.output);
+    packed.end.Set(EndText(end));
+    packed.error.Set(error.name);
+    packed.excerpt.Set(error.excerpt);
+    return packed;
+  }
+
+  // False: the sweep cannot go on.
+  bool Record(const FaultPoint& point, const PackedRun& run) {
+    if (!run.problem.Get().empty()) {
+      report_.AddProblem(run.problem.Get());
+      return false;
+    }
+    // A worker knows only its own hangs. The report must not depend on the number of jobs.
+    if (hung_.contains(HangGroup(point))) {
+      report_.Add({point, FaultRun::Result::kLeftOut});
+      return true;
+    }
+    if (run.error.Get() == kNoEnd) hung_.insert(HangGroup(point));
+    const ProgramError error{run.error.Get(), run.excerpt.Get()};
+    report_.Add({point, run.result, run.command.Get(), run.pattern.Get(), error, run.end.Get()});
+    return true;
+  }
+
+  absl::StatusOr<int> Conclude() const {
+    if (options_.driven) {
+      fmt::print("{}\n", JsonObject({{"injected", report_.injected()}}).text());
+    } else if (!report_.has_problems()) {
+      for (const std::string& line : report_.UnusedAccepted())
+        fmt::print("accepted, and not found: {}", OutputTail(line, 1));
+    }
+    fmt::print("{}", report_.Text());
+    if (!options_.junit_path.empty()) {
+      if (absl::Status status = WriteText(options_.junit_path, report_.Junit(), std::ios::trunc);
+          !status.ok())
+        return status;
+    }
+    if (report_.has_problems())
+      return baseline_.end.timed_out ? 1 : std::max(baseline_.end.code, 1);
+    const std::set<std::string> findings = report_.NewFindings();
+    if (!options_.accept_new) return findings.empty() ? 0 : 1;
+    if (absl::Status status = AddAccepted(options_.accept_path, findings); !status.ok())
+      return status;
+    fmt::print("{} findings added to {}\n", findings.size(), options_.accept_path);
+    return 0;
+  }
+
+  Program& program_;
+  const SuiteOptions& options_;
+  SweepReport report_;
+  const SweepTarget* target_ = nullptr;
+  ServedRun baseline_;
+  std::optional<CommandPatterns> patterns_;
+  Duration limit_;
+  std::set<std::string> hung_, hung_in_worker_;  // by HangGroup
+};
+
+}  // namespace
+
+int SweepSuite(Program& program, std::span<const SweepTarget> targets,
+               const SuiteOptions& options) {
+  CHECK(!targets.empty());
+  // Workers and programs end with this process. The first process of a container ignores signals that it does not handle.
+  for (const int signal : {SIGTERM, SIGINT}) std::signal(signal, [](int) { ::_exit(1); });
+  auto accepted = ReadAccepted(options);
+  if (!accepted.ok()) return ReportServeError(accepted.status());
+  if (!options.junit_path.empty()) {
+    const absl::Status writable = WriteText(options.junit_path, "", std::ios::trunc);
+    if (!writable.ok()) return ReportServeError(writable);
+  }
+  const auto code = SuiteSweeper(program, options, *std::move(accepted)).Run(targets);
+  return code.ok() ? *code : ReportServeError(code.status());
+}
+
+}  // namespace norn::scenarios::suite
