@@ -115,6 +115,11 @@ class UnchangedSuites(SweepCase):
         self.assertIn("2 runs with a fault", said)
         self.assertIn("--jobs is 1", said)
 
+    def test_two_nodes_with_a_password_lose_a_write_unless_they_are_synchronous(self) -> None:
+        words = (CLI + "retry set a 1; test $(retry exists a) = 1", "--faults", "lose-write", "--replicas", "1", "--set", "requirepass=a@b")
+        self.assertEqual(findings(self.sweep(*words, code=1)), {"lost write | SET a | exit code 1"})
+        self.sweep(*words, "--set", "target-sync-replicas=1", code=0)
+
     def test_inherited_variables_are_replaced(self) -> None:
         names = "NORN_PORT NORN_PORTS NORN_SENTINELS NORN_CONTROL REDIS_URL VALKEY_URL REDIS_HOST REDIS_PORT".split()
         said = self.call(NORN_SIM, "serve", "--port", "0", "--as", "single", "--run", "echo $" + " $".join(names), code=0, **dict.fromkeys(names, "old"))

@@ -5,7 +5,10 @@
 #include <algorithm>
 #include <numeric>
 #include <optional>
+#include <string>
 #include <utility>
+
+#include "engine/base/number.h"
 
 namespace norn::scenarios {
 namespace {
@@ -170,6 +173,19 @@ CommandFaults::Step CommandFaults::BeginOutage(const VictimPtr& victim) {
   };
 }
 
+CommandFaults::Step CommandFaults::PromoteUnelected(const VictimPtr& victim) {
+  CHECK(!victim->replicas.empty());
+  return [this, victim]() -> OrderPending {
+    // With synchronous replication, the shard waits for the node that has the write.
+    const std::string sync_replicas = cluster_.host(victim->primary).Option("target-sync-replicas");
+    const bool elected = std::ranges::any_of(
+        victim->replicas, [this](size_t node) { return cluster_.IsPrimary(node); });
+    if (elected || !victim->blocked || ParseUint64(sync_replicas).value_or(0) > 0) return nullptr;
+    return cluster_.relay().hands().give(
+        {"takeover", std::to_string(cluster_.port(victim->replicas.front()))});
+  };
+}
+
 CommandFaults::Step CommandFaults::Recover(const VictimPtr& victim) {
   const Step restart = [this, victim] {
     EndDelay(*victim);
@@ -182,7 +198,7 @@ CommandFaults::Step CommandFaults::Recover(const VictimPtr& victim) {
     });
   };
   Steps steps = {restart, Settle(), await_writes};
-  if (!victim->replicas.empty()) steps.insert(steps.begin(), Settle());
+  if (!victim->replicas.empty()) steps.insert(steps.begin(), {Settle(), PromoteUnelected(victim)});
   return [steps] { return InSequence(steps); };
 }
 

@@ -99,6 +99,7 @@ std::span<const OrderRow> OrderRow::All() {
       {"full-disk", "NODE... [for SPAN]", "nothing more fits on their disks", &Orders::FillDisk},
       {"heal", "", "ends all of these, and starts what is down", &Orders::Heal},
       {"failover", "NODE", "a replica takes over in order (CLUSTER FAILOVER); of a primary, its replica", &Orders::FailOver},
+      {"takeover", "NODE", "that replica takes over without an election (CLUSTER FAILOVER TAKEOVER)", &Orders::TakeOver},
       {"reshard", "FIRST-LAST NODE", "these slots move to that primary, with their keys", &Orders::Reshard},
       {"jump", "SPAN [NODE...]", "dates are set forward (-SPAN: back): keys expire", &Orders::Jump},
       {"pass", "SPAN", "so much time passes at once", &Orders::Pass},
@@ -391,6 +392,13 @@ OrderPending Orders::FailOver(const Call& call) {
   if (!cluster_.PrimaryOf(replica)) return Fail("it has no replica that could take over");
   return Until(Tell(replica, {"CLUSTER", "FAILOVER"}),
                [this, replica] { return cluster_.IsPrimary(replica); });
+}
+
+OrderPending Orders::TakeOver(const Call& call) {
+  const Nodes nodes = NodesOf(call.words);
+  if (nodes.size() != 1) return Fail("takeover takes one replica");
+  return Until(Tell(nodes.front(), {"CLUSTER", "FAILOVER", "TAKEOVER"}),
+               [this, replica = nodes.front()] { return cluster_.IsPrimary(replica); });
 }
 
 OrderPending Orders::Reshard(const Call& call) {

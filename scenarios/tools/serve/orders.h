@@ -51,6 +51,7 @@ class Orders {
   OrderPending FillDisk(const Call& call);
   OrderPending Heal(const Call& call);
   OrderPending FailOver(const Call& call);
+  OrderPending TakeOver(const Call& call);
   OrderPending Reshard(const Call& call);
   OrderPending Jump(const Call& call);
   OrderPending Pass(const Call& call);

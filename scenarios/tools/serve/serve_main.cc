@@ -214,9 +214,7 @@ int ServeCommand::Sweep(Offer offer) {
     suite_.jobs = 1;
   }
   std::vector<Offer> offers = {offer};
-  // One shard with one replica has no majority for a failover.
-  if (!Given("--as") && file_.empty() && shards_.value_or(1) == 1 && replicas_ != 1 &&
-      !suite_.driven)
+  if (!Given("--as") && file_.empty() && shards_.value_or(1) == 1 && !suite_.driven)
     offers = {Offer::kShard, offer};
   std::vector<suite::SweepTarget> targets;
   for (const Offer one : offers) {

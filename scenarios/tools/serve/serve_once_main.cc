@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <cstring>
 #include <functional>
+#include <numeric>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -58,9 +59,11 @@ absl::StatusOr<std::vector<Socket>> ReservePorts(const ServeSetup& setup) {
         fmt::format("--port {}: there are not enough ports after it", first));
   }
   std::vector<uint16_t> ports(count);
-  for (size_t i = 0; first != 0 && i < count; ++i) ports[i] = static_cast<uint16_t>(first + i);
-  // The port that clients use has the first number.
-  if (setup.form.offer == Offer::kShard) std::ranges::rotate(ports, ports.begin() + 1);
+  if (setup.form.offer == Offer::kShard) {
+    ports.back() = setup.port;  // the one that clients use; the nodes take free ones
+  } else if (first != 0) {
+    std::iota(ports.begin(), ports.end(), setup.port);
+  }
   ports.push_back(setup.control.value_or(first == 0 ? 0 : first + kControlAfter));
   std::vector<Socket> sockets;
   for (const uint16_t port : ports) {

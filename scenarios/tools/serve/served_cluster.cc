@@ -91,6 +91,9 @@ ServerOptions ServedCluster::OptionsOf(size_t node) const {
   options.emplace_back("port", std::to_string(ports_[node]));
   if (form_.tells_zones) options.emplace_back("availability-zone", ZoneOf(node));
   if (single()) return options;
+  if (!password().empty() && drawn_.Option("primaryauth").empty() &&
+      drawn_.Option("masterauth").empty())
+    options.emplace_back("primaryauth", password());
   options.emplace_back("cluster-enabled", "yes");
   options.emplace_back("cluster-node-timeout", std::to_string(drawn_.node_timeout.millis()));
   options.emplace_back("cluster-port", std::to_string(kBusPort));

@@ -30,6 +30,8 @@ constexpr Duration kBaselineLimit = Duration::Seconds(600);
 // A run with a fault may take that many times as long as one without, the fault's time, and the margin.
 constexpr int64_t kSlowdownMax = 4;
 constexpr Duration kLimitMargin = Duration::Seconds(6);
+// In an outage, a client with exponential backoff may begin a long pause just before the end.
+constexpr Duration kBackoffMargin = Duration::Seconds(10);
 constexpr size_t kBaselineLinesShown = 40;
 constexpr size_t kHangLinesShown = 10;
 
@@ -194,7 +196,7 @@ class SuiteSweeper {
     const auto jobs_of_core = static_cast<int64_t>((jobs + cores - 1) / cores);
     const Duration limit = baseline_.took * kSlowdownMax * jobs_of_core +
                            target_->setup.form.fault_time + kLimitMargin;
-    SetLimit(Duration::Seconds(limit.millis() / 1000));
+    fault_limit_ = Duration::Seconds(limit.millis() / 1000);
     fmt::print(stderr,
                "Without a fault: {} commands in {:.1f} s, --as {}. {} runs, {} at a time.\n",
                baseline_.commands.size(), baseline_.took.seconds(),
@@ -224,6 +226,8 @@ class SuiteSweeper {
     PackedRun packed{};
     packed.result = Result::kLeftOut;
     if (hung_in_worker_.contains(HangGroup(point))) return packed;
+    const bool is_outage = point.fault->kind == CommandFault::Kind::kOutage;
+    SetLimit(is_outage ? fault_limit_ + kBackoffMargin : fault_limit_);
     const auto run = ServeOnce(target_->setup, {&program_, point, limit_});
     if (!run.ok()) {
       packed.problem.Set(MessageOf(run.status()));
@@ -295,7 +299,8 @@ class SuiteSweeper {
   const SweepTarget* target_ = nullptr;
   ServedRun baseline_;
   std::optional<CommandPatterns> patterns_;
-  Duration limit_;
+  Duration limit_;                               // of the current run
+  Duration fault_limit_;                         // the default for runs with a fault
   std::set<std::string> hung_, hung_in_worker_;  // by HangGroup
 };
 

@@ -142,8 +142,31 @@ class Norn:
         if self._retries:
             options = {"retry": retry, "retry_on_error": [redis.ConnectionError], **options}
         if self.kind == "sentinel":
-            return redis.sentinel.Sentinel([(HOST, port) for port in self.sentinels], **options).master_for(SENTINEL_NAME)
-        return redis.Redis.from_url(self.url, **options)
+            class Rediscovering(redis.sentinel.SentinelManagedConnection):  # type: ignore[misc]
+                """redis-py 7.4 retries at the old primary's address. Only `connect` asks the Sentinels."""
+
+                def send_packed_command(self, *arguments: Any, **keywords: Any) -> None:
+                    self.connect()
+                    super().send_packed_command(*arguments, **keywords)
+
+            # The next Sentinel is asked at once if one is down.
+            timeouts = {name: value for name, value in options.items() if name.startswith("socket_")}
+            options.setdefault("sentinel_kwargs", {**timeouts, "retry": redis.retry.Retry(redis.backoff.NoBackoff(), 0)})
+            sentinel = redis.sentinel.Sentinel([(HOST, port) for port in self.sentinels], **options)
+            return sentinel.master_for(SENTINEL_NAME, connection_class=Rediscovering)
+
+        class Retrying(redis.Redis):  # type: ignore[misc,type-arg]
+            """In an outage an endpoint keeps the connection, and replies with an error that redis-py does not retry."""
+
+            def parse_response(self, *arguments: Any, **keywords: Any) -> Any:
+                try:
+                    return super().parse_response(*arguments, **keywords)
+                except redis.ResponseError as error:
+                    if isinstance(error, redis.exceptions.ClusterDownError) or str(error).startswith("CLUSTERDOWN"):
+                        raise redis.ConnectionError(str(error)) from error
+                    raise
+
+        return (Retrying if self._retries else redis.Redis).from_url(self.url, **options)
 
     def order(self, text: str) -> str:
         """Gives an order, and returns when it is carried out. `order("orders")` lists them."""
