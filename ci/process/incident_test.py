@@ -33,6 +33,7 @@ class Incident(incidents.IncidentCase):
         outcome = self.incident("kill -9 of a primary", 1)
         self.assertEqual(outcome.replayed, "")
         self.assertEqual(outcome.played, "")
+        self.assertRegex(outcome.compared, r"incident +\d+\.\d s +\w.*\nseed 1 +\d+\.\d s +\d+\n")
         (primary, winner), = outcome.winners.items()
         told = self.run_manual()
         self.assertIn(f"{primary} failed, and {winner} took over", told)

@@ -26,9 +26,10 @@ class Outcome(NamedTuple):
     replayed: str
     winners: dict[str, str]  # by shard, named like its first primary: the last replica that took over
     played: str
+    compared: str  # what replay says of outage and loss
 
     def reproduced(self) -> bool:
-        return not self.replayed and not self.played
+        return not self.replayed and not self.played and "DIFFERS" not in self.compared
 
 
 def sim(*words: str, cwd: str | None = None) -> tuple[int, str]:
@@ -68,7 +69,7 @@ class IncidentCase(ClusterCase):
         self.folders = self.recordings()
         code, said = sim("replay", *self.folders, "--as-scenario", self.path("incident.toml"))
         replayed = "" if code == 0 and said.count("all decisions equal") == len(self.folders) else said
-        return Outcome(replayed, winners, self.play(winners))
+        return Outcome(replayed, winners, self.play(winners), said[said.find("incident  "):])
 
     def play(self, winners: dict[str, str]) -> str:
         """The scenario, by the simulator."""

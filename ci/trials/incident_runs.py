@@ -2,7 +2,7 @@
 """Hurts clusters of real processes under load in ten ways, and reproduces each incident from what the nodes recorded.
 
 Three primaries with a replica each. Every recording must be run again with equal decisions (`norn-sim replay`), and in the scenario
-made of them (`--as-scenario`) the same replicas must take over. The last line is `N/N reproduced`.
+made of them (`--as-scenario`) the same replicas must take over, with the same outage and loss. The last line is `N/N reproduced`.
 """
 
 import argparse
@@ -49,7 +49,7 @@ def main() -> int:
         winners = "differ" if outcome.played else "same"
         who = ", ".join(f"{winner} from {primary}" for primary, winner in outcome.winners.items()) or "-"
         print(f"{way:{width}}  {decisions:9}  {winners:7}  {time.monotonic() - began:3.0f}  {who}", flush=True)
-        for problem in filter(None, (outcome.replayed, outcome.played)):
+        for problem in filter(None, (outcome.replayed, outcome.played, "" if outcome.reproduced() else outcome.compared)):
             print("    " + "\n    ".join(problem.splitlines()[-12:]), flush=True)
     print(f"{reproduced}/{len(chosen)} reproduced")
     return 0 if reproduced == len(chosen) > 0 else 1

@@ -61,6 +61,7 @@ void TermRecorder::BeginOwnTerm(const cluster::ShardRecovery::Term& term) {
   const bool follows_member =
       stream().following() && !context_.replication.link().expected_id().empty();
   if (follows_member || context_.node.replication_host().data_dropped()) return;
+  losses_.OnTermBegins(term);
   context_.replication.BeginTerm(term.shard.view(), term.entry);
   kept_at_stream_.reset();
   // Without a backlog or a log, writes do not move the offset. The term must count as one that has some.
@@ -107,6 +108,7 @@ absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
   const uint64_t streams = context_.replication.streams_followed();
   if (context_.upstream.is_set() || kept_at_stream_ == streams) return absl::OkStatus();
   const TermHistory theirs = HistoryOfCopy(copy);
+  losses_.OnFullSync(theirs);
   const StreamOffset their_offset = copy.replication_offset.value_or(0);
   // Redis and Valkey keep no history. One that this node has followed comes with another id after a restart.
   const bool has_restarted = Source() != nullptr && Source()->told.norn_level == 0 &&
@@ -139,6 +141,7 @@ absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
 
 void TermRecorder::Tick(Instant now) {
   aside_.Tick(now);
+  losses_.Tick(now);
   const uint64_t origin = stream().terms().Origin();
   if (origin == saved_origin_ || origin == 0 || std::exchange(saves_origin_, true)) return;
   saved_origin_ = origin;

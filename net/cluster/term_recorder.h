@@ -9,6 +9,7 @@
 #include "engine/persist/state_file.h"
 #include "net/cluster/aside_files.h"
 #include "net/cluster/cluster_context.h"
+#include "net/cluster/loss_log.h"
 
 namespace norn::net {
 
@@ -36,6 +37,7 @@ class TermRecorder {
 
   const ClusterContext& context_;
   AsideFiles aside_{context_.node};
+  LossLog losses_{context_};
   // TermHistory::Origin, for releases before 0.6.0 and the files that they wrote.
   const persist::StateFile origin_file_{context_.node.env().disk(), context_.options(), ".origin"};
   uint64_t saved_origin_ = 0;

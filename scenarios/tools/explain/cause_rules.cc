@@ -143,6 +143,14 @@ std::string OthersLostText(const Scene& s) {
                      NamesText(s.incident, {gone.begin(), gone.end()}));
 }
 
+// In norn, replicas and witnesses vote too.
+std::string_view Voters(const Scene& s) {
+  const auto is_foreign = [](const Event& event) {
+    return event.kind == Kind::kPlansElection || event.Says("oO0");
+  };
+  return s.First(INT64_MIN, kNever, is_foreign) ? "primaries" : "voters";
+}
+
 Found TooFewVotes(const Scene& s) {
   const Attempt* const attempt = FailedAttempt(s);
   const Event* const line = OfReplicas(s, [](const Event& event) {
@@ -151,7 +159,7 @@ Found TooFewVotes(const Scene& s) {
   if (s.one.manual) return {};
   const bool stuck = s.one.outcome == Outcome::kNobody;
   if (attempt != nullptr ? !attempt->lost || !attempt->denied.empty() : !stuck || !line) return {};
-  return Found(fmt::format("No majority of the primaries voted{}{}.",
+  return Found(fmt::format("No majority of the {} voted{}{}.", Voters(s),
                            ReasonText(Reason::kNoMajority),
                            stuck                 ? OthersLostText(s)
                            : s.one.is_takeover() ? " in an earlier election"
@@ -163,7 +171,7 @@ Found NoVerdict(const Scene& s) {
       s.one.tried_ns != kNever || s.one.manual)
     return {};
   return Found(fmt::format(
-      "No majority of the primaries declared the failure, so no replica may ask for votes{}{}.",
+      "No majority of the {} declared the failure, so no replica may ask for votes{}{}.", Voters(s),
       ReasonText(Reason::kNoMajority), OthersLostText(s)));
 }
 

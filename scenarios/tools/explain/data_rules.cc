@@ -1,8 +1,10 @@
-// With what data a winner took over.
+// With what data a winner took over. Logs show no single write, so a loss needs offsets that prove it, and "none" needs offsets or a
+// link that worked until the primary ended. All else is not known.
 
 #include <fmt/format.h>
 
 #include <optional>
+#include <utility>
 
 #include "engine/base/number.h"
 #include "scenarios/tools/explain/advice.h"
@@ -12,6 +14,8 @@
 
 namespace norn::scenarios::inference {
 namespace {
+
+constexpr int64_t kPingBytes = 14;
 
 // What the winner logged between its last sync, or its last start, and the takeover. Each is null if there is no such line.
 struct CopyHistory {
@@ -52,6 +56,32 @@ CopyHistory HistoryOf(const Scene& s) {
   return history;
 }
 
+const Event* TermOf(const Scene& s) {
+  return s.First(s.one.served_ns - kNewsNs, s.one.served_ns + kSoonNs,
+                 By(s.one.winner, Kind::kBeginsTerm));
+}
+
+// Returns the line with which the shard's term before the winner's began, or null.
+const Event* TermBefore(const Scene& s) {
+  const Event* const term = TermOf(s);
+  return term == nullptr ? nullptr : s.Last(INT64_MIN, term->at_ns, [&](const Event& event) {
+    return event.kind == Kind::kBeginsTerm && event.details == term->details && &event < term &&
+           std::cmp_greater_equal(event.epoch, term->of);
+  });
+}
+
+size_t OldPrimary(const Scene& s) {
+  const Event* const before = TermBefore(s);
+  return before != nullptr ? before->node : s.one.primary;
+}
+
+// Returns the old primary's first line of these kinds since the failure, or null.
+const Event* OfOldPrimary(const Scene& s, std::initializer_list<Kind> kinds) {
+  return s.First(s.one.from_ns() - kClockNs, kNever, [&, old = OldPrimary(s)](const Event& event) {
+    return event.node == old && event.Is(kinds);
+  });
+}
+
 // Returns the offset with which the winner stood for election, or else began to lead. Only the first is 0 after a broken full sync.
 std::optional<int64_t> OffsetOf(const Scene& s, const Event** line = nullptr) {
   const Event* last = s.Last(s.one.from_ns(), s.one.served_ns, [&s](const Event& event) {
@@ -68,10 +98,13 @@ std::optional<int64_t> OffsetOf(const Scene& s, const Event** line = nullptr) {
 // Makes a sentence in which {w} is the winner, {p} the old primary, {t} the time of the line and {n} the amount.
 Found Says(const Scene& s, const Event* line, std::string_view text, int64_t amount = 0) {
   if (line == nullptr) return {};
-  return {line,
-          fmt::format(fmt::runtime(text), fmt::arg("w", NameOf(s.incident, s.one.winner)),
-                      fmt::arg("p", OldPrimaryText(s.incident, s.one, "its primary")),
-                      fmt::arg("t", ClockText(s.incident, line->at_ns)), fmt::arg("n", amount))};
+  const size_t old = OldPrimary(s);
+  return {
+      line,
+      fmt::format(fmt::runtime(text), fmt::arg("w", NameOf(s.incident, s.one.winner)),
+                  fmt::arg("p", old == kNoNode && !s.one.address.empty() ? s.one.address
+                                                                         : NameOf(s.incident, old)),
+                  fmt::arg("t", ClockText(s.incident, line->at_ns)), fmt::arg("n", amount))};
 }
 
 // The primary pauses writes for longer than a handover may take.
@@ -95,7 +128,7 @@ Found NeverSynced(const Scene& s) {
   const CopyHistory history = HistoryOf(s);
   // The line of a sync may be missing; then the offset, or the loss of a connection, shows it.
   if (history.loaded || history.had_link() || s.incident.has_gaps || CaughtUp(s) ||
-      OffsetOf(s) > 0 ||
+      OffsetOf(s) > 0 || (TermOf(s) != nullptr && TermOf(s)->amount > 0) ||
       (history.lost == nullptr && history.fresh && history.fresh->kind == Kind::kStarted)) {
     return {};
   }
@@ -114,49 +147,53 @@ Found HandedOver(const Scene& s) {
   return Says(s, CaughtUp(s), "{w} had all writes of {p}, which had paused them.");
 }
 
-Found InSyncSet(const Scene& s) {
-  const std::string& id = s.incident.nodes[s.one.winner].id;
-  if (s.one.requested || s.one.guessed || id.empty()) return {};
-  const Event* const set = s.Last(INT64_MIN, s.one.served_ns, [&s](const Event& event) {
-    return By(s.one.primary, Kind::kSync)(event) && SyncNewsOf(event) <= SyncNews::kSetEnded;
-  });
-  if (set == nullptr || !set->Says(id)) return {};
-  return Says(s, set, "{w} was in the in-sync set: it has every synchronously acknowledged write.");
+Found OffsetsShowLoss(const Scene& s) { return LoggedLoss(s.incident, TermOf(s)); }
+
+template <Found (*kLook)(const Scene&)>
+Found UnlessLost(const Scene& s) {
+  return OffsetsShowLoss(s).holds ? Found() : kLook(s);
 }
 
-// Recordings have the offsets of both nodes.
+Found InSyncSet(const Scene& s) {
+  return Says(s, InSyncSetOf(s.incident, OldPrimary(s), s.one.winner, s.one.served_ns),
+              "{w} was in the in-sync set: it has every synchronously acknowledged write.");
+}
+
+// The old primary outlived the failover, and its stream was no longer than the winner's.
+Found NothingDiscarded(const Scene& s) {
+  const Event* const next =
+      OfOldPrimary(s, {Kind::kEndsWrites, Kind::kResumes, Kind::kCopiesAll, Kind::kStarted});
+  const Event* const before = TermBefore(s);
+  if (next == nullptr || next->Is({Kind::kCopiesAll, Kind::kStarted}) ||
+      (before != nullptr ? before->amount > TermOf(s)->amount : s.one.guessed) ||
+      (next->kind == Kind::kEndsWrites && TermOf(s) == nullptr) ||
+      s.Last(s.one.from_ns() - kManualNs, next->at_ns, By(next->node, Kind::kLastSign)))
+    return {};
+  return Says(s, next, "{w} had all writes of {p}, which had none to discard at {t}.");
+}
+
+// Recordings have the offsets of both nodes, ten times a second: too seldom while both run.
 template <bool kLacks>
 Found Recorded(const Scene& s) {
   const Event* const loss =
       s.First(s.one.served_ns, s.one.served_ns, By(s.one.winner, Kind::kLacksWrites));
-  if (loss == nullptr || (loss->amount > 0) != kLacks) return {};
+  if (loss == nullptr || s.one.manual ||
+      (kLacks ? !ProvesLoss(s.incident, *loss) : loss->amount > kPingBytes))
+    return {};
   return {loss, SentenceOf(s.incident, s.roles, *loss, {loss->node}) + "."};
 }
 
 // ---- kOldData ----
 
-Found LoadedOnly(const Scene& s) {
-  const CopyHistory history = HistoryOf(s);
-  if (history.synced || !history.fresh || history.had_link() || s.incident.has_gaps) return {};
-  return Says(s, history.loaded,
-              "{w} logs no sync after it loaded its own files at {t}: it lacks all writes that "
-              "are not in them.");
-}
-
-// The voters of norn deny a replica whose files are older than another node's data.
-Found OldFiles(const Scene& s) {
-  const Event* const won =
-      s.First(s.one.served_ns, s.one.served_ns, By(s.one.winner, Kind::kWinsElection));
-  return won != nullptr && won->Says("won, epoch") && !s.one.requested ? Found() : LoadedOnly(s);
-}
-
+// A primary that loads, or leads no shard, takes no writes.
 Found CutOffEarly(const Scene& s) {
   const Event* const lost = HistoryOf(s).lost;
-  if (lost == nullptr || s.incident.has_gaps) return {};
-  const bool refused = s.First(lost->at_ns, s.one.served_ns, [&s](const Event& event) {
-    return By(s.one.winner, Kind::kIsRefused)(event) && !event.Says("LOADING");
-  });
-  if (!refused && lost->at_ns + kSoonNs > std::max(s.one.alive_ns, s.one.from_ns())) return {};
+  const auto is_refusal = [&s](const Event& event) {
+    return By(s.one.winner, Kind::kIsRefused)(event) && event.Says("AUTH");
+  };
+  if (lost == nullptr || s.incident.has_gaps || TermBefore(s) != nullptr ||
+      !s.First(lost->at_ns, s.one.served_ns, is_refusal))
+    return {};
   return Says(s, lost,
               "{w} had not replicated since {t}, while {p} still ran: it lacks the writes since.");
 }
@@ -171,82 +208,155 @@ Found CopyNeverEnded(const Scene& s) {
 
 // ---- kLacksWrites ----
 
+// A primary that was paused logs these lines too, but only a moment before it follows its successor.
+Found OldPrimaryRanOn(const Scene& s) {
+  const Event* const sign = OfOldPrimary(s, {Kind::kSuspects, Kind::kClusterDown});
+  const Event* const end = OfOldPrimary(s, {Kind::kFollows, Kind::kStarted});
+  if (sign == nullptr || (end != nullptr && end->at_ns < sign->at_ns + kClockNs)) return {};
+  return Says(s, sign, "{p} still ran at {t}: any writes that it took while cut off are lost.");
+}
+
+// After a pause a primary runs commands whose clients may have given up, and its files may have writes that it never answered.
+template <bool kProved>
 Found NodeWasAhead(const Scene& s) {
   const Event* const next = s.First(s.one.served_ns + 1, kNever, [&s](const Event& event) {
     return event.node == s.one.winner &&
            event.Is({Kind::kReplicaIsAhead, Kind::kFollows, Kind::kStarted});
   });
-  if (next == nullptr || next->kind != Kind::kReplicaIsAhead) return {};
+  if (next == nullptr || next->kind != Kind::kReplicaIsAhead ||
+      next->amount - next->of == kPingBytes)
+    return {};
+  const size_t old = OldPrimary(s);
+  const bool was_silent = old != kNoNode && s.roles.FirstLineOf(old) < s.one.from_ns() &&
+                          s.incident.IsOfCluster() && !OldPrimaryRanOn(s).holds;
+  if (kProved && (was_silent || !ProvesLoss(s.incident, *next))) return {};
   return Says(
       s, next,
-      ProvesLoss(s.incident, *next)
+      kProved
           ? "{w} lacked {n} bytes of the replication stream that another node had: they are lost."
-          : "{w} lacked {n} bytes of the replication stream that another node had; heartbeats "
-            "alone may explain them.",
+          : "{w} lacked {n} bytes of the replication stream that another node had. They may be "
+            "heartbeats, or writes that no client saw acknowledged.",
       next->amount - next->of);
-}
-
-Found OldPrimaryRanOn(const Scene& s) {
-  if (!s.one.has_outage() || s.one.guessed) return {};
-  return Says(s,
-              s.First(s.one.from_ns() - kManualNs, s.one.served_ns,
-                      [&s](const Event& event) {
-                        return By(s.one.primary, Kind::kClusterDown)(event) &&
-                               event.at_ns + kClockNs >= s.one.alive_ns;
-                      }),
-              "{p} ran on, and took writes until {t}: {w} lacks those since it was cut off.");
 }
 
 // ---- kRecentData ----
 
+// Tells whether the old primary may have had writes that the winner, which last heard it at that time, did not get.
+bool MayBeBehind(const Scene& s, int64_t heard_ns) {
+  const size_t old = OldPrimary(s);
+  const CopyHistory history = HistoryOf(s);
+  const Event* const lag = s.Last(history.synced ? history.synced->at_ns + kClockNs : INT64_MIN,
+                                  s.one.served_ns, By(old, Kind::kHasWrites));
+  const Event* const later = s.First(heard_ns + kClockNs, kNever, [old](const Event& event) {
+    return event.IsLineOf(old) && !event.Is({Kind::kIsPrimary, Kind::kLastSign, Kind::kLoaded});
+  });
+  const auto heard_later = [&](const Event& event) {
+    return About(old, Kind::kDeclaresFailed)(event) && event.amount > 0 &&
+           event.at_ns - event.amount * 1'000'000 > heard_ns + kClockNs;
+  };
+  return history.fresh || NodeWasAhead<false>(s).holds ||
+         (lag != nullptr && lag->Says("may lose")) ||
+         (later != nullptr && !later->Is({Kind::kStarted, Kind::kStopped, Kind::kCrashed})) ||
+         s.First(heard_ns, later ? std::min(later->at_ns, s.one.served_ns) : s.one.served_ns,
+                 heard_later);
+}
+
+// The kernel delivers what a process had sent before it ended, and then refuses connections.
 Found SyncedUntilLoss(const Scene& s) {
   const CopyHistory history = HistoryOf(s);
-  if (!history.had_link()) return {};
-  return Says(s, history.lost,
-              "{w} replicated until {t}; only writes that had not reached it by then are lost.");
+  const Event* const lost = history.lost;
+  if (!history.had_link() || lost->IsTimeout() || MayBeBehind(s, lost->at_ns) ||
+      !s.First(lost->at_ns, lost->at_ns + kRetryNs, [&s](const Event& event) {
+        return event.node == s.one.winner && event.is_connection_refused();
+      }))
+    return {};
+  return Says(s, lost, "{w} replicated until {p} ended at {t}: it has all that {p} had sent.");
 }
+
+// A norn primary logs within 1.5 s that its replicas are behind.
+Found NoLagLogged(const Scene& s) {
+  if (TermBefore(s) == nullptr || s.incident.has_gaps) return {};
+  const int64_t at_ns = TermOf(s)->at_ns;
+  const Event* const heard = s.Last(at_ns - kClockNs, at_ns, By(s.one.winner, Kind::kHeardStream));
+  if (heard == nullptr || MayBeBehind(s, at_ns - heard->amount * 1'000'000)) return {};
+  return Says(s, heard,
+              "{w} replicated until {p} fell silent. {p} logs no lag, as it would have "
+              "after 1.5 s: only writes of its last moment can be missing.");
+}
+
+// ---- kMayLackWrites ----
 
 Found HadACopy(const Scene& s) {
-  return Says(
-      s, HistoryOf(s).synced,
-      "{w} had a full copy since {t}; only the last writes that had not reached it are lost.");
-}
-
-Found HadAnOffset(const Scene& s) {
-  const Event* line = nullptr;
-  const int64_t offset = OffsetOf(s, &line).value_or(0);
-  if (offset <= 0) return {};
-  return Says(s, line, "{w} had a copy, up to offset {n}; how recent it was is not known.", offset);
+  const CopyHistory history = HistoryOf(s);
+  if (history.fresh)
+    return Says(s, history.loaded,
+                "{w} has only what its files had at {t}: it logs no sync since.");
+  if (history.had_link())
+    return Says(s, history.lost, "{w} replicated until {t}; {p} may have taken writes since.");
+  return Says(s, history.synced,
+              "{w} had a full copy since {t}; no line says how far {p} was ahead.");
 }
 
 constexpr Rule kDataRules[] = {
     {"flushed-for-copy", Claim::kNoData, FlushedForCopy},
     {"offset-zero", Claim::kNoData, OffsetZero},
     {"never-synced", Claim::kNoData, NeverSynced},
-    {"handed-over", Claim::kAllData, HandedOver},
-    {"in-sync-set", Claim::kAllData, InSyncSet},
-    {"recorded-all", Claim::kAllData, Recorded<false>},
-    {"old-files", Claim::kOldData, OldFiles},
+    {"handed-over", Claim::kAllData, UnlessLost<HandedOver>},
+    {"in-sync-set", Claim::kAllData, UnlessLost<InSyncSet>},
+    {"nothing-discarded", Claim::kAllData, UnlessLost<NothingDiscarded>},
+    {"recorded-all", Claim::kAllData, UnlessLost<Recorded<false>>},
     {"cut-off-early", Claim::kOldData, CutOffEarly},
     {"copy-never-ended", Claim::kOldData, CopyNeverEnded},
+    {"offsets-show-loss", Claim::kLacksWrites, OffsetsShowLoss},
     {"recorded-lack", Claim::kLacksWrites, Recorded<true>},
-    {"node-was-ahead", Claim::kLacksWrites, NodeWasAhead},
-    {"old-primary-ran-on", Claim::kLacksWrites, OldPrimaryRanOn},
-    {"loaded-only", Claim::kLacksWrites, LoadedOnly},
+    {"node-was-ahead", Claim::kLacksWrites, NodeWasAhead<true>},
     {"synced-until-loss", Claim::kRecentData, SyncedUntilLoss},
-    {"had-a-copy", Claim::kRecentData, HadACopy},
-    {"had-an-offset", Claim::kRecentData, HadAnOffset},
+    {"no-lag-logged", Claim::kRecentData, NoLagLogged},
+    {"stream-was-longer", Claim::kMayLackWrites, NodeWasAhead<false>},
+    {"old-primary-ran-on", Claim::kMayLackWrites, OldPrimaryRanOn},
+    {"had-a-copy", Claim::kMayLackWrites, HadACopy},
 };
 
 }  // namespace
 
 bool ProvesLoss(const Incident& incident, const Event& line) {
-  // A minute of them: of PINGs, and outside a cluster also of the messages that Sentinels publish.
-  constexpr int64_t kPingBytes = 14, kPingsMax = 60, kSentinelBytesMax = 16 << 10;
-  if (!line.Is({Kind::kReplicaIsAhead, Kind::kLacksWrites})) return line.kind != Kind::kLoaded;
+  // A minute of them: of PINGs with one GETACK, and outside a cluster also of the messages that Sentinels publish.
+  constexpr int64_t kGetAckBytes = 37, kPingsMax = 60, kSentinelBytesMax = 16 << 10;
   const int64_t bytes = line.amount - line.of;
   if (!incident.IsOfCluster()) return bytes > kSentinelBytesMax;
-  return bytes % kPingBytes != 0 || bytes > kPingBytes * kPingsMax;
+  return bytes > kPingBytes * kPingsMax ||
+         (bytes % kPingBytes != 0 && bytes % kPingBytes != kGetAckBytes % kPingBytes);
+}
+
+Found LoggedLoss(const Incident& incident, const Event* term) {
+  if (term == nullptr) return {};
+  const Event* last = nullptr;
+  const auto continued = static_cast<uint64_t>(term->of);
+  for (const Event& event : incident.events) {
+    if (event.kind < Kind::kBeginsTerm || event.details != term->details) continue;
+    if (event.kind == Kind::kBeginsTerm) {
+      // A later term has continued the older data instead.
+      if (event.epoch > term->epoch && std::cmp_less(event.of, term->epoch) &&
+          event.amount > term->amount)
+        return {};
+    } else if (event.epoch >= continued && (event.epoch < term->epoch || &event < term) &&
+               event.amount > (event.epoch == continued ? term->amount : 0)) {
+      last = &event;
+    }
+  }
+  if (last == nullptr) return {};
+  return {last, fmt::format("{} had acknowledged writes up to offset {} of term {}, and {} went on "
+                            "from offset {} of term {}: those between are lost.",
+                            NameOf(incident, last->node), last->amount, last->epoch,
+                            NameOf(incident, term->node), term->amount, term->of)};
+}
+
+const Event* InSyncSetOf(const Incident& incident, size_t primary, size_t member, int64_t at_ns) {
+  const Event* const set = incident.LastUntil(at_ns, [primary](const Event& event) {
+    return By(primary, Kind::kSync)(event) && SyncNewsOf(event) <= SyncNews::kSetEnded;
+  });
+  const std::string& id = incident.nodes[member].id;
+  return set != nullptr && !id.empty() && set->Says(id) ? set : nullptr;
 }
 
 std::span<const Rule> DataRules() { return kDataRules; }

@@ -25,6 +25,7 @@ struct Episode {
   std::vector<Step> steps = {};
   std::vector<std::string> details = {};  // those that answer the one before begin with "- "
   const Failover* failover = nullptr;
+  bool data_unknown = false;  // the logs do not say whether it lost acknowledged writes
 };
 using Episodes = std::vector<Episode>;
 

@@ -41,11 +41,15 @@ enum class Claim : uint8_t {
   kOldData,
   kLacksWrites,
   kRecentData,
+  kMayLackWrites,
   // Causes.
   kWhyNoTakeover,  // or a late one
   kWhyNoCopy,
   kWhyGone,
 };
+
+// Whether acknowledged writes were lost; the worst first.
+enum class WriteLoss : uint8_t { kLost, kNotKnown, kNone };
 
 // What to do, with its condition and its price.
 struct Step {

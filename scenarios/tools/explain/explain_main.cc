@@ -23,7 +23,6 @@
 #include "net/tools/status/bundle.h"
 #include "scenarios/testbed/trace/page/run_page.h"
 #include "scenarios/testbed/trace/recordings/recorded_files.h"
-#include "scenarios/tools/explain/clocks.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/explain_command.h"
 #include "scenarios/tools/explain/incident_page.h"
@@ -234,7 +233,7 @@ CLI::App* ExplainCommand::AddTo(CLI::App& app) {
   explain->add_flag("--json", json_, "print the answer as JSON");
   explain->add_flag("--exit-code", exit_code_,
                     "end with 1 if slots are down at the end of the logs, else 3 if data was lost, "
-                    "else 4 if the logs do not say whether slots are down");
+                    "else 4 if the logs do not show that slots are served and no data was lost");
   return explain;
 }
 
@@ -249,16 +248,13 @@ int ExplainCommand::Run() const {
     files.push_back({path, *std::move(text)});
   }
   std::vector<std::string> unread;
-  Incident incident = IncidentFromLogs(files, &unread, recorded.TakeSources());
+  const Incident incident = recorded.Finish(files, &unread);
   for (const std::string& path : unread) {
     Complain(path + ": no line in it is one of a norn, Valkey or Redis log");
   }
   if (incident.events.empty() && incident.listed.empty()) {
     return Complain("there is nothing to tell: give the log file of at least one node or Sentinel");
   }
-  recorded.AddMessages(incident);
-  AlignClocks(incident);
-  recorded.AddLosses(incident);
   TellingOptions options{.width = Width()};
   for (const auto& [text, at] :
        {std::pair{&from_, &options.from_ns}, std::pair{&to_, &options.to_ns}}) {
@@ -271,7 +267,9 @@ int ExplainCommand::Run() const {
   fmt::print("{}", json_ ? telling.Json() : telling.Text());
   if (!report_.empty() && WriteReport(report_, incident, telling.Text()) != kDone) return kUsage;
   if (!unread.empty() || !readable) return kUsage;
-  return exit_code_ ? kExitCodes[static_cast<size_t>(telling.state())] : kDone;
+  Episode::State state = telling.state();
+  if (telling.loss() == WriteLoss::kNotKnown) state = std::min(state, Episode::State::kNotKnown);
+  return exit_code_ ? kExitCodes[static_cast<size_t>(state)] : kDone;
 }
 
 }  // namespace norn::scenarios

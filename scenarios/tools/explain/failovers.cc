@@ -53,7 +53,7 @@ void Conclude(const Failover& sorted, FailoverCase& one) {
     one.never_replaced |= claim == Claim::kNeverReplaced;
     if (claim == Claim::kMayHaveMoved) one.unsure.push_back(found.node);
     if (claim == Claim::kMayHaveServed) doubt_ns = std::max(doubt_ns, found.at_ns);
-    if (claim >= Claim::kNoData && claim <= Claim::kRecentData && !one.data) one.data = found;
+    if (claim >= Claim::kNoData && claim <= Claim::kMayLackWrites && !one.data) one.data = found;
     if (claim >= Claim::kWhyNoTakeover) one.causes.push_back(found);
   }
   one.evidence = std::move(all);
@@ -97,7 +97,7 @@ class Inquiry {
   void AskOfDataAndCauses() {
     if (one_.is_takeover()) {
       AskOnce({Claim::kNoData, Claim::kAllData, Claim::kOldData, Claim::kLacksWrites,
-               Claim::kRecentData});
+               Claim::kRecentData, Claim::kMayLackWrites});
     }
     AskOnce({Claim::kWhyNoTakeover, Claim::kWhyNoCopy, Claim::kWhyGone});
   }

@@ -208,7 +208,7 @@ TEST_F(FewLines, AReplicaThatWaitedForVotesHasAsked) {
   Say('b', 'S', 26'000,
       "Currently unable to failover: Waiting for votes, but majority still not reached.");
   Say('b', 'S', 30'000, "Background saving started by pid 9");
-  EXPECT_THAT(Told(), HasSubstr("No majority of the primaries voted [no majority]"));
+  EXPECT_THAT(Told(), HasSubstr("No majority of the voters voted [no majority]"));
   EXPECT_THAT(Told(), Not(HasSubstr("did not ask for votes")));
 }
 

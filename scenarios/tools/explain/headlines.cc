@@ -328,14 +328,15 @@ void AddDataAndCauses(const Incident& incident, const Failover& failover, Episod
              old, winner),
          CommandFor(incident, failover.winner, "DBSIZE")});
   }
-  if (failover.data && failover.data->claim == Claim::kLacksWrites) {
-    const bool lost = inference::ProvesLoss(incident, *failover.data->line);
-    if (lost || episode.state == Episode::State::kServed) {
-      episode.state = lost ? Episode::State::kDataLost : Episode::State::kAtRisk;
-      episode.now =
-          fmt::format("{} took over at {}, {} without the last writes of its shard.", winner,
-                      ClockText(incident, failover.served_ns), lost ? "most likely" : "perhaps");
-    }
+  const Claim claim = failover.data ? failover.data->claim : Claim::kMayLackWrites;
+  episode.data_unknown = failover.is_takeover() ? claim == Claim::kMayLackWrites
+                                                : episode.state <= Episode::State::kNotKnown ||
+                                                      (episode.state == Episode::State::kServed &&
+                                                       failover.winner == Incident::kNoNode);
+  if (claim == Claim::kLacksWrites) {
+    episode.state = Episode::State::kDataLost;
+    episode.now = fmt::format("{} took over at {}, without the last writes of its shard.", winner,
+                              ClockText(incident, failover.served_ns));
   }
   for (const Evidence& cause : failover.causes) {
     episode.causes.push_back(cause.text);

@@ -125,7 +125,14 @@ struct Incident {
     kFlushes,         // it deletes its data to load a copy
     kLeadsFrom,       // amount: the offset after the last one that it had when it took over
     kReplicaIsAhead,  // amount: the offset that a node asks for; of: the last that it could ask for
-    kMovesSlots,      // about: their new owner
+    // The next three are norn's (net/cluster/loss_log.h); epoch: the term; details: the shard; amount: an offset.
+    kBeginsTerm,   // of: the term that it continues
+    kHasWrites,    // of: how many replicas are behind
+    kEndsWrites,   // it is demoted
+    kHeardStream,  // amount: ms since the last byte from its old primary
+    kDiscards,     // amount: bytes of acknowledged writes
+    kReady,        // for clients; only outside a cluster
+    kMovesSlots,   // about: their new owner
     // Trouble of its machine.
     kOutOfMemory,  // details
     kSlowDisk,

@@ -28,7 +28,8 @@ uint64_t FirstEpoch(const std::vector<LogSource>& sources) {
   uint64_t first = UINT64_MAX;
   for (const LogSource& source : sources) {
     for (const LogSource::Line& line : source.lines) {
-      if (line.meaning && line.meaning->epoch != 0) first = std::min(first, line.meaning->epoch);
+      if (line.meaning && line.meaning->epoch != 0 && line.meaning->kind < Kind::kBeginsTerm)
+        first = std::min(first, line.meaning->epoch);
     }
   }
   return first;
@@ -412,6 +413,8 @@ Incident IncidentFromLogs(const std::vector<LogFile>& files, std::vector<std::st
   Assembly assembly(incident);
   assembly.AddSources(std::move(sources), nodes);
   assembly.AddListings(pasted);
+  if (incident.IsOfCluster())
+    std::erase_if(incident.events, [](const auto& event) { return event.kind == Kind::kReady; });
   return incident;
 }
 

@@ -43,6 +43,7 @@ constexpr Row With(std::string_view pattern, std::string_view releases, Kind kin
 constexpr std::string_view kAll = "Redis 3.0, Valkey 7.2 and later";
 constexpr std::string_view kNorn = "norn 0.1 and later";
 constexpr std::string_view kNorn3 = "norn 0.3 and later";
+constexpr std::string_view kNorn6 = "norn 0.6 and later";
 
 // clang-format off
 constexpr Row kRows[] = {
@@ -185,7 +186,14 @@ constexpr Row kRows[] = {
     {"~Flushing old data", kAll, Kind::kFlushes},
     {"Setting secondary replication ID to ~, valid up to offset: %", "Redis 4.0, Valkey 7.2 and later", Kind::kLeadsFrom},
     {"Partial resynchronization not accepted: Requested offset for second ID was %, but I can reply up to %", "Redis 4.0, Valkey 7.2 and later", Kind::kReplicaIsAhead},
+    {"Replica ~ cannot resume: it is at offset %, and this node has that history only up to %", "norn 0.5 and later", Kind::kReplicaIsAhead},
+    {"Term # of shard * begins at offset % of term %", kNorn6, Kind::kBeginsTerm},
+    {"Term # of shard * has writes up to offset %; % of", kNorn6, Kind::kHasWrites},
+    {"No longer the primary of shard *: its acknowledged writes end at offset % of term #", kNorn6, Kind::kEndsWrites},
+    {"The old primary's stream was last heard % milliseconds", kNorn6, Kind::kHeardStream},
+    {"Discarding % bytes of acknowledged writes", kNorn6, Kind::kDiscards},
     // Without a cluster.
+    {"~eady to accept connections", kAll, Kind::kReady},
     {"SLAVE OF * enabled (user request", "Redis 3.0 to 4.0", Kind::kToldToFollow},
     {"REPLICAOF * enabled (user request", "Redis 5.0, Valkey 7.2 and later", Kind::kToldToFollow},
     {"$ MODE enabled (*", "Redis 3.0, Valkey 7.2 and later", Kind::kToldToLead},
@@ -213,6 +221,7 @@ constexpr Row kRows[] = {
     {"Guru Meditation", kAll, Kind::kCrashed},
     {"Received shutdown signal", kAll, Kind::kStopping},
     {"Received SIG~ scheduling shutdown", kAll, Kind::kStopping},
+    {"Saving the final ", kAll, Kind::kStopping},
     {"User requested shutdown", kAll, Kind::kStopping},
     {"~ is now ready to exit, bye bye", kAll, Kind::kStopped},
     {"oO0OoO0OoO0Oo ~ is starting", "Redis 4.0, Valkey 7.2 and later", Kind::kStarted},
@@ -299,7 +308,8 @@ bool TakeNumber(char place, std::string_view& text, LogMeaning& meaning, int& am
     meaning.epoch = *number;
   } else {
     constexpr uint64_t kAmountMax = 1'000'000'000'000;  // of ms, of which people make ns
-    const uint64_t most = meaning.kind == Kind::kReplicaIsAhead ? INT64_MAX : kAmountMax;
+    const bool is_offset = meaning.kind >= Kind::kLeadsFrom && meaning.kind <= Kind::kEndsWrites;
+    const uint64_t most = is_offset ? INT64_MAX : kAmountMax;
     (amounts++ == 0 ? meaning.amount : meaning.of) = static_cast<int64_t>(std::min(*number, most));
   }
   return true;

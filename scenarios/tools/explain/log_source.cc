@@ -109,7 +109,9 @@ bool StartedBefore(const LogSource& source, int64_t at_ns, std::string_view mark
     if (!line->meaning) continue;
     if (line->meaning->fact != Fact::kEvent) return false;
     last_ns = std::max(last_ns, line->at_ns);
-    if (line->meaning->kind == Incident::Kind::kLoaded) continue;
+    if (line->meaning->kind == Incident::Kind::kLoaded ||
+        line->meaning->kind == Incident::Kind::kReady)
+      continue;
     const bool loads = line->at_ns < last_ns && line->text.starts_with("norn");
     return line->meaning->kind == Incident::Kind::kStarted &&
            (loads ? last_ns : line->at_ns) + 10 * kSecondNs > at_ns &&
@@ -355,9 +357,10 @@ std::vector<LogSources::Pasted> LogSources::Parse(std::string_view path, std::st
   std::vector<Pasted> lines;
   std::string section(path == "-" ? "stdin" : LogNameOf(path)), heading;
   bool remark = false;
+  const CsvColumns table(text.substr(0, text.find('\n')));
   for (size_t at = 0; at < text.size();) {
     const size_t end = std::min(text.find('\n', at), text.size());
-    const std::string line = Cleaned(text.substr(at, end - at));
+    const std::string line = Cleaned(table.LineOf(text.substr(at, end - at)));
     at = end + 1;
     if (std::optional<cluster::NodeLine> node = NodeLineOf(line)) {
       nodes_.push_back(*std::move(node));

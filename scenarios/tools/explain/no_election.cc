@@ -34,7 +34,11 @@ class RestartWatch {
     const Event* start = nullptr;
     const Event* stop = nullptr;
     bool loaded = false;
-    bool leads = false;  // it served a replica, or logged the cluster as up, as a primary
+    bool leads = false;    // it served a replica, or logged the cluster as up, as a primary
+    bool has_all = false;  // its files have every acknowledged write
+    bool from_log = false;
+    bool served = false;              // a replica
+    const Event* lack = nullptr;      // another node, or its own last life, had more
     std::vector<size_t> copied = {};  // the replicas that replaced their data with its own
   };
   struct NodeWatch {
@@ -42,6 +46,7 @@ class RestartWatch {
     size_t restart = kNoRestart;    // of its present life, if it was a primary before
     const Event* lost = nullptr;    // it has been without its primary since
     const Event* loaded = nullptr;  // since then
+    bool saved = false;             // a snapshot, at its shutdown
   };
 
   void Take(const Event& event) {
@@ -52,12 +57,15 @@ class RestartWatch {
       // A recording does not tell of loads, and norn loads before it names itself.
       const bool loaded = event.line.empty() || (node.loaded && node.loaded->amount != 0 &&
                                                  node.loaded->at_ns + kNewsNs > event.at_ns);
-      node = {.last = &event};
-      if (before == nullptr || roles_.RoleOf(event.node, before->at_ns) != Role::kPrimary) return;
+      const bool saved = node.saved;
+      node = {.last = &event, .loaded = loaded ? node.loaded : nullptr};
+      if (before == nullptr || roles_.RoleOf(event.node, before->at_ns) == Role::kReplica) return;
       node.restart = restarts_.size();
+      const Event* const stop = before->kind == Kind::kStopped ? before : nullptr;
       return restarts_.push_back(
-          {&event, before->kind == Kind::kStopped ? before : nullptr, loaded});
+          {.start = &event, .stop = stop, .loaded = loaded, .has_all = stop && saved});
     }
+    node.saved |= event.kind == Kind::kStopping && event.Says("Saving");
     if (event.kind == Kind::kLosesPrimary) node.lost = &event;
     if (event.kind == Kind::kLosesPrimary) node.loaded = nullptr;
     // A line without a count follows the one with it.
@@ -69,9 +77,19 @@ class RestartWatch {
     if (node.restart == kNoRestart) return;
     Restart& restart = restarts_[node.restart];
     restart.loaded |= node.loaded != nullptr && node.loaded->amount != 0;
-    // A primary that has loaded its data soon hears of its successor.
-    restart.leads |= event.Is({Kind::kServesReplica, Kind::kClusterUp}) &&
-                     roles_.RoleOf(event.node, event.at_ns + kSoonNs) == Role::kPrimary;
+    restart.from_log |= node.loaded != nullptr && node.loaded->Says("append");
+    const bool resumes =
+        event.kind == Kind::kServesReplica && event.Says("accepted") && !restart.served;
+    restart.served |= event.kind == Kind::kServesReplica;
+    restart.has_all |= restart.from_log && (restart.stop || resumes || event.Says("fsync always"));
+    if (event.Is({Kind::kReplicaIsAhead, Kind::kLacksWrites}) && ProvesLoss(incident_, event))
+      restart.lack = &event;
+    // A primary that has loaded its data soon hears of its successor. An empty norn node may be a witness.
+    const bool is_up =
+        event.kind == Kind::kClusterUp && (restart.loaded || !restart.start->Says("norn"));
+    restart.leads |= event.kind == Kind::kConfirmed ||
+                     ((is_up || event.kind == Kind::kServesReplica) &&
+                      roles_.RoleOf(event.node, event.at_ns + kSoonNs) == Role::kPrimary);
   }
 
   void Copied(const Event& event, const NodeWatch& replica) {
@@ -103,7 +121,9 @@ class RestartWatch {
       return one && one->primary == node && !one->manual && one->from_ns() <= at_ns + kSoonNs &&
              one->served_ns >= at_ns;
     });
-    if (told && restart.loaded) return;
+    const bool synchronous = InSyncSetOf(incident_, node, node, at_ns) != nullptr;
+    const bool has_all = restart.loaded && (synchronous || (restart.has_all && !restart.lack));
+    if (told && has_all) return;
     const std::string name = NameOf(incident_, node);
     Episode& episode = episodes_.emplace_back(Episode{.at_ns = at_ns});
     episode.headline = fmt::format(
@@ -114,16 +134,18 @@ class RestartWatch {
     if (!told)
       episode.causes = {
           "No replica takes over from a primary that answers again before it is declared failed."};
+    episode.data_unknown = !has_all;
     if (!restart.loaded) episode.data = fmt::format("No line says that {} loaded any keys. ", name);
+    if (restart.loaded && !has_all) episode.data = "Writes that were not in its files are lost. ";
     if (!restart.copied.empty())
       episode.data += NamesText(incident_, restart.copied) +
                       " took a full copy of it, in place of the old data. ";
     if (!episode.data.empty()) episode.data.pop_back();
-    if (restart.loaded) return;
+    if (has_all || (restart.loaded && !restart.lack)) return;
     episode.state = State::kDataLost;
     episode.now =
-        fmt::format("{} is a primary since its restart at {}, most likely without its data.", name,
-                    ClockText(incident_, at_ns));
+        fmt::format("{} is a primary since its restart at {}, most likely without its {}.", name,
+                    ClockText(incident_, at_ns), restart.loaded ? "last writes" : "data");
     episode.steps = {
         {std::string(kSecure) + " Count the keys:", CommandFor(incident_, node, "DBSIZE")},
         {"To prevent this, turn on persistence (appendonly yes), or restart a primary only after a "
@@ -292,13 +314,49 @@ void AddNonFailures(const Incident& incident, Episodes& episodes) {
   }
 }
 
+// Losses that norn nodes log, where no failover or restart tells of them.
+void AddLoggedLosses(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
+  for (const Event& event : incident.events) {
+    if (!event.Is({Kind::kBeginsTerm, Kind::kDiscards})) continue;
+    const bool discards = event.kind == Kind::kDiscards;
+    const auto tells_it = [&](const Episode& one) {
+      return one.state == State::kDataLost && one.at_ns <= event.at_ns + kNewsNs &&
+             (one.data + one.now).find(NameOf(incident, event.node)) != std::string::npos;
+    };
+    const std::string text = discards ? SentenceOf(incident, roles, event, {event.node}) + "."
+                                      : LoggedLoss(incident, &event).text;
+    if (!text.empty() && std::ranges::none_of(episodes, tells_it))
+      episodes.push_back({.at_ns = event.at_ns, .state = State::kDataLost, .now = text});
+  }
+}
+
+// Tells of the time between the two lines, unless a failover does.
+void AddPastOutage(const Incident& incident, const Event& down, const Event& up,
+                   Episodes& episodes) {
+  const auto tells_it = [&](const Episode& one) {
+    return one.failover
+               ? one.at_ns <= down.at_ns + kSoonNs && one.failover->to_ns() >= down.at_ns - kSoonNs
+               : one.state == State::kServed && one.at_ns + kSoonNs >= down.at_ns;
+  };
+  if (up.at_ns < down.at_ns + kNewsNs || std::ranges::any_of(episodes, tells_it)) return;
+  episodes.push_back(
+      {.at_ns = down.at_ns,
+       .state = State::kServed,
+       .now = fmt::format("The cluster was down for {} from {} on, for {}: it reached no majority "
+                          "of the voters, or a slot had no primary.",
+                          NameOf(incident, down.node), ClockText(incident, down.at_ns),
+                          SpanText(up.at_ns - down.at_ns))});
+}
+
 // The nodes whose last cluster state is down, unless a later line of any node shows a change.
 void AddClusterDown(const Incident& incident, Episodes& episodes) {
   std::map<size_t, const Event*> down;  // by node: its first line
   bool minority = false;
   for (const Event& event : incident.events) {
-    if (event.kind == Kind::kClusterUp || event.is_victory() || event.kind == Kind::kSeesTakeover)
-      down.clear();
+    if (event.kind == Kind::kClusterUp || event.is_victory() || event.kind == Kind::kSeesTakeover) {
+      for (const auto& [node, line] : std::exchange(down, {}))
+        AddPastOutage(incident, *line, event, episodes);
+    }
     if (event.Is({Kind::kStarted, Kind::kStopped})) down.erase(event.node);
     if (event.kind != Kind::kClusterDown) continue;
     minority = (minority && !down.empty()) || !event.details.empty();
@@ -339,7 +397,7 @@ void AddClusterDown(const Incident& incident, Episodes& episodes) {
   episode.causes = {
       minority
           ? "It reached no majority of the primaries: most of them were down, or it was cut off."
-          : "A node logs that when it reaches no majority of the primaries, or when a slot has no "
+          : "A node logs that when it reaches no majority of the voters, or when a slot has no "
             "primary."};
   episode.steps = {{"Give explain this output too, and the logs of the other primaries:",
                     CommandFor(incident, nodes[0], "CLUSTER NODES")}};
@@ -391,6 +449,41 @@ void AddMissingPrimary(const Incident& incident, const RoleBook& roles, Episodes
        .steps = {{"See what each node is now:", CommandFor(incident, latest->node, "ROLE")}}});
 }
 
+// That no line tells of trouble does not show that nodes serve. A line must, after the last start or end of a primary.
+void AddMissingEvidence(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
+  int64_t served_ns = incident.listed.empty() ? INT64_MIN : kNever;
+  std::set<size_t> replaced;
+  for (const Episode& one : episodes) {
+    if (one.state < State::kAtRisk) return;
+    if (one.state <= State::kServed) served_ns = std::max(served_ns, one.at_ns);
+    if (one.failover == nullptr || !one.failover->is_takeover()) continue;
+    replaced.insert(one.failover->primary);
+    replaced.erase(one.failover->winner);
+  }
+  const Event* doubt = nullptr;
+  for (const Event& event : incident.Since(served_ns)) {
+    const bool leads =
+        roles.RoleOf(event.node, kNever) != Role::kReplica && !replaced.contains(event.node);
+    if (leads && event.Is({Kind::kStarted, Kind::kStopped, Kind::kCrashed})) doubt = &event;
+    if (event.is_victory() || event.is_connection() || (leads && event.kind == Kind::kReady) ||
+        event.Is({Kind::kClusterUp, Kind::kServesSlots, Kind::kServesReplica, Kind::kToldToLead,
+                  Kind::kSeesTakeover}) ||
+        event.Says("+switch-master")) {
+      served_ns = event.at_ns;
+      doubt = nullptr;
+    }
+  }
+  if (served_ns != INT64_MIN && doubt == nullptr) return;
+  episodes.push_back(
+      {.at_ns = doubt ? doubt->at_ns : incident.begin_ns,
+       .headline =
+           episodes.empty() ? "These logs do not show a primary that failed or was replaced." : "",
+       .state = State::kNotKnown,
+       .now = fmt::format(
+           "No line shows that the nodes serve{}.",
+           doubt ? " since " + LifeSentence(*doubt, NameOf(incident, doubt->node)) : "")});
+}
+
 }  // namespace
 }  // namespace inference
 
@@ -401,6 +494,8 @@ void AddTroubles(const Incident& incident, const RoleBook& roles, Episodes& epis
   inference::AddListedOutages(incident, episodes);
   inference::AddClusterDown(incident, episodes);
   inference::AddMissingPrimary(incident, roles, episodes);
+  inference::AddLoggedLosses(incident, roles, episodes);
+  inference::AddMissingEvidence(incident, roles, episodes);
 }
 
 }  // namespace norn::scenarios

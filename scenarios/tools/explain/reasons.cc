@@ -78,9 +78,9 @@ constexpr ReasonRow kReasons[] = {
      "The replica had too few votes within two node timeouts, and gave up this attempt.",
      "Look at which voters did not answer, or why they denied.", ""},
     {Reason::kNoMajority, "no majority",
-     "More than half of all primaries that own slots have to agree, failed ones counted, and too "
-     "few did.",
-     "Bring back failed primaries, or the network between them.", ""},
+     "More than half of all votes are needed, those of failed nodes counted. In Redis and Valkey "
+     "only primaries with slots vote; in norn replicas and witnesses do too.",
+     "Bring back failed nodes, or the network between them.", ""},
     {Reason::kMinority, "minority", "The replica (norn) reaches no more than half of the voters.",
      "Bring back failed nodes, or the network between the replica and the others.", "", true},
     {Reason::kForbidden, "forbidden", "The replica is configured never to take over on its own.",

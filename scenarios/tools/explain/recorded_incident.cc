@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "scenarios/tools/explain/clocks.h"
 #include "scenarios/tools/explain/recorded_log.h"
 #include "scenarios/tools/explain/role_book.h"
 #include "scenarios/tools/explain/sentences.h"
@@ -54,12 +55,18 @@ NodeReplay RecordedIncident::Add(const std::string& name, const std::vector<Reco
   return replay;
 }
 
-void RecordedIncident::AddMessages(Incident& incident) const {
+Incident RecordedIncident::Finish(const std::vector<LogFile>& logs,
+                                  std::vector<std::string>* unread) {
+  Incident incident = IncidentFromLogs(logs, unread, std::move(sources_));
   for (const auto& [way, ns] : clocks_.Times()) {
     const size_t from = IndexOf(incident, nodes_[way.from]);
     const size_t to = IndexOf(incident, nodes_[way.to]);
     if (from != Incident::kNoNode && to != Incident::kNoNode) incident.message_ns[{from, to}] = ns;
   }
+  if (incident.events.empty()) return incident;
+  AlignClocks(incident);
+  AddLosses(incident);
+  return incident;
 }
 
 void RecordedIncident::AddLosses(Incident& incident) const {
@@ -71,14 +78,18 @@ void RecordedIncident::AddLosses(Incident& incident) const {
   };
   std::vector<Incident::Event> losses;
   for (const Incident::Event& won : incident.events) {
-    const size_t old = roles.PrimaryOf(won.node, won.at_ns - 1);
-    if (won.kind != Kind::kWinsElection || old == Incident::kNoNode) continue;
+    const size_t old =
+        won.kind == Kind::kConfirmed ? won.node : roles.PrimaryOf(won.node, won.at_ns - 1);
+    if (!won.is_victory() || old == Incident::kNoNode) continue;
     const RecordedNode* const winner = recording_of(won.node);
     const RecordedNode* const primary = recording_of(old);
     if (winner == nullptr || primary == nullptr) continue;
     const int64_t ahead_ns = incident.nodes[old].clock_ahead_ns;
     const auto had = Until(winner->offsets, won.at_ns + incident.nodes[won.node].clock_ahead_ns);
-    auto wrote = Until(primary->offsets, won.at_ns + ahead_ns);
+    const auto next = std::ranges::lower_bound(primary->serving, won.at_ns + ahead_ns, {},
+                                               &RecordedNode::Span::from_ns);
+    if (next == primary->serving.begin()) continue;
+    auto wrote = Until(primary->offsets, std::prev(next)->to_ns);
     if (had == winner->offsets.begin() || wrote == primary->offsets.begin()) continue;
     const StreamOffset arrived = std::prev(had)->offset;
     Incident::Event loss{.at_ns = won.at_ns, .node = won.node, .kind = Kind::kLacksWrites};
@@ -89,7 +100,7 @@ void RecordedIncident::AddLosses(Incident& incident) const {
     if (loss.amount > 0 && wrote != primary->offsets.begin()) {
       loss.details = ClockText(incident, std::prev(wrote)->at_ns - ahead_ns);
     }
-    losses.push_back(std::move(loss));
+    if (old != won.node || loss.amount > 0) losses.push_back(std::move(loss));
   }
   incident.events.insert(incident.events.end(), std::make_move_iterator(losses.begin()),
                          std::make_move_iterator(losses.end()));

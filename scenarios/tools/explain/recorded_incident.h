@@ -1,12 +1,5 @@
 #pragma once
 // An incident out of what nodes recorded (flight-recorder): each recording is run again, and tells what its node saw and did.
-//
-//   RecordedIncident recorded;
-//   for (node) recorded.Add(name, files);
-//   Incident incident = IncidentFromLogs(logs, &unread, recorded.TakeSources());
-//   recorded.AddMessages(incident);
-//   AlignClocks(incident);
-//   recorded.AddLosses(incident);
 
 #include <string>
 #include <vector>
@@ -23,13 +16,15 @@ class RecordedIncident {
  public:
   // What could not be read of it is in the result.
   NodeReplay Add(const std::string& name, const std::vector<RecordedFile>& files);
-  OtherSources TakeSources() { return std::move(sources_); }
-  // For AlignClocks.
-  void AddMessages(Incident& incident) const;
-  // What each winner of an election lacked of its primary's writes. Requires: clocks are aligned.
-  void AddLosses(Incident& incident) const;
+  // Joins the recordings with these logs, on one clock. Call once. `unread`: as for IncidentFromLogs.
+  Incident Finish(const std::vector<LogFile>& logs, std::vector<std::string>* unread);
+  const std::vector<RecordedNode>& nodes() const { return nodes_; }
+  MessageTimes times() const { return clocks_.Times(); }
 
  private:
+  // What each winner of an election lacked of its primary's writes.
+  void AddLosses(Incident& incident) const;
+
   std::vector<RecordedNode> nodes_;
   MessageClocks clocks_;
   OtherSources sources_;

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "scenarios/testbed/trace/recordings/recordings_testing.h"
-#include "scenarios/tools/explain/clocks.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/telling.h"
 
@@ -31,12 +30,9 @@ class RecordedIncidents : public recordings::Recorded {
       EXPECT_FALSE(replay.difference);
     }
     std::vector<std::string> unread;
-    Incident incident = IncidentFromLogs(logs, &unread, recorded.TakeSources());
+    Incident incident = recorded.Finish(logs, &unread);
     EXPECT_THAT(unread, IsEmpty());
-    recorded.AddMessages(incident);
     EXPECT_FALSE(incident.message_ns.empty());
-    AlignClocks(incident);
-    recorded.AddLosses(incident);
     return incident;
   }
   static size_t Count(const Incident& incident, size_t node, Kind kind) {

@@ -85,8 +85,12 @@ std::span<const Rule> DataRules();
 std::span<const Rule> CauseRules();
 const std::vector<Rule>& AllRules();
 
-// Tells whether the line on which a claim kLacksWrites rests shows that writes are lost, and not only that they may be.
+// Tells whether a node lacked more bytes of the stream than heartbeats explain. Requires: kReplicaIsAhead or kLacksWrites.
 bool ProvesLoss(const Incident& incident, const Event& line);
+// Finds the acknowledged writes that norn nodes logged, and that a term began without. `term`: kBeginsTerm, or null.
+Found LoggedLoss(const Incident& incident, const Event* term);
+// Returns the line by which `member` was in the last in-sync set of `primary` at that time, or null.
+const Event* InSyncSetOf(const Incident& incident, size_t primary, size_t member, int64_t at_ns);
 
 // Adds to `evidence` what the rules for that claim find, and tells whether there was any. `evidence` may be null.
 bool Ask(Claim claim, const Scene& scene, std::vector<Evidence>* evidence = nullptr);

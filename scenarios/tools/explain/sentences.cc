@@ -140,6 +140,8 @@ std::string Replication(const Incident& incident, const RoleBook& roles, const E
       if (event.details == "lost") return "";
       return fmt::format("{} disconnected a replica {}", who,
                          event.Says("buffer") ? "whose output buffer was full" : "that timed out");
+    case Kind::kDiscards:
+      return fmt::format("{} discarded {} bytes of acknowledged writes", who, event.amount);
     case Kind::kFlushes:
       return fmt::format("{} deleted its data, to load the copy", who);
     case Kind::kFollows:

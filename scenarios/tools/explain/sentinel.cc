@@ -326,7 +326,8 @@ class Watching {
          .now = fmt::format("{}: its primary is {}, since {}.", name, state.promoted,
                             Clock(state.promoted_ns)),
          .data = fmt::format("With what data {} took over is not known: only its log would tell.",
-                             state.promoted)});
+                             state.promoted),
+         .data_unknown = true});
     promotions_.insert(own);
     if (promotion) AddDataAndCauses(incident_, *promotion, episode);
     if (state.converted_ns != kNever && state.converted_ns > state.promoted_ns) {

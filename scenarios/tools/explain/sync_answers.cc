@@ -136,10 +136,10 @@ void AddSyncEpisodes(const Incident& incident, int64_t to_ns, Episodes& episodes
     const std::string sentence = SyncSentence(incident, *event, incident.nodes[event->node].name);
     if (!SyncRisk(news).empty()) {
       episodes.push_back({.at_ns = event->at_ns,
-                          .state = news == SyncNews::kForced || news == SyncNews::kSetAside
-                                       ? Episode::State::kDataLost
-                                       : Episode::State::kAtRisk,
-                          .now = fmt::format("Writes at risk: {}. {}", sentence, SyncRisk(news))});
+                          .state = news == SyncNews::kSetAside ? Episode::State::kDataLost
+                                                               : Episode::State::kAtRisk,
+                          .now = fmt::format("Writes at risk: {}. {}", sentence, SyncRisk(news)),
+                          .data_unknown = news == SyncNews::kForced});
     }
     const auto ends_it = [&](const Incident::Event& later) {
       // A replica outside the set does not matter once a member is elected.

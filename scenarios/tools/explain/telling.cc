@@ -230,7 +230,7 @@ std::string TakeSummary(const Episodes& episodes, std::vector<std::vector<Piece>
   for (size_t i = episodes.size(); i-- > 0;) order.push_back(i);
   std::ranges::stable_sort(order, {}, [&](size_t i) {
     const Episode& one = episodes[i];
-    return std::tuple(one.state,
+    return std::tuple(std::min(one.state, Episode::State::kAtRisk), !one.data_unknown, one.state,
                       one.failover && !one.failover->failed && !one.failover->is_takeover(),
                       one.causes.empty());
   });
@@ -242,6 +242,11 @@ std::string TakeSummary(const Episodes& episodes, std::vector<std::vector<Piece>
   for (size_t i = 1; i < pieces[order[0]].size(); ++i) shown.push_back(&pieces[order[0]][i]);
   // One line may have to count the other states.
   auto room = static_cast<std::ptrdiff_t>(Telling::kSummaryLines) - (episodes.size() > 1 ? 1 : 0);
+  std::string text, more;
+  if (episodes[order[0]].data_unknown && episodes[order[0]].state >= Episode::State::kAtRisk) {
+    text = "NOT KNOWN: These logs do not say whether acknowledged writes were lost.\n";
+    --room;
+  }
   std::set<const Piece*> taken;
   for (int rank = 1; rank < kRanks; ++rank) {
     for (const Piece* piece : shown) {
@@ -251,7 +256,6 @@ std::string TakeSummary(const Episodes& episodes, std::vector<std::vector<Piece>
       taken.insert(piece);
     }
   }
-  std::string text, more;
   for (Piece* piece : shown) text += taken.contains(piece) ? std::exchange(piece->text, "") : "";
   std::map<Episode::State, size_t> counts;
   for (const size_t i : order) {
@@ -269,7 +273,8 @@ std::string TakeSummary(const Episodes& episodes, std::vector<std::vector<Piece>
 constexpr std::array kJsonStates = {"down", "data_lost", "not_known", "at_risk", "served", "past"};
 constexpr std::array kJsonOutcomes = {"not_known", "took_over", "likely_took_over", "returned",
                                       "no_takeover"};
-constexpr std::array kJsonData = {"none", "all", "old", "lacks_writes", "recent"};
+constexpr std::array kJsonData = {"none", "all", "old", "lacks_writes", "recent", "not_known"};
+constexpr std::array kJsonLosses = {"lost", "not_known", "none"};  // by WriteLoss
 
 JsonText TextOrNull(std::string_view text) { return text.empty() ? nullptr : JsonText(text); }
 
@@ -347,12 +352,24 @@ Telling::Telling(const Incident& incident, const TellingOptions& options)
     const int64_t end_ns = one.failover ? one.failover->served_ns : one.at_ns;
     return one.at_ns > options.to_ns || (end_ns < options.from_ns && !lasts);
   });
+  for (Episode& one : episodes_) {
+    if (one.state == Episode::State::kServed && one.data_unknown && one.failover &&
+        one.failover->data)
+      one.state = Episode::State::kAtRisk;
+  }
   std::ranges::stable_sort(episodes_, {}, &Episode::at_ns);
 }
 
 Episode::State Telling::state() const {
   if (episodes_.empty()) return Episode::State::kPast;
   return std::ranges::min_element(episodes_, {}, &Episode::state)->state;
+}
+
+WriteLoss Telling::loss() const {
+  if (std::ranges::count(episodes_, Episode::State::kDataLost, &Episode::state) > 0)
+    return WriteLoss::kLost;
+  return std::ranges::any_of(episodes_, &Episode::data_unknown) ? WriteLoss::kNotKnown
+                                                                : WriteLoss::kNone;
 }
 
 std::string Telling::Text() const {
@@ -400,6 +417,7 @@ std::string Telling::Json() const {
   };
   const JsonText answer = JsonObject(
       {{"state", kJsonStates[static_cast<size_t>(state())]},
+       {"loss", kJsonLosses[static_cast<size_t>(loss())]},
        {"logs_end", json.Time(incident_.end_ns)},
        {"nodes", JsonArray(incident_.nodes, node_of)},
        {"episodes", JsonArray(episodes_, [&json](const Episode& one) { return json.Of(one); })}});

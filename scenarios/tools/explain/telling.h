@@ -30,6 +30,7 @@ class Telling {
 
   // The worst of all episodes; kPast if there is none.
   Episode::State state() const;
+  WriteLoss loss() const;
   std::string Text() const;
   std::string Json() const;
 

@@ -96,7 +96,7 @@ TEST_F(Incidents, VotersThatDidNotAnswerAreNamed) {
   Vote(705, kVoterA, 7);
   Add(3000, {.node = kReplica, .kind = Kind::kCannotReachPrimary});
   EXPECT_THAT(Tell(), HasSubstr("a voted for it; b logged no answer.\n"));
-  EXPECT_THAT(Tell(), HasSubstr("Cause: No majority of the primaries voted [no majority].\n"));
+  EXPECT_THAT(Tell(), HasSubstr("Cause: No majority of the voters voted [no majority].\n"));
 }
 
 TEST_F(Incidents, AReplicaWithOldDataMayNotAsk) {

@@ -1,6 +1,8 @@
 // What nodes went through, found in what each of them recorded: a process that ended, one that stood still, links that carried nothing.
+// A fault ends only where a recording shows its end.
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -16,6 +18,8 @@ using Kind = IncidentFault::Kind;
 
 // A recording ends up to a second before its process did, which had not written the rest.
 constexpr int64_t kUnwrittenNs = 2'000'000'000;
+// A connected replica has its primary's offset within this time.
+constexpr int64_t kLagMaxNs = 500'000'000;
 
 class Search {
  public:
@@ -38,11 +42,22 @@ class Search {
     }
     AddUnrecorded();
     AddCuts();
+    for (IncidentFault& fault : faults_)
+      fault.silent = fault.kind == Kind::kEnded && IsSilent(fault);
     std::ranges::stable_sort(faults_, {}, &IncidentFault::at_ns);
     return std::move(faults_);
   }
 
  private:
+  struct Cut {
+    NodeId one;
+    NodeId other;
+    Span span;  // to INT64_MAX: no recording shows its end
+    bool of_isolation = false;
+
+    bool Has(const NodeId& id) const { return id == one || id == other; }
+  };
+
   void Add(IncidentFault fault) { faults_.push_back(fault); }
 
   // When others heard it last, if that was after its recording ends.
@@ -59,6 +74,14 @@ class Search {
     return last_ns;
   }
 
+  // Tells whether another node began to serve after this one had ended, and went on. That takes less than a node timeout.
+  bool WasReplaced(const RecordedNode& node, int64_t at_ns) const {
+    return !node.serving.empty() && end_ns_ - at_ns > kUnwrittenNs &&
+           std::ranges::any_of(nodes_, [at_ns](const RecordedNode& other) {
+             return !other.serving.empty() && other.serving.back().from_ns > at_ns;
+           });
+  }
+
   // A cluster that is shut down as a whole is no incident: nobody is left to notice.
   void AddEnds(const RecordedNode& node) {
     for (size_t i = 0; i < node.lives.size(); ++i) {
@@ -66,7 +89,9 @@ class Search {
       const int64_t at_ns = LastHeard(node.id, node.lives[i].to_ns);
       const int64_t back_ns = last ? INT64_MAX : node.lives[i + 1].from_ns;
       away_[node.id].push_back({std::min(at_ns, node.lives[i].to_ns), back_ns});
-      if (last && end_ns_ - at_ns <= std::max(kUnwrittenNs, node.node_timeout.ns)) continue;
+      if (last && end_ns_ - at_ns <= std::max(kUnwrittenNs, node.node_timeout.ns) &&
+          !WasReplaced(node, at_ns))
+        continue;
       Add({.at_ns = std::min(at_ns, back_ns),
            .lasts_ns = last ? IncidentFault::kForGood : std::max<int64_t>(back_ns - at_ns, 0),
            .kind = Kind::kEnded,
@@ -121,73 +146,126 @@ class Search {
            std::ranges::any_of(away->second, [&](const Span& span) { return span.Overlaps(when); });
   }
 
+  // A dead host, unlike a dead process, refuses no connection.
+  bool IsSilent(const IncidentFault& end) const {
+    const Span soon{end.at_ns, end.at_ns + kUnwrittenNs};
+    bool watched = false;
+    for (const RecordedNode& node : nodes_) {
+      watched |= !IsAway(node.id, soon) && end.lasts_ns > kUnwrittenNs;
+      const auto refusals = node.refusals.find(end.node);
+      if (refusals == node.refusals.end()) continue;
+      const auto next = std::ranges::lower_bound(refusals->second, soon.from_ns);
+      if (next != refusals->second.end() && *next < soon.to_ns) return false;
+    }
+    return watched;
+  }
+
+  // Returns the beginning of the first stretch of `when` in which both nodes ran for longer than `span_ns`, or the end of `when`.
+  int64_t BothRanFrom(const NodeId& one, const NodeId& other, Span when, int64_t span_ns) {
+    std::vector<Span> away = away_[one];
+    std::ranges::copy(away_[other], std::back_inserter(away));
+    std::ranges::sort(away, {}, &Span::from_ns);
+    for (const Span& span : away) {
+      if (span.from_ns - span_ns > when.from_ns) break;
+      when.from_ns = std::max(when.from_ns, span.to_ns);
+    }
+    return when.to_ns - span_ns > when.from_ns ? when.from_ns : when.to_ns;
+  }
+
   // Both were up, and one heard nothing of the other.
   void AddCuts() {
     for (const RecordedNode& node : nodes_) {
-      std::vector<IncidentFault> cuts;
+      const int64_t span_ns = std::max(kLagMaxNs, node.node_timeout.ns / 2);
       for (const auto& [peer, silences] : node.silences) {
-        for (const Span& silence : silences) {
-          if (IsAway(peer, silence) || IsAway(node.id, silence)) continue;
-          cuts.push_back({.at_ns = silence.from_ns,
-                          .lasts_ns = silence.to_ns - silence.from_ns,
-                          .kind = Kind::kCutOff,
-                          .node = node.id,
-                          .other = peer});
+        for (Span cut : silences) {
+          cut.from_ns = BothRanFrom(node.id, peer, cut, span_ns);
+          if (cut.from_ns == cut.to_ns) continue;
+          const auto life = std::ranges::find(node.lives, cut.to_ns, &Span::to_ns);
+          if (life != node.lives.end())
+            cut.to_ns = life + 1 == node.lives.end() ? INT64_MAX : life[1].from_ns;
+          NoteCut(node.id, peer, cut);
         }
       }
-      AddCutsOf(node, std::move(cuts));
+      for (const IncidentFault& fault : faults_) NoteStalledStream(node, fault);
     }
-    // All others tell of a node that was cut off from them.
-    const std::vector<IncidentFault> all = faults_;
-    std::erase_if(faults_, [&](const IncidentFault& cut) {
-      return cut.kind == Kind::kCutOff && std::ranges::any_of(all, [&](const IncidentFault& other) {
-               return other.kind == Kind::kIsolated &&
-                      (other.node == cut.node || other.node == cut.other) &&
-                      SpanOf(other).Overlaps(SpanOf(cut));
-             });
-    });
+    for (const RecordedNode& node : nodes_) AddIsolations(node.id);
+    for (const Cut& cut : cuts_) {
+      if (!cut.of_isolation)
+        AddLasting({.kind = Kind::kCutOff, .node = cut.one, .other = cut.other}, cut.span);
+    }
   }
 
-  // Those of one time together: a node that hears no other is cut off itself.
-  void AddCutsOf(const RecordedNode& node, std::vector<IncidentFault> cuts) {
-    while (!cuts.empty()) {
-      const Span first = SpanOf(cuts[0]);
-      const auto rest = std::stable_partition(
-          cuts.begin(), cuts.end(),
-          [&](const IncidentFault& cut) { return SpanOf(cut).Overlaps(first); });
-      const auto reachable = std::ranges::count_if(nodes_, [&](const RecordedNode& other) {
-        return other.id != node.id && !IsAway(other.id, first);
-      });
-      if (reachable > 1 && rest - cuts.begin() >= reachable) {
-        Add({.at_ns = first.from_ns,
-             .lasts_ns = first.to_ns - first.from_ns,
-             .kind = Kind::kIsolated,
-             .node = node.id});
-      } else {
-        std::for_each(cuts.begin(), rest, [&](const IncidentFault& cut) {
-          if (!IsTold(cut)) Add(cut);
-        });
+  // Joins what the two ends tell of one cut.
+  void NoteCut(const NodeId& one, const NodeId& other, Span span) {
+    for (Cut& cut : cuts_) {
+      if (!cut.Has(one) || !cut.Has(other) || !cut.span.Overlaps(span)) continue;
+      cut.span = {std::min(cut.span.from_ns, span.from_ns), std::max(cut.span.to_ns, span.to_ns)};
+      return;
+    }
+    cuts_.push_back({one, other, span});
+  }
+
+  // Offsets show a cut before a primary's end that was too short for a silence, or that spared the cluster bus.
+  void NoteStalledStream(const RecordedNode& replica, const IncidentFault& end) {
+    using Offset = RecordedNode::Offset;
+    const auto primary = std::ranges::find(nodes_, end.node, &RecordedNode::id);
+    const auto view =
+        std::ranges::upper_bound(replica.views, end.at_ns, {}, &RecordedNode::View::at_ns);
+    const auto next = std::ranges::upper_bound(replica.offsets, end.at_ns, {}, &Offset::at_ns);
+    if (end.kind != Kind::kEnded || primary == nodes_.end() || view == replica.views.begin() ||
+        next == replica.offsets.begin())
+      return;
+    const auto self = std::prev(view)->nodes.find(replica.id);
+    if (self == std::prev(view)->nodes.end() || self->second.primary != end.node) return;
+    const Offset& had = *std::prev(next);
+    const auto ahead = std::ranges::find_if(primary->offsets, [&had](const Offset& wrote) {
+      return wrote.at_ns >= had.at_ns && wrote.offset > had.offset;
+    });
+    if (ahead == primary->offsets.end()) return;
+    const int64_t from_ns = BothRanFrom(replica.id, end.node, {ahead->at_ns, end.at_ns}, kLagMaxNs);
+    if (from_ns == end.at_ns) return;
+    NoteCut(replica.id, end.node,
+            {from_ns, end.at_ns + std::min(end.lasts_ns, INT64_MAX - end.at_ns)});
+  }
+
+  // A node that is cut off from all that run is isolated. A cut that began much earlier, or ended much later, stays beside that.
+  void AddIsolations(const NodeId& id) {
+    int64_t told_until_ns = INT64_MIN;
+    std::ranges::stable_sort(cuts_, {}, [](const Cut& cut) { return cut.span.from_ns; });
+    for (const Cut& last : cuts_) {
+      if (!last.Has(id) || last.span.from_ns < told_until_ns) continue;
+      const Span moment{last.span.from_ns, last.span.from_ns + 1};
+      Span all = last.span;
+      std::vector<Cut*> together;
+      for (Cut& cut : cuts_) {
+        if (!cut.Has(id) || !cut.span.Overlaps(moment)) continue;
+        together.push_back(&cut);
+        all.to_ns = std::min(all.to_ns, cut.span.to_ns);
       }
-      cuts.erase(cuts.begin(), rest);
+      const auto running = std::ranges::count_if(nodes_, [&](const RecordedNode& other) {
+        return other.id != id && !IsAway(other.id, moment);
+      });
+      if (running < 2 || std::ssize(together) < running) continue;
+      AddLasting({.kind = Kind::kIsolated, .node = id}, all);
+      told_until_ns = all.to_ns;
+      for (Cut* const cut : together) {
+        cut->of_isolation |= cut->span.from_ns + kUnwrittenNs > all.from_ns &&
+                             cut->span.to_ns - kUnwrittenNs < all.to_ns;
+      }
     }
   }
 
-  static Span SpanOf(const IncidentFault& fault) {
-    return {fault.at_ns, fault.at_ns + fault.lasts_ns};
-  }
-
-  // By the other end.
-  bool IsTold(const IncidentFault& cut) const {
-    return std::ranges::any_of(faults_, [&](const IncidentFault& known) {
-      return known.kind == Kind::kCutOff && known.node == cut.other && known.other == cut.node &&
-             SpanOf(known).Overlaps(SpanOf(cut));
-    });
+  void AddLasting(IncidentFault fault, Span span) {
+    fault.at_ns = span.from_ns;
+    fault.lasts_ns = span.to_ns == INT64_MAX ? IncidentFault::kForGood : span.to_ns - span.from_ns;
+    Add(fault);
   }
 
   const std::vector<RecordedNode>& nodes_;
   int64_t end_ns_ = 0;
   std::map<NodeId, std::vector<Span>> away_;  // down or standing still
   std::vector<IncidentFault> faults_;
+  std::vector<Cut> cuts_;
 };
 
 }  // namespace

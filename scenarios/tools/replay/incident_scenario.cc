@@ -9,6 +9,7 @@
 
 #include "scenarios/testbed/nodes/layout.h"
 #include "scenarios/testbed/spec/scenario_file.h"
+#include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/tools/explain/clocks.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/incident.h"
@@ -33,6 +34,10 @@ void Shift(RecordedNode& node, int64_t ahead_ns) {
   };
   shift(node.lives);
   shift(node.pauses);
+  shift(node.serving);
+  for (auto& [peer, times] : node.refusals) {
+    for (int64_t& at_ns : times) at_ns -= ahead_ns;
+  }
   for (auto& [peer, spans] : node.silences) shift(spans);
   for (auto& order : node.failovers) order.at_ns -= ahead_ns;
   for (auto& offset : node.offsets) offset.at_ns -= ahead_ns;
@@ -64,7 +69,7 @@ const View* ViewAt(const std::vector<RecordedNode>& nodes, int64_t at_ns) {
 bool IsWhole(const View& view) {
   size_t slots = 0;
   for (const auto& [id, peer] : view.nodes) {
-    if (peer.primary.empty() && peer.slots.empty()) return false;
+    if (peer.primary.empty() && peer.slots.empty() && !peer.witness) return false;
     for (const cluster::SlotRange& range : peer.slots) {
       slots += size_t{range.last.value} - range.first.value + 1;
     }
@@ -103,22 +108,71 @@ std::vector<Shard> ShardsOf(const View& view) {
   return shards;
 }
 
+// Returns when a member of the shard took writes, in order. nullopt: one has no recording.
+std::optional<std::vector<RecordedNode::Span>> ServingOf(const std::vector<RecordedNode>& nodes,
+                                                         Shard shard,
+                                                         const std::vector<IncidentFault>& faults) {
+  std::vector<RecordedNode::Span> spans;
+  shard.replicas.push_back(shard.primary);
+  for (const NodeId& id : shard.replicas) {
+    const auto node = std::ranges::find(nodes, id, &RecordedNode::id);
+    if (node == nodes.end()) return std::nullopt;
+    for (RecordedNode::Span span : node->serving) {
+      // Where a recording ends, the node has served until others last heard it, or beyond the incident.
+      if (std::ranges::count(node->lives, span.to_ns, &RecordedNode::Span::to_ns) > 0) {
+        const auto end = std::ranges::find_if(faults, [&](const IncidentFault& fault) {
+          return fault.kind == Kind::kEnded && fault.node == id && fault.at_ns >= span.to_ns;
+        });
+        if (end != faults.end()) {
+          span.to_ns = end->at_ns;
+        } else if (span.to_ns == node->lives.back().to_ns) {
+          span.to_ns = INT64_MAX;
+        }
+      }
+      spans.push_back(span);
+    }
+  }
+  std::ranges::sort(spans, {}, &RecordedNode::Span::from_ns);
+  return spans;
+}
+
+void MeasureOutage(const std::vector<RecordedNode>& nodes, const std::vector<Shard>& shards,
+                   const std::vector<IncidentFault>& faults, IncidentScenario& scenario) {
+  int64_t end_ns = 0, longest_ns = 0;
+  for (const RecordedNode& node : nodes) {
+    if (!node.lives.empty()) end_ns = std::max(end_ns, node.lives.back().to_ns);
+  }
+  for (const Shard& shard : shards) {
+    const auto spans = ServingOf(nodes, shard, faults);
+    if (!spans) return;
+    int64_t until_ns = scenario.begin_ns;
+    for (const RecordedNode::Span& span : *spans) {
+      longest_ns = std::max(longest_ns, span.from_ns - until_ns);
+      until_ns = std::max(until_ns, span.to_ns);
+    }
+    // A cluster that is shut down as a whole stops serving a moment before its recordings end.
+    if (end_ns - kLeadNs < until_ns) continue;
+    longest_ns = std::max(longest_ns, end_ns - until_ns);
+    scenario.outage_ended = false;
+  }
+  scenario.outage_ns = longest_ns;
+}
+
 class Writer {
  public:
   Writer(const std::vector<RecordedNode>& nodes, const MessageTimes& times, const View& view)
       : nodes_(nodes), times_(times), view_(view), shards_(ShardsOf(view)) {
-    layout_.shards = shards_.size();
-    for (const Shard& shard : shards_) {
-      layout_.replicas = std::max(layout_.replicas, shard.replicas.size());
-    }
-    for (size_t i = 0; i < shards_.size(); ++i) {
-      numbers_[shards_[i].primary] = static_cast<NodeNumber>(i);
-      size_t next = 0;
-      for (size_t n = layout_.shards; n < layout_.nodes(); ++n) {
-        const auto node = static_cast<NodeNumber>(n);
-        if (layout_.ShardOf(node) != i || next == shards_[i].replicas.size()) continue;
-        numbers_[shards_[i].replicas[next++]] = node;
-      }
+    const auto number = [this](const NodeId& id) {
+      numbers_.emplace(id, static_cast<uint32_t>(numbers_.size()));
+    };
+    for (const Shard& shard : shards_) number(shard.primary);
+    const ClusterLayout layout{shards_.size(), IsUniform() ? shards_[0].replicas.size() : 0};
+    for (size_t n = layout.shards; n < layout.nodes(); ++n)
+      number(shards_[layout.ShardOf(static_cast<NodeNumber>(n))].replicas[n / layout.shards - 1]);
+    // The key `layout` numbers them shard by shard instead.
+    for (const Shard& shard : shards_) std::ranges::for_each(shard.replicas, number);
+    for (const auto& [id, peer] : view.nodes) {
+      if (peer.witness) number(id);
     }
   }
 
@@ -167,17 +221,15 @@ class Writer {
 
   // Which node is which, so that the two worlds can be compared.
   std::string NodesText() const {
-    std::map<NodeNumber, NodeId> by_number;
+    std::map<uint32_t, NodeId> by_number;
     for (const auto& [id, number] : numbers_) by_number[number] = id;
     std::string text = "\n";
     for (const auto& [number, id] : by_number) {
       const View::Peer& peer = view_.nodes.at(id);
       text += fmt::format("# node{} is {} ({})", number, NameOf(id), id.view());
-      text +=
-          peer.primary.empty() ? ", a primary\n" : ", a replica of " + NameOf(peer.primary) + "\n";
-    }
-    if (by_number.size() < layout_.nodes()) {
-      text += "# Every primary has as many replicas here as the one with most had.\n";
+      text += peer.witness           ? ", a witness\n"
+              : peer.primary.empty() ? ", a primary\n"
+                                     : ", a replica of " + NameOf(peer.primary) + "\n";
     }
     return text;
   }
@@ -197,16 +249,45 @@ class Writer {
                        FormatDuration(most_ns));
   }
 
+  bool IsUniform() const {
+    const auto differs = [this](const Shard& shard) {
+      return shard.replicas.size() != shards_[0].replicas.size();
+    };
+    return std::ranges::none_of(shards_, differs) &&
+           std::ranges::none_of(view_.nodes, [](const auto& node) { return node.second.witness; });
+  }
+
+  std::string LayoutText() const {
+    if (IsUniform()) return fmt::format("replicas = {}", shards_[0].replicas.size());
+    ShardZones zones;
+    for (const Shard& shard : shards_) zones.emplace_back(1 + shard.replicas.size(), "a");
+    for (const auto& [id, peer] : view_.nodes) {
+      if (peer.witness) zones.back().emplace_back("witness:a");
+    }
+    return fmt::format("layout = \"{}\"", ShardZonesText(zones));
+  }
+
+  // Those that decide what is lost, of a node that has led a shard.
+  std::string OptionsText() const {
+    const RecordedNode& node = *std::ranges::max_element(
+        nodes_, {}, [](const RecordedNode& one) { return !one.serving.empty(); });
+    std::string text = fmt::format("appendonly = \"{}\"\n", node.keeps_log ? "yes" : "no");
+    if (!node.keeps_files) text += "save = \"\"\n";
+    if (!node.sync.on()) return text;
+    return text + fmt::format("target-sync-replicas = {}\nmin-sync-replicas = {}\n",
+                              node.sync.target, node.sync.minimum);
+  }
+
   std::string SectionsText() const {
     return fmt::format(
-        "\n[cluster]\nshards = {}\nreplicas = {}\nnode_timeout = \"{}\"\nseed_config = true\n"
+        "\n[cluster]\nshards = {}\n{}\nnode_timeout = \"{}\"\nseed_config = true\n"
         "wait_percent = 10\n{}"
-        "\n[node]\nthreads = [1, 3]\n[node.options]\nappendonly = \"yes\"\n"
+        "\n[node]\nthreads = [1, 3]\n[node.options]\n{}"
         "repl-diskless-sync-delay = 0\n"
         "\n[clients]\ncount = [4, 10]\nthink_time = [\"1ms\", \"30ms\"]\ntimeout = \"500ms\"\n"
         "groups = [6, 20]\n"
         "\n[workload]\nread = 8\nwrite = 8\ncounter = 3\ntransaction = 3\n",
-        layout_.shards, layout_.replicas, FormatDuration(Timeout().ns), LatencyText());
+        shards_.size(), LayoutText(), FormatDuration(Timeout().ns), LatencyText(), OptionsText());
   }
 
   // "" for a node that was none of the cluster then.
@@ -222,7 +303,7 @@ class Writer {
     std::string what = NameOf(fault.node);
     switch (fault.kind) {
       case Kind::kEnded:
-        planned.kind = FaultKind::kKill;
+        planned.kind = fault.silent ? FaultKind::kHostDead : FaultKind::kKill;
         what += fault.lasts_ns == IncidentFault::kForGood ? " ended, and did not come back"
                                                           : " ended, and was started again";
         break;
@@ -244,9 +325,9 @@ class Writer {
         what += fault.forced ? " got CLUSTER FAILOVER FORCE" : " got CLUSTER FAILOVER";
         break;
     }
-    if (faults::MachineOf(planned, layout_.nodes())) planned.role = RoleAt(fault);
+    if (faults::MachineOf(planned, numbers_.size())) planned.role = RoleAt(fault);
     return fmt::format("# {} {}\n{}", TimeOfDayText(fault.at_ns), what,
-                       PlanText({planned}, layout_.nodes()));
+                       PlanText({planned}, numbers_.size()));
   }
 
   // In the simulator another replica may have won an earlier election.
@@ -261,7 +342,7 @@ class Writer {
   uint32_t PairTarget(size_t one, size_t other) const {
     const uint64_t high = std::max(one, other), low = std::min(one, other);
     const uint64_t number = high * (high - 1) / 2 + low;
-    const uint64_t pairs = layout_.nodes() * (layout_.nodes() - 1) / 2;
+    const uint64_t pairs = numbers_.size() * (numbers_.size() - 1) / 2;
     if (pairs <= faults::kTargets) return static_cast<uint32_t>(number);
     return static_cast<uint32_t>((number * faults::kTargets + pairs - 1) / pairs);
   }
@@ -270,14 +351,13 @@ class Writer {
   const MessageTimes& times_;
   const View& view_;
   const std::vector<Shard> shards_;
-  ClusterLayout layout_;
-  std::map<NodeId, NodeNumber> numbers_;
+  std::map<NodeId, uint32_t> numbers_;
 };
 
 }  // namespace
 
-std::string IncidentScenario(std::vector<RecordedNode> nodes, const MessageTimes& times,
-                             const std::string& name) {
+IncidentScenario ScenarioOfIncident(std::vector<RecordedNode> nodes, const MessageTimes& times,
+                                    const std::string& name) {
   Align(nodes, times);
   std::vector<IncidentFault> faults = FaultsOf(nodes);
   std::erase_if(faults, [whole_ns = WholeSince(nodes)](const IncidentFault& fault) {
@@ -287,8 +367,11 @@ std::string IncidentScenario(std::vector<RecordedNode> nodes, const MessageTimes
   while (first > 0 && faults[first].at_ns - faults[first - 1].at_ns < kApartNs) --first;
   faults.erase(faults.begin(), faults.begin() + static_cast<std::ptrdiff_t>(first));
   const View* const view = ViewAt(nodes, faults.empty() ? INT64_MAX : faults[0].at_ns);
-  if (view == nullptr || ShardsOf(*view).empty()) return "";
-  return Writer(nodes, times, *view).Text(name, faults);
+  if (view == nullptr || ShardsOf(*view).empty()) return {};
+  IncidentScenario scenario{.text = Writer(nodes, times, *view).Text(name, faults),
+                            .begin_ns = faults.empty() ? INT64_MAX : faults[0].at_ns};
+  MeasureOutage(nodes, ShardsOf(*view), faults, scenario);
+  return scenario;
 }
 
 }  // namespace norn::scenarios

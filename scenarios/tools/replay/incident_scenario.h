@@ -5,6 +5,7 @@
 // Pure.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,14 +24,22 @@ struct IncidentFault {
   cluster::NodeId node;
   cluster::NodeId other = {};  // of kCutOff
   bool forced = false;         // of kFailover
+  bool silent = false;         // of kEnded: no node found its port closed
 };
 
 // What happened to the nodes, by time. Times of all nodes are of one clock.
 std::vector<IncidentFault> FaultsOf(const std::vector<RecordedNode>& nodes);
 
-// The text of the file. `times`: of messages between nodes, by their places in `nodes`, whose clocks it corrects. "": no recording knows a
-// cluster with slots.
-std::string IncidentScenario(std::vector<RecordedNode> nodes, const MessageTimes& times,
-                             const std::string& name);
+struct IncidentScenario {
+  std::string text;      // of the file; "": no recording knows a cluster with slots
+  int64_t begin_ns = 0;  // of the incident
+  // The longest time in which some shard took no writes. nullopt: a recording is missing.
+  std::optional<int64_t> outage_ns = {};
+  bool outage_ended = true;  // within the recordings
+};
+
+// `times`: of messages between nodes, by their places in `nodes`, whose clocks it corrects.
+IncidentScenario ScenarioOfIncident(std::vector<RecordedNode> nodes, const MessageTimes& times,
+                                    const std::string& name);
 
 }  // namespace norn::scenarios

@@ -31,7 +31,7 @@ class RecordedIncidentScenario : public recordings::Recorded {
   }
 
   Scenario Written() {
-    text_ = IncidentScenario(nodes_, clocks_.Times(), "recorded");
+    text_ = ScenarioOfIncident(nodes_, clocks_.Times(), "recorded").text;
     absl::StatusOr<Scenario> scenario = ParseScenario(text_, "recorded.toml");
     EXPECT_TRUE(scenario.ok()) << scenario.status() << "\n" << text_;
     return scenario.ok() ? *std::move(scenario) : Scenario();
@@ -94,13 +94,74 @@ TEST_F(RecordedIncidentScenario, ClocksOfNodesAreAligned) {
     for (auto& span : spans) span = {span.from_ns + kHourNs, span.to_ns + kHourNs};
   }
   const absl::StatusOr<Scenario> scenario =
-      ParseScenario(IncidentScenario(nodes_, times, "recorded"), "recorded.toml");
+      ParseScenario(ScenarioOfIncident(nodes_, times, "recorded").text, "recorded.toml");
   ASSERT_TRUE(scenario.ok()) << scenario.status();
   ASSERT_TRUE(scenario->plan && right.plan);
   ASSERT_EQ(scenario->plan->size(), 1u);
   EXPECT_EQ(scenario->plan->front().target, right.plan->front().target);
   EXPECT_NEAR(static_cast<double>(scenario->plan->front().lasts.ns),
               static_cast<double>(right.plan->front().lasts.ns), 5e6);
+}
+
+// Four nodes that run for a minute; the first ends in second 20.
+class RecordedCuts : public ::testing::Test {
+ protected:
+  using Fault = IncidentFault;
+  static constexpr int64_t kS = 1'000'000'000;
+
+  RecordedCuts() {
+    for (const char digit : {'a', 'b', 'c', 'd'}) {
+      nodes_.push_back({.id = cluster::NodeId::Parse(std::string(40, digit)).value(),
+                        .node_timeout = Duration::Seconds(2),
+                        .lives = {{0, (digit == 'a' ? 20 : 60) * kS}}});
+    }
+  }
+  void Silence(size_t node, size_t peer, int64_t from_s, int64_t to_s) {
+    nodes_[node].silences[nodes_[peer].id].push_back({from_s * kS, to_s * kS});
+  }
+  void ExpectBeforeTheEnd(Fault::Kind kind, int64_t lasts_ns) {
+    const std::vector<Fault> faults = FaultsOf(nodes_);
+    ASSERT_EQ(faults.size(), 2u);
+    EXPECT_EQ(faults[0].kind, kind);
+    EXPECT_EQ(faults[0].at_ns, 10 * kS);
+    EXPECT_EQ(faults[0].lasts_ns, lasts_ns);
+  }
+
+  std::vector<RecordedNode> nodes_;
+};
+
+TEST_F(RecordedCuts, ACutEndsWhereAMessageArrives) {
+  Silence(0, 1, 10, 15);
+  Silence(1, 0, 10, 15);
+  Silence(1, 0, 20, 60);
+  ExpectBeforeTheEnd(Fault::Kind::kCutOff, 5 * kS);
+}
+
+TEST_F(RecordedCuts, ACutDoesNotEndWithARecording) {
+  Silence(0, 1, 10, 20);
+  ExpectBeforeTheEnd(Fault::Kind::kCutOff, Fault::kForGood);
+}
+
+TEST_F(RecordedCuts, AnIsolationOutlastsARestart) {
+  nodes_[0].lives.push_back({30 * kS, 60 * kS});
+  for (const size_t peer : {1u, 2u, 3u}) {
+    Silence(0, peer, 10, 20);
+    Silence(peer, 0, 10, 40);
+  }
+  ExpectBeforeTheEnd(Fault::Kind::kIsolated, 30 * kS);
+}
+
+TEST_F(RecordedCuts, OffsetsShowACutOfReplicationAlone) {
+  nodes_[1].views = {{.nodes = {{nodes_[1].id, {.primary = nodes_[0].id}}}}};
+  nodes_[0].offsets = {{5 * kS, 100}, {10 * kS, 200}};
+  nodes_[1].offsets = {{5 * kS, 100}};
+  ExpectBeforeTheEnd(Fault::Kind::kCutOff, Fault::kForGood);
+}
+
+TEST_F(RecordedCuts, OnlyADeadProcessRefusesConnections) {
+  EXPECT_TRUE(FaultsOf(nodes_).at(0).silent);
+  nodes_[2].refusals[nodes_[0].id] = {21 * kS};
+  EXPECT_FALSE(FaultsOf(nodes_).at(0).silent);
 }
 
 }  // namespace

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <optional>
@@ -13,10 +15,15 @@
 #include "engine/base/status.h"
 #include "engine/base/version.h"
 #include "engine/cluster/flight/sources.h"
+#include "scenarios/testbed/nodes/norn_server.h"
+#include "scenarios/testbed/run/report.h"
+#include "scenarios/testbed/run/runner.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/trace/recordings/recorded_files.h"
-#include "scenarios/testbed/trace/recordings/recorded_node.h"
 #include "scenarios/testbed/trace/recordings/replay.h"
 #include "scenarios/tools/explain/entry/calendar.h"
+#include "scenarios/tools/explain/recorded_incident.h"
+#include "scenarios/tools/explain/telling.h"
 #include "scenarios/tools/replay/incident_scenario.h"
 #include "scenarios/tools/replay/replay_command.h"
 
@@ -76,22 +83,80 @@ std::string NameOf(const std::string& folder) {
   return found ? found->name : folder;
 }
 
-// Named like its file. False: it was said why not.
-bool WriteScenario(std::vector<RecordedNode> nodes, const MessageTimes& times,
-                   const std::string& path) {
+// Returns what a run has otherwise than the incident, or "". Simulated clients write at their own rate, so losses are not counted.
+std::string_view Difference(const IncidentScenario& incident, WriteLoss loss,
+                            const RunResult& run) {
+  constexpr int64_t kToleranceNs = 1'000'000'000;
+  const auto outage_ns = static_cast<int64_t>(run.outage_us) * 1000;
+  const int64_t recorded_ns = incident.outage_ns.value_or(outage_ns);
+  const bool same_outage = incident.outage_ended ? std::abs(outage_ns - recorded_ns) <=
+                                                       std::max(kToleranceNs, recorded_ns / 4)
+                                                 : run.outages_unended > 0;
+  if (loss == (run.writes_lost > 0 ? WriteLoss::kNone : WriteLoss::kLost))
+    return same_outage ? "loss" : "outage and loss";
+  return same_outage ? "" : "outage";
+}
+
+// Plays seeds until one has the incident's outcome, and prints the comparison.
+void Compare(const IncidentScenario& incident, WriteLoss loss, const Scenario& scenario) {
+  constexpr uint64_t kSeedsMax = 3;
+  constexpr Duration kPlayedMax = Duration::Seconds(600);
+  constexpr std::array kLosses = {"some", "not known", "none"};  // by WriteLoss
+  const auto print = [](std::string_view name, std::string_view outage, std::string_view lost) {
+    fmt::print("{:<10} {:<20} {}\n", name, outage, lost);
+    std::fflush(stdout);
+  };
+  const auto outage = [](double seconds, bool ended) {
+    return fmt::format("{:.1f} s{}", seconds, ended ? "" : ", no end");
+  };
+  print("", "longest outage", "lost writes");
+  print("incident",
+        incident.outage_ns
+            ? outage(Duration::Nanos(*incident.outage_ns).seconds(), incident.outage_ended)
+            : "not known",
+        kLosses[static_cast<size_t>(loss)]);
+  if (scenario.duration_ns > kPlayedMax.ns)
+    return fmt::print("Not compared: the scenario lasts over 10 min. Play it with norn-sim run.\n");
+  std::string_view difference;
+  for (uint64_t seed = 1; seed <= kSeedsMax; ++seed) {
+    const RunResult run = RunScenario(scenario, NornServerFactory(), {.seed = seed});
+    print(fmt::format("seed {}", seed), outage(OutageSeconds(run), run.outages_unended == 0),
+          CountsLosses(run) ? std::to_string(run.writes_lost) : "not counted");
+    if (!run.passed()) fmt::print("  It fails the check {}: {}\n", run.failed_check, run.message);
+    difference = CountsLosses(run) ? Difference(incident, loss, run) : "outcome";
+    if (!difference.empty()) continue;
+    return fmt::print("Seed {} {}.\n", seed,
+                      incident.outage_ns && loss != WriteLoss::kNotKnown
+                          ? "has the incident's outcome"
+                          : "does not contradict the recordings, which leave the outcome open");
+  }
+  fmt::print(
+      "The scenario DIFFERS from the incident in its {}. Compare its clients, options and plan "
+      "with the real ones before you rely on it.\n",
+      difference);
+}
+
+// Writes the scenario, named like its file, and plays it. False: it was said why not.
+bool WriteScenario(RecordedIncident& recorded, const std::string& path) {
   std::string name = std::filesystem::path(path).stem().string();
   std::ranges::replace_if(
       name, [](unsigned char c) { return std::isalnum(c) == 0 && c != '-' && c != '.'; }, '_');
-  const std::string text = IncidentScenario(std::move(nodes), times, name);
-  if (text.empty()) {
+  const IncidentScenario written = ScenarioOfIncident(recorded.nodes(), recorded.times(), name);
+  if (written.text.empty()) {
     Refuse("--as-scenario: no recording knows a cluster with slots");
     return false;
   }
   std::ofstream file(path, std::ios::binary);
-  file << text;
+  file << written.text;
   file.close();
-  if (!file) Refuse(path + ": cannot be written");
-  return static_cast<bool>(file);
+  const absl::StatusOr<Scenario> scenario = ParseScenario(written.text, path);
+  if (!file || !scenario.ok()) {
+    Refuse(file ? std::string(MessageOf(scenario.status())) : path + ": cannot be written");
+    return false;
+  }
+  const Incident incident = recorded.Finish({}, nullptr);
+  Compare(written, Telling(incident, {.from_ns = written.begin_ns}).loss(), *scenario);
+  return true;
 }
 
 }  // namespace
@@ -104,26 +169,24 @@ CLI::App* ReplayCommand::AddTo(CLI::App& app) {
   replay->add_option(
       "--as-scenario", scenario_,
       "write the last incident as a scenario file: the cluster, its timings, and what "
-      "its nodes went through, for `norn-sim run`");
+      "its nodes went through, for `norn-sim run`; play it, and compare outage and loss");
   return replay;
 }
 
 int ReplayCommand::Run() const {
   bool equal = true;
   bool readable = true;
-  MessageClocks clocks;
-  std::vector<RecordedNode> nodes;
+  RecordedIncident recorded;
   for (const std::string& folder : folders_) {
     const absl::StatusOr<std::vector<RecordedFile>> files = LoadRecordings(folder);
     if (!files.ok()) return Refuse(std::string(MessageOf(files.status())));
-    RecordedNodeReader reader(NameOf(folder), nodes.size(), clocks, nullptr);
-    const NodeReplay replay = Replay(*files, scenario_.empty() ? nullptr : &reader);
+    const NodeReplay replay =
+        scenario_.empty() ? Replay(*files, nullptr) : recorded.Add(NameOf(folder), *files);
     Print(replay);
     equal &= !replay.difference;
     readable &= replay.unreadable.empty() && replay.inputs > 0;
-    nodes.push_back(reader.Take());
   }
-  if (!scenario_.empty() && !WriteScenario(std::move(nodes), clocks.Times(), scenario_)) {
+  if (!scenario_.empty() && !WriteScenario(recorded, scenario_)) {
     return kUnreadable;
   }
   if (!equal) return kDifferent;

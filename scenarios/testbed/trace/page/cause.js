@@ -125,8 +125,11 @@ class Cause {
     const more = others.length ? ` Other shards stopped too, for up to ${Cause.time(Math.max(...others.map(other => other.to - other.from)))}.` : '';
     if (!this.replaced || this.manual || this.detected === null) return `${length}.${clients}${more}`;
     const detected = Math.max(one.from, this.detected);
-    const waited = data.nodeTimeout && this.detected - this.began > 0.8 * data.nodeTimeout ?
-      `, which waits for cluster-node-timeout ${Math.round(data.nodeTimeout * 1000)},` : '';
+    // A majority that is there declares a failure within two node timeouts.
+    const timeouts = data.nodeTimeout ? (this.detected - this.began) / data.nodeTimeout : 0;
+    const option = `cluster-node-timeout ${Math.round(data.nodeTimeout * 1000)}`;
+    const waited = timeouts > 2 ? `, which waited for a majority of the votes, far beyond ${option},` :
+      timeouts > 0.8 ? `, which waits for ${option},` : '';
     return `${length}: ${Cause.time(detected - one.from)} for detection${waited} and ${Cause.time(one.to - detected)} for the election.${clients}${more}`;
   }
 

@@ -19,6 +19,7 @@ void RecordedNodeReader::Began(const cluster::Member& member, bool new_life, Wal
   at_ns_ = std::max(at_ns_, wall.us * 1000);
   if (new_life || node_.lives.empty()) node_.lives.push_back({at_ns_, at_ns_});
   links_.clear();
+  serves_ = false;
   routes_version_ = UINT64_MAX;
   Look(member);
   if (next_ != nullptr) next_->Began(member, new_life, wall);
@@ -31,11 +32,17 @@ void RecordedNodeReader::EndLife() {
 void RecordedNodeReader::Look(const cluster::Member& member) {
   node_.id = member.view().self().id;
   node_.node_timeout = member.options().topology.node_timeout;
+  node_.sync = member.options().election.sync;
+  const cluster::ClusterNode& self = member.view().self();
+  const bool served =
+      std::exchange(serves_, self.is_primary() && self.owns_slots() && member.serves());
+  if (serves_ && !served) node_.serving.push_back({at_ns_, at_ns_});
+  if (serves_) node_.serving.back().to_ns = at_ns_;
   if (member.routes_version() == routes_version_) return;
   routes_version_ = member.routes_version();
   RecordedNode::View view{.at_ns = at_ns_, .nodes = {}};
   for (const auto& [id, node] : member.view().nodes()) {
-    view.nodes[id] = {.primary = node.primary, .slots = node.slots};
+    view.nodes[id] = {.primary = node.primary, .slots = node.slots, .witness = node.told.witness};
   }
   if (node_.views.empty() || node_.views.back().nodes != view.nodes) {
     node_.views.push_back(std::move(view));
@@ -74,6 +81,7 @@ void RecordedNodeReader::Heard(const cluster::Member& member, const cluster::Mem
   node_.lives.back().to_ns = at_ns_;
   if (at_ns_ - before_ns > kStillNs) {
     node_.pauses.push_back({before_ns, at_ns_});
+    serves_ = false;
     for (auto& [peer, heard_ns] : heard_ns_) heard_ns += at_ns_ - before_ns;
   }
   Look(member);
@@ -85,7 +93,13 @@ void RecordedNodeReader::Heard(const cluster::Member& member, const cluster::Mem
     Receive(member, traffic->link, {});
   } else if (const auto* failover = std::get_if<input::Failover>(&input)) {
     node_.failovers.push_back({at_ns_, failover->mode});
+  } else if (const auto* failed = std::get_if<input::ConnectFailed>(&input)) {
+    if (failed->refused) node_.refusals[failed->node].push_back(at_ns_);
   } else if (const auto* step = std::get_if<input::Step>(&input)) {
+    if (step->data.position) {  // since 0.6.0
+      node_.keeps_files = step->data.keeps_files;
+      node_.keeps_log = step->data.keeps_log;
+    }
     const bool same = !node_.offsets.empty() && node_.offsets.back().offset == step->data.offset;
     if (!same) node_.offsets.push_back({at_ns_, step->data.offset});
   }

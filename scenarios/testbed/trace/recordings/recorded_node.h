@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/cluster/names/sync_set.h"
 #include "engine/cluster/vote/manual_failover.h"
 #include "scenarios/testbed/trace/recordings/message_clocks.h"
 #include "scenarios/testbed/trace/recordings/replay.h"
@@ -30,6 +31,7 @@ struct RecordedNode {
     struct Peer {
       cluster::NodeId primary = {};  // empty: it is one
       std::vector<cluster::SlotRange> slots = {};
+      bool witness = false;
       bool operator==(const Peer&) const = default;
     };
     int64_t at_ns = 0;
@@ -55,6 +57,12 @@ struct RecordedNode {
   std::vector<Failover> failovers = {};  // CLUSTER FAILOVER
   std::vector<Offset> offsets = {};
   std::vector<View> views = {};
+  std::vector<Span> serving = {};                                 // it took writes as a primary
+  std::map<cluster::NodeId, std::vector<int64_t>> refusals = {};  // that node's port was closed
+  // Its last configuration.
+  cluster::SyncOptions sync = {};
+  bool keeps_files = true;
+  bool keeps_log = true;
 };
 
 class RecordedNodeReader final : public ReplayListener {
@@ -83,6 +91,7 @@ class RecordedNodeReader final : public ReplayListener {
   ReplayListener* const next_;
   RecordedNode node_;
   int64_t at_ns_ = 0;
+  bool serves_ = false;
   uint64_t routes_version_ = UINT64_MAX;
   std::map<cluster::LinkId, cluster::NodeId> links_;
   std::map<cluster::NodeId, int64_t> heard_ns_;

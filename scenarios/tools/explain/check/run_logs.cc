@@ -33,6 +33,9 @@ class LogWriter {
       at_ns_ = line.at_ns;
       if (release_ == Release::kNorn) {
         Write(line.text);
+      } else if (release_ == Release::kRunLog) {
+        lines_.push_back(fmt::format("{:.6f} {} {}\n", static_cast<double>(at_ns_) / 1e9,
+                                     run_.nodes[node_].name, line.text));
       } else {
         Translate(line.text);
       }
@@ -44,13 +47,15 @@ class LogWriter {
   // Returns what a real process logs and a simulated one does not, and what only other servers log.
   std::vector<TrueRun::Line> AddedLines() const {
     std::vector<TrueRun::Line> lines;
+    if (release_ == Release::kRunLog) return lines;
+    const bool is_norn = release_ == Release::kNorn || release_ == Release::kNorn5;
     bool down = true;
     for (const Timeline::Span& span : run_.nodes[node_].spans) {
       if (span.track == Track::kLife) {
         const bool was_down = std::exchange(down, span.state.value == "down");
         if (was_down && !down) lines.push_back({span.from_ns, "norn is starting"});
       }
-      if (span.track != Track::kRole || release_ == Release::kNorn) continue;
+      if (span.track != Track::kRole || is_norn) continue;
       const Timeline::State& before = run_.StateOf(node_, Track::kRole, span.from_ns - 1);
       const size_t primary = run_.PrimaryOf(node_, span.from_ns);
       const size_t previous = run_.PrimaryOf(node_, span.from_ns - 1);
@@ -70,7 +75,7 @@ class LogWriter {
           {span.from_ns, "Configuration change detected. Reconfiguring myself as a replica of " +
                              Named(run_.IdOf(primary, span.from_ns), span.from_ns)});
     }
-    if (release_ != Release::kNorn) AddRequests(lines);
+    if (!is_norn) AddRequests(lines);
     if (release_ == Release::kValkey9) AddRolesOfOthers(lines);
     std::ranges::stable_sort(lines, {}, &TrueRun::Line::at_ns);
     return lines;
@@ -139,6 +144,8 @@ class LogWriter {
     using Kind = Incident::Kind;
     const std::optional<LogMeaning> said = MeaningOf(text);
     if (!said || said->fact != LogMeaning::Fact::kEvent) return Write(text);
+    if (said->kind >= Kind::kBeginsTerm && said->kind <= Kind::kDiscards) return;
+    if (release_ == Release::kNorn5) return Write(text);
     const std::string about = Named(said->about.id, at_ns_);
     switch (said->kind) {
       case Kind::kStarted:
@@ -239,7 +246,8 @@ std::string ClusterNodesAtEnd(const TrueRun& run) {
 }  // namespace
 
 std::string LogVariant::Name() const {
-  constexpr std::array<std::string_view, 4> kNames = {"norn", "redis4", "valkey8", "valkey9"};
+  constexpr std::array<std::string_view, 6> kNames = {"norn",    "redis4", "valkey8",
+                                                      "valkey9", "norn5",  "runlog"};
   constexpr std::array<std::string_view, 5> kMissing = {"whole", "some-nodes", "no-beginnings",
                                                         "no-ends", "some-lines"};
   return fmt::format("{}-{}{}", kNames[static_cast<size_t>(release)],

@@ -13,10 +13,11 @@
 namespace norn::scenarios {
 
 struct LogVariant {
-  enum class Release : uint8_t { kNorn, kRedis4, kValkey8, kValkey9 };
+  // Of the last two, norn 0.5 and the file of `run --log`, only the verdict on data is judged.
+  enum class Release : uint8_t { kNorn, kRedis4, kValkey8, kValkey9, kNorn5, kRunLog };
   enum class Missing : uint8_t { kNothing, kNodes, kBeginnings, kEnds, kLines };
-  static constexpr Release kReleases[] = {Release::kNorn, Release::kRedis4, Release::kValkey8,
-                                          Release::kValkey9};
+  static constexpr Release kReleases[] = {Release::kNorn,    Release::kRedis4, Release::kValkey8,
+                                          Release::kValkey9, Release::kNorn5,  Release::kRunLog};
 
   Release release = Release::kNorn;
   Missing missing = Missing::kNothing;

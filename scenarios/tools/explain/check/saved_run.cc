@@ -66,6 +66,7 @@ struct RunCodec {
             span.state.value, span.state.words);
       }
     }
+    if (!reads || !in.empty()) All(run.writes_lost);  // since 0.6.0
   }
 };
 

@@ -138,6 +138,8 @@ TrueRun PlayTrueRun(const Scenario& scenario, const ServerFactory& servers, uint
       RunScenario(scenario, copied, {.seed = seed, .log = hear, .timeline = &timeline});
   TrueRun run;
   run.seed = seed;
+  if (result.passed() && result.writes_survived + result.writes_lost > 0)
+    run.writes_lost = static_cast<int64_t>(result.writes_lost);
   run.failed_check = std::move(result.failed_check);
   run.message = std::move(result.message);
   for (size_t lane = 0; lane < timeline.lanes().size(); ++lane) {

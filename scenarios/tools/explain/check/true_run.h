@@ -33,6 +33,7 @@ struct TrueRun {
   std::vector<Node> nodes;
   uint64_t seed = 0;
   int64_t end_ns = 0;
+  int64_t writes_lost = -1;   // acknowledged ones; -1: not counted
   bool wrong_clocks = false;  // a fault changed a clock: recordings have other times
   // The first of the story's own checks that failed, and its message; "": all passed.
   std::string failed_check;

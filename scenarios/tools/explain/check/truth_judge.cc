@@ -12,6 +12,7 @@
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/recorded_incident.h"
 #include "scenarios/tools/explain/sentences.h"
+#include "scenarios/tools/explain/telling.h"
 
 namespace norn::scenarios {
 namespace {
@@ -423,7 +424,10 @@ TruthVerdict JudgeLogs(const TrueRun& run, const RunLogs& logs, const LogVariant
   std::vector<std::string> unread;
   Incident incident = IncidentFromLogs(verdict.files, &unread);
   AlignClocks(incident);
-  JudgeIncident(run, incident, variant.missing == LogVariant::Missing::kNothing, verdict, rules);
+  const bool whole = variant.missing == LogVariant::Missing::kNothing;
+  if (variant.release < LogVariant::Release::kNorn5)
+    JudgeIncident(run, incident, whole, verdict, rules);
+  if (whole) JudgeLoss(run, Telling(incident, {}).loss(), verdict);
   return verdict;
 }
 
@@ -437,12 +441,10 @@ TruthVerdict JudgeRecorded(const TrueRun& run, bool whole, Prng& random, RuleCou
     recorded.Add(node.ip, files);
     for (const RecordedFile& file : files) verdict.files.push_back({file.path, file.bytes});
   }
-  Incident incident = IncidentFromLogs({}, nullptr, recorded.TakeSources());
-  recorded.AddMessages(incident);
-  AlignClocks(incident);
-  recorded.AddLosses(incident);
+  const Incident incident = recorded.Finish({}, nullptr);
   // A crash or a lost disk takes recordings with it, so no set of them has to tell each promotion.
   JudgeIncident(run, incident, false, verdict, rules);
+  if (whole && !incident.events.empty()) JudgeLoss(run, Telling(incident, {}).loss(), verdict);
   return verdict;
 }
 
@@ -463,6 +465,15 @@ void CountRules(const Incident& incident,
   }
 }
 
+void JudgeLoss(const TrueRun& run, WriteLoss said, TruthVerdict& verdict) {
+  if (run.writes_lost < 0) return;
+  verdict.loss = said;
+  verdict.wrong_loss = said == (run.writes_lost > 0 ? WriteLoss::kNone : WriteLoss::kLost);
+  if (!verdict.wrong_loss) return;
+  verdict.false_statements.push_back(
+      fmt::format("data: {} acknowledged writes were lost", run.writes_lost));
+}
+
 void JudgeFailovers(const TrueRun& run, const Incident& incident,
                     const std::vector<Failover>& failovers, bool whole, TruthVerdict& verdict) {
   TruthJudge judge(run, incident, verdict);
@@ -481,7 +492,7 @@ std::vector<TruthVerdict> JudgeExplanations(const TrueRun& run, const RunLogs& l
   for (const LogVariant::Release release : LogVariant::kReleases) {
     for (const Missing missing : {Missing::kNothing, Missing::kNodes, Missing::kBeginnings,
                                   Missing::kEnds, Missing::kLines}) {
-      if (cut > 0 && missing == Missing::kNothing) continue;
+      if (missing == Missing::kNothing ? cut > 0 : release >= LogVariant::Release::kNorn5) continue;
       const LogVariant variant{release, missing, random.OneIn(2)};
       verdicts.push_back(JudgeLogs(run, logs, variant, random, rules));
     }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,7 +34,12 @@ struct TruthVerdict {
   size_t told = 0;                  // failovers
   size_t not_known = 0;             // of these: "not known" or "most likely"
   std::vector<std::string> false_statements = {};
+  std::optional<WriteLoss> loss = {};  // that was said, if it was judged
+  bool wrong_loss = false;
 };
+
+// Compares the verdict on data with the simulator's count, if the run has one.
+void JudgeLoss(const TrueRun& run, WriteLoss said, TruthVerdict& verdict);
 
 // Judges the failovers of an incident. `whole`: nothing is missing in its sources, so each promotion must be told.
 void JudgeFailovers(const TrueRun& run, const Incident& incident,

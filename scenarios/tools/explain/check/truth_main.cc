@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
@@ -55,6 +56,8 @@ struct TruthAudit {
   std::optional<RuleCounts> rules = {};
   std::map<std::string, TruthTally> rows = {};
   TruthTally all = {};
+  std::map<std::string, std::array<size_t, 4>> losses =
+      {};  // by source: by WriteLoss, and wrong ones
   size_t runs = 0, false_runs = 0, failed_runs = 0;
   bool usable = true;
 
@@ -78,11 +81,17 @@ struct TruthAudit {
            JudgeExplanations(run, logs, run.seed, cut, rules ? &*rules : nullptr)) {
         rows[RowOfVariant(verdict.variant)].Add(verdict);
         all.Add(verdict);
+        if (verdict.loss) {
+          auto& counts = losses[verdict.variant.substr(0, verdict.variant.find('-'))];
+          ++(verdict.wrong_loss ? counts.back() : counts[static_cast<size_t>(*verdict.loss)]);
+        }
         const std::string name = fmt::format(
             "{}{}-{}", run_name, cut == 0 ? "" : fmt::format("-cut{}", cut + 1), verdict.variant);
         for (const std::string& text : verdict.false_statements)
           fmt::print("FALSE {}: {}\n", name, text);
-        if (keep.empty() || verdict.false_statements.empty()) continue;
+        const bool unknown =
+            verdict.loss == WriteLoss::kNotKnown && verdict.variant.starts_with("norn-");
+        if (keep.empty() || (verdict.false_statements.empty() && !unknown)) continue;
         for (const LogFile& file : verdict.files) Write(keep / name / file.path, file.text);
       }
     }
@@ -136,6 +145,11 @@ struct TruthAudit {
       for (const auto& [name, count] : *rules)
         fmt::print("{:<30} {:>8} {:>8} {:>8}\n", name, count.holds, count.decides, count.prevents);
     }
+    constexpr std::string_view kLossRow = "{:<24} {:>9} {:>10} {:>6} {:>6}\n";
+    if (!losses.empty())
+      fmt::print(kLossRow, "verdicts on data", "lost", "not known", "none", "wrong");
+    for (const auto& [name, runs_with] : losses)
+      fmt::print(kLossRow, name, runs_with[0], runs_with[1], runs_with[2], runs_with[3]);
     fmt::print("{:<24} {:>9} {:>10} {:>6}\n", "sources", "failovers", "not known", "false");
     for (const auto& [name, tally] : rows) tally.Print(name);
     all.Print("all");

@@ -147,6 +147,21 @@ TEST_F(TruthOfAStory, PlantedMistakesAreFound) {
               HasSubstr("clock: "));
 }
 
+TEST(TruthOfData, AVerdictIsWrongOnlyIfItContradictsTheCount) {
+  const auto is_wrong = [](int64_t lost, WriteLoss said) {
+    TrueRun run;
+    run.writes_lost = lost;
+    TruthVerdict verdict;
+    JudgeLoss(run, said, verdict);
+    return !verdict.false_statements.empty();
+  };
+  for (const int64_t lost : {-1, 0, 1}) {
+    EXPECT_EQ(is_wrong(lost, WriteLoss::kLost), lost == 0);
+    EXPECT_EQ(is_wrong(lost, WriteLoss::kNone), lost == 1);
+    EXPECT_FALSE(is_wrong(lost, WriteLoss::kNotKnown));
+  }
+}
+
 // The replica 1 replaces the primary 0 in second 10.
 class TruthOfATakeover : public ::testing::Test {
  protected:

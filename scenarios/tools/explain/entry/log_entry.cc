@@ -6,7 +6,9 @@
 #include <array>
 #include <cctype>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/match.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 
 namespace norn::scenarios {
@@ -501,7 +503,45 @@ void TakeRotation(std::string_view& name) {
   if (IsLog(before)) name = before;
 }
 
+std::vector<std::string> CsvFields(std::string_view row, char separator) {
+  std::vector<std::string> fields(1);
+  for (bool quoted = false; !row.empty(); row.remove_prefix(1)) {
+    if (row[0] == separator && !quoted) {
+      fields.emplace_back();
+    } else if (row[0] != '"' || (quoted && row.starts_with("\"\"") && Take(row, "\""))) {
+      fields.back() += row[0];
+    } else {
+      quoted = !quoted;
+    }
+  }
+  return fields;
+}
+
 }  // namespace
+
+CsvColumns::CsvColumns(std::string_view header) {
+  const size_t at = header.find_first_of(",;\t");
+  if (at == std::string_view::npos || ParseLogLine(header)) return;
+  separator_ = header[at];
+  const std::vector<std::string> names = CsvFields(header, separator_);
+  const auto column = [&names](std::initializer_list<const char*> endings) -> size_t {
+    for (const char* const ending : endings) {
+      for (size_t i = 0; i < names.size(); ++i) {
+        if (absl::EndsWithIgnoreCase(names[i], ending)) return i;
+      }
+    }
+    return SIZE_MAX;
+  };
+  node_ = column({"pod", "pod_name", "pod.name", "pod name", "podname", "instance", "logstream",
+                  "host", "hostname", "node", "container", "container_name"});
+  message_ = column({"message", "line", "log", "msg", "content", "payload", "_raw"});
+}
+
+std::string CsvColumns::LineOf(std::string_view row) const {
+  const size_t last = std::max(node_, message_);
+  const auto fields = last == SIZE_MAX ? std::vector<std::string>() : CsvFields(row, separator_);
+  return last < fields.size() ? fields[node_] + " | " + fields[message_] : std::string(row);
+}
 
 std::optional<LogTime> TakeLogTime(std::string_view& text) {
   const size_t digits = text.find_first_not_of("0123456789");
