@@ -159,16 +159,19 @@ Found InSyncSet(const Scene& s) {
               "{w} was in the in-sync set: it has every synchronously acknowledged write.");
 }
 
-// The old primary outlived the failover, and its stream was no longer than the winner's.
+// The old primary kept its writes, in memory or in a log that it synced before each reply, and had no more than the winner.
 Found NothingDiscarded(const Scene& s) {
-  const Event* const next =
-      OfOldPrimary(s, {Kind::kEndsWrites, Kind::kResumes, Kind::kCopiesAll, Kind::kStarted});
+  const Event* const next = OfOldPrimary(s, {Kind::kEndsWrites, Kind::kResumes, Kind::kCopiesAll});
   const Event* const before = TermBefore(s);
-  if (next == nullptr || next->Is({Kind::kCopiesAll, Kind::kStarted}) ||
+  if (next == nullptr || next->kind == Kind::kCopiesAll ||
       (before != nullptr ? before->amount > TermOf(s)->amount : s.one.guessed) ||
-      (next->kind == Kind::kEndsWrites && TermOf(s) == nullptr) ||
-      s.Last(s.one.from_ns() - kManualNs, next->at_ns, By(next->node, Kind::kLastSign)))
+      (next->kind == Kind::kEndsWrites && TermOf(s) == nullptr))
     return {};
+  const int64_t from_ns = before != nullptr ? before->at_ns : s.one.from_ns() - kIdleNs;
+  const bool restarted = s.Last(from_ns, next->at_ns - 1, [next](const Event& event) {
+    return event.node == next->node && event.Is({Kind::kLastSign, Kind::kStopped, Kind::kCrashed});
+  });
+  if (restarted && (before == nullptr || !before->Says("fsync always"))) return {};
   return Says(s, next, "{w} had all writes of {p}, which had none to discard at {t}.");
 }
 
@@ -261,13 +264,15 @@ bool MayBeBehind(const Scene& s, int64_t heard_ns) {
                  heard_later);
 }
 
-// The kernel delivers what a process had sent before it ended, and then refuses connections.
+// The kernel delivers what a process had sent before it ended, and then refuses connections. Only that gives a verdict within a second.
 Found SyncedUntilLoss(const Scene& s) {
   const CopyHistory history = HistoryOf(s);
   const Event* const lost = history.lost;
   if (!history.had_link() || lost->IsTimeout() || MayBeBehind(s, lost->at_ns) ||
       !s.First(lost->at_ns, lost->at_ns + kRetryNs, [&s](const Event& event) {
-        return event.node == s.one.winner && event.is_connection_refused();
+        return (event.node == s.one.winner && event.is_connection_refused()) ||
+               (event.kind == Kind::kDeclaresFailed && event.about == OldPrimary(s) &&
+                event.amount > 0 && event.amount * 1'000'000 < kNewsNs);
       }))
     return {};
   return Says(s, lost, "{w} replicated until {p} ended at {t}: it has all that {p} had sent.");

@@ -292,6 +292,19 @@ class Headlines {
   const std::string served_ = one_.served_ns == kNever ? "" : Clock(one_.served_ns);
 };
 
+// Tells whether a failure without a known winner may have one, or may still get one. Only logs of all nodes show every takeover.
+bool MayHideTakeover(const Incident& incident, const Failover& failover) {
+  const auto lacks_log = [](const Incident::Node& node) {
+    return node.sources.empty() || node.only_warnings || node.sources[0].ends_with(".rec");
+  };
+  const auto ends_it = [](const Event& event) {
+    return event.is_connection() || event.Is({Kind::kClusterUp, Kind::kSeesAgain});
+  };
+  return failover.winner == kNoNode && !failover.manual &&
+         (std::ranges::any_of(incident.nodes, lacks_log) ||
+          std::ranges::none_of(incident.Since(failover.from_ns()), ends_it));
+}
+
 }  // namespace
 }  // namespace inference
 
@@ -330,9 +343,7 @@ void AddDataAndCauses(const Incident& incident, const Failover& failover, Episod
   }
   const Claim claim = failover.data ? failover.data->claim : Claim::kMayLackWrites;
   episode.data_unknown = failover.is_takeover() ? claim == Claim::kMayLackWrites
-                                                : episode.state <= Episode::State::kNotKnown ||
-                                                      (episode.state == Episode::State::kServed &&
-                                                       failover.winner == Incident::kNoNode);
+                                                : inference::MayHideTakeover(incident, failover);
   if (claim == Claim::kLacksWrites) {
     episode.state = Episode::State::kDataLost;
     episode.now = fmt::format("{} took over at {}, without the last writes of its shard.", winner,

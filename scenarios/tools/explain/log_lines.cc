@@ -193,7 +193,7 @@ constexpr Row kRows[] = {
     {"The old primary's stream was last heard % milliseconds", kNorn6, Kind::kHeardStream},
     {"Discarding % bytes of acknowledged writes", kNorn6, Kind::kDiscards},
     // Without a cluster.
-    {"~eady to accept connections", kAll, Kind::kReady},
+    {"Ready to accept connections", kAll, Kind::kReady},
     {"SLAVE OF * enabled (user request", "Redis 3.0 to 4.0", Kind::kToldToFollow},
     {"REPLICAOF * enabled (user request", "Redis 5.0, Valkey 7.2 and later", Kind::kToldToFollow},
     {"$ MODE enabled (*", "Redis 3.0, Valkey 7.2 and later", Kind::kToldToLead},

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <set>
 #include <span>
@@ -109,9 +110,8 @@ bool StartedBefore(const LogSource& source, int64_t at_ns, std::string_view mark
     if (!line->meaning) continue;
     if (line->meaning->fact != Fact::kEvent) return false;
     last_ns = std::max(last_ns, line->at_ns);
-    if (line->meaning->kind == Incident::Kind::kLoaded ||
-        line->meaning->kind == Incident::Kind::kReady)
-      continue;
+    using enum Incident::Kind;
+    if (std::ranges::count(std::array{kLoaded, kReady, kBeginsTerm}, line->meaning->kind)) continue;
     const bool loads = line->at_ns < last_ns && line->text.starts_with("norn");
     return line->meaning->kind == Incident::Kind::kStarted &&
            (loads ? last_ns : line->at_ns) + 10 * kSecondNs > at_ns &&
@@ -497,6 +497,7 @@ void LogSources::Take(std::string_view path, const Pasted& pasted) {
   source.name = key;
   if (source.paths.empty() || source.paths.back() != path) source.paths.emplace_back(path);
   LearnAddress(entry.message, source);
+  if (!entry.address.empty()) source.address = entry.address;
   if (growing.life == 0 && meaning && IsFirstStart(*meaning, entry, source)) {
     source.lines.clear();
     source.last_ns = LogSource::kNeverNs;

@@ -52,7 +52,10 @@ class RestartWatch {
   void Take(const Event& event) {
     NodeWatch& node = nodes_[event.node];
     const Event* const before = node.last;
-    if (!event.Is({Kind::kIsPrimary, Kind::kIsReplica})) node.last = &event;
+    const bool stopped = before && before->kind == Kind::kStopped && event.kind == Kind::kLastSign;
+    if (!stopped &&
+        !event.Is({Kind::kIsPrimary, Kind::kIsReplica, Kind::kLoaded, Kind::kBeginsTerm}))
+      node.last = &event;
     if (event.kind == Kind::kStarted) {
       // A recording does not tell of loads, and norn loads before it names itself.
       const bool loaded = event.line.empty() || (node.loaded && node.loaded->amount != 0 &&

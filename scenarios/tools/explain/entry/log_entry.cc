@@ -380,12 +380,19 @@ std::optional<LogEntry> Simulated(std::string_view line) {
   const std::optional<int64_t> micros = TakeNumber(line, 6);
   const size_t end = line.find(' ', 1);
   if (!micros || !line.starts_with(' ') || end == line.npos) return std::nullopt;
-  return LogEntry{.stream = std::string(line.substr(1, end - 1)),
-                  .at_ns = (SecondsOf({.year = kNoYear}) + *seconds) * kSecondNs + *micros * 1000,
-                  .zone_s = std::nullopt,
-                  .no_year = true,
-                  .no_date = true,
-                  .message = std::string(line.substr(end + 1))};
+  LogEntry entry{.stream = std::string(line.substr(1, end - 1)),
+                 .at_ns = (SecondsOf({.year = kNoYear}) + *seconds) * kSecondNs + *micros * 1000,
+                 .zone_s = std::nullopt,
+                 .no_year = true,
+                 .no_date = true,
+                 .message = std::string(line.substr(end + 1))};
+  // These lines have no mark of the role. Simulated machines get their addresses in order.
+  if (entry.message.find(" begins at offset ") != std::string::npos) entry.role = 'M';
+  if (entry.message.starts_with("Connecting to PRIMARY")) entry.role = 'S';
+  const std::optional<int64_t> number = Take(line, " node") ? TakeNumber(line, 2) : std::nullopt;
+  if (number && line.starts_with(' '))
+    entry.address = "10.0.0." + std::to_string(*number + 1) + ":6379";
+  return entry;
 }
 
 std::optional<LogEntry> Legacy(std::string_view line) {

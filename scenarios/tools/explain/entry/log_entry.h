@@ -35,6 +35,7 @@ struct LogEntry {
   bool no_time = false;        // at_ns is not known
   bool warning = false;        // its level, where that is told
   std::string message;
+  std::string address = {};  // of the node, where the form of the line implies it
   bool operator==(const LogEntry&) const = default;
 };
 
