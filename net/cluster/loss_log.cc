@@ -29,7 +29,7 @@ StreamOffset EndOfWrites(const Backlog& backlog, StreamOffset from, StreamOffset
   };
   while (strip(kPing) || strip(kGetAck)) {
   }
-  return std::max(from, to);
+  return to - from <= std::ssize(kPing) ? from : to;  // no write is that short
 }
 
 // Returns up to which offset data of the history `own`, which ends at `end`, is also in `theirs`. nullopt: they share no known term.
@@ -111,7 +111,7 @@ void LossLog::LogReplicas(Instant now) {
 
 void LossLog::LogDemotion() {
   // Once it has resumed, the stream has the new primary's writes, and that node had all of this one's.
-  if (streams_ == context_.replication.streams_followed()) {
+  if (streams_ == context_.replication.streams_followed() && stream().offset() > 0) {
     NoteWrites(context_.Now());
     const Write last = writes_.empty() ? Write() : writes_.back();
     context_.state().log.Notice(

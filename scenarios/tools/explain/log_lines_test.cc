@@ -229,7 +229,7 @@ TEST(LogLines, NodesSayWhoTheyAre) {
 
 TEST(LogLines, OtherMessagesMeanNothing) {
   for (const std::string& message : std::vector<std::string>{
-           "", "Ready to accept connections", "Marking node x as failing (quorum reached).",
+           "", "Server initialized", "Marking node x as failing (quorum reached).",
            "Failover auth granted to " + kA + " for epoch x",
            "Background saving started by pid 7"}) {
     EXPECT_FALSE(MeaningOf(message).has_value()) << message;

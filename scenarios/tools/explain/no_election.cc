@@ -90,9 +90,13 @@ class RestartWatch {
     // A primary that has loaded its data soon hears of its successor. An empty norn node may be a witness.
     const bool is_up =
         event.kind == Kind::kClusterUp && (restart.loaded || !restart.start->Says("norn"));
-    restart.leads |= event.kind == Kind::kConfirmed ||
+    const auto follows = [&event](const Event& later) {
+      return later.node == event.node && later.changes_role();
+    };
+    restart.leads |= event.Is({Kind::kConfirmed, Kind::kHandsOver}) ||
                      ((is_up || event.kind == Kind::kServesReplica) &&
-                      roles_.RoleOf(event.node, event.at_ns + kSoonNs) == Role::kPrimary);
+                      roles_.RoleOf(event.node, event.at_ns) == Role::kPrimary &&
+                      !incident_.LastUntil(event.at_ns + kSoonNs, follows, event.at_ns));
   }
 
   void Copied(const Event& event, const NodeWatch& replica) {

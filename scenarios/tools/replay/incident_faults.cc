@@ -20,6 +20,8 @@ using Kind = IncidentFault::Kind;
 constexpr int64_t kUnwrittenNs = 2'000'000'000;
 // A connected replica has its primary's offset within this time.
 constexpr int64_t kLagMaxNs = 500'000'000;
+// A primary that starts without its data runs for this long before it joins the bus and records (net/cluster/startup_file.cc).
+constexpr int64_t kStaysOutNs = 2'000'000'000;
 
 class Search {
  public:
@@ -82,6 +84,14 @@ class Search {
            });
   }
 
+  // Tells whether a node that ends at that time is a primary with replicas and without files.
+  static bool StaysOutAt(const RecordedNode& node, int64_t at_ns) {
+    const auto next = std::ranges::upper_bound(node.views, at_ns, {}, &RecordedNode::View::at_ns);
+    const auto follows = [&node](const auto& peer) { return peer.second.primary == node.id; };
+    return !node.keeps_files && next != node.views.begin() &&
+           std::ranges::any_of(std::prev(next)->nodes, follows);
+  }
+
   // A cluster that is shut down as a whole is no incident: nobody is left to notice.
   void AddEnds(const RecordedNode& node) {
     for (size_t i = 0; i < node.lives.size(); ++i) {
@@ -92,8 +102,10 @@ class Search {
       if (last && end_ns_ - at_ns <= std::max(kUnwrittenNs, node.node_timeout.ns) &&
           !WasReplaced(node, at_ns))
         continue;
+      const int64_t absent_ns = StaysOutAt(node, node.lives[i].to_ns) ? kStaysOutNs : 0;
       Add({.at_ns = std::min(at_ns, back_ns),
-           .lasts_ns = last ? IncidentFault::kForGood : std::max<int64_t>(back_ns - at_ns, 0),
+           .lasts_ns =
+               last ? IncidentFault::kForGood : std::max<int64_t>(back_ns - at_ns - absent_ns, 0),
            .kind = Kind::kEnded,
            .node = node.id});
     }
