@@ -86,6 +86,12 @@ class Valkey(unittest.TestCase):
     def test_the_first_line_says_that_it_is_not_known(self) -> None:
         self.assertRegex(paste(*self.WINNER), "^NOT KNOWN: These logs do not say whether acknowledged writes were lost.")
 
+    def test_an_empty_primary_loses_data_only_if_it_is_copied_before_it_gives_way(self) -> None:
+        def restart(*copied: str) -> tuple[str, int]:
+            return self.judge(f"19 M {STARTS}", *copied, f"20.4 M Manual failover requested by replica {B}.", f"20.7 M {self.FOLLOWS}{B}")
+        self.assertNotEqual(restart(), LOST)
+        self.assertEqual(restart("20 M Replica 192.0.2.1:7002 asks for synchronization"), LOST)
+
     def test_a_snapshot_is_complete_only_after_a_shutdown(self) -> None:
         again = (f"10 M {STARTS}", "10.1 M DB loaded from disk: 0.002 seconds", "12 M Cluster state changed: ok")
         stops = ("5 M Saving the final RDB snapshot before exiting.", "6 M Valkey is now ready to exit, bye bye...")

@@ -93,7 +93,8 @@ class RestartWatch {
     const auto follows = [&event](const Event& later) {
       return later.node == event.node && later.changes_role();
     };
-    restart.leads |= event.Is({Kind::kConfirmed, Kind::kHandsOver}) ||
+    restart.leads |= event.kind == Kind::kConfirmed ||
+                     (event.kind == Kind::kHandsOver && restart.served) ||
                      ((is_up || event.kind == Kind::kServesReplica) &&
                       roles_.RoleOf(event.node, event.at_ns) == Role::kPrimary &&
                       !incident_.LastUntil(event.at_ns + kSoonNs, follows, event.at_ns));

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -73,7 +74,21 @@ class Search {
         if (fits) last_ns = std::max(last_ns, silence.from_ns);
       }
     }
-    return last_ns;
+    // The recordings may end before it has been silent for long enough.
+    return last_ns > recorded_ns ? last_ns : FirstRefusal(id, recorded_ns).value_or(last_ns);
+  }
+
+  // Returns when a node first found its port closed, if that was soon after `from_ns`.
+  std::optional<int64_t> FirstRefusal(const NodeId& id, int64_t from_ns) const {
+    std::optional<int64_t> first_ns;
+    for (const RecordedNode& node : nodes_) {
+      const auto refusals = node.refusals.find(id);
+      if (refusals == node.refusals.end()) continue;
+      const auto next = std::ranges::lower_bound(refusals->second, from_ns);
+      if (next != refusals->second.end() && *next < first_ns.value_or(from_ns + kUnwrittenNs))
+        first_ns = *next;
+    }
+    return first_ns;
   }
 
   // Tells whether another node began to serve after this one had ended, and went on. That takes less than a node timeout.
@@ -161,15 +176,9 @@ class Search {
   // A dead host, unlike a dead process, refuses no connection.
   bool IsSilent(const IncidentFault& end) const {
     const Span soon{end.at_ns, end.at_ns + kUnwrittenNs};
-    bool watched = false;
-    for (const RecordedNode& node : nodes_) {
-      watched |= !IsAway(node.id, soon) && end.lasts_ns > kUnwrittenNs;
-      const auto refusals = node.refusals.find(end.node);
-      if (refusals == node.refusals.end()) continue;
-      const auto next = std::ranges::lower_bound(refusals->second, soon.from_ns);
-      if (next != refusals->second.end() && *next < soon.to_ns) return false;
-    }
-    return watched;
+    const auto runs = [&](const RecordedNode& node) { return !IsAway(node.id, soon); };
+    return end.lasts_ns > kUnwrittenNs && !FirstRefusal(end.node, end.at_ns) &&
+           std::ranges::any_of(nodes_, runs);
   }
 
   // Returns the beginning of the first stretch of `when` in which both nodes ran for longer than `span_ns`, or the end of `when`.
