@@ -264,27 +264,35 @@ bool MayBeBehind(const Scene& s, int64_t heard_ns) {
                  heard_later);
 }
 
-// The kernel delivers what a process had sent before it ended, and then refuses connections. Only that gives a verdict within a second.
+// Returns when the winner last got a byte of the stream, or kNever.
+int64_t StreamHeardAt(const Scene& s) {
+  const Event* const line = s.First(s.one.served_ns - kNewsNs, s.one.served_ns + kSoonNs,
+                                    By(s.one.winner, Kind::kHeardStream));
+  return line == nullptr ? kNever : line->at_ns - line->amount * 1'000'000;
+}
+
+// The kernel delivers what a process had sent before it ended, and then refuses connections. A reset drops what a cut had held up.
 Found SyncedUntilLoss(const Scene& s) {
   const CopyHistory history = HistoryOf(s);
   const Event* const lost = history.lost;
+  const size_t old = OldPrimary(s);
+  const auto shows_end = [&](const Event& event) {
+    return (event.node == s.one.winner && event.is_connection_refused()) || FindsEnded(event, old);
+  };
   if (!history.had_link() || lost->IsTimeout() || MayBeBehind(s, lost->at_ns) ||
-      !s.First(lost->at_ns, lost->at_ns + kRetryNs, [&s](const Event& event) {
-        return (event.node == s.one.winner && event.is_connection_refused()) ||
-               (event.kind == Kind::kDeclaresFailed && event.about == OldPrimary(s) &&
-                event.amount > 0 && event.amount * 1'000'000 < kNewsNs);
-      }))
+      (!lost->Says("closed") && StreamHeardAt(s) < lost->at_ns - kNewsNs / 2) ||
+      s.First(lost->at_ns - kSoonNs, lost->at_ns - kAtOnceNs, About(old, Kind::kSuspects)) ||
+      !s.First(lost->at_ns, lost->at_ns + kRetryNs, shows_end))
     return {};
   return Says(s, lost, "{w} replicated until {p} ended at {t}: it has all that {p} had sent.");
 }
 
 // A norn primary logs within 1.5 s that its replicas are behind.
 Found NoLagLogged(const Scene& s) {
-  if (TermBefore(s) == nullptr || s.incident.has_gaps) return {};
-  const int64_t at_ns = TermOf(s)->at_ns;
-  const Event* const heard = s.Last(at_ns - kClockNs, at_ns, By(s.one.winner, Kind::kHeardStream));
-  if (heard == nullptr || MayBeBehind(s, at_ns - heard->amount * 1'000'000)) return {};
-  return Says(s, heard,
+  const int64_t heard_ns = StreamHeardAt(s);
+  if (!TermBefore(s) || s.incident.has_gaps || heard_ns == kNever || MayBeBehind(s, heard_ns))
+    return {};
+  return Says(s, TermOf(s),
               "{w} replicated until {p} fell silent. {p} logs no lag, as it would have "
               "after 1.5 s: only writes of its last moment can be missing.");
 }

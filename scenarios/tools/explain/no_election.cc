@@ -36,6 +36,7 @@ class RestartWatch {
     bool loaded = false;
     bool leads = false;    // it served a replica, or logged the cluster as up, as a primary
     bool has_all = false;  // its files have every acknowledged write
+    bool killed = false;   // its host ran on, and kept what was not synced
     bool from_log = false;
     bool served = false;              // a replica
     const Event* lack = nullptr;      // another node, or its own last life, had more
@@ -47,6 +48,7 @@ class RestartWatch {
     const Event* lost = nullptr;    // it has been without its primary since
     const Event* loaded = nullptr;  // since then
     bool saved = false;             // a snapshot, at its shutdown
+    bool killed = false;
   };
 
   void Take(const Event& event) {
@@ -60,14 +62,18 @@ class RestartWatch {
       // A recording does not tell of loads, and norn loads before it names itself.
       const bool loaded = event.line.empty() || (node.loaded && node.loaded->amount != 0 &&
                                                  node.loaded->at_ns + kNewsNs > event.at_ns);
-      const bool saved = node.saved;
+      const bool saved = node.saved, killed = node.killed;
       node = {.last = &event, .loaded = loaded ? node.loaded : nullptr};
       if (before == nullptr || roles_.RoleOf(event.node, before->at_ns) == Role::kReplica) return;
       node.restart = restarts_.size();
       const Event* const stop = before->kind == Kind::kStopped ? before : nullptr;
-      return restarts_.push_back(
-          {.start = &event, .stop = stop, .loaded = loaded, .has_all = stop && saved});
+      return restarts_.push_back({.start = &event,
+                                  .stop = stop,
+                                  .loaded = loaded,
+                                  .has_all = stop && saved,
+                                  .killed = killed});
     }
+    if (event.about != kNoNode) nodes_[event.about].killed |= FindsEnded(event, event.about);
     node.saved |= event.kind == Kind::kStopping && event.Says("Saving");
     if (event.kind == Kind::kLosesPrimary) node.lost = &event;
     if (event.kind == Kind::kLosesPrimary) node.loaded = nullptr;
@@ -81,8 +87,8 @@ class RestartWatch {
     Restart& restart = restarts_[node.restart];
     restart.loaded |= node.loaded != nullptr && node.loaded->amount != 0;
     restart.from_log |= node.loaded != nullptr && node.loaded->Says("append");
-    const bool resumes =
-        event.kind == Kind::kServesReplica && event.Says("accepted") && !restart.served;
+    const bool resumes = event.kind == Kind::kServesReplica && event.Says("accepted") &&
+                         !restart.served && restart.killed;
     restart.served |= event.kind == Kind::kServesReplica;
     restart.has_all |= restart.from_log && (restart.stop || resumes || event.Says("fsync always"));
     if (event.Is({Kind::kReplicaIsAhead, Kind::kLacksWrites}) && ProvesLoss(incident_, event))

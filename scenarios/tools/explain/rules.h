@@ -53,6 +53,11 @@ inline auto About(size_t node, Kind kind) {
   return [=](const Event& event) { return event.kind == kind && event.about == node; };
 }
 
+// Only a process that has ended, on a host that runs, is declared failed within a second.
+inline bool FindsEnded(const Event& event, size_t node) {
+  return About(node, Kind::kDeclaresFailed)(event) && event.amount > 0 && event.amount < 1000;
+}
+
 // What a rule returns. Without a line or a time of its own, the evidence has those of the scene.
 struct Found : Evidence {
   Found(bool found = false) : holds(found) {}  // NOLINT(google-explicit-constructor)

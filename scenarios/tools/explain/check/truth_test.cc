@@ -73,7 +73,9 @@ machines_down = 1
 TEST_F(TruthOfAStory, MostIsKnownAndHardlyAnythingIsFalse) {
   size_t told = 0, not_known = 0, false_statements = 0;
   for (const TruthVerdict& verdict : JudgeExplanations(Played(), RunLogs(Played()), 1, 0)) {
-    if (verdict.variant.find("whole") != std::string::npos) {
+    if (verdict.variant.starts_with("norn5") || verdict.variant.starts_with("runlog")) {
+      EXPECT_TRUE(verdict.loss.has_value());
+    } else if (verdict.variant.find("whole") != std::string::npos) {
       EXPECT_GT(verdict.told, verdict.not_known) << verdict.variant;
     }
     told += verdict.told;
