@@ -92,6 +92,10 @@ class Valkey(unittest.TestCase):
         self.assertNotEqual(restart(), LOST)
         self.assertEqual(restart("20 M Replica 192.0.2.1:7002 asks for synchronization"), LOST)
 
+    def test_a_primary_that_came_back_needs_its_own_log(self) -> None:
+        voter = log("v", f"20 M {FAILS}", f"25 M Clear FAIL state for node {A}: is reachable again and nobody is serving its slots")
+        self.assertEqual([verdict(*voter), verdict(*self.OLD, *voter)], [NOT_KNOWN, NONE])
+
     def test_a_snapshot_is_complete_only_after_a_shutdown(self) -> None:
         again = (f"10 M {STARTS}", "10.1 M DB loaded from disk: 0.002 seconds", "12 M Cluster state changed: ok")
         stops = ("5 M Saving the final RDB snapshot before exiting.", "6 M Valkey is now ready to exit, bye bye...")

@@ -292,8 +292,12 @@ class Headlines {
   const std::string served_ = one_.served_ns == kNever ? "" : Clock(one_.served_ns);
 };
 
-// Tells whether a failure without a known winner may have one, or may still get one. Only logs of all nodes show every takeover.
-bool MayHideTakeover(const Incident& incident, const Failover& failover) {
+// Tells whether a failure without a known takeover may have lost writes, or may yet. Only logs of all nodes show every takeover.
+bool MayHideLoss(const Incident& incident, const Failover& failover) {
+  // Only its own lines from before the failure show whether a primary that came back had restarted.
+  const auto is_own = [&failover](const Event& event) { return event.IsLineOf(failover.primary); };
+  if (failover.outcome == Outcome::kReturned)
+    return !incident.LastUntil(failover.from_ns(), is_own);
   const auto lacks_log = [](const Incident::Node& node) {
     return node.sources.empty() || node.only_warnings || node.sources[0].ends_with(".rec");
   };
@@ -343,7 +347,7 @@ void AddDataAndCauses(const Incident& incident, const Failover& failover, Episod
   }
   const Claim claim = failover.data ? failover.data->claim : Claim::kMayLackWrites;
   episode.data_unknown = failover.is_takeover() ? claim == Claim::kMayLackWrites
-                                                : inference::MayHideTakeover(incident, failover);
+                                                : inference::MayHideLoss(incident, failover);
   if (claim == Claim::kLacksWrites) {
     episode.state = Episode::State::kDataLost;
     episode.now = fmt::format("{} took over at {}, without the last writes of its shard.", winner,
