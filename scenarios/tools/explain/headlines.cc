@@ -292,6 +292,23 @@ class Headlines {
   const std::string served_ = one_.served_ns == kNever ? "" : Clock(one_.served_ns);
 };
 
+// Tells whether a failure without a known takeover may have lost writes, or may yet. Only logs of all nodes show every takeover.
+bool MayHideLoss(const Incident& incident, const Failover& failover) {
+  // Only its own lines from before the failure show whether a primary that came back had restarted.
+  const auto is_own = [&failover](const Event& event) { return event.IsLineOf(failover.primary); };
+  if (failover.outcome == Outcome::kReturned)
+    return !incident.LastUntil(failover.from_ns(), is_own);
+  const auto lacks_log = [](const Incident::Node& node) {
+    return node.sources.empty() || node.only_warnings || node.sources[0].ends_with(".rec");
+  };
+  const auto ends_it = [](const Event& event) {
+    return event.is_connection() || event.Is({Kind::kClusterUp, Kind::kSeesAgain});
+  };
+  return failover.winner == kNoNode && !failover.manual &&
+         (std::ranges::any_of(incident.nodes, lacks_log) ||
+          std::ranges::none_of(incident.Since(failover.from_ns()), ends_it));
+}
+
 }  // namespace
 }  // namespace inference
 
@@ -328,14 +345,13 @@ void AddDataAndCauses(const Incident& incident, const Failover& failover, Episod
              old, winner),
          CommandFor(incident, failover.winner, "DBSIZE")});
   }
-  if (failover.data && failover.data->claim == Claim::kLacksWrites) {
-    const bool lost = inference::ProvesLoss(incident, *failover.data->line);
-    if (lost || episode.state == Episode::State::kServed) {
-      episode.state = lost ? Episode::State::kDataLost : Episode::State::kAtRisk;
-      episode.now =
-          fmt::format("{} took over at {}, {} without the last writes of its shard.", winner,
-                      ClockText(incident, failover.served_ns), lost ? "most likely" : "perhaps");
-    }
+  const Claim claim = failover.data ? failover.data->claim : Claim::kMayLackWrites;
+  episode.data_unknown = failover.is_takeover() ? claim == Claim::kMayLackWrites
+                                                : inference::MayHideLoss(incident, failover);
+  if (claim == Claim::kLacksWrites) {
+    episode.state = Episode::State::kDataLost;
+    episode.now = fmt::format("{} took over at {}, without the last writes of its shard.", winner,
+                              ClockText(incident, failover.served_ns));
   }
   for (const Evidence& cause : failover.causes) {
     episode.causes.push_back(cause.text);

@@ -53,6 +53,11 @@ inline auto About(size_t node, Kind kind) {
   return [=](const Event& event) { return event.kind == kind && event.about == node; };
 }
 
+// Only a process that has ended, on a host that runs, is declared failed within a second.
+inline bool FindsEnded(const Event& event, size_t node) {
+  return About(node, Kind::kDeclaresFailed)(event) && event.amount > 0 && event.amount < 1000;
+}
+
 // What a rule returns. Without a line or a time of its own, the evidence has those of the scene.
 struct Found : Evidence {
   Found(bool found = false) : holds(found) {}  // NOLINT(google-explicit-constructor)
@@ -85,8 +90,12 @@ std::span<const Rule> DataRules();
 std::span<const Rule> CauseRules();
 const std::vector<Rule>& AllRules();
 
-// Tells whether the line on which a claim kLacksWrites rests shows that writes are lost, and not only that they may be.
+// Tells whether a node lacked more bytes of the stream than heartbeats explain. Requires: kReplicaIsAhead or kLacksWrites.
 bool ProvesLoss(const Incident& incident, const Event& line);
+// Finds the acknowledged writes that norn nodes logged, and that a term began without. `term`: kBeginsTerm, or null.
+Found LoggedLoss(const Incident& incident, const Event* term);
+// Returns the line by which `member` was in the last in-sync set of `primary` at that time, or null.
+const Event* InSyncSetOf(const Incident& incident, size_t primary, size_t member, int64_t at_ns);
 
 // Adds to `evidence` what the rules for that claim find, and tells whether there was any. `evidence` may be null.
 bool Ask(Claim claim, const Scene& scene, std::vector<Evidence>* evidence = nullptr);

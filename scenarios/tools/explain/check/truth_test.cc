@@ -73,7 +73,9 @@ machines_down = 1
 TEST_F(TruthOfAStory, MostIsKnownAndHardlyAnythingIsFalse) {
   size_t told = 0, not_known = 0, false_statements = 0;
   for (const TruthVerdict& verdict : JudgeExplanations(Played(), RunLogs(Played()), 1, 0)) {
-    if (verdict.variant.find("whole") != std::string::npos) {
+    if (verdict.variant.starts_with("norn5") || verdict.variant.starts_with("runlog")) {
+      EXPECT_TRUE(verdict.loss.has_value());
+    } else if (verdict.variant.find("whole") != std::string::npos) {
       EXPECT_GT(verdict.told, verdict.not_known) << verdict.variant;
     }
     told += verdict.told;
@@ -145,6 +147,21 @@ TEST_F(TruthOfAStory, PlantedMistakesAreFound) {
               HasSubstr("identity: "));
   EXPECT_THAT(Judged([](Failover&, Incident& all) { all.nodes[0].clock_ahead_ns = kLongNs; }),
               HasSubstr("clock: "));
+}
+
+TEST(TruthOfData, AVerdictIsWrongOnlyIfItContradictsTheCount) {
+  const auto is_wrong = [](int64_t lost, WriteLoss said) {
+    TrueRun run;
+    run.writes_lost = lost;
+    TruthVerdict verdict;
+    JudgeLoss(run, said, verdict);
+    return !verdict.false_statements.empty();
+  };
+  for (const int64_t lost : {-1, 0, 1}) {
+    EXPECT_EQ(is_wrong(lost, WriteLoss::kLost), lost == 0);
+    EXPECT_EQ(is_wrong(lost, WriteLoss::kNone), lost == 1);
+    EXPECT_FALSE(is_wrong(lost, WriteLoss::kNotKnown));
+  }
 }
 
 // The replica 1 replaces the primary 0 in second 10.

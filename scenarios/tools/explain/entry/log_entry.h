@@ -35,6 +35,7 @@ struct LogEntry {
   bool no_time = false;        // at_ns is not known
   bool warning = false;        // its level, where that is told
   std::string message;
+  std::string address = {};  // of the node, where the form of the line implies it
   bool operator==(const LogEntry&) const = default;
 };
 
@@ -57,5 +58,18 @@ std::string WithoutColours(std::string_view line);
 
 // The path without what they add: "a/redis.log.2.gz" -> "a/redis". A number elsewhere tells nodes apart: "192.0.2.1.log", "redis.7001.log".
 std::string_view LogNameOf(std::string_view path);
+
+// The columns of a log viewer's export, separated by commas, semicolons or tabs. A field may be quoted, and has one line.
+class CsvColumns {
+ public:
+  explicit CsvColumns(std::string_view header);
+  // Returns "NODE | MESSAGE", or the row itself unless the header names both columns.
+  std::string LineOf(std::string_view row) const;
+
+ private:
+  char separator_ = ',';
+  size_t node_ = SIZE_MAX;
+  size_t message_ = SIZE_MAX;
+};
 
 }  // namespace norn::scenarios
