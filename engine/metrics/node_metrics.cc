@@ -23,7 +23,7 @@ constexpr MetricType kGauge = MetricType::kGauge;
 constexpr MetricType kCounter = MetricType::kCounter;
 
 // A field of INFO or CLUSTER INFO as a metric. A field that is not there (a replica's, on a primary) gives none.
-struct Row {
+struct MetricRow {
   std::string_view field;
   std::string_view name;
   MetricType type;
@@ -32,7 +32,7 @@ struct Row {
 };
 
 // clang-format off
-constexpr Row kRows[] = {
+constexpr MetricRow kRows[] = {
     {"uptime_in_seconds", "norn_uptime_seconds", kGauge, "Time since the start."},
     {"threads", "norn_threads", kGauge, "Threads that serve clients."},
     {"connected_clients", "norn_connected_clients", kGauge, "Clients that are connected, without replicas."},
@@ -274,7 +274,7 @@ struct NodeFields {
 };
 
 void AddFields(std::span<const NodeFields> nodes, Exposition& out) {
-  for (const Row& row : kRows) {
+  for (const MetricRow& row : kRows) {
     bool begun = false;
     for (const auto& [node, fields] : nodes) {
       const auto found = fields.find(row.field);
