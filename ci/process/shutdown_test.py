@@ -26,6 +26,11 @@ def settle():
     time.sleep(0.2)
 
 
+def await_online(primary):
+    """The replica shows its link as up a moment before the primary has its first acknowledgement."""
+    wait_for(lambda: "state=online" in primary.info("replication").get("slave0", ""), "the replica is online")
+
+
 def fall_behind(primary, replica):
     """The replica stands still, and misses most of what the primary acknowledges."""
     replica.process.send_signal(signal.SIGSTOP)
@@ -47,6 +52,7 @@ class Replicas(ReplicationCase):
 
     def behind(self, flags=None, **how):
         primary, replica = self.pair(flags, **how)[:2]
+        await_online(primary)
         self.addCleanup(self.go_on, replica)
         fall_behind(primary, replica)
         return primary, replica
@@ -138,6 +144,7 @@ class Replicas(ReplicationCase):
         for _ in range(5):
             primary, replica = self.serve(threads=4), self.serve()
             self.attach(replica, primary.port)
+            await_online(primary)
             with primary.wire() as wire:
                 writes = b"".join(encode(["SET", number, b"x" * 10_000]) for number in range(2000))
                 wire.send(writes + encode(["SHUTDOWN", "NOW"]))

@@ -21,7 +21,18 @@ constexpr int32_t kVersion8 = 8 << 16;
 
 // When the node ends, for what was not sent: how long at most, and how long while no replica takes any of it.
 constexpr Duration kFarewell = Duration::Seconds(1);
-constexpr Duration kFarewellStuck = Duration::Millis(100);
+constexpr Duration kFarewellStuck = Duration::Millis(250);
+// So much fits into a replica's receive buffer. More may still be in this node's socket, where the kernel discards it if the
+// replica sends anything after the process has ended.
+constexpr StreamOffset kDeliveredBytesMax = StreamOffset{64} * 1024;
+
+bool MayHaveUndeliveredBytes(PrimaryStream& stream) {
+  return std::ranges::any_of(stream.replicas().all(), [&stream](const auto& entry) {
+    const Replica& replica = entry.second;
+    return replica.state == ReplicaState::kOnline && replica.facts.acknowledges &&
+           stream.offset() - replica.acked > kDeliveredBytesMax;
+  });
+}
 
 // For a failover the stream stays as the replicas have it, without PING and GETACK.
 bool IsHeld(const ExecutorState& state) {
@@ -514,6 +525,8 @@ void Replication::FinishFeeds() {
     sync_.AwaitCommitted(Now() + kFarewell);
     node_.env().executor().Park(Now() + Duration::Millis(2));  // the held replies leave
   }
+  if (MayHaveUndeliveredBytes(stream_) && !IsHeld(node_.state(0)) && !stream_.following())
+    stream_.AppendGetAck();
   const Instant latest = Now() + kFarewell;
   Instant deadline = Now() + kFarewellStuck;
   for (uint64_t sent = 0; !feeds_.AllSent() && Now() < std::min(latest, deadline);) {
@@ -523,6 +536,9 @@ void Replication::FinishFeeds() {
   }
   // The replies to the last writes leave.
   while (node_.answer_gate().HoldsReplies() && Now() < deadline) {
+    node_.env().executor().Park(Now() + Duration::Millis(1));
+  }
+  while (feeds_.AllSent() && MayHaveUndeliveredBytes(stream_) && Now() < latest) {
     node_.env().executor().Park(Now() + Duration::Millis(1));
   }
   feeds_.DropCopies();
