@@ -87,7 +87,8 @@ NodesFile MemberReport::File() const {
   memory.record.last_vote_epoch = 0;
   memory.norn_level = kNornLevel;
   for (const auto& [id, node] : context_.view->nodes()) {
-    file.nodes.push_back(LineOf(node));
+    NodeLine& line = file.nodes.emplace_back(LineOf(node));
+    line.flags = context_.recovery.StoredFlags(line);
     if (node.told.norn_level == 0) continue;
     memory.norn_nodes.insert(id);
     memory.norn_level = std::min(memory.norn_level, node.told.norn_level);

@@ -68,6 +68,13 @@ void ShardRecovery::Start(const std::optional<NodesFile>& file, bool was_leading
   if (was_leading) context_.election->SetHoldBack(HoldBack::kAsks);
 }
 
+NodeFlags ShardRecovery::StoredFlags(const NodeLine& line) const {
+  if (!recovering_primary_ || line.replica_of != context_.self().id) return line.flags;
+  return static_cast<NodeFlags>(failed_before_start_.contains(line.id)
+                                    ? line.flags | node_flag::kFailed
+                                    : line.flags & ~node_flag::kFailed);
+}
+
 void ShardRecovery::Step(Instant now) {
   const ClusterNode& self = context_.self();
   const ClusterNode* const primary = context_.view->Find(self.primary);

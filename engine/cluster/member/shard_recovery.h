@@ -81,6 +81,9 @@ class ShardRecovery {
   DataState State() const;
   // The shard and term of the files, which nodes.conf tells releases before 0.6.0.
   const DataPosition& stored() const { return stored_; }
+  // Returns the flags that nodes.conf keeps for this line. The next start reads `fail` of a replica as "has missed writes", so it does
+  // not change while this primary recovers.
+  NodeFlags StoredFlags(const NodeLine& line) const;
 
   // ---- the rules ----
 
