@@ -9,6 +9,16 @@ namespace {
 // A slower link counts as cut.
 constexpr Duration kLatencyMax = Duration::Seconds(1);
 
+// An empty primary waits for a silent member, which may have the only copy (Y2 of shard_recovery.h).
+bool IsEmptyBesideSilentMember(const SeenCluster& seen, NodeNumber node) {
+  if (seen.view(node)->self().history.has_data) return false;
+  for (NodeNumber i = 0; i < seen.size(); ++i) {
+    if (i != node && seen[i].shard == seen[node].shard && !seen.Reaches(node, i, kLatencyMax))
+      return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 void Availability::Look() {
@@ -84,8 +94,9 @@ SlotService Availability::ServiceOf(SlotId slot) const {
   // Voters that hear the owner again wait for it another node timeout, even if it stops before its start has ended.
   if (!owner || (returned_.contains(*owner) && IsHeard(*owner))) return service;
   if (seen_.Runs(*owner) && ReachesQuorum(*owner, Voters::kThatAdmitIt)) {
-    service.wait =
-        HasOldData(*owner) ? SlotService::Wait::kLaterData : SlotService::Wait::kComeback;
+    service.wait = HasOldData(*owner) || IsEmptyBesideSilentMember(seen_, *owner)
+                       ? SlotService::Wait::kLaterData
+                       : SlotService::Wait::kComeback;
     service.able = ReachesPrimaries(*owner);
     service.node = *owner;
     return service;

@@ -8,6 +8,7 @@
 #include <string_view>
 #include "engine/base/cover.h"
 #include "engine/base/words.h"
+#include "scenarios/testbed/checkers/error_judge.h"
 #include "scenarios/testbed/operations/steps/fleet.h"
 #include "scenarios/testbed/operations/steps/membership_steps.h"
 #include "scenarios/testbed/operations/steps/orders.h"
@@ -451,7 +452,8 @@ bool ScriptSteps::Send(size_t node, const Words& command) {
       stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
   const Answer answer = stage_.Order(caller, node, words);
   stage_.Tell(StepOutcome(words, answer));
-  const bool may_run = answer.sent && answer.error().empty();
+  const bool may_run =
+      answer.sent && (answer.error().empty() || ErrorCode(answer.error()) == "UNCOMMITTED");
   if (!may_run) disruption.costs = cost::kNothing;
   if (answer.ok() && answer.text().find("may lack") == std::string::npos) {
     disruption.costs &= ~cost::kWarned;
