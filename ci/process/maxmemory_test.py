@@ -51,11 +51,13 @@ class Maxmemory(unittest.TestCase):
         for policy in ("volatile-lru", "volatile-random", "volatile-adaptive"):
             flags = {"save": "", "maxmemory": "5mb", "maxmemory-policy": policy}
             with self.subTest(policy), Server(flags, threads=2) as server, server.wire() as wire:
+                replies = []
                 for start in range(0, 12_000, 100):
                     deadline = ["EX", 1000] if start < 1000 else []
                     wire.send(b"".join(encode(["SET", f"k{i}", b"v" * 1000, *deadline]) for i in range(start, start + 100)))
-                    replies = [wire.read_raw() for _ in range(100)]
-                self.assertTrue(all(reply.startswith(b"-OOM") for reply in replies), replies)
+                    replies += [wire.read_raw() for _ in range(100)]
+                # Shards reserve up to 2% of maxmemory ahead, and the next tick frees that for others.
+                self.assertLessEqual(sum(not reply.startswith(b"-OOM") for reply in replies[6000:]), 100)
                 self.assertEqual(int(server.info("stats")["evicted_keys"]), 1000)
                 self.assertLess(int(server.info("memory")["used_memory"]), 5.5 * MB)
 
