@@ -46,6 +46,29 @@ class ManyClientsTest(unittest.TestCase):
         for name in ("watching_clients", "pubsub_clients", "total_watched_keys", "pubsub_channels"):
             self.assertEqual(self.figure(name), 0, name)
 
+    def test_commands_behind_a_blocked_one_run_once_and_in_order(self):
+        pop, push = encode(("BLPOP", "jobs", "0")), encode(("RPUSH", "done", "x"))
+        pipelines = [pop + push + pop + push, b"BLPOP jobs 0\r\nRPUSH done x\r\n" * 2, b"\r\n" + pop + push + b"\r\n" + pop + push]
+        # Only the first few blocked clients of a thread keep their fibers.
+        requests = [(pipeline, cut) for pipeline in pipelines for cut in range(len(pop) + 2, len(pipeline) + 1)]
+        clients = [self.connect() for _ in requests]
+        for client, (pipeline, cut) in zip(clients, requests):
+            client.send(b"PING\r\n" + pipeline[:cut])
+            self.assertEqual(client.read_raw(), b"+PONG\r\n")
+        self.await_figure("blocked_clients", len(clients))
+        for client, (pipeline, cut) in zip(clients, requests):
+            client.send(pipeline[cut:] + b"*x\r\n")
+        self.assertEqual(self.admin.run("LLEN", "done"), 0)
+        for _ in range(2):
+            self.await_figure("blocked_clients", len(clients))
+            self.admin.run("RPUSH", "jobs", *["job"] * len(clients))
+            for client in clients:
+                self.assertEqual(client.read_raw(), encode(("jobs", "job")))
+                self.assertEqual(client.read_raw()[:1], b":")
+        for client in clients:
+            self.assertIn(b"Protocol error", client.read_raw())
+        self.assertEqual(self.admin.run("LLEN", "done"), 2 * len(clients))
+
     def test_clients_are_found_by_id_on_every_thread(self):
         ids = [str(self.connect().run("CLIENT", "ID")) for _ in range(16)]
         lines = self.admin.run("CLIENT", "LIST", "ID", *ids, ids[0], "999999").decode().splitlines()

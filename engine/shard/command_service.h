@@ -51,10 +51,13 @@ class ReplySink {
     return false;
   }
 
-  // Returns true if the command with these args may be suspended: it is the last that the client has sent.
+  // Returns true if the command with these args may be suspended. The service then runs none behind it.
   virtual bool MaySuspend(const std::string_view* /*args*/) const { return false; }
   // Takes that command, which has not replied. The sink must pass it to Resume before the client's next command or its end.
-  virtual void Suspend(std::unique_ptr<SuspendedCommand> /*command*/) { CHECK(false); }
+  virtual void Suspend(const std::string_view* /*args*/,
+                       std::unique_ptr<SuspendedCommand> /*command*/) {
+    CHECK(false);
+  }
   // Its DueAt has changed. Never parks.
   virtual void WakeSuspended() {}
 };

@@ -164,6 +164,7 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
       break;
     }
     if (HoldsReplies()) NoteSingle(next_, session, reply);
+    if (session.blocked) break;  // it is suspended, and the sink keeps the commands behind it
     if (durability_change_ && !ChangeDurability()) return;
     ++at;
     if (ShouldDrain(reply.out(), state_.budget) && !sink.Drain()) return;

@@ -40,7 +40,7 @@ void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& to
   if (!suspends) return AwaitBlocked(*blocked, session, reply);
   reply_begin_ = reply.out().size();
   blocked->Suspend(*sink_);
-  sink_->Suspend(std::move(blocked));
+  sink_->Suspend(command.words, std::move(blocked));
 }
 
 void Dispatcher::Resume(SuspendedCommand& command, Session& session, ReplyWriter& reply,

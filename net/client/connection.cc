@@ -215,7 +215,7 @@ bool Connection::EndWait() {
 }
 
 void Connection::ReadAhead() {
-  CHECK(area_ != nullptr);
+  CHECK(area_ != nullptr || suspended_ != nullptr);
   if (arrival_.awaited) return;
   NoteChange();
   while (!closing_ && input_.size() < kAheadBytesMax) {
@@ -371,9 +371,10 @@ bool Connection::Process(WorkArea& area, bool more) {
         parser_.Parse(area.input.view(), limits, commands_max, area.batch, &consumed);
     running_bytes_ = consumed;
     const bool alive = area.batch.commands.empty() || RunBatch(area);
-    running_bytes_ = 0;
+    consumed = std::exchange(running_bytes_, 0);  // without the commands behind a suspended one
     if (!alive) return false;
     area.input.Consume(consumed);
+    if (suspended_ != nullptr) break;
     if (outcome == RespParser::Outcome::kError) FailProtocol(area);
     if (outcome != RespParser::Outcome::kFull || session_.close_after_reply) break;
     if (WantsFeed()) break;

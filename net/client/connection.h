@@ -1,6 +1,6 @@
 #pragma once
 // One client's connection: reads bytes, cuts them into commands, has them run, sends the replies. One fiber each, parked
-// in a read of no bytes while the client is silent; after a while of that, none (connections.h). Nor does it need one while its last
+// in a read of no bytes while the client is silent; after a while of that, none (connections.h). Nor does it need one while a
 // command is blocked (connection_suspended.cc).
 //
 // Runs on one executor at a time, and moves to another between requests (engine/node/balancer.h). Any bytes end in replies, an error and a closed connection, or a closed
@@ -143,7 +143,7 @@ class Connection : public LoginHandle, private ReplySink {
   // Runs what ReadAhead has read.
   bool ProcessAhead(WorkArea& area);
   bool MaySuspend(const std::string_view* args) const override;
-  void Suspend(std::unique_ptr<SuspendedCommand> command) override;
+  void Suspend(const std::string_view* args, std::unique_ptr<SuspendedCommand> command) override;
   // Lets the connection rest while its suspended command waits. Returns false if it needs its fiber.
   bool RestSuspended();
   // Ends the suspended command, and sends its reply. Returns false if the connection is over. Parks.

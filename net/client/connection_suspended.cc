@@ -1,8 +1,10 @@
 // A connection without a fiber. An idle one gives its fiber up after a second, or at once while memory is short.
 //
-// One whose last command is blocked also releases its work area, and is treated like an idle client until the command is due or the
-// client sends something. From then on it waits on a fiber, like any other blocked command.
+// One whose command is blocked also releases its work area, and is treated like an idle client until the command is due. The commands
+// behind it stay in the input, and are parsed again then.
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
 #include "engine/base/check.h"
@@ -19,6 +21,20 @@ bool LacksRoomForStacks(Node& node, const ExecutorState& state) {
   constexpr uint64_t kResidentStackBytes = uint64_t{16} * 1024;
   const uint64_t clients = node.clients().registry(state.index).size() * node.executor_count();
   return clients * kResidentStackBytes > state.budget.free_bytes + state.budget.budget_bytes / 8;
+}
+
+size_t RequestBytes(std::span<const RawCommand> commands) {
+  size_t bytes = 0;
+  for (const RawCommand& command : commands) bytes += command.request_bytes;
+  return bytes;
+}
+
+// Returns the commands up to and including the one with these args; none if it is not among them.
+std::span<const RawCommand> CommandsThrough(std::span<const RawCommand> commands,
+                                            const std::string_view* args) {
+  const auto found = std::ranges::find(commands, args, &RawCommand::words);
+  if (found == commands.end()) return {};
+  return {commands.begin(), found + 1};
 }
 
 }  // namespace
@@ -63,15 +79,19 @@ bool Connection::MaySuspend(const std::string_view* args) const {
       session_.endpoint.forwarded) {
     return false;
   }
-  // The copy of its arguments is not counted against any limit.
+  const std::span<const RawCommand> begun = CommandsThrough(area_->commands, args);
+  if (begun.empty() || !input_.empty() || HasPlacedArgs()) return false;
+  if (RequestBytes(area_->commands) != running_bytes_) return false;  // there are empty lines
+  // The copy of its arguments is not counted against any limit, and each command behind it may block again.
   constexpr size_t kSuspendedBytesMax = 4096;
-  if (area_->commands.back().request_bytes > kSuspendedBytesMax) return false;
-  return area_->commands.back().words == args && area_->input.size() == running_bytes_ &&
-         input_.empty() && !HasPlacedArgs();
+  return begun.back().request_bytes <= kSuspendedBytesMax &&
+         area_->input.size() - RequestBytes(begun) <= kSuspendedBytesMax;
 }
 
-void Connection::Suspend(std::unique_ptr<SuspendedCommand> command) {
+void Connection::Suspend(const std::string_view* args, std::unique_ptr<SuspendedCommand> command) {
   CHECK(suspended_ == nullptr);
+  running_bytes_ = RequestBytes(CommandsThrough(area_->commands, args));
+  parser_ = {};
   suspended_ = std::move(command);
 }
 
@@ -80,7 +100,14 @@ bool Connection::RestSuspended() {
   wake_at_ = Instant::Never();
   const Instant due_at = suspended_->DueAt();
   if (closing_ || due_at <= state_->env.clock().Now()) return false;
-  if (stream_->Read({}, Instant::Past()).code != env::IoCode::kDeadline) return false;
+  const auto is_silent = [this] {
+    return stream_->Read({}, Instant::Past()).code == env::IoCode::kDeadline;
+  };
+  if (!is_silent()) {
+    ReadAhead();
+    CountMemory();
+    if (!is_silent()) return false;
+  }
   // Other fibers may have run during the read.
   if (closing_ || suspended_->DueAt() != due_at) return false;
   ShrinkBuffers();

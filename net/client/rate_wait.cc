@@ -167,7 +167,7 @@ bool AwaitRate(ExecutorState& state, const acl::UserRef& user, Session& session,
 void RunAtRate(ExecutorState& state, CommandService& service, std::span<const RawCommand> commands,
                Session& session, ReplyWriter& reply, ReplySink& sink) {
   if (UsageControl* const usage = state.node.usage()) usage->Share();
-  while (!commands.empty() && !session.close_after_reply && !sink.Gone()) {
+  while (!commands.empty() && !session.close_after_reply && !sink.Gone() && !session.blocked) {
     const acl::UserRef user = RatedUserOf(session);
     if (user == nullptr) {
       const auto change = std::find_if(commands.begin(), commands.end() - 1, MayChangeUser);
