@@ -39,32 +39,6 @@ bool AllEndpointsAreDown(const Drawn& drawn, const std::vector<ServerHost*>& hos
   return has_any && drawn.Option("endpoint-port").empty();
 }
 
-// Returns how many writes that endpoints have acknowledged are missing from the last read of their key, and marks them on the timeline, if
-// there is one. CheckTerms cannot count them: it needs the node that ran each write.
-uint64_t CountLostAtEndpoints(const ClusterHistory& history, const Reigns& terms,
-                              Timeline* timeline) {
-  std::vector<const ListRead*> last(history.keys.size());
-  for (const ListRead& read : history.reads) {
-    if (!read.of_replica) last[read.key] = &read;
-  }
-  uint64_t lost = 0;
-  for (WriteId id = 1; id <= history.writes.size(); ++id) {
-    const ListWrite& write = history.Write(id);
-    const ListRead* const read = last[write.key];
-    if (write.outcome != Outcome::kAcked || write.node != kUnknownNode || read == nullptr) continue;
-    if (read->invoke_ns <= write.complete_ns || std::ranges::count(read->list, id) > 0) continue;
-    ++lost;
-    if (timeline == nullptr) continue;
-    // Of two primaries at one time, it is the older that loses writes.
-    for (const ReignNumber term : terms.Succession(history.keys[write.key].slot)) {
-      if (terms.all()[term].end_ns < write.invoke_ns) continue;
-      timeline->Lost(terms.all()[term].node, write.complete_ns);
-      break;
-    }
-  }
-  return lost;
-}
-
 }  // namespace
 
 RunResult RunScenario(const Scenario& scenario, const ServerFactory& server,
@@ -415,9 +389,10 @@ void Run::Decide() {
         observer_->CheckTerms(HasSteps(scenario_) ? cost::kBreaksTerms : cost::kNothing);
     result_.writes_survived = fate.survived;
     result_.writes_lost = fate.lost;
-    if (!drawn_.places.empty())
-      result_.writes_lost += CountLostAtEndpoints(lists_.history, observer_->reigns(), timeline());
-    if (recorder_ != nullptr && fate.lost > 0) MarkLostWrites(lists_.history, *timeline());
+    // CheckTerms needs the node that ran each write.
+    if (!drawn_.places.empty()) result_.writes_lost += CountLostAtEndpoints(lists_.history);
+    if (recorder_ != nullptr && result_.writes_lost > 0)
+      MarkLostWrites(lists_.history, observer_->reigns(), *timeline());
   }
   if (const CheckRow* const failed = FirstFailedCheck(tallies(), scenario_)) {
     result_.failed_check = failed->name;

@@ -4,18 +4,46 @@
 #include <vector>
 
 namespace norn::scenarios {
+namespace {
 
-void MarkLostWrites(const ClusterHistory& history, Timeline& timeline) {
+std::vector<ListWrite> WritesMissingAtEnd(const ClusterHistory& history) {
   std::vector<const ListRead*> last(history.keys.size());
   for (const ListRead& read : history.reads) {
     if (!read.of_replica) last[read.key] = &read;
   }
+  std::vector<ListWrite> lost;
   for (WriteId id = 1; id <= history.writes.size(); ++id) {
     const ListWrite& write = history.Write(id);
     const ListRead* const read = last[write.key];
-    if (write.outcome != Outcome::kAcked || write.node >= timeline.lanes().size()) continue;
+    if (write.outcome != Outcome::kAcked) continue;
     if (read == nullptr || read->invoke_ns <= write.complete_ns) continue;
-    if (std::ranges::count(read->list, id) == 0) timeline.Lost(write.node, write.complete_ns);
+    if (std::ranges::count(read->list, id) == 0) lost.push_back(write);
+  }
+  return lost;
+}
+
+// Of two primaries at one time, it is the older that loses writes.
+NodeNumber OldestPrimaryAt(const Reigns& terms, SlotId slot, int64_t at_ns) {
+  for (const ReignNumber term : terms.Succession(slot)) {
+    if (terms.all()[term].end_ns >= at_ns) return terms.all()[term].node;
+  }
+  return kUnknownNode;
+}
+
+}  // namespace
+
+uint64_t CountLostAtEndpoints(const ClusterHistory& history) {
+  return static_cast<uint64_t>(
+      std::ranges::count(WritesMissingAtEnd(history), kUnknownNode, &ListWrite::node));
+}
+
+void MarkLostWrites(const ClusterHistory& history, const Reigns& terms, Timeline& timeline) {
+  for (const ListWrite& write : WritesMissingAtEnd(history)) {
+    const NodeNumber node =
+        write.node != kUnknownNode
+            ? write.node
+            : OldestPrimaryAt(terms, history.keys[write.key].slot, write.invoke_ns);
+    if (node < timeline.lanes().size()) timeline.Lost(node, write.complete_ns);
   }
 }
 
