@@ -50,11 +50,12 @@ inline constexpr std::string_view kScenarioGuide =
 Play it:  norn-sim run FILE --seeds 1..10 --max-outage 3s --max-lost 0 --report DIR
 
 Other deployments:
-  layout = "a b, witness:c"      with cluster-single-shard = true: one highly available shard
-  endpoint:ZONE                  in a layout: an endpoint-only node, which the clients use
-  nofailover:ZONE                in a layout: a replica that never takes over by itself
-  simulated-server = "valkey"    as an option: the model of Valkey
-  simulated-data-size = "2gb"    as an option: restarts and full syncs take time
+  layout = "a b, witness:c"       with cluster-single-shard = true: one highly available shard
+  endpoint:ZONE                   in a layout: an endpoint-only node, which the clients use
+  nofailover:ZONE                 in a layout: a replica that never takes over by itself
+  simulated-clients = "endpoint"  as an option: the clients use each node's endpoint-port
+  simulated-server = "valkey"     as an option: the model of Valkey
+  simulated-data-size = "2gb"     as an option: restarts and full syncs take time
 
 Common kinds of faults. Each ends after `lasts`, and a node that died starts again:
   kill          the process dies and keeps its files; add operations = 0 to kill it at once

@@ -46,6 +46,10 @@ absl::Status SetModelOption(const std::string& name, const std::string& value, S
     if (model.valkey || value == "norn") return absl::OkStatus();
     return absl::InvalidArgumentError(name + " is norn or valkey");
   }
+  if (name == kClientsOption) {
+    if (value == "cluster" || value == "endpoint") return absl::OkStatus();
+    return absl::InvalidArgumentError(name + " is cluster or endpoint");
+  }
   uint64_t* const figure = name == kDataSizeOption    ? &model.data.bytes
                            : name == kBandwidthOption ? &model.data.link_bytes_per_second
                            : name == kLoadSpeedOption ? &model.data.load_bytes_per_second

@@ -22,7 +22,8 @@
 
 namespace norn::scenarios {
 
-inline constexpr std::string_view kServerOption = "simulated-server";  // "norn" or "valkey"
+inline constexpr std::string_view kServerOption = "simulated-server";    // "norn" or "valkey"
+inline constexpr std::string_view kClientsOption = "simulated-clients";  // "cluster" or "endpoint"
 inline constexpr std::string_view kDataSizeOption = "simulated-data-size";
 inline constexpr std::string_view kBandwidthOption = "simulated-bandwidth";
 inline constexpr std::string_view kLoadSpeedOption = "simulated-load-speed";

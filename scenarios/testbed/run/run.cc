@@ -6,12 +6,12 @@
 #include "scenarios/testbed/checkers/error_judge.h"
 #include "scenarios/testbed/nodes/logged_in.h"
 #include "scenarios/testbed/nodes/tls_room.h"
+#include "scenarios/testbed/run/endpoint_clients.h"
 #include "scenarios/testbed/run/exclusive_workload.h"
 #include "scenarios/testbed/run/fault_targets.h"
 #include "scenarios/testbed/run/guarantees.h"
 #include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/drill_rows.h"
-#include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/testbed/trace/bus_tap.h"
 #include "scenarios/testbed/trace/cluster_roles.h"
@@ -26,18 +26,6 @@ namespace {
 constexpr Duration kControlledRunMax = Duration::Seconds(86400);
 constexpr Costs kCostOfDeath = cost::kAbsence | cost::kDeath | cost::kOlderCopy;
 constexpr size_t kKeptLogBytesMax = size_t{16} << 20;
-
-// Tells whether clients depend on the endpoint-only nodes of a layout, and none of these serves.
-bool AllEndpointsAreDown(const Drawn& drawn, const std::vector<ServerHost*>& hosts) {
-  bool has_any = false;
-  for (size_t node = 0; node < drawn.places.size(); ++node) {
-    if (drawn.places[node].shard != kShardOfEndpoint) continue;
-    if (hosts[node]->serving() && hosts[node]->node()->state() == sim::NodeState::kRunning)
-      return false;
-    has_any = true;
-  }
-  return has_any && drawn.Option("endpoint-port").empty();
-}
 
 }  // namespace
 
@@ -390,7 +378,7 @@ void Run::Decide() {
     result_.writes_survived = fate.survived;
     result_.writes_lost = fate.lost;
     // CheckTerms needs the node that ran each write.
-    if (!drawn_.places.empty()) result_.writes_lost += CountLostAtEndpoints(lists_.history);
+    if (ClientsUseEndpoints(drawn_)) result_.writes_lost += CountLostAtEndpoints(lists_.history);
     if (recorder_ != nullptr && result_.writes_lost > 0)
       MarkLostWrites(lists_.history, observer_->reigns(), *timeline());
   }

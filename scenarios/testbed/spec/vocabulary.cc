@@ -259,7 +259,8 @@ void AddBeginningRows(std::vector<Row>& rows) {
       PlainRow(at, "layout", Form::kText,
                "in place of replicas and node.zones: the zones of each shard's nodes, "
                "the primary's first, as \"a b c, b c, c a b\"; also witness:ZONE, endpoint:ZONE "
-               "and nofailover:ZONE. Clients use the endpoints of a layout, if it has any",
+               "and nofailover:ZONE. With endpoint:ZONE clients use the endpoints, unless the "
+               "option simulated-clients is \"cluster\"",
                &Value::text, [](S s) -> std::string& { return s.cluster.layout; }));
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 #include "scenarios/testbed/checkers/service_level.h"
+#include "scenarios/testbed/run/endpoint_clients.h"
 #include "scenarios/testbed/run/run.h"
 
 namespace norn::scenarios {
@@ -21,6 +22,10 @@ class ListAppendWorkload final : public Workload {
       : run_(run), record_(run.lists()), level_(run.scenario().ending) {}
 
   void Setup() override {
+    if (ClientAddresses().empty()) {
+      run_.Fail("start", "simulated-clients is endpoint, but no node has an endpoint-port");
+      return;
+    }
     stop_at_ = run_.world().now() + Duration::Nanos(run_.scenario().duration_ns);
     record_.groups.resize(run_.drawn().universe.groups);
     for (size_t i = 0; i < record_.groups.size(); ++i) record_.NewKeys(i);
@@ -78,17 +83,17 @@ class ListAppendWorkload final : public Workload {
   }
 
  private:
-  // Returns the endpoints of a layout that has any, and otherwise the normal ports.
   std::vector<std::string> ClientAddresses() const {
     std::vector<std::string> addresses;
-    for (size_t i = 0; i < run_.drawn().places.size(); ++i) {
-      const ServerHost& host = *run_.hosts()[i];
-      const std::string port = host.Option("endpoint-port");
-      if (!port.empty() && port != "0")
-        addresses.push_back(fmt::format("{}:{}", host.node()->ip(), port));
+    for (size_t i = 0; i < run_.hosts().size(); ++i) {
+      const ServerHost* const host = run_.hosts()[i];
+      if (!ClientsUseEndpoints(run_.drawn())) {
+        addresses.push_back(run_.AddressOf(i));
+      } else if (HasEndpointPort(host)) {
+        addresses.push_back(
+            fmt::format("{}:{}", host->node()->ip(), host->Option("endpoint-port")));
+      }
     }
-    if (!addresses.empty()) return addresses;
-    for (size_t i = 0; i < run_.hosts().size(); ++i) addresses.push_back(run_.AddressOf(i));
     return addresses;
   }
 
@@ -103,8 +108,8 @@ class ListAppendWorkload final : public Workload {
     router.patience = run_.drawn().timeout * 4;
     router.give_up_at = stop_at_;
     router.refused = [this](const std::string& address, const std::string& error) {
-      if (record_.number_of(address) == kUnknownNode)
-        return;  // an endpoint passes on the errors of other nodes
+      // An endpoint passes on the errors of other nodes.
+      if (ClientsUseEndpoints(run_.drawn())) return;
       run_.observer().Refused(record_.number_of(address), error);
       run_.CheckRefusal(address, error);
     };

@@ -37,7 +37,7 @@ class DeploymentReader {
     if (options_.single_shard() && site->shards.size() > 1)
       return Refusal("cluster-single-shard allows one shard, and the layout has {}",
                      site->shards.size());
-    ChooseClients(*site);
+    if (absl::Status status = ChooseClients(*site); !status.ok()) return status;
     NoteLimits(*site);
     site->notes.insert(site->notes.begin(), notes_.begin(), notes_.end());
     return Deployment{*std::move(site), options_};
@@ -337,19 +337,24 @@ class DeploymentReader {
 
   // A client of an isolated endpoint soon waits for another shard, and so writes little that can be lost. Assuming such clients would
   // hide what cluster clients lose.
-  void ChooseClients(const Site& site) {
-    if (site.shards.size() == 1 || !options_.simulated.contains("endpoint-port") ||
-        IsSet("endpoint-port"))
-      return;
-    if (site.Count(LayoutRole::kEndpoint) > 0) {
-      notes_.emplace_back(
-          "No client is ASSUMED to use the normal ports, where a partition can lose more writes.");
-      return;
+  absl::Status ChooseClients(Site& site) {
+    const bool has_nodes = site.Count(LayoutRole::kEndpoint) > 0;
+    const bool has_endpoints =
+        flags_.server != "valkey" && (has_nodes || options_.simulated.contains("endpoint-port"));
+    site.endpoint_clients = flags_.clients == "endpoint";
+    if (site.endpoint_clients && !has_endpoints)
+      return Refusal(
+          "--clients endpoint requires norn with endpoint-only nodes, or with endpoint-port");
+    if (flags_.clients.empty() && has_endpoints) {
+      site.endpoint_clients = has_nodes || site.shards.size() == 1;
+      notes_.emplace_back(site.endpoint_clients
+                              ? "All clients are ASSUMED to use the endpoints. At the normal ports "
+                                "a partition can lose more writes: see --clients cluster."
+                              : "Cluster clients are ASSUMED. If all clients use the endpoints, "
+                                "add --clients endpoint.");
     }
-    options_.simulated.erase("endpoint-port");
-    notes_.emplace_back(
-        "Cluster clients are ASSUMED. If all clients use the endpoints, add --set "
-        "endpoint-port=6380.");
+    if (!site.endpoint_clients) options_.simulated.erase("endpoint-port");
+    return absl::OkStatus();
   }
 
   void NoteLimits(const Site& site) {

@@ -24,6 +24,7 @@ struct DeploymentFlags {
   std::string bundle = {};
   std::string primary = {};
   std::string server = "norn";
+  std::string clients = {};
   std::optional<size_t> shards = {};
   std::optional<size_t> replicas = {};
   std::optional<size_t> witnesses = {};

@@ -149,7 +149,10 @@ TEST_F(DeploymentTest, SeveralShardsHaveClusterClientsUnlessAFlagAsksForEndpoint
   EXPECT_THAT(Read({.config = {"/e.conf"}}),
               AllOf(HasSubstr("15000 save="), HasSubstr("Cluster clients are ASSUMED")));
   EXPECT_THAT(Read({.config = {"/e.conf"}, .shards = 1}), HasSubstr("endpoint-port=6380 save="));
-  EXPECT_THAT(Read({.set = {"endpoint-port=1"}}), HasSubstr("endpoint-port=6380 save="));
+  EXPECT_THAT(Read({.set = {"endpoint-port=1"}}), HasSubstr("Cluster clients are ASSUMED"));
+  EXPECT_THAT(Read({.config = {"/e.conf"}, .clients = "endpoint"}),
+              HasSubstr("endpoint-port=6380 save="));
+  EXPECT_THAT(Read({.clients = "endpoint"}), StartsWith("refused"));
 }
 
 TEST_F(DeploymentTest, TheNumberOfZonesIsAssumedOnlyIfNoFlagGivesIt) {

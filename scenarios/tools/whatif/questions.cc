@@ -50,6 +50,8 @@ void AddModelOptions(const Setting& setting, std::vector<OptionChoice>& options)
     options.push_back({std::string(name), {fmt::to_string(value)}});
   };
   if (setting.valkey) add(kServerOption, setting.server());
+  if (setting.site.endpoint_clients || setting.site.Count(LayoutRole::kEndpoint) > 0)
+    add(kClientsOption, std::string(setting.site.endpoint_clients ? "endpoint" : "cluster"));
   if (setting.data.bytes == 0) return;
   add(kDataSizeOption, setting.data.bytes);
   add(kBandwidthOption, setting.data.link_bytes_per_second);
@@ -146,6 +148,7 @@ faults::FaultPlan PlanOf(const Site& site, Question question, uint64_t seed,
 
 Setting SettingOfValkey(Setting setting) {
   setting.valkey = true;
+  setting.site.endpoint_clients = false;
   setting.options = OptionsOfValkey(std::move(setting.options));
   if (!std::exchange(setting.site.others, {}).empty())
     setting.site.notes.emplace_back("Valkey has no witnesses or endpoints: they are left out.");

@@ -30,9 +30,10 @@ struct Site {
   std::vector<Shard> shards;
   std::vector<SiteNode> others;    // witnesses and endpoint-only nodes
   std::vector<std::string> notes;  // what was assumed, or left out
-  std::vector<std::string>
-      unknown;  // names of the listed nodes without slots whose role no input tells
+  // The names of the listed nodes without slots whose role no input tells.
+  std::vector<std::string> unknown;
   bool zones_assumed = false;
+  bool endpoint_clients = false;  // false: they use the normal ports
 
   // As the simulator numbers them: primaries, then the replicas of one shard after another, then the others.
   std::vector<SiteNode> Nodes() const;

@@ -61,8 +61,7 @@ std::string NodesText(const Setting& setting) {
 Texts NotesOf(const Setting& setting) {
   Texts notes = setting.site.notes;
   notes.insert(notes.end(), setting.options.notes.begin(), setting.options.notes.end());
-  if (setting.site.Count(LayoutRole::kEndpoint) > 0 ||
-      setting.options.simulated.contains("endpoint-port"))
+  if (setting.site.endpoint_clients)
     notes.emplace_back(
         "The clients write through the endpoints, and change to another one when theirs fails.");
   return notes;

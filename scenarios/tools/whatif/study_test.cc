@@ -273,15 +273,26 @@ TEST(PlayTrial, AWitnessVotesAndAnEndpointDoesNot) {
 TEST(PlayTrial, CountsTheLostWritesOfEndpoints) {
   Setting setting = SmallSetting();
   setting.site = SpreadSite(1, 0, 3, {LayoutRole::kEndpoint}).value();
+  setting.site.endpoint_clients = true;
   setting.options.simulated["save"] = "";
   const Trial trial = PlayModel(setting, Question::kReturn, false);
   EXPECT_GT(trial.lost, 20);
   EXPECT_EQ(trial.shard_loss, ShardLoss::kAllData);
 }
 
+TEST(PlayTrial, AnEndpointPortAloneChangesNoClient) {
+  Setting setting = SmallSetting(3, "2000");
+  setting.options.simulated["endpoint-port"] = "6380";
+  const int64_t of_cluster_clients = PlayModel(setting, Question::kPartition, false).lost;
+  setting.site.endpoint_clients = true;
+  EXPECT_GT(of_cluster_clients, 2 * PlayModel(setting, Question::kPartition, false).lost);
+}
+
 TEST(PlayTrial, TheLossOfTheOnlyEndpointIsAnOutage) {
   Setting setting = SmallSetting();
   setting.site.others = {{"proxy", setting.site.shards[0][0].host, "a", LayoutRole::kEndpoint}};
+  EXPECT_FALSE(PlayModel(setting, Question::kHost, false).unended);
+  setting.site.endpoint_clients = true;
   EXPECT_TRUE(PlayModel(setting, Question::kHost, false).unended);
   setting.options.simulated["endpoint-port"] = "6380";
   EXPECT_FALSE(PlayModel(setting, Question::kHost, false).unended);

@@ -193,10 +193,13 @@ void WhatIfCommand::AddDeployment(CLI::App& verb) {
           "nodes that only vote (default 1 for cluster-single-shard with one replica, else 0)")
       ->check(CLI::Range(size_t{0}, kSiteNodesMax))
       ->excludes(nodes, bundle);
-  verb.add_option("--endpoints", flags.endpoints,
-                  "endpoint-only nodes, which the clients use (default 0)")
+  verb.add_option("--endpoints", flags.endpoints, "endpoint-only nodes (default 0)")
       ->check(CLI::Range(size_t{0}, kSiteNodesMax))
       ->excludes(nodes, bundle);
+  verb.add_option("--clients", flags.clients,
+                  "cluster: they use the normal ports; endpoint: they use the endpoints (default "
+                  "with endpoint-only nodes, or one shard with endpoint-port)")
+      ->check(CLI::IsMember({"cluster", "endpoint"}));
   CLI::Option* zones =
       verb.add_option("--zones", flags.zones,
                       "over which the hosts are spread, unless their zones are known (default 3, "
