@@ -112,7 +112,9 @@ class NornServer : public Server {
     return {stream.lineage().id(), stream.offset(), host_->replication().sync().data_id().value()};
   }
 
-  bool refuses_writes() override { return !host_->node().state(0).condition.usual(); }
+  bool refuses_writes() override {
+    return !host_->node().state(0).condition.usual() || host_->replication().sync().lagging();
+  }
 
   std::optional<KeyState> Peek(int64_t db, std::string_view name) override {
     const EntryRef entry = FindEntry(db, name);

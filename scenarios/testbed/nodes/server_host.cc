@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "scenarios/testbed/nodes/commit_stalls.h"
 
 namespace norn::scenarios {
 namespace {
@@ -105,8 +106,9 @@ bool ServerHost::TakesWrites() const {
   if (!serving() || node_->state() != sim::NodeState::kRunning) return false;
   if (server_->refuses_writes()) return false;
   const NodeView* const member = view();
-  return member == nullptr || (member->ok() && !member->lacks_replicas() &&
-                               node_->sim_clock().Now() < member->writable_until());
+  return member == nullptr ||
+         (member->ok() && !(member->lacks_replicas() && CommitStalls::RepliesWait(*this)) &&
+          node_->sim_clock().Now() < member->writable_until());
 }
 
 bool ServerHost::HasCopyFrom(const std::vector<ServerHost*>& hosts) const {

@@ -4,6 +4,7 @@
 #include <utility>
 #include "scenarios/testbed/checkers/cluster/agreement.h"
 #include "scenarios/testbed/checkers/error_judge.h"
+#include "scenarios/testbed/nodes/commit_stalls.h"
 #include "scenarios/testbed/nodes/logged_in.h"
 #include "scenarios/testbed/nodes/tls_room.h"
 #include "scenarios/testbed/run/endpoint_clients.h"
@@ -26,6 +27,36 @@ namespace {
 constexpr Duration kControlledRunMax = Duration::Seconds(86400);
 constexpr Costs kCostOfDeath = cost::kAbsence | cost::kDeath | cost::kOlderCopy;
 constexpr size_t kKeptLogBytesMax = size_t{16} << 20;
+
+// Tells the meter each millisecond from `next_at` on whether all slots take writes. A stalled commit counts from its beginning.
+class OutageSampler final : public Checker {
+ public:
+  OutageSampler(const CheckerContext& context, std::function<bool()> accepts_writes,
+                OutageMeter& meter, Instant& next_at)
+      : Checker(context),
+        accepts_writes_(std::move(accepts_writes)),
+        meter_(meter),
+        next_at_(next_at),
+        stalls_(context.scenario, context.hosts.size()) {}
+
+  void OnStep() override {
+    const Instant now = context_.world.now();
+    if (now < next_at_) return;
+    next_at_ = now + Duration::Millis(1);
+    Instant stalled = now;
+    for (size_t node = 0; node < context_.hosts.size(); ++node)
+      stalled =
+          std::min(stalled, stalls_.StalledSince(node, *context_.hosts[node], now).value_or(now));
+    if (stalled < now) meter_.Look(false, stalled.ns);
+    meter_.Look(stalled == now && accepts_writes_(), now.ns);
+  }
+
+ private:
+  const std::function<bool()> accepts_writes_;
+  OutageMeter& meter_;
+  Instant& next_at_;
+  CommitStalls stalls_;
+};
 
 }  // namespace
 
@@ -113,6 +144,13 @@ void Run::AddCheckers() {
     if (row.make != nullptr && Applies(row, scenario_) && IsEnforced(row.id, scenario_))
       checkers_.push_back(row.make(*context_));
   }
+  const auto accepts_writes = [this] {
+    if (drawn_.shards == 0 && !scenario_.drill.enabled())
+      return hosts()[services_.primary()]->TakesWrites();
+    return nodes_.AllSlotsTakeWrites() && !AllEndpointsAreDown(drawn_, hosts());
+  };
+  checkers_.push_back(
+      std::make_unique<OutageSampler>(*context_, accepts_writes, outage_, outage_due_at_));
 }
 
 void Run::RecordTimeline() {
@@ -198,12 +236,6 @@ void Run::OnStep() {
   observer_->Look();
   for (const auto& checker : checkers_) checker->OnStep();
   if (recorder_ != nullptr) recorder_->Look();
-  if (world_.now() < outage_due_at_) return;
-  outage_due_at_ = world_.now() + Duration::Millis(1);
-  const bool any_may_lead = drawn_.shards > 0 || scenario_.drill.enabled();
-  outage_.Look(any_may_lead ? nodes_.AllSlotsTakeWrites() && !AllEndpointsAreDown(drawn_, hosts())
-                            : hosts()[services_.primary()]->TakesWrites(),
-               world_.now().ns);
 }
 
 void Run::Sees(sim::World& world, const sim::Node& machine) { onlooker_->Sees(world, machine); }

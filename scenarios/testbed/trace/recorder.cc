@@ -36,6 +36,7 @@ Recorder::Recorder(const Scenario& scenario, sim::World& world, Timeline& timeli
       tallies_(tallies),
       role_of_(std::move(role_of)),
       seen_(hosts_.size()),
+      stalls_(scenario, hosts_.size()),
       failed_(kCheckCount) {
   for (const ServerHost* host : hosts_) timeline_.AddLane(std::string(host->node()->name()));
 }
@@ -71,8 +72,9 @@ void Recorder::LookAtLives() {
       seen_[i].life = life;
       timeline_.Tell(i, Timeline::Track::kLife, now_ns, {.value = std::string(life)});
     }
-    timeline_.Tell(i, Timeline::Track::kWrites, now_ns,
-                   {.value = hosts_[i]->TakesWrites() ? "yes" : "no"});
+    const std::optional<Instant> stalled = stalls_.StalledSince(i, *hosts_[i], world_.now());
+    timeline_.Tell(i, Timeline::Track::kWrites, stalled ? stalled->ns : now_ns,
+                   {.value = hosts_[i]->TakesWrites() && !stalled ? "yes" : "no"});
     if (life == "down" || life == "starting") continue;
     if (auto role = role_of_(i)) {
       timeline_.Tell(i, Timeline::Track::kRole, now_ns, *std::move(role));

@@ -12,6 +12,7 @@
 
 #include "faults/injector.h"
 #include "scenarios/testbed/checkers/history/timeline.h"
+#include "scenarios/testbed/nodes/commit_stalls.h"
 #include "scenarios/testbed/nodes/server_host.h"
 #include "scenarios/testbed/spec/checks.h"
 #include "scenarios/testbed/spec/scenario.h"
@@ -60,6 +61,7 @@ class Recorder {
   const CheckTallies& tallies_;
   const RoleOf role_of_;
   std::vector<Seen> seen_;
+  CommitStalls stalls_;
   std::vector<faults::Bystander> clients_;
   std::vector<uint64_t> answered_;  // by client
   std::optional<size_t> service_;

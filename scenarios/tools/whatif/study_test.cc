@@ -259,6 +259,30 @@ TEST(ValkeyModel, PausesWritesBeforeItFailsOverAtSigterm) {
   EXPECT_EQ(trial.lost, 0);
 }
 
+TEST(PlayTrial, AnOutageBeginsWithTheFirstWriteThatWaitsForASilentReplica) {
+  Setting setting = SmallSetting(3, "5000");
+  setting.site = SpreadSite(1, 1, 3, {LayoutRole::kWitness}).value();
+  setting.options.simulated["target-sync-replicas"] = "1";
+  const int64_t silent_ms = PlayModel(setting, Question::kHost, false).outage_ms;
+  EXPECT_LT(std::abs(PlayModel(setting, Question::kPartition, false).outage_ms - silent_ms), 300);
+  // The primary now answers for about 2 s more.
+  setting.options.simulated["durability-max-lag"] = "2";
+  EXPECT_LT(std::abs(PlayModel(setting, Question::kPartition, false).outage_ms + 2000 - silent_ms),
+            500);
+}
+
+TEST(PlayTrial, ASlowCommitIsNoOutage) {
+  Setting setting = SmallSetting(3, "5000");
+  setting.options.simulated["target-sync-replicas"] = "1";
+  setting.latency_ns = Duration::Millis(100).ns;
+  setting.writes_per_second = 10;
+  Scenario calm = StoryOf(setting, Question::kKill, 1);
+  calm.plan.reset();
+  const Trial trial = PlayTrial(calm, NornServerFactory());
+  EXPECT_GT(trial.acknowledged, 0);
+  EXPECT_EQ(trial.outage_ms, 0);
+}
+
 TEST(PlayTrial, AWitnessVotesAndAnEndpointDoesNot) {
   Setting setting = SmallSetting();
   setting.options.simulated.insert({{"cluster-single-shard", "yes"}, {"appendonly", "yes"}});
