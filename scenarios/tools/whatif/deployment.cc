@@ -12,6 +12,7 @@
 #include "engine/base/number.h"
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
+#include "engine/base/words.h"
 #include "net/tools/status/bundle.h"
 #include "scenarios/testbed/spec/story_options.h"
 #include "scenarios/tools/whatif/sentinel_file.h"
@@ -38,6 +39,9 @@ class DeploymentReader {
       return Refusal("cluster-single-shard allows one shard, and the layout has {}",
                      site->shards.size());
     if (absl::Status status = ChooseClients(*site); !status.ok()) return status;
+    // The listing shows which nodes have it; the file may be of one of them.
+    if (site->Count(LayoutRole::kNoFailover) > 0 && !IsSet(kNoFailoverOption))
+      options_.simulated.erase(kNoFailoverOption);
     NoteLimits(*site);
     site->notes.insert(site->notes.begin(), notes_.begin(), notes_.end());
     return Deployment{*std::move(site), options_};
@@ -46,6 +50,7 @@ class DeploymentReader {
  private:
   static constexpr size_t kUsualShards = 3;
   static constexpr size_t kUsualZones = 3;
+  static constexpr const char* kNoFailoverOption = "cluster-replica-no-failover";
 
   template <typename... Args>
   static absl::Status Refusal(fmt::format_string<Args...> format, Args&&... args) {
@@ -144,10 +149,6 @@ class DeploymentReader {
   // All simulated data nodes get the same options, so real ones that differ are another deployment.
   absl::Status CompareNodesOfBundle() {
     if (flags_.bundle.empty() || !flags_.config.empty()) return absl::OkStatus();
-    const std::string no_failover = "cluster-replica-no-failover";
-    // The listing has it for each node.
-    if (!IsSet(no_failover) && options_.ValueOf(no_failover) == "yes")
-      options_.simulated.erase(no_failover);
     const std::string pattern = InBundle(fmt::format("{}/*/{}", net::status::kBundleNodesDirectory,
                                                      net::status::kBundleSettingsFile));
     for (const std::string& path : files_.glob(pattern)) {
@@ -157,7 +158,7 @@ class DeploymentReader {
       std::map<std::string, std::string> either = other->simulated;
       either.insert(options_.simulated.begin(), options_.simulated.end());
       for (const auto& [name, value] : either) {
-        if (name == no_failover || other->ValueOf(name) == options_.ValueOf(name)) continue;
+        if (name == kNoFailoverOption || other->ValueOf(name) == options_.ValueOf(name)) continue;
         return Refusal(
             "{} and {} differ in {}, but all data nodes are simulated with the same options; "
             "choose with --set {}=VALUE",
@@ -168,8 +169,9 @@ class DeploymentReader {
   }
 
   bool IsSet(std::string_view name) const {
-    return std::ranges::any_of(
-        flags_.set, [name](const std::string& setting) { return setting.starts_with(name); });
+    return std::ranges::any_of(flags_.set, [name](const std::string& setting) {
+      return WordIs(setting.substr(0, setting.find('=')), name);
+    });
   }
 
   absl::Status CheckFlags() {
@@ -201,8 +203,10 @@ class DeploymentReader {
     if (!options_.single_shard() || flags_.server == "norn") return absl::OkStatus();
     return Refusal(
         "Valkey would need Sentinel for this deployment, and Sentinel is not modelled. --server "
-        "norn plays one highly available shard; a cluster needs cluster-enabled yes, without "
-        "cluster-single-shard");
+        "norn plays one highly available shard{}",
+        options_.standalone && !sentinel_
+            ? ". If the file is of a cluster, add --set cluster-enabled=yes"
+            : "");
   }
 
   void NoteReplacement() {
@@ -281,7 +285,7 @@ class DeploymentReader {
   std::vector<LayoutRole> OtherRoles() const {
     const bool needs_witness =
         (options_.single_shard() || options_.elastic_shards > 0 || !flags_.replicas) &&
-        Shards() == 1 && Replicas() == 1;
+        Shards() == 1 && Replicas() == 1 && flags_.server != "valkey";
     std::vector<LayoutRole> roles(flags_.witnesses.value_or(needs_witness ? 1 : 0),
                                   LayoutRole::kWitness);
     roles.insert(roles.end(), flags_.endpoints, LayoutRole::kEndpoint);
@@ -365,6 +369,11 @@ class DeploymentReader {
       if (!KnowsReplicas()) assumed += fmt::format(" --replicas {}", Replicas());
       if (!flags_.witnesses && site.Count(LayoutRole::kWitness) > 0) assumed += " --witnesses 1";
       if (!assumed.empty()) notes_.push_back(fmt::format("The layout is ASSUMED:{}.", assumed));
+      if (!KnowsReplicas() && Replicas() > 1)
+        notes_.push_back(
+            fmt::format("With fewer than {} replicas, these options stop a shard's writes when it "
+                        "loses a node. Give your number with --replicas.",
+                        Replicas()));
     }
     if (options_.elastic_shards > 0)
       notes_.emplace_back(

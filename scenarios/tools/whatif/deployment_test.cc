@@ -93,6 +93,20 @@ TEST_F(DeploymentTest, NodesWithoutSlotsAreNamedIfTheMajorityDependsOnThem) {
               AllOf(StartsWith("a b nofailover:c;"), HasSubstr("ASSUMED to be spare")));
 }
 
+TEST_F(DeploymentTest, TheFileOfOneReplicaForbidsNoFailoverOfAnother) {
+  files_["/nodes"] += Line('4', "slave,nofailover");
+  files_["/shard.conf"] += "cluster-replica-no-failover yes\n";
+  EXPECT_THAT(Read({.config = {"/shard.conf"}, .nodes = "/nodes"}),
+              AllOf(StartsWith("a b nofailover:c;"), Not(HasSubstr("no-failover=yes"))));
+  EXPECT_THAT(Read({.set = {"Cluster-Replica-No-Failover=yes"}, .nodes = "/nodes"}),
+              HasSubstr("no-failover=yes"));
+}
+
+TEST_F(DeploymentTest, AnyClusterOptionMakesAFileThatOfACluster) {
+  files_["/c.conf"] = "cluster-require-full-coverage no\n";
+  EXPECT_THAT(Read({.config = {"/c.conf"}, .server = "both"}), StartsWith("a c, b a, c b;"));
+}
+
 TEST_F(DeploymentTest, ABundleHasTheRolesAndItsDataNodesMustAgree) {
   files_["/b/nodes.conf"] = files_["/nodes"] + Line('4', "master");
   files_["/b/status.json"] =

@@ -170,8 +170,11 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
   }
   // cluster-enabled may be on the server's command line.
   const bool has_cluster_options =
-      config->options.cluster_node_timeout != plain->options.cluster_node_timeout &&
-      config->options.replicaof.host.empty();
+      config->options.replicaof.host.empty() &&
+      std::ranges::any_of(config::OptionTable(), [&](const config::Row& row) {
+        return row.name.starts_with("cluster-") &&
+               config::Format(row, config->options) != config::Format(row, plain->options);
+      });
   for (const std::string& setting : settings) {
     if (const absl::Status status = Apply(setting, config->options); !status.ok()) return status;
   }

@@ -188,9 +188,9 @@ void WhatIfCommand::AddDeployment(CLI::App& verb) {
                   "of each (default: one more than the options require)")
       ->check(CLI::Range(size_t{0}, kSiteReplicasMax))
       ->excludes(nodes, bundle);
-  verb.add_option(
-          "--witnesses", flags.witnesses,
-          "nodes that only vote (default 1 for cluster-single-shard with one replica, else 0)")
+  verb.add_option("--witnesses", flags.witnesses,
+                  "nodes that only vote (default 1 for one shard with one replica, but 0 for a "
+                  "plain cluster with --replicas)")
       ->check(CLI::Range(size_t{0}, kSiteNodesMax))
       ->excludes(nodes, bundle);
   verb.add_option("--endpoints", flags.endpoints, "endpoint-only nodes (default 0)")
