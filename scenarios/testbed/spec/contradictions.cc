@@ -63,6 +63,18 @@ void AddOfOptions(const Scenario& scenario, std::vector<std::string>& found) {
   }
 }
 
+void AddOfLayout(const Scenario& scenario, std::vector<std::string>& found) {
+  const std::string& layout = scenario.cluster.layout;
+  for (const LayoutEntry& node : LayoutEntries(layout, ParseShardZones(layout).size())) {
+    if (node.role != LayoutRole::kData || node.zone.find(':') == std::string::npos) continue;
+    found.push_back(
+        fmt::format("cluster.layout: {} is read as the zone of a data node; the roles are "
+                    "witness:, endpoint: and nofailover:",
+                    QuoteWord(node.zone)));
+    return;
+  }
+}
+
 void AddOfTimes(const Scenario& scenario, std::vector<std::string>& found) {
   const int64_t round_trip_ns = 2 * scenario.network.latency_ns.low;
   const auto add = [&](std::string_view key) {
@@ -107,6 +119,7 @@ std::vector<std::string> FindContradictions(const Scenario& scenario) {
   AddOfFaults(scenario, found);
   if (scenario.drill.enabled()) return found;  // its steps change options and add nodes
   AddOfOptions(scenario, found);
+  AddOfLayout(scenario, found);
   AddOfTimes(scenario, found);
   return found;
 }

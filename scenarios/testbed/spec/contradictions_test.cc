@@ -51,6 +51,13 @@ TEST(Contradictions, ShardsOfALayoutThatNoSeedRunsAreNamed) {
   EXPECT_THAT(with_shards("[1, 2]"), testing::IsEmpty());
 }
 
+TEST(Contradictions, AMisspelledRoleIsNamed) {
+  const auto scenario = ParseScenario(
+      "name = \"x\"\n[workload]\nwrite = 1\n[cluster]\nlayout = \"a b witnes:c\"", "x.toml");
+  EXPECT_THAT(FindContradictions(scenario.value()),
+              testing::ElementsAre(testing::HasSubstr("witnes:c")));
+}
+
 TEST(Contradictions, WhatOnlySomeSeedsDrawIsNone) {
   EXPECT_THAT(ContradictionsOf("[node.options]\nmin-replicas-to-write = [1, 2]\nappendfsync = "
                                "\"always\"\nappendonly = [\"yes\", \"no\"]"),

@@ -110,12 +110,24 @@ Texts ShardLossWarnings(const Study& study) {
   return warnings;
 }
 
+bool AllEndpointsShareAZone(const Setting& setting) {
+  if (!setting.site.endpoint_clients || setting.options.simulated.contains("endpoint-port"))
+    return false;
+  Site endpoints;
+  for (const SiteNode& node : setting.site.others) {
+    if (node.role == LayoutRole::kEndpoint) endpoints.others.push_back(node);
+  }
+  return endpoints.Zones().size() == 1;
+}
+
 // For norn they tell of Valkey too, which most users' files are from, unless only norn has such a deployment.
 Texts WarningsOf(const Study& study) {
   const Setting& setting = study.setting;
   Texts warnings = ShardLossWarnings(study);
   for (std::string& one : SiteWarnings(setting.site, !setting.valkey))
     warnings.push_back(std::move(one));
+  if (AllEndpointsShareAZone(setting))
+    warnings.emplace_back("All endpoints lie within one zone: without it no client is served.");
   if (setting.options.single_shard() || !setting.site.others.empty()) return warnings;
   for (std::string& one :
        ValkeyWarnings(setting.site, setting.valkey || !setting.site.zones_assumed))

@@ -190,6 +190,17 @@ TEST(Study, AnEmptiedShardMeetsNoBound) {
   EXPECT_TRUE(passes({{}, ReadBaseline(StudyJson(study)).value()}));
 }
 
+TEST(Study, WarnsOfEndpointsWithinOneZone) {
+  Study study = StudyByFormula("5000");
+  Site& site = study.setting.site;
+  site.endpoint_clients = true;
+  site.others = {{"one", "one", "a", LayoutRole::kEndpoint},
+                 {"two", "two", "a", LayoutRole::kEndpoint}};
+  EXPECT_THAT(StudyText(study), HasSubstr("All endpoints lie"));
+  site.others[1].zone = "b";
+  EXPECT_THAT(StudyText(study), testing::Not(HasSubstr("All endpoints lie")));
+}
+
 TEST(Study, NamesOfTheUserStayText) {
   Study study = StudyByFormula("5000");
   study.setting.site.notes = {"<script>\x1b"};
