@@ -140,6 +140,14 @@ class DeploymentReader {
     absl::StatusOr<SiteOptions> options = ReadSiteOptions(config_path_, settings, files);
     if (!options.ok()) return options.status();
     options_ = *std::move(options);
+    const bool is_synchronous = options_.ValueOf("target-sync-replicas") != "0" ||
+                                options_.ValueOf("min-sync-replicas") != "0";
+    if (is_synchronous && flags_.server != "valkey" && options_.ValueOf("sync-eligible") == "no" &&
+        !IsSet("sync-eligible"))
+      return Refusal(
+          "{} has sync-eligible no, which all data nodes would get; give the file of a node that "
+          "may become primary",
+          config_path_);
     if (options_.holds_data) return absl::OkStatus();
     return Refusal(
         "these are the options of a witness or an endpoint-only node; give those of a data node "
@@ -218,6 +226,10 @@ class DeploymentReader {
       notes_.emplace_back(
           "The data nodes are ASSUMED to have the default options; add their file with a second "
           "--config.");
+    if (options_.ValueOf("replica-priority") == "0")
+      notes_.emplace_back(
+          "replica-priority 0 keeps no replica of a norn shard from taking over; "
+          "cluster-replica-no-failover does.");
     if (IsSet(kNodeTimeoutOption)) return;
     notes_.emplace_back(sentinel_ ? "cluster-node-timeout is Sentinel's down-after-milliseconds."
                                   : "The default cluster-node-timeout is ASSUMED; add your "

@@ -102,6 +102,14 @@ TEST_F(DeploymentTest, TheFileOfOneReplicaForbidsNoFailoverOfAnother) {
               HasSubstr("no-failover=yes"));
 }
 
+TEST_F(DeploymentTest, TheFileOfAReplicaThatIsNeverElectedIsRefusedOrNamed) {
+  files_["/shard.conf"] += "target-sync-replicas 1\nsync-eligible no\n";
+  EXPECT_THAT(Read({.config = {"/shard.conf"}}),
+              StartsWith("refused: /shard.conf has sync-eligible no"));
+  files_["/valkey.conf"] += "slave-priority 0\n";
+  EXPECT_THAT(Read({.config = {"/valkey.conf"}}), HasSubstr("replica-priority 0 keeps no replica"));
+}
+
 TEST_F(DeploymentTest, AnyClusterOptionMakesAFileThatOfACluster) {
   files_["/c.conf"] = "cluster-require-full-coverage no\n";
   EXPECT_THAT(Read({.config = {"/c.conf"}, .server = "both"}), StartsWith("a c, b a, c b;"));
