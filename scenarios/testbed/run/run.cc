@@ -184,6 +184,9 @@ void Run::PlayPhases() {
   if (!controlled) StartFaults();
   if (!RunPhase(&Workload::Start)) return;
   RunUntil([this] { return ended_early_; }, stop_at_);
+  // A rolling restart can end a moment before its last primary is seen to take writes.
+  if (scenario_.upgrade.ends_story && outage_.out())
+    RunUntil([this] { return !outage_.out(); }, stop_at_);
   result_.outages_unended = outage_.out() && !controlled ? 1 : 0;
   // Outside a cluster the final checks stop nodes themselves.
   if (drawn_.shards == 0) outage_due_at_ = Instant::Never();

@@ -272,8 +272,8 @@ TEST(ValkeyModel, PausesWritesBeforeItFailsOverAtSigterm) {
 
 TEST(PlayTrial, AnOutageBeginsWithTheFirstWriteThatWaitsForASilentReplica) {
   Setting setting = SmallSetting(3, "5000");
-  setting.site = SpreadSite(1, 1, 3, {LayoutRole::kWitness}).value();
-  setting.options.simulated["target-sync-replicas"] = "1";
+  setting.site = SpreadSite(1, 2, 3).value();
+  setting.options.simulated["min-sync-replicas"] = "1";
   const int64_t silent_ms = PlayModel(setting, Question::kHost, false).outage_ms;
   EXPECT_LT(std::abs(PlayModel(setting, Question::kPartition, false).outage_ms - silent_ms), 300);
   // The primary now answers for about 2 s more.
@@ -292,6 +292,19 @@ TEST(PlayTrial, ASlowCommitIsNoOutage) {
   const Trial trial = PlayTrial(calm, NornServerFactory());
   EXPECT_GT(trial.acknowledged, 0);
   EXPECT_EQ(trial.outage_ms, 0);
+}
+
+TEST(PlayTrial, TheOutageOfTheLastRestartHasAnEnd) {
+  Setting setting = SmallSetting();
+  setting.site = SpreadSite(1, 1, 3, {LayoutRole::kWitness}).value();
+  setting.options.simulated["min-replicas-to-write"] = "1";
+  setting.writes_per_second = 25;
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    const Trial trial = PlayTrial(StoryOf(setting, Question::kRestart, seed),
+                                  ReleasesFactory(NornServerFactory(), nullptr));
+    EXPECT_GT(trial.outage_ms, 0) << seed;
+    EXPECT_FALSE(trial.unended) << seed;
+  }
 }
 
 TEST(PlayTrial, AWitnessVotesAndAnEndpointDoesNot) {
