@@ -93,8 +93,9 @@ class Testbed(unittest.TestCase):
         self.assertNotIn("hunter2", "".join([first.stdout, first.stderr, worse.stdout, *written]))
 
     def test_a_cluster_that_takes_no_writes_is_never_green(self):
-        self.assertIn("no figures", self.sim("whatif", *SMALL, "--set", "min-replicas-to-write=2", "--replicas", "1", "--faults", "kill",
-                                            code=1).stdout)
+        said = self.sim("whatif", *SMALL, "--set", "min-replicas-to-write=2", "--replicas", "1", "--faults", "kill", code=1).stdout
+        self.assertIn("no figures", said)
+        self.assertIn("min-replicas-to-write is 2, and a shard has 1: it never takes writes", said)
         self.write("idle.toml", 'name = "idle"\nduration = "1s"\n[node.options]\nmin-replicas-to-write = 2\n'
                    '[cluster]\nshards = 3\nseed_config = true\n[workload]\nwrite = 1\n')
         said = self.sim("run", "idle.toml", code=1).stderr
@@ -138,7 +139,7 @@ class Testbed(unittest.TestCase):
         self.write("sentinel.conf", "sentinel monitor shop 192.0.2.1 6379 2\n")
         said = self.sim("whatif", "--config", "sentinel.conf", *SMALL, "--endpoints", "2", "--set", "target-sync-replicas=1", "--faults",
                         "host,restart", "--writes-per-second", "50", "--max-outage", "2s", "--max-lost", "0", "--no-advice", "--report", "out").stdout
-        self.assertIn("5 nodes (with 1 witness and 2 endpoint-only nodes) in 1 shard", said)
+        self.assertIn("would replace a Sentinel set: 5 nodes (with 1 witness and 2 endpoint-only nodes) in 1 shard", said)
         self.assertIn("Sentinel itself is not modelled", said)
         written = next(name for name in os.listdir(os.path.join(self.folder, "out")) if re.fullmatch(r"host-\d\.toml", name))
         self.write("all.toml", re.sub(r"checks = \[.*?\]", 'checks = "all"', self.read("out/" + written), flags=re.S))

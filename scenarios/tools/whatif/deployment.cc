@@ -43,6 +43,7 @@ class DeploymentReader {
     if (site->Count(LayoutRole::kNoFailover) > 0 && !IsSet(kNoFailoverOption))
       options_.simulated.erase(kNoFailoverOption);
     NoteLimits(*site);
+    site->replaces = replaces_;
     site->notes.insert(site->notes.begin(), notes_.begin(), notes_.end());
     return Deployment{*std::move(site), options_};
   }
@@ -218,10 +219,10 @@ class DeploymentReader {
   }
 
   void NoteReplacement() {
+    replaces_ = sentinel_ ? "a Sentinel set" : "a server without cluster-enabled";
     notes_.push_back(fmt::format(
         "Sentinel itself is not modelled. This plays the norn shard that would replace {}.",
-        sentinel_ ? "the Sentinel set " + sentinel_->name
-                  : "a server without cluster-enabled, and its Sentinels"));
+        sentinel_ ? "the Sentinel set " + sentinel_->name : replaces_ + ", and its Sentinels"));
     if (config_path_.empty())
       notes_.emplace_back(
           "The data nodes are ASSUMED to have the default options; add their file with a second "
@@ -374,6 +375,9 @@ class DeploymentReader {
   }
 
   void NoteLimits(const Site& site) {
+    const auto is_on_loopback = [](const SiteNode& node) { return node.host == node.name; };
+    if (is_listed() && std::ranges::count_if(site.Nodes(), is_on_loopback) > 1)
+      notes_.emplace_back("Nodes on loopback addresses are ASSUMED to have a host each.");
     if (!is_listed()) {
       std::string assumed;
       if (!flags_.shards && !options_.single_shard())
@@ -405,6 +409,7 @@ class DeploymentReader {
   absl::StatusOr<std::string> config_;
   std::optional<SentinelSet> sentinel_;
   SiteOptions options_;
+  std::string replaces_;
   std::vector<std::string> notes_;
 };
 

@@ -32,6 +32,7 @@ struct Site {
   std::vector<std::string> notes;  // what was assumed, or left out
   // The names of the listed nodes without slots whose role no input tells.
   std::vector<std::string> unknown;
+  std::string replaces;  // the user's deployment, if this is the shard that would replace it
   bool zones_assumed = false;
   bool endpoint_clients = false;  // false: they use the normal ports
 

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/number.h"
 #include "engine/base/version.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/trace/page/json_text.h"
@@ -84,7 +85,9 @@ std::string StudyHeadline(const Study& study) {
   if (study.setting.valkey)
     return fmt::format("This is a model of Valkey, in which {}: {}", kModelNote,
                        ConditionsText(study));
-  return fmt::format("This simulates norn {}, not Valkey or Redis: {}", kVersion,
+  const std::string& replaces = study.setting.site.replaces;
+  return fmt::format("This simulates norn {}, not Valkey or Redis{}: {}", kVersion,
+                     replaces.empty() ? "" : ", as the shard that would replace " + replaces,
                      ConditionsText(study));
 }
 
@@ -110,6 +113,20 @@ Texts ShardLossWarnings(const Study& study) {
   return warnings;
 }
 
+void WarnOfRequiredReplicas(const Setting& setting, Texts& warnings) {
+  int64_t replicas = INT64_MAX;
+  for (const Site::Shard& shard : setting.site.shards)
+    replicas = std::min<int64_t>(replicas, std::ssize(shard) - 1);
+  for (const char* const name : {"min-replicas-to-write", "min-sync-replicas"}) {
+    const int64_t required = ParseInt64(setting.options.ValueOf(name)).value_or(0);
+    if (required == 0 || required < replicas) continue;
+    warnings.push_back(fmt::format("{} is {}, and a shard has {}: it {}.", name, required, replicas,
+                                   required > replicas
+                                       ? "never takes writes"
+                                       : "takes no writes while one of its nodes is down"));
+  }
+}
+
 bool AllEndpointsShareAZone(const Setting& setting) {
   if (!setting.site.endpoint_clients || setting.options.simulated.contains("endpoint-port"))
     return false;
@@ -126,6 +143,7 @@ Texts WarningsOf(const Study& study) {
   Texts warnings = ShardLossWarnings(study);
   for (std::string& one : SiteWarnings(setting.site, !setting.valkey))
     warnings.push_back(std::move(one));
+  WarnOfRequiredReplicas(setting, warnings);
   if (AllEndpointsShareAZone(setting))
     warnings.emplace_back("All endpoints lie within one zone: without it no client is served.");
   if (setting.options.single_shard() || !setting.site.others.empty()) return warnings;
