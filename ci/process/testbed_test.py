@@ -128,7 +128,10 @@ class Testbed(unittest.TestCase):
         self.assertIn("check=max_lost", self.sim("run", "example.toml", "--max-lost", str(run["writes_lost"] - 1), code=1).stdout)
         failed = self.sim("run", "example.toml", "--seeds", "1..2", "--max-outage", "10ms", "--junit", "run.xml", code=1)
         self.assertEqual(failed.stdout.count("check=max_outage"), 2)
-        self.assertIn("the bound is 10ms", self.read("run.xml"))
+        self.assertRegex(self.read("run.xml"), r"--max-outage=10ms --seed 1\n.*the bound is 10ms")
+        self.write("far.toml", self.read("example.toml").replace("target = 0", "target = 12"))
+        self.assertIn("target = 12 strikes node0", self.sim("run", "far.toml", "--max-lost", "0", "--report", "out", code=1).stderr)
+        self.assertIn('"check":"max_lost"', self.read("out/primary_cut_off-1.html"))
         self.assertIn("with its unit", self.sim("run", "example.toml", "--max-outage", "6", code=2).stderr)
 
     def test_a_figure_that_was_not_measured_meets_no_bound(self) -> None:

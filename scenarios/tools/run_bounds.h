@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "scenarios/testbed/run/drawn.h"
 #include "scenarios/testbed/run/report.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 
@@ -48,6 +49,19 @@ class RunBounds {
       result.failed_check = check;
       result.message = excess;
     }
+  }
+
+  // Drawn plans have targets above the number of nodes. In a plan that is held to a bound, such a one is more likely a mistake.
+  std::string TargetWarning(const Scenario& scenario, uint64_t seed) const {
+    if (Flags().empty() || !scenario.plan) return "";
+    const size_t nodes = Draw(scenario, seed).replicas + 1;
+    for (const faults::PlannedFault& fault : *scenario.plan) {
+      const std::optional<size_t> node = faults::MachineOf(fault, nodes);
+      if (node && fault.target >= nodes)
+        return fmt::format("  WARNING: there are {} nodes, so target = {} strikes node{}.\n", nodes,
+                           fault.target, *node);
+    }
+    return "";
   }
 
  private:

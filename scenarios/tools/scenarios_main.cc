@@ -76,11 +76,12 @@ struct SeedRange {
 };
 
 struct Arguments {
-  std::string Again() const {
-    std::string text = plant.empty() ? file : file + " --plant " + plant;
+  std::string FileAndBounds() const {
+    std::string text = file;
     for (const std::string& flag : bounds.Flags()) text += " " + flag;
     return text;
   }
+  std::string Again() const { return FileAndBounds() + (plant.empty() ? "" : " --plant " + plant); }
 
   std::string program;
   std::string file;
@@ -175,9 +176,10 @@ Played PlaySeed(const Scenario& scenario, const Arguments& arguments, const RunO
 std::string WritePage(const Scenario& scenario, const Arguments& arguments, uint64_t seed,
                       std::optional<uint64_t> hash) {
   const std::string command =
-      fmt::format("{} run {} --seed {}{}", arguments.program, arguments.file, seed,
+      fmt::format("{} run {} --seed {}{}", arguments.program, arguments.FileAndBounds(), seed,
                   arguments.plant.empty() ? "" : " --plant " + arguments.plant);
-  return WritePage(scenario, arguments.report, command, seed, hash);
+  return WritePage(scenario, arguments.report, command, seed, hash,
+                   [&arguments](RunResult& result) { arguments.bounds.Apply(result); });
 }
 
 // Every `stride`-th seed of the range, each with a line for people and three for the parent.
@@ -420,8 +422,10 @@ int RunCommand(const Arguments& arguments) {
     seeds->first = seeds->last = static_cast<uint64_t>(scenario->seed);
   }
   if (arguments.worker_stride != 0) return Work(*scenario, arguments, *seeds);
+  fmt::print(stderr, "{}", arguments.bounds.TargetWarning(*scenario, seeds->first));
   const double begun = Now();
-  CampaignState state({.files = {arguments.file}, .hashes = {0}, .plant = arguments.plant});
+  CampaignState state(
+      {.files = {arguments.FileAndBounds()}, .hashes = {0}, .plant = arguments.plant});
   if (one) {
     if (PlayAlone(*scenario, arguments, seeds->first, &state) == kUsage) return kUsage;
   } else if (!Crew(arguments, *seeds).Play(&state)) {

@@ -50,7 +50,7 @@ inline constexpr std::string_view kScenarioGuide =
 Play it:  norn-sim run FILE --seeds 1..10 --max-outage 3s --max-lost 0 --report DIR
 
 Other deployments:
-  layout = "a b, witness:c"       with cluster-single-shard = true: one highly available shard
+  layout = "a b, witness:c"       one highly available shard; add the option cluster-single-shard
   endpoint:ZONE                   in a layout: an endpoint-only node, which the clients use
   nofailover:ZONE                 in a layout: a replica that never takes over by itself
   simulated-clients = "endpoint"  as an option: the clients use each node's endpoint-port

@@ -1,9 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
+#include "scenarios/testbed/run/runner.h"
 #include "scenarios/testbed/spec/scenario.h"
 
 namespace norn::scenarios {
@@ -11,6 +13,7 @@ namespace norn::scenarios {
 // Plays the seed, watched, and writes its page into the folder; prints where it is, or why there is none. `command`: that plays it
 // again. `hash`: of an earlier run; nullopt: there was none. Returns the page's name in the folder, or "".
 std::string WritePage(const Scenario& scenario, const std::string& folder,
-                      const std::string& command, uint64_t seed, std::optional<uint64_t> hash);
+                      const std::string& command, uint64_t seed, std::optional<uint64_t> hash,
+                      const std::function<void(RunResult&)>& apply_bounds = nullptr);
 
 }  // namespace norn::scenarios

@@ -34,12 +34,14 @@ std::string FileNameOf(std::string text) {
 }  // namespace
 
 std::string WritePage(const Scenario& scenario, const std::string& folder,
-                      const std::string& command, uint64_t seed, std::optional<uint64_t> hash) {
+                      const std::string& command, uint64_t seed, std::optional<uint64_t> hash,
+                      const std::function<void(RunResult&)>& apply_bounds) {
   Timeline timeline;
   RunOptions options;
   options.seed = seed;
   options.timeline = &timeline;
-  const RunResult result = RunScenario(scenario, ServersOfAllReleases(), options);
+  RunResult result = RunScenario(scenario, ServersOfAllReleases(), options);
+  if (apply_bounds) apply_bounds(result);
   CHECK(!hash || result.hash == *hash);  // who is watched does the same
   const std::string name = fmt::format("{}-{}.html", FileNameOf(scenario.name), seed);
   const std::string path = (std::filesystem::path(folder) / name).string();
