@@ -100,7 +100,7 @@ class Tutorials(FolderCase):
         before, after = re.findall(r"^partition +[\d.]+ s \(1\) +[\d.]+ s \(1\) +(\d+) \(1\)", said, re.M)
         self.assertGreater(int(before), 0, said)
         self.assertIn(f" lost={before} result=pass", said)
-        self.assertIn("took over", said)
+        self.assertIn("DATA LOST: node3 took over", said)
         self.assertEqual(after, "0")
 
 
