@@ -273,7 +273,7 @@ TEST(ValkeyModel, PausesWritesBeforeItFailsOverAtSigterm) {
 TEST(PlayTrial, AnOutageBeginsWithTheFirstWriteThatWaitsForASilentReplica) {
   Setting setting = SmallSetting(3, "5000");
   setting.site = SpreadSite(1, 2, 3).value();
-  setting.options.simulated["min-sync-replicas"] = "1";
+  setting.options.simulated.insert({{"target-sync-replicas", "2"}, {"min-sync-replicas", "1"}});
   const int64_t silent_ms = PlayModel(setting, Question::kHost, false).outage_ms;
   EXPECT_LT(std::abs(PlayModel(setting, Question::kPartition, false).outage_ms - silent_ms), 300);
   // The primary now answers for about 2 s more.
