@@ -253,7 +253,10 @@ class DeploymentReader {
                       names));
       return absl::OkStatus();
     }
-    const absl::StatusOr<Site> with = SiteIn(zones);
+    // D2: a risk that witnesses would add only to an assumed number of zones is no reason to refuse.
+    const bool may_add_zones = !flags_.zones && PlacesWithHalfOfVotes(*without).empty();
+    const absl::StatusOr<Site> with =
+        SiteIn(may_add_zones ? zones + std::min(without->unknown.size(), kSiteNodesMax) : zones);
     roles_.otherwise.reset();
     // Without their zones, only a site that needs no further vote can do without them.
     if (PlacesWithHalfOfVotes(*without) !=
