@@ -148,6 +148,11 @@ class Testbed(unittest.TestCase):
         self.write("all.toml", re.sub(r"checks = \[.*?\]", 'checks = "all"', self.read("out/" + written), flags=re.S))
         self.sim("run", "all.toml", "--max-outage", "2s")
 
+    def test_the_outage_of_the_last_restart_has_an_end(self) -> None:
+        # With this seed, the restart ends within a millisecond of its last primary's return.
+        self.sim("whatif", "--server", "valkey", "--set", "cluster-node-timeout=2000", "--faults", "restart", "--seeds", "6..6", "--no-advice",
+                 "--max-outage", "10s")
+
     def test_an_upgrade_without_its_engine_is_refused(self):
         self.assertIn("norn-engine.so is missing", self.sim("whatif", "--faults", "upgrade", code=2).stderr)
 

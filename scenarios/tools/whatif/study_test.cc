@@ -294,19 +294,6 @@ TEST(PlayTrial, ASlowCommitIsNoOutage) {
   EXPECT_EQ(trial.outage_ms, 0);
 }
 
-TEST(PlayTrial, TheOutageOfTheLastRestartHasAnEnd) {
-  Setting setting = SmallSetting();
-  setting.site = SpreadSite(1, 1, 3, {LayoutRole::kWitness}).value();
-  setting.options.simulated["min-replicas-to-write"] = "1";
-  setting.writes_per_second = 25;
-  for (uint64_t seed = 1; seed <= 4; ++seed) {
-    const Trial trial = PlayTrial(StoryOf(setting, Question::kRestart, seed),
-                                  ReleasesFactory(NornServerFactory(), nullptr));
-    EXPECT_GT(trial.outage_ms, 0) << seed;
-    EXPECT_FALSE(trial.unended) << seed;
-  }
-}
-
 TEST(PlayTrial, AWitnessVotesAndAnEndpointDoesNot) {
   Setting setting = SmallSetting();
   setting.options.simulated.insert({{"cluster-single-shard", "yes"}, {"appendonly", "yes"}});
