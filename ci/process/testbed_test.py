@@ -93,8 +93,9 @@ class Testbed(unittest.TestCase):
         self.assertNotIn("hunter2", "".join([first.stdout, first.stderr, worse.stdout, *written]))
 
     def test_a_cluster_that_takes_no_writes_is_never_green(self):
-        self.assertIn("no figures", self.sim("whatif", *SMALL, "--set", "min-replicas-to-write=2", "--replicas", "1", "--faults", "kill",
-                                            code=1).stdout)
+        said = self.sim("whatif", *SMALL, "--set", "min-replicas-to-write=2", "--replicas", "1", "--faults", "kill", code=1).stdout
+        self.assertIn("no figures", said)
+        self.assertIn("min-replicas-to-write is 2, and a shard has 1: it never takes writes", said)
         self.write("idle.toml", 'name = "idle"\nduration = "1s"\n[node.options]\nmin-replicas-to-write = 2\n'
                    '[cluster]\nshards = 3\nseed_config = true\n[workload]\nwrite = 1\n')
         said = self.sim("run", "idle.toml", code=1).stderr
@@ -127,7 +128,10 @@ class Testbed(unittest.TestCase):
         self.assertIn("check=max_lost", self.sim("run", "example.toml", "--max-lost", str(run["writes_lost"] - 1), code=1).stdout)
         failed = self.sim("run", "example.toml", "--seeds", "1..2", "--max-outage", "10ms", "--junit", "run.xml", code=1)
         self.assertEqual(failed.stdout.count("check=max_outage"), 2)
-        self.assertIn("the bound is 10ms", self.read("run.xml"))
+        self.assertRegex(self.read("run.xml"), r"--max-outage=10ms --seed 1\n.*the bound is 10ms")
+        self.write("far.toml", self.read("example.toml").replace("target = 0", "target = 12"))
+        self.assertIn("target = 12 strikes node0", self.sim("run", "far.toml", "--max-lost", "0", "--report", "out", code=1).stderr)
+        self.assertIn('"check":"max_lost"', self.read("out/primary_cut_off-1.html"))
         self.assertIn("with its unit", self.sim("run", "example.toml", "--max-outage", "6", code=2).stderr)
 
     def test_a_figure_that_was_not_measured_meets_no_bound(self) -> None:
@@ -138,11 +142,16 @@ class Testbed(unittest.TestCase):
         self.write("sentinel.conf", "sentinel monitor shop 192.0.2.1 6379 2\n")
         said = self.sim("whatif", "--config", "sentinel.conf", *SMALL, "--endpoints", "2", "--set", "target-sync-replicas=1", "--faults",
                         "host,restart", "--writes-per-second", "50", "--max-outage", "2s", "--max-lost", "0", "--no-advice", "--report", "out").stdout
-        self.assertIn("5 nodes (with 1 witness and 2 endpoint-only nodes) in 1 shard", said)
+        self.assertIn("would replace a Sentinel set: 5 nodes (with 1 witness and 2 endpoint-only nodes) in 1 shard", said)
         self.assertIn("Sentinel itself is not modelled", said)
         written = next(name for name in os.listdir(os.path.join(self.folder, "out")) if re.fullmatch(r"host-\d\.toml", name))
         self.write("all.toml", re.sub(r"checks = \[.*?\]", 'checks = "all"', self.read("out/" + written), flags=re.S))
         self.sim("run", "all.toml", "--max-outage", "2s")
+
+    def test_the_outage_of_the_last_restart_has_an_end(self) -> None:
+        # With this seed, the restart ends within a millisecond of its last primary's return.
+        self.sim("whatif", "--server", "valkey", "--set", "cluster-node-timeout=2000", "--faults", "restart", "--seeds", "6..6", "--no-advice",
+                 "--max-outage", "10s")
 
     def test_an_upgrade_without_its_engine_is_refused(self):
         self.assertIn("norn-engine.so is missing", self.sim("whatif", "--faults", "upgrade", code=2).stderr)

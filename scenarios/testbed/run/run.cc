@@ -4,14 +4,15 @@
 #include <utility>
 #include "scenarios/testbed/checkers/cluster/agreement.h"
 #include "scenarios/testbed/checkers/error_judge.h"
+#include "scenarios/testbed/nodes/commit_stalls.h"
 #include "scenarios/testbed/nodes/logged_in.h"
 #include "scenarios/testbed/nodes/tls_room.h"
+#include "scenarios/testbed/run/endpoint_clients.h"
 #include "scenarios/testbed/run/exclusive_workload.h"
 #include "scenarios/testbed/run/fault_targets.h"
 #include "scenarios/testbed/run/guarantees.h"
 #include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/drill_rows.h"
-#include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/testbed/trace/bus_tap.h"
 #include "scenarios/testbed/trace/cluster_roles.h"
@@ -27,43 +28,35 @@ constexpr Duration kControlledRunMax = Duration::Seconds(86400);
 constexpr Costs kCostOfDeath = cost::kAbsence | cost::kDeath | cost::kOlderCopy;
 constexpr size_t kKeptLogBytesMax = size_t{16} << 20;
 
-// Tells whether clients depend on the endpoint-only nodes of a layout, and none of these serves.
-bool AllEndpointsAreDown(const Drawn& drawn, const std::vector<ServerHost*>& hosts) {
-  bool has_any = false;
-  for (size_t node = 0; node < drawn.places.size(); ++node) {
-    if (drawn.places[node].shard != kShardOfEndpoint) continue;
-    if (hosts[node]->serving() && hosts[node]->node()->state() == sim::NodeState::kRunning)
-      return false;
-    has_any = true;
-  }
-  return has_any && drawn.Option("endpoint-port").empty();
-}
+// Tells the meter each millisecond from `next_at` on whether all slots take writes. A stalled commit counts from its beginning.
+class OutageSampler final : public Checker {
+ public:
+  OutageSampler(const CheckerContext& context, std::function<bool()> accepts_writes,
+                OutageMeter& meter, Instant& next_at)
+      : Checker(context),
+        accepts_writes_(std::move(accepts_writes)),
+        meter_(meter),
+        next_at_(next_at),
+        stalls_(context.scenario, context.hosts.size()) {}
 
-// Returns how many writes that endpoints have acknowledged are missing from the last read of their key, and marks them on the timeline, if
-// there is one. CheckTerms cannot count them: it needs the node that ran each write.
-uint64_t CountLostAtEndpoints(const ClusterHistory& history, const Reigns& terms,
-                              Timeline* timeline) {
-  std::vector<const ListRead*> last(history.keys.size());
-  for (const ListRead& read : history.reads) {
-    if (!read.of_replica) last[read.key] = &read;
+  void OnStep() override {
+    const Instant now = context_.world.now();
+    if (now < next_at_) return;
+    next_at_ = now + Duration::Millis(1);
+    Instant stalled = now;
+    for (size_t node = 0; node < context_.hosts.size(); ++node)
+      stalled =
+          std::min(stalled, stalls_.StalledSince(node, *context_.hosts[node], now).value_or(now));
+    if (stalled < now) meter_.Look(false, stalled.ns);
+    meter_.Look(stalled == now && accepts_writes_(), now.ns);
   }
-  uint64_t lost = 0;
-  for (WriteId id = 1; id <= history.writes.size(); ++id) {
-    const ListWrite& write = history.Write(id);
-    const ListRead* const read = last[write.key];
-    if (write.outcome != Outcome::kAcked || write.node != kUnknownNode || read == nullptr) continue;
-    if (read->invoke_ns <= write.complete_ns || std::ranges::count(read->list, id) > 0) continue;
-    ++lost;
-    if (timeline == nullptr) continue;
-    // Of two primaries at one time, it is the older that loses writes.
-    for (const ReignNumber term : terms.Succession(history.keys[write.key].slot)) {
-      if (terms.all()[term].end_ns < write.invoke_ns) continue;
-      timeline->Lost(terms.all()[term].node, write.complete_ns);
-      break;
-    }
-  }
-  return lost;
-}
+
+ private:
+  const std::function<bool()> accepts_writes_;
+  OutageMeter& meter_;
+  Instant& next_at_;
+  CommitStalls stalls_;
+};
 
 }  // namespace
 
@@ -151,6 +144,13 @@ void Run::AddCheckers() {
     if (row.make != nullptr && Applies(row, scenario_) && IsEnforced(row.id, scenario_))
       checkers_.push_back(row.make(*context_));
   }
+  const auto accepts_writes = [this] {
+    if (drawn_.shards == 0 && !scenario_.drill.enabled())
+      return hosts()[services_.primary()]->TakesWrites();
+    return nodes_.AllSlotsTakeWrites() && !AllEndpointsAreDown(drawn_, hosts());
+  };
+  checkers_.push_back(
+      std::make_unique<OutageSampler>(*context_, accepts_writes, outage_, outage_due_at_));
 }
 
 void Run::RecordTimeline() {
@@ -184,6 +184,9 @@ void Run::PlayPhases() {
   if (!controlled) StartFaults();
   if (!RunPhase(&Workload::Start)) return;
   RunUntil([this] { return ended_early_; }, stop_at_);
+  // A rolling restart can end a moment before its last primary is seen to take writes.
+  if (scenario_.upgrade.ends_story && outage_.out())
+    RunUntil([this] { return !outage_.out(); }, stop_at_);
   result_.outages_unended = outage_.out() && !controlled ? 1 : 0;
   // Outside a cluster the final checks stop nodes themselves.
   if (drawn_.shards == 0) outage_due_at_ = Instant::Never();
@@ -236,12 +239,6 @@ void Run::OnStep() {
   observer_->Look();
   for (const auto& checker : checkers_) checker->OnStep();
   if (recorder_ != nullptr) recorder_->Look();
-  if (world_.now() < outage_due_at_) return;
-  outage_due_at_ = world_.now() + Duration::Millis(1);
-  const bool any_may_lead = drawn_.shards > 0 || scenario_.drill.enabled();
-  outage_.Look(any_may_lead ? nodes_.AllSlotsTakeWrites() && !AllEndpointsAreDown(drawn_, hosts())
-                            : hosts()[services_.primary()]->TakesWrites(),
-               world_.now().ns);
 }
 
 void Run::Sees(sim::World& world, const sim::Node& machine) { onlooker_->Sees(world, machine); }
@@ -415,9 +412,10 @@ void Run::Decide() {
         observer_->CheckTerms(HasSteps(scenario_) ? cost::kBreaksTerms : cost::kNothing);
     result_.writes_survived = fate.survived;
     result_.writes_lost = fate.lost;
-    if (!drawn_.places.empty())
-      result_.writes_lost += CountLostAtEndpoints(lists_.history, observer_->reigns(), timeline());
-    if (recorder_ != nullptr && fate.lost > 0) MarkLostWrites(lists_.history, *timeline());
+    // CheckTerms needs the node that ran each write.
+    if (ClientsUseEndpoints(drawn_)) result_.writes_lost += CountLostAtEndpoints(lists_.history);
+    if (recorder_ != nullptr && result_.writes_lost > 0)
+      MarkLostWrites(lists_.history, observer_->reigns(), *timeline());
   }
   if (const CheckRow* const failed = FirstFailedCheck(tallies(), scenario_)) {
     result_.failed_check = failed->name;

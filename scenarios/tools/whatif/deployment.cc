@@ -12,6 +12,7 @@
 #include "engine/base/number.h"
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
+#include "engine/base/words.h"
 #include "net/tools/status/bundle.h"
 #include "scenarios/testbed/spec/story_options.h"
 #include "scenarios/tools/whatif/sentinel_file.h"
@@ -37,8 +38,12 @@ class DeploymentReader {
     if (options_.single_shard() && site->shards.size() > 1)
       return Refusal("cluster-single-shard allows one shard, and the layout has {}",
                      site->shards.size());
-    ChooseClients(*site);
+    if (absl::Status status = ChooseClients(*site); !status.ok()) return status;
+    // The listing shows which nodes have it; the file may be of one of them.
+    if (site->Count(LayoutRole::kNoFailover) > 0 && !IsSet(kNoFailoverOption))
+      options_.simulated.erase(kNoFailoverOption);
     NoteLimits(*site);
+    site->replaces = replaces_;
     site->notes.insert(site->notes.begin(), notes_.begin(), notes_.end());
     return Deployment{*std::move(site), options_};
   }
@@ -46,6 +51,7 @@ class DeploymentReader {
  private:
   static constexpr size_t kUsualShards = 3;
   static constexpr size_t kUsualZones = 3;
+  static constexpr const char* kNoFailoverOption = "cluster-replica-no-failover";
 
   template <typename... Args>
   static absl::Status Refusal(fmt::format_string<Args...> format, Args&&... args) {
@@ -135,6 +141,14 @@ class DeploymentReader {
     absl::StatusOr<SiteOptions> options = ReadSiteOptions(config_path_, settings, files);
     if (!options.ok()) return options.status();
     options_ = *std::move(options);
+    const bool is_synchronous = options_.ValueOf("target-sync-replicas") != "0" ||
+                                options_.ValueOf("min-sync-replicas") != "0";
+    if (is_synchronous && flags_.server != "valkey" && options_.ValueOf("sync-eligible") == "no" &&
+        !IsSet("sync-eligible"))
+      return Refusal(
+          "{} has sync-eligible no, which all data nodes would get; give the file of a node that "
+          "may become primary",
+          config_path_);
     if (options_.holds_data) return absl::OkStatus();
     return Refusal(
         "these are the options of a witness or an endpoint-only node; give those of a data node "
@@ -144,10 +158,6 @@ class DeploymentReader {
   // All simulated data nodes get the same options, so real ones that differ are another deployment.
   absl::Status CompareNodesOfBundle() {
     if (flags_.bundle.empty() || !flags_.config.empty()) return absl::OkStatus();
-    const std::string no_failover = "cluster-replica-no-failover";
-    // The listing has it for each node.
-    if (!IsSet(no_failover) && options_.ValueOf(no_failover) == "yes")
-      options_.simulated.erase(no_failover);
     const std::string pattern = InBundle(fmt::format("{}/*/{}", net::status::kBundleNodesDirectory,
                                                      net::status::kBundleSettingsFile));
     for (const std::string& path : files_.glob(pattern)) {
@@ -157,7 +167,7 @@ class DeploymentReader {
       std::map<std::string, std::string> either = other->simulated;
       either.insert(options_.simulated.begin(), options_.simulated.end());
       for (const auto& [name, value] : either) {
-        if (name == no_failover || other->ValueOf(name) == options_.ValueOf(name)) continue;
+        if (name == kNoFailoverOption || other->ValueOf(name) == options_.ValueOf(name)) continue;
         return Refusal(
             "{} and {} differ in {}, but all data nodes are simulated with the same options; "
             "choose with --set {}=VALUE",
@@ -168,8 +178,9 @@ class DeploymentReader {
   }
 
   bool IsSet(std::string_view name) const {
-    return std::ranges::any_of(
-        flags_.set, [name](const std::string& setting) { return setting.starts_with(name); });
+    return std::ranges::any_of(flags_.set, [name](const std::string& setting) {
+      return WordIs(setting.substr(0, setting.find('=')), name);
+    });
   }
 
   absl::Status CheckFlags() {
@@ -201,19 +212,25 @@ class DeploymentReader {
     if (!options_.single_shard() || flags_.server == "norn") return absl::OkStatus();
     return Refusal(
         "Valkey would need Sentinel for this deployment, and Sentinel is not modelled. --server "
-        "norn plays one highly available shard; a cluster needs cluster-enabled yes, without "
-        "cluster-single-shard");
+        "norn plays one highly available shard{}",
+        options_.standalone && !sentinel_
+            ? ". If the file is of a cluster, add --set cluster-enabled=yes"
+            : "");
   }
 
   void NoteReplacement() {
+    replaces_ = sentinel_ ? "a Sentinel set" : "a server without cluster-enabled";
     notes_.push_back(fmt::format(
         "Sentinel itself is not modelled. This plays the norn shard that would replace {}.",
-        sentinel_ ? "the Sentinel set " + sentinel_->name
-                  : "a server without cluster-enabled, and its Sentinels"));
+        sentinel_ ? "the Sentinel set " + sentinel_->name : replaces_ + ", and its Sentinels"));
     if (config_path_.empty())
       notes_.emplace_back(
           "The data nodes are ASSUMED to have the default options; add their file with a second "
           "--config.");
+    if (options_.ValueOf("replica-priority") == "0")
+      notes_.emplace_back(
+          "replica-priority 0 keeps no replica of a norn shard from taking over; "
+          "cluster-replica-no-failover does.");
     if (IsSet(kNodeTimeoutOption)) return;
     notes_.emplace_back(sentinel_ ? "cluster-node-timeout is Sentinel's down-after-milliseconds."
                                   : "The default cluster-node-timeout is ASSUMED; add your "
@@ -236,7 +253,10 @@ class DeploymentReader {
                       names));
       return absl::OkStatus();
     }
-    const absl::StatusOr<Site> with = SiteIn(zones);
+    // D2: a risk that witnesses would add only to an assumed number of zones is no reason to refuse.
+    const bool may_add_zones = !flags_.zones && PlacesWithHalfOfVotes(*without).empty();
+    const absl::StatusOr<Site> with =
+        SiteIn(may_add_zones ? zones + std::min(without->unknown.size(), kSiteNodesMax) : zones);
     roles_.otherwise.reset();
     // Without their zones, only a site that needs no further vote can do without them.
     if (PlacesWithHalfOfVotes(*without) !=
@@ -281,7 +301,7 @@ class DeploymentReader {
   std::vector<LayoutRole> OtherRoles() const {
     const bool needs_witness =
         (options_.single_shard() || options_.elastic_shards > 0 || !flags_.replicas) &&
-        Shards() == 1 && Replicas() == 1;
+        Shards() == 1 && Replicas() == 1 && flags_.server != "valkey";
     std::vector<LayoutRole> roles(flags_.witnesses.value_or(needs_witness ? 1 : 0),
                                   LayoutRole::kWitness);
     roles.insert(roles.end(), flags_.endpoints, LayoutRole::kEndpoint);
@@ -337,22 +357,30 @@ class DeploymentReader {
 
   // A client of an isolated endpoint soon waits for another shard, and so writes little that can be lost. Assuming such clients would
   // hide what cluster clients lose.
-  void ChooseClients(const Site& site) {
-    if (site.shards.size() == 1 || !options_.simulated.contains("endpoint-port") ||
-        IsSet("endpoint-port"))
-      return;
-    if (site.Count(LayoutRole::kEndpoint) > 0) {
-      notes_.emplace_back(
-          "No client is ASSUMED to use the normal ports, where a partition can lose more writes.");
-      return;
+  absl::Status ChooseClients(Site& site) {
+    const bool has_nodes = site.Count(LayoutRole::kEndpoint) > 0;
+    const bool has_endpoints =
+        flags_.server != "valkey" && (has_nodes || options_.simulated.contains("endpoint-port"));
+    site.endpoint_clients = flags_.clients == "endpoint";
+    if (site.endpoint_clients && !has_endpoints)
+      return Refusal(
+          "--clients endpoint requires norn with endpoint-only nodes, or with endpoint-port");
+    if (flags_.clients.empty() && has_endpoints) {
+      site.endpoint_clients = has_nodes || site.shards.size() == 1;
+      notes_.emplace_back(site.endpoint_clients
+                              ? "All clients are ASSUMED to use the endpoints. At the normal ports "
+                                "a partition can lose more writes: see --clients cluster."
+                              : "Cluster clients are ASSUMED. If all clients use the endpoints, "
+                                "add --clients endpoint.");
     }
-    options_.simulated.erase("endpoint-port");
-    notes_.emplace_back(
-        "Cluster clients are ASSUMED. If all clients use the endpoints, add --set "
-        "endpoint-port=6380.");
+    if (!site.endpoint_clients) options_.simulated.erase("endpoint-port");
+    return absl::OkStatus();
   }
 
   void NoteLimits(const Site& site) {
+    const auto is_on_loopback = [](const SiteNode& node) { return node.host == node.name; };
+    if (is_listed() && std::ranges::count_if(site.Nodes(), is_on_loopback) > 1)
+      notes_.emplace_back("Nodes on loopback addresses are ASSUMED to have a host each.");
     if (!is_listed()) {
       std::string assumed;
       if (!flags_.shards && !options_.single_shard())
@@ -360,6 +388,11 @@ class DeploymentReader {
       if (!KnowsReplicas()) assumed += fmt::format(" --replicas {}", Replicas());
       if (!flags_.witnesses && site.Count(LayoutRole::kWitness) > 0) assumed += " --witnesses 1";
       if (!assumed.empty()) notes_.push_back(fmt::format("The layout is ASSUMED:{}.", assumed));
+      if (!KnowsReplicas() && Replicas() > 1)
+        notes_.push_back(
+            fmt::format("With fewer than {} replicas, these options stop a shard's writes when it "
+                        "loses a node. Give your number with --replicas.",
+                        Replicas()));
     }
     if (options_.elastic_shards > 0)
       notes_.emplace_back(
@@ -379,6 +412,7 @@ class DeploymentReader {
   absl::StatusOr<std::string> config_;
   std::optional<SentinelSet> sentinel_;
   SiteOptions options_;
+  std::string replaces_;
   std::vector<std::string> notes_;
 };
 

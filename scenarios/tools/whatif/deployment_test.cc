@@ -93,6 +93,28 @@ TEST_F(DeploymentTest, NodesWithoutSlotsAreNamedIfTheMajorityDependsOnThem) {
               AllOf(StartsWith("a b nofailover:c;"), HasSubstr("ASSUMED to be spare")));
 }
 
+TEST_F(DeploymentTest, TheFileOfOneReplicaForbidsNoFailoverOfAnother) {
+  files_["/nodes"] += Line('4', "slave,nofailover");
+  files_["/shard.conf"] += "cluster-replica-no-failover yes\n";
+  EXPECT_THAT(Read({.config = {"/shard.conf"}, .nodes = "/nodes"}),
+              AllOf(StartsWith("a b nofailover:c;"), Not(HasSubstr("no-failover=yes"))));
+  EXPECT_THAT(Read({.set = {"Cluster-Replica-No-Failover=yes"}, .nodes = "/nodes"}),
+              HasSubstr("no-failover=yes"));
+}
+
+TEST_F(DeploymentTest, TheFileOfAReplicaThatIsNeverElectedIsRefusedOrNamed) {
+  files_["/shard.conf"] += "target-sync-replicas 1\nsync-eligible no\n";
+  EXPECT_THAT(Read({.config = {"/shard.conf"}}),
+              StartsWith("refused: /shard.conf has sync-eligible no"));
+  files_["/valkey.conf"] += "slave-priority 0\n";
+  EXPECT_THAT(Read({.config = {"/valkey.conf"}}), HasSubstr("replica-priority 0 keeps no replica"));
+}
+
+TEST_F(DeploymentTest, AnyClusterOptionMakesAFileThatOfACluster) {
+  files_["/c.conf"] = "cluster-require-full-coverage no\n";
+  EXPECT_THAT(Read({.config = {"/c.conf"}, .server = "both"}), StartsWith("a c, b a, c b;"));
+}
+
 TEST_F(DeploymentTest, ABundleHasTheRolesAndItsDataNodesMustAgree) {
   files_["/b/nodes.conf"] = files_["/nodes"] + Line('4', "master");
   files_["/b/status.json"] =
@@ -149,7 +171,10 @@ TEST_F(DeploymentTest, SeveralShardsHaveClusterClientsUnlessAFlagAsksForEndpoint
   EXPECT_THAT(Read({.config = {"/e.conf"}}),
               AllOf(HasSubstr("15000 save="), HasSubstr("Cluster clients are ASSUMED")));
   EXPECT_THAT(Read({.config = {"/e.conf"}, .shards = 1}), HasSubstr("endpoint-port=6380 save="));
-  EXPECT_THAT(Read({.set = {"endpoint-port=1"}}), HasSubstr("endpoint-port=6380 save="));
+  EXPECT_THAT(Read({.set = {"endpoint-port=1"}}), HasSubstr("Cluster clients are ASSUMED"));
+  EXPECT_THAT(Read({.config = {"/e.conf"}, .clients = "endpoint"}),
+              HasSubstr("endpoint-port=6380 save="));
+  EXPECT_THAT(Read({.clients = "endpoint"}), StartsWith("refused"));
 }
 
 TEST_F(DeploymentTest, TheNumberOfZonesIsAssumedOnlyIfNoFlagGivesIt) {

@@ -190,6 +190,17 @@ TEST(Study, AnEmptiedShardMeetsNoBound) {
   EXPECT_TRUE(passes({{}, ReadBaseline(StudyJson(study)).value()}));
 }
 
+TEST(Study, WarnsOfEndpointsWithinOneZone) {
+  Study study = StudyByFormula("5000");
+  Site& site = study.setting.site;
+  site.endpoint_clients = true;
+  site.others = {{"one", "one", "a", LayoutRole::kEndpoint},
+                 {"two", "two", "a", LayoutRole::kEndpoint}};
+  EXPECT_THAT(StudyText(study), HasSubstr("All endpoints lie"));
+  site.others[1].zone = "b";
+  EXPECT_THAT(StudyText(study), testing::Not(HasSubstr("All endpoints lie")));
+}
+
 TEST(Study, NamesOfTheUserStayText) {
   Study study = StudyByFormula("5000");
   study.setting.site.notes = {"<script>\x1b"};
@@ -259,6 +270,30 @@ TEST(ValkeyModel, PausesWritesBeforeItFailsOverAtSigterm) {
   EXPECT_EQ(trial.lost, 0);
 }
 
+TEST(PlayTrial, AnOutageBeginsWithTheFirstWriteThatWaitsForASilentReplica) {
+  Setting setting = SmallSetting(3, "5000");
+  setting.site = SpreadSite(1, 2, 3).value();
+  setting.options.simulated.insert({{"target-sync-replicas", "2"}, {"min-sync-replicas", "1"}});
+  const int64_t silent_ms = PlayModel(setting, Question::kHost, false).outage_ms;
+  EXPECT_LT(std::abs(PlayModel(setting, Question::kPartition, false).outage_ms - silent_ms), 300);
+  // The primary now answers for about 2 s more.
+  setting.options.simulated["durability-max-lag"] = "2";
+  EXPECT_LT(std::abs(PlayModel(setting, Question::kPartition, false).outage_ms + 2000 - silent_ms),
+            500);
+}
+
+TEST(PlayTrial, ASlowCommitIsNoOutage) {
+  Setting setting = SmallSetting(3, "5000");
+  setting.options.simulated["target-sync-replicas"] = "1";
+  setting.latency_ns = Duration::Millis(100).ns;
+  setting.writes_per_second = 10;
+  Scenario calm = StoryOf(setting, Question::kKill, 1);
+  calm.plan.reset();
+  const Trial trial = PlayTrial(calm, NornServerFactory());
+  EXPECT_GT(trial.acknowledged, 0);
+  EXPECT_EQ(trial.outage_ms, 0);
+}
+
 TEST(PlayTrial, AWitnessVotesAndAnEndpointDoesNot) {
   Setting setting = SmallSetting();
   setting.options.simulated.insert({{"cluster-single-shard", "yes"}, {"appendonly", "yes"}});
@@ -273,15 +308,26 @@ TEST(PlayTrial, AWitnessVotesAndAnEndpointDoesNot) {
 TEST(PlayTrial, CountsTheLostWritesOfEndpoints) {
   Setting setting = SmallSetting();
   setting.site = SpreadSite(1, 0, 3, {LayoutRole::kEndpoint}).value();
+  setting.site.endpoint_clients = true;
   setting.options.simulated["save"] = "";
   const Trial trial = PlayModel(setting, Question::kReturn, false);
   EXPECT_GT(trial.lost, 20);
   EXPECT_EQ(trial.shard_loss, ShardLoss::kAllData);
 }
 
+TEST(PlayTrial, AnEndpointPortAloneChangesNoClient) {
+  Setting setting = SmallSetting(3, "2000");
+  setting.options.simulated["endpoint-port"] = "6380";
+  const int64_t of_cluster_clients = PlayModel(setting, Question::kPartition, false).lost;
+  setting.site.endpoint_clients = true;
+  EXPECT_GT(of_cluster_clients, 2 * PlayModel(setting, Question::kPartition, false).lost);
+}
+
 TEST(PlayTrial, TheLossOfTheOnlyEndpointIsAnOutage) {
   Setting setting = SmallSetting();
   setting.site.others = {{"proxy", setting.site.shards[0][0].host, "a", LayoutRole::kEndpoint}};
+  EXPECT_FALSE(PlayModel(setting, Question::kHost, false).unended);
+  setting.site.endpoint_clients = true;
   EXPECT_TRUE(PlayModel(setting, Question::kHost, false).unended);
   setting.options.simulated["endpoint-port"] = "6380";
   EXPECT_FALSE(PlayModel(setting, Question::kHost, false).unended);
