@@ -108,6 +108,13 @@ class UnchangedSuites(SweepCase):
         (self.folder / "suite.py").write_text("import os, redis\nassert redis.RedisCluster.from_url(os.environ['REDIS_URL']).incr('n') == 1")
         self.assertRegex(self.sweep(f"{PYTHON} suite.py", "--faults", "drop-reply", code=1), "repeat: .*1:drop-reply --as cluster")
 
+    def test_a_program_for_the_simulator_gets_a_cluster_in_stepped_time(self) -> None:
+        for program in ("redis-cli -e -c -p $NORN_PORT get b", "redis-cli -p $NORN_CONTROL pass 1s; cli -c get b",
+                        "test $(cli time | head -1) -lt 1710000000"):
+            with self.subTest(program):
+                said = self.sweep(CLI + program, "--faults", "drop-reply", code=1)
+                self.assertIn("repeat: norn-sim serve --stepped --fault 1:drop-reply --as cluster", said)
+
     def test_a_fixed_port_follows_the_primary(self) -> None:
         port = free_port()
         said = self.sweep(f"until redis-cli -e -p {port} -n 3 mset a 1 b 2; do :; done", "--port", str(port), "--control", "0",
@@ -156,6 +163,7 @@ class Reports(SweepCase):
     def test_a_hang_is_waited_for_once(self) -> None:
         program = CLI + "for i in 1 2 3; do cli get k:$i || { echo stuck; sleep 1000; }; done"
         said = self.call(NORN_SIM, "serve", "--sweep", "--port", "0", "--faults", "drop-reply", "--run", program, code=1)
+        self.assertGreaterEqual(int(re.findall(r"no end within (\d+) s", said)[0]), 30)
         self.assertEqual(findings(said), {"lost reply | GET k:* | no end"})
         self.assertIn("| stuck", said)
         self.assertIn("2 left out", said)

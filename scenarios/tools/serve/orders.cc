@@ -131,6 +131,7 @@ Orders::Orders(ServedCluster& cluster, double speed)
 }
 
 OrderPending Orders::Give(Words words) {
+  any_given_ = true;
   if (words.empty()) return Fail("no order; `orders` lists them");
   const OrderRow* const row = Find(Lower(words.front()));
   if (row == nullptr) return Fail(fmt::format("no such order: {}; `orders` lists them", words[0]));

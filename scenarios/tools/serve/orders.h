@@ -22,6 +22,7 @@ class Orders {
   explicit Orders(ServedCluster& cluster, double speed = 1);
 
   OrderPending Give(Words words);
+  bool any_given() const { return any_given_; }
   CommandFaults& command_faults() { return command_faults_; }
 
   // Virtual seconds that pass in one of the caller's.
@@ -90,6 +91,7 @@ class Orders {
   std::map<uint64_t, Undo> lasting_;
   uint64_t next_lasting_ = 0;
   double speed_;
+  bool any_given_ = false;
   std::string error_;
 };
 

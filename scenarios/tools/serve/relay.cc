@@ -137,7 +137,7 @@ void Relay::Ask(Line& line, Request request, std::string_view bytes) {
 // Gives the request its number, if it gets one.
 void Relay::List(const Line& line, Request& request) {
   const Request::Command& last = request.commands.back();
-  seen_.request = true;
+  if (!seen_.first_door) seen_.first_door = line.door_;
   seen_.cluster_command |= last.name == "cluster";
   if (request.queued || request.sets_up || request.ends_pairing || commands_.size() == kCommandsMax)
     return;

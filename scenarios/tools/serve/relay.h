@@ -122,7 +122,7 @@ class Relay {
   // The first so many that clients have sent, without those that set up a connection. A transaction is one.
   const std::vector<SentCommand>& commands() const { return commands_; }
   struct Seen {
-    bool request = false;
+    std::optional<size_t> first_door;  // of the first request
     bool cluster_command = false;
     bool fault = false;  // a trap with a number has fired
   };

@@ -102,7 +102,7 @@ void ServeCommand::AddSweep(CLI::App& serve) {
       ->check(CLI::Range(0, 256));
   add("--sweep-timeout", suite_.timeout_s,
       "seconds after which a run has failed (default: 4 times a run without a fault, the fault's "
-      "time, and 6)")
+      "time, and 6; at least 30 until a run has hung)")
       ->check(CLI::Range(0.01, 86'400.0));
   add("--junit", suite_.junit_path, "write the result to this file as JUnit XML");
   add("--accept", suite_.accept_path, "a file of findings for which the sweep does not fail");
@@ -188,7 +188,6 @@ std::string ServeCommand::SettleOptions(suite::ServeSetup& setup) const {
 suite::SweepTarget ServeCommand::TargetFor(const suite::ServeSetup& setup) const {
   if (suite_.driven) return {setup, driver_, ""};
   const ServedForm& form = setup.form;
-  const char* const clock = form.real_clock ? " --real-clock" : form.stepped ? " --stepped" : "";
   std::string tail;
   if (!Given("--as")) tail += fmt::format(" --as {}", OfferName(form.offer));
   if (!Given("--port") && setup.port == 0) tail += " --port 0";
@@ -197,7 +196,7 @@ suite::SweepTarget ServeCommand::TargetFor(const suite::ServeSetup& setup) const
     const std::string name = option->nonpositional() ? option->get_name() + " " : "";
     for (const std::string& value : option->results()) tail += " " + name + ShellWord(value);
   }
-  return {setup, fmt::format("norn-sim serve{} --fault ", clock), tail};
+  return {setup, fmt::format("norn-sim serve{} --fault ", form.ClockFlag()), tail};
 }
 
 int ServeCommand::Sweep(Offer offer) {
@@ -207,7 +206,8 @@ int ServeCommand::Sweep(Offer offer) {
     if (FindCommandFault(name) == nullptr)
       return RefuseToServe("--faults " + name + ": the faults are " + CommandFaultNames());
   }
-  setup_.form.real_clock |= !setup_.form.stepped && !Given("--speed");
+  const bool chooses_clock = !Given("--stepped") && !Given("--real-clock") && !Given("--speed");
+  setup_.form.real_clock |= chooses_clock;
   if (suite_.jobs != 1 && !Given("--port")) setup_.port = 0;
   if (suite_.jobs != 1 && (setup_.port != 0 || setup_.control.value_or(0) != 0)) {
     fmt::print(stderr, "norn-sim serve: runs cannot share a fixed port, so --jobs is 1\n");
@@ -221,6 +221,11 @@ int ServeCommand::Sweep(Offer offer) {
     const absl::StatusOr<suite::ServeSetup> setup = SetupFor(one);
     if (!setup.ok()) return suite::ReportServeError(setup.status());
     targets.push_back(TargetFor(*setup));
+  }
+  if (chooses_clock) {
+    suite::ServeSetup stepped = targets.back().setup;
+    stepped.form.real_clock = false;
+    targets.push_back(TargetFor(stepped));
   }
   const auto program = suite_.driven ? suite::DrivingProgram() : suite::CapturedProgram(program_);
   return suite::SweepSuite(*program, targets, suite_);

@@ -28,7 +28,10 @@ struct ServeSetup {
 struct RunSetup {
   Program* program = nullptr;  // null: it serves until it is told to end
   std::optional<FaultPoint> fault = {};
-  std::optional<Duration> limit = {};  // of real time
+  std::optional<Duration> limit = {};                 // of real time
+  std::optional<Duration> cluster_client_limit = {};  // replaces it once a client has sent CLUSTER
+  // NORN_PORT names a node's own port also where REDIS_URL does not. That shows which one the program reads.
+  bool separates_ports = false;
 };
 
 struct ServedRun {
@@ -39,6 +42,8 @@ struct ServedRun {
   std::string clock_hint;               // ServedCluster::ClockHint
   bool connected = false;               // a client has sent a request
   bool asked_for_slots = false;         // as cluster clients do
+  // An order was given, or with separate ports, the first request came to a node's own.
+  bool uses_simulator = false;
   bool fault_began = false;
   bool fault_waits = false;  // it, or its second part
 

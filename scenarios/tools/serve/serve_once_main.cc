@@ -114,7 +114,8 @@ Addresses Announce(const ServeSetup& setup, const RunSetup& run, const ServedClu
     fmt::print("What may happen to them:  redis-cli -p {} orders\n", control);
   }
   std::fflush(stdout);
-  return {{fmt::format("NORN_PORT={}", first), fmt::format("NORN_PORTS={}", fmt::join(nodes, ",")),
+  return {{fmt::format("NORN_PORT={}", run.separates_ports ? nodes[0] : first),
+           fmt::format("NORN_PORTS={}", fmt::join(nodes, ",")),
            fmt::format("NORN_SENTINELS={}", fmt::join(sentinels, ",")),
            fmt::format("NORN_CONTROL={}", control), "REDIS_URL=" + url, "VALKEY_URL=" + url,
            "REDIS_HOST=127.0.0.1", fmt::format("REDIS_PORT={}", first)},
@@ -160,16 +161,19 @@ void ServeStepped(ServedCluster& cluster, Doors& doors, const std::function<bool
   }
 }
 
-ServedRun ResultOf(ServedCluster& cluster, ProgramEnd end, Duration took) {
+ServedRun ResultOf(ServedCluster& cluster, const Orders& orders, const RunSetup& run,
+                   ProgramEnd end, Duration took) {
   const Relay& relay = cluster.relay();
+  const bool began_at_node = relay.seen().first_door.value_or(SIZE_MAX) < cluster.size();
   const auto is_fault = [](const Trap& trap) { return trap.number != 0; };
   return {.end = std::move(end),
           .took = took,
           .commands = relay.commands(),
           .idle_traps = relay.TrapFailures(),
           .clock_hint = cluster.ClockHint(),
-          .connected = relay.seen().request,
+          .connected = relay.seen().first_door.has_value(),
           .asked_for_slots = relay.seen().cluster_command,
+          .uses_simulator = orders.any_given() || (run.separates_ports && began_at_node),
           .fault_began = relay.seen().fault,
           .fault_waits = std::ranges::any_of(relay.traps(), is_fault)};
 }
@@ -217,7 +221,9 @@ absl::StatusOr<ServedRun> ServeOnce(const ServeSetup& setup, const RunSetup& run
   const auto over = [&] {
     if (program != nullptr) end = program->Poll();
     if (setup.ends_with_parent && ::getppid() != parent) g_told_to_end = 1;
-    return end || g_told_to_end != 0 || (limited && RealNow() - began > *run.limit);
+    const bool extended = run.cluster_client_limit && cluster.relay().seen().cluster_command;
+    const std::optional<Duration>& limit = extended ? run.cluster_client_limit : run.limit;
+    return end || g_told_to_end != 0 || (limited && RealNow() - began > *limit);
   };
   setup.form.stepped ? ServeStepped(cluster, doors, over)
                      : ServeInRealTime(cluster, orders, doors, over);
@@ -226,7 +232,7 @@ absl::StatusOr<ServedRun> ServeOnce(const ServeSetup& setup, const RunSetup& run
     if (g_told_to_end != 0) return absl::CancelledError("interrupted");
     end->timed_out = true;
   }
-  return ResultOf(cluster, *std::move(end), RealNow() - began);
+  return ResultOf(cluster, orders, run, *std::move(end), RealNow() - began);
 }
 
 }  // namespace norn::scenarios::suite

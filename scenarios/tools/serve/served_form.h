@@ -30,6 +30,10 @@ struct ServedForm {
   bool real_clock = false;                       // stepped time also passes while clients are idle
   Duration fault_time = Duration::Millis(1500);  // of a late reply, an outage or a replica's lag
 
+  // With a space before it; "": time runs by itself.
+  const char* ClockFlag() const {
+    return real_clock ? " --real-clock" : stepped ? " --stepped" : "";
+  }
   size_t ports_of_node() const {
     return offer == Offer::kEndpoint || offer == Offer::kSentinel ? 2 : 1;
   }

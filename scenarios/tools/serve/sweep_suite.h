@@ -30,8 +30,9 @@ struct SweepTarget {
   std::string repeat_tail;
 };
 
-// `targets`: one, or a single shard and then a cluster, which is for a program that needs it. Prints the report, and returns the exit
-// code: 0, 1 (new findings, or no valid result), 2 (a bad file or port), or that of a program that fails without a fault.
+// `targets`: from the default for ordinary suites to that for programs written for the simulator. One on which the program passes is swept.
+// Prints the report, and returns the exit code: 0, 1 (new findings, or no valid result), 2 (a bad file or port), or that of a program that
+// fails without a fault.
 int SweepSuite(Program& program, std::span<const SweepTarget> targets, const SuiteOptions& options);
 
 }  // namespace norn::scenarios::suite

@@ -32,6 +32,8 @@ constexpr int64_t kSlowdownMax = 4;
 constexpr Duration kLimitMargin = Duration::Seconds(6);
 // In an outage, a client with exponential backoff may begin a long pause just before the end.
 constexpr Duration kBackoffMargin = Duration::Seconds(10);
+// The minimum limit until a run has hung: a client may recover only after a long timeout of its own.
+constexpr Duration kFirstHangLimit = Duration::Seconds(30);
 constexpr size_t kBaselineLinesShown = 40;
 constexpr size_t kHangLinesShown = 10;
 
@@ -90,6 +92,10 @@ absl::Status AddAccepted(const std::string& path, const std::set<std::string>& f
                        : WriteText(path, text + lines, std::ios::trunc);
 }
 
+std::string FlagsOf(const ServedForm& form) {
+  return fmt::format("--as {}{}", OfferName(form.offer), form.ClockFlag());
+}
+
 class SuiteSweeper {
  public:
   SuiteSweeper(Program& program, const SuiteOptions& options, std::vector<FindingKey> accepted)
@@ -101,7 +107,7 @@ class SuiteSweeper {
 
   // Returns the exit code.
   absl::StatusOr<int> Run(std::span<const SweepTarget> targets) {
-    SetLimit(kBaselineLimit);
+    limit_ = LimitOr(kBaselineLimit);
     if (absl::Status status = ChooseTarget(targets); !status.ok()) return status;
     if (!CheckBaseline("without a fault")) return Conclude();
     const ServedRun first = baseline_;
@@ -125,9 +131,9 @@ class SuiteSweeper {
   }
 
  private:
-  void SetLimit(Duration by_default) {
-    limit_ = options_.timeout_s ? Duration::Millis(static_cast<int64_t>(*options_.timeout_s * 1000))
-                                : by_default;
+  Duration LimitOr(Duration by_default) const {
+    return options_.timeout_s ? Duration::Millis(static_cast<int64_t>(*options_.timeout_s * 1000))
+                              : by_default;
   }
 
   std::string EndText(const ProgramEnd& end) const {
@@ -137,8 +143,9 @@ class SuiteSweeper {
 
   // ---- without a fault ----
 
-  absl::Status RunBaseline(const SweepTarget& target) {
-    auto run = ServeOnce(target.setup, {.program = &program_, .limit = limit_});
+  absl::Status RunBaseline(const SweepTarget& target, bool separates_ports = false) {
+    auto run = ServeOnce(
+        target.setup, {.program = &program_, .limit = limit_, .separates_ports = separates_ports});
     if (!run.ok()) return run.status();
     target_ = &target;
     baseline_ = *std::move(run);
@@ -146,17 +153,39 @@ class SuiteSweeper {
   }
 
   absl::Status ChooseTarget(std::span<const SweepTarget> targets) {
-    if (absl::Status status = RunBaseline(targets.front()); !status.ok()) return status;
-    const bool may_need_cluster =
-        baseline_.asked_for_slots || (baseline_.connected && !baseline_.passed());
-    if (targets.size() == 1 || !may_need_cluster) return absl::OkStatus();
-    ServedRun on_shard = baseline_;
-    if (absl::Status status = RunBaseline(targets.back()); !status.ok()) return status;
-    if (baseline_.passed() || (baseline_.asked_for_slots && !on_shard.passed()))
-      return absl::OkStatus();
-    target_ = &targets.front();
-    baseline_ = std::move(on_shard);
+    const bool offers_differ = targets.front().setup.form.offer != targets.back().setup.form.offer;
+    if (absl::Status status = RunBaseline(targets.front(), offers_differ); !status.ok())
+      return status;
+    const bool uses_simulator = baseline_.uses_simulator;
+    const bool wants_cluster = offers_differ && baseline_.asked_for_slots;
+    if (baseline_.passed() && !uses_simulator && !wants_cluster) return absl::OkStatus();
+    for (size_t i = 1; i < targets.size(); ++i) {
+      if (TryTarget(targets[uses_simulator ? targets.size() - i : i])) break;
+    }
     return absl::OkStatus();
+  }
+
+  // Switches to `target` if the program passes on it, and returns whether it does.
+  bool TryTarget(const SweepTarget& target) {
+    fmt::print(stderr, "Trying {}.\n", FlagsOf(target.setup.form));
+    // A client without cluster support may retry after MOVED for ever.
+    const Duration expected = baseline_.end.timed_out ? Duration{} : baseline_.took * kSlowdownMax;
+    auto run = ServeOnce(target.setup, {.program = &program_,
+                                        .limit = LimitOr(std::max(expected, kFirstHangLimit)),
+                                        .cluster_client_limit = limit_});
+    if (!run.ok()) {
+      ReportServeError(run.status());
+      return false;
+    }
+    const bool passes = run->passed();
+    // If a cluster client fails everywhere, its output on a cluster shows why.
+    const bool shows_cause = !baseline_.passed() && run->asked_for_slots &&
+                             target_->setup.form.offer != target.setup.form.offer;
+    if (passes || shows_cause) {
+      target_ = &target;
+      baseline_ = *std::move(run);
+    }
+    return passes;
   }
 
   std::string BaselineHint() const {
@@ -197,10 +226,9 @@ class SuiteSweeper {
     const Duration limit = baseline_.took * kSlowdownMax * jobs_of_core +
                            target_->setup.form.fault_time + kLimitMargin;
     fault_limit_ = Duration::Seconds(limit.millis() / 1000);
-    fmt::print(stderr,
-               "Without a fault: {} commands in {:.1f} s, --as {}. {} runs, {} at a time.\n",
-               baseline_.commands.size(), baseline_.took.seconds(),
-               OfferName(target_->setup.form.offer), points.size(), jobs);
+    fmt::print(stderr, "Without a fault: {} commands in {:.1f} s, {}. {} runs, {} at a time.\n",
+               baseline_.commands.size(), baseline_.took.seconds(), FlagsOf(target_->setup.form),
+               points.size(), jobs);
     Progress progress(points.size(), Progress::InLogs::kTenths);
     const pid_t parent = ::getppid();
     const bool finished = PlaySeeds<PackedRun>(
@@ -227,7 +255,8 @@ class SuiteSweeper {
     packed.result = Result::kLeftOut;
     if (hung_in_worker_.contains(HangGroup(point))) return packed;
     const bool is_outage = point.fault->kind == CommandFault::Kind::kOutage;
-    SetLimit(is_outage ? fault_limit_ + kBackoffMargin : fault_limit_);
+    const Duration limit = is_outage ? fault_limit_ + kBackoffMargin : fault_limit_;
+    limit_ = LimitOr(hung_in_worker_.empty() ? std::max(limit, kFirstHangLimit) : limit);
     const auto run = ServeOnce(target_->setup, {&program_, point, limit_});
     if (!run.ok()) {
       packed.problem.Set(MessageOf(run.status()));
