@@ -33,6 +33,11 @@ def check_expiry(db):
     time.sleep(0.2)
     assert db.exists("session", "offer") == 0
 """
+LAYOUT = """name = "ours"
+workload.write = 1
+node.options = {{ cluster-single-shard = "yes", cluster-node-timeout = "500", target-sync-replicas = "1" }}
+cluster = {{ shards = 1, seed_config = true, layout = "{}" }}
+"""
 WITH_FIXTURE = """
 import pytest
 
@@ -126,6 +131,19 @@ class UnchangedSuites(SweepCase):
         words = (CLI + "retry set a 1; test $(retry exists a) = 1", "--faults", "lose-write", "--replicas", "1", "--set", "requirepass=a@b")
         self.assertEqual(findings(self.sweep(*words, code=1)), {"lost write | SET a | exit code 1"})
         self.sweep(*words, "--set", "target-sync-replicas=1", code=0)
+
+    def test_the_roles_of_a_layout_are_served(self) -> None:
+        fails_over = CLI + ('order() { redis-cli -e -p $NORN_CONTROL "$@"; }; cli set a 1 && order pass 2s && order kill key:a && '
+                            "order wait settled 5s && test $(retry get a) = 1")
+        for layout, offer, code in (("a b", "shard", 1), ("a b, witness:c", "shard", 0), ("a nofailover:b, witness:c", "shard", 1),
+                                    ("a b, witness:c endpoint:a", "endpoint", 0)):
+            with self.subTest(layout):
+                (self.folder / "ours.toml").write_text(LAYOUT.format(layout))
+                said = self.call(NORN_SIM, "serve", "ours.toml", "--port", "0", "--stepped", "--as", offer, "--run", fails_over, code=code)
+                self.assertEqual("not settled" in said, code == 1, said)
+                self.assertIn(f"--as {offer} --real-clock", self.sweep(CLI + "retry set a 1", "ours.toml", "--faults", "kill-after", code=0))
+        self.assertIn("would drop the roles", self.sweep("true", "ours.toml", "--replicas", "2", code=2))
+        self.assertIn("need --as endpoint", self.sweep("true", "ours.toml", "--as", "cluster", code=2))
 
     def test_inherited_variables_are_replaced(self) -> None:
         names = "NORN_PORT NORN_PORTS NORN_SENTINELS NORN_CONTROL REDIS_URL VALKEY_URL REDIS_HOST REDIS_PORT".split()

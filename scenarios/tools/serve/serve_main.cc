@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "engine/base/words.h"
 #include "scenarios/testbed/nodes/load_engine.h"
 #include "scenarios/testbed/spec/scenario_file.h"
+#include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/story_options.h"
 #include "scenarios/tools/processes/shell_word.h"
 #include "scenarios/tools/serve/serve_command.h"
@@ -23,6 +25,22 @@ constexpr const char* kSweepGroup = "Sweep";
 
 int RefuseToServe(const std::string& why) {
   return suite::ReportServeError(absl::InvalidArgumentError(why));
+}
+
+std::set<LayoutRole> SpecialRolesOf(const std::string& layout) {
+  std::set<LayoutRole> roles;
+  if (layout.empty()) return roles;
+  for (const LayoutEntry& node : LayoutEntries(layout, ParseShardZones(layout).size()))
+    roles.insert(node.role);
+  roles.erase(LayoutRole::kData);
+  return roles;
+}
+
+// Returns what a client without cluster support uses in that scenario; kCluster if there is nothing.
+Offer PlainOfferOf(const Drawn& drawn) {
+  const std::string endpoint_port = drawn.Option("endpoint-port");
+  if (!endpoint_port.empty() && endpoint_port != "0") return Offer::kEndpoint;
+  return WordIs(drawn.Option("cluster-single-shard"), "yes") ? Offer::kShard : Offer::kCluster;
 }
 
 }  // namespace
@@ -135,7 +153,11 @@ std::string ServeCommand::SettleForm(suite::ServeSetup& setup) const {
   form.tells_zones = zones_ || !cluster.layout.empty();
   std::optional<int64_t> shards = shards_, replicas = replicas_;
   const bool single = form.offer == Offer::kSingle;
-  if (single || form.offer == Offer::kSentinel || form.offer == Offer::kShard) {
+  const std::set<LayoutRole> roles = SpecialRolesOf(cluster.layout);
+  const bool keeps_shard_of_file = cluster.shards.high == 1 && !shards && !single &&
+                                   (form.offer == Offer::kShard || !roles.empty());
+  const bool one_shard = single || form.offer == Offer::kSentinel || form.offer == Offer::kShard;
+  if (one_shard && !keeps_shard_of_file) {
     if (shards.value_or(1) != 1) return fmt::format("--as {} has one shard", OfferName(form.offer));
     if (single && replicas.value_or(0) != 0)
       return "--as single has no replicas; --as shard and --as sentinel have";
@@ -144,10 +166,10 @@ std::string ServeCommand::SettleForm(suite::ServeSetup& setup) const {
   }
   if (!cluster.enabled() && !shards) return file_ + ": has no [cluster]; --shards makes one";
   if (shards || replicas || zones_) cluster.layout.clear();
-  for (const char* const role : {"witness:", "endpoint:", "nofailover:"}) {
-    if (cluster.layout.find(role) != std::string::npos)
-      return file_ + ": serve does not take the roles of cluster.layout; use --as or --shards";
-  }
+  if (!roles.empty() && cluster.layout.empty())
+    return file_ + ": --as, --shards, --replicas or --zones would drop the roles of cluster.layout";
+  if (roles.contains(LayoutRole::kEndpoint) && form.offer != Offer::kEndpoint)
+    return file_ + ": cluster.layout has endpoints, which need --as endpoint";
   if (shards) cluster.shards = {*shards, *shards};
   if (replicas) cluster.replicas = {*replicas, *replicas};
   if (zones_) setup.scenario.node.zones = *zones_;
@@ -214,8 +236,11 @@ int ServeCommand::Sweep(Offer offer) {
     suite_.jobs = 1;
   }
   std::vector<Offer> offers = {offer};
-  if (!Given("--as") && file_.empty() && shards_.value_or(1) == 1 && !suite_.driven)
-    offers = {Offer::kShard, offer};
+  if (!Given("--as") && offer == Offer::kCluster && shards_.value_or(1) == 1 && !suite_.driven) {
+    const uint64_t seed = seed_.value_or(static_cast<uint64_t>(setup_.scenario.seed));
+    const Offer plain = file_.empty() ? Offer::kShard : PlainOfferOf(Draw(setup_.scenario, seed));
+    if (plain != offer) offers = {plain, offer};
+  }
   std::vector<suite::SweepTarget> targets;
   for (const Offer one : offers) {
     const absl::StatusOr<suite::ServeSetup> setup = SetupFor(one);
@@ -257,6 +282,9 @@ int ServeCommand::Run(const Load& load) {
   if (!scenario) return 2;
   setup_.scenario = *std::move(scenario);
   if (timeout_ms_) options_.push_back(fmt::format("{}={}", kNodeTimeoutOption, *timeout_ms_));
+  if (!Given("--as") &&
+      SpecialRolesOf(setup_.scenario.cluster.layout).contains(LayoutRole::kEndpoint))
+    offer_ = OfferName(Offer::kEndpoint);
   const auto offer =
       static_cast<Offer>(std::ranges::find(kOfferNames, offer_) - kOfferNames.begin());
   return sweep_ ? Sweep(offer) : Serve(offer);

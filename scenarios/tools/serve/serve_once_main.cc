@@ -92,6 +92,11 @@ Addresses Announce(const ServeSetup& setup, const RunSetup& run, const ServedClu
   std::vector<uint16_t>& others = offer == Offer::kSentinel ? sentinels : endpoints;
   for (size_t i = 0; i < setup.form.PortCount(cluster.size()); ++i)
     (i < cluster.size() ? nodes : others).push_back(cluster.port(i));
+  std::vector<uint16_t> endpoint_only;
+  for (size_t i = 0; i < endpoints.size(); ++i) {
+    if (cluster.host(i).Option("endpoint-only") == "yes") endpoint_only.push_back(endpoints[i]);
+  }
+  if (!endpoint_only.empty()) endpoints = endpoint_only;
   const uint16_t first = endpoints.empty() ? nodes[0] : endpoints[0];
   const std::string url = RedisUrl(cluster.password(), first);
   JsonMembers members = {{"host", "127.0.0.1"},

@@ -6,7 +6,9 @@
 #include <map>
 #include <utility>
 
+#include "scenarios/testbed/operations/node_roles.h"
 #include "scenarios/testbed/run/fault_targets.h"
+#include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/trace/page/run_page.h"
 
 namespace norn::scenarios {
@@ -98,6 +100,12 @@ ServerOptions ServedCluster::OptionsOf(size_t node) const {
   options.emplace_back("cluster-node-timeout", std::to_string(drawn_.node_timeout.millis()));
   options.emplace_back("cluster-port", std::to_string(kBusPort));
   options.emplace_back("cluster-announce-client-ipv4", kClientsIp);
+  if (!drawn_.places.empty()) {
+    const LayoutRole role = LayoutEntries(scenario_.cluster.layout, drawn_.shards)[node].role;
+    if (role == LayoutRole::kNoFailover) options.emplace_back("cluster-replica-no-failover", "yes");
+    if (role == LayoutRole::kWitness) options.emplace_back("cluster-witness", "yes");
+    if (role == LayoutRole::kEndpoint) options.emplace_back("endpoint-only", "yes");
+  }
   if (form_.offer == Offer::kShard) options.emplace_back("cluster-single-shard", "yes");
   if (form_.ports_of_node() == 1) return options;
   const std::string second_port = std::to_string(ports_[layout_.nodes() + node]);
@@ -193,7 +201,8 @@ absl::Status ServedCluster::Form(std::optional<WallTime> date) {
   if (failed != nullptr) return absl::UnavailableError(failed->LastWords());
   if (now() >= deadline) return absl::UnavailableError("no cluster came to be: " + Unsettled());
   const Instant pinged_by = now() + kPingedMax;
-  while (!single() && !(ShowsReplicas() && PrimariesTakeWrites()) && now() < pinged_by)
+  while (!single() && !(ShowsReplicas() && WitnessesVote() && PrimariesTakeWrites()) &&
+         now() < pinged_by)
     world_.RunFor(kLookEvery);
   for (const auto& host : hosts_) {
     sim::SimClock& clock = host->node()->sim_clock();
@@ -213,6 +222,13 @@ bool ServedCluster::ShowsReplicas() const {
       return entry.second.is_primary() || entry.second.offset > 0;
     });
   });
+}
+
+bool ServedCluster::WitnessesVote() const {
+  std::vector<ServerHost*> all;
+  for (const auto& host : hosts_) all.push_back(host.get());
+  return std::ranges::none_of(all,
+                              [&all](const ServerHost* host) { return AwaitsVote(*host, all); });
 }
 
 // ---- faults of the scenario ----

@@ -125,6 +125,7 @@ class ServedCluster {
   bool single() const { return form_.offer == Offer::kSingle; }
   void SeedConfigs();
   bool ShowsReplicas() const;
+  bool WitnessesVote() const;
   faults::Targets FaultTargets();
   void BeginFaults();
   void Look();
