@@ -132,6 +132,11 @@ class UnchangedSuites(SweepCase):
         self.assertEqual(findings(self.sweep(*words, code=1)), {"lost write | SET a | exit code 1"})
         self.sweep(*words, "--set", "target-sync-replicas=1", code=0)
 
+    def test_only_a_synchronous_write_is_uncommitted_and_it_takes_effect(self) -> None:
+        words = (CLI + 'cli incr n || { echo "then $(retry get n)"; false; }', "--faults", "uncommitted")
+        self.assertRegex(self.sweep(*words, "--set", "target-sync-replicas=-1", code=1), r"\| UNCOMMITTED .*\n +\| then 1\n")
+        self.assertIn("no fault was injected", self.sweep(*words, code=1))
+
     def test_the_roles_of_a_layout_are_served(self) -> None:
         fails_over = CLI + ('order() { redis-cli -e -p $NORN_CONTROL "$@"; }; cli set a 1 && order pass 2s && order kill key:a && '
                             "order wait settled 5s && test $(retry get a) = 1")

@@ -8,8 +8,6 @@
 #include <string>
 #include <utility>
 
-#include "engine/base/number.h"
-
 namespace norn::scenarios {
 namespace {
 
@@ -17,6 +15,9 @@ namespace {
 constexpr Duration kLogSyncedAfter = Duration::Millis(1200);
 // On top of some node timeouts: an election that has failed is repeated by then.
 constexpr Duration kElectionRetryMax = Duration::Seconds(6);
+// A primary waits for a confirmation for a node timeout and at least this long, and replies within the margin.
+constexpr Duration kCommitWaitMin = Duration::Seconds(2);
+constexpr Duration kCommitWaitMargin = Duration::Millis(250);
 
 // Runs the steps one after another, from the first poll on. Their answers are ignored: a test may have faults of its own, under which
 // the cluster does not settle.
@@ -79,6 +80,8 @@ CommandFaults::Steps CommandFaults::StepsOf(const FaultPoint& point, const Victi
       return {Settle(), Crash(victim, sim::UnsyncedFate::kAll), BeginOutage(victim)};
     case Kind::kStaleRead:
       return {Settle(), DelayDurability(victim)};
+    case Kind::kUncommitted:
+      return {Settle(), BlockConfirmations(victim)};
     case Kind::kDropReply:
     case Kind::kDropRequest:
     case Kind::kLateReply:
@@ -173,14 +176,32 @@ CommandFaults::Step CommandFaults::BeginOutage(const VictimPtr& victim) {
   };
 }
 
+CommandFaults::Step CommandFaults::BlockConfirmations(const VictimPtr& victim) {
+  return [this, victim] {
+    faults::Directions inbound;
+    for (size_t i = 0; i < cluster_.size(); ++i) {
+      if (i == victim->primary) continue;
+      inbound.push_back(
+          {cluster_.host(i).node()->index(), cluster_.host(victim->primary).node()->index()});
+    }
+    if (inbound.empty()) return nullptr;
+    victim->blocked = wires_.Add(std::move(inbound), {.blocked = true});
+    const Duration span = std::max(cluster_.node_timeout(), kCommitWaitMin) + kCommitWaitMargin;
+    cluster_.world().After(span, [this, victim] { EndDelay(*victim); });
+    // The client's next command finds a healthy shard, so that this is not an outage too.
+    const Step await_end = [victim] { return DoneWhen([victim] { return !victim->blocked; }); };
+    cluster_.relay().HoldCommands(InSequence({await_end, Recover(victim)}));
+    return nullptr;
+  };
+}
+
 CommandFaults::Step CommandFaults::PromoteUnelected(const VictimPtr& victim) {
   CHECK(!victim->replicas.empty());
   return [this, victim]() -> OrderPending {
     // With synchronous replication, the shard waits for the node that has the write.
-    const std::string sync_replicas = cluster_.host(victim->primary).Option("target-sync-replicas");
     const bool elected = std::ranges::any_of(
         victim->replicas, [this](size_t node) { return cluster_.IsPrimary(node); });
-    if (elected || !victim->blocked || ParseUint64(sync_replicas).value_or(0) > 0) return nullptr;
+    if (elected || !victim->blocked || cluster_.HasSyncReplicas()) return nullptr;
     return cluster_.relay().hands().give(
         {"takeover", std::to_string(cluster_.port(victim->replicas.front()))});
   };

@@ -48,6 +48,8 @@ class CommandFaults {
   Step Crash(const VictimPtr& victim, sim::UnsyncedFate unsynced);
   // Keeps the replicas from taking over for the fault's time, while clients go on.
   Step BeginOutage(const VictimPtr& victim);
+  // Blocks all traffic from other nodes to the primary, until it has stopped waiting for its replicas.
+  Step BlockConfirmations(const VictimPtr& victim);
   // Promotes a replica that lacks the write, as an operator does where no majority is left to elect one.
   Step PromoteUnelected(const VictimPtr& victim);
   // Lets a replica take over if one can, restarts the primary, and waits until writes are taken.

@@ -22,6 +22,7 @@ struct CommandFault {
     kLateReply,
     kOutage,
     kStaleRead,
+    kUncommitted,
   };
 
   Kind kind;
@@ -31,7 +32,7 @@ struct CommandFault {
 };
 
 // clang-format off
-inline constexpr std::array<CommandFault, 9> kCommandFaults = {{
+inline constexpr std::array<CommandFault, 10> kCommandFaults = {{
     {CommandFault::Kind::kDropReply, "drop-reply", "lost reply", "the reply is dropped"},
     {CommandFault::Kind::kDropRequest, "drop-request", "lost request", "the request is dropped"},
     {CommandFault::Kind::kKillBefore, "kill-before", "lost request", "the primary fails just before"},
@@ -41,6 +42,7 @@ inline constexpr std::array<CommandFault, 9> kCommandFaults = {{
     {CommandFault::Kind::kLateReply, "late-reply", "late reply", "the reply is late"},
     {CommandFault::Kind::kOutage, "outage", "outage", "an outage begins"},
     {CommandFault::Kind::kStaleRead, "stale-read", "stale read", "the write reaches the replicas late"},
+    {CommandFault::Kind::kUncommitted, "uncommitted", "uncommitted", "the write runs, and no replica confirms it"},
 }};
 // clang-format on
 

@@ -44,6 +44,7 @@ struct ServedRun {
   bool asked_for_slots = false;         // as cluster clients do
   // An order was given, or with separate ports, the first request came to a node's own.
   bool uses_simulator = false;
+  bool replies_await_replicas = false;
   bool fault_began = false;
   bool fault_waits = false;  // it, or its second part
 

@@ -179,6 +179,7 @@ ServedRun ResultOf(ServedCluster& cluster, const Orders& orders, const RunSetup&
           .connected = relay.seen().first_door.has_value(),
           .asked_for_slots = relay.seen().cluster_command,
           .uses_simulator = orders.any_given() || (run.separates_ports && began_at_node),
+          .replies_await_replicas = cluster.RepliesAwaitReplicas(),
           .fault_began = relay.seen().fault,
           .fault_waits = std::ranges::any_of(relay.traps(), is_fault)};
 }

@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "engine/base/number.h"
 #include "scenarios/testbed/operations/node_roles.h"
 #include "scenarios/testbed/run/fault_targets.h"
 #include "scenarios/testbed/spec/shard_zones.h"
@@ -412,6 +413,14 @@ bool ServedCluster::PrimariesTakeWrites() const {
     if (TakesPart(i) && IsPrimary(i) && !hosts_[i]->TakesWrites()) return false;
   }
   return true;
+}
+
+bool ServedCluster::HasSyncReplicas() const {
+  return layout_.replicas > 0 && ParseInt64(drawn_.Option("target-sync-replicas")).value_or(0) != 0;
+}
+
+bool ServedCluster::RepliesAwaitReplicas() const {
+  return HasSyncReplicas() && ParseInt64(drawn_.Option("durability-max-lag")).value_or(0) == 0;
 }
 
 std::optional<size_t> ServedCluster::PrimaryOf(size_t replica) const {

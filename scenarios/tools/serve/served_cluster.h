@@ -80,6 +80,8 @@ class ServedCluster {
   bool Refuses(size_t node);
   bool IsPrimary(size_t node) const;
   bool PrimariesTakeWrites() const;
+  bool HasSyncReplicas() const;
+  bool RepliesAwaitReplicas() const;
   // As the node itself says; nullopt: it is none, or does not run.
   std::optional<size_t> PrimaryOf(size_t replica) const;
   // As the nodes that run say with the greatest epoch.

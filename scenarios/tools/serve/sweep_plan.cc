@@ -109,6 +109,7 @@ PlannedPoints PlanPoints(std::span<const SentCommand> commands, const CommandPat
     const bool writes = commands[number - 1].writes;
     if (kind == CommandFault::Kind::kLoseLater) return writes && tested[number + 1];
     if (kind == CommandFault::Kind::kStaleRead) return writes && number < last_replica_read;
+    if (kind == CommandFault::Kind::kUncommitted) return writes && filter.replies_await_replicas;
     return writes || kind != CommandFault::Kind::kLoseWrite;
   };
   PlannedPoints plan{{}, commands.size() - chosen.size()};

@@ -38,6 +38,7 @@ struct PointFilter {
   std::vector<std::string> skip = {};    // globs of commands
   uint64_t sample = UINT64_MAX;          // commands of each pattern
   CommandRange range = {};
+  bool replies_await_replicas = false;
 };
 
 struct PlannedPoints {

@@ -116,6 +116,7 @@ class SuiteSweeper {
     patterns_.emplace(first.commands, baseline_.commands);
     PointFilter filter = options_.filter;
     filter.range = baseline_.end.range;
+    filter.replies_await_replicas = baseline_.replies_await_replicas;
     const PlannedPoints plan = PlanPoints(baseline_.commands, *patterns_, filter);
     report_.SetCommands(baseline_.commands.size(), plan.skipped_commands);
     if (!plan.points.empty()) {
@@ -124,8 +125,8 @@ class SuiteSweeper {
         report_.AddProblem("no fault was injected: no later run sent the commands again");
     } else if (!options_.driven) {
       report_.AddProblem(
-          "no fault was injected: each command sets up the server, or is left out by --skip or "
-          "--faults");
+          "no fault was injected: each command sets up the server, is left out by --skip, or can "
+          "have none of the --faults");
     }
     return Conclude();
   }
