@@ -54,7 +54,7 @@ struct ServedRun {
 // From now on SIGTERM and SIGINT end ServeOnce.
 void StopServingOnSignals();
 
-// InvalidArgument: a port cannot be had. Unavailable: the cluster or the program did not start. Cancelled: it was told to end.
+// InvalidArgument: a bad port or node timeout. Unavailable: the cluster or the program did not start. Cancelled: it was told to end.
 absl::StatusOr<ServedRun> ServeOnce(const ServeSetup& setup, const RunSetup& run);
 
 // Prints the error, and returns its exit code: 2 for InvalidArgument, else 1.

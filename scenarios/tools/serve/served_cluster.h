@@ -44,7 +44,7 @@ class ServedCluster {
   ~ServedCluster();
 
   // Plays until every node serves and says that the cluster is well, and sets their clocks. From then on the faults of the scenario
-  // happen. Without a date they keep the simulator's. Unavailable: why not.
+  // happen. Without a date they keep the simulator's. Unavailable or InvalidArgument: why not.
   absl::Status Form(std::optional<WallTime> date);
 
   // ---- time ----
