@@ -126,9 +126,9 @@ ProgramError ReadProgramError(std::string_view output, int exit_code,
   const std::optional<size_t> found = ErrorLine(lines, harmless);
   const size_t at = found.value_or(lines.size() - 1);
   if (found) name = ExceptionType(lines[at]);
-  if (!name.starts_with("Assertion") && NamesConnectionError(lines[at]) &&
-      !harmless.contains(WithoutDigits(lines[at]))) {
-    name = kConnectionError;
+  if (!name.starts_with("Assertion") && !harmless.contains(WithoutDigits(lines[at]))) {
+    if (NamesConnectionError(lines[at])) name = kConnectionError;
+    if (HasAnyOf(lines[at], {kUncommittedError})) name = kUncommittedError;
   }
   const size_t end = std::min(at + 1 + kLinesAfterError, lines.size());
   return {name, LastLines(std::span(lines).first(end), kExcerptLines)};

@@ -8,13 +8,14 @@
 namespace norn::scenarios::suite {
 
 inline constexpr std::string_view kConnectionError = "connection error";
+inline constexpr std::string_view kUncommittedError = "UNCOMMITTED";
 inline constexpr std::string_view kNoEnd = "no end";
 
 struct ProgramError {
   static constexpr size_t kNameBytesMax = 80;
   static constexpr size_t kExcerptBytesMax = 4000;
 
-  // The same in each run: kConnectionError, kNoEnd, the type of an exception, or "exit code 7".
+  // The same in each run: one of the above, the type of an exception, or "exit code 7".
   std::string name;
   // The lines around the error, or the last ones: UTF-8 without control characters, each line ended.
   std::string excerpt;

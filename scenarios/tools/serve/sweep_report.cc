@@ -14,8 +14,13 @@ constexpr size_t kListedOfCauseMax = 6;
 
 // A client that does not retry fails at every command, for one reason.
 std::string CauseName(const FaultRun& run) {
-  if (run.error.name != kConnectionError) return run.key().Text();
-  return run.point.fault->kind == CommandFault::Kind::kOutage ? "outage" : "closed connection";
+  using Kind = CommandFault::Kind;
+  const Kind kind = run.point.fault->kind;
+  const std::string& error = run.error.name;
+  if (error == kConnectionError) return kind == Kind::kOutage ? "outage" : "closed connection";
+  const bool times_out = kind == Kind::kLateReply && error.find("Timeout") != std::string::npos;
+  if (times_out || error == kUncommittedError) return error;
+  return run.key().Text();
 }
 
 std::string JunitCase(std::string_view group, std::string_view name, std::string_view body) {

@@ -72,6 +72,7 @@ TEST(ProgramError, IsNamedByItsException) {
       {"  name: 'TypeError'\n# fail 1\n", "TypeError"},
       {"Error: Connection is closed.\n    at close (x.js:1)\n", "connection error"},
       {"Error: Server closed the connection\ntwo holders\n", "exit code 7"},
+      {"redis.ResponseError: UNCOMMITTED The command ran\n", "UNCOMMITTED"},
       {"ValueError: expected 22\n", "exit code 7"},
   };
   for (const auto& [output, name] : cases)
@@ -101,6 +102,15 @@ TEST(SweepReport, GroupsByCause) {
   const std::string text = ReportAccepting("").Text();
   EXPECT_THAT(text, HasSubstr("  | <out>\n  the same in 1 more: 5:kill-after\n"));
   EXPECT_THAT(text, HasSubstr("5 failed, 3 causes\n"));
+}
+
+TEST(SweepReport, AnErrorThatTheClientDoesNotRetryIsOneCause) {
+  SweepReport report({}, &FaultPoint::Text);
+  report.Add(FailedAt("1:late-reply", "INCR n", "TimeoutError"));
+  report.Add(FailedAt("2:late-reply", "SET a", "TimeoutError"));
+  report.Add(FailedAt("1:uncommitted", "INCR n", "UNCOMMITTED"));
+  report.Add(FailedAt("2:uncommitted", "SET a", "UNCOMMITTED"));
+  EXPECT_THAT(report.Text(), HasSubstr("4 failed, 2 causes\n"));
 }
 
 TEST(SweepReport, AcceptsAFindingOnlyWithItsError) {
