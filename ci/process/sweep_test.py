@@ -88,6 +88,7 @@ class UnchangedSuites(SweepCase):
         said = self.sweep(program, "--faults", "kill-after,lose-write,outage", code=1)
         self.assertEqual(findings(said), {TWO_HOLDERS, "lost reply | INCRBY invoices | AssertionError"})
         self.assertIn("2 commands skipped", said)
+        self.assertIn(f"Found at 2:lose-write: {TWO_HOLDERS}", said)
         repeat = re.findall(r"repeat: norn-sim (.*lose-write.*)", said)[0]
         self.assertIn("two holders", self.call(NORN_SIM, *shlex.split(repeat), code=1))
         self.sweep(program, "--faults", "lose-write", "--set", "target-sync-replicas=1", code=0)

@@ -49,7 +49,7 @@ void SweepReport::SetCommands(size_t sent, size_t skipped) {
   skipped_commands_ = skipped;
 }
 
-void SweepReport::Add(FaultRun run) {
+bool SweepReport::Add(FaultRun run) {
   if (run.result == FaultRun::Result::kFailedWithoutFault && Count(run.result) == 0) {
     AddProblem(fmt::format(
         "the run for {} failed before its fault ({}): the program is flaky, or its runs share "
@@ -57,6 +57,7 @@ void SweepReport::Add(FaultRun run) {
         run.point.Text(), run.end, QuotedOutput(run.error.excerpt)));
   }
   runs_.push_back(std::move(run));
+  return IsNew(runs_.back()) && cause_names_.insert(CauseName(runs_.back())).second;
 }
 
 size_t SweepReport::Count(FaultRun::Result result) const {

@@ -43,7 +43,8 @@ class SweepReport {
       : accepted_(std::move(accepted)), repeat_line_(std::move(repeat_line)) {}
 
   void SetCommands(size_t sent, size_t skipped);
-  void Add(FaultRun run);
+  // Returns whether the run is the first new failure of its cause.
+  bool Add(FaultRun run);
   // A reason why the sweep has no valid result. No file can accept it.
   void AddProblem(std::string text) { problems_.push_back(std::move(text)); }
 
@@ -74,6 +75,7 @@ class SweepReport {
   size_t commands_ = 0;
   size_t skipped_commands_ = 0;
   std::vector<FaultRun> runs_;
+  std::set<std::string> cause_names_;
   std::vector<std::string> problems_;
 };
 

@@ -239,7 +239,7 @@ class SuiteSweeper {
           progress.Show(i + 1, "runs");
           if (target_->setup.ends_with_parent && ::getppid() != parent)
             run.problem.Set("the parent process has ended");
-          return Record(points[i], run);
+          return Record(points[i], run, progress);
         });
     if (!finished) report_.AddProblem("a worker process died");
   }
@@ -284,7 +284,7 @@ class SuiteSweeper {
   }
 
   // False: the sweep cannot go on.
-  bool Record(const FaultPoint& point, const PackedRun& run) {
+  bool Record(const FaultPoint& point, const PackedRun& run, const Progress& progress) {
     if (!run.problem.Get().empty()) {
       report_.AddProblem(run.problem.Get());
       return false;
@@ -296,7 +296,12 @@ class SuiteSweeper {
     }
     if (run.error.Get() == kNoEnd) hung_.insert(HangGroup(point));
     const ProgramError error{run.error.Get(), run.excerpt.Get()};
-    report_.Add({point, run.result, run.command.Get(), run.pattern.Get(), error, run.end.Get()});
+    const FaultRun unpacked{point, run.result,   run.command.Get(), run.pattern.Get(),
+                            error, run.end.Get()};
+    if (report_.Add(unpacked)) {  // a sweep that is interrupted prints no report
+      progress.Clear();
+      fmt::print(stderr, "Found at {}: {}\n", point.Text(), unpacked.key().Text());
+    }
     return true;
   }
 
