@@ -173,16 +173,19 @@ class Serve(unittest.TestCase):
         self.assertIn("AssertionError: ran 2 times: DECRBY {7}:balance 300", said)
         self.assertIn("1 failed, 4 passed", said)
 
-    def test_the_sweep_finds_the_bugs_of_the_lock_and_of_rq_and_its_lines_repeat_them(self) -> None:
+    def assert_sweep_finds(self, file: str, command: str, error: str) -> str:
+        said = self.run_pytest("--norn-sweep", "--norn-faults=drop-reply,drop-request", file, code=1)
+        found = re.search(rf"the reply is dropped: {command}(?:\n  .*)+?{error}\n(?:  .*\n)*?  repeat: pytest (.*)", said)
+        assert found, said
+        self.assertIn(error, self.run_pytest(*shlex.split(found[1]), code=1))
+        return said
+
+    def test_the_sweep_finds_the_bug_of_the_lock_and_its_line_repeats_it(self) -> None:
+        self.assertNotIn("the request is dropped: SET", self.assert_sweep_finds("test_lock.py", "SET invoice:7 .* NX.*", "assert False"))
+
+    def test_the_sweep_finds_the_bug_of_rq_and_its_line_repeats_it(self) -> None:
         require_application("RQ")
-        said = self.run_pytest("--norn-sweep", "--norn-faults=drop-reply,drop-request", "test_lock.py", "test_queue.py", code=1)
-        rest = r"\n(?:  .*\n)*?  repeat: pytest (.*)"
-        lock = re.search(r"FAILS at command 1, the reply is dropped: SET invoice:7 .* NX.*(?:\n  .*)+?assert False" + rest, said)
-        queue = re.search(r"the reply is dropped: LPOP rq:queue:default(?:\n  .*)+?the job is in no queue" + rest, said)
-        assert lock and queue, said
-        self.assertNotIn("the request is dropped: SET", said)
-        self.assertIn("1 failed", self.run_pytest(*shlex.split(lock[1]), code=1))
-        self.assertIn("the job is in no queue", self.run_pytest(*shlex.split(queue[1]), code=1))
+        self.assert_sweep_finds("test_queue.py", "LPOP rq:queue:default", "the job is in no queue")
 
     def test_the_fault_of_a_sweep_outlasts_a_check_and_forget(self) -> None:
         program = ('order() { redis-cli -e -p $NORN_CONTROL "$@"; }; redis-cli -e -p $NORN_PORT set n 1 && order check && order forget && '

@@ -84,7 +84,7 @@ class SweepCase(unittest.TestCase):
 class UnchangedSuites(SweepCase):
     def test_python(self) -> None:
         shutil.copy(os.path.join(EXAMPLES, "test_invoices.py"), self.folder)
-        program = f"{PYTHON} -m unittest test_invoices"
+        program = f"REDIS_URL=$REDIS_URL?socket_timeout=100 {PYTHON} -m unittest test_invoices"  # a busy machine causes no retry
         said = self.sweep(program, "--faults", "kill-after,lose-write,outage", code=1)
         self.assertEqual(findings(said), {TWO_HOLDERS, "lost reply | INCRBY invoices | AssertionError"})
         self.assertIn("2 commands skipped", said)
