@@ -35,7 +35,7 @@ def check_expiry(db):
 """
 LAYOUT = """name = "ours"
 workload.write = 1
-node.options = {{ cluster-single-shard = "yes", cluster-node-timeout = "500", target-sync-replicas = "1" }}
+node.options = {{ appendonly = "yes", appendfsync = "always", cluster-single-shard = "yes", cluster-node-timeout = "500", target-sync-replicas = "1" }}
 cluster = {{ shards = 1, seed_config = true, layout = "{}" }}
 """
 WITH_FIXTURE = """
