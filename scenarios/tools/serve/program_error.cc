@@ -85,7 +85,8 @@ std::string_view ExceptionType(std::string_view line) {
     if (found) line.remove_prefix(prefix.size());
     return found;
   };
-  if ((skip("E ") && skip("assert ")) || skip("expect(received)")) return kAssertionError;
+  if ((skip("E ") && (skip("assert ") || skip("Failed: "))) || skip("expect(received)"))
+    return kAssertionError;
   if (skip("error: '")) return NamesConnectionError(line) ? "Error" : "";  // TAP
   skip("name: '");
   std::string_view type = line.substr(0, line.find_first_of(" '"));
@@ -99,12 +100,29 @@ std::string_view ExceptionType(std::string_view line) {
   return plain && (type.ends_with("Error") || type.ends_with("Exception")) ? type : "";
 }
 
+// With --tb=line, pytest has "test_x.py:12: ERROR", and with --tb=no only "FAILED test_x.py::test_y - ERROR", cut to the terminal's width.
+std::string_view PytestTypeAfter(std::string_view line, std::string_view separator) {
+  const size_t at = line.find(separator, line.find(".py:"));
+  if (at == std::string_view::npos) return "";
+  line.remove_prefix(at + separator.size());
+  return line.starts_with("assert ") || line.starts_with("Failed: ") ? kAssertionError
+                                                                     : ExceptionType(line);
+}
+
+using TypeReader = std::string_view (*)(std::string_view line);
+// The first one that finds an error counts.
+constexpr TypeReader kTypeReaders[] = {
+    ExceptionType,
+    [](std::string_view line) { return PytestTypeAfter(line, ": "); },
+    [](std::string_view line) { return PytestTypeAfter(line, " - "); },
+};
+
 // The first failed assertion, or else the last exception: programs also log errors from which they recover.
 std::optional<size_t> ErrorLine(std::span<const std::string> lines,
-                                const std::set<std::string>& harmless) {
+                                const std::set<std::string>& harmless, TypeReader type_of) {
   std::optional<size_t> found;
   for (size_t i = 0; i < lines.size(); ++i) {
-    const std::string_view type = ExceptionType(lines[i]);
+    const std::string_view type = type_of(lines[i]);
     if (type.empty() || harmless.contains(WithoutDigits(lines[i]))) continue;
     if (type.starts_with("Assertion")) return i;
     const bool has_trace = i + 1 < lines.size() && lines[i + 1].starts_with("  ");
@@ -123,9 +141,14 @@ ProgramError ReadProgramError(std::string_view output, int exit_code,
   const std::vector<std::string> lines = PrintableLines(output);
   std::string name = fmt::format("exit code {}", exit_code);
   if (lines.empty()) return {name, ""};
-  const std::optional<size_t> found = ErrorLine(lines, harmless);
-  const size_t at = found.value_or(lines.size() - 1);
-  if (found) name = ExceptionType(lines[at]);
+  size_t at = lines.size() - 1;
+  for (const TypeReader type_of : kTypeReaders) {
+    const std::optional<size_t> found = ErrorLine(lines, harmless, type_of);
+    if (!found) continue;
+    at = *found;
+    name = type_of(lines[at]);
+    break;
+  }
   if (!name.starts_with("Assertion") && !harmless.contains(WithoutDigits(lines[at]))) {
     if (NamesConnectionError(lines[at])) name = kConnectionError;
     if (HasAnyOf(lines[at], {kUncommittedError})) name = kUncommittedError;

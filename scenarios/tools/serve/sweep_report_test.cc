@@ -73,6 +73,10 @@ TEST(ProgramError, IsNamedByItsException) {
       {"Error: Connection is closed.\n    at close (x.js:1)\n", "connection error"},
       {"Error: Server closed the connection\ntwo holders\n", "exit code 7"},
       {"redis.ResponseError: UNCOMMITTED The command ran\n", "UNCOMMITTED"},
+      {"E       Failed: DID NOT RAISE <class 'Busy'>\n1 failed\n", "AssertionError"},
+      {"/src/test_a.py:12: assert 2 == 1\n1 failed\n", "AssertionError"},
+      {"/lib/io.py:9: redis.ConnectionError: closed\n1 failed\n", "connection error"},
+      {"FAILED test_a.py::test_b - KeyError: 'a'\n1 failed\n", "KeyError"},
       {"ValueError: expected 22\n", "exit code 7"},
   };
   for (const auto& [output, name] : cases)
