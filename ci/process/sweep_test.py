@@ -163,7 +163,8 @@ class Reports(SweepCase):
         words = ("--faults", "drop-reply", "--accept", "accepted.txt")
         self.assertIn("--accept-new creates it", self.sweep(CLI + counts, *words, code=2))
         (self.folder / "accepted.txt").write_text("# ours", encoding="utf-16")
-        self.sweep(CLI + counts, *words, "--accept-new", code=0)
+        self.sweep(CLI + counts, *words, "--accept-new", "--junit", "out.xml", code=0)
+        self.assertEqual(ElementTree.parse(self.folder / "out.xml").getroot().get("failures"), "0")
         self.assertEqual((self.folder / "accepted.txt").read_text(), "# ours\nlost reply | INCR n:* | exit code 1\n")
         self.assertIn("1 accepted", self.sweep(CLI + "retry get x; " + counts, *words, code=0))
         said = self.sweep(CLI + "test $(retry rpush q 1) = 1 && " + counts, *words, code=1)
@@ -183,6 +184,9 @@ class Reports(SweepCase):
             with self.subTest(program):
                 self.assertIn(why, self.sweep(CLI + program, "--faults", "drop-reply", "--accept", "all.txt", "--junit", "out.xml", code=1))
                 self.assertIn(why, ElementTree.parse(self.folder / "out.xml").findtext(".//failure"))
+
+    def test_a_missing_command_is_named(self) -> None:
+        self.assertIn("the shell cannot find", self.sweep("no-such-command", code=127))
 
     def test_a_hang_is_waited_for_once(self) -> None:
         program = CLI + "for i in 1 2 3; do cli get k:$i || { echo stuck; sleep 1000; }; done"

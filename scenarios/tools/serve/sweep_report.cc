@@ -88,7 +88,13 @@ std::vector<std::string> SweepReport::UnusedAccepted() const {
     const auto uses = [&line](const FaultRun& run) {
       return run.result == FaultRun::Result::kFailed && line.Accepts(run.key());
     };
-    if (std::ranges::none_of(runs_, uses)) lines.push_back(line.Text());
+    const auto tests = [&line](const FaultRun& run) {
+      const bool struck =
+          run.result == FaultRun::Result::kPassed || run.result == FaultRun::Result::kFailed;
+      return struck && FindingKey{line.outcome, line.pattern, "any"}.Accepts(run.key());
+    };
+    if (std::ranges::any_of(runs_, tests) && std::ranges::none_of(runs_, uses))
+      lines.push_back(line.Text());
   }
   return lines;
 }

@@ -47,12 +47,14 @@ class SweepReport {
   bool Add(FaultRun run);
   // A reason why the sweep has no valid result. No file can accept it.
   void AddProblem(std::string text) { problems_.push_back(std::move(text)); }
+  void AcceptAll() { accepted_.push_back({"any", "any", "any"}); }
 
   bool has_problems() const { return !problems_.empty(); }
   // The number of runs whose fault struck.
   size_t injected() const;
   // As lines of the file of accepted findings.
   std::set<std::string> NewFindings() const;
+  // Those whose outcome and command were tried, and which no failure needs.
   std::vector<std::string> UnusedAccepted() const;
 
   // Its last line has the counts.
@@ -70,7 +72,7 @@ class SweepReport {
   std::string CauseText(const Runs& runs) const;
   std::string Summary() const;
 
-  const std::vector<FindingKey> accepted_;
+  std::vector<FindingKey> accepted_;
   const RepeatLine repeat_line_;
   size_t commands_ = 0;
   size_t skipped_commands_ = 0;

@@ -120,7 +120,7 @@ TEST(SweepReport, AnErrorThatTheClientDoesNotRetryIsOneCause) {
 TEST(SweepReport, AcceptsAFindingOnlyWithItsError) {
   const SweepReport report = ReportAccepting(
       "\xef\xbb\xbf# why\r\nLost Reply|incr n|assertionerror\r\n\r\noutage | any | any\r\n"
-      "lost write | INCR n | connection error");
+      "late reply | any | any\nlost write | INCR n | connection error");
   EXPECT_THAT(report.NewFindings(), ElementsAre("lost write | INCR n | AssertionError"));
   EXPECT_THAT(report.UnusedAccepted(), ElementsAre("lost write | INCR n | connection error"));
   EXPECT_THAT(report.Junit(), HasSubstr(R"(tests="5" failures="1" skipped="3")"));

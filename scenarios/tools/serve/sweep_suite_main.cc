@@ -92,6 +92,8 @@ absl::Status AddAccepted(const std::string& path, const std::set<std::string>& f
                        : WriteText(path, text + lines, std::ios::trunc);
 }
 
+bool IsShellRefusal(const ProgramEnd& end) { return end.code == 126 || end.code == 127; }
+
 std::string FlagsOf(const ServedForm& form) {
   return fmt::format("--as {}{}", OfferName(form.offer), form.ClockFlag());
 }
@@ -157,6 +159,7 @@ class SuiteSweeper {
     const bool offers_differ = targets.front().setup.form.offer != targets.back().setup.form.offer;
     if (absl::Status status = RunBaseline(targets.front(), offers_differ); !status.ok())
       return status;
+    if (IsShellRefusal(baseline_.end)) return absl::OkStatus();
     const bool uses_simulator = baseline_.uses_simulator;
     const bool wants_cluster = offers_differ && baseline_.asked_for_slots;
     if (baseline_.passed() && !uses_simulator && !wants_cluster) return absl::OkStatus();
@@ -191,6 +194,7 @@ class SuiteSweeper {
 
   std::string BaselineHint() const {
     if (options_.driven) return "";
+    if (IsShellRefusal(baseline_.end)) return "; the shell cannot find or run a command";
     if (!baseline_.connected)
       return "; it must connect to $REDIS_URL, or --port must name the port that it uses";
     if (baseline_.passed()) return "";
@@ -305,7 +309,7 @@ class SuiteSweeper {
     return true;
   }
 
-  absl::StatusOr<int> Conclude() const {
+  absl::StatusOr<int> Conclude() {
     if (options_.driven) {
       fmt::print("{}\n", JsonObject({{"injected", report_.injected()}}).text());
     } else if (!report_.has_problems()) {
@@ -313,6 +317,8 @@ class SuiteSweeper {
         fmt::print("accepted, and not found: {}", OutputTail(line, 1));
     }
     fmt::print("{}", report_.Text());
+    const std::set<std::string> findings = report_.NewFindings();
+    if (options_.accept_new && !report_.has_problems()) report_.AcceptAll();
     if (!options_.junit_path.empty()) {
       if (absl::Status status = WriteText(options_.junit_path, report_.Junit(), std::ios::trunc);
           !status.ok())
@@ -320,7 +326,6 @@ class SuiteSweeper {
     }
     if (report_.has_problems())
       return baseline_.end.timed_out ? 1 : std::max(baseline_.end.code, 1);
-    const std::set<std::string> findings = report_.NewFindings();
     if (!options_.accept_new) return findings.empty() ? 0 : 1;
     if (absl::Status status = AddAccepted(options_.accept_path, findings); !status.ok())
       return status;
