@@ -142,11 +142,22 @@ CommandFaults::Step CommandFaults::CrashAtReply(const FaultPoint& point, uint64_
   trap.work = [this, victim](size_t /*node*/) {
     const bool power_fails = victim->replicas.empty();
     return InSequence(
-        {Crash(victim, power_fails ? sim::UnsyncedFate::kNone : sim::UnsyncedFate::kAll),
+        {KeepConnections(victim),
+         Crash(victim, power_fails ? sim::UnsyncedFate::kNone : sim::UnsyncedFate::kAll),
          Recover(victim)});
   };
   return [this, trap] {
     cluster_.relay().Set(trap);
+    return nullptr;
+  };
+}
+
+CommandFaults::Step CommandFaults::KeepConnections(const VictimPtr& victim) {
+  return [this, victim] {
+    const Offer offer = cluster_.form().offer;
+    if (offer == Offer::kSingle) cluster_.relay().Detach(0);
+    if (offer == Offer::kShard) cluster_.relay().Detach(cluster_.size());
+    if (offer == Offer::kEndpoint) cluster_.relay().Detach(cluster_.size() + victim->primary);
     return nullptr;
   };
 }

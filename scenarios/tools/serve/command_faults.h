@@ -45,6 +45,8 @@ class CommandFaults {
   Step DelayDurability(const VictimPtr& victim);
   // Sets a trap that crashes and replaces the primary before the client gets the reply to that command.
   Step CrashAtReply(const FaultPoint& point, uint64_t number, const VictimPtr& victim);
+  // Spares idle clients the connection error that would hide the loss, where their port also leads to the next primary.
+  Step KeepConnections(const VictimPtr& victim);
   Step Crash(const VictimPtr& victim, sim::UnsyncedFate unsynced);
   // Keeps the replicas from taking over for the fault's time, while clients go on.
   Step BeginOutage(const VictimPtr& victim);

@@ -106,6 +106,19 @@ Relay::Wait Relay::Admit() {
   return wait;
 }
 
+void Relay::Detach(size_t door) {
+  if (!stepped_) return;
+  for (const auto& [tag, line] : lines_) {
+    const bool idle = line->asked_.empty() && line->from_node_.empty() && !line->unpaired_ &&
+                      line->parsed_ == line->from_client_.size() && !line->ended_;
+    if (line->door_ != door || line->tunnel_ == nullptr || !idle ||
+        !line->handshake_.restores_state())
+      continue;
+    tunnels_.Close(*std::exchange(line->tunnel_, nullptr));
+    line->detached_ = true;
+  }
+}
+
 void Relay::Move(Line& line) {
   while (CarryOut(line) && (MoveReply(line) || (!stepped_ && MoveRequest(line)))) {
   }
@@ -120,13 +133,20 @@ void Relay::Move(Line& line) {
 
 void Relay::Forward(Line& line, std::string_view bytes) {
   if (line.tunnel_ == nullptr) line.tunnel_ = tunnels_.Open(hands_.address(line.door_), line.tag);
+  if (std::exchange(line.detached_, false)) {
+    tunnels_.Send(*line.tunnel_, line.handshake_.bytes());
+    line.handshake_replies_ = line.handshake_.commands();
+  }
   tunnels_.Send(*line.tunnel_, bytes);
   line.patient_until_ = world_.now() + (line.unpaired_ ? kUnpairedPatience : kPatience);
 }
 
 void Relay::Ask(Line& line, Request request, std::string_view bytes) {
+  // On a new connection, WAIT and WAITAOF would confirm the write that is lost.
+  if (line.detached_ && request.commands.back().name.starts_with("wait")) return Cut(line);
   line.unpaired_ = request.ends_pairing;
   Forward(line, bytes);
+  line.handshake_.Add(request, bytes);
   if (line.unpaired_) return;
   const WriteBook::Id write = request.writes() ? book_.Sent({request.text, hands_.age_s()},
                                                             request.hash, request.written, line.tag)
@@ -186,7 +206,7 @@ bool Relay::MoveRequest(Line& line) {
     line.sprung_->then = [this, &line, request, held = std::string(bytes),
                           delay = trap.reply_delay] {
       Ask(line, request, held);
-      if (!line.unpaired_) line.asked_.back().reply_delay = delay;
+      if (!line.unpaired_ && !line.asked_.empty()) line.asked_.back().reply_delay = delay;
     };
   }
   stirred_.insert(line.tag);
@@ -209,7 +229,7 @@ bool Relay::HoldsLateReply(Line& line) {
 bool Relay::MoveReply(Line& line) {
   if (line.tunnel_ == nullptr || (!stepped_ && line.to_client_.size() >= Tunnel::kBytesMax))
     return false;
-  const bool pairs = !line.unpaired_ || !line.asked_.empty();
+  const bool pairs = !line.unpaired_ || !line.asked_.empty() || line.handshake_replies_ > 0;
   if (const std::string_view more = line.tunnel_->received(); !more.empty()) {
     line.from_node_ += more;
     if (pairs) line.replies_.Append(more);
@@ -226,6 +246,10 @@ bool Relay::MoveReply(Line& line) {
   }
   const std::string_view reply = line.replies_.bytes();
   line.from_node_.erase(0, reply.size());
+  if (line.handshake_replies_ > 0) {
+    --line.handshake_replies_;
+    return true;
+  }
   if (reply.starts_with('>') || line.asked_.empty()) {
     Deliver(line, reply);
     return true;
@@ -243,7 +267,8 @@ bool Relay::MoveReply(Line& line) {
   line.sprung_->then = [this, &line, cuts, held = std::string(reply.substr(0, bytes))] {
     Deliver(line, held);
     // If the node has died meanwhile, a reset could overtake the reply.
-    if (cuts || (stepped_ && line.tunnel_->far() == Tunnel::Far::kReset)) Cut(line);
+    if (cuts || (stepped_ && !line.detached_ && line.tunnel_->far() == Tunnel::Far::kReset))
+      Cut(line);
   };
   return true;
 }

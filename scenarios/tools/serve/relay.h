@@ -64,6 +64,9 @@ class Line {
   bool wants_more_ = false;  // the rest is part of a command
   net::RespParser parser_;
   RequestReader reader_;
+  Handshake handshake_;
+  size_t handshake_replies_ = 0;  // to the repeated handshake; the client does not get them
+  bool detached_ = false;         // by Relay::Detach, until its next command
   std::deque<Asked> asked_;
   Instant patient_until_{0};
   Instant late_until_{0};  // replies are held until then
@@ -129,6 +132,8 @@ class Relay {
   const Seen& seen() const { return seen_; }
   // Polls `work` until it is done. In stepped time, no command is passed on meanwhile.
   void HoldCommands(OrderPending work) { holds_.push_back(std::move(work)); }
+  // In stepped time: disconnects that door's idle connections from their node, unseen by their clients. Each reconnects at its next command.
+  void Detach(size_t door);
 
   // ---- traps ----
   void Set(Trap trap) { traps_.push_back(std::move(trap)); }

@@ -215,6 +215,29 @@ TEST(Sweep, AnAcknowledgedWriteIsLostOnlyWhereTheGuaranteesAllowIt) {
   }
 }
 
+TEST(Sweep, AnIdleConnectionOutlivesALostWriteWithItsState) {
+  for (const auto& [offer, door] : {std::pair(Offer::kShard, kPrimaryDoor), {Offer::kSingle, 0}}) {
+    SteppedRoom room(offer, {{"appendonly", {"yes"}}});
+    room.Order("fault 2:lose-write");
+    room.Ask(door, "HELLO 3\r\nSELECT 2\r\nSET old 1\r\n");
+    EXPECT_EQ(room.Ask(door, "SET new 1\r\n"), "+OK\r\n");
+    EXPECT_EQ(room.Ask(door, "MGET old new\r\n"), "*2\r\n$1\r\n1\r\n_\r\n");
+  }
+}
+
+TEST(Sweep, ALostWriteClosesAConnectionThatDependsOnItsNode) {
+  for (const char* commands : {"WATCH b\r\nSET a 1\r\n", "GET b\r\nSET a 1\r\nSET b 1\r\n",
+                               "CLIENT TRACKING ON\r\nGET b\r\nSET a 1\r\n"}) {
+    SteppedRoom room(Offer::kShard);
+    room.Order("fault 2:lose-write");
+    EXPECT_THAT(room.Ask(kPrimaryDoor, commands), testing::EndsWith("+OK\r\n<closed>")) << commands;
+  }
+  SteppedRoom room(Offer::kShard);
+  room.Order("fault 1:lose-write");
+  EXPECT_EQ(room.Ask(kPrimaryDoor, "SET a 1\r\n"), "+OK\r\n");
+  EXPECT_EQ(room.Ask(kPrimaryDoor, "WAIT 1 100\r\n"), "<closed>");
+}
+
 TEST(Sweep, AnOutageRefusesAttemptsForItsTimeAndLosesNothing) {
   SteppedRoom room(Offer::kShard);
   room.Order("fault 2:outage");

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <initializer_list>
 #include <utility>
 
 #include "engine/base/number.h"
@@ -118,6 +119,26 @@ Request RequestReader::Read(std::span<const std::string_view> words) {
   request.written.erase(std::unique(request.written.begin(), request.written.end()),
                         request.written.end());
   return request;
+}
+
+void Handshake::Add(const Request& request, std::string_view bytes) {
+  constexpr size_t kBytesMax = 4096;
+  const auto is = [&request](std::initializer_list<std::string_view> names) {
+    return std::ranges::count(names, request.commands.back().name) > 0;
+  };
+  if (is({"watch", "multi"})) in_transaction_ = true;
+  if (is({"exec", "discard", "unwatch", "reset"}) && !request.queued) in_transaction_ = false;
+  const std::string client = is({"client"}) ? Lower(request.shown) : "";
+  if (client.starts_with("client tracking ")) complete_ = false;
+  const bool sets_state = is({"auth", "hello", "select", "readonly", "readwrite", "reset"}) ||
+                          client.starts_with("client set") || client.starts_with("client no-") ||
+                          client.starts_with("client capa ") ||
+                          client.starts_with("client durability ");
+  if (!sets_state) return;
+  if (request.queued || bytes_.size() + bytes.size() > kBytesMax) complete_ = false;
+  if (!complete_) return;
+  bytes_ += bytes;
+  ++commands_;
 }
 
 }  // namespace norn::scenarios

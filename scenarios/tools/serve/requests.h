@@ -51,4 +51,22 @@ class RequestReader {
   std::optional<Request> transaction_;  // since MULTI
 };
 
+// The commands that give a new connection the state of an old one, as a client repeats them when it reconnects.
+class Handshake {
+ public:
+  // Takes each request of the connection.
+  void Add(const Request& request, std::string_view bytes);
+
+  // False within a transaction, and with state that these commands do not restore.
+  bool restores_state() const { return complete_ && !in_transaction_; }
+  const std::string& bytes() const { return bytes_; }
+  size_t commands() const { return commands_; }
+
+ private:
+  std::string bytes_;
+  size_t commands_ = 0;
+  bool complete_ = true;
+  bool in_transaction_ = false;  // from WATCH or MULTI on
+};
+
 }  // namespace norn::scenarios
