@@ -33,6 +33,11 @@ def check_expiry(db):
     time.sleep(0.2)
     assert db.exists("session", "offer") == 0
 """
+LAYOUT = """name = "ours"
+workload.write = 1
+node.options = {{ appendonly = "yes", appendfsync = "always", cluster-single-shard = "yes", cluster-node-timeout = "500", target-sync-replicas = "1" }}
+cluster = {{ shards = 1, seed_config = true, layout = "{}" }}
+"""
 WITH_FIXTURE = """
 import pytest
 
@@ -79,10 +84,11 @@ class SweepCase(unittest.TestCase):
 class UnchangedSuites(SweepCase):
     def test_python(self) -> None:
         shutil.copy(os.path.join(EXAMPLES, "test_invoices.py"), self.folder)
-        program = f"{PYTHON} -m unittest test_invoices"
+        program = f"REDIS_URL=$REDIS_URL?socket_timeout=100 {PYTHON} -m unittest test_invoices"  # a busy machine causes no retry
         said = self.sweep(program, "--faults", "kill-after,lose-write,outage", code=1)
         self.assertEqual(findings(said), {TWO_HOLDERS, "lost reply | INCRBY invoices | AssertionError"})
         self.assertIn("2 commands skipped", said)
+        self.assertIn(f"Found at 2:lose-write: {TWO_HOLDERS}", said)
         repeat = re.findall(r"repeat: norn-sim (.*lose-write.*)", said)[0]
         self.assertIn("two holders", self.call(NORN_SIM, *shlex.split(repeat), code=1))
         self.sweep(program, "--faults", "lose-write", "--set", "target-sync-replicas=1", code=0)
@@ -108,6 +114,13 @@ class UnchangedSuites(SweepCase):
         (self.folder / "suite.py").write_text("import os, redis\nassert redis.RedisCluster.from_url(os.environ['REDIS_URL']).incr('n') == 1")
         self.assertRegex(self.sweep(f"{PYTHON} suite.py", "--faults", "drop-reply", code=1), "repeat: .*1:drop-reply --as cluster")
 
+    def test_a_program_for_the_simulator_gets_a_cluster_in_stepped_time(self) -> None:
+        for program in ("redis-cli -e -c -p $NORN_PORT get b", "redis-cli -p $NORN_CONTROL pass 1s; cli -c get b",
+                        "test $(cli time | head -1) -lt 1710000000"):
+            with self.subTest(program):
+                said = self.sweep(CLI + program, "--faults", "drop-reply", code=1)
+                self.assertIn("repeat: norn-sim serve --stepped --fault 1:drop-reply --as cluster", said)
+
     def test_a_fixed_port_follows_the_primary(self) -> None:
         port = free_port()
         said = self.sweep(f"until redis-cli -e -p {port} -n 3 mset a 1 b 2; do :; done", "--port", str(port), "--control", "0",
@@ -119,6 +132,24 @@ class UnchangedSuites(SweepCase):
         words = (CLI + "retry set a 1; test $(retry exists a) = 1", "--faults", "lose-write", "--replicas", "1", "--set", "requirepass=a@b")
         self.assertEqual(findings(self.sweep(*words, code=1)), {"lost write | SET a | exit code 1"})
         self.sweep(*words, "--set", "target-sync-replicas=1", code=0)
+
+    def test_only_a_synchronous_write_is_uncommitted_and_it_takes_effect(self) -> None:
+        words = (CLI + 'cli incr n || { echo "then $(retry get n)"; false; }', "--faults", "uncommitted")
+        self.assertRegex(self.sweep(*words, "--set", "target-sync-replicas=-1", code=1), r"\| UNCOMMITTED .*\n +\| then 1\n")
+        self.assertIn("no fault was injected", self.sweep(*words, code=1))
+
+    def test_the_roles_of_a_layout_are_served(self) -> None:
+        fails_over = CLI + ('order() { redis-cli -e -p $NORN_CONTROL "$@"; }; cli set a 1 && order pass 2s && order kill key:a && '
+                            "order wait settled 5s && test $(retry get a) = 1")
+        for layout, offer, code in (("a b", "shard", 1), ("a b, witness:c", "shard", 0), ("a nofailover:b, witness:c", "shard", 1),
+                                    ("a b, witness:c endpoint:a", "endpoint", 0)):
+            with self.subTest(layout):
+                (self.folder / "ours.toml").write_text(LAYOUT.format(layout))
+                said = self.call(NORN_SIM, "serve", "ours.toml", "--port", "0", "--stepped", "--as", offer, "--run", fails_over, code=code)
+                self.assertEqual("not settled" in said, code == 1, said)
+                self.assertIn(f"--as {offer} --real-clock", self.sweep(CLI + "retry set a 1", "ours.toml", "--faults", "kill-after", code=0))
+        self.assertIn("would drop the roles", self.sweep("true", "ours.toml", "--replicas", "2", code=2))
+        self.assertIn("need --as endpoint", self.sweep("true", "ours.toml", "--as", "cluster", code=2))
 
     def test_inherited_variables_are_replaced(self) -> None:
         names = "NORN_PORT NORN_PORTS NORN_SENTINELS NORN_CONTROL REDIS_URL VALKEY_URL REDIS_HOST REDIS_PORT".split()
@@ -132,7 +163,8 @@ class Reports(SweepCase):
         words = ("--faults", "drop-reply", "--accept", "accepted.txt")
         self.assertIn("--accept-new creates it", self.sweep(CLI + counts, *words, code=2))
         (self.folder / "accepted.txt").write_text("# ours", encoding="utf-16")
-        self.sweep(CLI + counts, *words, "--accept-new", code=0)
+        self.sweep(CLI + counts, *words, "--accept-new", "--junit", "out.xml", code=0)
+        self.assertEqual(ElementTree.parse(self.folder / "out.xml").getroot().get("failures"), "0")
         self.assertEqual((self.folder / "accepted.txt").read_text(), "# ours\nlost reply | INCR n:* | exit code 1\n")
         self.assertIn("1 accepted", self.sweep(CLI + "retry get x; " + counts, *words, code=0))
         said = self.sweep(CLI + "test $(retry rpush q 1) = 1 && " + counts, *words, code=1)
@@ -153,9 +185,13 @@ class Reports(SweepCase):
                 self.assertIn(why, self.sweep(CLI + program, "--faults", "drop-reply", "--accept", "all.txt", "--junit", "out.xml", code=1))
                 self.assertIn(why, ElementTree.parse(self.folder / "out.xml").findtext(".//failure"))
 
+    def test_a_missing_command_is_named(self) -> None:
+        self.assertIn("the shell cannot find", self.sweep("no-such-command", code=127))
+
     def test_a_hang_is_waited_for_once(self) -> None:
         program = CLI + "for i in 1 2 3; do cli get k:$i || { echo stuck; sleep 1000; }; done"
         said = self.call(NORN_SIM, "serve", "--sweep", "--port", "0", "--faults", "drop-reply", "--run", program, code=1)
+        self.assertGreaterEqual(int(re.findall(r"no end within (\d+) s", said)[0]), 30)
         self.assertEqual(findings(said), {"lost reply | GET k:* | no end"})
         self.assertIn("| stuck", said)
         self.assertIn("2 left out", said)

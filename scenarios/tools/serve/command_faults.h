@@ -45,9 +45,13 @@ class CommandFaults {
   Step DelayDurability(const VictimPtr& victim);
   // Sets a trap that crashes and replaces the primary before the client gets the reply to that command.
   Step CrashAtReply(const FaultPoint& point, uint64_t number, const VictimPtr& victim);
+  // Spares idle clients the connection error that would hide the loss, where their port also leads to the next primary.
+  Step KeepConnections(const VictimPtr& victim);
   Step Crash(const VictimPtr& victim, sim::UnsyncedFate unsynced);
   // Keeps the replicas from taking over for the fault's time, while clients go on.
   Step BeginOutage(const VictimPtr& victim);
+  // Blocks all traffic from other nodes to the primary, until it has stopped waiting for its replicas.
+  Step BlockConfirmations(const VictimPtr& victim);
   // Promotes a replica that lacks the write, as an operator does where no majority is left to elect one.
   Step PromoteUnelected(const VictimPtr& victim);
   // Lets a replica take over if one can, restarts the primary, and waits until writes are taken.

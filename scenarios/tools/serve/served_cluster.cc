@@ -6,7 +6,10 @@
 #include <map>
 #include <utility>
 
+#include "engine/base/number.h"
+#include "scenarios/testbed/operations/node_roles.h"
 #include "scenarios/testbed/run/fault_targets.h"
+#include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/trace/page/run_page.h"
 
 namespace norn::scenarios {
@@ -19,6 +22,8 @@ constexpr Duration kLookEvery = Duration::Millis(5);
 constexpr Duration kPingedMax = Duration::Seconds(12);
 // What a command takes at least in stepped time: replicas and subscribers have it by then, unless a fault is in the way.
 constexpr Duration kStep = Duration::Millis(1);
+// Below this, a lease (3/4 of the node timeout) is shorter than the 100 ms after which an idle primary renews it.
+constexpr Duration kLeaseLapsesBelow = Duration::Millis(134);
 constexpr const char* kClientsIp = "127.0.0.1";
 
 uint64_t EpochOf(const ServerHost& host) { return host.view()->self().config_epoch; }
@@ -98,6 +103,12 @@ ServerOptions ServedCluster::OptionsOf(size_t node) const {
   options.emplace_back("cluster-node-timeout", std::to_string(drawn_.node_timeout.millis()));
   options.emplace_back("cluster-port", std::to_string(kBusPort));
   options.emplace_back("cluster-announce-client-ipv4", kClientsIp);
+  if (!drawn_.places.empty()) {
+    const LayoutRole role = LayoutEntries(scenario_.cluster.layout, drawn_.shards)[node].role;
+    if (role == LayoutRole::kNoFailover) options.emplace_back("cluster-replica-no-failover", "yes");
+    if (role == LayoutRole::kWitness) options.emplace_back("cluster-witness", "yes");
+    if (role == LayoutRole::kEndpoint) options.emplace_back("endpoint-only", "yes");
+  }
   if (form_.offer == Offer::kShard) options.emplace_back("cluster-single-shard", "yes");
   if (form_.ports_of_node() == 1) return options;
   const std::string second_port = std::to_string(ports_[layout_.nodes() + node]);
@@ -191,9 +202,16 @@ absl::Status ServedCluster::Form(std::optional<WallTime> date) {
   const Instant deadline = now() + kFormMax;
   while (!over() && now() < deadline) world_.RunFor(kLookEvery);
   if (failed != nullptr) return absl::UnavailableError(failed->LastWords());
+  if (now() >= deadline && HasSyncReplicas() && node_timeout() < kLeaseLapsesBelow) {
+    return absl::InvalidArgumentError(fmt::format(
+        "a node timeout of {} ms is too short for synchronous replication: the primary's lease "
+        "ends before it is renewed, and a full sync needs the lease; use 200 ms or more",
+        node_timeout().millis()));
+  }
   if (now() >= deadline) return absl::UnavailableError("no cluster came to be: " + Unsettled());
   const Instant pinged_by = now() + kPingedMax;
-  while (!single() && !(ShowsReplicas() && PrimariesTakeWrites()) && now() < pinged_by)
+  while (!single() && !(ShowsReplicas() && WitnessesVote() && PrimariesTakeWrites()) &&
+         now() < pinged_by)
     world_.RunFor(kLookEvery);
   for (const auto& host : hosts_) {
     sim::SimClock& clock = host->node()->sim_clock();
@@ -213,6 +231,13 @@ bool ServedCluster::ShowsReplicas() const {
       return entry.second.is_primary() || entry.second.offset > 0;
     });
   });
+}
+
+bool ServedCluster::WitnessesVote() const {
+  std::vector<ServerHost*> all;
+  for (const auto& host : hosts_) all.push_back(host.get());
+  return std::ranges::none_of(all,
+                              [&all](const ServerHost* host) { return AwaitsVote(*host, all); });
 }
 
 // ---- faults of the scenario ----
@@ -396,6 +421,14 @@ bool ServedCluster::PrimariesTakeWrites() const {
     if (TakesPart(i) && IsPrimary(i) && !hosts_[i]->TakesWrites()) return false;
   }
   return true;
+}
+
+bool ServedCluster::HasSyncReplicas() const {
+  return layout_.replicas > 0 && ParseInt64(drawn_.Option("target-sync-replicas")).value_or(0) != 0;
+}
+
+bool ServedCluster::RepliesAwaitReplicas() const {
+  return HasSyncReplicas() && ParseInt64(drawn_.Option("durability-max-lag")).value_or(0) == 0;
 }
 
 std::optional<size_t> ServedCluster::PrimaryOf(size_t replica) const {

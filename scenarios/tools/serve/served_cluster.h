@@ -44,7 +44,7 @@ class ServedCluster {
   ~ServedCluster();
 
   // Plays until every node serves and says that the cluster is well, and sets their clocks. From then on the faults of the scenario
-  // happen. Without a date they keep the simulator's. Unavailable: why not.
+  // happen. Without a date they keep the simulator's. Unavailable or InvalidArgument: why not.
   absl::Status Form(std::optional<WallTime> date);
 
   // ---- time ----
@@ -80,6 +80,8 @@ class ServedCluster {
   bool Refuses(size_t node);
   bool IsPrimary(size_t node) const;
   bool PrimariesTakeWrites() const;
+  bool HasSyncReplicas() const;
+  bool RepliesAwaitReplicas() const;
   // As the node itself says; nullopt: it is none, or does not run.
   std::optional<size_t> PrimaryOf(size_t replica) const;
   // As the nodes that run say with the greatest epoch.
@@ -125,6 +127,7 @@ class ServedCluster {
   bool single() const { return form_.offer == Offer::kSingle; }
   void SeedConfigs();
   bool ShowsReplicas() const;
+  bool WitnessesVote() const;
   faults::Targets FaultTargets();
   void BeginFaults();
   void Look();

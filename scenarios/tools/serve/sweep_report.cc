@@ -14,8 +14,13 @@ constexpr size_t kListedOfCauseMax = 6;
 
 // A client that does not retry fails at every command, for one reason.
 std::string CauseName(const FaultRun& run) {
-  if (run.error.name != kConnectionError) return run.key().Text();
-  return run.point.fault->kind == CommandFault::Kind::kOutage ? "outage" : "closed connection";
+  using Kind = CommandFault::Kind;
+  const Kind kind = run.point.fault->kind;
+  const std::string& error = run.error.name;
+  if (error == kConnectionError) return kind == Kind::kOutage ? "outage" : "closed connection";
+  const bool times_out = kind == Kind::kLateReply && error.find("Timeout") != std::string::npos;
+  if (times_out || error == kUncommittedError) return error;
+  return run.key().Text();
 }
 
 std::string JunitCase(std::string_view group, std::string_view name, std::string_view body) {
@@ -44,7 +49,7 @@ void SweepReport::SetCommands(size_t sent, size_t skipped) {
   skipped_commands_ = skipped;
 }
 
-void SweepReport::Add(FaultRun run) {
+bool SweepReport::Add(FaultRun run) {
   if (run.result == FaultRun::Result::kFailedWithoutFault && Count(run.result) == 0) {
     AddProblem(fmt::format(
         "the run for {} failed before its fault ({}): the program is flaky, or its runs share "
@@ -52,6 +57,7 @@ void SweepReport::Add(FaultRun run) {
         run.point.Text(), run.end, QuotedOutput(run.error.excerpt)));
   }
   runs_.push_back(std::move(run));
+  return IsNew(runs_.back()) && cause_names_.insert(CauseName(runs_.back())).second;
 }
 
 size_t SweepReport::Count(FaultRun::Result result) const {
@@ -82,7 +88,13 @@ std::vector<std::string> SweepReport::UnusedAccepted() const {
     const auto uses = [&line](const FaultRun& run) {
       return run.result == FaultRun::Result::kFailed && line.Accepts(run.key());
     };
-    if (std::ranges::none_of(runs_, uses)) lines.push_back(line.Text());
+    const auto tests = [&line](const FaultRun& run) {
+      const bool struck =
+          run.result == FaultRun::Result::kPassed || run.result == FaultRun::Result::kFailed;
+      return struck && FindingKey{line.outcome, line.pattern, "any"}.Accepts(run.key());
+    };
+    if (std::ranges::any_of(runs_, tests) && std::ranges::none_of(runs_, uses))
+      lines.push_back(line.Text());
   }
   return lines;
 }

@@ -72,6 +72,11 @@ TEST(ProgramError, IsNamedByItsException) {
       {"  name: 'TypeError'\n# fail 1\n", "TypeError"},
       {"Error: Connection is closed.\n    at close (x.js:1)\n", "connection error"},
       {"Error: Server closed the connection\ntwo holders\n", "exit code 7"},
+      {"redis.ResponseError: UNCOMMITTED The command ran\n", "UNCOMMITTED"},
+      {"E       Failed: DID NOT RAISE <class 'Busy'>\n1 failed\n", "AssertionError"},
+      {"/src/test_a.py:12: assert 2 == 1\n1 failed\n", "AssertionError"},
+      {"/lib/io.py:9: redis.ConnectionError: closed\n1 failed\n", "connection error"},
+      {"FAILED test_a.py::test_b - KeyError: 'a'\n1 failed\n", "KeyError"},
       {"ValueError: expected 22\n", "exit code 7"},
   };
   for (const auto& [output, name] : cases)
@@ -103,10 +108,19 @@ TEST(SweepReport, GroupsByCause) {
   EXPECT_THAT(text, HasSubstr("5 failed, 3 causes\n"));
 }
 
+TEST(SweepReport, AnErrorThatTheClientDoesNotRetryIsOneCause) {
+  SweepReport report({}, &FaultPoint::Text);
+  report.Add(FailedAt("1:late-reply", "INCR n", "TimeoutError"));
+  report.Add(FailedAt("2:late-reply", "SET a", "TimeoutError"));
+  report.Add(FailedAt("1:uncommitted", "INCR n", "UNCOMMITTED"));
+  report.Add(FailedAt("2:uncommitted", "SET a", "UNCOMMITTED"));
+  EXPECT_THAT(report.Text(), HasSubstr("4 failed, 2 causes\n"));
+}
+
 TEST(SweepReport, AcceptsAFindingOnlyWithItsError) {
   const SweepReport report = ReportAccepting(
       "\xef\xbb\xbf# why\r\nLost Reply|incr n|assertionerror\r\n\r\noutage | any | any\r\n"
-      "lost write | INCR n | connection error");
+      "late reply | any | any\nlost write | INCR n | connection error");
   EXPECT_THAT(report.NewFindings(), ElementsAre("lost write | INCR n | AssertionError"));
   EXPECT_THAT(report.UnusedAccepted(), ElementsAre("lost write | INCR n | connection error"));
   EXPECT_THAT(report.Junit(), HasSubstr(R"(tests="5" failures="1" skipped="3")"));
