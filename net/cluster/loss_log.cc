@@ -48,12 +48,14 @@ std::optional<StreamOffset> EndOfSharedHistory(std::span<const TermEntry> own, S
 
 void LossLog::OnTermBegins(const cluster::ShardRecovery::Term& term) {
   const Instant now = context_.Now();
-  if (shard_.empty()) {
+  const std::string_view shard = term.shard.view().substr(0, kLoggedShardChars);
+  // After a reset, or after following another server, the noted offsets are of another stream.
+  if (shard != shard_ || streams_ != context_.replication.streams_followed()) {
     writes_.clear();
     logged_lacking_ = 0;
     scanned_ = stream().offset();
   }
-  shard_ = term.shard.view().substr(0, kLoggedShardChars);
+  shard_ = shard;
   streams_ = context_.replication.streams_followed();
   if (const std::optional<Instant> heard = std::exchange(heard_, std::nullopt)) {
     context_.state().log.Notice("The old primary's stream was last heard {} milliseconds ago.",
