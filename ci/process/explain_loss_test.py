@@ -50,6 +50,19 @@ class Simulated(unittest.TestCase):
         lost, text = self.play(("isolate", 1), ("crash", 3))
         self.assertEqual((lost > 0, verdict(text)), (True, LOST))
 
+    def test_a_log_that_ends_at_the_cut_does_not_show_that_nothing_was_lost(self) -> None:
+        """A cut-off host sends no lines to a collector either."""
+        lost, text = self.play(("isolate", 1))
+        lines = text.splitlines()
+        cut = next(i for i, line in enumerate(lines) if " node0 " in line and "may lose writes" in line)
+        self.assertEqual((lost > 0, verdict(*lines[:cut], *(line for line in lines[cut:] if " node0 " not in line and "cannot resume" not in line))),
+                         (True, NOT_KNOWN))
+
+    def test_a_kill_loses_nothing_only_since_0_6(self) -> None:
+        lost, text = self.play(("kill", 1))
+        self.assertEqual((lost, verdict(text)), (0, NONE))
+        self.assertEqual(explain(*logs("norn"), "--exit-code").returncode, 4)
+
     def test_heartbeats_and_unacknowledged_writes_are_no_loss(self) -> None:
         for options, workload in (("repl-ping-replica-period = 1", "read"), ("target-sync-replicas = 1", "write")):
             lost, text = self.play(("isolate", 1), options=options, workload=workload)
@@ -100,6 +113,19 @@ class Valkey(unittest.TestCase):
         again = (f"10 M {STARTS}", "10.1 M DB loaded from disk: 0.002 seconds", "12 M Cluster state changed: ok")
         stops = ("5 M Saving the final RDB snapshot before exiting.", "6 M Valkey is now ready to exit, bye bye...")
         self.assertEqual([verdict(*self.OLD, *log("p", *stops[skip:], *again)) for skip in range(3)], [NONE, NOT_KNOWN, NOT_KNOWN])
+
+    def test_a_server_without_replicas_can_lose_writes_too(self) -> None:
+        def restart(*lines: str) -> tuple[str, int]:
+            return verdict(*log("p", "1 M Ready to accept connections tcp", *lines, "11 M Ready to accept connections tcp"))
+        start, loaded = f"10 M {STARTS}", "10.1 M Done loading RDB, keys loaded: {}, keys expired: 0."
+        stops = ("5 M Saving the final RDB snapshot before exiting.", "6 M Valkey is now ready to exit, bye bye...")
+        self.assertEqual([restart(start), restart(start, loaded.format(7)), restart(*stops, start, loaded.format(0))], [LOST, NOT_KNOWN, NONE])
+
+    def test_a_sentinel_does_not_know_what_a_restart_lost(self) -> None:
+        self.assertEqual(verdict(*log("s", "50 X +reboot master m 192.0.2.1 7001")), NOT_KNOWN)
+
+    def test_a_primary_that_is_still_cut_off_may_have_been_replaced(self) -> None:
+        self.assertEqual(verdict(*self.OLD, *log("p", "20 M Cluster state changed: fail")), ("not_known", 1))
 
 
 class Service(unittest.TestCase):

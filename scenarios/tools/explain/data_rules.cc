@@ -272,6 +272,7 @@ int64_t StreamHeardAt(const Scene& s) {
 }
 
 // The kernel delivers what a process had sent before it ended, and then refuses connections. A reset drops what a cut had held up.
+// norn before 0.6.0, which gives a reason and no offsets, replied to a write before it sent it.
 Found SyncedUntilLoss(const Scene& s) {
   const CopyHistory history = HistoryOf(s);
   const Event* const lost = history.lost;
@@ -280,6 +281,7 @@ Found SyncedUntilLoss(const Scene& s) {
     return (event.node == s.one.winner && event.is_connection_refused()) || FindsEnded(event, old);
   };
   if (!history.had_link() || lost->IsTimeout() || MayBeBehind(s, lost->at_ns) ||
+      (lost->Says("lost: ") && StreamHeardAt(s) == kNever) ||
       (!lost->Says("closed") && StreamHeardAt(s) < lost->at_ns - kNewsNs / 2) ||
       s.First(lost->at_ns - kSoonNs, lost->at_ns - kAtOnceNs, About(old, Kind::kSuspects)) ||
       !s.First(lost->at_ns, lost->at_ns + kRetryNs, shows_end))
@@ -287,10 +289,11 @@ Found SyncedUntilLoss(const Scene& s) {
   return Says(s, lost, "{w} replicated until {p} ended at {t}: it has all that {p} had sent.");
 }
 
-// A norn primary logs within 1.5 s that its replicas are behind.
+// A norn primary logs within 1.5 s that its replicas are behind. Only its next start shows that its log is complete.
 Found NoLagLogged(const Scene& s) {
   const int64_t heard_ns = StreamHeardAt(s);
-  if (!TermBefore(s) || s.incident.has_gaps || heard_ns == kNever || MayBeBehind(s, heard_ns))
+  if (!TermBefore(s) || s.incident.has_gaps || heard_ns == kNever || MayBeBehind(s, heard_ns) ||
+      !s.First(heard_ns, kNever, By(OldPrimary(s), Kind::kStarted)))
     return {};
   return Says(s, TermOf(s),
               "{w} replicated until {p} fell silent. {p} logs no lag, as it would have "

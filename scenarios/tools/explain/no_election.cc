@@ -47,6 +47,7 @@ class RestartWatch {
     size_t restart = kNoRestart;    // of its present life, if it was a primary before
     const Event* lost = nullptr;    // it has been without its primary since
     const Event* loaded = nullptr;  // since then
+    const Event* first = nullptr;   // the start with which its recording begins, until it serves
     bool saved = false;             // a snapshot, at its shutdown
     bool killed = false;
   };
@@ -64,6 +65,7 @@ class RestartWatch {
                                                  node.loaded->at_ns + kNewsNs > event.at_ns);
       const bool saved = node.saved, killed = node.killed;
       node = {.last = &event, .loaded = loaded ? node.loaded : nullptr};
+      if (before == nullptr && event.line.empty()) node.first = &event;
       if (before == nullptr || roles_.RoleOf(event.node, before->at_ns) == Role::kReplica) return;
       node.restart = restarts_.size();
       const Event* const stop = before->kind == Kind::kStopped ? before : nullptr;
@@ -73,6 +75,10 @@ class RestartWatch {
                                   .has_all = stop && saved,
                                   .killed = killed});
     }
+    // A crash may destroy the recording of the life before.
+    if (event.kind == Kind::kConfirmed && node.first != nullptr)
+      restarts_.push_back({.start = node.first, .loaded = true, .leads = true});
+    if (event.is_victory() || event.kind == Kind::kServesSlots) node.first = nullptr;
     if (event.about != kNoNode) nodes_[event.about].killed |= FindsEnded(event, event.about);
     node.saved |= event.kind == Kind::kStopping && event.Says("Saving");
     if (event.kind == Kind::kLosesPrimary) node.lost = &event;
@@ -85,7 +91,7 @@ class RestartWatch {
     if (event.changes_role()) node.restart = kNoRestart;
     if (node.restart == kNoRestart) return;
     Restart& restart = restarts_[node.restart];
-    restart.loaded |= node.loaded != nullptr && node.loaded->amount != 0;
+    restart.loaded |= node.loaded != nullptr && (node.loaded->amount != 0 || restart.has_all);
     restart.from_log |= node.loaded != nullptr && node.loaded->Says("append");
     const bool resumes = event.kind == Kind::kServesReplica && event.Says("accepted") &&
                          !restart.served && restart.killed;
@@ -99,7 +105,8 @@ class RestartWatch {
     const auto follows = [&event](const Event& later) {
       return later.node == event.node && later.changes_role();
     };
-    restart.leads |= event.kind == Kind::kConfirmed ||
+    const bool is_alone = nodes_.size() == 1 && roles_.RoleOf(event.node, kNever) == Role::kPrimary;
+    restart.leads |= event.kind == Kind::kConfirmed || (event.kind == Kind::kReady && is_alone) ||
                      (event.kind == Kind::kHandsOver && restart.served) ||
                      ((is_up || event.kind == Kind::kServesReplica) &&
                       roles_.RoleOf(event.node, event.at_ns) == Role::kPrimary &&
@@ -145,7 +152,7 @@ class RestartWatch {
         restart.stop == nullptr || !incident_.has_times
             ? ""
             : fmt::format(" {} after it had shut down", SpanText(at_ns - restart.stop->at_ns)));
-    if (!told)
+    if (!told && (restart.served || incident_.IsOfCluster()))
       episode.causes = {
           "No replica takes over from a primary that answers again before it is declared failed."};
     episode.data_unknown = !has_all;

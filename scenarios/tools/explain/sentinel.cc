@@ -248,13 +248,15 @@ class Watching {
       if (replaced != replaced_.end() && std::llabs(replaced->second - at_ns) < kSameNs) continue;
       const auto [last, fresh] = told.try_emplace(watched.address, at_ns);
       if (!fresh && at_ns - std::exchange(last->second, at_ns) < kSameNs) continue;
+      const auto starts = [](const Event& event) { return event.kind == Kind::kReady; };
       episodes_.push_back(
           {.at_ns = at_ns,
            .headline = fmt::format(
                "{}: {} was restarted while the Sentinels held it to be the primary (+reboot).",
                watched.name, watched.address),
            .data = "If it came back without its data, its replicas copy the empty dataset: its own "
-                   "log says what it loaded."});
+                   "log says what it loaded.",
+           .data_unknown = !incident_.LastUntil(at_ns, starts, at_ns - kSameNs)});
     }
   }
 

@@ -152,8 +152,7 @@ void AddSyncEpisodes(const Incident& incident, int64_t to_ns, Episodes& episodes
         {.at_ns = event->at_ns,
          .state = Episode::State::kDown,
          .now = fmt::format("No writes: {}. Its log does not show that this ended.", sentence),
-         .steps = {advice},
-         .data_unknown = news == SyncNews::kUnfit});
+         .steps = {advice}});
   }
 }
 

@@ -368,8 +368,9 @@ Episode::State Telling::state() const {
 WriteLoss Telling::loss() const {
   if (std::ranges::count(episodes_, Episode::State::kDataLost, &Episode::state) > 0)
     return WriteLoss::kLost;
-  return std::ranges::any_of(episodes_, &Episode::data_unknown) ? WriteLoss::kNotKnown
-                                                                : WriteLoss::kNone;
+  const bool unknown =
+      state() < Episode::State::kAtRisk || std::ranges::any_of(episodes_, &Episode::data_unknown);
+  return unknown ? WriteLoss::kNotKnown : WriteLoss::kNone;
 }
 
 std::string Telling::Text() const {
