@@ -136,6 +136,11 @@ class Service(unittest.TestCase):
                             ((start, member, ready, up), 0), ((start, member, up, f"30 M {STARTS}"), 4)):
             self.assertEqual(verdict(*log("p", *lines))[1], code, lines)
 
+    def test_a_witness_has_no_slots_to_lose(self) -> None:
+        witness = log("w", "0 M This node is a witness: it only votes.", f"0 M Node configuration loaded, I'm {A}")
+        primary = log("p", f"0 M Node configuration loaded, I'm {B}", "2 M Cluster state changed: ok", f"20 M {FAILS}")
+        self.assertEqual([verdict(*witness[skip:], *primary) for skip in (0, 1)], [NONE, NOT_KNOWN])
+
     def test_an_outage_without_a_failover_is_told(self) -> None:
         self.assertIn("The cluster was down for p from 10:00:05.000 on, for 20.0 s",
                       paste(*log("p", "5 M Cluster state changed: fail", "25 M Cluster state changed: ok")))

@@ -131,8 +131,8 @@ class CaseSorter {
     }
     if (open == nullptr) {
       open = &book_.Open(event.about, event.at_ns);
-      open->of_replica = book_.IsReplaced(event.about) ||
-                         roles_.RoleOf(event.about, event.at_ns) == Role::kReplica;
+      open->of_replica =
+          book_.IsReplaced(event.about) || !roles_.MayOwnSlots(event.about, event.at_ns);
     }
     open->declared_ns = std::min(open->declared_ns, event.at_ns);
     open->last_ns = event.at_ns;

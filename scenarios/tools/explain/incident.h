@@ -132,7 +132,8 @@ struct Incident {
     kHeardStream,  // amount: ms since the last byte from its old primary
     kDiscards,     // amount: bytes of acknowledged writes
     kReady,        // for clients; only outside a cluster
-    kMovesSlots,   // about: their new owner
+    kIsWitness,
+    kMovesSlots,  // about: their new owner
     // Trouble of its machine.
     kOutOfMemory,  // details
     kSlowDisk,

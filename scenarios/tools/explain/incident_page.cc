@@ -203,10 +203,8 @@ class Drawing {
         shards[event.node] = known ? shard_of(won->primary) : event.node;
         epochs[event.node] = event.epoch;
       }
-      if (event.kind != Kind::kIsPrimary && event.kind != Kind::kIsReplica &&
-          event.kind != Kind::kFollows && event.kind != Kind::kWinsElection) {
-        continue;
-      }
+      if (event.kind != Kind::kIsPrimary && !event.changes_role()) continue;
+      if (roles_.RoleOf(event.node, event.at_ns) == RoleBook::Role::kWitness) continue;
       const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
       const bool leads = roles_.RoleOf(event.node, event.at_ns) == RoleBook::Role::kPrimary;
       const size_t of = leads ? event.node : primary;

@@ -58,6 +58,7 @@ constexpr Row kRows[] = {
     Own("Connecting to $ *", kAll, Fact::kPrimaryAddress),
     Own("Reconnecting to $ * after failure", "Redis 6.2, Valkey 7.2 and later", Fact::kPrimaryAddress),
     Own("Reconnecting to $ *", "Redis 6.2, Valkey 7.2 and later", Fact::kPrimaryAddress),
+    {"This node is a witness", "norn 0.4 and later", Kind::kIsWitness},
     // Failure detection.
     {"NODE @ possibly failing", "Valkey 8.0, norn 0.1 and later", Kind::kSuspects},
     {"*** NODE @ possibly failing", "Redis 3.0 and later, Valkey 7.2", Kind::kSuspects},

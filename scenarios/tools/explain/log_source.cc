@@ -111,7 +111,9 @@ bool StartedBefore(const LogSource& source, int64_t at_ns, std::string_view mark
     if (line->meaning->fact != Fact::kEvent) return false;
     last_ns = std::max(last_ns, line->at_ns);
     using enum Incident::Kind;
-    if (std::ranges::count(std::array{kLoaded, kReady, kBeginsTerm}, line->meaning->kind)) continue;
+    if (std::ranges::count(std::array{kLoaded, kReady, kBeginsTerm, kIsWitness},
+                           line->meaning->kind))
+      continue;
     const bool loads = line->at_ns < last_ns && line->text.starts_with("norn");
     return line->meaning->kind == Incident::Kind::kStarted &&
            (loads ? last_ns : line->at_ns) + 10 * kSecondNs > at_ns &&

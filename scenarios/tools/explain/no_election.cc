@@ -66,7 +66,7 @@ class RestartWatch {
       const bool saved = node.saved, killed = node.killed;
       node = {.last = &event, .loaded = loaded ? node.loaded : nullptr};
       if (before == nullptr && event.line.empty()) node.first = &event;
-      if (before == nullptr || roles_.RoleOf(event.node, before->at_ns) == Role::kReplica) return;
+      if (before == nullptr || !roles_.MayOwnSlots(event.node, before->at_ns)) return;
       node.restart = restarts_.size();
       const Event* const stop = before->kind == Kind::kStopped ? before : nullptr;
       return restarts_.push_back({.start = &event,
@@ -99,7 +99,7 @@ class RestartWatch {
     restart.has_all |= restart.from_log && (restart.stop || resumes || event.Says("fsync always"));
     if (event.Is({Kind::kReplicaIsAhead, Kind::kLacksWrites}) && ProvesLoss(incident_, event))
       restart.lack = &event;
-    // A primary that has loaded its data soon hears of its successor. An empty norn node may be a witness.
+    // A primary that has loaded its data soon hears of its successor. An empty norn node may own no slots.
     const bool is_up =
         event.kind == Kind::kClusterUp && (restart.loaded || !restart.start->Says("norn"));
     const auto follows = [&event](const Event& later) {
@@ -281,8 +281,7 @@ void AddCutOffReplicas(const Incident& incident, const RoleBook& roles, Episodes
       episode.steps = {obstacle->remedy};
     } else if (!alive) {
       episode.causes = {
-          "A replica takes over only after the other primaries have declared the failure, or when "
-          "a "
+          "A replica takes over only after a majority has declared the failure, or when a "
           "Sentinel or a user promotes it. Neither is in these lines: their logs would say why."};
       episode.steps = {{"See what it is now:", CommandFor(incident, replica, "ROLE")}};
     }
@@ -483,8 +482,7 @@ void AddMissingEvidence(const Incident& incident, const RoleBook& roles, Episode
   }
   const Event* doubt = nullptr;
   for (const Event& event : incident.Since(served_ns)) {
-    const bool leads =
-        roles.RoleOf(event.node, kNever) != Role::kReplica && !replaced.contains(event.node);
+    const bool leads = roles.MayOwnSlots(event.node, kNever) && !replaced.contains(event.node);
     if (leads && event.Is({Kind::kStarted, Kind::kStopped, Kind::kCrashed})) doubt = &event;
     if (event.is_victory() || event.is_connection() || (leads && event.kind == Kind::kReady) ||
         event.Is({Kind::kClusterUp, Kind::kServesSlots, Kind::kServesReplica, Kind::kToldToLead,

@@ -124,6 +124,7 @@ void RecordedLog::Began(const cluster::Member& member, bool new_life, WallTime w
   if (new_life) Tell({.kind = Kind::kStarted});
   if (first) {
     source_.zone_s = 0;
+    if (member.view().self().told.witness) Tell({.kind = Kind::kIsWitness});
     primary_ = source_.primary = member.view().self().primary.str();
   }
   source_.last_ns = at_ns_;

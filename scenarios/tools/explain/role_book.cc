@@ -31,6 +31,7 @@ void RoleBook::AddLine(const Incident::Event& event) {
   Log& log = logs_[event.node];
   log.first_ns = std::min(log.first_ns, event.at_ns);
   log.last_ns = event.at_ns;
+  log.of_witness |= event.kind == Kind::kIsWitness;
   if (event.kind == Kind::kStarted) log.started_ns = event.at_ns;
   if (event.is_victory() && event.epoch != 0) log.victories[event.epoch] = event.kind;
 }
@@ -97,7 +98,9 @@ const RoleBook::Since& RoleBook::At(size_t node, int64_t at_ns) const {
   return *(after - 1);
 }
 
-RoleBook::Role RoleBook::RoleOf(size_t node, int64_t at_ns) const { return At(node, at_ns).role; }
+RoleBook::Role RoleBook::RoleOf(size_t node, int64_t at_ns) const {
+  return logs_[node].of_witness ? Role::kWitness : At(node, at_ns).role;
+}
 
 size_t RoleBook::PrimaryOf(size_t node, int64_t at_ns) const { return At(node, at_ns).primary; }
 

@@ -14,12 +14,15 @@ namespace norn::scenarios {
 
 class RoleBook {
  public:
-  enum class Role : uint8_t { kUnknown, kPrimary, kReplica };
+  enum class Role : uint8_t { kUnknown, kPrimary, kReplica, kWitness };
 
   // Requires: the events are in order.
   explicit RoleBook(const Incident& incident);
 
   Role RoleOf(size_t node, int64_t at_ns) const;
+  bool MayOwnSlots(size_t node, int64_t at_ns) const {
+    return RoleOf(node, at_ns) < Role::kReplica;
+  }
   // Incident::kNoNode: none, or not known.
   size_t PrimaryOf(size_t node, int64_t at_ns) const;
   // Returns the address of that primary, or "".
@@ -53,6 +56,7 @@ class RoleBook {
     bool logs_as_primary = false;
   };
   struct Log {
+    bool of_witness = false;  // whose lines are marked as a primary's
     int64_t first_ns = INT64_MAX;
     int64_t last_ns = INT64_MIN;
     int64_t started_ns = INT64_MIN;                     // its last start
