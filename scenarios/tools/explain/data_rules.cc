@@ -15,8 +15,6 @@
 namespace norn::scenarios::inference {
 namespace {
 
-constexpr int64_t kPingBytes = 14;
-
 // What the winner logged between its last sync, or its last start, and the takeover. Each is null if there is no such line.
 struct CopyHistory {
   const Event* synced = nullptr;
@@ -181,7 +179,7 @@ Found Recorded(const Scene& s) {
   const Event* const loss =
       s.First(s.one.served_ns, s.one.served_ns, By(s.one.winner, Kind::kLacksWrites));
   if (loss == nullptr || s.one.manual ||
-      (kLacks ? !ProvesLoss(s.incident, *loss) : loss->amount > kPingBytes))
+      (kLacks ? !ProvesLoss(s.incident, *loss) : loss->amount > 0))
     return {};
   return {loss, SentenceOf(s.incident, s.roles, *loss, {loss->node}) + "."};
 }
@@ -340,8 +338,9 @@ bool ProvesLoss(const Incident& incident, const Event& line) {
   constexpr int64_t kGetAckBytes = 37, kPingsMax = 60, kSentinelBytesMax = 16 << 10;
   const int64_t bytes = line.amount - line.of;
   if (!incident.IsOfCluster()) return bytes > kSentinelBytesMax;
+  const bool may_be_pings = line.kind == Kind::kLacksWrites ? bytes == 0 : bytes % kPingBytes == 0;
   return bytes > kPingBytes * kPingsMax ||
-         (bytes % kPingBytes != 0 && bytes % kPingBytes != kGetAckBytes % kPingBytes);
+         (!may_be_pings && bytes % kPingBytes != kGetAckBytes % kPingBytes);
 }
 
 Found LoggedLoss(const Incident& incident, const Event* term) {

@@ -7,7 +7,7 @@
 
 #include "scenarios/tools/explain/clocks.h"
 #include "scenarios/tools/explain/recorded_log.h"
-#include "scenarios/tools/explain/role_book.h"
+#include "scenarios/tools/explain/rules.h"
 #include "scenarios/tools/explain/sentences.h"
 
 namespace norn::scenarios {
@@ -95,8 +95,14 @@ void RecordedIncident::AddLosses(Incident& incident) const {
     Incident::Event loss{.at_ns = won.at_ns, .node = won.node, .kind = Kind::kLacksWrites};
     loss.about = old;
     loss.amount = std::max<StreamOffset>(std::prev(wrote)->offset - arrived, 0);
-    // The last time at which the winner had everything.
-    while (wrote != primary->offsets.begin() && std::prev(wrote)->offset > arrived) --wrote;
+    // The last time at which the winner had everything. Heartbeats come one at a time.
+    StreamOffset step_max = 0;
+    while (wrote != primary->offsets.begin() && std::prev(wrote)->offset > arrived) {
+      --wrote;
+      const StreamOffset before = wrote == primary->offsets.begin() ? 0 : std::prev(wrote)->offset;
+      step_max = std::max(step_max, wrote->offset - std::max(before, arrived));
+    }
+    if (step_max <= inference::kPingBytes) loss.amount = 0;
     if (loss.amount > 0 && wrote != primary->offsets.begin()) {
       loss.details = ClockText(incident, std::prev(wrote)->at_ns - ahead_ns);
     }

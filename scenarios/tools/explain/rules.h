@@ -17,6 +17,8 @@
 
 namespace norn::scenarios::inference {
 
+inline constexpr int64_t kPingBytes = 14;  // in the replication stream
+
 // What a rule looks at. The claim (evidence.h) says which of the last three are set.
 struct Scene {
   const CaseBook& book;
