@@ -149,11 +149,20 @@ class Service(unittest.TestCase):
         for delimiter, quoting in ((",", csv.QUOTE_MINIMAL), (";", csv.QUOTE_ALL), ("\t", csv.QUOTE_MINIMAL)):
             text = io.StringIO()
             table = csv.writer(text, delimiter=delimiter, quoting=quoting)
-            table.writerow(["Host", "Message", "kubernetes.pod_name"])
+            table.writerows([["Exported logs"], [], ["Host", "Pipeline", "Line", "kubernetes.pod_name"]])
             for path in logs("failover"):
                 with open(path, encoding="utf-8") as file:
-                    table.writerows(['a "host"', line.rstrip(), os.path.basename(path)[:-4]] for line in file)
-            self.assertEqual(told("-", text=text.getvalue()).replace(" Skipped: 1 line that is not from a log.", ""), told(*logs("failover")))
+                    table.writerows(['a "host"', "p", line, os.path.basename(path)[:-4]] for line in file)
+            self.assertEqual(told("-", text=text.getvalue()), told(*logs("failover")))
+
+    def test_the_time_column_dates_a_message_without_a_time(self) -> None:
+        self.assertIn("down for redis-1 from 10:00:05.000 on, for 20.0 s",
+                      paste("Date,Pod Name,Message", "2026-03-03T10:00:05Z,redis 1,Cluster state changed: fail",
+                            "2026-03-03T10:00:25Z,redis 1,Cluster state changed: ok"))
+
+    def test_a_remark_is_no_header(self) -> None:
+        for remark in ("Here is my node, and its log", "my node, its log"):
+            self.assertEqual(paste(remark, *Valkey.OLD, *Valkey.WINNER).split("Told from")[0], paste(*Valkey.OLD, *Valkey.WINNER).split("Told from")[0])
 
 
 if __name__ == "__main__":

@@ -359,10 +359,11 @@ std::vector<LogSources::Pasted> LogSources::Parse(std::string_view path, std::st
   std::vector<Pasted> lines;
   std::string section(path == "-" ? "stdin" : LogNameOf(path)), heading;
   bool remark = false;
-  const CsvColumns table(text.substr(0, text.find('\n')));
+  const std::optional<std::string> rows = LinesOfCsv(text);
+  if (rows) text = *rows;
   for (size_t at = 0; at < text.size();) {
     const size_t end = std::min(text.find('\n', at), text.size());
-    const std::string line = Cleaned(table.LineOf(text.substr(at, end - at)));
+    const std::string line = Cleaned(text.substr(at, end - at));
     at = end + 1;
     if (std::optional<cluster::NodeLine> node = NodeLineOf(line)) {
       nodes_.push_back(*std::move(node));

@@ -8,7 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 
 namespace norn::scenarios {
@@ -510,44 +511,76 @@ void TakeRotation(std::string_view& name) {
   if (IsLog(before)) name = before;
 }
 
-std::vector<std::string> CsvFields(std::string_view row, char separator) {
+// Takes one row off the text. A quoted field may have several lines, which are joined.
+std::vector<std::string> TakeCsvRow(std::string_view& text, char separator) {
   std::vector<std::string> fields(1);
-  for (bool quoted = false; !row.empty(); row.remove_prefix(1)) {
-    if (row[0] == separator && !quoted) {
+  for (bool quoted = false; !text.empty();) {
+    const char c = text[0];
+    text.remove_prefix(1);
+    if (c == '\n' && !quoted) break;
+    if (c == separator && !quoted) {
       fields.emplace_back();
-    } else if (row[0] != '"' || (quoted && row.starts_with("\"\"") && Take(row, "\""))) {
-      fields.back() += row[0];
-    } else {
+    } else if (c == '"' && (quoted ? !Take(text, "\"") : fields.back().empty())) {
       quoted = !quoted;
+    } else if (c != ' ' || !fields.back().empty()) {
+      fields.back() += c == '\n' ? ' ' : c;
     }
   }
   return fields;
 }
 
-}  // namespace
-
-CsvColumns::CsvColumns(std::string_view header) {
-  const size_t at = header.find_first_of(",;\t");
-  if (at == std::string_view::npos || ParseLogLine(header)) return;
-  separator_ = header[at];
-  const std::vector<std::string> names = CsvFields(header, separator_);
-  const auto column = [&names](std::initializer_list<const char*> endings) -> size_t {
-    for (const char* const ending : endings) {
-      for (size_t i = 0; i < names.size(); ++i) {
-        if (absl::EndsWithIgnoreCase(names[i], ending)) return i;
-      }
+// Returns the column of the first name that the header has, or SIZE_MAX. "pod" is also "Pod Name" and "kubernetes.pod_name".
+size_t ColumnOf(const std::vector<std::string>& header, std::initializer_list<const char*> names) {
+  for (const char* const name : names) {
+    for (size_t i = 0; i < header.size(); ++i) {
+      std::vector<std::string> words = absl::StrSplit(absl::AsciiStrToLower(header[i]),
+                                                      absl::ByAnyChar(" ._-@"), absl::SkipEmpty());
+      std::erase(words, "name");
+      const bool is_sentence = words.size() > 2 && header[i].find(' ') != std::string::npos;
+      if (!words.empty() && words.back() == name && !is_sentence) return i;
     }
-    return SIZE_MAX;
-  };
-  node_ = column({"pod", "pod_name", "pod.name", "pod name", "podname", "instance", "logstream",
-                  "host", "hostname", "node", "container", "container_name"});
-  message_ = column({"message", "line", "log", "msg", "content", "payload", "_raw"});
+  }
+  return SIZE_MAX;
 }
 
-std::string CsvColumns::LineOf(std::string_view row) const {
-  const size_t last = std::max(node_, message_);
-  const auto fields = last == SIZE_MAX ? std::vector<std::string>() : CsvFields(row, separator_);
-  return last < fields.size() ? fields[node_] + " | " + fields[message_] : std::string(row);
+// nullopt: the first row does not name the columns of the node and of the message.
+std::optional<std::string> LinesOfRows(std::string_view text, char separator) {
+  const std::vector<std::string> header = TakeCsvRow(text, separator);
+  const size_t node = ColumnOf(header, {"pod", "podname", "instance", "logstream", "logstreamname",
+                                        "host", "hostname", "node", "container"});
+  const size_t message = ColumnOf(
+      header, {"message", "logmessage", "line", "log", "msg", "content", "textpayload", "raw"});
+  const size_t time = ColumnOf(header, {"timestamp", "date", "time"});
+  if (node == SIZE_MAX || message == SIZE_MAX) return std::nullopt;
+  std::string lines;
+  while (!text.empty()) {
+    const std::string_view rest = text;
+    std::vector<std::string> row = TakeCsvRow(text, separator);
+    if (row.size() <= std::max(node, message) || ParseLogLine(row[node])) {
+      lines += rest.substr(0, rest.size() - text.size());
+      continue;
+    }
+    // Some exports do not quote the separators in their last column.
+    for (size_t i = header.size(); message + 1 == header.size() && i < row.size(); ++i)
+      row[message] += (separator == ',' ? ", " : "; ") + row[i];
+    absl::StripAsciiWhitespace(&row[node]);
+    std::ranges::replace(row[node], ' ', '-');
+    lines += row[node] + " | " + (time < row.size() ? row[time] + " " : "") + row[message] + '\n';
+  }
+  return lines;
+}
+
+}  // namespace
+
+std::optional<std::string> LinesOfCsv(std::string_view text) {
+  constexpr int kTitleLinesMax = 10;
+  for (int i = 0; i <= kTitleLinesMax && !ParseLogLine(text.substr(0, text.find('\n'))); ++i) {
+    for (const char separator : {',', ';', '\t'}) {
+      if (std::optional<std::string> lines = LinesOfRows(text, separator)) return lines;
+    }
+    text.remove_prefix(text.find('\n') + 1);  // nothing, at the last line
+  }
+  return std::nullopt;
 }
 
 std::optional<LogTime> TakeLogTime(std::string_view& text) {

@@ -59,17 +59,7 @@ std::string WithoutColours(std::string_view line);
 // The path without what they add: "a/redis.log.2.gz" -> "a/redis". A number elsewhere tells nodes apart: "192.0.2.1.log", "redis.7001.log".
 std::string_view LogNameOf(std::string_view path);
 
-// The columns of a log viewer's export, separated by commas, semicolons or tabs. A field may be quoted, and has one line.
-class CsvColumns {
- public:
-  explicit CsvColumns(std::string_view header);
-  // Returns "NODE | MESSAGE", or the row itself unless the header names both columns.
-  std::string LineOf(std::string_view row) const;
-
- private:
-  char separator_ = ',';
-  size_t node_ = SIZE_MAX;
-  size_t message_ = SIZE_MAX;
-};
+// Returns the rows of a log viewer's export as lines "NODE | TIME MESSAGE". nullopt: no header at its top names such columns.
+std::optional<std::string> LinesOfCsv(std::string_view text);
 
 }  // namespace norn::scenarios
