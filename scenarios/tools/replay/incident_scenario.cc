@@ -273,6 +273,7 @@ class Writer {
         nodes_, {}, [](const RecordedNode& one) { return !one.serving.empty(); });
     std::string text = fmt::format("appendonly = \"{}\"\n", node.keeps_log ? "yes" : "no");
     if (!node.keeps_files) text += "save = \"\"\n";
+    if (node.single_shard) text += "cluster-single-shard = \"yes\"\n";
     if (!node.sync.on()) return text;
     return text + fmt::format("target-sync-replicas = {}\nmin-sync-replicas = {}\n",
                               node.sync.target, node.sync.minimum);
@@ -333,7 +334,8 @@ class Writer {
   // In the simulator another replica may have won an earlier election.
   faults::AimedRole RoleAt(const IncidentFault& fault) const {
     const View* const view = ViewAt(nodes_, fault.at_ns);
-    if (view == nullptr || !view->nodes.contains(fault.node)) return faults::AimedRole::kAny;
+    if (view == nullptr || !view->nodes.contains(fault.node) || view->nodes.at(fault.node).witness)
+      return faults::AimedRole::kAny;
     return view->nodes.at(fault.node).primary.empty() ? faults::AimedRole::kPrimary
                                                       : faults::AimedRole::kReplica;
   }
@@ -370,6 +372,7 @@ IncidentScenario ScenarioOfIncident(std::vector<RecordedNode> nodes, const Messa
   if (view == nullptr || ShardsOf(*view).empty()) return {};
   IncidentScenario scenario{.text = Writer(nodes, times, *view).Text(name, faults),
                             .begin_ns = faults.empty() ? INT64_MAX : faults[0].at_ns};
+  scenario.synchronous = std::ranges::any_of(nodes, &cluster::SyncOptions::on, &RecordedNode::sync);
   MeasureOutage(nodes, ShardsOf(*view), faults, scenario);
   return scenario;
 }

@@ -36,6 +36,7 @@ struct IncidentScenario {
   // The longest time in which some shard took no writes. nullopt: a recording is missing.
   std::optional<int64_t> outage_ns = {};
   bool outage_ended = true;  // within the recordings
+  bool synchronous = false;
 };
 
 // `times`: of messages between nodes, by their places in `nodes`, whose clocks it corrects.

@@ -6,7 +6,6 @@
 #include <array>
 #include <cctype>
 #include <cstdio>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <optional>
@@ -83,15 +82,18 @@ std::string NameOf(const std::string& folder) {
   return found ? found->name : folder;
 }
 
-// Returns what a run has otherwise than the incident, or "". Simulated clients write at their own rate, so losses are not counted.
+// Returns in what a run differs from the incident, or "". Simulated clients write at their own rate, so losses are not counted.
 std::string_view Difference(const IncidentScenario& incident, WriteLoss loss,
                             const RunResult& run) {
   constexpr int64_t kToleranceNs = 1'000'000'000;
   const auto outage_ns = static_cast<int64_t>(run.outage_us) * 1000;
   const int64_t recorded_ns = incident.outage_ns.value_or(outage_ns);
-  const bool same_outage = incident.outage_ended ? std::abs(outage_ns - recorded_ns) <=
-                                                       std::max(kToleranceNs, recorded_ns / 4)
-                                                 : run.outages_unended > 0;
+  const int64_t tolerance_ns = std::max(kToleranceNs, recorded_ns / 4);
+  // Writes wait for a silent synchronous replica for a second before a recording shows it.
+  const int64_t unseen_ns = incident.synchronous ? kToleranceNs : 0;
+  const bool is_near = outage_ns >= recorded_ns - tolerance_ns &&
+                       outage_ns <= recorded_ns + tolerance_ns + unseen_ns;
+  const bool same_outage = incident.outage_ended ? is_near : run.outages_unended > 0;
   if (loss == (run.writes_lost > 0 ? WriteLoss::kNone : WriteLoss::kLost))
     return same_outage ? "loss" : "outage and loss";
   return same_outage ? "" : "outage";

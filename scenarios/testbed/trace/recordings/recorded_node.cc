@@ -33,9 +33,10 @@ void RecordedNodeReader::Look(const cluster::Member& member) {
   node_.id = member.view().self().id;
   node_.node_timeout = member.options().topology.node_timeout;
   node_.sync = member.options().election.sync;
+  node_.single_shard = member.options().single_shard;
   const cluster::ClusterNode& self = member.view().self();
-  const bool served =
-      std::exchange(serves_, self.is_primary() && self.owns_slots() && member.serves());
+  const bool served = std::exchange(serves_, self.is_primary() && self.owns_slots() &&
+                                                 member.serves() && !member.Fence().StopsCommits());
   if (serves_ && !served) node_.serving.push_back({at_ns_, at_ns_});
   if (serves_) node_.serving.back().to_ns = at_ns_;
   if (member.routes_version() == routes_version_) return;

@@ -61,6 +61,7 @@ struct RecordedNode {
   std::map<cluster::NodeId, std::vector<int64_t>> refusals = {};  // that node's port was closed
   // Its last configuration.
   cluster::SyncOptions sync = {};
+  bool single_shard = false;
   bool keeps_files = true;
   bool keeps_log = true;
 };
