@@ -35,6 +35,9 @@ class Incident(incidents.IncidentCase):
         self.assertEqual(outcome.played, "")
         self.assertRegex(outcome.compared, r"incident +\d+\.\d s +\w.*\nseed 1 +\d+\.\d s +\d+\n")
         (primary, winner), = outcome.winners.items()
+        survivors = [folder for folder in self.folders if os.path.basename(folder) != primary]
+        code, said = incidents.sim("replay", *survivors, "--as-scenario", self.path("part.toml"), "--exit-code")
+        self.assertEqual(code, 4, said)
         told = self.run_manual()
         self.assertIn(f"{primary} failed, and {winner} took over", told)
         self.assertIn(f"{winner} won the election", told)

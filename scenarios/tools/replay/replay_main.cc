@@ -32,6 +32,8 @@ namespace {
 constexpr int kEqual = 0;
 constexpr int kDifferent = 1;
 constexpr int kUnreadable = 2;
+constexpr int kOtherOutcome = 3;
+constexpr int kOutcomeNotKnown = 4;
 
 int Refuse(const std::string& why) {
   fmt::print(stderr, "norn-sim replay: {}\n", why);
@@ -99,8 +101,8 @@ std::string_view Difference(const IncidentScenario& incident, WriteLoss loss,
   return same_outage ? "" : "outage";
 }
 
-// Plays seeds until one has the incident's outcome, and prints the comparison.
-void Compare(const IncidentScenario& incident, WriteLoss loss, const Scenario& scenario) {
+// Plays seeds until one has the incident's outcome, and prints the comparison. Returns its exit code.
+int Compare(const IncidentScenario& incident, WriteLoss loss, const Scenario& scenario) {
   constexpr uint64_t kSeedsMax = 3;
   constexpr Duration kPlayedMax = Duration::Seconds(600);
   constexpr std::array kLosses = {"some", "not known", "none"};  // by WriteLoss
@@ -117,8 +119,10 @@ void Compare(const IncidentScenario& incident, WriteLoss loss, const Scenario& s
             ? outage(Duration::Nanos(*incident.outage_ns).seconds(), incident.outage_ended)
             : "not known",
         kLosses[static_cast<size_t>(loss)]);
-  if (scenario.duration_ns > kPlayedMax.ns)
-    return fmt::print("Not compared: the scenario lasts over 10 min. Play it with norn-sim run.\n");
+  if (scenario.duration_ns > kPlayedMax.ns) {
+    fmt::print("Not compared: the scenario lasts over 10 min. Play it with norn-sim run.\n");
+    return kOutcomeNotKnown;
+  }
   std::string_view difference;
   for (uint64_t seed = 1; seed <= kSeedsMax; ++seed) {
     const RunResult run = RunScenario(scenario, NornServerFactory(), {.seed = seed});
@@ -127,38 +131,34 @@ void Compare(const IncidentScenario& incident, WriteLoss loss, const Scenario& s
     if (!run.passed()) fmt::print("  It fails the check {}: {}\n", run.failed_check, run.message);
     difference = CountsLosses(run) ? Difference(incident, loss, run) : "outcome";
     if (!difference.empty()) continue;
-    return fmt::print("Seed {} {}.\n", seed,
-                      incident.outage_ns && loss != WriteLoss::kNotKnown
-                          ? "has the incident's outcome"
-                          : "does not contradict the recordings, which leave the outcome open");
+    const bool known = incident.outage_ns && loss != WriteLoss::kNotKnown;
+    fmt::print("Seed {} {}.\n", seed,
+               known ? "has the incident's outcome"
+                     : "does not contradict the recordings, which leave the outcome open");
+    return known ? kEqual : kOutcomeNotKnown;
   }
   fmt::print(
       "The scenario DIFFERS from the incident in its {}. Compare its clients, options and plan "
       "with the real ones before you rely on it.\n",
       difference);
+  return kOtherOutcome;
 }
 
-// Writes the scenario, named like its file, and plays it. False: it was said why not.
-bool WriteScenario(RecordedIncident& recorded, const std::string& path) {
+// Writes the scenario, named like its file, and plays it. Returns the exit code.
+int WriteScenario(RecordedIncident& recorded, const std::string& path) {
   std::string name = std::filesystem::path(path).stem().string();
   std::ranges::replace_if(
       name, [](unsigned char c) { return std::isalnum(c) == 0 && c != '-' && c != '.'; }, '_');
   const IncidentScenario written = ScenarioOfIncident(recorded.nodes(), recorded.times(), name);
-  if (written.text.empty()) {
-    Refuse("--as-scenario: no recording knows a cluster with slots");
-    return false;
-  }
+  if (written.text.empty()) return Refuse("--as-scenario: no recording knows a cluster with slots");
   std::ofstream file(path, std::ios::binary);
   file << written.text;
   file.close();
+  if (!file) return Refuse(path + ": cannot be written");
   const absl::StatusOr<Scenario> scenario = ParseScenario(written.text, path);
-  if (!file || !scenario.ok()) {
-    Refuse(file ? std::string(MessageOf(scenario.status())) : path + ": cannot be written");
-    return false;
-  }
+  if (!scenario.ok()) return Refuse(std::string(MessageOf(scenario.status())));
   const Incident incident = recorded.Finish({}, nullptr);
-  Compare(written, Telling(incident, {.from_ns = written.begin_ns}).loss(), *scenario);
-  return true;
+  return Compare(written, Telling(incident, {.from_ns = written.begin_ns}).loss(), *scenario);
 }
 
 }  // namespace
@@ -168,10 +168,15 @@ CLI::App* ReplayCommand::AddTo(CLI::App& app) {
       "replay",
       "replay recordings of real nodes; exit code 1: a decision differs, 2: a file is unreadable");
   replay->add_option("DIR", folders_, "folders of nodes, or their folders `flight`")->required();
-  replay->add_option(
+  CLI::Option* const scenario = replay->add_option(
       "--as-scenario", scenario_,
       "write the last incident as a scenario file: the cluster, its timings, and what "
       "its nodes went through, for `norn-sim run`; play it, and compare outage and loss");
+  replay
+      ->add_flag("--exit-code", exit_code_,
+                 "end with 3 if the scenario differs from the incident in outage or loss, and with "
+                 "4 if that is not known")
+      ->needs(scenario);
   return replay;
 }
 
@@ -188,11 +193,11 @@ int ReplayCommand::Run() const {
     equal &= !replay.difference;
     readable &= replay.unreadable.empty() && replay.inputs > 0;
   }
-  if (!scenario_.empty() && !WriteScenario(recorded, scenario_)) {
-    return kUnreadable;
-  }
+  const int compared = scenario_.empty() ? kEqual : WriteScenario(recorded, scenario_);
+  if (compared == kUnreadable) return kUnreadable;
   if (!equal) return kDifferent;
-  return readable ? kEqual : kUnreadable;
+  if (!readable) return kUnreadable;
+  return exit_code_ ? compared : kEqual;
 }
 
 }  // namespace norn::scenarios
