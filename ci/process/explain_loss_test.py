@@ -68,6 +68,11 @@ class Simulated(unittest.TestCase):
             lost, text = self.play(("isolate", 1), options=options, workload=workload)
             self.assertEqual((lost, verdict(text)), (0, NONE), options)
             self.assertNotIn("bytes of acknowledged writes", text)
+            self.assertNotEqual(verdict(*(line for line in text.splitlines() if " node0 " not in line)), LOST, options)
+
+    def test_a_discard_after_a_restart_is_not_ignored(self) -> None:
+        self.assertEqual(verdict(*log("p", "1 S Cluster state changed: ok",
+                                      "2 S Discarding 1536 bytes of the replication stream that the new primary lacks")), NOT_KNOWN)
 
     def test_drawn_runs(self) -> None:
         """What a seed does changes with the engine, so this bounds rates. failover.md has those of 300 runs."""
@@ -95,6 +100,12 @@ class Valkey(unittest.TestCase):
 
     def test_what_a_paused_primary_runs_on_waking_proves_no_loss(self) -> None:
         self.assertEqual(self.judge(f"30 M {self.FOLLOWS}{B}", ahead=True), NOT_KNOWN)
+
+    def test_a_replica_that_was_dropped_before_the_kill_may_lack_writes(self) -> None:
+        killed = log("r", "17 S Connection with primary lost.", "17.1 S Error condition on socket for SYNC: Connection refused")
+        for before, expected in (([], NONE), (log("p", "15 M Connection with replica 192.0.2.1:7002 lost."), NOT_KNOWN),
+                                 (log("r", "17 S This node stood still for 2500 milliseconds"), NOT_KNOWN)):
+            self.assertEqual(verdict(*self.OLD, *self.WINNER[:4], *before, *killed, *self.WINNER[4:]), expected, before)
 
     def test_the_first_line_says_that_it_is_not_known(self) -> None:
         self.assertRegex(paste(*self.WINNER), "^NOT KNOWN: These logs do not say whether acknowledged writes were lost.")

@@ -218,6 +218,7 @@ Found OldPrimaryRanOn(const Scene& s) {
 }
 
 // After a pause a primary runs commands whose clients may have given up, and its files may have writes that it never answered.
+// So has one that waited for a synchronous replica.
 template <bool kProved>
 Found NodeWasAhead(const Scene& s) {
   const Event* const next = s.First(s.one.served_ns + 1, kNever, [&s](const Event& event) {
@@ -230,7 +231,9 @@ Found NodeWasAhead(const Scene& s) {
   const size_t old = OldPrimary(s);
   const bool was_silent = old != kNoNode && s.roles.FirstLineOf(old) < s.one.from_ns() &&
                           s.incident.IsOfCluster() && !OldPrimaryRanOn(s).holds;
-  if (kProved && (was_silent || !ProvesLoss(s.incident, *next))) return {};
+  const bool synchronous =
+      InSyncSetOf(s.incident, s.one.winner, s.one.winner, next->at_ns + kSoonNs) != nullptr;
+  if (kProved && (was_silent || synchronous || !ProvesLoss(s.incident, *next))) return {};
   return Says(
       s, next,
       kProved
@@ -246,8 +249,8 @@ Found NodeWasAhead(const Scene& s) {
 bool MayBeBehind(const Scene& s, int64_t heard_ns) {
   const size_t old = OldPrimary(s);
   const CopyHistory history = HistoryOf(s);
-  const Event* const lag = s.Last(history.synced ? history.synced->at_ns + kClockNs : INT64_MIN,
-                                  s.one.served_ns, By(old, Kind::kHasWrites));
+  const int64_t synced_ns = history.synced ? history.synced->at_ns + kClockNs : INT64_MIN;
+  const Event* const lag = s.Last(synced_ns, s.one.served_ns, By(old, Kind::kHasWrites));
   const Event* const later = s.First(heard_ns + kClockNs, kNever, [old](const Event& event) {
     return event.IsLineOf(old) && !event.Is({Kind::kIsPrimary, Kind::kLastSign, Kind::kLoaded});
   });
@@ -255,6 +258,15 @@ bool MayBeBehind(const Scene& s, int64_t heard_ns) {
     return About(old, Kind::kDeclaresFailed)(event) && event.amount > 0 &&
            event.at_ns - event.amount * 1'000'000 > heard_ns + kClockNs;
   };
+  // A replica that did not run learns late that its primary had dropped it.
+  const auto shows_break = [&](const Event& event) {
+    if (By(s.one.winner, Kind::kStoodStill)(event)) return event.resumed_ns() + kClockNs > heard_ns;
+    return By(old, Kind::kDropsReplica)(event) ||
+           (event.is_verdict() && event.about == s.one.winner);
+  };
+  if (!TermBefore(s) &&
+      s.First(std::max(synced_ns, heard_ns - kIdleNs), heard_ns - kClockNs, shows_break))
+    return true;
   return history.fresh || NodeWasAhead<false>(s).holds ||
          (lag != nullptr && lag->Says("may lose")) ||
          (later != nullptr && !later->Is({Kind::kStarted, Kind::kStopped, Kind::kCrashed})) ||
@@ -360,10 +372,12 @@ Found LoggedLoss(const Incident& incident, const Event* term) {
     }
   }
   if (last == nullptr) return {};
-  return {last, fmt::format("{} had acknowledged writes up to offset {} of term {}, and {} went on "
-                            "from offset {} of term {}: those between are lost.",
-                            NameOf(incident, last->node), last->amount, last->epoch,
-                            NameOf(incident, term->node), term->amount, term->of)};
+  return {
+      last,
+      fmt::format("{} had acknowledged writes up to {}offset {} of term {}, and {} went on "
+                  "from offset {} of term {}: those between are lost.",
+                  NameOf(incident, last->node), last->kind == Kind::kHasWrites ? "at least " : "",
+                  last->amount, last->epoch, NameOf(incident, term->node), term->amount, term->of)};
 }
 
 const Event* InSyncSetOf(const Incident& incident, size_t primary, size_t member, int64_t at_ns) {

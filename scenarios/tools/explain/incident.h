@@ -130,7 +130,7 @@ struct Incident {
     kHasWrites,    // of: how many replicas are behind
     kEndsWrites,   // it is demoted
     kHeardStream,  // amount: ms since the last byte from its old primary
-    kDiscards,     // amount: bytes of acknowledged writes
+    kDiscards,     // amount: bytes; details: of what
     kReady,        // for clients; only outside a cluster
     kIsWitness,
     kMovesSlots,  // about: their new owner

@@ -192,7 +192,7 @@ constexpr Row kRows[] = {
     {"Term # of shard * has writes up to offset %; % of", kNorn6, Kind::kHasWrites},
     {"No longer the primary of shard *: its acknowledged writes end at offset % of term #", kNorn6, Kind::kEndsWrites},
     {"The old primary's stream was last heard % milliseconds", kNorn6, Kind::kHeardStream},
-    {"Discarding % bytes of acknowledged writes", kNorn6, Kind::kDiscards},
+    {"Discarding % bytes of * that the new primary lacks", kNorn6, Kind::kDiscards},
     // Without a cluster.
     {"Ready to accept connections", kAll, Kind::kReady},
     {"SLAVE OF * enabled (user request", "Redis 3.0 to 4.0", Kind::kToldToFollow},

@@ -337,8 +337,20 @@ void AddNonFailures(const Incident& incident, Episodes& episodes) {
 // Losses that norn nodes log, where no failover or restart tells of them.
 void AddLoggedLosses(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
   for (const Event& event : incident.events) {
-    if (!event.Is({Kind::kBeginsTerm, Kind::kDiscards})) continue;
+    if (!event.Is({Kind::kBeginsTerm, Kind::kEndsWrites, Kind::kDiscards})) continue;
     const bool discards = event.kind == Kind::kDiscards;
+    if (event.kind == Kind::kEndsWrites || (discards && !event.Says("acknowledged"))) {
+      const auto has_new_primary = [&event](const Episode& one) {
+        return !one.data.empty() && one.at_ns <= event.at_ns + kNewsNs;
+      };
+      if (std::ranges::any_of(episodes, has_new_primary)) continue;
+      episodes.push_back({.at_ns = event.at_ns,
+                          .headline = fmt::format("The shard of {} got a new primary. That node's "
+                                                  "log would say when, and with what data.",
+                                                  NameOf(incident, event.node)),
+                          .data_unknown = true});
+      continue;
+    }
     const auto tells_it = [&](const Episode& one) {
       return one.state == State::kDataLost && one.at_ns <= event.at_ns + kNewsNs &&
              (one.data + one.now).find(NameOf(incident, event.node)) != std::string::npos;

@@ -75,7 +75,7 @@ std::string Losses(const Incident& incident, const Event& event, const std::stri
     return fmt::format("{} had everything that {} is known to have written", who, primary);
   }
   return fmt::format(
-      "{} lacked the last {} bytes of the replication stream of {}: writes{} may be lost", who,
+      "{} lacked at least {} bytes of the replication stream of {}: writes{} may be lost", who,
       event.amount, primary, event.details.empty() ? "" : " since " + event.details);
 }
 
@@ -141,7 +141,7 @@ std::string Replication(const Incident& incident, const RoleBook& roles, const E
       return fmt::format("{} disconnected a replica {}", who,
                          event.Says("buffer") ? "whose output buffer was full" : "that timed out");
     case Kind::kDiscards:
-      return fmt::format("{} discarded {} bytes of acknowledged writes", who, event.amount);
+      return fmt::format("{} discarded {} bytes of {}", who, event.amount, event.details);
     case Kind::kFlushes:
       return fmt::format("{} deleted its data, to load the copy", who);
     case Kind::kFollows:
