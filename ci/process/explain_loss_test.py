@@ -70,6 +70,13 @@ class Simulated(unittest.TestCase):
             self.assertNotIn("bytes of acknowledged writes", text)
             self.assertNotEqual(verdict(*(line for line in text.splitlines() if " node0 " not in line)), LOST, options)
 
+    def test_a_synchronous_primary_that_was_replaced_is_no_outage(self) -> None:
+        text = self.play(("isolate", 1), options="target-sync-replicas = 1")[1]
+        won_s = float(re.findall(r"^(\S+) \w+ Failover election won", text, re.M)[0])
+        lines = [line for line in text.splitlines() if float(line.split()[0]) < won_s + 1]
+        self.assertIn("node0 Writes are not committed", "".join(lines))
+        self.assertEqual(verdict(*lines), NONE)
+
     def test_a_discard_after_a_restart_is_not_ignored(self) -> None:
         self.assertEqual(verdict(*log("p", "1 S Cluster state changed: ok",
                                       "2 S Discarding 1536 bytes of the replication stream that the new primary lacks")), NOT_KNOWN)

@@ -147,7 +147,14 @@ void AddSyncEpisodes(const Incident& incident, int64_t to_ns, Episodes& episodes
              (news == SyncNews::kOutsider && later.is_victory());
     };
     const Step advice = SyncAdvice(incident, *event);
-    if (advice.text.empty() || std::any_of(event + 1, end, ends_it)) continue;
+    // A primary that is still cut off does not know of its successor.
+    const auto replaces_it = [&](const Episode& one) {
+      return one.failover && one.failover->is_takeover() && one.failover->primary == event->node &&
+             one.failover->served_ns >= event->at_ns && one.failover->served_ns <= to_ns;
+    };
+    if (advice.text.empty() || std::any_of(event + 1, end, ends_it) ||
+        std::ranges::any_of(episodes, replaces_it))
+      continue;
     episodes.push_back(
         {.at_ns = event->at_ns,
          .state = Episode::State::kDown,
