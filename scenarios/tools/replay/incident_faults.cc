@@ -232,19 +232,23 @@ class Search {
     const auto primary = std::ranges::find(nodes_, end.node, &RecordedNode::id);
     const auto view =
         std::ranges::upper_bound(replica.views, end.at_ns, {}, &RecordedNode::View::at_ns);
-    const auto next = std::ranges::upper_bound(replica.offsets, end.at_ns, {}, &Offset::at_ns);
-    if (end.kind != Kind::kEnded || primary == nodes_.end() || view == replica.views.begin() ||
-        next == replica.offsets.begin())
+    if (end.kind != Kind::kEnded || primary == nodes_.end() || view == replica.views.begin())
       return;
     const auto self = std::prev(view)->nodes.find(replica.id);
     if (self == std::prev(view)->nodes.end() || self->second.primary != end.node) return;
-    const Offset& had = *std::prev(next);
-    const auto ahead = std::ranges::find_if(primary->offsets, [&had](const Offset& wrote) {
-      return wrote.at_ns >= had.at_ns && wrote.offset > had.offset;
-    });
-    if (ahead == primary->offsets.end()) return;
-    const int64_t from_ns = BothRanFrom(replica.id, end.node, {ahead->at_ns, end.at_ns}, kLagMaxNs);
-    if (from_ns == end.at_ns) return;
+    // By then it has read what was on its way.
+    Span reads{end.at_ns, end.at_ns + kLagMaxNs / 2};
+    for (const Span& pause : replica.pauses) {
+      if (pause.Overlaps(reads)) reads.to_ns = pause.to_ns + kLagMaxNs / 2;
+    }
+    const auto life = std::ranges::lower_bound(replica.lives, reads.to_ns, {}, &Span::to_ns);
+    const auto next = std::ranges::upper_bound(replica.offsets, reads.to_ns, {}, &Offset::at_ns);
+    if (life == replica.lives.end() || next == replica.offsets.begin()) return;
+    int64_t from_ns = end.at_ns;
+    auto wrote = std::ranges::upper_bound(primary->offsets, end.at_ns, {}, &Offset::at_ns);
+    while (wrote != primary->offsets.begin() && (--wrote)->offset > std::prev(next)->offset)
+      from_ns = std::max(wrote->at_ns, life->from_ns);
+    if (from_ns >= end.at_ns) return;
     NoteCut(replica.id, end.node,
             {from_ns, end.at_ns + std::min(end.lasts_ns, INT64_MAX - end.at_ns)});
   }

@@ -158,6 +158,17 @@ TEST_F(RecordedCuts, OffsetsShowACutOfReplicationAlone) {
   ExpectBeforeTheEnd(Fault::Kind::kCutOff, Fault::kForGood);
 }
 
+TEST_F(RecordedCuts, APausedReplicaIsCutOffUnlessItCatchesUp) {
+  nodes_[1].views = {{.nodes = {{nodes_[1].id, {.primary = nodes_[0].id}}}}};
+  nodes_[1].pauses = {{9 * kS, 21 * kS}};
+  nodes_[0].offsets = {{5 * kS, 100}, {10 * kS, 200}};
+  for (const int64_t offset : {150, 200}) {
+    nodes_[1].offsets = {{5 * kS, 100}, {21 * kS, offset}};
+    EXPECT_EQ(FaultsOf(nodes_).at(1).kind,
+              offset < 200 ? Fault::Kind::kCutOff : Fault::Kind::kEnded);
+  }
+}
+
 TEST_F(RecordedCuts, OnlyADeadProcessRefusesConnections) {
   EXPECT_TRUE(FaultsOf(nodes_).at(0).silent);
   nodes_[2].refusals[nodes_[0].id] = {21 * kS};
