@@ -2,6 +2,7 @@
 """One incident of a real cluster, told and reproduced from what its nodes recorded. `ci/incident` does ten."""
 
 import os
+import shutil
 import unittest
 
 import harness
@@ -35,8 +36,8 @@ class Incident(incidents.IncidentCase):
         self.assertEqual(outcome.played, "")
         self.assertRegex(outcome.compared, r"incident +\d+\.\d s +\w.*\nseed 1 +\d+\.\d s +\d+\n")
         (primary, winner), = outcome.winners.items()
-        survivors = [folder for folder in self.folders if os.path.basename(folder) != primary]
-        code, said = incidents.sim("replay", *survivors, "--as-scenario", self.path("part.toml"), "--exit-code")
+        shutil.copytree(self.path("recorded"), self.path("survivors", "nodes"), ignore=shutil.ignore_patterns(primary))
+        code, said = incidents.sim("replay", self.path("survivors"), "--as-scenario", self.path("part.toml"), "--exit-code")
         self.assertEqual(code, 4, said)
         told = self.run_manual()
         self.assertIn(f"{primary} failed, and {winner} took over", told)

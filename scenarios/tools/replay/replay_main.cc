@@ -9,11 +9,13 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "engine/base/status.h"
 #include "engine/base/version.h"
 #include "engine/cluster/flight/sources.h"
+#include "net/tools/status/bundle.h"
 #include "scenarios/testbed/nodes/norn_server.h"
 #include "scenarios/testbed/run/report.h"
 #include "scenarios/testbed/run/runner.h"
@@ -82,6 +84,22 @@ void Print(const NodeReplay& replay) {
 std::string NameOf(const std::string& folder) {
   const std::optional<RecordedFolder> found = FindRecordings(folder);
   return found ? found->name : folder;
+}
+
+// Replaces each bundle of norn-server --status by those of its nodes that have recordings.
+std::vector<std::string> NodeFolders(const std::vector<std::string>& paths) {
+  std::vector<std::string> folders;
+  for (const std::string& path : paths) {
+    std::set<std::string> nodes;
+    std::error_code error;
+    for (const auto& node : std::filesystem::directory_iterator(
+             std::filesystem::path(path) / net::status::kBundleNodesDirectory, error)) {
+      if (FindRecordings(node.path())) nodes.insert(node.path());
+    }
+    if (nodes.empty() || FindRecordings(path)) nodes = {path};
+    folders.insert(folders.end(), nodes.begin(), nodes.end());
+  }
+  return folders;
 }
 
 // Returns in what a run differs from the incident, or "". Simulated clients write at their own rate, so losses are not counted.
@@ -167,7 +185,10 @@ CLI::App* ReplayCommand::AddTo(CLI::App& app) {
   CLI::App* replay = app.add_subcommand(
       "replay",
       "replay recordings of real nodes; exit code 1: a decision differs, 2: a file is unreadable");
-  replay->add_option("DIR", folders_, "folders of nodes, or their folders `flight`")->required();
+  replay
+      ->add_option("DIR", folders_,
+                   "folders of nodes, their folders `flight`, or a bundle of norn-server --status")
+      ->required();
   CLI::Option* const scenario = replay->add_option(
       "--as-scenario", scenario_,
       "write the last incident as a scenario file: the cluster, its timings, and what "
@@ -184,7 +205,7 @@ int ReplayCommand::Run() const {
   bool equal = true;
   bool readable = true;
   RecordedIncident recorded;
-  for (const std::string& folder : folders_) {
+  for (const std::string& folder : NodeFolders(folders_)) {
     const absl::StatusOr<std::vector<RecordedFile>> files = LoadRecordings(folder);
     if (!files.ok()) return Refuse(std::string(MessageOf(files.status())));
     const NodeReplay replay =
