@@ -138,7 +138,10 @@ TrueRun PlayTrueRun(const Scenario& scenario, const ServerFactory& servers, uint
       RunScenario(scenario, copied, {.seed = seed, .log = hear, .timeline = &timeline});
   TrueRun run;
   run.seed = seed;
-  if (result.passed() && result.writes_survived + result.writes_lost > 0)
+  // Lost writes of these families are not counted, so a count of 0 proves nothing.
+  const auto has = [&](Family family) { return scenario.weights[static_cast<size_t>(family)] > 0; };
+  const bool counts_all = !has(Family::kTyped) && !has(Family::kScript) && !has(Family::kPast);
+  if (result.passed() && (result.writes_lost > 0 || (counts_all && result.writes_survived > 0)))
     run.writes_lost = static_cast<int64_t>(result.writes_lost);
   run.failed_check = std::move(result.failed_check);
   run.message = std::move(result.message);

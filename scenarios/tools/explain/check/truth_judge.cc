@@ -427,7 +427,9 @@ TruthVerdict JudgeLogs(const TrueRun& run, const RunLogs& logs, const LogVariant
   const bool whole = variant.missing == LogVariant::Missing::kNothing;
   if (variant.release < LogVariant::Release::kNorn5)
     JudgeIncident(run, incident, whole, verdict, rules);
-  if (whole) JudgeLoss(run, Telling(incident, {}).loss(), verdict);
+  // What is missing may hide a loss, but must not make one up.
+  const WriteLoss said = Telling(incident, {}).loss();
+  if (whole || said == WriteLoss::kLost) JudgeLoss(run, said, verdict);
   return verdict;
 }
 

@@ -56,8 +56,8 @@ struct TruthAudit {
   std::optional<RuleCounts> rules = {};
   std::map<std::string, TruthTally> rows = {};
   TruthTally all = {};
-  std::map<std::string, std::array<size_t, 4>> losses =
-      {};  // by source: by WriteLoss, and wrong ones
+  // By source: the count of each WriteLoss, and of wrong ones.
+  std::map<std::string, std::array<size_t, 4>> losses = {};
   size_t runs = 0, false_runs = 0, failed_runs = 0;
   bool usable = true;
 
@@ -82,7 +82,9 @@ struct TruthAudit {
         rows[RowOfVariant(verdict.variant)].Add(verdict);
         all.Add(verdict);
         if (verdict.loss) {
-          auto& counts = losses[verdict.variant.substr(0, verdict.variant.find('-'))];
+          const size_t whole = verdict.variant.find("-whole");
+          auto& counts =
+              losses[whole == std::string::npos ? "incomplete" : verdict.variant.substr(0, whole)];
           ++(verdict.wrong_loss ? counts.back() : counts[static_cast<size_t>(*verdict.loss)]);
         }
         const std::string name = fmt::format(
