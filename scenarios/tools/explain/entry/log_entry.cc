@@ -565,7 +565,7 @@ std::optional<std::string> LinesOfRows(std::string_view text, char separator) {
       row[message] += (separator == ',' ? ", " : "; ") + row[i];
     absl::StripAsciiWhitespace(&row[node]);
     std::ranges::replace(row[node], ' ', '-');
-    lines += row[node] + " | " + (time < row.size() ? row[time] + " " : "") + row[message] + '\n';
+    lines += row[node] + " | " + (time < row.size() ? row[time] + " * " : "") + row[message] + '\n';
   }
   return lines;
 }
