@@ -10,7 +10,7 @@ import tempfile
 import unittest
 
 from explain_test import A, B, FAILS, NORN_SIM, STARTS, explain, log, logs, paste, told
-from harness import ROOT
+from harness import ROOT, require_application
 
 LOST, NOT_KNOWN, NONE = ("lost", 3), ("not_known", 4), ("none", 0)
 
@@ -77,12 +77,17 @@ class Simulated(unittest.TestCase):
         self.assertIn("node0 Writes are not committed", "".join(lines))
         self.assertEqual(verdict(*lines), NONE)
 
+    def test_a_log_that_begins_within_a_start_shows_no_restart(self) -> None:
+        self.assertEqual(verdict(*log("p", "0 M Term 0 of shard 3f2a91c0 begins at offset 0 of term 0.", f"0.1 M Node configuration loaded, I'm {A}",
+                                      "2 M Cluster state changed: ok")), NONE)
+
     def test_a_discard_after_a_restart_is_not_ignored(self) -> None:
         self.assertEqual(verdict(*log("p", "1 S Cluster state changed: ok",
                                       "2 S Discarding 1536 bytes of the replication stream that the new primary lacks")), NOT_KNOWN)
 
     def test_drawn_runs(self) -> None:
         """What a seed does changes with the engine, so this bounds rates. failover.md has those of 300 runs."""
+        require_application("the drawn runs")
         said = sim("explain-check", "scenarios/tools/explain/check/drawn_faults.toml", "--seeds", "1..20")
         lost, not_known, none, wrong = map(int, re.findall(r"^norn +(\d+) +(\d+) +(\d+) +(\d+)$", said, re.M)[0])
         self.assertTrue(lost >= 2 and none >= 8 and not_known <= 4 and wrong == 0, said)

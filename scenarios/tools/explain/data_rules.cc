@@ -126,7 +126,8 @@ Found NeverSynced(const Scene& s) {
   const CopyHistory history = HistoryOf(s);
   // The line of a sync may be missing; then the offset, or the loss of a connection, shows it.
   if (history.loaded || history.had_link() || s.incident.has_gaps || CaughtUp(s) ||
-      OffsetOf(s) > 0 || (TermOf(s) != nullptr && TermOf(s)->amount > 0) ||
+      s.roles.LastLineOf(s.one.winner) < s.one.served_ns - kNewsNs || OffsetOf(s) > 0 ||
+      (TermOf(s) != nullptr && TermOf(s)->amount > 0) ||
       (history.lost == nullptr && history.fresh && history.fresh->kind == Kind::kStarted)) {
     return {};
   }

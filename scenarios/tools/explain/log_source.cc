@@ -154,7 +154,8 @@ bool IsFirstStart(const LogMeaning& meaning, const LogEntry& entry, const LogSou
          source.lines.front().at_ns + 10 * kSecondNs > entry.at_ns &&
          std::ranges::all_of(source.lines, [](const LogSource::Line& line) {
            return line.role != 'S' &&
-                  (!line.meaning || line.meaning->kind == Incident::Kind::kLoaded);
+                  (!line.meaning || line.meaning->kind == Incident::Kind::kLoaded ||
+                   line.meaning->kind == Incident::Kind::kBeginsTerm);
          });
 }
 

@@ -427,9 +427,10 @@ TruthVerdict JudgeLogs(const TrueRun& run, const RunLogs& logs, const LogVariant
   const bool whole = variant.missing == LogVariant::Missing::kNothing;
   if (variant.release < LogVariant::Release::kNorn5)
     JudgeIncident(run, incident, whole, verdict, rules);
-  // What is missing may hide a loss, but must not make one up.
+  // What is missing may hide a loss, but must not make one up. Single lines may be missing without a trace, as that of a load.
   const WriteLoss said = Telling(incident, {}).loss();
-  if (whole || said == WriteLoss::kLost) JudgeLoss(run, said, verdict);
+  if (whole || (said == WriteLoss::kLost && variant.missing != LogVariant::Missing::kLines))
+    JudgeLoss(run, said, verdict);
   return verdict;
 }
 
