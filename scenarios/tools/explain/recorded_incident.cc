@@ -1,6 +1,7 @@
 #include "scenarios/tools/explain/recorded_incident.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -103,6 +104,16 @@ void RecordedIncident::AddLosses(Incident& incident) const {
       step_max = std::max(step_max, wrote->offset - std::max(before, arrived));
     }
     if (step_max <= inference::kPingBytes) loss.amount = 0;
+    // Its files may show writes of the second that a kill left unrecorded.
+    const auto loaded = Until(primary->offsets, std::prev(next)->to_ns);
+    const auto starts = [&](const RecordedNode::Span& life) {
+      return life.from_ns > std::prev(next)->to_ns &&
+             std::abs(loaded->at_ns - life.from_ns) < inference::kAtOnceNs;
+    };
+    if (loss.amount == 0 && loaded != primary->offsets.end() &&
+        loaded->offset > arrived + inference::kPingBytes &&
+        std::ranges::any_of(primary->lives, starts))
+      continue;
     if (loss.amount > 0 && wrote != primary->offsets.begin()) {
       loss.details = ClockText(incident, std::prev(wrote)->at_ns - ahead_ns);
     }
