@@ -115,7 +115,7 @@ class Valkey(unittest.TestCase):
 
     def test_a_replica_that_was_dropped_before_the_kill_may_lack_writes(self) -> None:
         killed = log("r", "17 S Connection with primary lost.", "17.1 S Error condition on socket for SYNC: Connection refused")
-        for before, expected in (([], NONE), (log("p", "15 M Connection with replica 192.0.2.1:7002 lost."), NOT_KNOWN),
+        for before, expected in ((log("p"), NONE), (log("p", "15 M Connection with replica 192.0.2.1:7002 lost."), NOT_KNOWN),
                                  (log("r", "17 S This node stood still for 2500 milliseconds"), NOT_KNOWN)):
             self.assertEqual(verdict(*self.OLD, *self.WINNER[:4], *before, *killed, *self.WINNER[4:]), expected, before)
 
