@@ -15,8 +15,6 @@
 namespace norn::scenarios::inference {
 namespace {
 
-constexpr int64_t kPingBytes = 14;
-
 // What the winner logged between its last sync, or its last start, and the takeover. Each is null if there is no such line.
 struct CopyHistory {
   const Event* synced = nullptr;
@@ -128,7 +126,8 @@ Found NeverSynced(const Scene& s) {
   const CopyHistory history = HistoryOf(s);
   // The line of a sync may be missing; then the offset, or the loss of a connection, shows it.
   if (history.loaded || history.had_link() || s.incident.has_gaps || CaughtUp(s) ||
-      OffsetOf(s) > 0 || (TermOf(s) != nullptr && TermOf(s)->amount > 0) ||
+      s.roles.LastLineOf(s.one.winner) < s.one.served_ns - kNewsNs || OffsetOf(s) > 0 ||
+      (TermOf(s) != nullptr && TermOf(s)->amount > 0) ||
       (history.lost == nullptr && history.fresh && history.fresh->kind == Kind::kStarted)) {
     return {};
   }
@@ -181,7 +180,7 @@ Found Recorded(const Scene& s) {
   const Event* const loss =
       s.First(s.one.served_ns, s.one.served_ns, By(s.one.winner, Kind::kLacksWrites));
   if (loss == nullptr || s.one.manual ||
-      (kLacks ? !ProvesLoss(s.incident, *loss) : loss->amount > kPingBytes))
+      (kLacks ? !ProvesLoss(s.incident, *loss) : loss->amount > 0))
     return {};
   return {loss, SentenceOf(s.incident, s.roles, *loss, {loss->node}) + "."};
 }
@@ -220,6 +219,7 @@ Found OldPrimaryRanOn(const Scene& s) {
 }
 
 // After a pause a primary runs commands whose clients may have given up, and its files may have writes that it never answered.
+// So has one that waited for a synchronous replica.
 template <bool kProved>
 Found NodeWasAhead(const Scene& s) {
   const Event* const next = s.First(s.one.served_ns + 1, kNever, [&s](const Event& event) {
@@ -232,7 +232,9 @@ Found NodeWasAhead(const Scene& s) {
   const size_t old = OldPrimary(s);
   const bool was_silent = old != kNoNode && s.roles.FirstLineOf(old) < s.one.from_ns() &&
                           s.incident.IsOfCluster() && !OldPrimaryRanOn(s).holds;
-  if (kProved && (was_silent || !ProvesLoss(s.incident, *next))) return {};
+  const bool synchronous =
+      InSyncSetOf(s.incident, s.one.winner, s.one.winner, next->at_ns + kSoonNs) != nullptr;
+  if (kProved && (was_silent || synchronous || !ProvesLoss(s.incident, *next))) return {};
   return Says(
       s, next,
       kProved
@@ -248,8 +250,8 @@ Found NodeWasAhead(const Scene& s) {
 bool MayBeBehind(const Scene& s, int64_t heard_ns) {
   const size_t old = OldPrimary(s);
   const CopyHistory history = HistoryOf(s);
-  const Event* const lag = s.Last(history.synced ? history.synced->at_ns + kClockNs : INT64_MIN,
-                                  s.one.served_ns, By(old, Kind::kHasWrites));
+  const int64_t synced_ns = history.synced ? history.synced->at_ns + kClockNs : INT64_MIN;
+  const Event* const lag = s.Last(synced_ns, s.one.served_ns, By(old, Kind::kHasWrites));
   const Event* const later = s.First(heard_ns + kClockNs, kNever, [old](const Event& event) {
     return event.IsLineOf(old) && !event.Is({Kind::kIsPrimary, Kind::kLastSign, Kind::kLoaded});
   });
@@ -257,6 +259,15 @@ bool MayBeBehind(const Scene& s, int64_t heard_ns) {
     return About(old, Kind::kDeclaresFailed)(event) && event.amount > 0 &&
            event.at_ns - event.amount * 1'000'000 > heard_ns + kClockNs;
   };
+  // A replica that did not run learns late that its primary had dropped it.
+  const auto shows_break = [&](const Event& event) {
+    if (By(s.one.winner, Kind::kStoodStill)(event)) return event.resumed_ns() + kClockNs > heard_ns;
+    return By(old, Kind::kDropsReplica)(event) ||
+           (event.is_verdict() && event.about == s.one.winner);
+  };
+  if (!TermBefore(s) &&
+      s.First(std::max(synced_ns, heard_ns - kIdleNs), heard_ns - kClockNs, shows_break))
+    return true;
   return history.fresh || NodeWasAhead<false>(s).holds ||
          (lag != nullptr && lag->Says("may lose")) ||
          (later != nullptr && !later->Is({Kind::kStarted, Kind::kStopped, Kind::kCrashed})) ||
@@ -272,6 +283,7 @@ int64_t StreamHeardAt(const Scene& s) {
 }
 
 // The kernel delivers what a process had sent before it ended, and then refuses connections. A reset drops what a cut had held up.
+// norn before 0.6.0, which gives a reason and no offsets, replied to a write before it sent it.
 Found SyncedUntilLoss(const Scene& s) {
   const CopyHistory history = HistoryOf(s);
   const Event* const lost = history.lost;
@@ -280,6 +292,7 @@ Found SyncedUntilLoss(const Scene& s) {
     return (event.node == s.one.winner && event.is_connection_refused()) || FindsEnded(event, old);
   };
   if (!history.had_link() || lost->IsTimeout() || MayBeBehind(s, lost->at_ns) ||
+      (lost->Says("lost: ") && StreamHeardAt(s) == kNever) ||
       (!lost->Says("closed") && StreamHeardAt(s) < lost->at_ns - kNewsNs / 2) ||
       s.First(lost->at_ns - kSoonNs, lost->at_ns - kAtOnceNs, About(old, Kind::kSuspects)) ||
       !s.First(lost->at_ns, lost->at_ns + kRetryNs, shows_end))
@@ -287,10 +300,11 @@ Found SyncedUntilLoss(const Scene& s) {
   return Says(s, lost, "{w} replicated until {p} ended at {t}: it has all that {p} had sent.");
 }
 
-// A norn primary logs within 1.5 s that its replicas are behind.
+// A norn primary logs within 1.5 s that its replicas are behind. Only its next start shows that its log is complete.
 Found NoLagLogged(const Scene& s) {
   const int64_t heard_ns = StreamHeardAt(s);
-  if (!TermBefore(s) || s.incident.has_gaps || heard_ns == kNever || MayBeBehind(s, heard_ns))
+  if (!TermBefore(s) || s.incident.has_gaps || heard_ns == kNever || MayBeBehind(s, heard_ns) ||
+      !s.First(heard_ns, kNever, By(OldPrimary(s), Kind::kStarted)))
     return {};
   return Says(s, TermOf(s),
               "{w} replicated until {p} fell silent. {p} logs no lag, as it would have "
@@ -337,8 +351,9 @@ bool ProvesLoss(const Incident& incident, const Event& line) {
   constexpr int64_t kGetAckBytes = 37, kPingsMax = 60, kSentinelBytesMax = 16 << 10;
   const int64_t bytes = line.amount - line.of;
   if (!incident.IsOfCluster()) return bytes > kSentinelBytesMax;
+  const bool may_be_pings = line.kind == Kind::kLacksWrites ? bytes == 0 : bytes % kPingBytes == 0;
   return bytes > kPingBytes * kPingsMax ||
-         (bytes % kPingBytes != 0 && bytes % kPingBytes != kGetAckBytes % kPingBytes);
+         (!may_be_pings && bytes % kPingBytes != kGetAckBytes % kPingBytes);
 }
 
 Found LoggedLoss(const Incident& incident, const Event* term) {
@@ -358,10 +373,12 @@ Found LoggedLoss(const Incident& incident, const Event* term) {
     }
   }
   if (last == nullptr) return {};
-  return {last, fmt::format("{} had acknowledged writes up to offset {} of term {}, and {} went on "
-                            "from offset {} of term {}: those between are lost.",
-                            NameOf(incident, last->node), last->amount, last->epoch,
-                            NameOf(incident, term->node), term->amount, term->of)};
+  return {
+      last,
+      fmt::format("{} had acknowledged writes up to {}offset {} of term {}, and {} went on "
+                  "from offset {} of term {}: those between are lost.",
+                  NameOf(incident, last->node), last->kind == Kind::kHasWrites ? "at least " : "",
+                  last->amount, last->epoch, NameOf(incident, term->node), term->amount, term->of)};
 }
 
 const Event* InSyncSetOf(const Incident& incident, size_t primary, size_t member, int64_t at_ns) {

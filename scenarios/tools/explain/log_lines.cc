@@ -58,6 +58,7 @@ constexpr Row kRows[] = {
     Own("Connecting to $ *", kAll, Fact::kPrimaryAddress),
     Own("Reconnecting to $ * after failure", "Redis 6.2, Valkey 7.2 and later", Fact::kPrimaryAddress),
     Own("Reconnecting to $ *", "Redis 6.2, Valkey 7.2 and later", Fact::kPrimaryAddress),
+    {"This node is a witness", "norn 0.4 and later", Kind::kIsWitness},
     // Failure detection.
     {"NODE @ possibly failing", "Valkey 8.0, norn 0.1 and later", Kind::kSuspects},
     {"*** NODE @ possibly failing", "Redis 3.0 and later, Valkey 7.2", Kind::kSuspects},
@@ -191,7 +192,7 @@ constexpr Row kRows[] = {
     {"Term # of shard * has writes up to offset %; % of", kNorn6, Kind::kHasWrites},
     {"No longer the primary of shard *: its acknowledged writes end at offset % of term #", kNorn6, Kind::kEndsWrites},
     {"The old primary's stream was last heard % milliseconds", kNorn6, Kind::kHeardStream},
-    {"Discarding % bytes of acknowledged writes", kNorn6, Kind::kDiscards},
+    {"Discarding % bytes of * that the new primary lacks", kNorn6, Kind::kDiscards},
     // Without a cluster.
     {"Ready to accept connections", kAll, Kind::kReady},
     {"SLAVE OF * enabled (user request", "Redis 3.0 to 4.0", Kind::kToldToFollow},

@@ -111,7 +111,9 @@ bool StartedBefore(const LogSource& source, int64_t at_ns, std::string_view mark
     if (line->meaning->fact != Fact::kEvent) return false;
     last_ns = std::max(last_ns, line->at_ns);
     using enum Incident::Kind;
-    if (std::ranges::count(std::array{kLoaded, kReady, kBeginsTerm}, line->meaning->kind)) continue;
+    if (std::ranges::count(std::array{kLoaded, kReady, kBeginsTerm, kIsWitness},
+                           line->meaning->kind))
+      continue;
     const bool loads = line->at_ns < last_ns && line->text.starts_with("norn");
     return line->meaning->kind == Incident::Kind::kStarted &&
            (loads ? last_ns : line->at_ns) + 10 * kSecondNs > at_ns &&
@@ -152,7 +154,8 @@ bool IsFirstStart(const LogMeaning& meaning, const LogEntry& entry, const LogSou
          source.lines.front().at_ns + 10 * kSecondNs > entry.at_ns &&
          std::ranges::all_of(source.lines, [](const LogSource::Line& line) {
            return line.role != 'S' &&
-                  (!line.meaning || line.meaning->kind == Incident::Kind::kLoaded);
+                  (!line.meaning || line.meaning->kind == Incident::Kind::kLoaded ||
+                   line.meaning->kind == Incident::Kind::kBeginsTerm);
          });
 }
 
@@ -357,10 +360,11 @@ std::vector<LogSources::Pasted> LogSources::Parse(std::string_view path, std::st
   std::vector<Pasted> lines;
   std::string section(path == "-" ? "stdin" : LogNameOf(path)), heading;
   bool remark = false;
-  const CsvColumns table(text.substr(0, text.find('\n')));
+  const std::optional<std::string> rows = LinesOfCsv(text);
+  if (rows) text = *rows;
   for (size_t at = 0; at < text.size();) {
     const size_t end = std::min(text.find('\n', at), text.size());
-    const std::string line = Cleaned(table.LineOf(text.substr(at, end - at)));
+    const std::string line = Cleaned(text.substr(at, end - at));
     at = end + 1;
     if (std::optional<cluster::NodeLine> node = NodeLineOf(line)) {
       nodes_.push_back(*std::move(node));

@@ -47,6 +47,7 @@ class RestartWatch {
     size_t restart = kNoRestart;    // of its present life, if it was a primary before
     const Event* lost = nullptr;    // it has been without its primary since
     const Event* loaded = nullptr;  // since then
+    const Event* first = nullptr;   // the start with which its recording begins, until it serves
     bool saved = false;             // a snapshot, at its shutdown
     bool killed = false;
   };
@@ -64,7 +65,8 @@ class RestartWatch {
                                                  node.loaded->at_ns + kNewsNs > event.at_ns);
       const bool saved = node.saved, killed = node.killed;
       node = {.last = &event, .loaded = loaded ? node.loaded : nullptr};
-      if (before == nullptr || roles_.RoleOf(event.node, before->at_ns) == Role::kReplica) return;
+      if (before == nullptr && event.line.empty()) node.first = &event;
+      if (before == nullptr || !roles_.MayOwnSlots(event.node, before->at_ns)) return;
       node.restart = restarts_.size();
       const Event* const stop = before->kind == Kind::kStopped ? before : nullptr;
       return restarts_.push_back({.start = &event,
@@ -73,6 +75,10 @@ class RestartWatch {
                                   .has_all = stop && saved,
                                   .killed = killed});
     }
+    // A crash may destroy the recording of the life before.
+    if (event.kind == Kind::kConfirmed && node.first != nullptr)
+      restarts_.push_back({.start = node.first, .loaded = true, .leads = true});
+    if (event.is_victory() || event.kind == Kind::kServesSlots) node.first = nullptr;
     if (event.about != kNoNode) nodes_[event.about].killed |= FindsEnded(event, event.about);
     node.saved |= event.kind == Kind::kStopping && event.Says("Saving");
     if (event.kind == Kind::kLosesPrimary) node.lost = &event;
@@ -85,7 +91,7 @@ class RestartWatch {
     if (event.changes_role()) node.restart = kNoRestart;
     if (node.restart == kNoRestart) return;
     Restart& restart = restarts_[node.restart];
-    restart.loaded |= node.loaded != nullptr && node.loaded->amount != 0;
+    restart.loaded |= node.loaded != nullptr && (node.loaded->amount != 0 || restart.has_all);
     restart.from_log |= node.loaded != nullptr && node.loaded->Says("append");
     const bool resumes = event.kind == Kind::kServesReplica && event.Says("accepted") &&
                          !restart.served && restart.killed;
@@ -93,13 +99,14 @@ class RestartWatch {
     restart.has_all |= restart.from_log && (restart.stop || resumes || event.Says("fsync always"));
     if (event.Is({Kind::kReplicaIsAhead, Kind::kLacksWrites}) && ProvesLoss(incident_, event))
       restart.lack = &event;
-    // A primary that has loaded its data soon hears of its successor. An empty norn node may be a witness.
+    // A primary that has loaded its data soon hears of its successor. An empty norn node may own no slots.
     const bool is_up =
         event.kind == Kind::kClusterUp && (restart.loaded || !restart.start->Says("norn"));
     const auto follows = [&event](const Event& later) {
       return later.node == event.node && later.changes_role();
     };
-    restart.leads |= event.kind == Kind::kConfirmed ||
+    const bool is_alone = nodes_.size() == 1 && roles_.RoleOf(event.node, kNever) == Role::kPrimary;
+    restart.leads |= event.kind == Kind::kConfirmed || (event.kind == Kind::kReady && is_alone) ||
                      (event.kind == Kind::kHandsOver && restart.served) ||
                      ((is_up || event.kind == Kind::kServesReplica) &&
                       roles_.RoleOf(event.node, event.at_ns) == Role::kPrimary &&
@@ -145,7 +152,7 @@ class RestartWatch {
         restart.stop == nullptr || !incident_.has_times
             ? ""
             : fmt::format(" {} after it had shut down", SpanText(at_ns - restart.stop->at_ns)));
-    if (!told)
+    if (!told && (restart.served || incident_.IsOfCluster()))
       episode.causes = {
           "No replica takes over from a primary that answers again before it is declared failed."};
     episode.data_unknown = !has_all;
@@ -274,8 +281,7 @@ void AddCutOffReplicas(const Incident& incident, const RoleBook& roles, Episodes
       episode.steps = {obstacle->remedy};
     } else if (!alive) {
       episode.causes = {
-          "A replica takes over only after the other primaries have declared the failure, or when "
-          "a "
+          "A replica takes over only after a majority has declared the failure, or when a "
           "Sentinel or a user promotes it. Neither is in these lines: their logs would say why."};
       episode.steps = {{"See what it is now:", CommandFor(incident, replica, "ROLE")}};
     }
@@ -331,8 +337,20 @@ void AddNonFailures(const Incident& incident, Episodes& episodes) {
 // Losses that norn nodes log, where no failover or restart tells of them.
 void AddLoggedLosses(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
   for (const Event& event : incident.events) {
-    if (!event.Is({Kind::kBeginsTerm, Kind::kDiscards})) continue;
+    if (!event.Is({Kind::kBeginsTerm, Kind::kEndsWrites, Kind::kDiscards})) continue;
     const bool discards = event.kind == Kind::kDiscards;
+    if (event.kind == Kind::kEndsWrites || (discards && !event.Says("acknowledged"))) {
+      const auto has_new_primary = [&event](const Episode& one) {
+        return !one.data.empty() && one.at_ns <= event.at_ns + kNewsNs;
+      };
+      if (std::ranges::any_of(episodes, has_new_primary)) continue;
+      episodes.push_back({.at_ns = event.at_ns,
+                          .headline = fmt::format("The shard of {} got a new primary. That node's "
+                                                  "log would say when, and with what data.",
+                                                  NameOf(incident, event.node)),
+                          .data_unknown = true});
+      continue;
+    }
     const auto tells_it = [&](const Episode& one) {
       return one.state == State::kDataLost && one.at_ns <= event.at_ns + kNewsNs &&
              (one.data + one.now).find(NameOf(incident, event.node)) != std::string::npos;
@@ -476,8 +494,7 @@ void AddMissingEvidence(const Incident& incident, const RoleBook& roles, Episode
   }
   const Event* doubt = nullptr;
   for (const Event& event : incident.Since(served_ns)) {
-    const bool leads =
-        roles.RoleOf(event.node, kNever) != Role::kReplica && !replaced.contains(event.node);
+    const bool leads = roles.MayOwnSlots(event.node, kNever) && !replaced.contains(event.node);
     if (leads && event.Is({Kind::kStarted, Kind::kStopped, Kind::kCrashed})) doubt = &event;
     if (event.is_victory() || event.is_connection() || (leads && event.kind == Kind::kReady) ||
         event.Is({Kind::kClusterUp, Kind::kServesSlots, Kind::kServesReplica, Kind::kToldToLead,
