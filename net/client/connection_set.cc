@@ -1,5 +1,6 @@
 #include "net/client/connection_set.h"
 
+#include <algorithm>
 #include <new>
 #include <utility>
 
@@ -10,6 +11,8 @@ namespace {
 
 // Under a memory budget, a burst of requests reuses so many stacks instead of taking one for each client.
 constexpr size_t kStartingFibersMax = 16;
+// After there was no memory for a stack.
+constexpr Duration kStartRetry = Duration::Millis(100);
 
 }  // namespace
 
@@ -66,6 +69,9 @@ bool ConnectionSet::Attend(Connection& connection) {
 void ConnectionSet::StartQueued() {
   while (!queued_.empty() && starting_ < kStartingFibersMax && Start(*queued_.front()))
     queued_.pop_front();
+  if (!queued_.empty() && starting_ == 0 && timer_fiber_ &&
+      *timer_fiber_ != state_.env.executor().Self())
+    state_.env.executor().Wake(*timer_fiber_);
 }
 
 bool ConnectionSet::Start(Connection& connection) {
@@ -76,7 +82,6 @@ bool ConnectionSet::Start(Connection& connection) {
       --starting_;
       StartQueued();
       Serve(std::move(own));
-      StartQueued();  // there may have been no memory for a stack
     });
     ++starting_;
     return true;
@@ -97,6 +102,10 @@ void ConnectionSet::KeepUntilTheEnd() {
       timers_.extract(timers_.begin()).mapped()->WakeSuspended();
     }
     timer_fiber_wakes_at_ = timers_.empty() ? Instant::Never() : timers_.begin()->first.first;
+    StartQueued();
+    if (!queued_.empty())
+      timer_fiber_wakes_at_ =
+          std::min(timer_fiber_wakes_at_, state_.env.clock().Now() + kStartRetry);
     executor.Park(timer_fiber_wakes_at_);
   }
 }
