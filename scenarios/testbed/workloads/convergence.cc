@@ -3,9 +3,9 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,7 +30,15 @@ class ConvergenceWorkload final : public Workload {
     copies_before_ = run_.observer().full_copies();
   }
 
-  void OnNodeStopped(size_t node, bool /*in_order*/) override { restarted_.insert(node); }
+  void OnNodeStopped(size_t node, bool /*in_order*/) override {
+    if (run_.scenario().ending.kind != Ending::kHealQuorum) return;
+    int64_t& offset = offset_at_stop_[node] = 0;
+    for (size_t other = 0; other < run_.hosts().size(); ++other) {
+      const ServerHost& host = *run_.hosts()[other];
+      if (host.serving() && run_.layout().ShardOf(other) == run_.layout().ShardOf(node))
+        offset = std::max(offset, host.data().offset);
+    }
+  }
 
   void Check() override {
     Close();
@@ -68,7 +76,8 @@ class ConvergenceWorkload final : public Workload {
           run_.layout().ShardOf(other) != run_.layout().ShardOf(node))
         continue;
       const std::optional<size_t> follows = run_.PrimaryOf(other);
-      const bool has_only_files = restarted_.contains(other) && view->self().told.no_failover;
+      const bool has_only_files = offset_at_stop_.contains(other) &&
+                                  view->self().history.offset <= offset_at_stop_.at(other);
       const bool has_data = view->self().history.has_data && !has_only_files;
       if (run_.observer().IsPrimary(other) || (follows && *follows == node && has_data)) {
         return true;
@@ -139,8 +148,8 @@ class ConvergenceWorkload final : public Workload {
   Run& run_;
   ClusterRecord& record_;
   std::unique_ptr<Closing> closing_;
-  std::set<size_t> restarted_;
-  uint64_t copies_before_ = 0;  // the end of the faults
+  std::map<size_t, int64_t> offset_at_stop_;  // by node: how far its shard was then
+  uint64_t copies_before_ = 0;                // the end of the faults
 };
 
 }  // namespace

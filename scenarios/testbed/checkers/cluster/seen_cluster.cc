@@ -146,6 +146,14 @@ bool SeenCluster::Passes(NodeNumber one, NodeNumber other, Duration latency_max)
   return one == other || (passes(one, other) && passes(other, one));
 }
 
+bool SeenCluster::LacksBandwidth(NodeNumber replica, NodeNumber primary, Duration within) const {
+  const sim::LinkOptions& link =
+      world_.fabric().GetLink(hosts_[primary]->node()->index(), hosts_[replica]->node()->index());
+  const auto rate = static_cast<int64_t>(link.bytes_per_second);
+  return rate > 0 && hosts_[primary]->data().offset - hosts_[replica]->data().offset >
+                         rate * within.millis() / 1000;
+}
+
 bool SeenCluster::HasHalfOpen(NodeNumber one, NodeNumber other) const {
   return world_.fabric().HasHalfOpen(hosts_[one]->node()->index(), hosts_[other]->node()->index());
 }

@@ -89,6 +89,8 @@ class SeenCluster {
   bool Passes(NodeNumber one, NodeNumber other, Duration latency_max) const;
   // Likewise, and both nodes run.
   bool Reaches(NodeNumber one, NodeNumber other, Duration latency_max) const;
+  // Tells whether the link's bandwidth is too low to bring the replica what it lacks within that time.
+  bool LacksBandwidth(NodeNumber replica, NodeNumber primary, Duration within) const;
   bool HasHalfOpen(NodeNumber one, NodeNumber other) const;
   // Tells whether the node has just started, and may have died before it saved or told what it came to at `since_ns`.
   bool MayForget(const Sighting& sighting, int64_t since_ns) const;

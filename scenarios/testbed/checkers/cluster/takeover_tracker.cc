@@ -82,13 +82,15 @@ void TakeoverTracker::Look() {
 }
 
 void TakeoverTracker::NoteFollowing(NodeNumber node) {
+  constexpr Duration kTransferTimeMax = Duration::Millis(500);
   std::optional<NodeNumber> primary = seen_.ReplicatedPrimaryOf(node);
   const auto is_disturbed = [this](NodeNumber one) {
     return checker_.allowances().ForNode(~cost::kHandOver, one, Now());
   };
   if (primary &&
       (is_disturbed(node) || is_disturbed(*primary) || seen_.HasHalfOpen(node, *primary) ||
-       !seen_.Reaches(node, *primary, kFollowingPeriod)))
+       !seen_.Reaches(node, *primary, kFollowingPeriod) ||
+       seen_.LacksBandwidth(node, *primary, kTransferTimeMax)))
     primary.reset();
   NodeRecord& record = records_[node];
   if (std::exchange(record.undisturbed_primary, primary) != primary)

@@ -249,8 +249,15 @@ class KeyOrder {
             std::ranges::count(last_read_->list, id) > 0);
   }
 
+  // A primary that is elected again without stepping down outlasts the reign that follows its own.
+  bool OutlastsLastReign(WriteId id) const {
+    return last_read_ != nullptr &&
+           last_read_->invoke_ns > reigns_.all()[line_.back().reign].end_ns &&
+           std::ranges::count(last_read_->list, id) > 0;
+  }
+
   void Lose(WriteId id, const KeyReign& before, const KeyReign& after) {
-    if (history_.Write(id).outcome != Outcome::kAcked) return;
+    if (history_.Write(id).outcome != Outcome::kAcked || OutlastsLastReign(id)) return;
     ++lost_acked_;
     // The rules for a write that has come back are those of no_resurrection.
     if (CameBack(id) || rules_.may_be_lost(id)) return;

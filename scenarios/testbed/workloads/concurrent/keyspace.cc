@@ -106,10 +106,14 @@ class KeyspaceClient {
       return fmt::format("{}: node{} has {:?} for {} in database {}, {}", kind, read.node, shown,
                          key.name, key.database, why);
     };
+    bool may_show_moved_copy = false;
     for (auto id = static_cast<WriteId>(history_.writes.size()); id > 0; --id) {
       const auto& write = history_.Write(id);
       if (write.key != read.key || write.outcome == Outcome::kRefused) continue;
       if (shown == (write.deletes ? "" : RegisterValue(id))) return "";
+      may_show_moved_copy |= write.deletes && write.outcome == Outcome::kUnknown &&
+                             write.node != read.node && WasForced(write.node);
+      if (may_show_moved_copy) continue;
       if (write.outcome == Outcome::kUnknown || !stage_.writes.WhyMissing(id, read).empty())
         continue;
       return wrong(write.deletes ? "undeleted" : "lost",
@@ -136,7 +140,9 @@ class KeyspaceClient {
     const Answer answer =
         Ask(key, site_.prng().OneIn(5) ? Commands{{"MULTI"}, {"DEL", name}, command, {"EXEC"}}
                                        : Commands{command});
-    const ListRecorder::Fate fate = FateOf(answer);
+    const bool leaves_copy =
+        deletes && answer.ok() && WasForcedWithoutOpenSlot(answer.node, history_.keys[key].slot);
+    const ListRecorder::Fate fate = leaves_copy ? ListRecorder::Fate::kUnknown : FateOf(answer);
     // A transaction is not rolled back: if its script is refused for memory, only its DEL has run.
     if (answer.ok() && answer.replies.back().elements.size() == 2) {
       const std::vector<Reply>& results = answer.replies.back().elements;
@@ -147,6 +153,23 @@ class KeyspaceClient {
     if (fate == ListRecorder::Fate::kAcknowledged && !deletes && site_.prng().OneIn(3))
       Confirm(id, streams);
     return fate;
+  }
+
+  bool WasForced(size_t node) const {
+    return stage_.HappenedAt(node, cost::kNoWait | cost::kOverrules, Instant{0});
+  }
+
+  // A forced failover can lose the SETSLOT like any other write. The node then cannot delete a key that has moved (cluster.md).
+  bool WasForcedWithoutOpenSlot(size_t node, SlotId slot) const {
+    const NodeView* const view = site_.host(node).view();
+    if (view == nullptr || view->migrating().contains(slot) || view->importing().contains(slot) ||
+        !WasForced(node))
+      return false;
+    for (size_t other = 0; other < site_.nodes(); ++other) {
+      const NodeView* const theirs = site_.host(other).view();
+      if (theirs != nullptr && theirs->importing().contains(slot)) return true;
+    }
+    return false;
   }
 
   // Differs after a node has restarted, or has changed its primary.
