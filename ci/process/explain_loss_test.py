@@ -183,6 +183,11 @@ class Service(unittest.TestCase):
                       paste("Date,Pod Name,Message", "2026-03-03T10:00:05Z,redis 1,Cluster state changed: fail",
                             "2026-03-03T10:00:25Z,redis 1,Cluster state changed: ok"))
 
+    def test_a_field_that_is_cut_off_spoils_no_later_row(self) -> None:
+        self.assertIn("down for p from 10:00:05.000 on, for 20.0 s",
+                      paste("Date,Pod,Message", '2026-03-03T10:00:01Z,p,"Background sav', '2026-03-03T10:00:05Z,p,"Cluster state changed: fail"',
+                            '2026-03-03T10:00:25Z,p,"Cluster state changed: ok"'))
+
     def test_a_remark_is_no_header(self) -> None:
         for remark in ("Here is my node, and its log", "my node, its log"):
             self.assertEqual(paste(remark, *Valkey.OLD, *Valkey.WINNER).split("Told from")[0], paste(*Valkey.OLD, *Valkey.WINNER).split("Told from")[0])

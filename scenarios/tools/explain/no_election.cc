@@ -340,8 +340,12 @@ void AddLoggedLosses(const Incident& incident, const RoleBook& roles, Episodes& 
     if (!event.Is({Kind::kBeginsTerm, Kind::kEndsWrites, Kind::kDiscards})) continue;
     const bool discards = event.kind == Kind::kDiscards;
     if (event.kind == Kind::kEndsWrites || (discards && !event.Says("acknowledged"))) {
-      const auto has_new_primary = [&event](const Episode& one) {
-        return !one.data.empty() && one.at_ns <= event.at_ns + kNewsNs;
+      const Event* const led = incident.LastUntil(event.at_ns, [&event](const Event& one) {
+        return one.node == event.node && one.kind == Kind::kBeginsTerm;
+      });
+      const auto has_new_primary = [&](const Episode& one) {
+        return (!one.data.empty() || one.data_unknown) && one.at_ns <= event.at_ns + kNewsNs &&
+               (led == nullptr || one.at_ns > led->at_ns);
       };
       if (std::ranges::any_of(episodes, has_new_primary)) continue;
       episodes.push_back({.at_ns = event.at_ns,

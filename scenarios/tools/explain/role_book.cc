@@ -31,6 +31,8 @@ void RoleBook::AddLine(const Incident::Event& event) {
   Log& log = logs_[event.node];
   log.first_ns = std::min(log.first_ns, event.at_ns);
   log.last_ns = event.at_ns;
+  if (event.is_victory() || event.kind == Kind::kFollows)
+    log.of_witness = false;  // it holds data now
   log.of_witness |= event.kind == Kind::kIsWitness;
   if (event.kind == Kind::kStarted) log.started_ns = event.at_ns;
   if (event.is_victory() && event.epoch != 0) log.victories[event.epoch] = event.kind;

@@ -514,10 +514,19 @@ void TakeRotation(std::string_view& name) {
 // Takes one row off the text. A quoted field may have several lines, which are joined.
 std::vector<std::string> TakeCsvRow(std::string_view& text, char separator) {
   std::vector<std::string> fields(1);
+  bool spans_lines = false;
   for (bool quoted = false; !text.empty();) {
     const char c = text[0];
     text.remove_prefix(1);
-    if (c == '\n' && !quoted) break;
+    if (c == '\n') {
+      // If the next quote opens a field, or there is none, this field was cut off.
+      const size_t quote = quoted && !spans_lines ? text.find('"') : std::string_view::npos;
+      if (quote != std::string_view::npos) {
+        const char next = quote + 1 < text.size() ? text[quote + 1] : '\n';
+        spans_lines = next == '\n' || next == '\r' || next == '"' || next == separator;
+      }
+      if (!quoted || !spans_lines) break;
+    }
     if (c == separator && !quoted) {
       fields.emplace_back();
     } else if (c == '"' && (quoted ? !Take(text, "\"") : fields.back().empty())) {
