@@ -237,7 +237,9 @@ class OutageFinder {
     if (wait == "loading-member")
       return Forced("awaits-member", waits("a member that loads"), kEndsByItself, primary, shard);
     if (wait == "silent-member")
-      return Forced("awaits-member", waits("a silent member"), kEndsByItself, primary, shard);
+      return Forced("awaits-member", waits("a silent member"),
+                    "Start that member, or the shard soon goes on without its data. To go on now:",
+                    primary, shard);
     return std::nullopt;
   }
 
