@@ -84,8 +84,9 @@ bool Connection::MaySuspend(const std::string_view* args) const {
   if (RequestBytes(area_->commands) != running_bytes_) return false;  // there are empty lines
   // The copy of its arguments is not counted against any limit, and each command behind it may block again.
   constexpr size_t kSuspendedBytesMax = 4096;
+  constexpr size_t kBytesBehindMax = size_t{64} * 1024;
   return begun.back().request_bytes <= kSuspendedBytesMax &&
-         area_->input.size() - RequestBytes(begun) <= kSuspendedBytesMax;
+         area_->input.size() - RequestBytes(begun) <= kBytesBehindMax;
 }
 
 void Connection::Suspend(const std::string_view* args, std::unique_ptr<SuspendedCommand> command) {
