@@ -182,6 +182,15 @@ void AofLog::SyncOnce() {
   sync_is_late_ = false;
   last_sync_began_ = Now();
   const absl::Status status = file->Sync();
+  const bool exits = !status.ok() && !dead_ && options_.sync == config::AppendSync::kAlways &&
+                     state_ == State::kOn;
+  if (exits && buffer_.begin() <= synced_) {
+    // L2 holds for the next process too: it would load these bytes from the kernel's cache, and append behind a hole on the disk.
+    std::string bytes;
+    for (uint64_t at = synced_; at < written_; at = synced_ + bytes.size())
+      bytes += buffer_.ChunkAt(at, FileOffset(at), FileOffset(synced_));
+    if (!bytes.empty()) file->Write(FileOffset(synced_), bytes).IgnoreError();
+  }
   sync_running_ = false;
   if (options_.sync == config::AppendSync::kAlways) Latency("aof-fsync-always", last_sync_began_);
   if (dead_) return;
