@@ -80,11 +80,15 @@ class BestRecoversChecker final : public Checker {
   void Compare(NodeNumber member, NodeNumber winner) const {
     const std::vector<WriteId> won = context_.observer.HeldWrites(winner);
     std::vector<WriteId> had = context_.observer.HeldWrites(member);
-    // The winner may lack a write because it has run a later FLUSHALL.
+    // The winner may lack a write because it has run a later FLUSHALL, or has moved the key.
     std::erase_if(had, [&](WriteId id) {
-      const Instant sent{context_.observer.writes().history().Write(id).invoke_ns};
+      const ClusterHistory& history = context_.observer.writes().history();
+      const Instant sent{history.Write(id).invoke_ns};
+      const SlotId slot = history.keys[history.Write(id).key].slot;
+      const NodeView* const view = context_.observer.seen().view(winner);
       return !std::ranges::binary_search(won, id) &&
-             HappenedAt(context_.observer.disruptions(), winner, cost::kKeys, sent);
+             ((view != nullptr && view->migrating().contains(slot)) ||
+              HappenedAt(context_.observer.disruptions(), winner, cost::kKeys, sent));
     });
     const bool ahead = had.size() > won.size() && std::ranges::includes(had, won);
     context_.Examine(

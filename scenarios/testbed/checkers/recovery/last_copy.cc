@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -52,7 +53,9 @@ class LastCopyChecker final : public Checker {
     if (win == nullptr || !win->unclean) return;
     Copy& copy = copies_[node];
     copy.only_here = context_.observer.HeldWrites(node);
-    std::erase_if(copy.only_here, [&](WriteId id) { return !MustKeep(copy, id); });
+    std::erase_if(copy.only_here, [&](WriteId id) {
+      return !MustKeep(copy, id) || MayBeAtAbsentTarget(win->node, id);
+    });
     for (NodeNumber other = 0; other < seen.size(); ++other) {
       if (other == node) continue;
       // The files of a member that is down may have them too.
@@ -79,6 +82,18 @@ class LastCopyChecker final : public Checker {
            !context_.observer.allowances().ForSlot(cost::kKeys | cost::kRuin | cost::kFiles,
                                                    history.keys[write.key].slot,
                                                    Instant{write.invoke_ns});
+  }
+
+  // The files of an open slot's target cannot be looked at while it is down.
+  bool MayBeAtAbsentTarget(NodeNumber primary, WriteId id) const {
+    const SeenCluster& seen = context_.observer.seen();
+    const ClusterHistory& history = context_.observer.writes().history();
+    const NodeView* const view = seen.view(primary);
+    if (view == nullptr) return false;
+    const auto open = view->migrating().find(history.keys[history.Write(id).key].slot);
+    if (open == view->migrating().end()) return false;
+    const std::optional<NodeNumber> target = seen.LastNumberOf(open->second);
+    return target && seen.view(*target) == nullptr;
   }
 
   std::ptrdiff_t FilesAside(NodeNumber node) const {
