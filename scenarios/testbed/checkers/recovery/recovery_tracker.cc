@@ -11,9 +11,12 @@ std::vector<RecoveryTracker::Win> RecoveryTracker::Look() {
     NodeState& state = nodes_[node];
     const ServerHost& host = seen.host(node);
     if (state.life != host.deaths())
-      state = {.life = host.deaths(), .died = host.now(), .recovering = true, .followed = ""};
+      state = {
+          .life = host.deaths(), .orders_since = host.now(), .recovering = true, .followed = ""};
     if (!seen.Runs(node)) continue;
-    if (!seen[node].primary_with_slots) {
+    const bool was_primary = std::exchange(state.is_primary, seen[node].primary_with_slots);
+    if (!state.is_primary) {
+      if (was_primary) state.orders_since = host.now();
       state.leads = false;
       state.followed = host.data().history;
       const std::optional<NodeNumber> primary = seen.ReplicatedPrimaryOf(node);
@@ -25,8 +28,9 @@ std::vector<RecoveryTracker::Win> RecoveryTracker::Look() {
     if (!state.leads && seen.HoldsLease(node)) {
       Win win{.node = node,
               .recovering = std::exchange(state.recovering, false),
-              .forced = observer_.allowances().ForNode(cost::kOverrules, node, host.now()) &&
-                        HappenedAt(observer_.disruptions(), node, cost::kOverrules, state.died)};
+              .forced =
+                  observer_.allowances().ForNode(cost::kOverrules, node, host.now()) &&
+                  HappenedAt(observer_.disruptions(), node, cost::kOverrules, state.orders_since)};
       const Win* const last = LastWinOfShard(node);
       win.unclean =
           win.recovering || win.forced || (last != nullptr && last->history != state.followed);

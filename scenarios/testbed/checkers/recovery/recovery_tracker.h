@@ -36,7 +36,9 @@ class RecoveryTracker {
  private:
   struct NodeState {
     uint32_t life = 0;
-    Instant died = Instant::Past();  // an order to fail over ends with the process
+    // An order to fail over ends with the process, or when the node is demoted again.
+    Instant orders_since = Instant::Past();
+    bool is_primary = false;
 
     bool recovering = false;
     bool leads = false;
