@@ -12,8 +12,8 @@ sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import tree
 
 # The ladder inside engine: a rung may include itself and the rungs before it.
-LADDER = ["base", "env", "fiber", "config", "acl", "shared_config", "elastic", "meter", "tls", "structs", "keyspace", "types", "session",
-          "script", "pubsub", "persist",
+LADDER = ["base", "env", "fiber", "config", "acl", "shared_config", "elastic", "meter", "tls", "structs", "compression", "keyspace",
+          "types", "session", "script", "pubsub", "persist",
           "command", "search", "families", "metrics", "replication", "cluster", "shard", "node"]
 
 _ENGINE = ["engine/" + rung for rung in LADDER]
@@ -92,7 +92,7 @@ WRAPPED = [
     (re.compile(r"^lua"), ("engine/script",)),
     (re.compile(r"^libstemmer"), ("engine/search",)),
     (re.compile(r"^lz4"), ("engine/persist",)),
-    (re.compile(r"^zstd"), ("engine/persist", "net")),
+    (re.compile(r"^(zstd|zdict)"), ("engine/compression", "engine/persist", "net")),
     (re.compile(r"^rapidjson/"), ("engine/families", "net", "scenarios")),
     (re.compile(r"^jemalloc/"), ("server",)),
     (re.compile(r"^openssl/(sha|hmac)"), ("engine/base",)),

@@ -28,6 +28,7 @@ constexpr auto kKnobs = std::to_array<KnobRow>({
     {"snapshot-queue-bytes", 1, "unwritten bytes at which the walk of a snapshot waits"},
     {"held-value-bytes", 1, "bytes of a value that a snapshot encodes in pieces"},
     {"defrag-slice", 1, "blocks of one slice of defragmentation"},
+    {"dictionary-bytes", 64, "bytes of sampled values in a compression dictionary"},
     {"load-batch-keys", 1, "keys that a load gives to another executor at once"},
     {"load-turn-commands", 1, "commands of a log that are loaded before others get a turn"},
     {"copy-read-bytes", 16, "bytes of a full copy that are loaded before others get a turn"},

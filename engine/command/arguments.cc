@@ -69,7 +69,7 @@ void ReplyWrongArity(CommandContext& c) {
 
 void ReplyLongString(CommandContext& c, const Entry& entry, std::string_view part) {
   StringLender* const lender = c.keys.ShardFor(c.keys.MakeKey(entry.key())).lender();
-  if (lender != nullptr && c.reply.out().lent() != nullptr) {
+  if (lender != nullptr && c.reply.out().lent() != nullptr && !entry.IsCompressed()) {
     LoanPtr loan = lender->Lend(*entry.value().block(), part);
     if (loan != nullptr) return c.reply.Bulk(std::move(loan));
   }

@@ -35,7 +35,7 @@ bool RefusesCopyOf(CommandContext& c, size_t first, size_t end) {
   for (size_t at = first; at < end; ++at) {
     const Key key = c.KeyAt(at);
     const EntryRef found = c.DbFor(key).FindAny(key);
-    if (found) bytes = std::max<uint64_t>(bytes, found->OutsideBytes());
+    if (found) bytes = std::max<uint64_t>(bytes, found->PlainOutsideBytes());
   }
   return RefusesGrowth(c, 2 * bytes);  // the result is built first, and the key gets a copy
 }

@@ -135,6 +135,10 @@ struct NodeStats {
   double instantaneous_output_kbps = 0;
   double instantaneous_repl_input_kbps = 0;
   double instantaneous_repl_output_kbps = 0;
+  uint64_t compressed_values = 0;  // as CompressedSums
+  uint64_t compressed_plain_bytes = 0;
+  uint64_t compressed_stored_bytes = 0;
+  compression::CompressorStats compressor;
   uint64_t cluster_links = 0;  // of the cluster bus, both directions
   uint64_t cluster_link_bytes = 0;
   env::ProcessStats process;

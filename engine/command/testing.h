@@ -141,12 +141,17 @@ class CommandTest : public ::testing::Test {
 
  private:
   std::unique_ptr<Keyspace> MakeKeyspace(uint32_t shard) const {
-    return std::make_unique<Keyspace>(KeyspaceOptions{.hash_seed = kHashSeed,
-                                                      .prng_seed = shard + 1,
-                                                      .databases = 16,
-                                                      .slots = map_.slots,
-                                                      .shard_index = shard,
-                                                      .shard_count = map_.shard_count});
+    auto keyspace = std::make_unique<Keyspace>(KeyspaceOptions{.hash_seed = kHashSeed,
+                                                               .prng_seed = shard + 1,
+                                                               .databases = 16,
+                                                               .slots = map_.slots,
+                                                               .shard_index = shard,
+                                                               .shard_count = map_.shard_count});
+    // Shared by all tests, so that they get dictionaries.
+    static compression::ValueCompressor compressor(nullptr);
+    if (std::getenv("NORN_COMPRESS_ALL") != nullptr)
+      keyspace->set_compression({.bytes_min = 1, .compressor = &compressor, .forced = true});
+    return keyspace;
   }
 
   // As Runner::Record: what was found expired first, then what the handler says, else its words.

@@ -162,6 +162,9 @@ struct Options : DataOptions, ArchiveOptions {
   int64_t maxmemory_scripts = 0;     // negative: a percentage of maxmemory
   int64_t maxmemory_samples = 0;
   int64_t maxmemory_eviction_tenacity = 0;
+  bool value_compression = false;
+  int64_t value_compression_min = 0;
+  bool debug_compress_all = false;
   bool activedefrag = false;
   int64_t active_defrag_ignore_bytes = 0;
   int64_t active_defrag_threshold_lower = 0;

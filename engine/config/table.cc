@@ -349,6 +349,8 @@ constexpr Row kTable[] = {
     {"maxmemory-eviction-tenacity", "", kShared, Int(&O::maxmemory_eviction_tenacity, 10, 0, 100), E::kNone, G::kMemory, "How long eviction may delay commands, from 0 (least) to 100 (until it is done)."},
     {"lfu-log-factor", "", kShared, Int(&O::lfu_log_factor, 10, 0, kIntMax), E::kNone, G::kMemory, "Higher: more hits are needed to saturate a key's LFU counter."},
     {"lfu-decay-time", "", kShared, Int(&O::lfu_decay_time, 1, 0, kIntMax), E::kNone, G::kMemory, "Minutes after which a key's LFU counter is lowered by one; 0: never."},
+    {"value-compression", "", kShared, Bool(&O::value_compression, false), E::kNone, G::kMemory, "Compress strings of up to 64 KiB in memory, with dictionaries sampled from the data. A change applies to later writes and loads."},
+    {"value-compression-min", "", kShared, Bytes(&O::value_compression_min, 128, 0, 64 * kKb), E::kNone, G::kMemory, "Length from which value-compression tries a string."},
     {"activedefrag", "", kShared, Bool(&O::activedefrag, true), E::kNone, G::kMemory, "Move live memory together in the background, so that pages which deletions have thinned out go back to the system."},
     {"active-defrag-ignore-bytes", "", kShared, Bytes(&O::active_defrag_ignore_bytes, kMb, 1, kLongMax), E::kNone, G::kMemory, "Fragmentation below which defragmentation does not start."},
     {"active-defrag-threshold-lower", "", kShared, Int(&O::active_defrag_threshold_lower, 7, 0, 1000), E::kNone, G::kMemory, "Percentage of fragmentation at which defragmentation starts."},
@@ -582,6 +584,7 @@ constexpr Row kTable[] = {
 
     {"use-exit-on-panic", "", kHidden | kUnused, Bool(&O::use_exit_on_panic, false), E::kNone, G::kDebug, "Exit instead of abort on a panic."},
     {"enable-debug-assert", "", kFixed | kHidden | kUnused, Bool(&O::enable_debug_assert, false), E::kNone, G::kDebug, "Run costly assertions."},
+    {"debug-compress-all", "", kHidden, Bool(&O::debug_compress_all, false), E::kNone, G::kDebug, "For tests: compress strings of up to 64 KiB however short they are, even if they grow, and keep replacing the dictionaries."},
     {"debug-context", "", kHidden | kUnused, Text(&O::debug_context, ""), E::kNone, G::kDebug, "Free text for crash reports."},
     {"watchdog-period", "", kHidden, Int(&O::watchdog_period, 0, 0, kIntMax), E::kProcess, G::kDebug, "Milliseconds of a stuck loop after which its stack is logged; 0: off."},
     {"aof-disable-auto-gc", "", kHidden, Bool(&O::aof_disable_auto_gc, false), E::kNone, G::kDebug, "Keep old files of the append-only log."},

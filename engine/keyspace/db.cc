@@ -312,6 +312,12 @@ DetachedValue DetachedValue::OfObject(ValueType type, std::unique_ptr<Object> ob
 }
 
 DetachedValue Db::Take(const Key& key, EntryRef found) {
+  if (found->IsCompressed()) {
+    DetachedValue plain = Copy(found);
+    keyspace_->NoteKeyChange(index_, key.bytes);
+    Remove(found, Table::kMayShrink);
+    return plain;
+  }
   BeforeObjectWrite(found);
   const ValueView view = found->value();
   DetachedValue value;
@@ -336,6 +342,12 @@ DetachedValue Db::Take(const Key& key, EntryRef found) {
 }
 
 DetachedValue Db::Copy(EntryRef found) const {
+  if (found->IsCompressed()) {
+    StringScratch scratch;
+    DetachedValue plain = DetachedValue::String(found->String(scratch));
+    plain.access_ = found->access();
+    return plain;
+  }
   const ValueView view = found->value();
   DetachedValue value;
   value.type_ = view.type;
@@ -357,7 +369,7 @@ void Db::Put(const Key& key, DetachedValue value, int64_t deadline_ms, const Mom
   const EntryRef found = Lookup(key, moment);
   NoteChange(key);
   if (found) found.entry_->set_access(value.access_);
-  Store(key, found, value.View(), deadline_ms, value.access_);
+  StoreOrCompress(key, found, value.View(), deadline_ms, value.access_);
   value.encoding_ = Encoding::kEmbedded;  // what it owned is the entry's now
 }
 
@@ -372,7 +384,7 @@ bool Db::Load(const Key& key, const ValueView& value, uint32_t access, int64_t d
   const EntryRef found = FindAny(key);
   if (found && on_duplicate == OnDuplicate::kRefuse) return false;
   if (found) found.entry_->set_access(access);
-  Store(key, found, value, deadline_ms, access);
+  StoreOrCompress(key, found, value, deadline_ms, access);
   return true;
 }
 
@@ -575,12 +587,18 @@ size_t Db::UsedBytesOf(const Entry& entry) const {
   return entry.SizeBytes() + entry.OutsideBytes() + table_share;
 }
 
+size_t Db::PlainBytesOf(const Entry& entry) const {
+  return UsedBytesOf(entry) - entry.SizeBytes() - entry.OutsideBytes() + entry.PlainBytes();
+}
+
 void Db::CheckInvariants() const {
   contents_.tables.CheckInvariants();
   contents_.pool.CheckInvariants();
   uint64_t entry_bytes = 0, outside_bytes = 0, outside_count = 0, deadlines = 0, timed = 0;
+  CompressedSums compressed;
   SumsByType named_sums;
   const auto add = [&](const Entry& entry) {
+    if (entry.IsCompressed()) compressed.Add(entry);
     entry_bytes += entry.SizeBytes();
     outside_bytes += entry.OutsideBytes();
     outside_count += entry.encoding() >= Encoding::kOutside ? 1 : 0;
@@ -599,6 +617,7 @@ void Db::CheckInvariants() const {
   CHECK(outside_bytes == contents_.outside_bytes);
   CHECK(outside_count == contents_.outside_count);
   CHECK(named_sums == contents_.named_sums);
+  CHECK(compressed == contents_.compressed);
   CHECK(deadlines == DeadlineCount());
   CHECK(timed == TimedObjectCount());
   contents_.field_expiry.CheckInvariants();

@@ -63,7 +63,7 @@ class EntryRef {
 };
 
 // A value without a key: on its way between keys (RENAME, COPY, MOVE across databases and shards), or just read from a file.
-// Owns an outside value. Carries the access bits along.
+// Owns an outside value, and is never compressed. Carries the access bits along.
 class DetachedValue {
  public:
   DetachedValue() = default;
@@ -274,8 +274,11 @@ class Db {
   HashTableStats TableStats() const { return contents_.tables.GetStats(); }  // DEBUG HTSTATS
   // Of values of types that name themselves, for INFO.
   const SumsByType& NamedSums() const { return contents_.named_sums; }
-  // What this key costs: its entry, its outside value and its share of the table. MEMORY USAGE.
+  // What this key costs: its entry, its outside value and its share of the table.
   size_t UsedBytesOf(const Entry& entry) const;
+  // The same without compression, for MEMORY USAGE: a compressed size tells something about other users' values.
+  size_t PlainBytesOf(const Entry& entry) const;
+  const CompressedSums& compressed() const { return contents_.compressed; }
 
   DbIndex index() const { return index_; }
 
@@ -319,6 +322,12 @@ class Db {
   // Put `value` under `key` in place of `found` or as new, taking what it points to.
   void Store(const Key& key, EntryRef found, const ValueView& value, int64_t deadline_ms,
              uint32_t access);
+  // As Store, but compresses a string where the policy says so.
+  void StoreOrCompress(const Key& key, EntryRef found, const ValueView& value, int64_t deadline_ms,
+                       uint32_t access);
+  // Returns false, and stores nothing, if the value is to stay plain. Requires that it is long enough for the policy.
+  bool StoreCompressed(const Key& key, EntryRef found, std::string_view value, int64_t deadline_ms,
+                       uint32_t access);
   // A new entry in the place of the old one, whose own memory goes; outside values are the caller's.
   Entry* Rebuild(EntryRef found, const ValueView& value, int64_t deadline_ms);
   // Frees the outside value, if any, and accounts for it. The entry still shows it: overwrite or free that next.

@@ -25,6 +25,28 @@ void FreeValueOf(const Entry& entry, std::vector<std::unique_ptr<Object>>* later
 
 }  // namespace
 
+void CompressedSums::Add(const Entry& entry) {
+  ++values;
+  plain_bytes += StringMemoryBytes(entry.StringLength());
+  stored_bytes += StringMemoryBytes(entry.compressed().size());
+}
+
+void CompressedSums::Remove(const Entry& entry) {
+  --values;
+  plain_bytes -= StringMemoryBytes(entry.StringLength());
+  stored_bytes -= StringMemoryBytes(entry.compressed().size());
+}
+
+void DbContents::AddCompressed(const Entry& entry) {
+  compressed.Add(entry);
+  dictionaries.Add(entry.compressed());
+}
+
+void DbContents::RemoveCompressed(const Entry& entry) {
+  compressed.Remove(entry);
+  dictionaries.Remove(entry.compressed());
+}
+
 bool DbContents::FreeSome(size_t effort, std::vector<std::unique_ptr<Object>>* later) {
   if (tables.snapshot_running()) tables.EndSnapshot();
   // Without outside values and long keys entries need not be looked at: slabs go whole.

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/compression/dictionary_refs.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/entry_builder.h"
 #include "engine/keyspace/entry_pool.h"
@@ -17,6 +18,20 @@
 #include "engine/keyspace/object_sums.h"
 
 namespace norn {
+
+// The compressed strings, and their memory without the keys.
+struct CompressedSums {
+  void Add(const Entry& entry);
+  void Remove(const Entry& entry);
+  bool operator==(const CompressedSums&) const = default;
+  uint64_t SavedBytes() const {
+    return plain_bytes > stored_bytes ? plain_bytes - stored_bytes : 0;
+  }
+
+  uint64_t values = 0;
+  uint64_t plain_bytes = 0;  // that they would take without compression
+  uint64_t stored_bytes = 0;
+};
 
 struct DbContents {
   DbContents(uint64_t hash_seed, const std::optional<SlotShare>& share)
@@ -30,6 +45,8 @@ struct DbContents {
         field_expiry(std::move(other.field_expiry)),
         named_sums(std::exchange(other.named_sums, {})),
         labels(std::move(other.labels)),
+        compressed(std::exchange(other.compressed, {})),
+        dictionaries(std::exchange(other.dictionaries, {})),
         held(other.held) {}
   DbContents& operator=(DbContents&&) = delete;
   ~DbContents() { FreeSome(SIZE_MAX); }
@@ -39,8 +56,10 @@ struct DbContents {
            tables.UsedBytes();
   }
 
-  // Account for a value that enters or leaves.
+  // Account for a value that enters or leaves. One that has left cannot be read any more.
   void AddOutside(const Entry& entry) {
+    if (entry.IsCompressed()) [[unlikely]]
+      AddCompressed(entry);
     if (entry.encoding() < Encoding::kOutside) return;
     outside_bytes += entry.OutsideBytes();
     ++outside_count;
@@ -49,6 +68,8 @@ struct DbContents {
     labels.Add(entry);
   }
   void RemoveOutside(const Entry& entry) {
+    if (entry.IsCompressed()) [[unlikely]]
+      RemoveCompressed(entry);
     if (entry.encoding() < Encoding::kOutside) return;
     outside_bytes -= entry.OutsideBytes();
     --outside_count;
@@ -69,7 +90,13 @@ struct DbContents {
   FieldExpiryIndex field_expiry;
   SumsByType named_sums;  // of values of kNamed
   LabelIndex labels;
+  CompressedSums compressed;
+  compression::DictionaryRefs dictionaries;
   HeldValues* held = nullptr;  // of discarded contents: it may keep objects instead of FreeSome
+
+ private:
+  void AddCompressed(const Entry& entry);
+  void RemoveCompressed(const Entry& entry);
 };
 
 }  // namespace norn

@@ -44,6 +44,11 @@ ValueView BlockView(StringBlock* block) {
   return view;
 }
 
+ValueView EmbeddedOrNewBlock(std::string_view bytes) {
+  return bytes.size() <= kEmbeddedBytesMax ? EmbeddedView(bytes)
+                                           : BlockView(StringBlock::New(bytes));
+}
+
 // In the place of a block that is lent; bytes that are new are not set.
 StringBlock* CopyOfLent(StringBlock* lent, size_t size_bytes) {
   StringBlock* copy = StringBlock::New(size_bytes);
@@ -108,9 +113,13 @@ void Db::SetString(const Key& key, EntryRef found, std::string_view value,
   if (options.keep_deadline) deadline_ms = found ? found->deadline_ms() : kNoDeadline;
   const uint32_t access = found ? 0 : InitialAccess(moment.now_ms, keyspace_->access_policy());
   int64_t integer;
-  if (ParseCanonical(value, &integer)) {
-    Store(key, found, IntegerView(integer), deadline_ms, access);
-  } else if (value.size() <= kEmbeddedBytesMax) {
+  if (ParseCanonical(value, &integer))
+    return Store(key, found, IntegerView(integer), deadline_ms, access);
+  if (value.size() >= keyspace_->compression().bytes_min &&
+      StoreCompressed(key, found, value, deadline_ms, access)) {
+    return;
+  }
+  if (value.size() <= kEmbeddedBytesMax) {
     Store(key, found, EmbeddedView(value), deadline_ms, access);
   } else if (!found || !OverwriteBlock(found, value, deadline_ms)) {
     Store(key, found, BlockView(StringBlock::New(value)), deadline_ms, access);
@@ -124,13 +133,42 @@ void Db::SetBlock(const Key& key, EntryRef found, StringBlock* block,
   int64_t deadline_ms = options.deadline_ms;
   if (options.keep_deadline) deadline_ms = found ? found->deadline_ms() : kNoDeadline;
   const uint32_t access = found ? 0 : InitialAccess(moment.now_ms, keyspace_->access_policy());
-  Store(key, found, BlockView(block), deadline_ms, access);
+  StoreOrCompress(key, found, BlockView(block), deadline_ms, access);
+}
+
+// A string that was changed in place is likely to be changed again.
+void Db::StoreOrCompress(const Key& key, EntryRef found, const ValueView& value,
+                         int64_t deadline_ms, uint32_t access) {
+  CHECK(!value.compressed);
+  const compression::CompressionPolicy& policy = keyspace_->compression();
+  if (policy.on() && value.type == ValueType::kString && value.encoding != Encoding::kInt &&
+      !value.modified) {
+    const std::string_view text =
+        value.encoding == Encoding::kOutside ? value.block()->view() : value.embedded;
+    if (text.size() >= policy.bytes_min && StoreCompressed(key, found, text, deadline_ms, access))
+      return EntryBuilder::FreeOutside(value);
+  }
+  Store(key, found, value, deadline_ms, access);
+}
+
+bool Db::StoreCompressed(const Key& key, EntryRef found, std::string_view value,
+                         int64_t deadline_ms, uint32_t access) {
+  const compression::CompressionPolicy& policy = keyspace_->compression();
+  CHECK(value.size() >= policy.bytes_min);
+  const std::string_view bytes =
+      policy.compressor->Compress(value, CompressedBytesMax(value.size()), policy);
+  if (bytes.empty()) return false;
+  ValueView view = EmbeddedOrNewBlock(bytes);
+  view.compressed = true;
+  Store(key, found, view, deadline_ms, access);
+  return true;
 }
 
 // A long string over one in a block of the very size that it would get anyway: no allocation.
 bool Db::OverwriteBlock(EntryRef found, std::string_view value, int64_t deadline_ms) {
   Entry* entry = found.entry_;
-  if (!entry->IsString() || entry->encoding() != Encoding::kOutside) return false;
+  if (!entry->IsString() || entry->IsCompressed() || entry->encoding() != Encoding::kOutside)
+    return false;
   if (entry->has_deadline() != (deadline_ms != kNoDeadline)) return false;
   StringBlock* block = entry->value().block();
   if (AllocationBytes(sizeof(StringBlock) + value.size()) != block->UsedBytes()) return false;
@@ -155,6 +193,10 @@ std::span<char> Db::ResizeString(const Key& key, EntryRef found, size_t size_byt
   if (!found) {
     const uint32_t access = InitialAccess(moment.now_ms, keyspace_->access_policy());
     Store(key, {}, EmbeddedView(""), kNoDeadline, access);
+    found = FindAny(key);
+  } else if (found->IsCompressed()) {
+    StringScratch scratch;
+    Store(key, found, EmbeddedOrNewBlock(found->String(scratch)), found->deadline_ms(), 0);
     found = FindAny(key);
   }
   CHECK(found->IsString());

@@ -6,6 +6,7 @@
 #include "engine/base/check.h"
 #include "engine/base/value_block.h"
 #include "engine/base/work.h"
+#include "engine/compression/value_codec.h"
 #include "engine/keyspace/entry_builder.h"
 #include "engine/keyspace/reclaimer.h"
 
@@ -81,9 +82,18 @@ void StringBlock::TakeBack(StringBlock* block) {
   if (!block->IsLent() && block->dropped) std::free(block);
 }
 
+size_t CompressedBytesMax(size_t length) {
+  if (length <= kEmbeddedBytesMax) return length * 7 / 8;
+  const size_t bytes = AllocationBytes(sizeof(StringBlock) + length) / 8 * 7;
+  const size_t size_class = bytes & ~(std::bit_floor(bytes) / 4 - 1);
+  return std::max(size_class - sizeof(StringBlock), kEmbeddedBytesMax);
+}
+
 // ---- Entry ----
 
 std::string_view Entry::String(StringScratch& scratch) const {
+  if (IsCompressed()) [[unlikely]]
+    return compression::Expand(compressed(), scratch.expanded);
   switch (encoding()) {
     case Encoding::kEmbedded:
       return {reinterpret_cast<const char*>(this) + ValueOffset(), value_bytes_};
@@ -99,6 +109,7 @@ std::string_view Entry::String(StringScratch& scratch) const {
 }
 
 size_t Entry::StringLength() const {
+  if (IsCompressed()) return compression::PlainLength(compressed());
   if (encoding() == Encoding::kEmbedded) return value_bytes_;
   StringScratch scratch;
   return String(scratch).size();
@@ -106,6 +117,15 @@ size_t Entry::StringLength() const {
 
 std::string_view Entry::packed() const {
   CHECK(IsPacked());
+  return StoredBytes();
+}
+
+std::string_view Entry::compressed() const {
+  CHECK(IsCompressed());
+  return StoredBytes();
+}
+
+std::string_view Entry::StoredBytes() const {
   if (has_word()) return reinterpret_cast<const StringBlock*>(LoadWord(WordOffset()))->view();
   return {reinterpret_cast<const char*>(this) + ValueOffset(), value_bytes_};
 }
@@ -120,6 +140,7 @@ ValueView Entry::value() const {
   view.type = type();
   view.encoding = encoding();
   view.modified = (flags_ & kModified) != 0;
+  view.compressed = IsCompressed();
   if (has_word()) {
     view.word = LoadWord(WordOffset());
   } else {
@@ -132,7 +153,7 @@ std::string_view Entry::EncodingName() const {
   constexpr size_t kEmbstrBytesMax = 44;
   CHECK(IsString());
   if (encoding() == Encoding::kInt) return "int";
-  const bool embstr = encoding() == Encoding::kEmbedded && value_bytes_ <= kEmbstrBytesMax &&
+  const bool embstr = encoding() == Encoding::kEmbedded && StringLength() <= kEmbstrBytesMax &&
                       (flags_ & kModified) == 0;
   return embstr ? "embstr" : "raw";
 }
@@ -152,7 +173,19 @@ size_t Entry::OutsideBytes() const {
   }
 }
 
+size_t Entry::PlainBytes() const {
+  if (!IsCompressed()) return SizeBytes() + OutsideBytes();
+  const size_t length = StringLength();
+  const size_t inside = length <= kEmbeddedBytesMax ? length : sizeof(uint64_t);
+  return EntryPool::RoundUp(WordOffset() + KeyBytes() + inside) + StringMemoryBytes(length) -
+         inside;
+}
+
 // ---- EntryBuilder ----
+
+uint8_t EntryBuilder::FlagsOf(const ValueView& value) {
+  return (value.modified ? Entry::kModified : 0) | (value.compressed ? Entry::kCompressed : 0);
+}
 
 size_t EntryBuilder::BytesFor(size_t key_bytes, bool has_deadline, const ValueView& value) {
   const size_t wide = key_bytes > 255 ? 8 : 0;
@@ -169,8 +202,7 @@ Entry* EntryBuilder::New(EntryPool& pool, std::string_view key, int64_t deadline
   entry->set_access(access);
   entry->kind_ = static_cast<uint32_t>(value.type) << 4 | static_cast<uint32_t>(value.encoding);
   entry->flags_ = static_cast<uint8_t>((has_deadline ? Entry::kHasDeadline : 0) |
-                                       (key.size() > 255 ? Entry::kWide : 0) |
-                                       (value.modified ? Entry::kModified : 0));
+                                       (key.size() > 255 ? Entry::kWide : 0) | FlagsOf(value));
   entry->key_bytes_ = static_cast<uint8_t>(key.size() > 255 ? 0 : key.size());
   entry->value_bytes_ = 0;
   if (key.size() > 255) entry->StoreWord(8, key.size());
@@ -200,8 +232,8 @@ bool EntryBuilder::Overwrite(Entry* entry, const ValueView& value) {
     // The value may be a part of what it replaces.
     CopyBytes(reinterpret_cast<char*>(entry) + offset, value.embedded);
   }
-  entry->flags_ = static_cast<uint8_t>((entry->flags_ & ~Entry::kModified) |
-                                       (value.modified ? Entry::kModified : 0));
+  entry->flags_ = static_cast<uint8_t>((entry->flags_ & ~(Entry::kModified | Entry::kCompressed)) |
+                                       FlagsOf(value));
   return true;
 }
 

@@ -7,7 +7,7 @@
 //
 //   access   LRU clock (seconds, 24 bits) or LFU (16 bits minutes, 8 bits logarithmic counter), as maxmemory-policy says
 //   kind     ValueType in the high, Encoding in the low four bits
-//   flags    kHasDeadline, kWide, kModified
+//   flags    kHasDeadline, kWide, kModified, kCompressed
 //   key_n    key length in bytes; kWide: u32 key length follows the header (key_n unused)
 //   val_n    bytes of the embedded value (0..255); unused when the value is not embedded
 //   then     [u64 key length]              if kWide
@@ -23,6 +23,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <memory>
 #include <string_view>
 
 #include "engine/base/allocation.h"
@@ -51,9 +52,10 @@ enum class Encoding : uint8_t {
 
 inline constexpr int64_t kNoDeadline = -1;
 
-// Room for the digits of an integer value.
+// Room for the digits of an integer, or the plain bytes of a compressed string. It holds one value at a time.
 struct StringScratch {
   char digits[kInt64CharsMax];
+  std::unique_ptr<char[]> expanded;
 };
 
 // Longer strings live outside. Embedding saves the pointer, the block's header, the allocator's rounding (40 bytes at this
@@ -96,6 +98,15 @@ struct StringBlock {
 };
 static_assert(sizeof(StringBlock) == 8);
 
+// Returns the memory of a string of this length, in its entry or outside.
+constexpr size_t StringMemoryBytes(size_t length) {
+  return length <= kEmbeddedBytesMax
+             ? length
+             : sizeof(uint64_t) + AllocationBytes(sizeof(StringBlock) + length);
+}
+// Returns the longest compressed form of such a string that saves an eighth of its memory.
+size_t CompressedBytesMax(size_t length);
+
 // A value apart from its entry, not owned.
 struct ValueView {
   ValueType type = ValueType::kString;
@@ -103,6 +114,7 @@ struct ValueView {
   bool modified = false;      // see Entry::kModified
   std::string_view embedded;  // kEmbedded
   uint64_t word = 0;          // kInt: the integer; kOutside: StringBlock*; kObject: Object*
+  bool compressed = false;    // see Entry::kCompressed
 
   int64_t integer() const { return static_cast<int64_t>(word); }
   StringBlock* block() const { return reinterpret_cast<StringBlock*>(word); }
@@ -121,6 +133,7 @@ class Entry {
   ValueType type() const { return static_cast<ValueType>(kind_ >> 4); }
   Encoding encoding() const { return static_cast<Encoding>(kind_ & 15); }
   bool IsString() const { return type() == ValueType::kString; }
+  bool IsCompressed() const { return (flags_ & kCompressed) != 0; }
   // A small value of another type, whose bytes are a listpack or an intset.
   bool IsPacked() const { return !IsString() && encoding() != Encoding::kObject; }
 
@@ -131,12 +144,14 @@ class Entry {
   }
   bool ExpiredAt(int64_t now_ms) const { return has_deadline() && deadline_ms() <= now_ms; }
 
-  // Requires IsString(). The view lies in the entry, its block, or `scratch` (integers); it dies with the next change of
+  // Requires IsString(). The view lies in the entry, its block, or `scratch`; it dies with the next change of
   // this entry or with `scratch`.
   std::string_view String(StringScratch& scratch) const;
   size_t StringLength() const;
   // Requires IsPacked(). Dies with the next change of this entry.
   std::string_view packed() const;
+  // Requires IsCompressed(). Likewise.
+  std::string_view compressed() const;
   // Requires encoding() == kInt.
   int64_t Integer() const;
   // Requires encoding() == kObject.
@@ -161,6 +176,12 @@ class Entry {
   size_t SizeBytes() const;
   // Bytes of the outside value (string block, object); 0 for embedded and integer values.
   size_t OutsideBytes() const;
+  // As OutsideBytes, but at least the length of a compressed string: about what a copy of the value takes.
+  size_t PlainOutsideBytes() const {
+    return IsCompressed() ? StringMemoryBytes(StringLength()) : OutsideBytes();
+  }
+  // Both sizes together, as they would be without compression.
+  size_t PlainBytes() const;
 
  private:
   friend class EntryBuilder;
@@ -168,6 +189,8 @@ class Entry {
   static constexpr uint8_t kHasDeadline = 1;
   static constexpr uint8_t kWide = 2;      // the key's length does not fit a byte
   static constexpr uint8_t kModified = 4;  // built by a partial write: reports "raw"
+  // A string whose bytes are those of engine/compression/value_codec.h. It is never lent, held or changed in place.
+  static constexpr uint8_t kCompressed = 8;
 
   Entry() = default;
 
@@ -180,6 +203,8 @@ class Entry {
     return (flags_ & kWide) == 0 ? key_bytes_ : static_cast<uint32_t>(LoadWord(8));
   }
   size_t ValueOffset() const { return KeyOffset() + KeyBytes(); }
+
+  std::string_view StoredBytes() const;  // of kEmbedded or kOutside
 
   uint64_t LoadWord(size_t offset) const {
     uint64_t word;

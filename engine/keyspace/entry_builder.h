@@ -35,6 +35,7 @@ class EntryBuilder {
   static void FreeOutside(const ValueView& value);
 
  private:
+  static uint8_t FlagsOf(const ValueView& value);
   static size_t BytesFor(size_t key_bytes, bool has_deadline, const ValueView& value);
 };
 

@@ -83,7 +83,8 @@ HeldValues::~HeldValues() {
 }
 
 bool HeldValues::IsLarge(const Entry& entry) {
-  if (entry.encoding() < Encoding::kOutside || entry.IsPacked()) return false;
+  if (entry.encoding() < Encoding::kOutside || entry.IsPacked() || entry.IsCompressed())
+    return false;
   if (entry.IsString() && entry.value().block()->loans == StringBlock::kLoansMax) return false;
   return entry.OutsideBytes() >= kLargeValueBytes.value();
 }

@@ -111,6 +111,17 @@ uint64_t Keyspace::UsedBytes() const {
   return bytes;
 }
 
+CompressedSums Keyspace::Compressed() const {
+  CompressedSums sums;
+  for (const auto& db : UsedDbs()) {
+    if (db == nullptr) continue;
+    sums.values += db->compressed().values;
+    sums.plain_bytes += db->compressed().plain_bytes;
+    sums.stored_bytes += db->compressed().stored_bytes;
+  }
+  return sums;
+}
+
 size_t Keyspace::KeyCount() const {
   size_t count = 0;
   for (const auto& db : UsedDbs()) count += db == nullptr ? 0 : db->Size();

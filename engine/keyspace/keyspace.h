@@ -18,6 +18,7 @@
 #include "engine/base/ids.h"
 #include "engine/base/key_slot.h"
 #include "engine/base/prng.h"
+#include "engine/compression/value_compressor.h"
 #include "engine/keyspace/access.h"
 #include "engine/keyspace/adaptive.h"
 #include "engine/keyspace/change_listener.h"
@@ -150,6 +151,9 @@ class Keyspace {
   Reclaimer& reclaimer() { return reclaimer_; }
   const AccessPolicy& access_policy() const { return access_policy_; }
   void set_access_policy(const AccessPolicy& policy) { access_policy_ = policy; }
+  // Applies to the strings that are stored from now on.
+  const compression::CompressionPolicy& compression() const { return compression_; }
+  void set_compression(const compression::CompressionPolicy& policy) { compression_ = policy; }
   // Empty unless the policy is adaptive.
   EvictedKeys& evicted_keys() { return evicted_keys_; }
   // The access bits of a key that is new and would get `access`: one that was evicted lately keeps its uses.
@@ -185,6 +189,7 @@ class Keyspace {
 
   // ---- memory ----
   uint64_t UsedBytes() const;  // keys, values, tables, tracked keys, and what awaits ReclaimSome
+  CompressedSums Compressed() const;  // of all databases
   size_t KeyCount() const;
   // Frees about `effort` allocations of what was deleted lazily; true when nothing is left that may be freed now.
   bool ReclaimSome(size_t effort);
@@ -218,6 +223,7 @@ class Keyspace {
   KeyspaceStats* stats_ = &own_stats_;
   KeyCountListener* count_listener_ = nullptr;
   const uint32_t shard_index_;
+  compression::CompressionPolicy compression_;
   WatchTable watch_;
   KeyWaits waits_;
   TrackingTable tracking_;

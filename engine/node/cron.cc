@@ -92,6 +92,7 @@ void Cron::Run() {
       TellChanges();
       TellUsage();
       state_.copies->Clear();
+      state_.compressor->Tick();
     }
   }
 }
@@ -230,6 +231,7 @@ void Cron::CountClientMemory() {
   if (state_.options().maxmemory == 0) return;
   RefreshBudget(state_);
   uint64_t bytes = ScriptCacheBytes(state_);
+  if (state_.index == 0) bytes += state_.compressor->Stats().dictionary_bytes;
   if (!state_.budget.tight) bytes += ClientMemoryBytes(clients_, ReplicaBuffers::kLeaveOut);
   if (NORN_PLANTED("gone-clients") && bytes < clients_memory_.counted) return;
   state_.memory->Count(env_.executor(), clients_memory_, bytes);

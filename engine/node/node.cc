@@ -47,6 +47,17 @@ uint32_t ShardCountFor(uint32_t executors, const config::Options& options) {
   return executors * std::clamp<uint32_t>(kDefaultShardsMax / executors, 1, kPerThreadMax);
 }
 
+compression::CompressionPolicy CompressionPolicyOf(const config::Options& options,
+                                                   compression::ValueCompressor& compressor) {
+  compression::CompressionPolicy policy{.compressor = &compressor,
+                                        .forced = options.debug_compress_all};
+  if (options.value_compression)
+    policy.bytes_min = static_cast<size_t>(std::max<int64_t>(options.value_compression_min, 1));
+  if (policy.forced) policy.bytes_min = 1;
+  if (options.maxmemory != 0) policy.memory_bytes = options.maxmemory;
+  return policy;
+}
+
 std::string RandomHex40(env::Entropy& entropy) {
   std::string text;
   while (text.size() < 40) {
@@ -162,6 +173,7 @@ void Node::MakeExecutors(const config::Config& config, const KeyMap& key_map) {
     ExecutorState& state = executors_.back()->state;
     states_.push_back(&state);
     state.memory = &memory_;
+    state.compressor = &compressor_;
     ApplyToEngine(*executors_.back());
     executors_.back()->state.condition.loading = true;  // until Start has looked what there is
   }
@@ -293,6 +305,7 @@ void Node::ApplyToEngine(PerExecutor& here) {
 
 void Node::ApplyToKeyspace(Keyspace& keyspace, const config::Options& options) {
   keyspace.set_access_policy(AccessPolicyOf(options));
+  keyspace.set_compression(CompressionPolicyOf(options, compressor_));
   keyspace.set_deletion_words({.expired = DeletionWord(options.lazyfree_lazy_expire),
                                .evicted = DeletionWord(options.lazyfree_lazy_eviction)});
   keyspace.events().set_wanted(options.notify_keyspace_events);

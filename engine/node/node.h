@@ -220,6 +220,7 @@ class Node : public NodeControl {
   WallTime start_wall_;
   std::string run_id_;
   std::string port_ = "0";
+  compression::ValueCompressor compressor_{&env_.executor()};
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<Shard*> shard_pointers_;
   std::vector<Keyspace*> keyspace_pointers_;

@@ -311,7 +311,9 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
   }
   if (details) sum.hot_keys = GatherHotKeys();
   sum.process = env_.Stats();
-  sum.used_memory_bytes += sum.script_cache_bytes + sum.snapshot_buffer_bytes;
+  sum.compressor = states_[0]->compressor->Stats();
+  sum.used_memory_bytes +=
+      sum.script_cache_bytes + sum.snapshot_buffer_bytes + sum.compressor.dictionary_bytes;
   sum.startup_memory_bytes = startup_memory_bytes_;
   sum.used_memory_bytes +=
       sum.client_memory_bytes + sum.request_memory_bytes + startup_memory_bytes_;

@@ -57,7 +57,7 @@ struct SnapshotWriter::Part {
       return held.push_back(values.Hold(entry, EncoderOf(db)));
     }
     const bool is_object = entry.encoding() == Encoding::kObject;
-    NoteWork(1 + (is_object ? entry.object()->FreeEffort() : entry.OutsideBytes() / 100));
+    NoteWork(1 + (is_object ? entry.object()->FreeEffort() : entry.PlainOutsideBytes() / 100));
     const bool select = !selected || selected_db != db;
     selected = true;
     selected_db = db;

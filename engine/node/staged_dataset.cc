@@ -87,6 +87,7 @@ StagedDataset::StagedDataset(ExecutorState* const* states, Takes takes) : states
                                                    .shard_index = i,
                                                    .shard_count = node.shard_count}));
     keyspaces_.back()->set_access_policy(node.keyspaces[i]->access_policy());
+    keyspaces_.back()->set_compression(node.keyspaces[i]->compression());
     pointers_.push_back(keyspaces_.back().get());
   }
   state_ = std::make_unique<ExecutorState>(node.env, node.node, 0, node.config, nullptr,

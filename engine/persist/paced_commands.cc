@@ -23,7 +23,8 @@ void AppendRespHead(char kind, size_t count, ByteBuffer& out) {
 
 // The end comes first, so that the receiver allocates the string once.
 void EmitStringInRanges(const Entry& entry, size_t range_bytes, EmitCommand emit) {
-  const std::string_view text = entry.value().block()->view();
+  StringScratch scratch;
+  const std::string_view text = entry.String(scratch);
   if (text.size() <= range_bytes) return EmitRebuild(entry, emit);
   for (size_t end = text.size(); end > 0;) {
     const size_t begin = (end - 1) / range_bytes * range_bytes;

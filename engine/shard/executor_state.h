@@ -191,6 +191,7 @@ struct ExecutorState {
   MemoryAccount own_memory;
   MemoryAccount* memory = &own_memory;  // the node's, where this state is one of a node
   IndexService* indexes = nullptr;      // the node's search indexes
+  compression::ValueCompressor* compressor = nullptr;  // the node's
 };
 
 // One reading of both clocks; later moments are derived from the monotonic one, so that a batch reads a clock once a

@@ -54,7 +54,7 @@ void CopyKey(Keyspace& keyspace, DbIndex db, const Entry& entry,
         {db, {}, keyspace.held().Hold(entry, AppendAsCommands), copy.shard, entry.OutsideBytes()});
   }
   const bool is_object = entry.encoding() == Encoding::kObject;
-  NoteWork(1 + (is_object ? entry.object()->FreeEffort() : entry.OutsideBytes() / 100));
+  NoteWork(1 + (is_object ? entry.object()->FreeEffort() : entry.PlainOutsideBytes() / 100));
   ByteBuffer payload;
   persist::AppendDumpPayload(entry, encode, payload);
   const Int64Text deadline(
@@ -137,7 +137,7 @@ size_t KeysInPortion(ExecutorState& state, uint32_t shard, const std::set<std::s
       const Db* const db = keyspace.FindDb(DbIndex{i});
       const EntryRef found = db == nullptr ? EntryRef() : db->FindAny(keyspace.MakeKey(key));
       // A larger value is held, not copied.
-      if (found) bytes += std::min<uint64_t>(found->OutsideBytes(), kHeldBytesMin.value());
+      if (found) bytes += std::min<uint64_t>(found->PlainOutsideBytes(), kHeldBytesMin.value());
     }
   }
   return count;

@@ -125,7 +125,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"emptied-early", "scenarios/upgrade/copies.toml", "same_history_same_data"},
     {"unrecorded", "scenarios/cluster/single_failover.toml", "decisions_replay"},
     {"unseen-event", "scenarios/replication/long_events.toml", "end_keeps_all"},
-    {"half-event", "scenarios/cluster/long_events.toml", "one_order or loss_model", 227},
+    {"half-event", "scenarios/cluster/long_events.toml", "one_order or loss_model", 160},
     {"N04", "scenarios/production/long_reads.toml", "replies_true or crash"},
     {"mget-latest", "scenarios/production/long_reads.toml", "replies_true"},
     {"flush-unheard", "scenarios/production/long_reads.toml", "replies_true or crash"},

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -199,12 +200,23 @@ void BitOp(CommandContext& c) {
     return c.reply.Error(fmt::format("ERR BITOP {} must be called with at least two source keys.",
                                      absl::AsciiStrToUpper(std::string(c.word(1)))));
   }
-  std::vector<StringScratch> scratches(c.count());
+  struct Source {
+    StringScratch scratch;
+    std::string_view bytes;
+  };
+  std::map<std::string_view, Source> by_key;  // so that a key which is named often is expanded once
   std::vector<std::string_view> sources;
+  uint64_t expanded_bytes = 0;
   for (size_t i = 3; i < c.count(); ++i) {
     const std::optional<EntryRef> found = FindOfType(c, c.KeyAt(i), kType);
     if (!found) return;
-    sources.push_back(*found ? (*found)->String(scratches[i]) : std::string_view());
+    Source& source = by_key[c.word(i)];
+    if (*found && source.bytes.empty()) {
+      if ((*found)->IsCompressed() && RefusesGrowth(c, expanded_bytes += (*found)->StringLength()))
+        return;
+      source.bytes = (*found)->String(source.scratch);
+    }
+    sources.push_back(source.bytes);
   }
   if (RefusesCopyOf(c, 3, c.count())) return;
   const std::string result = bit_ops::Combine(*operation, sources);

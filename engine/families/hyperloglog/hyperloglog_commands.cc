@@ -7,13 +7,11 @@ namespace norn {
 
 namespace hll = hyperloglog;
 
-std::optional<std::string_view> HyperLogLogOf(CommandContext& c, EntryRef found) {
+std::optional<std::string_view> HyperLogLogOf(CommandContext& c, EntryRef found,
+                                              StringScratch& scratch) {
   if (!found) return std::string_view();
   if (!OfTypeOrReply(c, found, ValueType::kString)) return std::nullopt;
-  // Digits are none, so that the view need not outlive the scratch.
-  StringScratch scratch;
-  const std::string_view bytes =
-      found->encoding() == Encoding::kInt ? std::string_view() : found->String(scratch);
+  const std::string_view bytes = found->String(scratch);
   if (hll::HasHeader(bytes)) return bytes;
   c.reply.Error(kNotHyperLogLog);
   return std::nullopt;
@@ -69,7 +67,8 @@ bool MayCache(const CommandContext& c) {
 void CountOne(CommandContext& c) {
   const Key key = c.KeyAt(1);
   const EntryRef found = c.DbFor(key).Find(key, c.moment);
-  const std::optional<std::string_view> bytes = HyperLogLogOf(c, found);
+  StringScratch scratch;
+  const std::optional<std::string_view> bytes = HyperLogLogOf(c, found, scratch);
   if (!bytes) return;
   if (bytes->empty()) return c.reply.Integer(0);
   if (const std::optional<uint64_t> cached = hll::CachedCount(*bytes)) {
@@ -88,8 +87,9 @@ void CountOne(CommandContext& c) {
 bool MergeKeys(CommandContext& c, size_t first, hll::Registers* registers, bool* any_dense) {
   for (size_t i = first; i < c.count(); ++i) {
     const Key key = c.KeyAt(i);
+    StringScratch scratch;
     const std::optional<std::string_view> bytes =
-        HyperLogLogOf(c, c.DbFor(key).Find(key, c.moment));
+        HyperLogLogOf(c, c.DbFor(key).Find(key, c.moment), scratch);
     if (!bytes) return false;
     if (bytes->empty()) continue;
     *any_dense |= hll::IsDense(*bytes);
@@ -106,7 +106,8 @@ bool MergeKeys(CommandContext& c, size_t first, hll::Registers* registers, bool*
 void PfAdd(CommandContext& c) {
   const Key key = c.KeyAt(1);
   const EntryRef found = c.DbFor(key).FindForWrite(key, c.moment);
-  const std::optional<std::string_view> old = HyperLogLogOf(c, found);
+  StringScratch scratch;
+  const std::optional<std::string_view> old = HyperLogLogOf(c, found, scratch);
   if (!old) return;
   bool changed = false;
   if (!old->empty() && hll::IsDense(*old)) {
@@ -134,7 +135,8 @@ void PfMerge(CommandContext& c) {
   if (!MergeKeys(c, 1, &registers, &any_dense)) return;
   const Key key = c.KeyAt(1);
   const EntryRef found = c.DbFor(key).FindForWrite(key, c.moment);
-  const std::optional<std::string_view> old = HyperLogLogOf(c, found);
+  StringScratch scratch;
+  const std::optional<std::string_view> old = HyperLogLogOf(c, found, scratch);
   if (!old) return;
   std::string bytes = old->empty() ? hll::Empty() : std::string(*old);
   if (any_dense) {

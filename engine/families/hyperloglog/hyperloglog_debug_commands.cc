@@ -57,7 +57,8 @@ void PfDebug(CommandContext& c) {
   const Key key = c.KeyAt(2);
   const EntryRef found = c.DbFor(key).FindForWrite(key, c.moment);
   if (!found) return c.reply.Error("ERR The specified key does not exist");
-  const std::optional<std::string_view> bytes = HyperLogLogOf(c, found);
+  StringScratch scratch;
+  const std::optional<std::string_view> bytes = HyperLogLogOf(c, found, scratch);
   if (!bytes) return;
   const Subject subject{key, found, *bytes};
   if (WordIs(what, "getreg")) return ReplyRegisters(c, subject);

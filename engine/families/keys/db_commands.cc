@@ -133,6 +133,8 @@ void FlushAll(CommandContext& c) {
   if (!when) return;
   FlushShards(c, *when, [](Keyspace& shard, Db::Free free) { shard.Flush(free); });
   DropIndexesOf(c, std::nullopt);
+  if (compression::ValueCompressor* const compressor = c.keys.shard(0).compression().compressor)
+    compressor->Forget();
   c.node.persistence().NoteFlushed();
   c.effect.Always();
   c.reply.Ok();
@@ -178,7 +180,7 @@ void MemoryUsage(CommandContext& c) {
   const Db& db = c.DbFor(key);
   const EntryRef found = db.FindAny(key);
   if (!found) return c.reply.Null();
-  c.reply.Integer(static_cast<int64_t>(db.UsedBytesOf(*found)));
+  c.reply.Integer(static_cast<int64_t>(db.PlainBytesOf(*found)));
 }
 
 }  // namespace norn::handlers

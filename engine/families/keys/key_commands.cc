@@ -282,7 +282,7 @@ void Copy(CommandContext& c) {
   if (replaces && !options->replace) return c.reply.Integer(0);
   const Moment moment = WithoutTouch(c);
   const EntryRef found = source.FindForWrite(from, moment);
-  if (RefusesGrowth(c, found->OutsideBytes())) return;
+  if (RefusesGrowth(c, found->PlainOutsideBytes())) return;
   const int64_t deadline_ms = found->deadline_ms();
   destination.Put(to, source.Copy(found), deadline_ms, moment);
   if (replaces) c.NotifyIn(options->db, config::kNotifyNew, "new", to.bytes);
@@ -294,7 +294,7 @@ void Dump(CommandContext& c) {
   const Key key = c.KeyAt(1);
   const EntryRef found = c.DbFor(key).Find(key, c.moment);
   if (!found) return c.reply.Null();
-  if (RefusesGrowth(c, found->OutsideBytes())) return;
+  if (RefusesGrowth(c, found->PlainOutsideBytes())) return;
   ByteBuffer payload;
   persist::AppendDumpPayload(*found, persist::RdbEncodeOptionsOf(c.options, c.moment.now_ms),
                              payload);
@@ -360,7 +360,7 @@ void Migrate(CommandContext& c) {
     const Key key = c.keys.MakeKey(word);
     const EntryRef found = c.DbFor(key).FindForWrite(key, c.moment);
     if (!found) continue;
-    if (RefusesGrowth(c, kCopies * (payload_bytes + found->OutsideBytes()))) return;
+    if (RefusesGrowth(c, kCopies * (payload_bytes + found->PlainOutsideBytes()))) return;
     ByteBuffer payload;
     persist::AppendDumpPayload(*found, encode, payload);
     payload_bytes += payload.view().size();

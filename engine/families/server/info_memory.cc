@@ -1,5 +1,6 @@
 // INFO: memory.
 
+#include <algorithm>
 #include <string>
 
 #include "engine/config/budget_plan.h"
@@ -28,6 +29,22 @@ void AddScripts(const ScriptStats& scripts, InfoLines& lines) {
       .AddBytes("used_memory_vm_total", scripts.vm_eval_bytes + scripts.vm_functions_bytes)
       .Add("used_memory_functions", scripts.functions_bytes)
       .AddBytes("used_memory_scripts", scripts.scripts_bytes + scripts.functions_bytes);
+}
+
+void AddCompression(const InfoFacts& facts, InfoLines& lines) {
+  const NodeStats& stats = facts.stats;
+  const uint64_t cost_bytes = stats.compressed_stored_bytes + stats.compressor.dictionary_bytes;
+  lines.Add("value_compression", facts.options.value_compression ? 1 : 0)
+      .Add("compressed_values", stats.compressed_values)
+      .Add("compressed_plain_bytes", stats.compressed_plain_bytes)
+      .Add("compressed_stored_bytes", stats.compressed_stored_bytes)
+      .Add("compression_saved_bytes",
+           stats.compressed_plain_bytes - std::min(stats.compressed_plain_bytes, cost_bytes))
+      .Add("compression_dictionaries", stats.compressor.dictionaries)
+      .Add("compression_dictionary_bytes", stats.compressor.dictionary_bytes)
+      .Add("compression_dictionaries_adopted", stats.compressor.adopted)
+      .Add("compression_failed_values", stats.compressor.failed)
+      .Add("compression_skipped_values", stats.compressor.skipped);
 }
 
 }  // namespace
@@ -82,6 +99,7 @@ std::string InfoMemory(const InfoFacts& facts) {
       .Add("mem_cluster_links", facts.stats.cluster_link_bytes)
       .Add("mem_aof_buffer", memory.aof_buffer_bytes)
       .Add("mem_allocator", memory.mapped_bytes > 0 ? "jemalloc" : "libc");
+  AddCompression(facts, lines);
   return lines.Take();
 }
 

@@ -345,7 +345,9 @@ static void PrepareStringsFrom(CommandContext& c, size_t first) {
     if (!found || !found->IsString()) continue;
     const size_t length = found->StringLength();
     bytes += length;
-    if (length < StringLender::kBytesMin || c.reply.out().lent() == nullptr) copied_bytes += length;
+    if (length < StringLender::kBytesMin || found->IsCompressed() ||
+        c.reply.out().lent() == nullptr)
+      copied_bytes += length;
   }
   c.reply.out().Expect(bytes);
   c.reply.out().Prepare(copied_bytes);

@@ -20,6 +20,8 @@ constexpr size_t kAhead = 4;
 constexpr size_t kFetchAhead = 16;
 constexpr size_t kBytesAhead = 512;
 constexpr size_t kUsualEntryBytes = 64;
+// Strings wait in plain form, which can be many times what a compressing node has room for. For one batch of each group together.
+constexpr size_t kUncompressedBytesMax = size_t{2} << 20;
 
 }  // namespace
 
@@ -33,6 +35,8 @@ LoadQueue::LoadQueue(std::span<Keyspace* const> shards, env::Executor* executor,
   state_->groups.resize(executors == 1 ? 1
                                        : std::min(shards.size(), executors * kGroupsOfExecutor));
   state_->helps.resize(executors);
+  if (shards.front()->compression().on())
+    batch_bytes_max_ = kUncompressedBytesMax / state_->groups.size();
   if (executor_ != nullptr) state_->helps[executor_->Current()] = kAhead;  // it reads
 }
 
@@ -105,6 +109,7 @@ absl::Status LoadQueue::Add(const Place& place, const Key& key, DetachedValue va
     filling->bytes.append(view.embedded);
   } else if (view.encoding != Encoding::kInt) {
     entry.word = filling->outside.size();
+    if (view.encoding == Encoding::kOutside) filling->block_bytes += view.block()->UsedBytes();
     filling->outside.push_back(std::move(value));
   }
   // Many batches fill at once, more than the processor follows by itself.
@@ -112,7 +117,8 @@ absl::Status LoadQueue::Add(const Place& place, const Key& key, DetachedValue va
   const size_t ahead =
       std::min(filling->bytes.size() + kUsualEntryBytes, filling->bytes.capacity());
   __builtin_prefetch(filling->bytes.data() + ahead, /*rw=*/1);
-  if (filling->entries.size() == kBatchEntries.value()) Fill(at);
+  if (filling->entries.size() == kBatchEntries.value() || filling->block_bytes >= batch_bytes_max_)
+    Fill(at);
   return state_->status;
 }
 

@@ -64,6 +64,7 @@ class LoadQueue {
     std::vector<Entry> entries;
     std::string bytes;  // of each entry the key, and the value if that is embedded
     std::vector<DetachedValue> outside;
+    size_t block_bytes = 0;  // of those
     absl::Status status;
     uint64_t failed_at = 0;
   };
@@ -102,6 +103,7 @@ class LoadQueue {
   env::Executor* const executor_;
   const Db::OnDuplicate on_duplicate_;
   std::shared_ptr<State> state_;
+  size_t batch_bytes_max_ = SIZE_MAX;  // of its blocks
 };
 
 }  // namespace norn::persist
