@@ -11,7 +11,7 @@ namespace {
 constexpr Knob kContentBytes("dictionary-bytes", size_t{63} * 1024);
 constexpr size_t kSampleBytesMax = 2048;
 // A round ends early if it takes less than this part of what it is offered.
-constexpr size_t kRarestPart = 64;
+constexpr size_t kRarestPart = 32;
 
 }  // namespace
 

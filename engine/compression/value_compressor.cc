@@ -29,15 +29,16 @@ size_t GainPercentMin(size_t active, const CompressionPolicy& policy) {
   return active < ActiveMax(policy) / 2 ? 10 : 25;
 }
 
-// Starts rounds of both kinds in turn, and rests longer after each that finds nothing. The rest is measured in bytes that no dictionary
-// has, so a round tends to start with a value that needs one.
+// Starts rounds of both kinds in turn, and rests longer after each that finds nothing. The rest is measured in bytes, weighted by the
+// square of the part that no dictionary has. So a round tends to start with a value that needs one.
 class RoundSchedule {
  public:
   // Returns a round that is over, or null.
   std::unique_ptr<SampleRound> Offer(std::string_view value, const SubstringProbes& probes,
                                      int match_percent) {
     if (round_ == nullptr) {
-      unmatched_bytes_ += value.size() * static_cast<size_t>(100 - match_percent) / 100;
+      const auto unmatched = static_cast<size_t>(100 - match_percent);
+      unmatched_bytes_ += value.size() * unmatched * unmatched / 10'000;
       if (unmatched_bytes_ < rest_ * DictionaryContentBytes()) return nullptr;
       round_ = rounds_++ % 2 == 0
                    ? std::make_unique<SampleRound>(match_percent + kMatchSlackPercent)

@@ -76,9 +76,9 @@ TEST_F(ValueCompressorTest, EachValueGetsTheDictionaryOfItsKind) {
 
 TEST_F(ValueCompressorTest, MixedKindsThatExceedOneDictionaryAreLearned) {
   size_t percents = 0;
-  for (int i = 0; i < 6000; ++i) {
+  for (int i = 0; i < 9000; ++i) {
     const size_t percent = Store(RecordOfKind(prng_.Below(100), prng_, 2000));
-    if (i >= 5000) percents += percent;
+    if (i >= 8000) percents += percent;
   }
   EXPECT_LT(percents / 1000, 20U);
 }
