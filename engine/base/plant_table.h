@@ -327,6 +327,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"budget-skips-replicas", "what replicas have yet to read is not counted in the memory budget"},
     {"budget-two-datasets",
      "a replica loads a full sync beside its old data though both do not fit"},
+    {"dictionary-freed-early", "a retired compression dictionary is freed while values need it"},
     {"expired-shown", "a replica shows an expired key until its primary deletes it"},
     {"one-shard-size", "DBSIZE counts the keys of one shard"},
     {"getdel-keeps", "GETDEL does not delete"},

@@ -110,6 +110,7 @@ std::string_view Expand(std::string_view compressed, std::unique_ptr<char[]>& bu
   constexpr size_t kSlackBytes = 32;  // zstd copies slowly near the end of its output
   const size_t length = PlainLength(compressed);
   const ValueDecoder* const decoder = DecoderOf(compressed);
+  CHECK(decoder == nullptr || decoder->tables != nullptr);
   const std::string_view blocks = compressed.substr(kHeaderBytes);
   const size_t frame_bytes = kFrameHeader.size() + blocks.size();
   buffer = std::make_unique_for_overwrite<char[]>(length + kSlackBytes + frame_bytes);

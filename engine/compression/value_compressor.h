@@ -50,6 +50,8 @@ class ValueCompressor {
   // Drops the samples and retires all dictionaries, which hold pieces of earlier values.
   void Forget();
   CompressorStats Stats();
+  // False: the node has never had a compressed value.
+  bool WasUsed();
 
  private:
   struct PerExecutor;
@@ -57,7 +59,6 @@ class ValueCompressor {
   class Lock;
 
   PerExecutor& Here();
-  bool WasUsed();
   void Train(const SampleRound& round, const CompressionPolicy& policy, PerExecutor& here);
 
   env::Executor* const executor_;

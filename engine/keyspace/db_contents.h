@@ -23,6 +23,12 @@ namespace norn {
 struct CompressedSums {
   void Add(const Entry& entry);
   void Remove(const Entry& entry);
+  CompressedSums& operator+=(const CompressedSums& other) {
+    values += other.values;
+    plain_bytes += other.plain_bytes;
+    stored_bytes += other.stored_bytes;
+    return *this;
+  }
   bool operator==(const CompressedSums&) const = default;
   uint64_t SavedBytes() const {
     return plain_bytes > stored_bytes ? plain_bytes - stored_bytes : 0;

@@ -114,10 +114,7 @@ uint64_t Keyspace::UsedBytes() const {
 CompressedSums Keyspace::Compressed() const {
   CompressedSums sums;
   for (const auto& db : UsedDbs()) {
-    if (db == nullptr) continue;
-    sums.values += db->compressed().values;
-    sums.plain_bytes += db->compressed().plain_bytes;
-    sums.stored_bytes += db->compressed().stored_bytes;
+    if (db != nullptr) sums += db->compressed();
   }
   return sums;
 }

@@ -173,7 +173,9 @@ absl::Status NodeReplication::WriteSnapshot(
             journal_.Settle();
             const SnapshotPlace place = at_cut();
             SnapshotFields fields = SnapshotAux(states_[0]->env, false);
-            fields.emplace_back("norn-data-bytes", std::to_string(DataBytesOf(*states_[0])));
+            const uint64_t plain_bytes =
+                DataBytesOf(*states_[0]) + CompressedSumsOf(*states_[0]).SavedBytes();
+            fields.emplace_back("norn-data-bytes", std::to_string(plain_bytes));
             fields.emplace_back("repl-stream-db", std::to_string(place.stream_db));
             fields.emplace_back("repl-id", place.id);
             fields.emplace_back("repl-offset", std::to_string(place.offset));
@@ -196,7 +198,7 @@ absl::Status NodeReplication::WriteSnapshot(
 class NodeReplication::FullSyncRoom final : public persist::ByteSource {
  public:
   FullSyncRoom(NodeReplication& host, persist::ByteSource& source, const StagedDataset& dataset)
-      : host_(host), state_(*host.states_[0]), source_(source) {
+      : host_(host), state_(*host.states_[0]), source_(source), compresses_(dataset.compresses()) {
     host_.staged_ = &dataset;
   }
   ~FullSyncRoom() override { host_.staged_ = nullptr; }
@@ -206,14 +208,13 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
   absl::Status BeforeKeys(const persist::RdbInfo& info) {
     info_ = info;
     const config::Options& options = state_.options();
-    if (state_.budget.on() &&
-        info.data_bytes.value_or(0) > config::ThresholdsOf(options).max_bytes) {
-      return TooLarge();
-    }
+    if (absl::Status current = CheckCompression(); !current.ok()) return current;
+    if (absl::Status fits = CheckSize(info); !fits.ok()) return fits;
     const uint64_t old_bytes = MeasureOldData();
     const uint64_t used_bytes = info.used_memory_bytes.value_or(0);
+    const uint64_t plain_bytes = info.data_bytes.value_or(used_bytes != 0 ? used_bytes : old_bytes);
     const uint64_t new_bytes =
-        std::min(info.data_bytes.value_or(used_bytes != 0 ? used_bytes : old_bytes),
+        std::min(SaturatingSub(plain_bytes, compresses_ ? info.compressed.SavedBytes() : 0),
                  config::MemoryLimit(options));
     const bool both_fit = old_bytes + new_bytes <= config::CapacityForTwoDatasets(options);
     absl::Status status;
@@ -232,6 +233,7 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
     unchecked_bytes_ += read.value_or(0);
     if (!info_ || unchecked_bytes_ < kCheckedBytes) return read;
     unchecked_bytes_ = 0;
+    if (absl::Status current = CheckCompression(); !current.ok()) return current;
     if (absl::Status status = Expands(0); !status.ok()) return status;
     return read;
   }
@@ -288,15 +290,46 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
     return absl::OkStatus();
   }
 
-  absl::Status TooLarge() const {
-    return absl::ResourceExhaustedError(
-        fmt::format("the primary's data does not fit this node's memory limit of {} bytes",
-                    config::MemoryLimit(state_.options())));
+  // A new node may get the cluster's shared options after its first full sync has begun.
+  absl::Status CheckCompression() const {
+    if (compresses_ || !state_.options().value_compression || !info_ ||
+        info_->compressed.SavedBytes() == 0)
+      return absl::OkStatus();
+    return absl::AbortedError("value-compression was switched on, so the full sync starts again");
+  }
+
+  absl::Status CheckSize(const persist::RdbInfo& info) const {
+    const config::Options& options = state_.options();
+    // Only the load shows how far the primary's plain values shrink here.
+    const uint64_t bytes_min =
+        compresses_ ? info.compressed.stored_bytes : info.data_bytes.value_or(0);
+    const bool grows = !compresses_ && info.compressed.SavedBytes() > 0;
+    std::string cause;
+    if (grows) {
+      cause = fmt::format(": it takes {} bytes there and {} here, where value-compression is off",
+                          SaturatingSub(bytes_min, info.compressed.SavedBytes()), bytes_min);
+    }
+    const bool exceeds_machine =
+        options.usable_memory_bytes != 0 && bytes_min > options.usable_memory_bytes;
+    if (state_.budget.on() ? bytes_min > config::ThresholdsOf(options).max_bytes
+                           : grows && exceeds_machine) {
+      return absl::ResourceExhaustedError(
+          fmt::format("the primary's data does not fit this node's memory limit of {} bytes{}",
+                      config::MemoryLimit(options), cause));
+    }
+    if (grows && options.maxmemory != 0 && bytes_min > options.maxmemory) {
+      state_.log.Warning(
+          "The primary's data exceeds this node's maxmemory of {} bytes{}. After a promotion it "
+          "would evict keys or refuse writes.",
+          options.maxmemory, cause);
+    }
+    return absl::OkStatus();
   }
 
   NodeReplication& host_;
   ExecutorState& state_;
   persist::ByteSource& source_;
+  const bool compresses_;
   std::optional<persist::RdbInfo> info_;  // from BeforeKeys on
   uint64_t unchecked_bytes_ = 0;
   bool has_old_keys_ = false;

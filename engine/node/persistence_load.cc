@@ -113,6 +113,12 @@ void Persistence::Progress(uint64_t done_bytes, uint64_t total_bytes) {
 void Persistence::NoteLoaded(const StagedDataset::Loaded& loaded) {
   last_load_keys_ = loaded.keys;
   last_load_expired_ = loaded.expired;
+  if (const CompressedSums& sums = loaded.info.compressed;
+      sums.SavedBytes() > 0 && !options().value_compression) {
+    log_lines().Warning(
+        "value-compression is off, so values that took {} bytes when they were saved take {} now",
+        sums.stored_bytes, sums.plain_bytes);
+  }
   // Word for word: test frameworks for Valkey's modules wait for it.
   log_lines().Notice("Done loading RDB, keys loaded: {}, keys expired: {}.", loaded.keys,
                      loaded.expired);

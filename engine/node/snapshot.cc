@@ -10,7 +10,9 @@
 #include "engine/base/work.h"
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/spawn.h"
+#include "engine/keyspace/compressed_copy.h"
 #include "engine/node/index_records.h"
+#include "engine/node/staged_dataset.h"
 #include "engine/node/writes/event_barrier.h"
 #include "engine/persist/paced_commands.h"
 #include "engine/persist/rdb_stream.h"
@@ -56,6 +58,30 @@ struct SnapshotWriter::Part {
       held_bytes.push_back(0);
       return held.push_back(values.Hold(entry, EncoderOf(db)));
     }
+    // One write can show hundreds of entries, whose plain bytes may exceed all of the node's memory.
+    if (entry.IsCompressed() && entry.StringLength() >= kHandedBytes.value() / 16) {
+      NoteWork(1 + entry.OutsideBytes() / 100);
+      return deferred.push_back({db, CompressedCopy(entry)});
+    }
+    Encode(db, entry, encoder);
+  }
+
+  // Expands about one piece.
+  void EncodeDeferred(persist::RdbEncoder& encoder) {
+    for (size_t bytes = 0; !deferred.empty() && bytes < kHandedBytes.value();
+         deferred.pop_front()) {
+      const Deferred& next = deferred.front();
+      next.copy.Visit([&](const Entry& entry) {
+        bytes += entry.StringLength();
+        Encode(next.db, entry, encoder);
+      });
+      counted_bytes += next.counted_bytes;
+    }
+  }
+
+  bool HasUnencoded() const { return !held.empty() || !deferred.empty(); }
+
+  void Encode(DbIndex db, const Entry& entry, persist::RdbEncoder& encoder) {
     const bool is_object = entry.encoding() == Encoding::kObject;
     NoteWork(1 + (is_object ? entry.object()->FreeEffort() : entry.PlainOutsideBytes() / 100));
     const bool select = !selected || selected_db != db;
@@ -82,7 +108,10 @@ struct SnapshotWriter::Part {
     }
     const size_t bytes_before = buffer.size();
     const size_t held_before = held.size();
+    const size_t deferred_before = deferred.size();
     Add(db, entry, values, encoder);
+    if (deferred.size() > deferred_before)
+      return deferred.back().counted_bytes = deferred.back().copy.UsedBytes();
     if (held.size() > held_before) {
       return held_bytes.back() = std::min<uint64_t>(
                  entry.OutsideBytes() / (entry.IsString() ? 1 : 2), copied_bytes_max);
@@ -122,12 +151,19 @@ struct SnapshotWriter::Part {
     }
   }
 
+  struct Deferred {
+    DbIndex db;
+    CompressedCopy copy;
+    uint64_t counted_bytes = 0;  // S5
+  };
+
   const SnapshotFormat format;
   const bool has_keys;
   const persist::RdbEncodeOptions encode;
 
   std::deque<std::pair<ByteBuffer, uint64_t>> full;  // earlier buffers, with their counted bytes
   ByteBuffer buffer;
+  std::deque<Deferred> deferred;                // shown, and still compressed
   std::deque<std::shared_ptr<HeldValue>> held;  // shown, and not handed on yet
   std::deque<uint64_t> held_bytes;              // S5: of each of those
   uint64_t counted_bytes = 0;                   // S5: of the buffer
@@ -213,6 +249,7 @@ uint64_t SnapshotWriter::BufferedBytesAtRest() const {
   uint64_t bytes = 0;
   for (const std::unique_ptr<Part>& part : run_->parts) {
     bytes += part->buffer.size();
+    for (const Part::Deferred& deferred : part->deferred) bytes += deferred.copy.UsedBytes();
     for (const auto& [buffer, counted_bytes] : part->full) bytes += buffer.size();
   }
   for (const Run::Handed& handed : run_->queue) bytes += handed.bytes.size();
@@ -281,6 +318,11 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
   }
   encoder.Header(*head, timed_hash != nullptr);
   for (const auto& [key, value] : request.at_cut()) encoder.Aux(key, value, *head);
+  if (const CompressedSums sums = CompressedSumsOf(*states_[0]);
+      sums.values > 0 && request.content == CopyContent::kAll) {
+    encoder.Aux(persist::kCompressedPlainField, std::to_string(sums.plain_bytes), *head);
+    encoder.Aux(persist::kCompressedStoredField, std::to_string(sums.stored_bytes), *head);
+  }
   if (request.content != CopyContent::kNothing && !request.without_functions) {
     AddLibraries(*run, request.format, head);
   }
@@ -419,7 +461,7 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
 // Runs under the token. True: every entry of the shard was shown.
 bool SnapshotWriter::WalkSlice(const Part& part, Keyspace& keyspace, env::Clock& clock) {
   const Instant until = clock.Now() + kSlice;
-  while (part.buffer.size() < kHandedBytes.value() && part.held.empty()) {
+  while (part.buffer.size() < kHandedBytes.value() && !part.HasUnencoded()) {
     if (keyspace.SaveSome(kLinesAtOnce)) return true;
     if (clock.Now() >= until) return false;
   }
@@ -507,7 +549,7 @@ void SnapshotWriter::AwaitCredit(Walker& walker, ExecutorState& state) {
   }
 }
 
-// S5. Returns true if it has handed something on. It also turns to a shard with a held value, if there is one.
+// S5. Returns true if it has handed something on. It also turns to a shard with a held or deferred value, if there is one.
 bool SnapshotWriter::HandShown(const std::shared_ptr<Run>& run, ExecutorState& state) {
   Walker& walker = run->walkers[state.index];
   if (!state.budget.on() || walker.stop) return false;
@@ -518,7 +560,7 @@ bool SnapshotWriter::HandShown(const std::shared_ptr<Run>& run, ExecutorState& s
     TokenSet token(state.env.executor(), state.shards);
     if (!token.TryTake(shard)) continue;
     const Part& part = *run->parts[shard];
-    if (!part.held.empty()) {
+    if (part.HasUnencoded()) {
       with_held = &shard;
       walker.shown_seen = part.shown;
     }
@@ -591,8 +633,9 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
   // Writes fall on all shards alike; those that were walked through show no more.
   const uint64_t by_writes = (part.shown - walker.shown_seen) * walker.left.size();
   Keyspace& keyspace = *state.keyspaces[shard];
+  if (!walker.stop) part.EncodeDeferred(run->encoders[state.index]);
   part.walking = true;
-  const bool done = walker.stop || (WalkSlice(part, keyspace, clock) && part.held.empty());
+  const bool done = walker.stop || (WalkSlice(part, keyspace, clock) && !part.HasUnencoded());
   part.walking = false;
   walker.shown_seen = part.shown;
   if (done) {

@@ -165,8 +165,8 @@ absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
   if (fits()) return absl::OkStatus();
   return absl::ResourceExhaustedError(fmt::format(
       "the data does not fit this node's memory limit of {} bytes. No file was changed: "
-      "raise the limit",
-      limit));
+      "raise the limit{}",
+      limit, compresses() ? "" : ", or set value-compression yes if the data was written with it"));
 }
 
 void StagedDataset::Compact() {
@@ -386,12 +386,28 @@ uint64_t DataBytesOf(const ExecutorState& state) {
   return bytes;
 }
 
+CompressedSums CompressedSumsOf(const ExecutorState& state) {
+  CompressedSums sums;
+  for (uint32_t i = 0; i < state.shard_count; ++i) sums += state.keyspaces[i]->Compressed();
+  return sums;
+}
+
 absl::Status CheckRoomForSecondDataset(ExecutorState* const* states) {
   ExecutorState& state = *states[0];
   if (!state.budget.on()) return absl::OkStatus();
   const uint64_t bytes = state.memory->NodeBytes(state.env.executor());
-  if (bytes <= config::CapacityForTwoDatasets(state.options()) / 2) return absl::OkStatus();
-  return absl::ResourceExhaustedError("a second copy of the data does not fit the memory limit");
+  const uint64_t capacity = config::CapacityForTwoDatasets(state.options());
+  if (bytes > capacity / 2)
+    return absl::ResourceExhaustedError("a second copy of the data does not fit the memory limit");
+  if (state.options().value_compression || !state.compressor->WasUsed()) return absl::OkStatus();
+  TokenSet tokens(state.env.executor(), state.shards);
+  tokens.Collect(EveryShard(state.shard_count));
+  const uint64_t plain_bytes = bytes + CompressedSumsOf(state).SavedBytes();
+  if (bytes + plain_bytes <= capacity) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      fmt::format("a second copy of the data does not fit the memory limit: it takes {} bytes now, "
+                  "and {} without value-compression",
+                  bytes, plain_bytes));
 }
 
 void StagedDataset::Swap() {

@@ -65,6 +65,8 @@ class StagedDataset {
   // Likewise, unless the node's data has had more than so many changes (KeyspaceStats::changes): those would be lost. Parks.
   void AdoptUnlessChanged(uint64_t changes);
 
+  // As the options were when it was made.
+  bool compresses() const { return pointers_[0]->compression().on(); }
   uint64_t KeyCount() const;
   // Requires that no other executor is adding keys.
   uint64_t UsedBytes() const;
@@ -100,7 +102,9 @@ class StagedDataset {
 uint64_t ChangesOf(const ExecutorState& state);
 // Returns the memory of the keys and search indexes. Requires every token.
 uint64_t DataBytesOf(const ExecutorState& state);
-// ResourceExhausted: under a memory budget, a copy of the node's data would not fit beside it. Needs no token.
+// Summed over the shards. Requires every token.
+CompressedSums CompressedSumsOf(const ExecutorState& state);
+// ResourceExhausted: under a memory budget, a copy of the node's data would not fit beside it. Requires that no token is held. May park.
 absl::Status CheckRoomForSecondDataset(ExecutorState* const* states);
 
 }  // namespace norn

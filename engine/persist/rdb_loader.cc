@@ -50,6 +50,10 @@ absl::Status RdbLoader::OnAux(std::string_view key, std::string_view value) {
     info_.used_memory_bytes = ParseUint64(value);
   } else if (key == "norn-data-bytes") {
     info_.data_bytes = ParseUint64(value);
+  } else if (key == kCompressedPlainField) {
+    info_.compressed.plain_bytes = ParseUint64(value).value_or(0);
+  } else if (key == kCompressedStoredField) {
+    info_.compressed.stored_bytes = ParseUint64(value).value_or(0);
   } else if (key == "repl-id") {
     info_.replication_id = value;
   } else if (key == "repl-offset") {

@@ -51,13 +51,18 @@ inline constexpr std::string_view kDivergedByWrites = "writes";  // PrimaryStrea
 inline constexpr std::string_view kDivergedByRepair = "repair";
 inline constexpr std::string_view kDivergedByImport = "import";  // the load left keys out
 
+// Aux fields of a node with compressed values: their memory without compression, and with it.
+inline constexpr std::string_view kCompressedPlainField = "norn-compressed-plain-bytes";
+inline constexpr std::string_view kCompressedStoredField = "norn-compressed-stored-bytes";
+
 // What the aux fields of the file said, as far as norn uses it.
 struct RdbInfo {
   std::string server_version;  // valkey-ver or redis-ver
   std::optional<int64_t> created_unix_s;
   std::optional<uint64_t> used_memory_bytes;
-  std::optional<uint64_t>
-      data_bytes;  // of a full sync from norn: its keys and search indexes in memory
+  // Of a full sync from norn: the memory of its keys and search indexes, without compression.
+  std::optional<uint64_t> data_bytes;
+  CompressedSums compressed;  // only the bytes
   // Where the data stands in its primary's stream. Present together, or not.
   std::string replication_id;
   std::optional<int64_t> replication_offset;

@@ -97,7 +97,7 @@ bool IsBig(const Keyspace& keyspace, SlotId slot) {
     const Db* db = keyspace.FindDb(DbIndex{i});
     if (db == nullptr || db->Size() == 0) continue;
     keys += db->CountInSlot(slot);
-    bytes += db->UsedBytes() / db->Size() * db->CountInSlot(slot);
+    bytes += (db->UsedBytes() + db->compressed().SavedBytes()) / db->Size() * db->CountInSlot(slot);
   }
   return keys > kCopyKeys.value() || bytes > kCopySlotBytes;
 }

@@ -208,6 +208,7 @@ std::optional<Reply> SlotExports::Request(Export& job, const ClusterNode* node, 
 }
 
 void SlotExports::Establish(Export& job) {
+  if (const std::string why = WhyNoRoom(job); !why.empty()) return job.machine.Abort(why, false);
   const MigrationRow& row = job.machine.row();
   std::vector<std::string> room;
   std::vector<std::string_view> words = SlotOrder("ESTABLISH", row.slots, row.name, room);

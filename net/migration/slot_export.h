@@ -142,6 +142,10 @@ class SlotExports {
   // For the memory budget.
   void ListHeld(std::vector<HeldBuffer>* held);
 
+  // ---- slot_fit.cc ----
+  // Returns why the target cannot hold the slots' compressed values in plain form, or nothing. Parks.
+  std::string WhyNoRoom(Export& job);
+
   // ---- slot_copy.cc ----
   void CopySome(Export& job);
   void CopyPortion(Export& job);

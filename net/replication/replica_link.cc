@@ -418,8 +418,9 @@ bool ReplicaLink::AwaitMemory(const CommandBatch& batch, size_t batch_bytes) {
   if (!grows || !state.budget.exhausted) return true;
   ++state.stats.memory_budget_disconnections;
   status_.error =
-      fmt::format("the primary's data does not fit this node's memory limit of {} bytes",
-                  config::MemoryLimit(options()));
+      fmt::format("the primary's data does not fit this node's memory limit of {} bytes{}",
+                  config::MemoryLimit(options()),
+                  options().value_compression ? "" : " (value-compression is off here)");
   log().Warning("Disconnecting from the primary: {}", status_.error);
   return false;
 }

@@ -256,6 +256,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"first-route", "scenarios/cluster/calm.toml", "redirects_reach"},
     {"budget-skips-replicas", "scenarios/production/memory_budget.toml", "exit"},
     {"budget-two-datasets", "scenarios/production/memory_budget.toml", "exit"},
+    {"dictionary-freed-early", "scenarios/production/compressed_copies.toml", "crash"},
     {"expired-shown", "scenarios/replication/links.toml", "expired_never_seen"},
     {"one-shard-size", "scenarios/smoke.toml", "model_equality"},
     {"getdel-keeps", "scenarios/sequential_model.toml", "exact_model"},

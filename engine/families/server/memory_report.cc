@@ -32,7 +32,7 @@ MemoryReport ReportMemory(const NodeStats& stats) {
   }
   report.overhead_bytes = report.startup_bytes + report.clients_bytes + report.tables_bytes +
                           buffers_bytes + stats.request_memory_bytes + stats.script_cache_bytes +
-                          stats.snapshot_buffer_bytes;
+                          stats.snapshot_buffer_bytes + stats.compressor.dictionary_bytes;
   report.dataset_bytes = Less(report.used_bytes, report.overhead_bytes);
   const uint64_t net_bytes = Less(report.used_bytes, report.startup_bytes);
   report.bytes_per_key = report.keys == 0 ? 0 : net_bytes / report.keys;

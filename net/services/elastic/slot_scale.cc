@@ -222,7 +222,7 @@ std::vector<std::string> SlotScale::TopKeys(SlotId slot, Rank rank) {
       db.VisitSlot(slot, kSampleKeysMax, [&](const Entry& entry) {
         // Another thread may have read the clock a little later.
         const auto idle_ms = static_cast<int64_t>(LruIdleMs(entry.access(), now_ms + 1000));
-        const int64_t score = rank == Rank::kBySize ? static_cast<int64_t>(db.UsedBytesOf(entry))
+        const int64_t score = rank == Rank::kBySize ? static_cast<int64_t>(db.PlainBytesOf(entry))
                               : policy.lfu          ? LfuCount(entry.access(), now_ms, policy)
                                                     : -idle_ms;
         if (top.size() == kTopKeys && score <= top.back().first) return;

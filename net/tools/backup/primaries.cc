@@ -192,18 +192,6 @@ absl::StatusOr<std::vector<Primary>> Primaries::SourcesAt(const std::string& add
   return list;
 }
 
-std::string_view FieldOfInfo(std::string_view info, std::string_view name) {
-  const std::string start = fmt::format("\n{}:", name);
-  const size_t at = info.find(start);
-  if (at == std::string_view::npos) return {};
-  info.remove_prefix(at + start.size());
-  return info.substr(0, info.find('\r'));
-}
-
-uint64_t NumberOfInfo(std::string_view info, std::string_view name) {
-  return ParseUint64(FieldOfInfo(info, name)).value_or(0);
-}
-
 bool Patience::TriesAgain(const absl::Status& error) {
   const bool busy = absl::IsResourceExhausted(error);
   const Instant now = env_.clock().Now();

@@ -18,6 +18,7 @@
 #include "engine/env/env.h"
 #include "net/peer/login.h"
 #include "net/tools/backup/shard_file.h"
+#include "net/wire/info_fields.h"
 #include "net/wire/resp_client.h"
 
 namespace norn::net::backup {
@@ -77,10 +78,6 @@ class Primaries {
   std::string endpoint_;
   std::map<std::string, RespClient> links_;  // by address
 };
-
-// Return a field of a reply of INFO; "" and 0 if it has none.
-std::string_view FieldOfInfo(std::string_view info, std::string_view name);
-uint64_t NumberOfInfo(std::string_view info, std::string_view name);
 
 // Converts an error reply to a status by the rule above.
 absl::Status ErrorOfReply(std::string_view address, std::string_view error);

@@ -83,6 +83,7 @@ class BackupRestorer {
     const uint64_t evicted_before = memory_.AskEvictedKeys();
     absl::Status status = Insist([this] { return LoadLibraries(); });
     if (status.ok()) status = DefineIndexes();
+    if (status.ok()) status = SendSettings(CompressionSettings());
     if (status.ok()) status = SendKeys();
     if (status.ok() && !is_live_) status = CheckCount(evicted_before);
     if (!status.ok()) {
@@ -150,7 +151,8 @@ class BackupRestorer {
     }
     if (status.ok() && !is_live_) status = CheckIndexNames();
     if (status.ok()) status = CheckValueLimit();
-    if (status.ok()) status = memory_.CheckFit(backup_.definitions.bytes_by_slot);
+    if (status.ok())
+      status = memory_.CheckFit(backup_.definitions.bytes_by_slot, !CompressionSettings().empty());
     return status.ok() ? CheckSettings() : status;
   }
 
@@ -333,9 +335,22 @@ class BackupRestorer {
         "users and options reach all nodes only through an endpoint: give its address");
   }
 
-  absl::Status LoadSettings() {
-    const auto commands = shared_config::ParseSettingsScript(backup_.settings)
-                              .value_or(std::vector<std::vector<std::string>>());
+  using Settings = std::vector<std::vector<std::string>>;
+
+  // Returns the settings that switch value-compression on, if any. They must be in force before the first key.
+  Settings CompressionSettings() const {
+    if (!options_.with_settings) return {};
+    Settings commands = shared_config::ParseSettingsScript(backup_.settings).value_or(Settings());
+    std::erase_if(commands, [](const std::vector<std::string>& args) {
+      return args[0] != "CONFIG" || !args[2].starts_with("value-compression");
+    });
+    const auto switches_on = [](const std::vector<std::string>& args) {
+      return WordIs(args[3], "yes");
+    };
+    return std::ranges::any_of(commands, switches_on) ? commands : Settings();
+  }
+
+  absl::Status SendSettings(const Settings& commands) {
     for (const std::vector<std::string>& args : commands) {
       const absl::Status status = Insist([&] {
         const std::string& endpoint = primaries_.endpoint();
@@ -346,15 +361,24 @@ class BackupRestorer {
       return {status.code(),
               fmt::format("{} {} {}: {}", args[0], args[1], QuoteWord(args[2]), MessageOf(status))};
     }
+    return absl::OkStatus();
+  }
+
+  absl::Status LoadSettings() {
+    const Settings commands =
+        shared_config::ParseSettingsScript(backup_.settings).value_or(Settings());
+    if (absl::Status status = SendSettings(commands); !status.ok()) return status;
     tell_(fmt::format("Restored {} users and options", commands.size()));
     return absl::OkStatus();
   }
 
   uint64_t EvictionsAllowed(uint64_t keys) const {
     constexpr uint64_t kBufferBytes = uint64_t{1} << 20;
-    if (is_partial_) return keys / 10;
-    const std::vector<uint64_t>& sizes = backup_.definitions.bytes_by_slot;
-    const uint64_t key_bytes = std::accumulate(sizes.begin(), sizes.end(), uint64_t{0}) / keys + 1;
+    // With other dictionaries, the keys of a full cache may take a little more than they did.
+    if (is_partial_ || memory_.needs_compression()) return keys / 10;
+    const std::vector<NeededMemory>& sizes = backup_.definitions.bytes_by_slot;
+    const uint64_t key_bytes =
+        std::accumulate(sizes.begin(), sizes.end(), NeededMemory{}).plain_bytes / keys + 1;
     return std::min(keys / 10, primaries_.list().size() * (kBufferBytes / key_bytes + 1));
   }
 

@@ -10,6 +10,7 @@
 #include "engine/base/number.h"
 #include "engine/base/sha256.h"
 #include "engine/base/status.h"
+#include "engine/compression/value_codec.h"
 #include "engine/node/index_records.h"
 #include "engine/persist/aof_directory.h"
 #include "engine/persist/dump_payload.h"
@@ -77,6 +78,20 @@ void WriteHashPayload(const ValueView& hash, ByteBuffer& payload) {
             .listpack());
   }
   persist::AppendDumpFooter(0, persist::kRdbVersionDefault, payload);
+}
+
+// `file_bytes`: of the key and the value. They say little about a string that compresses well, since files are compressed too.
+NeededMemory NeededMemoryOf(std::string_view key, const ValueView& value, uint64_t file_bytes) {
+  constexpr uint64_t kKeyOverheadBytesMin = 16;
+  constexpr size_t kCompressedBytesMin = 16;
+  if (value.type == ValueType::kString && value.encoding != Encoding::kInt) {
+    const size_t length =
+        (value.encoding == Encoding::kEmbedded ? value.embedded : value.block()->view()).size();
+    const uint64_t key_bytes = kKeyOverheadBytesMin + key.size();
+    if (length > kCompressedBytesMin && length <= compression::kPlainBytesMax)
+      return {key_bytes + StringMemoryBytes(length), key_bytes + kCompressedBytesMin};
+  }
+  return {file_bytes + kKeyOverheadBytesMin, file_bytes + kKeyOverheadBytesMin};
 }
 
 class ShardReader final : public persist::RdbVisitor {
@@ -152,7 +167,6 @@ class ShardReader final : public persist::RdbVisitor {
  private:
   absl::Status Select(const persist::RdbEntry& entry, const DetachedValue& value, SlotId slot,
                       uint64_t end) {
-    constexpr uint64_t kKeyOverheadBytesMin = 16;
     ++found_.selected_keys;
     found_.last_db = std::max(found_.last_db, entry.db.value);
     const std::string_view raw = source_.Between(entry.offset, end);
@@ -166,7 +180,8 @@ class ShardReader final : public persist::RdbVisitor {
     found_.largest_payload_bytes = std::max(found_.largest_payload_bytes, bytes);
     if (entry.deadline_ms == kNoDeadline || entry.deadline_ms > read_.selection.expired_unix_ms) {
       found_.bytes_by_slot.resize(kSlotCount);
-      found_.bytes_by_slot[slot.value] += entry_bytes + kKeyOverheadBytesMin;
+      NeededMemory& sum = found_.bytes_by_slot[slot.value];
+      sum = sum + NeededMemoryOf(entry.key, value.View(), entry_bytes);
     } else {
       ++found_.expired_keys;
     }

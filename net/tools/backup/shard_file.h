@@ -21,6 +21,16 @@ namespace norn::net::backup {
 // Receives messages for the operator, line by line.
 using Tell = std::function<void(const std::string& line)>;
 
+// The minimum memory that some keys need.
+struct NeededMemory {
+  NeededMemory operator+(const NeededMemory& other) const {
+    return {plain_bytes + other.plain_bytes, incompressible_bytes + other.incompressible_bytes};
+  }
+
+  uint64_t plain_bytes = 0;
+  uint64_t incompressible_bytes = 0;  // the part that value-compression cannot shrink
+};
+
 // What a backup has besides its keys.
 struct Definitions {
   std::set<std::string> libraries = {};             // their code
@@ -29,8 +39,7 @@ struct Definitions {
   uint64_t expired_keys = 0;  // among them
   uint32_t last_db = 0;
   uint64_t largest_payload_bytes = 0;
-  std::vector<uint64_t> bytes_by_slot =
-      {};  // the least memory that the selected keys need; empty: there are none
+  std::vector<NeededMemory> bytes_by_slot = {};  // of the selected keys; empty: there are none
   std::set<std::string> skipped_modules = {};
   int64_t created_unix_s = 0;  // the earliest that a file states; 0: none does
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <numeric>
 #include <string>
+#include <utility>
 
 namespace norn::net::backup {
 namespace {
@@ -12,6 +13,13 @@ namespace {
 // Above the highest elastic-grow-memory, and two steps below full.
 constexpr uint64_t kNearlyFullPercent = 92;
 constexpr uint64_t kStepsInMemory = 64;
+
+// For keys that were refused.
+std::string_view CompressionAdvice(const NeededMemory& needed, uint64_t max_bytes) {
+  return needed.incompressible_bytes <= max_bytes
+             ? "; value-compression is off there, and they may fit with it"
+             : "";
+}
 
 }  // namespace
 
@@ -23,7 +31,8 @@ absl::StatusOr<std::vector<TargetMemory::Usage>> TargetMemory::AskUsage() {
     // What the node compares with maxmemory, which includes its overhead.
     const uint64_t used = NumberOfInfo(info.text, "used_memory");
     const uint64_t exempt = NumberOfInfo(info.text, "mem_not_counted_for_evict");
-    usage.push_back({used - std::min(used, exempt), NumberOfInfo(info.text, "maxmemory")});
+    usage.push_back({used - std::min(used, exempt), NumberOfInfo(info.text, "maxmemory"),
+                     NumberOfInfo(info.text, "value_compression") != 0});
   }
   return usage;
 }
@@ -42,7 +51,19 @@ absl::StatusOr<TargetMemory::Growth> TargetMemory::AskGrowth() {
                                 NumberOfInfo(status->text, "slots_moving") > 0};
 }
 
-absl::Status TargetMemory::CheckFit(const std::vector<uint64_t>& bytes_by_slot) {
+uint64_t TargetMemory::BytesAtTarget(const NeededMemory& needed, uint64_t max_bytes,
+                                     bool compresses) {
+  if (!compresses) return needed.plain_bytes;
+  const bool depends = needed.incompressible_bytes <= max_bytes && needed.plain_bytes > max_bytes;
+  if (depends && !std::exchange(needs_compression_, true)) {
+    tell_(fmt::format("The keys fit only if value-compression shrinks {} bytes to less than {}",
+                      needed.plain_bytes, max_bytes));
+  }
+  return needed.incompressible_bytes;
+}
+
+absl::Status TargetMemory::CheckFit(const std::vector<NeededMemory>& bytes_by_slot,
+                                    bool will_compress) {
   if (bytes_by_slot.empty()) return absl::OkStatus();
   const absl::StatusOr<std::vector<Usage>> usage = AskUsage();
   if (!usage.ok()) return usage.status();
@@ -52,20 +73,25 @@ absl::Status TargetMemory::CheckFit(const std::vector<uint64_t>& bytes_by_slot) 
   if (!growth.ok()) return growth.status();
   if (const uint64_t shards_max = growth->shards_max; shards_max > 0) {
     step_bytes_ = largest_bytes / kStepsInMemory;
-    const uint64_t needed =
-        std::accumulate(bytes_by_slot.begin(), bytes_by_slot.end(), uint64_t{0});
-    if (needed / shards_max <= largest_bytes) return absl::OkStatus();
+    const NeededMemory sum =
+        std::accumulate(bytes_by_slot.begin(), bytes_by_slot.end(), NeededMemory{});
+    const uint64_t total_bytes = std::min(largest_bytes, UINT64_MAX / shards_max) * shards_max;
+    const uint64_t needed = BytesAtTarget(
+        sum, total_bytes, will_compress || std::ranges::any_of(*usage, &Usage::compresses));
+    if (needed <= total_bytes) return absl::OkStatus();
     return absl::FailedPreconditionError(
         fmt::format("the keys need at least {} bytes, and {} shards have {} each: raise maxmemory "
-                    "or elastic-shards",
-                    needed, shards_max, largest_bytes));
+                    "or elastic-shards{}",
+                    needed, shards_max, largest_bytes, CompressionAdvice(sum, total_bytes)));
   }
   for (size_t i = 0; i < usage->size(); ++i) {
     const Primary& primary = primaries_.list()[i];
-    uint64_t needed = 0;
-    for (const SlotId slot : primary.slots) needed += bytes_by_slot[slot.value];
+    NeededMemory sum;
+    for (const SlotId slot : primary.slots) sum = sum + bytes_by_slot[slot.value];
     const uint64_t max_bytes = (*usage)[i].max_bytes;
-    if (max_bytes == 0 || needed + (*usage)[i].used_bytes <= max_bytes) continue;
+    if (max_bytes == 0) continue;
+    const uint64_t needed = BytesAtTarget(sum, max_bytes, will_compress || (*usage)[i].compresses);
+    if (needed + (*usage)[i].used_bytes <= max_bytes) continue;
     if (needed <= max_bytes) {  // the target may have some of them already
       tell_(
           fmt::format("Warning: {} may have to evict or refuse keys: it uses {} of {} bytes, and "
@@ -74,8 +100,8 @@ absl::Status TargetMemory::CheckFit(const std::vector<uint64_t>& bytes_by_slot) 
       continue;
     }
     return absl::FailedPreconditionError(
-        fmt::format("the keys of {} need at least {} bytes, and its maxmemory is {}",
-                    primary.address, needed, max_bytes));
+        fmt::format("the keys of {} need at least {} bytes, and its maxmemory is {}{}",
+                    primary.address, needed, max_bytes, CompressionAdvice(sum, max_bytes)));
   }
   return absl::OkStatus();
 }

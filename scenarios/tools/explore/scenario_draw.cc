@@ -19,6 +19,7 @@
 #include "scenarios/testbed/run/fault_costs.h"
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/tools/explore/compression_draw.h"
 #include "scenarios/tools/explore/fault_patterns.h"
 #include "scenarios/tools/explore/plan_draw.h"
 #include "scenarios/tools/explore/settings.h"
@@ -145,7 +146,7 @@ class ScenarioDrawer {
     // The rows describe this release.
     if (profile_ > Profile::kPatterns && !own_engine_) profile_ = Profile::kPatterns;
     for (const config::Row& row : config::OptionTable()) {
-      if (!workloads::ValuesOf(row).empty()) options_.push_back(&row);
+      if (!workloads::ValuesOf(row).empty() && !IsOfCompression(row.name)) options_.push_back(&row);
     }
   }
 
@@ -334,7 +335,7 @@ class ScenarioDrawer {
   void DrawKnobs() {
     const uint64_t quarters = prng_.Below(4);
     for (const KnobRow& knob : KnobTable()) {
-      if (prng_.Below(4) >= quarters) continue;
+      if (IsOfCompression(knob.id) || prng_.Below(4) >= quarters) continue;
       const size_t value = knob.least * Pick(std::array<size_t, 4>{1, 1, 2, 7});
       scenario_.drill.knobs.push_back(fmt::format("{} {}", knob.id, value));
     }
@@ -641,7 +642,10 @@ class ScenarioDrawer {
 }  // namespace
 
 Scenario DrawScenario(uint64_t seed, std::string_view release) {
-  return ScenarioDrawer(seed, release).Draw();
+  Scenario scenario = ScenarioDrawer(seed, release).Draw();
+  // Fault patterns are about elections, and their clients write lists.
+  if (ProfileOf(seed) != Profile::kPatterns) DrawCompression(&scenario);
+  return scenario;
 }
 
 bool MixesReleases(uint64_t seed, std::string_view release) {

@@ -65,10 +65,21 @@ TEST(DrawScenario, DrawsEveryWorkloadThatHasAWeight) {
     EXPECT_TRUE(row.weight == 0 || drawn.contains(&row)) << row.name;
 }
 
+TEST(DrawScenario, DrawsCompressionAtTheStartAndAtRunTime) {
+  std::string all;
+  for (uint64_t seed = 1; seed <= 1500; ++seed) all += ScenarioText(DrawScenario(seed));
+  for (const char* text :
+       {"value-compression = ", "debug-compress-all = ", "debug-compress-all yes",
+        "debug-compress-all no", "dictionary-bytes 64"}) {
+    EXPECT_NE(all.find(text), std::string::npos) << text;
+  }
+}
+
 TEST(DrawScenario, DrawsNothingNewForEarlierReleases) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     const std::string old = ScenarioText(DrawScenario(seed, MixesReleases(seed) ? "" : "0.3.0"));
-    for (const char* word : {"endpoint-port", "cluster-secret", "cluster-single-shard", "rekey"}) {
+    for (const char* word : {"endpoint-port", "cluster-secret", "cluster-single-shard", "rekey",
+                             "value-compression", "debug-compress-all"}) {
       EXPECT_EQ(old.find(word), std::string::npos) << old;
     }
   }

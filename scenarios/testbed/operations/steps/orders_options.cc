@@ -52,6 +52,7 @@ constexpr auto kOptionCosts = std::to_array<OptionCost>({
     {"cluster-node-timeout", cost::kOutage | cost::kAway, "300|700|2000"},
     {"cluster-replica-no-failover", cost::kOutage, "yes|no"},
     {"rdbcompression", cost::kNothing, "yes|no"},
+    {"debug-compress-all", cost::kNothing},
     {"maxmemory-scripts", cost::kNothing, "1mb"},
     {"cluster-replica-validity-factor", cost::kOutage},
     {"cluster-manual-failover-timeout", cost::kOutage, "1|100|2000"},

@@ -1,0 +1,54 @@
+#pragma once
+// A copy of an entry with a compressed string. It stays compressed, and keeps its dictionary alive whatever happens to the key.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "engine/compression/dictionary_refs.h"
+#include "engine/keyspace/entry.h"
+#include "engine/keyspace/entry_builder.h"
+#include "engine/keyspace/entry_pool.h"
+
+namespace norn {
+
+class CompressedCopy {
+ public:
+  // Requires entry.IsCompressed().
+  explicit CompressedCopy(const Entry& entry)
+      : key_(entry.key()),
+        bytes_(entry.compressed()),
+        deadline_ms_(entry.deadline_ms()),
+        access_(entry.access()) {
+    dictionary_.Add(bytes_);
+  }
+
+  size_t UsedBytes() const { return sizeof(*this) + key_.size() + bytes_.size(); }
+
+  // The entry equals the original, and is valid only during the call.
+  void Visit(absl::FunctionRef<void(const Entry&)> visit) const {
+    ValueView value;
+    value.compressed = true;
+    if (bytes_.size() <= kEmbeddedBytesMax) {
+      value.embedded = bytes_;
+    } else {
+      value.encoding = Encoding::kOutside;
+      value.word = reinterpret_cast<uint64_t>(StringBlock::New(bytes_));
+    }
+    EntryPool pool;
+    Entry* const entry = EntryBuilder::New(pool, key_, deadline_ms_, access_, value);
+    visit(*entry);
+    EntryBuilder::FreeOutside(value);
+    EntryBuilder::FreeShell(pool, entry);
+  }
+
+ private:
+  std::string key_;
+  std::string bytes_;
+  int64_t deadline_ms_;
+  uint32_t access_;
+  compression::DictionaryRefs dictionary_;
+};
+
+}  // namespace norn

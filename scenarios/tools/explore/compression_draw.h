@@ -1,0 +1,16 @@
+#pragma once
+// Adds value compression to some drawn scenarios. It has its own generator, so the rest of a scenario does not depend on it.
+
+#include <string_view>
+
+#include "scenarios/testbed/spec/scenario.h"
+
+namespace norn::scenarios {
+
+// Tells whether only DrawCompression may draw this option or knob.
+bool IsOfCompression(std::string_view name);
+
+// Leaves a scenario alone that has an earlier release, or whose workload depends on the memory of its values.
+void DrawCompression(Scenario* scenario);
+
+}  // namespace norn::scenarios
