@@ -60,7 +60,7 @@ class SingleServers(ReplicationCase):
         server = fill(self.serve(COMPRESSING, name="saved"))
         self.assertEqual(server.ask("SAVE"), "OK")
         server.ask("CONFIG", "SET", "value-compression", "no")
-        self.assertNotEqual(server.ask("DEBUG", "RELOAD"), "OK")
+        self.assertIn("without value-compression", str(server.ask("DEBUG", "RELOAD")))
         self.assertEqual(server.stop(), 0)
         with Server({**PLAIN, "save": ""}, folder=server.folder, wait=False) as plain:
             self.assertEqual(plain.wait_exit(), 1)
