@@ -190,13 +190,16 @@ void ValueCompressor::Train(const SampleRound& round, const CompressionPolicy& p
 void ValueCompressor::Tick() {
   if (!WasUsed()) return;
   PerExecutor& here = Here();
-  if (const Lock lock(*this, Lock::IfTaken::kGiveUp); lock.held()) {
-    if (&here == &executors_.front()) shared_->table.FreeUnused();
-    shared_->Synchronise(here);
-  }
+  if (&here == &executors_.front()) FreeUnused();
+  if (const Lock lock(*this, Lock::IfTaken::kGiveUp); lock.held()) shared_->Synchronise(here);
   if (std::exchange(here.was_used, false)) return;
   here.encoder.reset();
   here.dictionaries.reset();
+}
+
+void ValueCompressor::FreeUnused() {
+  if (!WasUsed()) return;
+  if (const Lock lock(*this, Lock::IfTaken::kGiveUp); lock.held()) shared_->table.FreeUnused();
 }
 
 void ValueCompressor::Forget() {

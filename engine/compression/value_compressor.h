@@ -47,6 +47,8 @@ class ValueCompressor {
 
   // Frees what was not used since the last call. Each executor calls it about once a second.
   void Tick();
+  // The part of that which frees dictionaries.
+  void FreeUnused();
   // Drops the samples and retires all dictionaries, which hold pieces of earlier values.
   void Forget();
   CompressorStats Stats();

@@ -279,6 +279,7 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   for (const std::string_view word : words) unchecked_bytes_ += word.size();
   if (std::max(unchecked_bytes_, grown_bytes_) >= kCheckedLogBytes) {
     grown_bytes_ = 0;
+    states_[0]->compressor->FreeUnused();  // no housekeeping runs before the start has loaded
     const uint64_t bytes = std::exchange(unchecked_bytes_, 0);
     if (!CheckMemory(bytes).ok()) {
       Compact();
