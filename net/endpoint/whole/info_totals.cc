@@ -32,7 +32,7 @@ int64_t TotalOfIntegers(std::string_view title, std::string_view name, const Fie
   int64_t total = ParseInt64(values[0]).value_or(0);
   for (size_t i = 1; i < values.size(); ++i) {
     const int64_t value = ParseInt64(values[i]).value_or(0);
-    if (name == "rdb_last_save_time" || name == "aof_enabled") {
+    if (name == "rdb_last_save_time" || name == "aof_enabled" || name == "value_compression") {
       total = std::min(total, value);
     } else if (name == "maxmemory" && (total == 0 || value == 0)) {
       total = 0;  // no limit

@@ -21,6 +21,13 @@ TEST(InfoTotals, AddSizesAndAverageRatios) {
             "a:1536\r\na_human:1.50K\r\nr:1.50\r\np:15.00%\r\nmaxmemory:0\r\n");
 }
 
+TEST(InfoTotals, AddTheSavingOfCompressionButNotItsSwitch) {
+  const std::string_view on = "value_compression:1\r\ncompression_saved_bytes:5\r\n";
+  EXPECT_EQ(TotalOfTwo("Memory", on, on), "value_compression:1\r\ncompression_saved_bytes:10\r\n");
+  EXPECT_EQ(TotalOfTwo("Memory", on, "value_compression:0\r\n"),
+            "value_compression:0\r\ncompression_saved_bytes:5\r\n");
+}
+
 TEST(InfoTotals, ShowTheWorstOfPersistence) {
   EXPECT_EQ(TotalOfTwo("Persistence", "loading:1\r\nrdb_last_save_time:9\r\nstatus:ok\r\n",
                        "loading:1\r\nrdb_last_save_time:7\r\nstatus:err\r\n"),

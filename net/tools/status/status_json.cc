@@ -61,6 +61,8 @@ JsonText NodeJson(const ClusterStatus& status, const NodeRow& row) {
                      {"lag_bytes", OrNull(row.lag_bytes)},
                      {"memory_bytes", OrNull(row.memory_bytes)},
                      {"memory_max_bytes", OrNull(row.memory_max_bytes)},
+                     {"value_compression", OrNull(row.value_compression)},
+                     {"compression_saved_bytes", OrNull(row.compression_saved_bytes)},
                      {"ops_per_second", OrNull(row.ops_per_second)},
                      {"snapshot_age_s", OrNull(row.snapshot_age_s)},
                      {"archive_lag_ms", OrNull(row.archive_lag_ms)},

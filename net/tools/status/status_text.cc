@@ -50,7 +50,9 @@ NodeRow RowOf(const ClusterStatus& status, size_t index, std::optional<size_t> s
               .role = node.is_primary() ? "no-slots" : "replica",
               .memory_bytes = figure("used_memory"),
               .memory_max_bytes = figure("maxmemory"),
+              .compression_saved_bytes = figure("compression_saved_bytes"),
               .ops_per_second = figure("instantaneous_ops_per_sec")};
+  if (const auto on = figure("value_compression")) row.value_compression = *on == 1;
   if (node.witness) row.role = "witness";
   if (node.endpoint_only) row.role = "endpoint";
   for (const std::string server : {"redis", "valkey", "norn"}) {
@@ -181,7 +183,7 @@ std::vector<NodeRow> NodeRows(const ClusterStatus& status) {
 
 TextTable NodeTable(const ClusterStatus& status, std::span<const NodeRow> rows) {
   TextTable table = {{"shard", "node", "role", "state", "zone", "version", "votes", "in sync",
-                      "lag", "memory", "ops/s", "saved", "archive"}};
+                      "lag", "memory", "compression", "ops/s", "saved", "archive"}};
   const auto shown = [](std::optional<int64_t> figure, std::string (*text)(int64_t)) {
     return figure ? text(*figure) : "";
   };
@@ -191,6 +193,8 @@ TextTable NodeTable(const ClusterStatus& status, std::span<const NodeRow> rows) 
     std::string memory = shown(row.memory_bytes, BytesText);
     if (const int64_t limit = row.memory_max_bytes.value_or(0); limit > 0)
       memory += fmt::format(" {}%", row.memory_bytes.value_or(0) * 100 / limit);
+    const int64_t saved = row.compression_saved_bytes.value_or(0);
+    const bool compresses = saved > 0 || row.value_compression.value_or(false);
     const bool begins_shard = is_cluster && row.shard && !node.line.slots.empty();
     table.push_back(
         {begins_shard ? fmt::format("{}: {}", *row.shard + 1, SlotsText(node.line.slots))
@@ -199,8 +203,8 @@ TextTable NodeTable(const ClusterStatus& status, std::span<const NodeRow> rows) 
          std::string(NameOf(status.nodes[row.node].state)), node.line.availability_zone,
          row.version, is_cluster ? std::to_string(node.votes) : "",
          row.in_sync ? (*row.in_sync ? "yes" : "no") : "", shown(row.lag_bytes, BytesText), memory,
-         shown(row.ops_per_second, std::to_string), shown(row.snapshot_age_s, AgeText),
-         shown(row.archive_lag_ms, MillisText)});
+         compresses ? "saves " + BytesText(saved) : "", shown(row.ops_per_second, std::to_string),
+         shown(row.snapshot_age_s, AgeText), shown(row.archive_lag_ms, MillisText)});
   }
   for (size_t column = table[0].size(); column-- > 0;) {
     if (std::any_of(table.begin() + 1, table.end(),

@@ -20,6 +20,8 @@ struct NodeRow {
   std::optional<int64_t> lag_bytes = {};
   std::optional<int64_t> memory_bytes = {};
   std::optional<int64_t> memory_max_bytes = {};
+  std::optional<bool> value_compression = {};
+  std::optional<int64_t> compression_saved_bytes = {};
   std::optional<int64_t> ops_per_second = {};
   std::optional<int64_t> snapshot_age_s = {};
   std::optional<int64_t> archive_lag_ms = {};

@@ -18,6 +18,7 @@ struct Subject {
   const NodeReport& report;
   bool through_endpoint;
   bool all_serve;
+  const NodeReport* primary;  // of its shard; null: it is in none
 };
 
 struct Warning {
@@ -48,6 +49,24 @@ bool IsFull(const Subject& s) {
              limit - limit / 50;
 }
 
+// A server without the option lacks the field, and does not compress.
+bool DiffersInCompression(const Subject& s) {
+  return s.primary != nullptr && !s.node.witness && s.primary->fields.contains("used_memory") &&
+         s.report.fields.contains("used_memory") &&
+         s.primary->Number("value_compression") != s.report.Number("value_compression");
+}
+
+bool NeedsCompression(const Subject& s) {
+  if (!DiffersInCompression(s) || s.report.Number("value_compression") == 1) return false;
+  for (const std::string_view field : {"maxmemory", "memory_limit", "total_system_memory"}) {
+    if (const int64_t limit = s.report.Number(field); limit > 0)
+      return s.primary->Number("used_memory_dataset") +
+                 s.primary->Number("compression_saved_bytes") >
+             limit;
+  }
+  return false;
+}
+
 // clang-format off
 constexpr Warning kWarnings[] = {
     {Severity::kDegraded, "silent", "No answer from", "", [](const Subject& s) { return s.state == NodeState::kSilent; }},
@@ -63,10 +82,12 @@ constexpr Warning kWarnings[] = {
     {Severity::kDegraded, "single-copy", "No replica confirms the writes of", "Start or add a replica.", [](const Subject& s) { return s.report.Text("sync_state") == "ok" && s.report.Text("sync_replicas") == "0"; }},
     {Severity::kDegraded, "persistence", "Snapshots or the log cannot be written on", "The node's log names the cause.", FailsToPersist},
     {Severity::kDegraded, "memory-full", "Memory is full, and noeviction refuses new data, on", "Delete keys, or raise maxmemory.", IsFull},
+    {Severity::kDegraded, "compression-needed", "The primary's data does not fit without value-compression on", "Set value-compression yes there and restart it, or give it more memory.", NeedsCompression},
     {Severity::kDegraded, "paused", "Clients are paused on", "CLIENT UNPAUSE ends that.", [](const Subject& s) { return s.report.Text("paused_reason") == "client_pause"; }},
     {Severity::kDegraded, "archive", "The archive fails or is over a minute behind on", "", [](const Subject& s) { return s.report.Text("archive_state") == "failing" || s.report.Number("archive_lag_milliseconds") > kArchiveLagMsMax; }, "archive_last_error"},
     {Severity::kDegraded, "aside-files", "Files with writes that their shard has lost were set aside on", "They are named *.aside-* in the data directory. Load one as dump.rdb into a server outside the cluster, or remove it.", [](const Subject& s) { return s.report.Number("cluster_aside_files") > 0; }},
     {Severity::kNote, "unasked", "Only the endpoint's view is shown of", "Run this command in the nodes' network to see all problems.", [](const Subject& s) { return IsOutOfReach(s) && s.through_endpoint; }},
+    {Severity::kNote, "compression-differs", "value-compression differs from the primary's on", "A node that does not compress may not hold the data of one that does. Give them the same setting.", [](const Subject& s) { return DiffersInCompression(s) && !NeedsCompression(s); }},
     {Severity::kNote, "slots-out", "Slots are moving from", "", [](const Subject& s) { return s.report.Number("slot_migrations_out") > 0; }, "slot_migrations_out_slots"},
     {Severity::kNote, "slots-in", "Slots are moving to", "", [](const Subject& s) { return s.node.is_primary() && s.report.Number("slot_migrations_in") > 0; }},
     {Severity::kNote, "open-slots", "A key-by-key move is open on", "CLUSTER NODES there shows the slot in brackets, and cluster.md how to complete it.", [](const Subject& s) { return s.node.is_primary() && !s.node.line.open_slots.empty(); }},
@@ -78,10 +99,15 @@ constexpr Warning kWarnings[] = {
 
 void FindWarnings(ClusterStatus& status) {
   const bool all_serve = status.unassigned.empty() && std::ranges::count(status.serves, false) == 0;
+  std::vector<const NodeReport*> primaries(status.nodes.size());
+  for (const LayoutShard& shard : status.shards) {
+    for (const size_t member : shard.members)
+      primaries[member] = &status.nodes[shard.primary()].report;
+  }
   for (const Warning& warning : kWarnings) {
     const std::vector<size_t> nodes = status.NodesWhere([&](size_t i) {
       return warning.holds({status.layout.nodes[i], status.nodes[i].state, status.nodes[i].report,
-                            status.through_endpoint, all_serve});
+                            status.through_endpoint, all_serve, primaries[i]});
     });
     if (nodes.empty()) continue;
     std::string detail = status.nodes[nodes[0]].report.Text(warning.detail_field);
