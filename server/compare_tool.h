@@ -1,8 +1,9 @@
 #pragma once
-// norn-server --compare OLD NEW [CONFIG] [options] (net/tools/compare). The options give passwords and TLS, as they do to a replica.
+// norn-server --compare OLD [NEW] [CONFIG] [options] (net/tools/compare). The options give passwords and TLS, as they do to a replica.
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <optional>
@@ -25,17 +26,18 @@ inline absl::StatusOr<std::optional<net::compare::Request>> TakeCompareRequest(
   const auto is_address = [args](size_t at) {
     return at < args->size() && (*args)[at].find(':') != std::string::npos;
   };
-  if (!is_address(1) || !is_address(2)) {
+  if (!is_address(1)) {
     return absl::InvalidArgumentError(
-        "usage: norn-server --compare OLD_HOST:PORT NEW_HOST:PORT [CONFIG] [options]");
+        "usage: norn-server --compare OLD_HOST:PORT [NEW_HOST:PORT] [CONFIG] [options]");
   }
-  net::compare::Request request{(*args)[1], (*args)[2]};
-  args->erase(args->begin(), args->begin() + 3);
+  const bool has_new = is_address(2) && !(*args)[2].starts_with("--");
+  net::compare::Request request{(*args)[1], has_new ? (*args)[2] : ""};
+  args->erase(args->begin(), args->begin() + (has_new ? 3 : 2));
   return std::optional(std::move(request));
 }
 
 // Returns the exit code: 0 without differences, 2 with some, and 1, as for a wrong option, if the servers could not be compared.
-inline int RunCompareTool(const net::compare::Request& request, const config::Config& config) {
+inline int RunCompareTool(net::compare::Request request, const config::Config& config) {
   IgnoreNuisanceSignals();
   std::unique_ptr<net::TlsEndpoint> tls;
   const auto compare = [&](Node& node) -> absl::StatusOr<size_t> {
@@ -43,6 +45,8 @@ inline int RunCompareTool(const net::compare::Request& request, const config::Co
     tls = std::make_unique<net::TlsEndpoint>(node);
     if (absl::Status status = tls->Apply(options); !status.ok()) return status;
     const net::Dialer dialer = ToolDialer(config, *tls);
+    request.compression_bytes_min =
+        static_cast<size_t>(std::max<int64_t>(options.value_compression_min, 1));
     return net::compare::CompareServers(node.env(), dialer, request, PrintLine);
   };
   return RunWithIdleNode(config, [&](Node& node) {

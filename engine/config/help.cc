@@ -97,7 +97,7 @@ constexpr std::string_view kUsage =
            ... --partial                     these three accept missing slots
        norn-server --list|--forget URL       show an archive; remove an owner
        norn-server --repair PATH             cut damage that prevents a start
-       norn-server --compare OLD NEW         what differs if NEW replaces OLD
+       norn-server --compare OLD [NEW]       differences; saving by compression
        norn-server --check-system            check this machine's settings
        norn-server --print-config | --version | --help
 

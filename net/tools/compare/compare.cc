@@ -3,14 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_split.h"
 #include "engine/base/number.h"
 #include "engine/base/slot_set.h"
+#include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "engine/cluster/slots/slot_migration.h"
+#include "net/tools/compare/compression_estimate.h"
 #include "net/tools/compare/differences.h"
 #include "net/wire/address_text.h"
 
@@ -93,26 +96,73 @@ class Comparer {
       return absl::InvalidArgumentError(fmt::format(
           "{} does not say that it is norn: name the old server first", request.new_address));
     }
-    const Fields cluster = ReadInfo(*old, "cluster");
-    if (!cluster.contains("cluster_enabled") || cluster.at("cluster_enabled") != "1")
-      return ComparePair(request);
-    const Reply nodes = old->Ask({"CLUSTER", "NODES"});
-    if (nodes.IsError()) {
-      return absl::FailedPreconditionError(
-          fmt::format("{} refuses CLUSTER NODES: {}", request.old_address, QuoteWord(nodes.text)));
-    }
-    std::vector<ListedNode> listed = ParseListedNodes(nodes.text, request.old_address);
-    if (absl::Status status = JoinViews(listed); !status.ok()) return status;
-    if (absl::Status status = CompareShards(listed, request); !status.ok()) return status;
-    const uint32_t unowned = SlotsWithoutOwner(listed).count();
-    const bool is_unused = listed.size() == 1 && unowned == kSlotCount;
-    if (unowned == 0 || is_unused) return absl::OkStatus();
-    tell_(fmt::format("{} slots have no known owner: their shards were not compared", unowned));
-    ++differences_;
+    const absl::StatusOr<std::vector<ListedNode>> listed = ListNodes(*old);
+    if (!listed.ok()) return listed.status();
+    if (absl::Status status = CompareShards(*listed, request); !status.ok()) return status;
+    if (ReportUnownedSlots(*listed, "compared")) ++differences_;
+    NoteEstimate(SamplePrimaries(*listed, request));
+    return absl::OkStatus();
+  }
+
+  absl::Status RunEstimate(const Request& request) {
+    absl::StatusOr<ServerLink> old = ServerLink::Open(env_, dialer_, request.old_address);
+    if (!old.ok()) return old.status();
+    const absl::StatusOr<std::vector<ListedNode>> listed = ListNodes(*old);
+    if (!listed.ok()) return listed.status();
+    const absl::StatusOr<ValueSample> sample = SamplePrimaries(*listed, request);
+    if (!sample.ok()) return sample.status();
+    for (const std::string& line : DescribeEstimate(*sample, EstimateCompression(*sample)))
+      tell_(line);
+    ReportUnownedSlots(*listed, "sampled");
     return absl::OkStatus();
   }
 
  private:
+  // Returns none outside a cluster.
+  absl::StatusOr<std::vector<ListedNode>> ListNodes(ServerLink& link) {
+    if (ReadInfo(link, "cluster")["cluster_enabled"] != "1") return std::vector<ListedNode>();
+    const Reply nodes = link.Ask({"CLUSTER", "NODES"});
+    if (nodes.IsError()) {
+      return absl::FailedPreconditionError(
+          fmt::format("{} refuses CLUSTER NODES: {}", link.address(), QuoteWord(nodes.text)));
+    }
+    std::vector<ListedNode> listed = ParseListedNodes(nodes.text, link.address());
+    if (absl::Status status = JoinViews(listed); !status.ok()) return status;
+    return listed;
+  }
+
+  // Returns whether there are any.
+  bool ReportUnownedSlots(const std::vector<ListedNode>& nodes, std::string_view omitted) {
+    const uint32_t unowned = SlotsWithoutOwner(nodes).count();
+    const bool is_unused = nodes.size() <= 1 && unowned == kSlotCount;
+    if (unowned == 0 || is_unused) return false;
+    tell_(fmt::format("{} slots have no known owner: their shards were not {}", unowned, omitted));
+    return true;
+  }
+
+  absl::StatusOr<ValueSample> SamplePrimaries(const std::vector<ListedNode>& nodes,
+                                              const Request& request) {
+    std::vector<std::string> addresses;
+    for (const ListedNode& node : nodes) {
+      if (node.has_slots) addresses.push_back(node.address);
+    }
+    if (addresses.empty()) addresses.push_back(request.old_address);
+    return SampleValues(env_, dialer_, addresses, request.compression_bytes_min);
+  }
+
+  // The estimate is no difference, and neither is its failure.
+  void NoteEstimate(const absl::StatusOr<ValueSample>& sample) {
+    if (!sample.ok()) {
+      return tell_(
+          fmt::format("note: no estimate of value-compression: {}", MessageOf(sample.status())));
+    }
+    const std::optional<CompressionEstimate> estimate = EstimateCompression(*sample);
+    if (!estimate) return;
+    std::vector<std::string> lines = DescribeEstimate(*sample, estimate);
+    lines.front().insert(0, "note: ");
+    for (const std::string& line : lines) tell_(line);
+  }
+
   // While slots have no owner in `nodes`, adds the nodes that the primaries know besides.
   absl::Status JoinViews(std::vector<ListedNode>& nodes) {
     for (size_t i = 0; i < nodes.size() && !SlotsWithoutOwner(nodes).empty(); ++i) {
@@ -198,6 +248,10 @@ class Comparer {
 absl::StatusOr<size_t> CompareServers(env::Env& env, const Dialer& dialer, const Request& request,
                                       const Tell& tell) {
   Comparer comparer(env, dialer, tell);
+  if (request.new_address.empty()) {
+    if (absl::Status status = comparer.RunEstimate(request); !status.ok()) return status;
+    return size_t{0};
+  }
   if (absl::Status status = comparer.Run(request); !status.ok()) return status;
   const size_t count = comparer.differences();
   tell(count == 0 ? "No differences found."

@@ -1,6 +1,6 @@
 #pragma once
 // Reports what would differ if a norn server replaced another server. In a cluster, each non-norn primary is compared with its norn
-// replicas, or else with the given server.
+// replicas, or else with the given server. It also estimates what value-compression would save.
 
 #include <cstddef>
 #include <string>
@@ -12,7 +12,8 @@ namespace norn::net::compare {
 
 struct Request {
   std::string old_address;
-  std::string new_address;
+  std::string new_address;           // empty: only the estimate
+  size_t compression_bytes_min = 1;  // value-compression-min; at least 1
 };
 
 // Prints the report, and returns the number of differences. Returns an error if a server could not be queried. Parks.

@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_split.h"
 #include "engine/base/check.h"
-#include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/config/config.h"
 #include "engine/persist/foreign_types.h"
@@ -78,30 +77,6 @@ bool ListensEverywhere(const std::string& bind) {
            if (host.starts_with('-')) host.remove_prefix(1);
            return host == "*" || host == "0.0.0.0" || host == "::" || host == "::*";
          });
-}
-
-// Returns 0 if INFO has no such number.
-uint64_t InfoNumber(const ServerFacts& facts, std::string_view name) {
-  return ParseUint64(facts.Info(name)).value_or(0);
-}
-
-// Returns the bytes that the server counts against maxmemory.
-uint64_t CountedMemory(const ServerFacts& facts) {
-  const uint64_t used = InfoNumber(facts, "used_memory");
-  return used - std::min(used, InfoNumber(facts, "mem_not_counted_for_evict"));
-}
-
-// Returns the bytes of its keys and their tables.
-uint64_t DataMemory(const ServerFacts& facts) {
-  uint64_t bytes = CountedMemory(facts);
-  for (const std::string_view other : {"used_memory_startup", "mem_clients_normal"}) {
-    bytes -= std::min(bytes, InfoNumber(facts, other));
-  }
-  return bytes;
-}
-
-std::string ShownMegabytes(uint64_t bytes) {
-  return fmt::format("{:.1f} MB", static_cast<double>(bytes) / (1 << 20));
 }
 
 // A line of ACL LIST, without what servers print differently.
@@ -320,6 +295,10 @@ class Comparison {
 };
 
 }  // namespace
+
+std::string ShownMegabytes(uint64_t bytes) {
+  return fmt::format("{:.1f} MB", static_cast<double>(bytes) / (1 << 20));
+}
 
 std::vector<std::string> CommandsToLookUp(const ServerFacts& old) {
   std::vector<std::string> names(std::begin(kGuardedCommands), std::end(kGuardedCommands));

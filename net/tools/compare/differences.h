@@ -3,6 +3,7 @@
 //
 // Pure.
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,8 @@ struct Findings {
   std::vector<std::string> differences;  // and what could not be compared
   std::vector<std::string> notes;        // need no fix
 };
+
+std::string ShownMegabytes(uint64_t bytes);
 
 // Returns the commands that both servers are to be asked about: those in use, and those that operators commonly disable.
 std::vector<std::string> CommandsToLookUp(const ServerFacts& old);

@@ -14,10 +14,6 @@
 namespace norn::net::compare {
 namespace {
 
-bool IsUnknownCommand(const Reply& reply) {
-  return reply.IsError() && reply.text.starts_with("ERR unknown command");
-}
-
 // Returns true unless the reply is an error, which it records.
 bool NoteRefusal(std::string_view command, const Reply& reply, ServerFacts* facts) {
   if (!reply.IsError()) return true;
@@ -80,6 +76,27 @@ std::optional<size_t> NoteTypes(ServerLink& link, const std::string& db, const R
 std::string ServerFacts::Info(std::string_view name) const {
   const auto at = info.find(name);
   return at == info.end() ? "" : at->second;
+}
+
+uint64_t InfoNumber(const ServerFacts& facts, std::string_view name) {
+  return ParseUint64(facts.Info(name)).value_or(0);
+}
+
+uint64_t CountedMemory(const ServerFacts& facts) {
+  const uint64_t used = InfoNumber(facts, "used_memory");
+  return used - std::min(used, InfoNumber(facts, "mem_not_counted_for_evict"));
+}
+
+uint64_t DataMemory(const ServerFacts& facts) {
+  uint64_t bytes = CountedMemory(facts);
+  for (const std::string_view other : {"used_memory_startup", "mem_clients_normal"}) {
+    bytes -= std::min(bytes, InfoNumber(facts, other));
+  }
+  return bytes;
+}
+
+bool IsUnknownCommand(const Reply& reply) {
+  return reply.IsError() && reply.text.starts_with("ERR unknown command");
 }
 
 Fields ReadInfo(ServerLink& link, std::string_view section) {

@@ -39,6 +39,15 @@ struct ServerFacts {
   std::vector<std::string> refusals;               // "CONFIG GET: NOPERM ..."
 };
 
+// Returns 0 if INFO has no such number.
+uint64_t InfoNumber(const ServerFacts& facts, std::string_view name);
+// Returns the bytes that the server counts against maxmemory.
+uint64_t CountedMemory(const ServerFacts& facts);
+// Returns the bytes of its keys and their tables.
+uint64_t DataMemory(const ServerFacts& facts);
+
+bool IsUnknownCommand(const Reply& reply);
+
 // All of these park.
 Fields ReadInfo(ServerLink& link, std::string_view section);
 // All but lacked_commands and lacked_types.
