@@ -179,11 +179,12 @@ def compare(server, peer, drawn):
                 return
 
 
-def differences(seed, count, threads, server_path, peer_path, bend=False):
+def differences(seed, count, threads, server_path, peer_path, bend=False, compress=False):
     """The first difference of each command that is not known: [(number, words, ours, theirs)]."""
     known, seen = known_differences(), {}
     flags = {"enable-debug-command": "yes"}
-    with harness.Server(flags, path=peer_path) as peer, harness.Server(flags, path=server_path, threads=threads) as server:
+    own_flags = {**flags, "debug-compress-all": "yes"} if compress else flags
+    with harness.Server(flags, path=peer_path) as peer, harness.Server(own_flags, path=server_path, threads=threads) as server:
         drawn_lines = lines(seed, count, server_path)
         for number, words, mine, reference in compare(server, peer, bent(drawn_lines, seed) if bend else drawn_lines):
             if words[0] not in known:

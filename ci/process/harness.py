@@ -19,6 +19,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 NORN = os.environ.get("NORN_SERVER", os.path.join(ROOT, "build", "release", "norn-server"))
 EVENT_LOOP = os.environ.get("NORN_EVENT_LOOP", "")  # empty: the server chooses
 LONG = os.environ.get("NORN_LONG", "0") == "1"
+FULL = LONG or os.environ.get("NORN_FULL", "0") == "1"  # ci/test --full
 # Freed memory that the address sanitizer still holds (256 MiB, if not told otherwise) would count as the server's in rss_bytes.
 ASAN_OPTIONS = ":".join(filter(None, (os.environ.get("ASAN_OPTIONS"), "quarantine_size_mb=16")))
 HOST = "127.0.0.1"

@@ -93,6 +93,7 @@ def process_tests(run, preset, *patterns, **env):
              fixed_layout(preset) + [sys.executable, "ci/stages/process_tests.py", "--jobs", str(jobs), *patterns],
              parse=steps.last_counts, limit_s=3000,
              env={**SANITIZER_ENV, "NORN_SERVER": server, "NORN_LONG": "1" if run.long else "0",
+                  "NORN_FULL": "1" if run.tier == Tier.FULL else "0",
                   "NORN_APPLICATIONS": "1" if run.tier == Tier.FULL else "0", **env})
 
 

@@ -1,0 +1,64 @@
+"""The row `compression` of ci/bench, on JSON records of about 800 bytes: resident memory with value-compression beside the other servers',
+and the CPU time that the option adds to a GET, to a SET, and to a SET of bytes that do not compress."""
+
+import functools
+import statistics
+from collections.abc import Callable, Collection
+from typing import Any
+
+from bench_server import Server  # first: it adds ci/process to the path
+
+import records
+from wire import encode
+
+ROWS = ["compression"]
+KEYS, QUICK_KEYS = 200_000, 50_000
+PIPELINE = 16
+MEMORY_TARGET = 0.45
+GET_TARGET_NS, SET_TARGET_NS, NOISE_TARGET_NS = 2000, 8000, 1000
+
+
+def _set_ns(values: list[bytes], server: Server) -> float:
+    """Writes the values to the first keys that redis-benchmark reads. Returns the CPU time of one SET."""
+    commands = [encode(["SET", f"key:{number:012}", value]) for number, value in enumerate(values)]
+    batches = (commands[first:first + PIPELINE] for first in range(0, len(commands), PIPELINE))
+    before = server.cpu_ns()
+    server.feed((b"".join(batch), len(batch)) for batch in batches)
+    return float(server.cpu_ns() - before) / len(values)
+
+
+def _resident_bytes_per_key(values: list[bytes], server: Server) -> float:
+    empty = server.settled_rss_bytes()
+    _set_ns(values, server)
+    return float(server.settled_rss_bytes() - empty) / len(values)
+
+
+def _added_cpu(bench: Any, row: str, target_ns: int, servers: dict[str, Server], rounds: list[Callable[[Server], float]]) -> None:
+    """The first round warms up and is not counted."""
+    samples = [{name: measure(server) for name, server in servers.items()} for measure in rounds][1:]
+    bench.say(f"{row}: " + ", ".join(f"{name} {statistics.median(sample[name] for sample in samples):.0f} ns" for name in servers))
+    bench.add(row, "ns of server CPU that value-compression adds to a command",
+              {"norn": statistics.median(sample["on"] - sample["off"] for sample in samples)}, None, target_ns, {"samples": samples})
+
+
+def run(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores: set[int]) -> None:
+    if "compression" not in wanted:
+        return
+    count, rounds, norn = QUICK_KEYS if bench.quick else KEYS, bench.repetitions + 1, bench.contestants["norn"]
+    values, figures = records.draw(records.account, count), {}
+    for kind, path in bench.contestants.items():
+        if kind != "norn":
+            with Server(path, kind, server_cores) as peer:
+                figures[kind] = _resident_bytes_per_key(values, peer)
+    with Server(norn, "norn", server_cores, flags={"value-compression": "yes"}) as on, Server(norn, "norn", server_cores) as off:
+        figures["norn"], plain = _resident_bytes_per_key(values, on), _resident_bytes_per_key(values, off)
+        base = "valkey" if "valkey" in figures else "redis"
+        bench.say("compression-memory: " + ", ".join(f"{kind} {size:.0f} B" for kind, size in figures.items()) + f", off {plain:.0f} B")
+        bench.add("compression-memory", f"resident bytes a JSON record of {sum(map(len, values)) // count} bytes, of {base}'s, {count:,}",
+                  figures, figures["norn"] / figures[base], MEMORY_TARGET, {"off": plain})
+        servers = {"on": on, "off": off}
+        _added_cpu(bench, "compression-get", GET_TARGET_NS, servers,
+                   [lambda server: server.benchmark("get", count, PIPELINE, count, load_cores)[0]] * rounds)
+        for row, target_ns, written in (("compression-set", SET_TARGET_NS, values),
+                                        ("compression-set-random", NOISE_TARGET_NS, records.draw(records.noise, count))):
+            _added_cpu(bench, row, target_ns, servers, [functools.partial(_set_ns, written[first::rounds]) for first in range(rounds)])
