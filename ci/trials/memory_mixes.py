@@ -14,13 +14,14 @@ import signal
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "process"))
 
 import cgroups
 import memory_loads
+import records
 from harness import HOST, NORN, Server, is_norn, wait_for
 from memory_loads import MB, Load, Unserved
 from wire import WireError
@@ -42,17 +43,28 @@ class Mix:
     size: int
     operation: str
     loads: list[Load]
+    record_size: int  # of the strings that norn compresses; 0: value-compression is off
 
     def __str__(self) -> str:
         return (f"seed {self.seed}: {self.threads} threads, {self.percent}%, {self.policy}, {self.kind} of {self.size}, {self.operation}; "
-                + ", ".join(load.__name__ for load in self.loads))
+                + ", ".join(load.__name__ for load in self.loads)
+                + (f"; value-compression, records of {self.record_size}" if self.record_size else ""))
 
 
 def draw(seed: int) -> Mix:
     rng = random.Random(seed)
     return Mix(seed, rng.choice((2, 16)), rng.choice((75, 75, 75, 80, 85, 90)), "allkeys-" + rng.choice(("lru", "lru", "lfu", "random")),
                rng.choice([kind for kind in memory_loads.CORE_KINDS if kind != "expiring"]), rng.choice(memory_loads.SIZES),
-               rng.choice(OPERATIONS), [memory_loads.writes, *rng.sample(memory_loads.CORE_LOADS + memory_loads.MODULE_LOADS, rng.randint(1, 3))])
+               rng.choice(OPERATIONS), [memory_loads.writes, *rng.sample(memory_loads.CORE_LOADS + memory_loads.MODULE_LOADS, rng.randint(1, 3))],
+               rng.choice((800, 3000, 17_000, 50_000)) if rng.random() < 1 / 3 else 0)
+
+
+def record_writes(mix: Mix) -> Iterator[memory_loads.Command]:
+    """Strings of 1.5 times maxmemory. Once compressed, they replace about half of a full cache."""
+    text, rng = b"".join(records.draw(records.account, 20_000)), random.Random(mix.seed)
+    for number in range(LIMIT * mix.percent // 100 * 3 // 2 // mix.record_size):
+        at = rng.randrange(len(text) - mix.record_size)
+        yield ["SET", f"record:{number}", text[at:at + mix.record_size]]
 
 
 class Node:
@@ -64,6 +76,8 @@ class Node:
         flags = {"maxmemory": str(LIMIT * mix.percent // 100), "maxmemory-policy": mix.policy, "save": "",
                  "rdbcompression": "yes" if is_norn(program) else "no",  # Valkey's full syncs would take too long
                  "repl-diskless-sync-delay": "0", "appendonly": "yes" if mix.operation == "rewrite" else "no"}
+        if mix.record_size and is_norn(program):
+            flags["value-compression"] = "yes"
         self.start = functools.partial(Server, flags, self.group.launcher(program, directory), threads=mix.threads, folder=directory)
         self.server = self.start()
         stack.callback(self.kill)
@@ -114,6 +128,8 @@ def play(program: str, mix: Mix, shows_logs: bool) -> Faults:
             nodes[1].server.ask("REPLICAOF", HOST, port)
             nodes[1].await_primary(primary)
         attempt("fill", memory_loads.pipeline, port, memory_loads.values(mix.kind, mix.size, LIMIT * mix.percent // 100, "old"))
+        if mix.record_size:
+            attempt("records", memory_loads.pipeline, port, record_writes(mix))
         commands: dict[str, list[object]] = {"full sync": ["REPLICAOF", HOST, port], "save": ["BGSAVE"], "rewrite": ["BGREWRITEAOF"]}
         attempt(mix.operation, nodes[-1].server.ask, *commands.get(mix.operation, ["PING"]))
         with ThreadPoolExecutor(len(mix.loads)) as pool:
