@@ -137,6 +137,14 @@ class Testbed(unittest.TestCase):
     def test_a_figure_that_was_not_measured_meets_no_bound(self) -> None:
         self.write("reads.toml", 'name = "reads"\nduration = "200ms"\n[clients]\ncount = 1\n[workload]\nread = 1\n')
         self.assertIn("were not counted", self.sim("run", "reads.toml", "--max-lost", "0", code=1).stderr)
+        self.write("typed.toml", self.read("reads.toml") + "write = 1\ntyped = 1\n[cluster]\nshards = 3\n")
+        self.assertIn("workload.typed are not counted", self.sim("run", "typed.toml", "--max-lost", "0", code=2).stderr)
+
+    def test_writes_lost_after_a_takeover_count(self) -> None:
+        self.write("split.toml", 'name = "split"\nduration = "4s"\nchecks = "all"\n[clients]\ncount = 4\n[cluster]\nshards = 1\nreplicas = 1\n'
+                   '[node.options]\nrepl-diskless-sync-delay = 0\n'
+                   '[drill]\nkind = "script"\nsteps = ["1s cut 0 1 2s", "1s send 1 CLUSTER FAILOVER TAKEOVER"]\n')
+        self.assertRegex(self.sim("run", "split.toml", "--max-lost", "0", code=1).stderr, r"\d\d+ acknowledged writes were lost")
 
     def test_the_shard_that_replaces_sentinel_fails_over_and_passes_all_checks(self) -> None:
         self.write("sentinel.conf", "sentinel monitor shop 192.0.2.1 6379 2\n")

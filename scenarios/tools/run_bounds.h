@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,6 +14,8 @@
 
 #include "scenarios/testbed/run/drawn.h"
 #include "scenarios/testbed/run/report.h"
+#include "scenarios/testbed/spec/check_choice.h"
+#include "scenarios/testbed/spec/names.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 
 namespace norn::scenarios {
@@ -41,6 +45,20 @@ class RunBounds {
     return flags;
   }
 
+  // Returns why the scenario cannot be held to the bounds, or "".
+  std::string Refusal(const Scenario& scenario) const {
+    if (!lost_) return "";
+    const bool is_cluster = ScopeOf(scenario) == scope::kCluster;
+    for (const FamilyRow& row : kFamilyRows) {
+      if (scenario.weights[static_cast<size_t>(row.family)] == 0 ||
+          !HasUncountedWrites(row.family, is_cluster))
+        continue;
+      return fmt::format("--max-lost: lost writes of workload.{} are not counted; use {}", row.name,
+                         is_cluster ? "workload.write or workload.transaction" : "workload.ledger");
+    }
+    return "";
+  }
+
   // Keeps an earlier failure. A figure that was not measured meets no bound.
   void Apply(RunResult& result) const {
     for (const auto& [check, excess] : {std::pair("max_lost", LossExcess(result)),
@@ -65,6 +83,14 @@ class RunBounds {
   }
 
  private:
+  static bool HasUncountedWrites(Family family, bool is_cluster) {
+    using enum Family;
+    constexpr std::array kWithoutWrites = {kRead,   kScan,    kSelect, kSave,
+                                           kBgSave, kRewrite, kPublish};
+    if (std::ranges::count(kWithoutWrites, family) != 0) return false;
+    return is_cluster ? family != kWrite && family != kTransaction : family != kLedger;
+  }
+
   std::string LossExcess(const RunResult& result) const {
     if (!lost_) return "";
     if (!CountsLosses(result))

@@ -421,6 +421,7 @@ int RunCommand(const Arguments& arguments) {
   if (arguments.seed.empty() && arguments.seeds.empty()) {
     seeds->first = seeds->last = static_cast<uint64_t>(scenario->seed);
   }
+  if (const std::string why = arguments.bounds.Refusal(*scenario); !why.empty()) return Usage(why);
   if (arguments.worker_stride != 0) return Work(*scenario, arguments, *seeds);
   fmt::print(stderr, "{}", arguments.bounds.TargetWarning(*scenario, seeds->first));
   const double begun = Now();

@@ -408,12 +408,11 @@ void Run::Decide() {
   if (!scenario_.drill.enabled() || FirstFailedCheck(tallies(), scenario_) == nullptr) {
     for (const auto& checker : checkers_) checker->AtEnd();
     // Only steps can shorten a list within a term.
-    const WriteFate fate =
-        observer_->CheckTerms(HasSteps(scenario_) ? cost::kBreaksTerms : cost::kNothing);
+    const WriteFate fate = CompleteByLastReads(
+        lists_.history,
+        observer_->CheckTerms(HasSteps(scenario_) ? cost::kBreaksTerms : cost::kNothing));
     result_.writes_survived = fate.survived;
     result_.writes_lost = fate.lost;
-    // CheckTerms needs the node that ran each write.
-    if (ClientsUseEndpoints(drawn_)) result_.writes_lost += CountLostAtEndpoints(lists_.history);
     if (recorder_ != nullptr && result_.writes_lost > 0)
       MarkLostWrites(lists_.history, observer_->reigns(), *timeline());
   }

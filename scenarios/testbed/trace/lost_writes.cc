@@ -6,20 +6,29 @@
 namespace norn::scenarios {
 namespace {
 
-std::vector<ListWrite> WritesMissingAtEnd(const ClusterHistory& history) {
+struct WritesAtEnd {
+  uint64_t present = 0;
+  std::vector<ListWrite> missing;
+};
+
+WritesAtEnd CompareWithLastReads(const ClusterHistory& history) {
   std::vector<const ListRead*> last(history.keys.size());
   for (const ListRead& read : history.reads) {
     if (!read.of_replica) last[read.key] = &read;
   }
-  std::vector<ListWrite> lost;
+  WritesAtEnd writes;
   for (WriteId id = 1; id <= history.writes.size(); ++id) {
     const ListWrite& write = history.Write(id);
     const ListRead* const read = last[write.key];
-    if (write.outcome != Outcome::kAcked) continue;
+    if (write.outcome != Outcome::kAcked || !history.keys[write.key].is_list) continue;
     if (read == nullptr || read->invoke_ns <= write.complete_ns) continue;
-    if (std::ranges::count(read->list, id) == 0) lost.push_back(write);
+    if (std::ranges::count(read->list, id) == 0) {
+      writes.missing.push_back(write);
+    } else {
+      ++writes.present;
+    }
   }
-  return lost;
+  return writes;
 }
 
 // Of two primaries at one time, it is the older that loses writes.
@@ -32,13 +41,16 @@ NodeNumber OldestPrimaryAt(const Reigns& terms, SlotId slot, int64_t at_ns) {
 
 }  // namespace
 
-uint64_t CountLostAtEndpoints(const ClusterHistory& history) {
-  return static_cast<uint64_t>(
-      std::ranges::count(WritesMissingAtEnd(history), kUnknownNode, &ListWrite::node));
+WriteFate CompleteByLastReads(const ClusterHistory& history, WriteFate by_terms) {
+  const WritesAtEnd at_end = CompareWithLastReads(history);
+  const uint64_t counted =
+      std::max(by_terms.survived + by_terms.lost, at_end.present + at_end.missing.size());
+  const uint64_t lost = std::max<uint64_t>(by_terms.lost, at_end.missing.size());
+  return {.survived = counted - lost, .lost = lost};
 }
 
 void MarkLostWrites(const ClusterHistory& history, const Reigns& terms, Timeline& timeline) {
-  for (const ListWrite& write : WritesMissingAtEnd(history)) {
+  for (const ListWrite& write : CompareWithLastReads(history).missing) {
     const NodeNumber node =
         write.node != kUnknownNode
             ? write.node

@@ -3,14 +3,15 @@
 
 #include <cstdint>
 
+#include "scenarios/testbed/checkers/cluster/write_order.h"
 #include "scenarios/testbed/checkers/history/cluster_history.h"
 #include "scenarios/testbed/checkers/history/reigns.h"
 #include "scenarios/testbed/checkers/history/timeline.h"
 
 namespace norn::scenarios {
 
-// Counts those that an endpoint has acknowledged.
-uint64_t CountLostAtEndpoints(const ClusterHistory& history);
+// Completes the count by terms, which lacks the writes through an endpoint and those after an order such as TAKEOVER.
+WriteFate CompleteByLastReads(const ClusterHistory& history, WriteFate by_terms);
 
 // Marks each in the lane of the primary that ran it.
 void MarkLostWrites(const ClusterHistory& history, const Reigns& terms, Timeline& timeline);
