@@ -165,6 +165,19 @@ def many_connections(port: int, rng: random.Random) -> None:
         exchange(dict.fromkeys(clients, first + encode(["GET", "nothing"]) + END))
 
 
+def waiting_clients(port: int, rng: random.Random) -> None:
+    """They all begin to wait at once: for replicas, during a pause, behind a script, or for room for their requests."""
+    script = "local began = os.clock() while os.clock() - began < 1 do end"
+    cases: list[tuple[Command, Command]] = [
+        (["PING"], ["WAIT", 2, 1500]), (["CLIENT", "PAUSE", 1500, "WRITE"], ["SET", "awaited", NOISE[:rng.choice((10, 4000))]]),
+        (["EVAL", script, 1, "awaited"], ["SET", "awaited", 1]), (["PING"], ["SET", "awaited", NOISE[:20_000]])]
+    cause, command = rng.choice(cases)
+    with connections(port, rng.choice((2000, 4000))) as (first, *clients):
+        exchange(dict.fromkeys(clients, END))
+        first.sendall(encode(cause))
+        exchange({first: END, **dict.fromkeys(clients, encode(command) + END)})
+
+
 def stalled_readers(port: int, rng: random.Random) -> None:
     """They may be disconnected. The other loads must not suffer."""
     pipeline(port, [["SET", "unread", NOISE[:8000]]])
@@ -181,6 +194,7 @@ def searches(port: int, rng: random.Random) -> None:
     together(port, 16, [["FT.SEARCH", "docs", "*", "LIMIT", 0, 1000, "TIMEOUT", 50_000]], rounds=5)
 
 
-CORE_LOADS: list[Load] = [large_writes, transactions, long_replies, pipelined_reads, scripts, messages, many_connections, stalled_readers]
+CORE_LOADS: list[Load] = [large_writes, transactions, long_replies, pipelined_reads, scripts, messages, many_connections, stalled_readers,
+                          waiting_clients]
 # Valkey lacks their commands.
 MODULE_LOADS: list[Load] = [module_writes, searches]

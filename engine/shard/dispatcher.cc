@@ -27,6 +27,7 @@
 #include "engine/shard/script_home.h"
 #include "engine/shard/script_run.h"
 #include "engine/shard/shard_prefetch.h"
+#include "engine/shard/suspended_ack_wait.h"
 #include "engine/shard/transaction.h"
 #include "engine/shard/upkeep.h"
 
@@ -517,6 +518,7 @@ void Dispatcher::RunSingleNow(Prepared& prepared, Session& session, ReplyWriter&
     if (!busy.empty() && spec.Has(kFast) && !spec.Has(kAllowBusy) && !session.from_primary) {
       return runner_.Refuse(&spec, busy, reply);
     }
+    if (spec.Has(kBlocking)) return RunAckWait(command, session, runner_, reply, *sink_);
     runner_.Run(command, session, reply);
     clock_is_fresh_ = spec.Has(kFast) && !IsMuch(reply.out()) && !spec.Has(kResetsClient);
     reply.set_resp(session.resp);

@@ -12,6 +12,7 @@
 #include "engine/shard/dispatcher.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/routing.h"
+#include "engine/shard/suspended_ack_wait.h"
 
 namespace norn {
 namespace {
@@ -25,7 +26,35 @@ bool HasFlagsForOneCommand(const Session& session) {
          (session.tracking != nullptr && session.tracking->caching);
 }
 
+void FinishAckWait(SuspendedAckWait& wait, const CommandSpec& spec, ExecutorState& state,
+                   Runner& runner, ReplyWriter& reply) {
+  const AckCounts counts = wait.Finish();
+  if (!counts.error.empty()) {
+    ++state.stats.commands[spec.id].failed;  // the call was counted when it began
+    return runner.Refuse(nullptr, counts.error, reply);
+  }
+  if (wait.on_disk()) {
+    reply.Array(2);
+    reply.Integer(counts.local);
+  }
+  reply.Integer(counts.replicas);
+}
+
 }  // namespace
+
+void RunAckWait(const CommandRef& command, Session& session, Runner& runner, ReplyWriter& reply,
+                ReplySink& sink) {
+  SuspensionOffer offer;
+  offer.sink = &sink;
+  if (!HasFlagsForOneCommand(session) && sink.MaySuspend(command.words))
+    session.blocked_call = &offer;
+  const size_t begin = reply.out().size();
+  runner.Run(command, session, reply);
+  session.blocked_call = offer.accepted.get();
+  if (offer.accepted == nullptr) return;
+  if (!reply.out().exceeded()) reply.out().Truncate(begin);
+  sink.Suspend(command.words, std::move(offer.accepted));
+}
 
 void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& tokens,
                            Session& session, ReplyWriter& reply) {
@@ -45,11 +74,13 @@ void Dispatcher::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& to
 
 void Dispatcher::Resume(SuspendedCommand& command, Session& session, ReplyWriter& reply,
                         ReplySink& sink) {
-  auto& blocked = static_cast<BlockedCommand&>(command);
   sink_ = &sink;
   runner_.set_sink(&sink);
   held_ = sink.held_replies();
   script_fenced_ = false;
+  if (auto* const wait = dynamic_cast<SuspendedAckWait*>(&command))
+    return FinishAckWait(*wait, *session.last_command, state_, runner_, reply);
+  auto& blocked = static_cast<BlockedCommand&>(command);
   runner_.set_pace(Runner::Pace::kParks);
   reply.out().set_pace(runner_.pace());
   const absl::Cleanup unpaced = [&] { reply.out().set_pace(nullptr); };

@@ -24,6 +24,8 @@ namespace {
 
 constexpr size_t kReadBytes = 16 * 1024;
 constexpr size_t kFirstReadBytes = 2048;
+// Each of thousands of deferred clients keeps what was read.
+constexpr size_t kGatedReadBytes = 256;
 // A long word is read straight into place in steps of at most this.
 constexpr size_t kReadBytesMax = 1024 * 1024;
 // Requests from this length on are few for a read, however long it is, so that other clients do not wait for many.
@@ -116,10 +118,15 @@ Connection::Outcome Connection::Run() {
   NoteChange();
   rests_ = false;
   if (feed_ != nullptr) return RunFeed();
-  while (suspended_ != nullptr || (!closing_ && !session_.close_after_reply)) {
-    if (suspended_ != nullptr ? RestSuspended() : !AwaitInput()) break;
-    const bool alive = ServeInput();
-    if (suspended_ != nullptr) {
+  for (;;) {
+    const bool was_deferred = IsDeferred();
+    if (suspended_ != nullptr || was_deferred) {
+      if (!MayGoOn()) break;
+    } else if (closing_ || session_.close_after_reply || !AwaitInput()) {
+      break;
+    }
+    const bool alive = ServeInput(was_deferred);
+    if (suspended_ != nullptr || IsDeferred()) {
       if (!alive) Kill(false);
       continue;
     }
@@ -200,6 +207,7 @@ int64_t Connection::IdleTimeout() const {
 
 bool Connection::BeginWait() {
   CHECK(!arrival_.awaited);
+  if (ticket_.held()) ReleaseSlotIfBlocked();
   command_waits_ = true;
   waiter_ = state_->env.executor().Self();
   ReadAhead();
@@ -242,7 +250,7 @@ bool Connection::ProcessAhead(WorkArea& area) {
       area.input.Append(input_.view());
     }
     input_.Clear();
-    if (WantsFeed() || session_.close_after_reply) break;
+    if (WantsFeed() || session_.close_after_reply || IsDeferred()) break;
     if (!Process(area, /*more=*/false)) return false;
   }
   return true;
@@ -284,19 +292,27 @@ void Connection::CloseIfIdle() {
   Kill(false);
 }
 
-bool Connection::ServeInput() {
+bool Connection::ServeInput(bool was_deferred) {
+  if (keeper_ != nullptr) keeper_->gate().BeginService();
   std::unique_ptr<WorkArea> area = pool_->Take();
   area_ = area.get();
   if (!NORN_PLANTED("inherited-limit")) area->reply_limit = {};  // it was the last client's
   const bool resumes = suspended_ != nullptr;
   if (!resumes) MoveInput(input_, area->input);
   bool alive = !resumes || (ResumeSuspended(*area) && ProcessAhead(*area));
-  for (bool more = !resumes; alive && more && !WantsFeed() && suspended_ == nullptr;) {
+  bool more = !resumes;
+  if (was_deferred && !resumes) {
+    alive = Process(*area, /*more=*/false) && ProcessAhead(*area);
+    more = !session_.close_after_reply;
+  }
+  while (alive && more && !WantsFeed() && suspended_ == nullptr && !IsDeferred()) {
     const bool has_read = ReadOnce(*area, &more);
     if (!has_read && !closing_ && !area->replies.empty()) Drain();  // they were deferred
-    alive = has_read && Process(*area, more) && ProcessAhead(*area);
-    if (alive && more) state_->env.executor().Yield();
+    alive = (has_read ? Process(*area, more) : IsDeferred()) && ProcessAhead(*area);
+    if (alive && more && !IsDeferred()) state_->env.executor().Yield();
   }
+  if (keeper_ != nullptr) keeper_->gate().EndService();
+  if (ticket_.held() && !IsDeferred()) keeper_->gate().Release(ticket_);
   area_ = nullptr;
   if (input_.capacity() > 0) input_.Release();
   MoveInput(area->input, input_);
@@ -327,6 +343,7 @@ std::span<char> Connection::RoomToRead(WorkArea& area) {
     const std::span<char> room = placed_->Room();
     return room.first(std::min(room.size(), kReadBytesMax));
   }
+  if (IsGated() && !ticket_.held()) return {area.input.Reserve(kGatedReadBytes), kGatedReadBytes};
   // While others wait to be read, the start of a request tells whether this one must wait too.
   if (!state_->memory_queues.input.empty() && reserved_input_bytes_ == 0)
     return {area.input.Reserve(kFirstReadBytes), kFirstReadBytes};
@@ -342,6 +359,8 @@ std::span<char> Connection::RoomToRead(WorkArea& area) {
 
 bool Connection::ReadOnce(WorkArea& area, bool* more) {
   const bool has_begun = !area.input.empty() || session_.transaction.open;
+  if (has_begun && IsGated() && !Admit(RequestClass::OfStart(area.input.view(), session_, *state_)))
+    return false;
   if (has_begun && state_->budget.on() && !ReserveInput(area)) return false;
   const std::span<char> room = RoomToRead(area);
   const env::IoResult result = stream_->Read(room, Instant::Past());
@@ -369,6 +388,11 @@ bool Connection::Process(WorkArea& area, bool more) {
     size_t consumed = 0;
     const auto outcome =
         parser_.Parse(area.input.view(), limits, commands_max, area.batch, &consumed);
+    if (IsGated() && !area.batch.commands.empty() &&
+        !Admit(RequestClass::OfBatch(area.batch, session_, *state_))) {
+      parser_ = {};
+      break;
+    }
     running_bytes_ = consumed;
     const bool alive = area.batch.commands.empty() || RunBatch(area);
     consumed = std::exchange(running_bytes_, 0);  // without the commands behind a suspended one
@@ -389,6 +413,7 @@ bool Connection::Process(WorkArea& area, bool more) {
 // A read brings one long arg at most, and a write for each short reply would cost a quarter of the command.
 bool Connection::MayDeferReplies() const {
   if (closing_ || session_.close_after_reply || WantsFeed()) return false;
+  if (suspended_ != nullptr || IsDeferred()) return false;
   const std::optional<RespParser::OpenArg> arg = parser_.open_arg();
   const bool sends_long_args = last_request_ == Request::kWithLongArg || HasPlacedArgs() ||
                                (arg && arg->bytes >= kPlacedBytesMin.value());
@@ -603,7 +628,7 @@ void Connection::TakePushes(ByteBuffer& replies) {
 
 // Costs a look at the option where there is no limit.
 void Connection::CountMemory() {
-  CountInBudget();
+  if (!CountInBudget()) CloseForBudget();
   if (state_->options().maxmemory_clients == 0 && counted_bytes_ == 0) return;
   RefreshSizes();
   const bool counts =
@@ -628,7 +653,7 @@ void Connection::Tick() {
   }
   if (IsOverLimit()) return CloseOverLimit();
   if (unattended_) OnArrival();
-  if (rests_ && suspended_ == nullptr) CloseIfIdle();
+  if (rests_ && suspended_ == nullptr && !IsDeferred()) CloseIfIdle();
   MayRest();
 }
 
@@ -661,6 +686,7 @@ void Connection::Kill(bool after_reply) {
   closing_ = true;
   if (session_.blocked_call != nullptr) session_.blocked_call->Unblock(BlockedCall::End::kClosed);
   if (command_waits_) state_->env.executor().Wake(waiter_);
+  if (unwatched_) WakeSuspended();
   if (extension_ != nullptr) extension_->OnKill();
   stream_->Close();
 }

@@ -1,7 +1,7 @@
 #pragma once
 // One client's connection: reads bytes, cuts them into commands, has them run, sends the replies. One fiber each, parked
 // in a read of no bytes while the client is silent; after a while of that, none (connections.h). Nor does it need one while a
-// command is blocked (connection_suspended.cc).
+// command is blocked or deferred (connection_suspended.cc).
 //
 // Runs on one executor at a time, and moves to another between requests (engine/node/balancer.h). Any bytes end in replies, an error and a closed connection, or a closed
 // connection; memory stays under client-query-buffer-limit, the output limits and the memory budget.
@@ -15,6 +15,7 @@
 #include "engine/session/client_login.h"
 #include "engine/shard/budget/admission.h"
 #include "engine/shard/held_replies.h"
+#include "net/client/request_gate.h"
 #include "net/replication/replication.h"
 #include "net/wire/output.h"
 #include "net/wire/placed_args.h"
@@ -32,9 +33,14 @@ class ConnectionKeeper {
   virtual bool Attend(Connection& connection) = 0;
   // Serves the frames of another node's endpoint, until the link ends. `first` was read already. Parks.
   virtual void ServeFrames(env::Stream& stream, const Session& link, std::string_view first) = 0;
+  RequestGate& gate() { return gate_; }
 
  protected:
+  explicit ConnectionKeeper(ExecutorState& state) : gate_(state) {}
   ~ConnectionKeeper() = default;
+
+ private:
+  RequestGate gate_;
 };
 
 class Connection : public LoginHandle, private ReplySink {
@@ -121,7 +127,8 @@ class Connection : public LoginHandle, private ReplySink {
   // In seconds; 0: none.
   int64_t IdleTimeout() const;
   void CloseIfIdle();
-  bool ServeInput();
+  // `was_deferred`: the input may hold whole commands.
+  bool ServeInput(bool was_deferred);
   bool ReadOnce(WorkArea& area, bool* more);
   // Returns where the next read goes: into the input, or into the block of a long arg.
   std::span<char> RoomToRead(WorkArea& area);
@@ -148,6 +155,21 @@ class Connection : public LoginHandle, private ReplySink {
   bool RestSuspended();
   // Ends the suspended command, and sends its reply. Returns false if the connection is over. Parks.
   bool ResumeSuspended(WorkArea& area);
+  // Tells whether its next request must pass the gate.
+  bool IsGated() {
+    return keeper_ != nullptr && (keeper_->gate().IsLimiting() || ticket_.held()) && MayDefer();
+  }
+  bool MayDefer() const;
+  // Returns false if the request is deferred. It then stays in the input. Requires IsGated.
+  bool Admit(const RequestClass& request);
+  bool IsDeferred() const { return deferred_at_ != Instant::Never(); }
+  // Returns false if the connection is over, or rests because its command is suspended or deferred.
+  bool MayGoOn();
+  void RestDeferred();
+  // Returns false if the connection is over.
+  bool EndDeferral();
+  // Gives its slot back if its command has blocked with a fiber, which may last forever.
+  void ReleaseSlotIfBlocked();
   void CountInput(size_t bytes);
   void OnHttp() override;
   void OnRedirect(const cluster::Redirect& redirect) override;
@@ -174,8 +196,8 @@ class Connection : public LoginHandle, private ReplySink {
   uint64_t BudgetedBytes();
   // Returns whether that has grown. Never parks.
   bool RecountInBudget();
-  // Counts, and closes a client that grows while the process is in danger and that cannot wait. Never parks.
-  void CountInBudget();
+  // Counts. Returns false if the client must be closed: it grows while the process is in danger, and cannot wait. Never parks.
+  [[nodiscard]] bool CountInBudget();
   // Returns the memory of the request that is arriving, with its transaction.
   uint64_t InputBytes() const;
   // Before a read: reserves what a long request has announced, and parks until there is room. Returns false if the connection ends.
@@ -226,6 +248,8 @@ class Connection : public LoginHandle, private ReplySink {
   uint64_t stalled_at_ = UINT64_MAX;  // of the bytes sent, when the client was found not to read
   std::unique_ptr<SuspendedCommand> suspended_;
   Instant wake_at_ = Instant::Never();
+  RequestGate::Ticket ticket_{*this};
+  Instant deferred_at_ = Instant::Never();
   ConnectionKeeper* keeper_ = nullptr;
   Place place_;
   Arrival arrival_;
@@ -235,6 +259,7 @@ class Connection : public LoginHandle, private ReplySink {
   bool command_waits_ = false;      // between BeginWait and EndWait
   bool rests_ = false;              // there is no fiber
   bool unattended_ = false;         // ... and there was no memory for one
+  bool unwatched_ = false;          // it rests, and its stream will not wake it
   bool was_authenticated_ = false;  // once at least
   bool closing_ = false;
   bool in_transit_ = false;

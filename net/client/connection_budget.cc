@@ -83,7 +83,8 @@ Duration Connection::StalledFor() {
   if (has_output && output_.sent_bytes() == stalled_at_ && area_ != nullptr)
     return Duration{INT64_MAX};
   const uint64_t bytes = has_output ? output_.sent_bytes() : session_.net_input_bytes;
-  const bool waits_for_node = !has_output && area_ != nullptr && !command_waits_;
+  const bool waits_for_node =
+      !has_output && (IsDeferred() || (area_ != nullptr && !command_waits_));
   // Subscriptions and watched keys oblige a client to nothing.
   const bool owes_progress = budgeted_bytes_ > kSmallClientBytes + NameBytes();
   if (!progress_at_ || waits_for_node || !owes_progress ||
@@ -94,23 +95,18 @@ Duration Connection::StalledFor() {
   return now - *progress_at_;
 }
 
-void Connection::CountInBudget() {
+bool Connection::CountInBudget() {
   const BudgetView& budget = state_->budget;
-  if (!budget.on() && budgeted_bytes_ == 0) return;
-  if (!RecountInBudget() || budgeted_bytes_ <= kSmallClientBytes || !budget.is_critical()) return;
-  if (UnsentBytes() == 0 && area_ == nullptr) return;  // its input has a reservation
+  if (!budget.on() && budgeted_bytes_ == 0) return true;
+  if (!RecountInBudget() || budgeted_bytes_ <= kSmallClientBytes || !budget.is_critical())
+    return true;
+  if (UnsentBytes() == 0 && area_ == nullptr) return true;  // its input has a reservation
   const bool can_wait = area_ != nullptr && pushes_.empty();
-  if (can_wait && area_->replies.size() < ReplyPace::kStepBytes) return;
+  if (can_wait && area_->replies.size() < ReplyPace::kStepBytes) return true;
   RefreshBudget(*state_);
   // A long read takes its turn next.
-  if (can_wait && !budget.exhausted && budgeted_bytes_ <= budget.budget_bytes / 16) return;
-  if (!budget.is_critical()) return;
-  // The memory has run out before the reply has reached its limit.
-  if (can_wait && !closing_ && !area_->replies.exceeded()) {
-    area_->reply_limit.bytes_max = area_->replies.size();
-    RefuseReply();
-  }
-  CloseForBudget();
+  if (can_wait && !budget.exhausted && budgeted_bytes_ <= budget.budget_bytes / 16) return true;
+  return !budget.is_critical();
 }
 
 bool Connection::ReserveInput(WorkArea& area) {
@@ -247,7 +243,7 @@ void Connection::ThrottleReplies() {
 }
 
 void Connection::OnReplyGrowth() {
-  CountInBudget();
+  if (!CountInBudget()) CloseForBudget();
   if (closing_ && area_ != nullptr) area_->reply_limit.exceeded = true;
 }
 
@@ -266,6 +262,11 @@ void Connection::CloseForBudget() {
       "The memory budget is short: disconnecting a client that holds {} bytes, of {} that all may "
       "hold: {}",
       BudgetedBytes(), state_->budget.allowance_bytes, Describe());
+  // The memory has run out before the reply has reached its limit.
+  if (area_ != nullptr && pushes_.empty() && area_->replies.size() >= ReplyPace::kStepBytes) {
+    area_->reply_limit.bytes_max = area_->replies.size();
+    RefuseReply();
+  }
   Kill(false);
 }
 

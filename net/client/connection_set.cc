@@ -49,9 +49,8 @@ Connection& ConnectionSet::Keep(std::unique_ptr<Connection> connection) {
 }
 
 void ConnectionSet::StartTimer(Connection& connection) {
-  if (connection.wake_at() == Instant::Never()) return;
-  timers_.emplace(TimerOf(connection), &connection);
-  if (timer_fiber_ && connection.wake_at() < timer_fiber_wakes_at_) {
+  if (connection.wake_at() != Instant::Never()) timers_.emplace(TimerOf(connection), &connection);
+  if (timer_fiber_ && std::min(connection.wake_at(), gate().poll_at()) < timer_fiber_wakes_at_) {
     state_.env.executor().Wake(*timer_fiber_);
   }
 }
@@ -102,6 +101,8 @@ void ConnectionSet::KeepUntilTheEnd() {
       timers_.extract(timers_.begin()).mapped()->WakeSuspended();
     }
     timer_fiber_wakes_at_ = timers_.empty() ? Instant::Never() : timers_.begin()->first.first;
+    gate().Poll();
+    timer_fiber_wakes_at_ = std::min(timer_fiber_wakes_at_, gate().poll_at());
     StartQueued();
     if (!queued_.empty())
       timer_fiber_wakes_at_ =

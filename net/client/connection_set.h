@@ -28,7 +28,7 @@ class ConnectionSet final : private ConnectionKeeper {
   // `all` is indexed by executor, and must be complete before the first client connects. The arguments must outlive this object.
   ConnectionSet(Node& node, ExecutorState& state, WorkAreaPool& pool,
                 const std::vector<ConnectionSet*>& all)
-      : node_(node), state_(state), pool_(pool), all_(all) {}
+      : ConnectionKeeper(state), node_(node), state_(state), pool_(pool), all_(all) {}
   ConnectionSet(const ConnectionSet&) = delete;
   ConnectionSet& operator=(const ConnectionSet&) = delete;
 
@@ -44,7 +44,8 @@ class ConnectionSet final : private ConnectionKeeper {
   void Serve(std::unique_ptr<Connection> connection);
 
   // Parks until the node stops, then destroys the idle connections while the objects that they refer to still exist. Meanwhile it
-  // wakes the connections whose blocked commands time out. Must run on a fiber that is older than those of all clients.
+  // wakes the connections whose blocked commands time out, and polls the gate.
+  // Must run on a fiber that is older than those of all clients.
   void KeepUntilTheEnd();
 
  private:

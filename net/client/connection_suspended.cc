@@ -1,13 +1,15 @@
 // A connection without a fiber. An idle one gives its fiber up after a second, or at once while memory is short.
 //
 // One whose command is blocked also releases its work area, and is treated like an idle client until the command is due. The commands
-// behind it stay in the input, and are parsed again then.
+// behind it stay in the input, and are parsed again then. The same holds for a request that is deferred (request_gate.h).
 
 #include <algorithm>
+#include <array>
 #include <span>
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/shard/runner.h"
 #include "net/client/connection.h"
 
 namespace norn::net {
@@ -119,6 +121,7 @@ bool Connection::RestSuspended() {
 
 // If the task cannot be cancelled, it is about to run and has the same effect.
 void Connection::WakeSuspended() {
+  if (std::exchange(unwatched_, false)) return OnArrival();
   if (rests_ && arrival_.awaited && !unattended_ && quiet_->CancelPost()) OnArrival();
 }
 
@@ -130,6 +133,85 @@ bool Connection::ResumeSuspended(WorkArea& area) {
   area.service->Resume(*command, session_, reply, *this);
   command.reset();  // the client does not count as blocked while its reply waits for a commit
   return !closing_ && Drain();
+}
+
+// A long request that has its room must use it, and another node must not wait behind clients.
+bool Connection::MayDefer() const {
+  return quiet_ != nullptr && reserved_input_bytes_ == 0 && !HasPlacedArgs() &&
+         session_.peer_link == nullptr && session_.replica == nullptr;
+}
+
+bool Connection::Admit(const RequestClass& request) {
+  if (keeper_->gate().Admit(ticket_, request)) return true;
+  deferred_at_ = state_->env.clock().Now();
+  return false;
+}
+
+bool Connection::MayGoOn() {
+  if (!IsDeferred()) {
+    if (RestSuspended()) return false;
+    if (!IsGated() || Admit(RequestClass())) return true;  // thousands may be due at once
+  }
+  RestDeferred();
+  return !rests_ && EndDeferral();
+}
+
+// A paused or blocking command must not run once its client has left, so its stream is watched. Any other runs, as it would have.
+void Connection::RestDeferred() {
+  constexpr size_t kWatchedBytesMax = 512;
+  const auto waits = [this] { return ticket_.deferred() && (!closing_ || suspended_ != nullptr); };
+  if (!waits()) return;
+  const RequestClass::Kind kind = ticket_.kind();
+  const PauseMode pause = suspended_ == nullptr ? state_->PauseInForce().mode : PauseMode::kNone;
+  session_.paused = pause == PauseMode::kAll ||
+                    (pause == PauseMode::kWrite && kind >= RequestClass::Kind::kDeletion);
+  const bool watches = session_.paused || kind == RequestClass::Kind::kBlocking;
+  while (watches && input_.size() < kWatchedBytesMax) {
+    std::array<char, kWatchedBytesMax> bytes{};
+    const env::IoResult result =
+        stream_->Read(std::span(bytes).subspan(input_.size()), Instant::Past());
+    if (result.ok()) {
+      input_.Append(std::string_view(bytes.data(), result.bytes));
+      CountInput(result.bytes);
+    } else if (result.code != env::IoCode::kDeadline) {
+      Kill(false);
+    }
+    if (!waits()) return;  // other fibers may have run during the read
+    if (result.ok()) continue;
+    arrival_.awaited = quiet_->PostWhenReadable(&arrival_);
+    break;
+  }
+  ShrinkBuffers();
+  unwatched_ = !arrival_.awaited;
+  rests_ = true;
+}
+
+bool Connection::EndDeferral() {
+  CountMemoryWait(*state_, std::exchange(deferred_at_, Instant::Never()));
+  session_.paused = false;
+  if (suspended_ != nullptr) return true;
+  if (ticket_.refused() && !closing_) {
+    ++state_->stats.memory_budget_disconnections;
+    ByteBuffer line;
+    ReplyWriter reply(line, session_.resp);
+    Runner(*state_).Refuse(
+        nullptr, "OOM the memory limit leaves no room for another blocked client of an endpoint",
+        reply);
+    SendNow(line);
+    session_.close_after_reply = true;
+  }
+  if (!closing_ && !session_.close_after_reply) return true;
+  keeper_->gate().Release(ticket_);
+  return false;
+}
+
+void Connection::ReleaseSlotIfBlocked() {
+  if (IsDeferred() || session_.blocked_call == nullptr) return;
+  const bool awaits_commit = held_ != nullptr && held_->replies.waits();
+  const auto* const command = dynamic_cast<const SuspendedCommand*>(session_.blocked_call);
+  const bool is_due = command != nullptr && command->DueAt() <= state_->env.clock().Now();
+  if (ticket_.kind() != RequestClass::Kind::kBlocking && !awaits_commit && !is_due)
+    keeper_->gate().Release(ticket_);
 }
 
 }  // namespace norn::net

@@ -1,6 +1,9 @@
 #include "net/replication/replication.h"
 
 #include <algorithm>
+#include <functional>
+#include <memory>
+#include <optional>
 #include <utility>
 
 #include <fmt/format.h>
@@ -11,6 +14,7 @@
 #include "engine/session/watched_wait.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/redirect.h"
+#include "engine/shard/suspended_ack_wait.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {
@@ -39,28 +43,64 @@ bool IsHeld(const ExecutorState& state) {
   return (state.write_holds & static_cast<uint8_t>(WriteHold::kFailover)) != 0;
 }
 
-// WAIT's parked fiber.
-class AckWaitCall : public BlockedCall {
+// An executor with no more clients leaves them their fibers in WAIT, which is faster.
+constexpr size_t kClientsWithFibersMax = 16;
+
+// A client in WAIT or WAITAOF.
+class AckWaitCall final : public SuspendedAckWait {
  public:
-  explicit AckWaitCall(env::Executor& executor) : executor_(executor), fiber_(executor.Self()) {}
+  // Unregisters the waiter and returns its counts. Runs on executor 0.
+  using Leave = std::function<AckCounts(AckWaits::Waiter&)>;
+
+  AckWaitCall(env::Executor& executor, Session& session, Leave leave)
+      : executor_(executor), session_(session), leave_(std::move(leave)) {}
+
+  AckWaits::Waiter& waiter() { return waiter_; }
+  // Follows the waiter's registration. `sink` is null unless the command is suspended.
+  void Begin(Instant deadline, ReplySink* sink) {
+    deadline_ = deadline;
+    sink_ = sink;
+    session_.blocked = true;
+    session_.blocked_call = this;
+  }
+
+  bool on_disk() const override { return waiter_.wanted.on_disk; }
+  Instant DueAt() const override { return end_ ? Instant::Past() : deadline_; }
   void Unblock(End end) override {
-    if (ended_) return;
-    ended_ = true;
+    if (end_) return;
     end_ = end;
-    executor_.Wake(fiber_);
+    if (fiber_) return executor_.Wake(*fiber_);
+    if (sink_ != nullptr) sink_->WakeSuspended();
   }
-  void Await(Instant deadline) {
-    while (!ended_ && executor_.Park(deadline) == env::ParkResult::kWoken) {
+  AckCounts Finish() override {
+    fiber_ = executor_.Self();
+    WaitWatched(session_, [this] {
+      while (!end_ && executor_.Park(deadline_) == env::ParkResult::kWoken) {
+      }
+    });
+    end_ = end_.value_or(End::kTimeout);
+    session_.blocked = false;
+    session_.blocked_call = nullptr;
+    AckCounts counts;
+    // Through a post even at executor 0: a wake that is under way comes before it.
+    OnExecutor(executor_, 0, [&] { counts = leave_(waiter_); });
+    if (end_ == End::kError) counts.error = kUnblockedByClient;
+    if (end_ == End::kRoleChange) {
+      counts.error = kUnblockedByRole;
+      session_.close_after_reply |= !session_.endpoint.routed;
     }
-    ended_ = true;
+    return counts;
   }
-  End end() const { return end_; }
 
  private:
   env::Executor& executor_;
-  env::FiberId fiber_;
-  bool ended_ = false;
-  End end_ = End::kTimeout;
+  Session& session_;
+  const Leave leave_;
+  AckWaits::Waiter waiter_;
+  Instant deadline_ = Instant::Never();
+  ReplySink* sink_ = nullptr;
+  std::optional<env::FiberId> fiber_;
+  std::optional<End> end_;
 };
 
 }  // namespace
@@ -475,45 +515,38 @@ bool Replication::KnowsCopyClient(ClientId id) {
 
 AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
   env::Executor& executor = node_.env().executor();
-  AckWaitCall call(executor);
+  SuspensionOffer* const offer = SuspensionOffer::Take(session);
+  auto call = std::make_unique<AckWaitCall>(executor, session, [this](AckWaits::Waiter& ended) {
+    waits_.Unregister(&ended);
+    AckCounts last = waits_.Count(ended.offset, ended.wanted.on_disk, host_.LogSyncedOffset());
+    // The log may have been switched off meanwhile.
+    if (last.local < ended.wanted.local && !state().options().appendonly)
+      last.error = kNoLogToAwait;
+    return last;
+  });
   const bool unasked = NORN_PLANTED("B51") || NORN_PLANTED("B51-cluster");
-  AckWaits::Waiter waiter{.offset = unasked ? 0 : host_.WriteOffsetOf(session),
-                          .wanted = wait,
-                          .executor = executor.Current(),
-                          .call = &call,
-                          .woken = false};
+  AckWaits::Waiter& waiter = call->waiter();
+  waiter = {.offset = unasked ? 0 : host_.WriteOffsetOf(session),
+            .wanted = wait,
+            .executor = executor.Current(),
+            .call = call.get(),
+            .woken = false};
   bool waits = false;
-  bool lost_log = false;  // it was switched off meanwhile
   AckCounts counts;
-  const auto count = [&] {
-    counts = waits_.Count(waiter.offset, wait.on_disk, host_.LogSyncedOffset());
-    lost_log = counts.local < wait.local && !state().options().appendonly;
-  };
   AtZero(executor, [&] {
     waits = waits_.Register(&waiter, host_.LogSyncedOffset());
     if (waits && !IsHeld(state()) && !finishing_) RequestAcks();
-    count();
+    counts = waits_.Count(waiter.offset, wait.on_disk, host_.LogSyncedOffset());
   });
   if (!waits) return counts;
-  session.blocked = true;
-  session.blocked_call = &call;
   const Instant deadline = wait.timeout_ms == 0
                                ? Instant::Never()
                                : node_.env().clock().Now() + Duration::Millis(wait.timeout_ms);
-  WaitWatched(session, [&] { call.Await(deadline); });
-  session.blocked = false;
-  session.blocked_call = nullptr;
-  // Through a post even at executor 0: a wake that is under way comes before it.
-  OnExecutor(executor, 0, [&] {
-    waits_.Unregister(&waiter);
-    count();
-  });
-  if (lost_log) counts.error = kNoLogToAwait;
-  if (call.end() == BlockedCall::End::kError) counts.error = kUnblockedByClient;
-  if (call.end() == BlockedCall::End::kRoleChange) {
-    counts.error = kUnblockedByRole;
-    session.close_after_reply |= !session.endpoint.routed;
-  }
+  const bool suspends =
+      offer != nullptr && node_.clients().registry(session.executor).size() > kClientsWithFibersMax;
+  call->Begin(deadline, suspends ? offer->sink : nullptr);
+  if (!suspends) return call->Finish();
+  offer->accepted = std::move(call);
   return counts;
 }
 

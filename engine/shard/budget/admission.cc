@@ -91,11 +91,6 @@ bool RequestsHoldMuch(ExecutorState& state) {
   return state.memory->requests().Load(state.env.executor()) > state.budget.allowance_bytes / 4;
 }
 
-bool OnlyDeletes(const CommandSpec& spec) {
-  return spec.full_name == "del" || spec.full_name == "unlink" || spec.Has(kWholeDbs) ||
-         spec.full_name == "ft.dropindex";
-}
-
 // During a snapshot even a deletion takes memory, so many of them are slowed as a last resort.
 void DelayDeletion(ExecutorState& state) {
   const Instant deadline = state.env.clock().Now() + kDeletionWaitMax;
@@ -108,6 +103,11 @@ void DelayDeletion(ExecutorState& state) {
 }
 
 }  // namespace
+
+bool OnlyDeletes(const CommandSpec& spec) {
+  return spec.full_name == "del" || spec.full_name == "unlink" || spec.Has(kWholeDbs) ||
+         spec.full_name == "ft.dropindex";
+}
 
 void CountMemoryWait(ExecutorState& state, Instant began) {
   ++state.stats.memory_budget_waits;

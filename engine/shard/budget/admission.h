@@ -23,6 +23,12 @@ struct CommandSpec;
 // Tells whether the waiter's client is gone, which ends its wait.
 using IsGone = absl::FunctionRef<bool()>;
 
+// The resident stack and work area of a client whose command is parked.
+inline constexpr uint64_t kWaiterBytes = uint64_t{32} * 1024;
+
+// Tells whether it is one of the commands with which an operator frees memory.
+bool OnlyDeletes(const CommandSpec& spec);
+
 // Counts a wait that is over, for INFO.
 void CountMemoryWait(ExecutorState& state, Instant began);
 

@@ -29,7 +29,6 @@ void PaceImport(ExecutorState& state, const CommandRef& command) {
 
 // A waiting client keeps a stack and a work area, so thousands of them would take the memory that they wait for.
 bool HasRoomForWaiter(ExecutorState& state) {
-  constexpr uint64_t kWaiterBytes = uint64_t{32} * 1024;
   const size_t waiters = state.memory_queues.writes.size() + state.memory_queues.reads.size();
   if (waiters * kWaiterBytes * state.env.executor().Count() < state.budget.budget_bytes / 8)
     return true;
