@@ -57,6 +57,14 @@ class Clients(LimitedCase):
         self.assertEqual(number(server, "memory_budget_disconnections"), 0)
         self.assertGreater(number(server, "memory_budget_waits"), 0)
 
+    def test_large_functions_that_have_written_take_turns(self) -> None:
+        server = self.limited({"threads": "8", "io-threads-always-active": "yes"})
+        body = "redis.call('INCR', keys[1]) local t = {} for i = 1, 80000 do t[i] = {i} end return #t"
+        pipeline(server.port, [["FUNCTION", "LOAD", f"#!lua name=large\nredis.register_function('build', function(keys) {body} end)"]])
+        pipeline(server.port, values("string", 10_000, FULL, "old"))
+        with memory_loads.connections(server.port, 16) as clients:
+            memory_loads.exchange({client: encode(["FCALL", "build", 1, f"k{i}"]) + memory_loads.END for i, client in enumerate(clients)})
+
     def test_thousands_of_short_writes_fit_while_writes_wait(self) -> None:
         server = self.limited()
         pipeline(server.port, values("string", 10_000, FULL, "old"))

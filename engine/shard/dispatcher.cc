@@ -632,6 +632,7 @@ void Dispatcher::RunScript(CommandRef command, Session& session, ReplyWriter& re
   for (bool done = false; !done;) {
     MemoryTurn turn;
     const absl::Cleanup release = [&] { turn.Release(state_); };
+    call->set_turn(&turn);
     if (state_.budget.tight && !session.from_primary &&
         (call->needs_turn() || RequestsTakeTurns(state_))) {
       turn.AwaitForRequest(state_, [this] { return sink_->Gone(); });

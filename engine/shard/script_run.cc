@@ -392,6 +392,8 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   bool HoldsAll() const { return group_.shards().size() == state_.shard_count; }
   // Declares the run busy once it has passed busy-reply-threshold.
   void CheckBusy();
+  // Large runs that cannot begin again go on one at a time while they hold much together. Parks.
+  void AwaitMemoryTurn();
   void TellBusyIfAllHeld();
   BusyWith Kind() const { return is_function ? BusyWith::kFunction : BusyWith::kScript; }
 
@@ -636,11 +638,27 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
   CheckBusy();
   runner_.ServeVisits(group_.shards());
   state_.env.executor().Yield();
+  if (state_.budget.tight) AwaitMemoryTurn();
   state_.PassEventStop();
   // Valkey: TIME stands still in a script until it is busy.
   busy_ ? runner_.TellPresent() : runner_.RestartClock();
   paused_at_ = runner_.instant();
   return killed ? Verdict::kKill : Verdict::kContinue;
+}
+
+// Unlike other waiters (A1 of admission.h) it keeps its tokens. So it waits, or keeps others waiting, only early in its run.
+void ScriptRun::AwaitMemoryTurn() {
+  constexpr uint64_t kLargeRunBytes = uint64_t{256} * 1024;
+  constexpr Duration kTurnsEndAfter = Duration::Seconds(2);
+  if (call_.turn_ == nullptr || may_begin_again_ || memory_.used() < kLargeRunBytes) return;
+  env::Executor& executor = state_.env.executor();
+  while (!killed && !busy_ && state_.env.clock().Now() - began < kTurnsEndAfter) {
+    const uint64_t others = SaturatingSub(state_.memory->requests().Load(executor), memory_.used());
+    if (others < state_.budget.budget_bytes / 8 || !RequestsTakeTurns(state_)) return;
+    if (call_.turn_->TryForReply(state_)) return;
+    executor.Park(state_.env.clock().Now() + kTurn);
+    runner_.ServeVisits(group_.shards());
+  }
 }
 
 void ScriptRun::CheckBusy() {

@@ -31,6 +31,7 @@
 #include <span>
 #include <vector>
 
+#include "engine/shard/budget/admission.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/command_ref.h"
 #include "engine/shard/executor_state.h"
@@ -74,6 +75,8 @@ class ScriptCall {
   bool fenced() const { return fenced_; }
   // After Run: it has lacked memory that other requests held, and is to begin again in turn (budget/admission.h).
   bool needs_turn() const { return memory_retries_ > 0; }
+  // Before Run: lets it wait for the turn while it runs. The caller releases the turn.
+  void set_turn(MemoryTurn* turn) { turn_ = turn; }
 
  private:
   friend class ScriptRun;
@@ -86,6 +89,7 @@ class ScriptCall {
   LibrarySet::Found function_;
   ScriptFlags flags_;
   AwaitedValue awaited_;
+  MemoryTurn* turn_ = nullptr;
   bool needs_lock_ = false;  // R2
   bool fenced_ = false;
   uint8_t memory_retries_ = 0;
