@@ -111,6 +111,12 @@ class FullNode(WaitingCase):
     def test_paused_writes_at_an_endpoint(self) -> None:
         self.check_pause(self.fill(at_endpoint=True))
 
+    def test_paused_pipelines_stay_in_their_sockets(self) -> None:
+        clients = self.fill()[:200]
+        self.server.ask("CLIENT", "PAUSE", 1500, "WRITE")
+        exchange(dict.fromkeys(clients, encode(["SET", "page", NOISE[:10_000]]) * 60 + END))
+        self.assertLess(peak_bytes(self.server), LIMIT)
+
     def test_a_script_that_all_wait_for_can_be_killed(self) -> None:
         script, *clients = self.fill()
         self.server.ask("CONFIG", "SET", "busy-reply-threshold", 600_000)

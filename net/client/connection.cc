@@ -226,7 +226,11 @@ void Connection::ReadAhead() {
   CHECK(area_ != nullptr || suspended_ != nullptr);
   if (arrival_.awaited) return;
   NoteChange();
-  while (!closing_ && input_.size() < kAheadBytesMax) {
+  // These bytes have no reservation, and a pause holds up all pipelines at once.
+  const BudgetView& view = state_->budget;
+  const bool is_full = view.tight && view.free_bytes < 2 * view.budget_bytes;
+  const size_t bytes_max = is_full && !session_.blocked ? kReadBytes : kAheadBytesMax;
+  while (!closing_ && input_.size() < bytes_max) {
     env::IoResult result = stream_->Read({}, Instant::Past());  // a silent client needs no buffer
     if (result.ok()) {
       result = stream_->Read({input_.Reserve(kReadBytes), kReadBytes}, Instant::Past());

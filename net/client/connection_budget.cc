@@ -84,7 +84,7 @@ Duration Connection::StalledFor() {
     return Duration{INT64_MAX};
   const uint64_t bytes = has_output ? output_.sent_bytes() : session_.net_input_bytes;
   const bool waits_for_node =
-      !has_output && (IsDeferred() || (area_ != nullptr && !command_waits_));
+      !has_output && (IsDeferred() || (area_ != nullptr && (!command_waits_ || session_.paused)));
   // Subscriptions and watched keys oblige a client to nothing.
   const bool owes_progress = budgeted_bytes_ > kSmallClientBytes + NameBytes();
   if (!progress_at_ || waits_for_node || !owes_progress ||
