@@ -1,5 +1,5 @@
 #pragma once
-// The clients in WAIT and WAITAOF: each is a parked fiber of its own executor, and an entry here, at executor 0, where the
+// The clients in WAIT and WAITAOF: each is a waiting client of its own executor, and an entry here, at executor 0, where the
 // acknowledgements arrive.
 
 #include <string_view>
