@@ -287,10 +287,13 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
     if (denial->reason == DenialReason::kNotInSync) OnOutsiderDenied(denial->voter, actions);
   } else if (const auto* lease = std::get_if<LeaseRequest>(&message)) {
     // A denial is outdated once the primary shows a set with this node.
-    if (lease->set.Has(OwnMember()) && !known_set().IsAfter(lease->set))
-      denied_as_outsider_ = false;
-    if (change_.AgreesBy(lease->table)) return voter_.OnLeaseRequest(*lease, now);
-    return change_.Compare(lease->primary, lease->table, now);
+    const bool names_self = lease->set.Has(OwnMember());
+    if (names_self && !known_set().IsAfter(lease->set)) denied_as_outsider_ = false;
+    if (!change_.AgreesBy(lease->table)) return change_.Compare(lease->primary, lease->table, now);
+    actions = voter_.OnLeaseRequest(*lease, now);
+    // A replica whose own ballot has failed grants this term nothing (V3), but must know that it can take over.
+    if (names_self && lease->primary == view_.self().primary)
+      LearnSet(lease->shard, lease->set, actions);
   } else if (const auto* grant = std::get_if<LeaseGrant>(&message)) {
     if (grant->voter != view_.self().id) voter_.OnOthersGrant(*grant);
     if (lease_.OnGrant(*grant)) OnSetGranted(*grant, actions, now);

@@ -96,6 +96,12 @@ TEST(ShardWorld, AStalledPrimaryGivesWayToAMemberThatWasOnceDenied) {
       "serves");
 }
 
+TEST(ShardWorld, AStalledPrimaryGivesWayToAMemberThatDeniesItsLease) {
+  ShardConfig config = kSyncEverySec;
+  config.seed = 98;
+  EXPECT_EQ(OutcomeOf(config, "failover1@4 isolate0+3000 heal0@6 reboot0+700 stall1@4"), "serves");
+}
+
 struct PlantedSequence {
   std::string_view plant;
   const ShardConfig& config;
