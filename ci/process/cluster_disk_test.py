@@ -1,12 +1,15 @@
-"""A node of a cluster whose disk is full."""
+"""A node of a cluster whose disk is full or hangs."""
 
 import os
 import re
 import resource
+import subprocess
+import tempfile
 import unittest
 
 from cluster import ClusterCase, Node, cluster_info, nodes_of
-from harness import wait_for
+from explain_test import NORN_SIM
+from harness import ROOT, wait_for
 from wire import ErrorReply
 
 
@@ -44,6 +47,16 @@ class FullDisk(ClusterCase):
             if before and after:
                 states.append(state)
         self.assertEqual(set(states), {"fail"})
+
+
+class HungDisk(unittest.TestCase):
+    def test_a_fail_message_that_has_waited_for_the_disk_is_not_sent(self) -> None:
+        with tempfile.NamedTemporaryFile("r", encoding="utf-8") as log:
+            subprocess.run([NORN_SIM, "run", "scenarios/regress/verdict-behind-hung-disk.script.toml", "--log", log.name],
+                           cwd=ROOT, capture_output=True, timeout=120, check=True)
+            _, disk_is_back, later = log.read().partition("node0 REPLICAOF")
+        self.assertTrue(disk_is_back)
+        self.assertNotIn("FAIL message received", later)
 
 
 if __name__ == "__main__":

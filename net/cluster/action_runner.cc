@@ -1,10 +1,13 @@
 #include "net/cluster/action_runner.h"
 
 #include <algorithm>
+#include <optional>
 #include <variant>
 
 #include "engine/base/check.h"
 #include "engine/base/overloaded.h"
+#include "engine/cluster/bus/bus_codec.h"
+#include "engine/cluster/bus/norn_words.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/budget/memory_budget.h"
 
@@ -14,6 +17,16 @@ namespace {
 // An action of the second queue is awaited in its place for this long, as if it took no time.
 constexpr Duration kShortEvent = Duration::Millis(10);
 constexpr Duration kLastCommit = Duration::Seconds(1);
+
+bool AnnouncesFailure(const cluster::MemberAction& queued) {
+  const auto* const send = std::get_if<cluster::member_action::Send>(&queued);
+  cluster::BusMessage message;
+  if (send == nullptr || !cluster::DecodeBusMessage(send->bytes, message).ok()) return false;
+  const auto* const body = std::get_if<cluster::NornBody>(&message.body);
+  if (body == nullptr) return std::holds_alternative<cluster::Fail>(message.body);
+  const std::optional<cluster::NornNews> news = cluster::DecodeNornNews(body->payload);
+  return news && std::holds_alternative<cluster::Verdicts>(*news);
+}
 
 }  // namespace
 
@@ -70,7 +83,7 @@ void ActionRunner::CarryOut() {
 bool ActionRunner::LeavesAhead(const cluster::MemberAction& next) {
   const auto* send = std::get_if<action::Send>(&next);
   if (!saving_since_ || send == nullptr) return false;
-  const Duration patience = Duration::Millis(context_.options().cluster_node_timeout) / 2;
+  const Duration patience = context_.member->options().topology.node_timeout / 2;
   const bool alive = send->turn == action::Send::Turn::kSignOfLife;
   if (alive && context_.Now() - *saving_since_ < patience && !links_behind_.contains(send->link)) {
     return DoNow(next);
@@ -89,9 +102,13 @@ void ActionRunner::NoteBehind(const cluster::MemberAction& behind) {
 void ActionRunner::SaveInTurn(uint64_t version) {
   links_behind_.clear();
   for (const cluster::MemberAction& behind : actions_) NoteBehind(behind);
-  saving_since_ = context_.Now();
+  const Instant began = context_.Now();
+  saving_since_ = began;
   parts_.saver.AwaitSaved(version);
   saving_since_.reset();
+  // Receivers obey a FAIL unchecked, and its node may be back by now. If it is not, they find that out themselves.
+  if (context_.Now() - began > context_.member->options().topology.node_timeout)
+    std::erase_if(actions_, AnnouncesFailure);
 }
 
 void ActionRunner::RunActions() {
@@ -117,8 +134,7 @@ bool ActionRunner::DoNow(const cluster::MemberAction& next) {
         return true;
       },
       [this](const action::Connect& connect) {
-        const Duration patience =
-            Duration::Millis(std::max<int64_t>(context_.options().cluster_node_timeout, 1));
+        const Duration patience = context_.member->options().topology.node_timeout;
         const bool is_member = context_.member->view().Find(connect.node) != nullptr;
         parts_.bus.Connect(connect.node, is_member, connect.ip, connect.bus_port, patience);
         return true;

@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <variant>
+#include <vector>
 
 #include "engine/base/plant.h"
 #include "engine/cluster/bus/norn_words.h"
@@ -24,6 +26,16 @@ bool HearsQuorum(const Topology& view) {
     if (node.health == Health::kUp) votes += view.voters().VotesOf(node);
   }
   return votes >= view.voters().electorate().quorum();
+}
+
+// Moves the last action, a log line, before the durable saves. It then tells the right time even if the disk hangs.
+void MoveLineBeforeSaves(std::vector<MemberAction>& actions) {
+  const auto line = actions.end() - 1;
+  const auto is_durable_save = [](const MemberAction& action) {
+    const auto* const save = std::get_if<member_action::Save>(&action);
+    return save != nullptr && save->durable;
+  };
+  std::rotate(std::find_if(actions.begin(), line, is_durable_save), line, actions.end());
 }
 
 // Of a replica, whose primary has claimed the slots. Returns true if there were any.
@@ -150,6 +162,7 @@ void Reactions::Apply(const DetectorActions& detected, Instant now) {
     hurries_ |= id == context_.self().primary;
     context_.Note(Log::Level::kNotice, fmt::format("Marking node {} as failing (quorum reached).{}",
                                                    id.view(), SilenceText(id, now)));
+    MoveLineBeforeSaves(context_.actions);
   }
   const bool tells = context_.self().is_primary() || !NORN_PLANTED("B12");
   if (!detected.declared.empty() && tells) news_.TellVerdicts(detected.declared);
