@@ -168,6 +168,10 @@ void Hearing::OnNorn(const NodeId& from, const NornBody& body, Instant now) {
     }
   };
   if (std::visit(speaker, *message) != from) return;
+  // Without a link the grant could not be sent. It would only bind this voter to a node that may have died since it asked.
+  const Peer* const peer = peers_.Find(from);
+  const bool is_unreachable = peer != nullptr && !peer->own && peer->node->health != Health::kUp;
+  if (is_unreachable && std::holds_alternative<LeaseRequest>(*message)) return;
   if (const auto* denial = std::get_if<BallotDenial>(&*message)) log_.OnDenial(*denial, now);
   reactions_.Apply(context_.election->OnMessage(*message, now), now);
 }
