@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <variant>
 
 #include "engine/base/check.h"
@@ -31,10 +30,6 @@ bool Forgetting::Remove(const NodeId& id, Instant now) {
   context_.Note(member_action::Log::Level::kNotice,
                 fmt::format("Node {} was removed from the cluster.", id.view()));
   pardoned_.erase(id);
-  // A primary repeats what it has heard about its own replica: its lease relies on the voters knowing it (L4 of lease.h).
-  constexpr Duration kRepeatFor = Duration::Seconds(1);
-  if (context_.self().owns_slots() && shard == context_.self().shard)
-    to_tell_[id] = now + std::min(kRepeatFor, context_.options.topology.forget_ttl);
   peers_.Forget(id, seat, now);
   context_.detector->Forget(seat);
   for (const ElectionAction& action : context_.election->OnForgotten(id, shard, now)) {

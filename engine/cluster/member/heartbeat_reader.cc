@@ -274,9 +274,13 @@ void HeartbeatReader::LearnForgotten(const Heartbeat& beat, Instant now) {
     // may not have known what it owns. Valkey: goes.
     if (node == nullptr || node->owns_slots()) continue;
     if (forgetting_.IsPardoned(forgotten, now)) continue;
-    const bool is_own_replica =
-        context_.self().owns_slots() && node->shard == context_.self().shard;
-    if (!forgetting_.Remove(forgotten.id, now) || !is_own_replica) continue;
+    if (!context_.self().owns_slots() || node->shard != context_.self().shard) {
+      forgetting_.Remove(forgotten.id, now);
+      continue;
+    }
+    // A primary's lease relies on the voters forgetting its replica too (L4 of lease.h). So it repeats the order as its own, which
+    // overrules every MEET until now.
+    forgetting_.RemoveByOrder(forgotten.id, now);
     speaker_.TellSoon();
     speaker_.TellEveryone(now);
   }

@@ -39,6 +39,17 @@ TEST(MemberNames, AForgetOverrulesAnEarlierMeet) {
   EXPECT_TRUE(room.RunUntil(2000, [&] { return !room.Knows(1, 3); }));
 }
 
+TEST(MemberNames, APrimaryRelaysTheForgetOfItsReplicaToANodeThatHasMetIt) {
+  MemberRoom room(5);
+  room.Form(3);                            // 1 has met 5, which follows 2
+  room.Of(3).Forget(Node(1), room.now());  // so 1 hears no more from 3 on that node's link
+  room.Settle();
+  room.Of(3).Forget(Node(5), room.now());
+  room.Settle();
+  EXPECT_FALSE(room.Knows(2, 5));
+  EXPECT_FALSE(room.Knows(1, 5));
+}
+
 TEST(MemberNames, ANewReplicaHasItsPrimarysShardIdAfterOneRoundTrip) {
   std::array nodes = {1, 2, 3};
   int unknown_before = 0;
