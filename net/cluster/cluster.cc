@@ -29,6 +29,8 @@ namespace {
 // Two rounds of messages, each with a sync.
 constexpr Duration kDismissalMax = Duration::Millis(500);
 constexpr Duration kDismissalLook = Duration::Millis(1);
+// Only a step renews the lease.
+constexpr int64_t kStepsPerLeaseMin = 3;
 
 // A word of `bind`.
 bool IsLoopbackBind(std::string_view word) {
@@ -309,7 +311,7 @@ void Cluster::RunClock() {
         plain_clients_.Tick(now);
         migrations_.Tick();
       }
-      next = now + kTick;
+      next = now + std::min(kTick, member_->options().election.lease() / kStepsPerLeaseMin);
     }
     // A deadline that has passed already must not make this spin.
     clock_.Wait(

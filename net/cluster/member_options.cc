@@ -9,6 +9,8 @@ namespace {
 
 // Of times that an option may make longer than any clock: eleven days, and what is derived from them still fits.
 constexpr int64_t kTimeMaxMs = 1'000'000'000;
+// A shorter lease would not outlast a sync or a busy moment. Valkey: accepts less, but checks its peers only this often.
+constexpr int64_t kNodeTimeoutMinMs = 100;
 
 // The controller places replicas itself, and a node that it has emptied must not copy another shard.
 bool ReplicasMigrate(const config::Options& options) {
@@ -21,7 +23,7 @@ cluster::MemberOptions MemberOptionsFrom(const config::Options& o, uint16_t bus_
                                          const config::ReplicaOf& upstream, NodeDuty duty) {
   cluster::MemberOptions result;
   const Duration timeout =
-      Duration::Millis(std::clamp<int64_t>(o.cluster_node_timeout, 1, kTimeMaxMs));
+      Duration::Millis(std::clamp<int64_t>(o.cluster_node_timeout, kNodeTimeoutMinMs, kTimeMaxMs));
   result.topology.node_timeout = timeout;
   result.topology.allow_replica_migration = ReplicasMigrate(o);
   result.topology.require_full_coverage = o.cluster_require_full_coverage || o.cluster_single_shard;

@@ -400,8 +400,8 @@ Duration FailureDetector::PingInterval(const ClusterNode& node) const {
   }
   if (node.told.norn_level == 0 || view_.self().told.norn_level == 0) return timeout() / 2;
   const Duration for_all = kNornPingPerNode * static_cast<int64_t>(view_.nodes().size());
-  return std::max(std::clamp(timeout() / kNornPingsPerTimeout, kNornPingMin, kNornPingMax),
-                  std::min(for_all, timeout() / 4));
+  const Duration usual = std::clamp(timeout() / kNornPingsPerTimeout, kNornPingMin, kNornPingMax);
+  return std::min(std::max(usual, for_all), timeout() / 4);
 }
 
 // Who is asked less often was silent for less time than nobody heard of it: the first that suspects a node waits for that.
