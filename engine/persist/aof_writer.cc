@@ -157,10 +157,11 @@ void AofLog::RunSyncer() {
 
 Instant AofLog::SyncDueAt() const {
   if (sync_file_ == nullptr || close_wanted_ || synced_ >= written_) return Instant::Never();
+  // Whatever the options are by now: writes wait for it.
+  if (!sync_ok_) return last_sync_began_ + kRetrySyncAfter;
   if (force_sync_to_ > synced_ && written_ >= std::min(force_sync_to_, appended())) {
     return Instant::Past();
   }
-  if (!sync_ok_) return Instant::Past();  // whatever the options are by now: writes wait for it
   if (SyncsSuspended()) return Instant::Never();
   switch (options_.sync) {
     case config::AppendSync::kAlways:
@@ -182,21 +183,11 @@ void AofLog::SyncOnce() {
   sync_is_late_ = false;
   last_sync_began_ = Now();
   const absl::Status status = file->Sync();
-  const bool exits = !status.ok() && !dead_ && options_.sync == config::AppendSync::kAlways &&
-                     state_ == State::kOn;
-  if (exits && buffer_.begin() <= synced_) {
-    // L2 holds for the next process too: it would load these bytes from the kernel's cache, and append behind a hole on the disk.
-    std::string bytes;
-    for (uint64_t at = synced_; at < written_; at = synced_ + bytes.size())
-      bytes += buffer_.ChunkAt(at, FileOffset(at), FileOffset(synced_));
-    if (!bytes.empty()) file->Write(FileOffset(synced_), bytes).IgnoreError();
-  }
-  sync_running_ = false;
   if (options_.sync == config::AppendSync::kAlways) Latency("aof-fsync-always", last_sync_began_);
+  if (!status.ok() && !dead_) SyncFailed(status);
+  sync_running_ = false;
   if (dead_) return;
-  if (!status.ok()) {
-    SyncFailed(status);
-  } else {
+  if (status.ok()) {
     CHECK(covered <= written_);
     synced_ = std::max(synced_, covered);
     if (!sync_ok_) logger_.Notice("AOF fsync error looks solved. The server can write again.");
@@ -209,9 +200,16 @@ void AofLog::SyncOnce() {
   progress_.WakeAll();
 }
 
+// L2 holds for the next process too: it would load the unsynced bytes from the kernel's cache, and append behind a hole on the disk. So
+// they are written again at once: here if the process exits, otherwise by the writer. May park.
 void AofLog::SyncFailed(const absl::Status& status) {
-  const bool promised = options_.sync == config::AppendSync::kAlways && state_ == State::kOn;
-  if (promised || buffer_.begin() > synced_) {
+  if (buffer_.begin() > synced_) return Fatal(status);
+  if (options_.sync == config::AppendSync::kAlways && state_ == State::kOn) {
+    std::string bytes;
+    for (uint64_t at = synced_; at < written_; at = synced_ + bytes.size())
+      bytes += buffer_.ChunkAt(at, FileOffset(at), FileOffset(synced_));
+    const std::shared_ptr<env::File> file = sync_file_;
+    file->Write(FileOffset(synced_), bytes).IgnoreError();
     Fatal(status);
     return;
   }
@@ -224,7 +222,6 @@ void AofLog::SyncFailed(const absl::Status& status) {
   last_error_ = status;
   written_ = synced_;  // L2
   ++rewinds_;
-  retry_at_ = Now() + kRetrySyncAfter;
   FailSwitch(status);
 }
 

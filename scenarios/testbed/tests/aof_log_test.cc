@@ -214,6 +214,21 @@ TEST_F(AofLogTest, AFailedSyncIsAnsweredByWritingAgain) {
   EXPECT_EQ(machine->disk().Contents(kFirstFile), before);
 }
 
+TEST_F(AofLogTest, TheNextProcessCanSyncTheBytesOfAFailedSync) {
+  Play({.sync = AppendSync::kEverySecond}, [&](AofMachine& m, AofMachine::Life& life) {
+    m.disk().FailNextSyncs(1);
+    m.Append(life, 20);
+    Sleep(life.env, Duration::Millis(50));
+    EXPECT_FALSE(life.log->ok());
+    const auto file = life.env.disk().Open(kFirstFile, env::OpenMode::kReadWrite);
+    EXPECT_TRUE(file.ok() && (*file)->Sync().ok());  // as a start does
+  });
+  EXPECT_TRUE(finished);
+  const std::string before = machine->disk().Contents(kFirstFile);
+  machine->Crash(sim::UnsyncedFate::kNone);
+  EXPECT_EQ(machine->disk().Contents(kFirstFile), before);
+}
+
 TEST_F(AofLogTest, AFailedSyncIsRetriedThoughTheOptionsNoLongerAskForSyncs) {
   for (const bool suspended : {false, true}) {
     Play({.sync = AppendSync::kEverySecond}, [&](AofMachine& m, AofMachine::Life& life) {
