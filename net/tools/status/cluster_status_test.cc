@@ -81,6 +81,35 @@ TEST_F(StatusOfReports, NoTakeoverIsAdvisedWhileTheLostNodesAnswer) {
   EXPECT_THAT(StatusText(Of(reports)), HasSubstr("-h 10.0.0.1 -p 6379 CLUSTER FAILOVER TAKEOVER"));
 }
 
+TEST_F(StatusOfReports, AShardThatServesAfterATakeoverStillNeedsForget) {
+  Create(1);
+  layout_.nodes[1].up = false;
+  layout_.nodes[1].votes = 2;
+  layout_.nodes[0].votes = 1;
+  std::deque<NodeReport> reports = Reports();
+  reports[1].outcome = NodeReport::Outcome::kSilent;
+  EXPECT_THAT(Of(reports).problems.at(0).advice, HasSubstr("CLUSTER FORGET"));
+}
+
+TEST_F(StatusOfReports, AWipedPrimaryNeedsItsOldDirectory) {
+  Create(3);
+  layout_.nodes[4].up = false;
+  layout_.nodes[4].line.flags |= cluster::node_flag::kNoAddress;
+  std::deque<NodeReport> reports = Reports();
+  reports[4].outcome = NodeReport::Outcome::kSilent;
+  reports[5].fields["cluster_recovery_wait"] = "primary";
+  EXPECT_THAT(Of(reports).problems.at(0).advice, HasSubstr("on its old directory"));
+}
+
+TEST_F(StatusOfReports, ANodeThatKnowsNoOtherIsNotToldToTakeAllSlots) {
+  Create(1);
+  layout_.nodes.pop_back();
+  layout_.nodes[0].line.slots = {};
+  const Problem problem = Of(Reports()).problems.at(0);
+  EXPECT_THAT(problem.advice, HasSubstr("CLUSTER MEET"));
+  EXPECT_TRUE(problem.commands.empty());
+}
+
 TEST_F(StatusOfReports, TheNodeWithTheOlderViewDisagrees) {
   Create(3);
   const Layout older = layout_;

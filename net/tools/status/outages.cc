@@ -260,15 +260,24 @@ class OutageFinder {
 
   // ---- a primary that is away ----
 
+  // Returns what has happened to the primary, and how to bring it back.
+  std::pair<std::string_view, std::string> AbsenceOf(size_t primary) const {
+    const NodeState state = status_.nodes[primary].state;
+    if (state == NodeState::kCutOff)
+      return {"is cut off from the other nodes",
+              "Repair the network, or wait if it has just started. Otherwise:"};
+    if (state == NodeState::kReplaced ||
+        (node(primary).line.flags & cluster::node_flag::kNoAddress) != 0)
+      return {"has lost its address to a node with another id",
+              "A node that starts without its nodes.conf gets a new id. Start the primary on its "
+              "old directory. If that is lost:"};
+    return {"does not answer", "Start the primary. If it is lost for good:"};
+  }
+
   Problem WithoutPrimary(const LayoutShard& shard) const {
     const size_t primary = shard.primary();
-    const bool runs = status_.nodes[primary].state == NodeState::kCutOff;
-    const std::string away =
-        fmt::format("The primary {} {}", name(primary),
-                    runs ? "is cut off from the other nodes" : "does not answer");
-    const std::string restore =
-        runs ? "Repair the network, or wait if it has just started. Otherwise:"
-             : "Start the primary. If it is lost for good:";
+    const auto [absence, restore] = AbsenceOf(primary);
+    const std::string away = fmt::format("The primary {} {}", name(primary), absence);
     const std::optional<size_t> best = BestMember(shard);
     if (!layout_.is_cluster) {
       if (!best) return {.code = "no-primary", .text = away + "."};
@@ -346,8 +355,13 @@ class OutageFinder {
                                         layout_.electorate.size - layout_.ReachableVotes(),
                                         lost.empty() ? "forgotten nodes" : status_.NamesOf(lost)),
                     .advice = "Start those nodes, or repair the network to them."};
-    if (all_serve || !AreGone(lost)) return problem;
-    AdviseTakeover(lost, problem);
+    if (!AreGone(lost)) return problem;
+    if (!lost.empty())
+      problem.advice =
+          "If you have sent CLUSTER FAILOVER TAKEOVER, keep those nodes down: they have their "
+          "votes until every other node gets CLUSTER FORGET of them. Otherwise start them, or "
+          "repair the network to them.";
+    if (!all_serve) AdviseTakeover(lost, problem);
     return problem;
   }
 
@@ -396,7 +410,12 @@ class OutageFinder {
         .code = "unassigned-slots",
         .text = fmt::format("{} slots have no owner.", status_.unassigned.count()),
         .advice = "If the cluster is being created or this node has yet to join it, wait."};
-    if (const std::optional<size_t> taker = SlotTaker()) {
+    if (layout_.nodes.size() == 1 && status_.shards.empty()) {
+      problem.advice +=
+          " It knows no other node. If it was a member and has lost its directory, give it no "
+          "slots: ask another member for the status, and then send this node CLUSTER MEET and "
+          "CLUSTER REPLICATE.";
+    } else if (const std::optional<size_t> taker = SlotTaker()) {
       problem.advice += " If their shard is lost:";
       problem.commands = {AddSlotsCommand(*taker, status_.unassigned)};
       problem.risk = "the keys of these slots, which begin empty";
