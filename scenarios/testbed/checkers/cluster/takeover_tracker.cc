@@ -29,11 +29,18 @@ void TakeoverTracker::See(const Sighting& sighting) {
     if (stays_in_shard) Open(sighting.node, sighting.first);
     record.leads = true;
   }
+  record.followed = self.is_primary() ? std::nullopt : seen_.LastNumberOf(self.primary);
+  // A primary that got TAKEOVER may win the tie with a rival that has led meanwhile. It then takes over without a change of its role.
+  if (record.leads && record.followed && stays_in_shard && seen_.Runs(*record.followed)) {
+    const NodeRecord& winner = records_[*record.followed];
+    if (winner.is_primary && !winner.leads && winner.open == nullptr &&
+        HappenedAt(disruptions_, *record.followed, cost::kOverrules, Instant{0}))
+      Open(*record.followed, /*restarted=*/false);
+  }
   record.is_primary = self.is_primary();
   record.is_empty_replica = !self.is_primary() && !self.history.has_data;
   record.leads &= self.is_primary();
   record.shard = self.shard;
-  record.followed = self.is_primary() ? std::nullopt : seen_.LastNumberOf(self.primary);
 }
 
 void TakeoverTracker::NoteSlots(NodeNumber node, const NodeView& view) {
