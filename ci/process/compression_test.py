@@ -83,7 +83,8 @@ class Compression(PeerCase):
             self.assertEqual(figure(server, "compressed_values") > 0, is_compressed, setting)
 
     def test_replies_are_those_of_a_plain_server_at_every_length(self):
-        server, plain = self.filled(), self.serve()
+        # MEMORY USAGE includes a share of the table, so the tables must be equal.
+        server, plain = (self.filled({"value-compression": setting, "hash-seed": "1"}) for setting in ("yes", "no"))
         text = b"".join(records.draw(records.account, 100, seed=2))
         values = {f"text:{size}": text[:size] for size in (127, 128, 255, 256, 800, 16383, 16384, 16385, 40_000, 65535, 65536, 65537)}
         before = figure(server, "compressed_plain_bytes")
