@@ -2,10 +2,13 @@
 
 import contextlib
 import resource
+import select
 import socket
+import tempfile
 import unittest
 
-from harness import HOST, Server, free_port, wait_for
+from certificates import Certificates
+from harness import HOST, Server, free_port, info_fields, wait_for
 from memory_limit_test import peak_bytes
 from memory_loads import END, MB, NOISE, Command, Unserved, connections, exchange, pipeline, values
 from wire import encode, parse
@@ -22,6 +25,11 @@ class WaitingCase(unittest.TestCase):
         self.stack = contextlib.ExitStack()
         self.addCleanup(self.stack.close)
         self.server = self.stack.enter_context(Server({"save": "", "repl-diskless-sync-delay": "0", **(flags or {})}))
+
+    def require_jemalloc(self) -> None:
+        if self.server.info("memory")["mem_allocator"] != "jemalloc":
+            # reason: a build with sanitizers has no jemalloc; owner: net/client/request_gate.h
+            self.skipTest("a sanitizer takes memory of its own")
 
     def await_clients(self, field: str, count: int) -> None:
         wait_for(lambda: int(self.server.info("clients")[field]) == count, f"{field} is {count}")
@@ -59,9 +67,7 @@ class FullNode(WaitingCase):
         self.port = free_port()
         self.start({"memory-limit": str(LIMIT), "maxmemory": str(FULL),
                     **({"cluster-enabled": "yes", "endpoint-port": str(self.port)} if at_endpoint else {})})
-        if self.server.info("memory")["mem_allocator"] != "jemalloc":
-            # reason: a build with sanitizers has no jemalloc; owner: net/client/request_gate.h
-            self.skipTest("a sanitizer takes memory of its own")
+        self.require_jemalloc()
         if at_endpoint:
             self.server.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
         else:
@@ -92,7 +98,7 @@ class FullNode(WaitingCase):
     def check_pause(self, clients: list[socket.socket]) -> None:
         self.server.ask("CLIENT", "PAUSE", 600_000, "WRITE")
         staying, leaving = clients[:-100], clients[-100:]
-        self.send(staying, ["INCR", "count"], ["SET", "page", NOISE[:4000]])
+        self.send(staying, ["INCR", "count"], ["SADD", "pages", NOISE[:4000]])
         self.send(leaving, ["INCR", "count"])
         self.await_clients("blocked_clients", CLIENTS)
         pipeline(self.port, [["PING"], ["MULTI"], ["GET", "count"], ["EXEC"]])
@@ -104,6 +110,7 @@ class FullNode(WaitingCase):
         self.server.ask("CLIENT", "UNPAUSE")
         self.assert_served(staying)
         self.assertEqual(int(self.server.ask("GET", "count")), len(staying))
+        self.assertEqual(self.server.ask("SMEMBERS", "pages"), [NOISE[:4000]])
 
     def test_paused_writes_run_once_unless_their_clients_have_left(self) -> None:
         self.check_pause(self.fill())
@@ -137,6 +144,77 @@ class FullNode(WaitingCase):
             exchange(dict.fromkeys(clients, b""))
         pipeline(self.port, [["RPUSH", "jobs", *range(CLIENTS)]])
         self.assert_served(clients[:1])
+
+
+class LittleRoom(WaitingCase):
+    def fill(self, flags: dict[str, str] | None = None) -> None:
+        self.start({"threads": "1", **(flags or {})})
+        self.require_jemalloc()
+        pipeline(self.server.port, [*values("string", 10_000, 30 * MB, "old"), ["SET", "page", NOISE[:10_000]]])
+
+    def leave_room(self) -> int:
+        """Sets and returns a limit at which each kind of request has 16 slots, with 3.5 MB left until producers wait."""
+        limit = int(self.server.info("memory")["memory_limit_used"]) + 15 * MB // 2
+        self.assertEqual(self.server.ask("CONFIG", "SET", "memory-limit", limit, "maxmemory", limit - 16 * MB), "OK")
+        return limit
+
+    def test_endless_pipelines_let_other_clients_in(self) -> None:
+        self.fill({"unixsocket": "socket"})  # it never runs empty, as a small TCP window does
+        other, *loaders = (self.stack.enter_context(socket.socket(socket.AF_UNIX)) for _ in range(41))
+        for client in (other, *loaders):
+            client.connect(f"{self.server.folder}/socket")
+        self.server.ask("SET", "word", "w" * 20)
+        request = encode(["LCS", "word", "word", "LEN"])
+        requests, sent = memoryview(request * 20_000), dict.fromkeys(loaders, 0)
+        for loader in loaders:
+            loader.sendall(encode(["CLIENT", "REPLY", "OFF"]))
+            loader.setblocking(False)
+        self.leave_room()
+
+        def feed() -> bool:
+            for loader in loaders:
+                with contextlib.suppress(BlockingIOError):
+                    sent[loader] += loader.send(requests[sent[loader] % len(request):])
+            return bool(select.select([other], [], [], 0)[0])
+
+        for _ in range(3):
+            feed()
+            other.sendall(encode(["EXISTS", "page"]))
+            wait_for(feed, "the other client has its reply")
+            self.assertEqual(other.recv(100), b":1\r\n")
+
+    def test_writes_wait_together_beyond_their_slots(self) -> None:
+        self.fill()
+        clients = self.stack.enter_context(connections(self.server.port, 60))
+        self.leave_room()
+        self.server.ask("CLIENT", "PAUSE", 600_000, "WRITE")
+        for client in clients:
+            client.sendall(encode(["LPOP", "jobs"]) + END)
+        self.await_clients("blocked_clients", len(clients))
+        self.server.ask("CLIENT", "UNPAUSE")
+        exchange(dict.fromkeys(clients, b""))
+        self.assertEqual(self.server.info("stats")["memory_budget_waits"], "0")
+
+    def test_tls_clients_whose_records_do_not_fit_are_refused(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            certificates, port = Certificates(folder), free_port()
+            certificates.make("server")
+            context = certificates.client()
+            self.fill(certificates.flags("server", port, tls_auth_clients="no"))
+        clients = [self.stack.enter_context(context.wrap_socket(socket.create_connection((HOST, port), 60))) for _ in range(900)]
+        operator = self.stack.enter_context(self.server.wire())
+
+        def number(field: str) -> int:
+            return int(info_fields(operator.run("INFO"))[field])
+
+        limit = self.leave_room()
+        operator.run("CLIENT", "PAUSE", 600_000, "WRITE")
+        for client in clients:
+            client.sendall(encode(["SET", "page", NOISE[:16_000]]) + END)
+        wait_for(lambda: number("blocked_clients") + number("total_error_replies") >= len(clients), "each waits or is refused")
+        self.assertLess(number("memory_limit_used"), limit)
+        operator.run("CLIENT", "UNPAUSE")
+        self.assertEqual({client.recv(100)[:3] for client in clients}, {b"+OK", b"-OO"})
 
 
 if __name__ == "__main__":

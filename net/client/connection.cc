@@ -26,6 +26,8 @@ constexpr size_t kReadBytes = 16 * 1024;
 constexpr size_t kFirstReadBytes = 2048;
 // Each of thousands of deferred clients keeps what was read.
 constexpr size_t kGatedReadBytes = 256;
+// G4 of request_gate.h. It is far more than a deferred client may keep of its last read.
+constexpr uint64_t kBytesPerSlot = uint64_t{256} * 1024;
 // A long word is read straight into place in steps of at most this.
 constexpr size_t kReadBytesMax = 1024 * 1024;
 // Requests from this length on are few for a read, however long it is, so that other clients do not wait for many.
@@ -288,14 +290,6 @@ void Connection::ShrinkBuffers() {
   input_.Swap(fitting);
 }
 
-void Connection::CloseIfIdle() {
-  const int64_t timeout_s = IdleTimeout();
-  if (timeout_s == 0) return;
-  if (state_->env.clock().Now() - session_.last_interaction < Duration::Seconds(timeout_s)) return;
-  state_->log.Verbose("Closing idle client");
-  Kill(false);
-}
-
 bool Connection::ServeInput(bool was_deferred) {
   if (keeper_ != nullptr) keeper_->gate().BeginService();
   std::unique_ptr<WorkArea> area = pool_->Take();
@@ -309,14 +303,19 @@ bool Connection::ServeInput(bool was_deferred) {
     alive = Process(*area, /*more=*/false) && ProcessAhead(*area);
     more = !session_.close_after_reply;
   }
+  uint64_t slot_ends_at = session_.net_input_bytes + kBytesPerSlot;
   while (alive && more && !WantsFeed() && suspended_ == nullptr && !IsDeferred()) {
+    if (ticket_.held() && session_.net_input_bytes >= slot_ends_at && MayDefer()) {
+      ReleaseSlot();
+      slot_ends_at = session_.net_input_bytes + kBytesPerSlot;
+    }
     const bool has_read = ReadOnce(*area, &more);
     if (!has_read && !closing_ && !area->replies.empty()) Drain();  // they were deferred
     alive = (has_read ? Process(*area, more) : IsDeferred()) && ProcessAhead(*area);
     if (alive && more && !IsDeferred()) state_->env.executor().Yield();
   }
   if (keeper_ != nullptr) keeper_->gate().EndService();
-  if (ticket_.held() && !IsDeferred()) keeper_->gate().Release(ticket_);
+  ReleaseSlot();
   area_ = nullptr;
   if (input_.capacity() > 0) input_.Release();
   MoveInput(area->input, input_);

@@ -166,8 +166,14 @@ class Connection : public LoginHandle, private ReplySink {
   // Returns false if the connection is over, or rests because its command is suspended or deferred.
   bool MayGoOn();
   void RestDeferred();
+  // The unread part of a TLS record has left the socket. Tells whether there may be one, and the process is at its limit.
+  bool LacksRoomForRecord();
   // Returns false if the connection is over.
   bool EndDeferral();
+  // A deferred request keeps its ticket.
+  void ReleaseSlot() {
+    if (ticket_.held() && !IsDeferred()) keeper_->gate().Release(ticket_);
+  }
   // Gives its slot back if its command has blocked with a fiber, which may last forever.
   void ReleaseSlotIfBlocked();
   void CountInput(size_t bytes);

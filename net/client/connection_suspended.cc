@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/runner.h"
 #include "net/client/connection.h"
 
@@ -73,6 +74,14 @@ void Connection::MayRest() {
   if (state_->env.clock().Now() - session_.last_interaction < kSilentUntilRest) return;
   ShrinkBuffers();
   arrival_.awaited = quiet_->PostWhenReadable(&arrival_);
+}
+
+void Connection::CloseIfIdle() {
+  const int64_t timeout_s = IdleTimeout();
+  if (timeout_s == 0) return;
+  if (state_->env.clock().Now() - session_.last_interaction < Duration::Seconds(timeout_s)) return;
+  state_->log.Verbose("Closing idle client");
+  Kill(false);
 }
 
 // An endpoint drains its clients and forwarded sessions by whether they have a work area.
@@ -169,7 +178,7 @@ void Connection::RestDeferred() {
   while (watches && input_.size() < kWatchedBytesMax) {
     std::array<char, kWatchedBytesMax> bytes{};
     const env::IoResult result =
-        stream_->Read(std::span(bytes).subspan(input_.size()), Instant::Past());
+        stream_->Read({bytes.data(), bytes.size() - input_.size()}, Instant::Past());
     if (result.ok()) {
       input_.Append(std::string_view(bytes.data(), result.bytes));
       CountInput(result.bytes);
@@ -181,9 +190,17 @@ void Connection::RestDeferred() {
     arrival_.awaited = quiet_->PostWhenReadable(&arrival_);
     break;
   }
+  if (LacksRoomForRecord()) return keeper_->gate().Refuse(ticket_);
   ShrinkBuffers();
   unwatched_ = !arrival_.awaited;
   rests_ = true;
+}
+
+bool Connection::LacksRoomForRecord() {
+  if (!session_.tls || session_.endpoint.forwarded || suspended_ != nullptr || arrival_.awaited)
+    return false;
+  RefreshBudget(*state_);
+  return state_->budget.exhausted;
 }
 
 bool Connection::EndDeferral() {
@@ -194,9 +211,8 @@ bool Connection::EndDeferral() {
     ++state_->stats.memory_budget_disconnections;
     ByteBuffer line;
     ReplyWriter reply(line, session_.resp);
-    Runner(*state_).Refuse(
-        nullptr, "OOM the memory limit leaves no room for another blocked client of an endpoint",
-        reply);
+    Runner(*state_).Refuse(nullptr,
+                           "OOM the memory limit leaves no room for another blocked client", reply);
     SendNow(line);
     session_.close_after_reply = true;
   }

@@ -110,12 +110,20 @@ bool RequestGate::LacksRoom() {
   return serving_ > SlotsPerClass() && !HasRoomFor(RequestKind::kWrite);
 }
 
-// A cache evicts above target_bytes. That is worth it only for requests that would otherwise be refused.
+// A cache evicts above target_bytes. That is worth it for requests that would otherwise be refused.
 bool RequestGate::HasRoomFor(RequestKind kind) const {
   if (!state_.budget.tight) return true;
   const config::ProcessThresholds at = config::ThresholdsOf(state_.options());
   const uint64_t step = at.high_bytes - at.target_bytes;
   return state_.budget.free_bytes > (kind == RequestKind::kBlocking ? step / 2 : 2 * step);
+}
+
+// Waiting writes share one fsync or acknowledgement, so their number bounds the throughput. A cache evicts a little for that.
+bool RequestGate::MayExceedSlots(RequestKind kind, const Queue& queue) const {
+  constexpr size_t kWritesPerSlot = 8;
+  const bool may_evict =
+      kind == RequestKind::kWrite && queue.admitted < kWritesPerSlot * SlotsPerClass();
+  return HasRoomFor(may_evict ? RequestKind::kBlocking : kind);
 }
 
 bool RequestGate::Admit(Ticket& ticket, const RequestClass& request) {
@@ -125,7 +133,8 @@ bool RequestGate::Admit(Ticket& ticket, const RequestClass& request) {
   if (!IsLimiting()) return true;
   ticket.queue_ = queues_.try_emplace(request).first;
   Queue& queue = ticket.queue_->second;
-  if (queue.deferred.empty() && (queue.admitted < SlotsPerClass() || HasRoomFor(request.kind))) {
+  if (queue.deferred.empty() &&
+      (queue.admitted < SlotsPerClass() || MayExceedSlots(request.kind, queue))) {
     ++queue.admitted;
     ticket.state_ = Ticket::State::kAdmitted;
     return true;
@@ -154,6 +163,12 @@ void RequestGate::Release(Ticket& ticket) {
   }
 }
 
+void RequestGate::Refuse(Ticket& ticket) {
+  CHECK(ticket.deferred());
+  Release(ticket);
+  ticket.state_ = Ticket::State::kRefused;
+}
+
 void RequestGate::WakeFirst(Queue& queue, Ticket::State state) {
   Ticket& ticket = *queue.deferred.front();
   queue.deferred.pop_front();
@@ -172,7 +187,7 @@ void RequestGate::Poll() {
   poll_at_ = Instant::Never();
   RefreshBudget(state_);
   for (auto& [request, queue] : queues_) {
-    size_t count = HasRoomFor(request.kind) ? SlotsPerClass() : 0;
+    size_t count = MayExceedSlots(request.kind, queue) ? SlotsPerClass() : 0;
     if (!state_.budget.tight) count = queue.deferred.size();
     for (; count > 0 && !queue.deferred.empty(); --count)
       WakeFirst(queue, Ticket::State::kAdmitted);

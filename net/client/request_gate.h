@@ -8,6 +8,7 @@
 //       ends a wait never queues behind the waiters.
 //   G2  Endpoints' clients and forwarded sessions have classes of their own, so two nodes cannot wait for each other's slots.
 //   G3  Their blocking commands may keep a slot forever. Those deferred behind them are refused once the class makes no progress.
+//   G4  A client gives its slot back after a part of a long pipeline.
 //
 // Belongs to its executor. Nothing here parks.
 
@@ -97,6 +98,8 @@ class RequestGate {
   // Returns false if the request is deferred. A slot that the ticket holds also covers lower kinds.
   bool Admit(Ticket& ticket, const RequestClass& request);
   void Release(Ticket& ticket);
+  // Requires that it is deferred. Its owner is not woken.
+  void Refuse(Ticket& ticket);
 
   // Admits deferred requests for which there is room by now, and applies G3. Must be called at poll_at.
   void Poll();
@@ -108,6 +111,7 @@ class RequestGate {
   size_t SlotsPerClass() const;
   bool LacksRoom();
   bool HasRoomFor(RequestClass::Kind kind) const;
+  bool MayExceedSlots(RequestClass::Kind kind, const Queue& queue) const;
   void WakeFirst(Queue& queue, Ticket::State state);
 
   ExecutorState& state_;
