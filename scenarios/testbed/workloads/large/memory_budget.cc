@@ -41,6 +41,7 @@ class MemoryBudgetDrill {
     InterruptFullSync();
     SyncUnderWrites();
     EvictForBacklog();
+    PauseManyClients();
     CompareReplicas(site_);
   }
 
@@ -143,6 +144,54 @@ class MemoryBudgetDrill {
     });
     configure("noeviction", usual_bytes);
     Overwrite();
+  }
+
+  // A larger backlog takes the room for their stacks. So most are deferred during the pause, and then WAIT without a fiber.
+  void PauseManyClients() {
+    constexpr int kClients = 160;
+    const int64_t usual_bytes = Number("replication", "repl_backlog_size");
+    const int64_t room_bytes = Number("memory", "memory_limit") - Number("memory", "maxmemory");
+    primary_.Call(fmt::format("CONFIG SET repl-backlog-size {}", room_bytes * 5 / 8));
+    Overwrite();
+    AwaitReplica(site_, 0, 1);
+    primary_.Call("SET count 0");
+    primary_.Call("CLIENT PAUSE 600000 WRITE");
+    const int64_t waits_before = Number("stats", "memory_budget_waits");
+    const Commands commands = {
+        {"INCR", "count"}, {"WAIT", "1", "0"}, {"INCR", "count"}, {"WAIT", "2", "20"}};
+    std::vector<Link> links;
+    for (int i = 0; i < kClients; ++i) links.emplace_back(site_, 0).Send(commands);
+    AwaitBlocked(links.size());
+    for (int i = 0; i < kClients / 10; ++i) {
+      links.back().Close();
+      links.pop_back();
+    }
+    AwaitBlocked(links.size());
+    Expect(primary_.Call("GET count").text == "0", "a write ran during the pause");
+    Expect(Number("stats", "memory_budget_waits") > waits_before, "no request was deferred");
+    primary_.Call("CLIENT UNPAUSE");
+    for (Link& link : links) {
+      const auto next = [&](size_t at) { return ParseInt64(link.Read(commands[at]).text); };
+      const auto first = next(0);
+      Expect(next(1) == 1, "WAIT ended without the replica");
+      Expect(next(2) > first, "a pipeline ran out of order");
+      Expect(next(3).value_or(2) < 2, "WAIT counts a replica that does not exist");
+      link.Send({{"WAIT", "2", "0"}});
+    }
+    Expect(primary_.Call("GET count").text == std::to_string(2 * links.size()),
+           "a paused write was lost, ran twice, or ran after its client had left");
+    AwaitBlocked(links.size());
+    for (Link& link : links) link.Close();
+    AwaitBlocked(0);
+    primary_.Call(fmt::format("CONFIG SET repl-backlog-size {}", usual_bytes));
+  }
+
+  void AwaitBlocked(size_t count) {
+    site_.Await(CheckId::kOptionsHold, kBudgetPatience, [&] {
+      const std::string found = primary_.Info("clients", "blocked_clients");
+      return found == std::to_string(count) ? ""
+                                            : fmt::format("{} clients wait, not {}", found, count);
+    });
   }
 
   // Leaves the replica blocked, and too far behind to resume.
