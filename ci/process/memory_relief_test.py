@@ -64,6 +64,10 @@ class Clients(LimitedCase):
         pipeline(server.port, values("string", 10_000, FULL, "old"))
         with memory_loads.connections(server.port, 16) as clients:
             memory_loads.exchange({client: encode(["FCALL", "build", 1, f"k{i}"]) + memory_loads.END for i, client in enumerate(clients)})
+            script = body.replace("keys", "KEYS")
+            server.ask("SCRIPT", "LOAD", script)
+            memory_loads.exchange({client: b"".join(map(encode, (["MULTI"], ["EVAL", script, 1, f"k{i}"], ["EXEC"]))) + memory_loads.END
+                                   for i, client in enumerate(clients)})
 
     def test_thousands_of_short_writes_fit_while_writes_wait(self) -> None:
         server = self.limited()

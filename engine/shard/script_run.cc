@@ -413,6 +413,8 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   Instant paused_at_;
   ScriptSlots slots_;
   RequestMemory memory_;
+  Duration waited_for_turn_;
+  bool takes_turns_ = true;
   ByteLimit reply_limit_;
   ByteBuffer reply_;
   size_t reply_taken_bytes_ = 0;  // of memory_
@@ -646,23 +648,30 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
   return killed ? Verdict::kKill : Verdict::kContinue;
 }
 
-// Unlike other waiters (A1 of admission.h) it keeps its tokens. So it waits, or keeps others waiting, only early in its run.
+// Unlike other waiters (A1 of admission.h) it keeps its tokens. So it stops waiting for good once the others make no progress.
 void ScriptRun::AwaitMemoryTurn() {
   constexpr uint64_t kLargeRunBytes = uint64_t{256} * 1024;
-  constexpr Duration kTurnsEndAfter = Duration::Seconds(2);
+  constexpr Duration kStallMax = Duration::Seconds(5);
+  constexpr Duration kWaitMax = Duration::Seconds(30);
   if (call_.turn_ == nullptr || may_begin_again_ || memory_.used() < kLargeRunBytes) return;
   env::Executor& executor = state_.env.executor();
-  while (!killed && !busy_ && state_.env.clock().Now() - began < kTurnsEndAfter) {
+  uint64_t others_before = 0;
+  Instant progress_at;
+  while (!killed && !busy_ && takes_turns_) {
     const uint64_t others = SaturatingSub(state_.memory->requests().Load(executor), memory_.used());
     if (others < state_.budget.budget_bytes / 8 || !RequestsTakeTurns(state_)) return;
     if (call_.turn_->TryForReply(state_)) return;
-    executor.Park(state_.env.clock().Now() + kTurn);
+    const Instant now = state_.env.clock().Now();
+    if (std::exchange(others_before, others) != others) progress_at = now;
+    executor.Park(now + kTurn);
     runner_.ServeVisits(group_.shards());
+    waited_for_turn_ = waited_for_turn_ + (state_.env.clock().Now() - now);
+    takes_turns_ = now - progress_at < kStallMax && waited_for_turn_ < kWaitMax;
   }
 }
 
 void ScriptRun::CheckBusy() {
-  const Duration took = state_.env.clock().Now() - began;
+  const Duration took = state_.env.clock().Now() - began - waited_for_turn_;
   const int64_t threshold_ms = state_.options().busy_reply_threshold;
   if (busy_ || threshold_ms <= 0 || took.millis() < threshold_ms) return;
   busy_ = true;

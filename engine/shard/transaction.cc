@@ -236,7 +236,9 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
       wanted.Add(ShardsOf(ref, state.view()));
       if (state.single())
         wanted.AddAll();  // there is no script lock, and it may have declared no key
-      if (!QueuedScriptKeepsToKeys(ref, state)) tokens.AllowGrowth(runner.wall());
+      // It cannot begin again for lack of memory, so under a tight budget the script lock makes such transactions take turns.
+      const bool takes_turns = state.budget.tight && !session.from_primary;
+      if (takes_turns || !QueuedScriptKeepsToKeys(ref, state)) tokens.AllowGrowth(runner.wall());
     } else if (MayFollowLinks(*ref.spec, state.key_map) && ref.spec->name.starts_with("rename")) {
       wanted.Add(OwnShardsOf(ref, state.view()));
       renames = true;
