@@ -266,6 +266,10 @@ ShardRecovery::Verdict ShardRecovery::JudgeReplica(const ClusterNode& primary, I
   if (context_.data.data_age == kUnknownDataAge) {
     return AwaitsPrimary(primary, now) ? Verdict{Wait::kPrimary, primary.id} : Compare(now);
   }
+  // Y2. A primary that has just given it a sync is back, though the bus may not know that yet.
+  if (!caught_up_ && !gives_way && context_.data.link_up && synced_since_ &&
+      TimeSince(synced_since_, now) < Listening())
+    return {Wait::kSilentMember, primary.id};
   // A member of the in-sync set has every acknowledged write, however long ago it heard its primary.
   if (InSet() || WasFreshAt(norn_rules && failed ? primary.failed_at : now, now))
     return caught_up_ ? Verdict() : Compare(now);

@@ -102,6 +102,12 @@ TEST(ShardWorld, AStalledPrimaryGivesWayToAMemberThatDeniesItsLease) {
   EXPECT_EQ(OutcomeOf(config, "failover1@4 isolate0+3000 heal0@6 reboot0+700 stall1@4"), "serves");
 }
 
+TEST(ShardWorld, ARestartedReplicaDoesNotReplaceThePrimaryThatItHasJustResumedFrom) {
+  const ShardConfig config{.layout = "ddd", .storage = Storage::kEverySec, .seed = 98};
+  EXPECT_EQ(OutcomeOf(config, "failover1+3000 isolate2+300 isolate1@3 kill0@7 heal2@6 start0@12"),
+            "serves");
+}
+
 struct PlantedSequence {
   std::string_view plant;
   const ShardConfig& config;
