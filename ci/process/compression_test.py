@@ -115,6 +115,20 @@ class Compression(PeerCase):
             self.assert_holds(server, values)
             self.assertLess(figure(server, "used_memory_dataset"), min(1.3 * stored, 12 * MB))
 
+    def test_short_commands_do_not_expand_more_than_fits(self):
+        server, keys = self.serve({**ON, "maxmemory": "16mb"}), [f"k{number}" for number in range(1200)]
+        store(server, dict.fromkeys(keys, "a" * 65_000))
+        server.ask("CONFIG", "SET", "value-compression", "no")
+        pipeline(server.port, [command for key in keys for command in (["RENAME", key, key + "!"], ["MOVE", key + "!", 1])])
+        self.assertEqual(figure(server, "compressed_values"), len(keys))
+        server.ask("CONFIG", "SET", "memory-limit", figure(server, "used_memory_rss") + 64 * MB)
+        with server.wire() as wire:
+            for some, reply in ((keys, "OOM"), (keys[:1] * 1200, "66200")):
+                for command in (["MULTI"], ["SELECT", 1], *(["APPEND", key + "!", "x"] for key in some)):
+                    wire.run(*command)
+                self.assertIn(reply, str(wire.run("EXEC")))
+        self.assertEqual(figure(server, "compressed_values"), len(keys) - 1)
+
     def test_flushall_frees_the_dictionaries(self):
         server = self.filled()
         self.assertGreater(figure(server, "compression_dictionaries"), 0)

@@ -57,6 +57,7 @@ void DictionaryTable::FreeUnused() {
 
 void DictionaryTable::RetireAll() {
   while (!active_.empty()) Retire(active_.begin());
+  Publish();
   FreeUnused();
 }
 

@@ -2,6 +2,7 @@
 // A node's dictionaries. Active ones compress new values. When there are too many, the least chosen one retires: only its decoder stays,
 // for as long as values need it. Not thread-safe, but a DictionarySet is immutable.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -36,8 +37,10 @@ class DictionaryTable {
   size_t UsedBytes() const;
 
   void NoteChosen(const ZstdDictionary* dictionary, size_t bytes);
-  // As many may be retired as active.
-  bool HasRoom(size_t active_max) const { return size() < 2 * active_max; }
+  // A node that loads the values must do with the active ones, so few more may be retired.
+  bool HasRoom(size_t active_max) const {
+    return size() < active_max + std::max<size_t>(active_max, 14);
+  }
   // Requires HasRoom.
   void Adopt(std::shared_ptr<const Dictionary> dictionary, size_t active_max);
   // Frees those that no value needs, unless they were chosen since the last call.

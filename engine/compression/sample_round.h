@@ -16,10 +16,14 @@ size_t DictionaryContentBytes();
 
 class SampleRound {
  public:
-  // Takes values that resemble `first`: one kind of value.
-  explicit SampleRound(std::string_view first) : like_(first) {}
-  // Takes values that the active dictionaries match no better than this: many rare kinds.
-  explicit SampleRound(int match_percent_max) : match_percent_max_(match_percent_max) {}
+  // Which values it takes, compared with the first. It never takes much shorter ones, which could outnumber them.
+  enum class Scope {
+    kPoorlyMatched,  // the active dictionaries match them little better: many rare kinds
+    kRelated,        // they share some text: one kind
+    kSameTemplate,   // they share most of it, and the dictionary gets the whole first value
+  };
+
+  SampleRound(Scope scope, std::string_view first, int match_percent);
 
   // Returns true when the round is over: it is complete, or such values are too rare for a dictionary.
   bool Offer(std::string_view value, const SubstringProbes& probes, int match_percent);
@@ -30,15 +34,18 @@ class SampleRound {
 
  private:
   bool IsComplete() const { return tests_.size() >= DictionaryContentBytes() / 2; }
-  std::vector<std::string_view> Tests() const;
 
   std::optional<SubstringFilter> like_;
+  int like_percent_min_ = kRelatedPercentMin;
   int match_percent_max_ = 100;
-  size_t offered_bytes_ = 0;
+  size_t length_min_ = 0;
+  size_t gap_bytes_ = 0;       // still to pass between the content and the test
+  size_t patience_bytes_ = 0;  // of other values, until it gives up
   size_t taken_ = 0;
   std::string content_;
   std::string tests_;  // end to end
   std::vector<size_t> test_sizes_;
+  std::vector<SubstringProbes> test_probes_;  // of the whole values, which choose the dictionary
 };
 
 }  // namespace norn::compression

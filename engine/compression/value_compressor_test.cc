@@ -83,6 +83,16 @@ TEST_F(ValueCompressorTest, MixedKindsThatExceedOneDictionaryAreLearned) {
   EXPECT_LT(percents / 1000, 20U);
 }
 
+TEST_F(ValueCompressorTest, FewLongValuesAmongManyShortOnesAreLearned) {
+  size_t percents = 0;
+  for (int i = 0; i < 1000; ++i) {
+    for (int j = 0; j < 20; ++j) Store(RecordOfKind(9, prng_, 300));
+    const size_t percent = Store(RecordOfKind(prng_.Below(3), prng_, 30'000));
+    if (i >= 900) percents += percent;
+  }
+  EXPECT_LT(percents / 100, 20U);
+}
+
 TEST_F(ValueCompressorTest, NoiseIsSkippedAndTheValuesBetweenAreNot) {
   ASSERT_TRUE(Learn(1));
   for (int i = 0; i < 5000; ++i) {
@@ -106,12 +116,12 @@ TEST_F(ValueCompressorTest, ADictionaryLivesAsLongAsItsValues) {
 
 TEST_F(ValueCompressorTest, DictionariesAreLimitedUntilTheirValuesGo) {
   policy_.memory_bytes = 8 << 20;
-  for (uint64_t kind = 0; kind < 4; ++kind) ASSERT_TRUE(Learn(kind)) << kind;
-  EXPECT_FALSE(Learn(4));
-  EXPECT_LT(compressor_.Stats().dictionary_bytes, policy_.memory_bytes / 9);
+  for (uint64_t kind = 0; kind < 16; ++kind) ASSERT_TRUE(Learn(kind)) << kind;
+  EXPECT_FALSE(Learn(16));
+  EXPECT_LT(compressor_.Stats().dictionary_bytes, policy_.memory_bytes / 4);
   DeleteAll();
   Idle();
-  EXPECT_TRUE(Learn(4));
+  EXPECT_TRUE(Learn(16));
 }
 
 TEST_F(ValueCompressorTest, AForgottenDictionaryOnlyExpands) {

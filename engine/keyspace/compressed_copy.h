@@ -26,8 +26,8 @@ class CompressedCopy {
 
   size_t UsedBytes() const { return sizeof(*this) + key_.size() + bytes_.size(); }
 
-  // The entry equals the original, and is valid only during the call.
-  void Visit(absl::FunctionRef<void(const Entry&)> visit) const {
+  // The caller owns its block, if it has one.
+  ValueView NewValue() const {
     ValueView value;
     value.compressed = true;
     if (bytes_.size() <= kEmbeddedBytesMax) {
@@ -36,6 +36,12 @@ class CompressedCopy {
       value.encoding = Encoding::kOutside;
       value.word = reinterpret_cast<uint64_t>(StringBlock::New(bytes_));
     }
+    return value;
+  }
+
+  // The entry equals the original, and is valid only during the call.
+  void Visit(absl::FunctionRef<void(const Entry&)> visit) const {
+    const ValueView value = NewValue();
     EntryPool pool;
     Entry* const entry = EntryBuilder::New(pool, key_, deadline_ms_, access_, value);
     visit(*entry);

@@ -9,6 +9,7 @@
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
+#include "engine/keyspace/compressed_copy.h"
 #include "engine/keyspace/deleted_string.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/structs/timed_listpack.h"
@@ -24,6 +25,21 @@ int64_t FieldExpiryOf(const Entry& entry) {
   return entry.IsPacked() ? TimedListpack(entry.packed()).earliest_ms()
                           : entry.object()->FieldExpiryMs();
 }
+
+// A compressed string between Take and Put. Expanding it could take a thousand times its memory, in a command that is never refused.
+class TakenString final : public Object {
+ public:
+  explicit TakenString(const Entry& entry) : copy_(entry) {}
+
+  const CompressedCopy& copy() const { return copy_; }
+  size_t UsedBytes() const override { return copy_.UsedBytes(); }
+  std::unique_ptr<Object> Copy() const override { return std::make_unique<TakenString>(*this); }
+  size_t FreeEffort() const override { return 1; }
+  bool FreeSome(size_t /*effort*/) override { return true; }
+
+ private:
+  CompressedCopy copy_;
+};
 
 }  // namespace
 
@@ -313,10 +329,12 @@ DetachedValue DetachedValue::OfObject(ValueType type, std::unique_ptr<Object> ob
 
 DetachedValue Db::Take(const Key& key, EntryRef found) {
   if (found->IsCompressed()) {
-    DetachedValue plain = Copy(found);
+    DetachedValue taken =
+        DetachedValue::OfObject(ValueType::kString, std::make_unique<TakenString>(*found));
+    taken.access_ = found->access();
     keyspace_->NoteKeyChange(index_, key.bytes);
     Remove(found, Table::kMayShrink);
-    return plain;
+    return taken;
   }
   BeforeObjectWrite(found);
   const ValueView view = found->value();
@@ -369,6 +387,10 @@ void Db::Put(const Key& key, DetachedValue value, int64_t deadline_ms, const Mom
   const EntryRef found = Lookup(key, moment);
   NoteChange(key);
   if (found) found.entry_->set_access(value.access_);
+  if (value.type_ == ValueType::kString && value.encoding_ == Encoding::kObject) {
+    const auto& taken = static_cast<const TakenString&>(*value.View().object());
+    return Store(key, found, taken.copy().NewValue(), deadline_ms, value.access_);
+  }
   StoreOrCompress(key, found, value.View(), deadline_ms, value.access_);
   value.encoding_ = Encoding::kEmbedded;  // what it owned is the entry's now
 }

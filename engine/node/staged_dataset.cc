@@ -16,6 +16,7 @@
 #include "engine/persist/rdb_stream.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/command_group.h"
+#include "engine/shard/gather.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_home.h"
@@ -163,6 +164,12 @@ absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
   if (fits() || (!keeps_to_option && !allocator->ReadLimit().enforced)) return absl::OkStatus();
   allocator->ReleaseFreedPages();
   if (fits()) return absl::OkStatus();
+  if (compresses()) {  // the executors that help have cached the blocks of plain values
+    env::Executor& executor = state_->env.executor();
+    OnEveryExecutor(executor, static_cast<uint32_t>(executor.Count()),
+                    [allocator](uint32_t) { allocator->ReleaseFreedPages(); });
+    if (fits()) return absl::OkStatus();
+  }
   return absl::ResourceExhaustedError(fmt::format(
       "the data does not fit this node's memory limit of {} bytes. No file was changed: "
       "raise the limit{}",

@@ -422,7 +422,9 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
 
 void ScriptRun::OnStep() {
   if (reply_.size() <= reply_taken_bytes_) return;
-  if (memory_.Take(reply_.size() - reply_taken_bytes_)) {
+  // It exists twice while its buffer grows, and again while Lua takes it.
+  if (memory_.Take(2 * reply_.size() - reply_taken_bytes_)) {
+    memory_.Give(reply_.size());
     reply_taken_bytes_ = reply_.size();
   } else {
     reply_limit_.bytes_max = 0;

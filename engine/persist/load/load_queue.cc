@@ -22,6 +22,8 @@ constexpr size_t kBytesAhead = 512;
 constexpr size_t kUsualEntryBytes = 64;
 // Strings wait in plain form, which can be many times what a compressing node has room for. For one batch of each group together.
 constexpr size_t kUncompressedBytesMax = size_t{2} << 20;
+// Each executor that compresses holds a few megabytes of contexts, batches and cached blocks.
+constexpr uint64_t kMemoryPerCompressor = uint64_t{256} << 20;
 
 }  // namespace
 
@@ -31,12 +33,16 @@ LoadQueue::LoadQueue(std::span<Keyspace* const> shards, env::Executor* executor,
       executor_(executor != nullptr && executor->Count() > 1 ? executor : nullptr),
       on_duplicate_(on_duplicate),
       state_(std::make_shared<State>(executor_)) {
-  const size_t executors = executor_ == nullptr ? 1 : executor_->Count();
+  size_t executors = executor_ == nullptr ? 1 : executor_->Count();
+  const compression::CompressionPolicy& policy = shards.front()->compression();
+  if (policy.on() && executor_ != nullptr) {
+    executors = std::min<uint64_t>(
+        executors, executor_->Current() + 2 + policy.memory_bytes / kMemoryPerCompressor);
+  }
   state_->groups.resize(executors == 1 ? 1
                                        : std::min(shards.size(), executors * kGroupsOfExecutor));
   state_->helps.resize(executors);
-  if (shards.front()->compression().on())
-    batch_bytes_max_ = kUncompressedBytesMax / state_->groups.size();
+  if (policy.on()) batch_bytes_max_ = kUncompressedBytesMax / state_->groups.size();
   if (executor_ != nullptr) state_->helps[executor_->Current()] = kAhead;  // it reads
 }
 
@@ -128,7 +134,7 @@ void LoadQueue::Fill(size_t group) {
   ++state_->waiting;
   if (executor_ != nullptr) executor_->Yield();  // to what others have done
   HandOut();
-  Help(executor_ == nullptr ? 0 : executor_->Count() * kAhead);
+  Help(executor_ == nullptr ? 0 : state_->helps.size() * kAhead);
 }
 
 void LoadQueue::Help(size_t waiting_max) {
