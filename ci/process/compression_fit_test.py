@@ -67,6 +67,17 @@ class SingleServers(ReplicationCase):
             self.assertRegex(plain.log(), "does not fit.*set value-compression yes")
         self.assertTrue(holds_all(self.serve(COMPRESSING, name="saved")))
 
+    def test_a_load_compresses_twice_more_before_it_gives_up(self) -> None:
+        server, rng = self.serve({"rdbcompression": "no"}, name="saved"), random.Random(2)
+        with server.wire() as wire:
+            for number in range(1000):
+                wire.run("SET", number, rng.randbytes(60_000))
+        self.assertEqual((server.ask("SAVE"), server.stop()), ("OK", 0))
+        with Server({**COMPRESSING, "memory-limit": "48mb", "save": ""}, folder=server.folder, wait=False) as small:
+            self.assertEqual(small.wait_exit(), 1)
+            self.assertEqual(small.log().count("compressing the loaded values again"), 2)
+            self.assertIn("does not fit", small.log())
+
     def test_a_restore_is_refused_until_the_target_compresses(self) -> None:
         backup, target = self.path("backup"), self.serve(PLAIN)
         self.assertEqual(tool("--backup", fill(self.serve(COMPRESSING)), backup)[0], 0)

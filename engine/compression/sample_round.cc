@@ -56,9 +56,8 @@ bool SampleRound::Offer(std::string_view value, const SubstringProbes& probes, i
   if (content_.size() < DictionaryContentBytes()) {
     content_ += sample.substr(0, DictionaryContentBytes() - content_.size());
   } else {
-    tests_ += sample;
-    test_probes_.push_back(probes);
-    test_sizes_.push_back(sample.size());
+    tests_ += value;
+    test_sizes_.push_back(value.size());
   }
   return IsComplete();
 }
@@ -76,7 +75,7 @@ std::shared_ptr<const Dictionary> SampleRound::Train(const DictionarySet& active
     size_t cost_after = 0;
     for (size_t i = 0, at = 0; i < test_sizes_.size(); at += test_sizes_[i++]) {
       const std::string_view test = std::string_view(tests_).substr(at, test_sizes_[i]);
-      const SubstringProbes& probes = test_probes_[i];
+      const SubstringProbes probes(test);
       cost_before += cost(test, BestMatch(active, probes));
       cost_after += cost(test, BestMatch(after, probes));
     }

@@ -1,5 +1,5 @@
 #pragma once
-// Collects written values for one candidate dictionary: first its content, then as a test half as much again.
+// Collects written values for one candidate dictionary: first its content, then whole values to test it.
 
 #include <cstddef>
 #include <memory>
@@ -33,7 +33,11 @@ class SampleRound {
                                           ValueEncoder& encoder) const;
 
  private:
-  bool IsComplete() const { return tests_.size() >= DictionaryContentBytes() / 2; }
+  static constexpr size_t kTestsMin = 6;
+
+  bool IsComplete() const {
+    return tests_.size() >= DictionaryContentBytes() / 2 && test_sizes_.size() >= kTestsMin;
+  }
 
   std::optional<SubstringFilter> like_;
   int like_percent_min_ = kRelatedPercentMin;
@@ -45,7 +49,6 @@ class SampleRound {
   std::string content_;
   std::string tests_;  // end to end
   std::vector<size_t> test_sizes_;
-  std::vector<SubstringProbes> test_probes_;  // of the whole values, which choose the dictionary
 };
 
 }  // namespace norn::compression

@@ -7,6 +7,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/table.h"
+#include "engine/compression/value_codec.h"
 #include "engine/config/budget_plan.h"
 #include "engine/env/allocator.h"
 #include "engine/families/hashes/field_expiry.h"
@@ -36,6 +37,7 @@ constexpr int64_t kLoggedDatabases = 1024;
 constexpr uint64_t kCheckedLogBytes = uint64_t{64} * 1024;
 // A compaction that leaves less room would have to be repeated at once.
 constexpr uint64_t kCompactedRoomBytesMin = uint64_t{512} * 1024;
+constexpr int kRecompressionsMax = 2;
 constexpr uint64_t kLoadMarginBytesMax = uint64_t{16} << 20;
 
 // Lets other fibers run every so many bytes, and ends the reading when memory runs out.
@@ -64,6 +66,30 @@ class YieldingSource : public persist::ByteSource {
   env::Executor& executor_;
   const Check check_;
 };
+
+// Stores the strings again, with the dictionaries that were learned since. Parks.
+void Recompress(Keyspace& keyspace, env::Executor& executor) {
+  constexpr size_t kKeysAtOnce = 64;
+  for (uint32_t index = 0; index < keyspace.databases_used(); ++index) {
+    Db* const db = keyspace.FindDb(DbIndex{index});
+    if (db == nullptr) continue;
+    uint64_t cursor = 0;
+    do {
+      std::vector<std::string> names;
+      cursor = db->Scan(cursor, kKeysAtOnce, [&](const Entry& entry) {
+        const size_t length = entry.IsString() ? entry.StringLength() : 0;
+        if (length >= keyspace.compression().bytes_min && length <= compression::kPlainBytesMax)
+          names.emplace_back(entry.key());
+      });
+      for (const std::string& name : names) {
+        const Key key = keyspace.MakeKey(name);
+        const EntryRef found = db->FindAny(key);
+        db->Load(key, db->Copy(found), found->deadline_ms(), Db::OnDuplicate::kReplace);
+      }
+      executor.Yield();
+    } while (cursor != 0);
+  }
+}
 
 absl::Status IndexOutsideDatabases(DbIndex db, uint32_t count) {
   return absl::FailedPreconditionError(
@@ -112,12 +138,24 @@ persist::RdbReadOptions ReadOptionsOf(const config::Options& options, std::strin
 absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
     persist::ByteSource& source, const persist::RdbReadOptions& read,
     const persist::RdbLoadOptions& load) {
-  YieldingSource yielding(source, state_->env.executor(),
-                          [this](uint64_t bytes) { return CheckMemory(bytes); });
   persist::RdbLoadOptions with_functions = load;
   with_functions.on_function = [this](std::string_view code) { return LoadLibrary(code); };
   with_functions.executor = &state_->env.executor();
   IndexRecordLoader loader(pointers_, with_functions, *indexes_);
+  int recompressions = kRecompressionsMax;
+  YieldingSource yielding(source, state_->env.executor(), [&](uint64_t bytes) {
+    absl::Status fits = CheckMemory(bytes);
+    if (fits.ok() || !compresses()) return fits;
+    // Entry pools have taken over the dirty pages of plain values.
+    loader.Settle();
+    Compact();
+    while (!(fits = CheckMemory(bytes + kCompactedRoomBytesMin)).ok() && recompressions-- > 0) {
+      states_[0]->log.Notice("Memory is short: compressing the loaded values again");
+      for (Keyspace* keyspace : pointers_) Recompress(*keyspace, state_->env.executor());
+      Compact();
+    }
+    return fits;
+  });
   persist::RdbReadOptions options = read;
   options.decompress = true;
   options.rules.hash_seed = pointers_[0]->hash_seed();
