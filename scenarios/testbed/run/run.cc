@@ -58,6 +58,15 @@ class OutageSampler final : public Checker {
   CommitStalls stalls_;
 };
 
+// The count by terms lacks the writes through an endpoint, and those after an order such as TAKEOVER.
+WriteFate CompleteByLastReads(const ClusterHistory& history, WriteFate by_terms) {
+  const WritesAtEnd at_end = CompareWithLastReads(history);
+  const uint64_t counted =
+      std::max(by_terms.survived + by_terms.lost, at_end.present + at_end.missing.size());
+  const uint64_t lost = std::max<uint64_t>(by_terms.lost, at_end.missing.size());
+  return {.survived = counted - lost, .lost = lost};
+}
+
 }  // namespace
 
 RunResult RunScenario(const Scenario& scenario, const ServerFactory& server,

@@ -4,12 +4,6 @@
 #include <vector>
 
 namespace norn::scenarios {
-namespace {
-
-struct WritesAtEnd {
-  uint64_t present = 0;
-  std::vector<ListWrite> missing;
-};
 
 WritesAtEnd CompareWithLastReads(const ClusterHistory& history) {
   std::vector<const ListRead*> last(history.keys.size());
@@ -31,6 +25,8 @@ WritesAtEnd CompareWithLastReads(const ClusterHistory& history) {
   return writes;
 }
 
+namespace {
+
 // Of two primaries at one time, it is the older that loses writes.
 NodeNumber OldestPrimaryAt(const Reigns& terms, SlotId slot, int64_t at_ns) {
   for (const ReignNumber term : terms.Succession(slot)) {
@@ -40,14 +36,6 @@ NodeNumber OldestPrimaryAt(const Reigns& terms, SlotId slot, int64_t at_ns) {
 }
 
 }  // namespace
-
-WriteFate CompleteByLastReads(const ClusterHistory& history, WriteFate by_terms) {
-  const WritesAtEnd at_end = CompareWithLastReads(history);
-  const uint64_t counted =
-      std::max(by_terms.survived + by_terms.lost, at_end.present + at_end.missing.size());
-  const uint64_t lost = std::max<uint64_t>(by_terms.lost, at_end.missing.size());
-  return {.survived = counted - lost, .lost = lost};
-}
 
 void MarkLostWrites(const ClusterHistory& history, const Reigns& terms, Timeline& timeline) {
   for (const ListWrite& write : CompareWithLastReads(history).missing) {
