@@ -13,6 +13,7 @@ from cluster import ClusterCase, free_node_port, me, slot_of
 from endpoints import EndpointCase
 from harness import HOST, Server, wait_for
 from link import Link
+from memory_limit_test import peak_bytes
 from replication import ReplicationCase, linked
 from slot_migration_test import migrations
 from wire import ErrorReply, encode
@@ -310,9 +311,11 @@ class Endpoints(EndpointCase):
         write(owner, 4000)
         self.assertEqual(owner.ask("CLIENT", "PAUSE", 600_000, "WRITE"), "OK")
         transaction = encode(["MULTI"]) + encode(["SET", "key", VALUE]) * 500 + encode(["EXEC"])
-        for _ in range(12):
+        for _ in range(30):  # more than the limit: paused clients stay while they fit
             self.connect(endpoint).send(transaction)
         wait_for(lambda: "The memory budget is short" in owner.log(), "a forwarded client is disconnected")
+        if owner.info("memory")["mem_allocator"] == "jemalloc":
+            self.assertLess(peak_bytes(owner), 104 << 20)
 
 
 class SlowLink(Link):

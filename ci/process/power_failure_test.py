@@ -64,6 +64,7 @@ class ReplicaReturnsFirst(ClusterCase):
         self.assert_serves(self.replica, [b"old"])
 
     def test_a_replica_that_has_synced_again_takes_over(self):
+        self.write("old", saved_by=[self.primary])  # with equal snapshots, either node may lead
         self.crash_and_start_replica()
         self.primary = self.again(self.primary, FLAGS)
         self.write("new", saved_by=[])

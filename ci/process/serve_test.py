@@ -146,11 +146,10 @@ class Serve(unittest.TestCase):
         self.assertEqual(done.returncode, 2)
         self.assertIn(f"port {port}: Address already in use", done.stderr)
 
-    def test_a_node_timeout_that_is_too_short_is_named(self) -> None:
+    def test_a_synchronous_shard_forms_with_a_short_node_timeout(self) -> None:
         done = subprocess.run([NORN_SIM, "serve", "--port", "0", "--as", "shard", "--node-timeout-ms", "100", "--set", "target-sync-replicas=1",
                                "--run", "true"], capture_output=True, text=True, timeout=LIMIT_S, check=False)
-        self.assertEqual(done.returncode, 2)
-        self.assertIn("100 ms is too short for synchronous replication", done.stderr)
+        self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_runs_a_program_and_ends_with_its_exit_code(self) -> None:
         done = subprocess.run([NORN_SIM, "serve", "--port", "0", "--run", 'redis-cli -p "$NORN_PORT" ping; exit 7'],

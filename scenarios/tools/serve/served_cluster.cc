@@ -22,8 +22,6 @@ constexpr Duration kLookEvery = Duration::Millis(5);
 constexpr Duration kPingedMax = Duration::Seconds(12);
 // What a command takes at least in stepped time: replicas and subscribers have it by then, unless a fault is in the way.
 constexpr Duration kStep = Duration::Millis(1);
-// Below this, a lease (3/4 of the node timeout) is shorter than the 100 ms after which an idle primary renews it.
-constexpr Duration kLeaseLapsesBelow = Duration::Millis(134);
 constexpr const char* kClientsIp = "127.0.0.1";
 
 uint64_t EpochOf(const ServerHost& host) { return host.view()->self().config_epoch; }
@@ -202,12 +200,6 @@ absl::Status ServedCluster::Form(std::optional<WallTime> date) {
   const Instant deadline = now() + kFormMax;
   while (!over() && now() < deadline) world_.RunFor(kLookEvery);
   if (failed != nullptr) return absl::UnavailableError(failed->LastWords());
-  if (now() >= deadline && HasSyncReplicas() && node_timeout() < kLeaseLapsesBelow) {
-    return absl::InvalidArgumentError(fmt::format(
-        "a node timeout of {} ms is too short for synchronous replication: the primary's lease "
-        "ends before it is renewed, and a full sync needs the lease; use 200 ms or more",
-        node_timeout().millis()));
-  }
   if (now() >= deadline) return absl::UnavailableError("no cluster came to be: " + Unsettled());
   const Instant pinged_by = now() + kPingedMax;
   while (!single() && !(ShowsReplicas() && WitnessesVote() && PrimariesTakeWrites()) &&
