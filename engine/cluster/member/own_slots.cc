@@ -148,7 +148,13 @@ void OwnSlots::GiveUp(const SlotSet& slots, const NodeId& to, Instant now) {
   const ClusterNode* const target = context_.view->Find(to);
   const bool known = target != nullptr && target->is_primary();
   context_.view->SetHandsOver(true);  // SetOwner counts the votes
-  SetOwner(slots, known ? to : NodeId(), now);
+  SlotSet moved = slots;
+  // The order may be repeated after the target's successor has claimed them.
+  const ClusterNode* const successor =
+      known || target == nullptr ? nullptr : context_.view->Find(target->primary);
+  if (successor != nullptr && successor->shard != context_.self().shard)
+    moved -= ToSet(successor->slots);
+  SetOwner(moved, known ? to : NodeId(), now);
   // A replica that follows the target by now is no longer of the shard that has to ask for the outcome.
   if (context_.self().primary == to) return NoteOpenMoves();
   for (const SlotId slot : slots) {
