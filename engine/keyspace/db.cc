@@ -26,6 +26,11 @@ int64_t FieldExpiryOf(const Entry& entry) {
                           : entry.object()->FieldExpiryMs();
 }
 
+// False for short plain values, whose writes then save the calls that would do nothing.
+bool IsCountedApart(const Entry& entry) {
+  return entry.encoding() >= Encoding::kOutside || entry.IsCompressed();
+}
+
 // A compressed string between Take and Put. Expanding it could take a thousand times its memory, in a command that is never refused.
 class TakenString final : public Object {
  public:
@@ -226,7 +231,7 @@ void Db::Store(const Key& key, EntryRef found, const ValueView& value, int64_t d
     TellReads(key.bytes, nullptr);
     access = keyspace_->AccessOfNewKey(index_, key, access);
     Entry* entry = EntryBuilder::New(contents_.pool, key.bytes, deadline_ms, access, value);
-    contents_.AddOutside(*entry);
+    if (IsCountedApart(*entry)) contents_.AddOutside(*entry);
     contents_.tables.Insert(entry, key, entry->has_deadline());
     Reindex(key.bytes, kNoDeadline, FieldExpiryOf(*entry));
     keyspace_->events().Add(config::kNotifyNew, "new", index_, key.bytes);
@@ -235,14 +240,14 @@ void Db::Store(const Key& key, EntryRef found, const ValueView& value, int64_t d
   BeforeWrite(*found, found.at_);
   Entry* entry = found.entry_;
   const int64_t field_expiry_ms = FieldExpiryOf(*entry);
-  DropOutside(entry);
+  if (IsCountedApart(*entry)) DropOutside(entry);
   if (entry->has_deadline() != (deadline_ms != kNoDeadline) ||
       !EntryBuilder::Overwrite(entry, value)) {
     entry = Rebuild(found, value, deadline_ms);
   } else if (entry->has_deadline()) {
     EntryBuilder::OverwriteDeadline(entry, deadline_ms);
   }
-  contents_.AddOutside(*entry);
+  if (IsCountedApart(*entry)) contents_.AddOutside(*entry);
   Reindex(entry->key(), field_expiry_ms, FieldExpiryOf(*entry));
 }
 
