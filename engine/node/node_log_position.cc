@@ -124,8 +124,11 @@ void NodeReplication::OnStreamApplied() {
   }
   // The batch's effects may still be on their way to the journal. This arrives behind them, and before those of the next (J1).
   ++positions_in_flight_;
-  PostCall(executor, 0, [this, position = StreamPosition()]() mutable {
+  PostCall(executor, 0, [this, position = StreamPosition(), offset = stream_->offset()]() mutable {
     --positions_in_flight_;
+    // Without room the last mark moves on, which only delays an acknowledgement.
+    if (marks_.size() >= kMarksMax) marks_.pop_back();
+    marks_.push_back({log().appended(), offset});
     if (log().needs_position()) NoteLogPosition(std::move(position));
   });
 }

@@ -64,6 +64,8 @@ void NodeReplication::Attach(PrimaryStream& stream, std::function<void()> on_log
 void NodeReplication::OnEffects(DbIndex db, std::string_view resp) {
   if (stream_ == nullptr) return;
   stream_->Append(db, resp);
+  if (positions_in_flight_ > 0)
+    return;  // a replica's offset is ahead of its log: OnStreamApplied marks it
   const uint64_t log = persistence_.log().appended();
   const bool due = marks_.empty() || log - marks_.back().log >= kMarkBytes;
   if (due && marks_.size() < kMarksMax) marks_.push_back({log, stream_->offset()});
@@ -77,7 +79,8 @@ StreamOffset NodeReplication::LogSyncedOffset() {
     marks_.pop_front();
   }
   // Nothing is on its way to the disk: so is nothing of the stream.
-  if (log.synced() == log.appended()) synced_stream_ = stream_->offset();
+  if (log.synced() == log.appended() && positions_in_flight_ == 0)
+    synced_stream_ = stream_->offset();
   return synced_stream_;
 }
 
