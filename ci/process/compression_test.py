@@ -115,19 +115,28 @@ class Compression(PeerCase):
             self.assert_holds(server, values)
             self.assertLess(figure(server, "used_memory_dataset"), min(1.3 * stored, 12 * MB))
 
-    def test_short_commands_do_not_expand_more_than_fits(self):
+    def test_renamed_values_stay_compressed(self):
         server, keys = self.serve({**ON, "maxmemory": "16mb"}), [f"k{number}" for number in range(1200)]
         store(server, dict.fromkeys(keys, "a" * 65_000))
         server.ask("CONFIG", "SET", "value-compression", "no")
         pipeline(server.port, [command for key in keys for command in (["RENAME", key, key + "!"], ["MOVE", key + "!", 1])])
         self.assertEqual(figure(server, "compressed_values"), len(keys))
+
+    def test_changes_in_place_run_although_the_plain_values_do_not_fit(self):
+        server, keys = self.serve({**ON, "maxmemory": "16mb"}), [f"k{number}" for number in range(1200)]
         server.ask("CONFIG", "SET", "memory-limit", figure(server, "used_memory_rss") + 64 * MB)
-        with server.wire() as wire:
-            for some, reply in ((keys, "OOM"), (keys[:1] * 1200, "66200")):
-                for command in (["MULTI"], ["SELECT", 1], *(["APPEND", key + "!", "x"] for key in some)):
-                    wire.run(*command)
-                self.assertIn(reply, str(wire.run("EXEC")))
-        self.assertEqual(figure(server, "compressed_values"), len(keys) - 1)
+        value = "a" * 65_536
+        for commands, expected in (([["APPEND", key, "x"] for key in keys], value + "x"),
+                                   ([["SETBIT", key, 6, 1] for key in keys], "c" + value[1:]),
+                                   ([["BITFIELD", key, "SET", "u8", 0, 98] for key in keys], "b" + value[1:]),
+                                   ([["EVAL", "for i = 0, 1199 do redis.call('SETRANGE', 'k' .. i, 0, 'x') end", 0]], "x" + value[1:]),
+                                   ([["BITOP", "XOR", keys[-1], *keys]], "\0" * len(value))):
+            with self.subTest(commands[0][0]):
+                server.ask("FLUSHALL", "SYNC")
+                store(server, dict.fromkeys(keys, value))
+                pipeline(server.port, [["MULTI"], *commands, ["EXEC"]])
+                self.assert_holds(server, {keys[-1]: expected})
+                self.assertGreater(figure(server, "compressed_values"), 700)
 
     def test_flushall_frees_the_dictionaries(self):
         server = self.filled()

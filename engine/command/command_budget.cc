@@ -40,4 +40,9 @@ bool RefusesCopyOf(CommandContext& c, size_t first, size_t end) {
   return RefusesGrowth(c, 2 * bytes);  // the result is built first, and the key gets a copy
 }
 
+void FinishChangeInPlace(CommandContext& c, const Key& key) {
+  Db& db = c.DbFor(key);
+  if (db.TakeExpanded() && !c.node.AllowsExpansion(c.session.from_primary)) db.CompressAgain(key);
+}
+
 }  // namespace norn

@@ -45,4 +45,7 @@ bool RefusesStringLength(CommandContext& c, const Key& key, uint64_t length_byte
 // The same for a command whose result is as large as the largest of the keys from arg `first` to before `end`.
 bool RefusesCopyOf(CommandContext& c, size_t first, size_t end);
 
+// Call after Db::ResizeString, once the bytes are written. If that has expanded the string and memory is short, compresses it again.
+void FinishChangeInPlace(CommandContext& c, const Key& key);
+
 }  // namespace norn

@@ -199,6 +199,8 @@ class NodeControl {
   virtual std::unique_ptr<RequestBudget> NewBudget() { return std::make_unique<RequestBudget>(); }
   // Tells whether the process can afford that the data grows by so much in one step. Never parks.
   virtual bool AllowsGrowth(uint64_t /*bytes*/) { return true; }
+  // Tells whether a string that a command has just expanded may stay plain. Never parks.
+  virtual bool AllowsExpansion(bool /*from_primary*/) { return true; }
 
   // All or nothing, on every executor and shard when it returns. The error names the parameter and reason as CONFIG SET
   // replies it; Unavailable: not while the data is being loaded. `by_local_client`: asked from this machine. Requires: the caller

@@ -14,7 +14,10 @@ namespace {
 
 // Level 3 saves little more, and its tables take three times the memory.
 constexpr int kLevel = 2;
-constexpr int kAddressBits = 48;
+constexpr int kAddressBits = 45;
+constexpr uint64_t kAddressUnit = 8;
+static_assert(alignof(ValueDecoder) % kAddressUnit == 0);
+static_assert(kGrownBytesMax >> (64 - kAddressBits) == 0);
 constexpr size_t kHeaderBytes = sizeof(uint64_t);
 // RFC 8878: the magic number, no optional fields, a window of 256 KiB.
 constexpr std::string_view kFrameHeader("\x28\xb5\x2f\xfd\x00\x40", 6);
@@ -78,7 +81,7 @@ ValueEncoder::ValueEncoder() : context_(ZSTD_createCCtx()) {
 }
 
 std::string_view ValueEncoder::Encode(std::string_view plain, const ZstdDictionary* dictionary) {
-  CHECK(!plain.empty() && plain.size() <= kPlainBytesMax);
+  CHECK(!plain.empty() && plain.size() <= kGrownBytesMax);
   constexpr size_t kFrameAt =
       kHeaderBytes - kFrameHeader.size();  // our header overwrites the frame's
   const size_t capacity = ZSTD_compressBound(plain.size());
@@ -90,7 +93,9 @@ std::string_view ValueEncoder::Encode(std::string_view plain, const ZstdDictiona
       CheckedSize(ZSTD_compress2(context_.get(), frame, capacity, plain.data(), plain.size()));
   CHECK(kFrameHeader.starts_with(std::string_view(frame, kFrameHeader.size() - 1)));
   const uint64_t address =
-      dictionary == nullptr ? 0 : reinterpret_cast<uintptr_t>(dictionary->decoder_.get());
+      dictionary == nullptr
+          ? 0
+          : reinterpret_cast<uintptr_t>(dictionary->decoder_.get()) / kAddressUnit;
   CHECK(address >> kAddressBits == 0);
   const uint64_t header = address | (plain.size() - 1) << kAddressBits;
   std::memcpy(output_.data(), &header, kHeaderBytes);
@@ -102,8 +107,8 @@ size_t PlainLength(std::string_view compressed) {
 }
 
 const ValueDecoder* DecoderOf(std::string_view compressed) {
-  return reinterpret_cast<const ValueDecoder*>(HeaderOf(compressed) &
-                                               ((uint64_t{1} << kAddressBits) - 1));
+  const uint64_t address = HeaderOf(compressed) & ((uint64_t{1} << kAddressBits) - 1);
+  return reinterpret_cast<const ValueDecoder*>(address * kAddressUnit);
 }
 
 std::string_view Expand(std::string_view compressed, std::unique_ptr<char[]>& buffer) {

@@ -1,7 +1,7 @@
 #pragma once
 // The bytes of a compressed value. They hold an address, and never leave the process.
 //
-//     | 48 bits: the ValueDecoder, or 0 | 16 bits: plain length - 1 | a zstd frame without its header |
+//     | 45 bits: the ValueDecoder's address / 8, or 0 | 19 bits: plain length - 1 | a zstd frame without its header |
 
 #include <cstddef>
 #include <memory>
@@ -15,7 +15,10 @@ struct ZSTD_DDict_s;
 
 namespace norn::compression {
 
+// Longer values stay plain, since a read of any part expands the whole.
 inline constexpr size_t kPlainBytesMax = size_t{64} * 1024;
+// The same while memory is short: a compressed string may have grown since. With a dictionary it fills the window of a frame.
+inline constexpr size_t kGrownBytesMax = size_t{192} * 1024;
 
 struct ZstdDeleter {
   void operator()(ZSTD_CCtx_s* context) const;
@@ -52,7 +55,7 @@ class ValueEncoder {
  public:
   ValueEncoder();
 
-  // Requires 1 to kPlainBytesMax bytes; `dictionary` may be null. The result is valid until the next call.
+  // Requires 1 to kGrownBytesMax bytes; `dictionary` may be null. The result is valid until the next call.
   std::string_view Encode(std::string_view plain, const ZstdDictionary* dictionary);
 
  private:

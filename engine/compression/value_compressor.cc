@@ -166,7 +166,7 @@ bool ValueCompressor::WasUsed() {
 std::string_view ValueCompressor::Compress(std::string_view value, size_t bytes_max,
                                            const CompressionPolicy& policy) {
   CHECK(!value.empty());
-  if (value.size() > kPlainBytesMax) return {};
+  if (value.size() > policy.plain_bytes_max) return {};
   PerExecutor& here = Here();
   here.was_used = true;
   if (!here.encoder) {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/compression/value_codec.h"
 #include "engine/env/executor.h"
 
 namespace norn::compression {
@@ -19,11 +20,17 @@ class ValueCompressor;
 
 struct CompressionPolicy {
   bool on() const { return bytes_min != SIZE_MAX; }
+  CompressionPolicy ForShortage() const {
+    CompressionPolicy policy = *this;
+    policy.plain_bytes_max = kGrownBytesMax;
+    return policy;
+  }
 
   size_t bytes_min = SIZE_MAX;  // at least 1
   ValueCompressor* compressor = nullptr;
   uint64_t memory_bytes = UINT64_MAX;  // for all data; it limits the number of dictionaries
   bool forced = false;  // for tests: keep every result and every dictionary, whatever they save
+  uint32_t plain_bytes_max = kPlainBytesMax;
 };
 
 struct CompressorStats {

@@ -10,6 +10,7 @@
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/entry_builder.h"
 #include "engine/keyspace/entry_pool.h"
+#include "engine/keyspace/value_views.h"
 
 namespace norn {
 
@@ -26,22 +27,9 @@ class CompressedCopy {
 
   size_t UsedBytes() const { return sizeof(*this) + key_.size() + bytes_.size(); }
 
-  // The caller owns its block, if it has one.
-  ValueView NewValue() const {
-    ValueView value;
-    value.compressed = true;
-    if (bytes_.size() <= kEmbeddedBytesMax) {
-      value.embedded = bytes_;
-    } else {
-      value.encoding = Encoding::kOutside;
-      value.word = reinterpret_cast<uint64_t>(StringBlock::New(bytes_));
-    }
-    return value;
-  }
-
   // The entry equals the original, and is valid only during the call.
   void Visit(absl::FunctionRef<void(const Entry&)> visit) const {
-    const ValueView value = NewValue();
+    const ValueView value = CompressedView(bytes_);
     EntryPool pool;
     Entry* const entry = EntryBuilder::New(pool, key_, deadline_ms_, access_, value);
     visit(*entry);

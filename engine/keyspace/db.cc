@@ -1,50 +1,31 @@
-// Lookup, life and housekeeping of a database's keys; db_strings.cc has the strings.
-
 #include "engine/keyspace/db.h"
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
-#include "engine/keyspace/compressed_copy.h"
 #include "engine/keyspace/deleted_string.h"
 #include "engine/keyspace/keyspace.h"
-#include "engine/structs/timed_listpack.h"
+#include "engine/keyspace/value_views.h"
 
 namespace norn {
 namespace {
 
-static_assert(TimedListpack::kNoExpiry == kNoDeadline);
-
-// Returns the time under which the entry belongs in the index of field TTLs, or kNoDeadline.
-int64_t FieldExpiryOf(const Entry& entry) {
-  if (entry.type() != ValueType::kHash) return kNoDeadline;
-  return entry.IsPacked() ? TimedListpack(entry.packed()).earliest_ms()
-                          : entry.object()->FieldExpiryMs();
-}
+// A packed value that shrinks goes back into its entry only when it is well below what made it leave.
+constexpr size_t kReembedBytesMax = kEmbeddedBytesMax / 2;
 
 // False for short plain values, whose writes then save the calls that would do nothing.
 bool IsCountedApart(const Entry& entry) {
   return entry.encoding() >= Encoding::kOutside || entry.IsCompressed();
 }
 
-// A compressed string between Take and Put. Expanding it could take a thousand times its memory, in a command that is never refused.
-class TakenString final : public Object {
- public:
-  explicit TakenString(const Entry& entry) : copy_(entry) {}
-
-  const CompressedCopy& copy() const { return copy_; }
-  size_t UsedBytes() const override { return copy_.UsedBytes(); }
-  std::unique_ptr<Object> Copy() const override { return std::make_unique<TakenString>(*this); }
-  size_t FreeEffort() const override { return 1; }
-  bool FreeSome(size_t /*effort*/) override { return true; }
-
- private:
-  CompressedCopy copy_;
-};
+void ZeroFrom(std::span<char> bytes, size_t from) {
+  if (bytes.size() > from) std::memset(bytes.data() + from, 0, bytes.size() - from);
+}
 
 }  // namespace
 
@@ -251,14 +232,208 @@ void Db::Store(const Key& key, EntryRef found, const ValueView& value, int64_t d
   Reindex(entry->key(), field_expiry_ms, FieldExpiryOf(*entry));
 }
 
+// ---- strings ----
+
+void Db::SetString(const Key& key, std::string_view value, const SetStringOptions& options,
+                   const Moment& moment) {
+  SetString(key, FindForWrite(key, moment), value, options, moment);
+}
+
+void Db::SetString(const Key& key, EntryRef found, std::string_view value,
+                   const SetStringOptions& options, const Moment& moment) {
+  NoteChange(key);
+  int64_t deadline_ms = options.deadline_ms;
+  if (options.keep_deadline) deadline_ms = found ? found->deadline_ms() : kNoDeadline;
+  const uint32_t access = found ? 0 : InitialAccess(moment.now_ms, keyspace_->access_policy());
+  if (const std::optional<int64_t> integer = CanonicalInteger(value))
+    return Store(key, found, IntegerView(*integer), deadline_ms, access);
+  if (value.size() >= keyspace_->compression().bytes_min &&
+      StoreCompressed(key, found, value, deadline_ms, access, keyspace_->compression())) {
+    return;
+  }
+  if (value.size() <= kEmbeddedBytesMax) {
+    Store(key, found, EmbeddedView(value), deadline_ms, access);
+  } else if (!found || !OverwriteBlock(found, value, deadline_ms)) {
+    Store(key, found, BlockView(StringBlock::New(value)), deadline_ms, access);
+  }
+}
+
+void Db::SetBlock(const Key& key, EntryRef found, StringBlock* block,
+                  const SetStringOptions& options, const Moment& moment) {
+  CHECK(block->size_bytes > kEmbeddedBytesMax);
+  NoteChange(key);
+  int64_t deadline_ms = options.deadline_ms;
+  if (options.keep_deadline) deadline_ms = found ? found->deadline_ms() : kNoDeadline;
+  const uint32_t access = found ? 0 : InitialAccess(moment.now_ms, keyspace_->access_policy());
+  StoreOrCompress(key, found, BlockView(block), deadline_ms, access);
+}
+
+// A string that was changed in place is likely to be changed again.
+void Db::StoreOrCompress(const Key& key, EntryRef found, const ValueView& value,
+                         int64_t deadline_ms, uint32_t access) {
+  const compression::CompressionPolicy& policy = keyspace_->compression();
+  if (policy.on() && value.type == ValueType::kString && value.encoding != Encoding::kInt &&
+      !value.modified && !value.compressed) {
+    const std::string_view text =
+        value.encoding == Encoding::kOutside ? value.block()->view() : value.embedded;
+    if (text.size() >= policy.bytes_min &&
+        StoreCompressed(key, found, text, deadline_ms, access, policy))
+      return EntryBuilder::FreeOutside(value);
+  }
+  Store(key, found, value, deadline_ms, access);
+}
+
+bool Db::StoreCompressed(const Key& key, EntryRef found, std::string_view value,
+                         int64_t deadline_ms, uint32_t access,
+                         const compression::CompressionPolicy& policy) {
+  const std::string_view bytes =
+      policy.compressor->Compress(value, CompressedBytesMax(value.size()), policy);
+  if (bytes.empty()) return false;
+  Store(key, found, CompressedView(bytes), deadline_ms, access);
+  return true;
+}
+
+void Db::CompressAgain(const Key& key) {
+  const EntryRef found = FindAny(key);
+  if (!found || !found->IsString() || found->IsCompressed() ||
+      found->StringLength() <= kEmbeddedBytesMax)
+    return;
+  StoreCompressed(key, found, found->value().block()->view(), found->deadline_ms(), 0,
+                  keyspace_->compression().ForShortage());
+}
+
+// A long string over one in a block of the very size that it would get anyway: no allocation.
+bool Db::OverwriteBlock(EntryRef found, std::string_view value, int64_t deadline_ms) {
+  Entry* entry = found.entry_;
+  if (!entry->IsString() || entry->IsCompressed() || entry->encoding() != Encoding::kOutside)
+    return false;
+  if (entry->has_deadline() != (deadline_ms != kNoDeadline)) return false;
+  StringBlock* block = entry->value().block();
+  if (AllocationBytes(sizeof(StringBlock) + value.size()) != block->UsedBytes()) return false;
+  BeforeWrite(*found, found.at_);  // first: a snapshot may borrow the block
+  if (block->IsLent() && !NORN_PLANTED("lent-value")) return false;
+  std::memmove(block->bytes(), value.data(), value.size());
+  block->size_bytes = value.size();
+  EntryBuilder::Overwrite(entry, BlockView(block));
+  if (entry->has_deadline()) EntryBuilder::OverwriteDeadline(entry, deadline_ms);
+  return true;
+}
+
+void Db::SetInteger(const Key& key, EntryRef found, int64_t value) {
+  CHECK(found->IsString());
+  NoteChange(key);
+  Store(key, found, IntegerView(value), found->deadline_ms(), 0);
+}
+
+std::span<char> Db::ResizeString(const Key& key, EntryRef found, size_t size_bytes,
+                                 const Moment& moment) {
+  NoteChange(key);
+  has_expanded_ = found && found->IsCompressed();
+  if (!found) {
+    const uint32_t access = InitialAccess(moment.now_ms, keyspace_->access_policy());
+    Store(key, {}, EmbeddedView(""), kNoDeadline, access);
+    found = FindAny(key);
+  } else if (has_expanded_) {
+    StringScratch scratch;
+    Store(key, found, EmbeddedOrNewBlock(found->String(scratch)), found->deadline_ms(), 0);
+    found = FindAny(key);
+  }
+  CHECK(found->IsString());
+  BeforeWrite(*found, found.at_);
+  if (found->encoding() == Encoding::kOutside) return ResizeBlock(found, size_bytes);
+  return ResizeEmbedded(found, size_bytes);
+}
+
+std::span<char> Db::ResizeBlock(EntryRef found, size_t size_bytes) {
+  Entry* entry = found.entry_;
+  contents_.RemoveOutside(*entry);
+  StringBlock* block = entry->value().block();
+  const size_t old_bytes = block->size_bytes;
+  block = StringBlock::Resize(block, size_bytes);
+  EntryBuilder::SetWord(entry, reinterpret_cast<uint64_t>(block));
+  EntryBuilder::SetModified(entry);
+  contents_.AddOutside(*entry);
+  const std::span<char> bytes(block->bytes(), size_bytes);
+  ZeroFrom(bytes, old_bytes);
+  return bytes;
+}
+
+// From an embedded string or an integer to an embedded string or a block.
+std::span<char> Db::ResizeEmbedded(EntryRef found, size_t size_bytes) {
+  Entry* entry = found.entry_;
+  StringScratch scratch;
+  const std::string_view old = entry->String(scratch);
+  const size_t kept_bytes = std::min(old.size(), size_bytes);
+  if (size_bytes > kEmbeddedBytesMax) {
+    StringBlock* block = StringBlock::NewZeroed(size_bytes);
+    std::memcpy(block->bytes(), old.data(), kept_bytes);
+    entry = Rebuild(found, BlockView(block), entry->deadline_ms());
+    EntryBuilder::SetModified(entry);
+    contents_.AddOutside(*entry);
+    return {block->bytes(), size_bytes};
+  }
+  char resized[kEmbeddedBytesMax];
+  std::memcpy(resized, old.data(), kept_bytes);
+  ZeroFrom({resized, size_bytes}, kept_bytes);
+  ValueView view = EmbeddedView({resized, size_bytes});
+  view.modified = true;
+  if (!EntryBuilder::Overwrite(entry, view)) {
+    entry = Rebuild(found, view, entry->deadline_ms());
+  }
+  return EntryBuilder::EmbeddedBytes(entry);
+}
+
+// ---- packed values: a hash of five short fields costs one allocation, as a string does ----
+
+EntryRef Db::SetPacked(const Key& key, EntryRef found, ValueType type, std::string_view bytes,
+                       const Moment& moment) {
+  CHECK(type != ValueType::kString);
+  Store(key, found, EmbeddedOrNewBlock(bytes, type), kNoDeadline,
+        found ? 0 : InitialAccess(moment.now_ms, keyspace_->access_policy()));
+  return FindAny(key);
+}
+
+EntryRef Db::Pack(const Key& key, EntryRef found, std::string_view bytes) {
+  CHECK(!found->IsString());
+  Store(key, found, EmbeddedOrNewBlock(bytes, found->type()), found->deadline_ms(), 0);
+  return FindAny(key);
+}
+
+std::span<char> Db::SplicePacked(EntryRef* found, size_t at, size_t removed, size_t inserted) {
+  Entry* entry = found->entry_;
+  const std::string_view before = entry->packed();
+  CHECK(at + removed <= before.size());
+  const size_t size_bytes = before.size() - removed + inserted;
+  BeforeWrite(*entry, found->at_);
+  if (entry->encoding() == Encoding::kOutside && size_bytes > kReembedBytesMax) {
+    contents_.RemoveOutside(*entry);
+    StringBlock* const block = StringBlock::Splice(entry->value().block(), at, removed, inserted);
+    EntryBuilder::SetWord(entry, reinterpret_cast<uint64_t>(block));
+    contents_.AddOutside(*entry);
+    return {block->bytes(), size_bytes};
+  }
+  if (size_bytes > kEmbeddedBytesMax) {
+    StringBlock* block = StringBlock::New(size_bytes);
+    CopyAround(before, at, removed, inserted, block->bytes());
+    found->entry_ = Rebuild(*found, BlockView(block, entry->type()), entry->deadline_ms());
+    contents_.AddOutside(*found->entry_);
+    return {block->bytes(), size_bytes};
+  }
+  char spliced[kEmbeddedBytesMax] = {};
+  CopyAround(before, at, removed, inserted, spliced);
+  DropOutside(entry);
+  const ValueView view = EmbeddedView({spliced, size_bytes}, entry->type());
+  if (!EntryBuilder::Overwrite(entry, view)) {
+    found->entry_ = Rebuild(*found, view, entry->deadline_ms());
+  }
+  return EntryBuilder::EmbeddedBytes(found->entry_);
+}
+
 // ---- objects ----
 
 EntryRef Db::SetObject(const Key& key, EntryRef found, ValueType type,
                        std::unique_ptr<Object> object, const Moment& moment) {
-  ValueView value;
-  value.type = type;
-  value.encoding = Encoding::kObject;
-  value.word = reinterpret_cast<uint64_t>(object.release());
+  const ValueView value = ObjectView(std::move(object), type);
   Store(key, found, value, kNoDeadline, InitialAccess(moment.now_ms, keyspace_->access_policy()));
   return FindAny(key);
 }
@@ -285,10 +460,7 @@ void Db::ChangeLabels(EntryRef found, absl::FunctionRef<void(Object&)> change) {
 EntryRef Db::Unpack(EntryRef found, std::unique_ptr<Object> object) {
   CHECK(found->IsPacked());
   Entry* entry = found.entry_;
-  ValueView value;
-  value.type = entry->type();
-  value.encoding = Encoding::kObject;
-  value.word = reinterpret_cast<uint64_t>(object.release());
+  const ValueView value = ObjectView(std::move(object), entry->type());
   BeforeWrite(*entry, found.at_);
   const int64_t field_expiry_ms = FieldExpiryOf(*entry);
   DropOutside(entry);
@@ -300,109 +472,29 @@ EntryRef Db::Unpack(EntryRef found, std::unique_ptr<Object> object) {
 
 // ---- values between keys ----
 
-DetachedValue::DetachedValue(DetachedValue&& other) noexcept { *this = std::move(other); }
-
-DetachedValue& DetachedValue::operator=(DetachedValue&& other) noexcept {
-  std::swap(type_, other.type_);
-  std::swap(encoding_, other.encoding_);
-  std::swap(modified_, other.modified_);
-  std::swap(access_, other.access_);
-  std::swap(embedded_, other.embedded_);
-  std::swap(word_, other.word_);
-  return *this;
-}
-
-DetachedValue::~DetachedValue() { EntryBuilder::FreeOutside(View()); }
-
-ValueView DetachedValue::View() const {
-  ValueView view;
-  view.type = type_;
-  view.encoding = encoding_;
-  view.modified = modified_;
-  view.embedded = embedded_;
-  view.word = word_;
-  return view;
-}
-
-DetachedValue DetachedValue::OfObject(ValueType type, std::unique_ptr<Object> object) {
-  DetachedValue value;
-  value.type_ = type;
-  value.encoding_ = Encoding::kObject;
-  value.word_ = reinterpret_cast<uint64_t>(object.release());
-  return value;
-}
-
 DetachedValue Db::Take(const Key& key, EntryRef found) {
-  if (found->IsCompressed()) {
-    DetachedValue taken =
-        DetachedValue::OfObject(ValueType::kString, std::make_unique<TakenString>(*found));
-    taken.access_ = found->access();
-    keyspace_->NoteKeyChange(index_, key.bytes);
-    Remove(found, Table::kMayShrink);
-    return taken;
-  }
   BeforeObjectWrite(found);
-  const ValueView view = found->value();
-  DetachedValue value;
-  value.type_ = view.type;
-  value.encoding_ = view.encoding;
-  value.modified_ = view.modified;
-  value.access_ = found->access();
-  value.embedded_ = view.embedded;
-  value.word_ = view.word;
+  DetachedValue value = DetachedValue::TakeFrom(*found);
   keyspace_->NoteKeyChange(index_, key.bytes);
   Reindex(key.bytes, FieldExpiryOf(*found), kNoDeadline);
   contents_.RemoveOutside(*found);
-  if (view.encoding == Encoding::kOutside && view.block()->IsLent()) {
-    // It stays with this shard, which gets the loans back.
-    value.word_ = reinterpret_cast<uint64_t>(StringBlock::New(view.block()->view()));
-    StringBlock::Free(view.block());
-  }
   keyspace_->BeforeKeyCountChange();
   contents_.tables.Erase(*found, found.at_);
   EntryBuilder::FreeShell(contents_.pool, found.entry_);
   return value;
 }
 
-DetachedValue Db::Copy(EntryRef found) const {
-  if (found->IsCompressed()) {
-    StringScratch scratch;
-    DetachedValue plain = DetachedValue::String(found->String(scratch));
-    plain.access_ = found->access();
-    return plain;
-  }
-  const ValueView view = found->value();
-  DetachedValue value;
-  value.type_ = view.type;
-  value.modified_ = view.modified;
-  value.access_ = found->access();
-  value.embedded_ = view.embedded;
-  if (view.encoding == Encoding::kOutside) {
-    value.word_ = reinterpret_cast<uint64_t>(StringBlock::New(view.block()->view()));
-  } else if (view.encoding == Encoding::kObject) {
-    value.word_ = reinterpret_cast<uint64_t>(view.object()->Copy().release());
-  } else {
-    value.word_ = view.word;
-  }
-  value.encoding_ = view.encoding;
-  return value;
-}
-
 void Db::Put(const Key& key, DetachedValue value, int64_t deadline_ms, const Moment& moment) {
   const EntryRef found = Lookup(key, moment);
   NoteChange(key);
-  if (found) found.entry_->set_access(value.access_);
-  if (value.type_ == ValueType::kString && value.encoding_ == Encoding::kObject) {
-    const auto& taken = static_cast<const TakenString&>(*value.View().object());
-    return Store(key, found, taken.copy().NewValue(), deadline_ms, value.access_);
-  }
-  StoreOrCompress(key, found, value.View(), deadline_ms, value.access_);
-  value.encoding_ = Encoding::kEmbedded;  // what it owned is the entry's now
+  if (found) found.entry_->set_access(value.access());
+  StoreOrCompress(key, found, value.View(), deadline_ms, value.access());
+  value.Release();
 }
 
 bool Db::Load(const Key& key, DetachedValue value, int64_t deadline_ms, OnDuplicate on_duplicate) {
-  if (!Load(key, value.View(), value.access_, deadline_ms, on_duplicate)) return false;
-  value.encoding_ = Encoding::kEmbedded;  // what it owned is the entry's now
+  if (!Load(key, value.View(), value.access(), deadline_ms, on_duplicate)) return false;
+  value.Release();
   return true;
 }
 
@@ -449,8 +541,7 @@ void Db::Clear(Free when) {
   DbContents old(std::move(contents_));
   old.held = &keyspace_->held();
   expire_walk_ = {};
-  expiry_pass_ = {};
-  average_ttl_ms_ = 0;
+  expiry_ = {};
   const bool snapshot_needs_it = old.tables.snapshot_running();
   if (when == Free::kLater || snapshot_needs_it) keyspace_->reclaimer().Discard(std::move(old));
 }
@@ -530,27 +621,15 @@ EntryRef Db::Random(Prng& prng, const Moment& moment) {
   }
 }
 
-bool Db::IsUnchangedSince(const ExpiryPass& pass) const {
-  return pass.changes == keyspace_->stats().changes && pass.deadlines == DeadlineCount();
-}
-
-void Db::EndExpiryPass(int64_t now_ms) {
-  // The next pass comes by then anyway: it keeps the average TTL current, and finds what a table that shrank has hidden from this one.
-  constexpr int64_t kPassIntervalMaxMs = 10'000;
-  ExpiryPass& pass = expiry_pass_;
-  if (pass.met == 0 || !IsUnchangedSince(pass)) return;
-  pass.complete = true;
-  pass.earliest_ms = std::min(pass.earliest_ms, now_ms + kPassIntervalMaxMs);
-  average_ttl_ms_ =
-      pass.deadline_sum_ms / static_cast<double>(pass.met) - static_cast<double>(now_ms);
+ExpiryForecast::Version Db::ExpiryVersion() const {
+  return {.changes = keyspace_->stats().changes, .deadlines = DeadlineCount()};
 }
 
 int64_t Db::NextExpiryMs() const {
   const std::optional<FieldExpiryIndex::Item> field = contents_.field_expiry.Next(std::nullopt);
   const int64_t of_fields_ms = field ? field->time_ms() : INT64_MAX;
   if (DeadlineCount() == 0) return of_fields_ms;
-  if (!expiry_pass_.complete || !IsUnchangedSince(expiry_pass_)) return 0;
-  return std::min(of_fields_ms, expiry_pass_.earliest_ms);
+  return std::min(of_fields_ms, expiry_.NextPassMs(ExpiryVersion()));
 }
 
 size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
@@ -559,9 +638,7 @@ size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
   double ttl_sum_ms = 0;  // deadlines may be near the end of int64
   bool went_round = false;
   while (buckets > 0 && DeadlineCount() > 0 && !went_round) {
-    if (expire_walk_.AtStart()) {
-      expiry_pass_ = {.changes = keyspace_->stats().changes, .deadlines = DeadlineCount()};
-    }
+    if (expire_walk_.AtStart()) expiry_.BeginPass(ExpiryVersion());
     std::array<EntryRef, 7 * kLinesAtOnce> due;
     size_t due_count = 0;
     const size_t work = contents_.tables.VisitMarked(
@@ -573,9 +650,7 @@ size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
             due[due_count++] = EntryRef(&entry, at);
           } else {
             ttl_sum_ms += static_cast<double>(entry.deadline_ms()) - static_cast<double>(now_ms);
-            expiry_pass_.earliest_ms = std::min(expiry_pass_.earliest_ms, entry.deadline_ms());
-            expiry_pass_.deadline_sum_ms += static_cast<double>(entry.deadline_ms());
-            ++expiry_pass_.met;
+            expiry_.Add(entry.deadline_ms());
           }
         });
     const SlotId slot = due_count == 0 ? SlotId() : contents_.tables.SlotOf(*due[0]);
@@ -585,15 +660,12 @@ size_t Db::ExpireSome(size_t buckets, int64_t now_ms) {
     buckets -= std::min(buckets, work);
     went_round = expire_walk_.AtStart();
   }
-  if (met > deleted) {
-    const double mean_ms = ttl_sum_ms / static_cast<double>(met - deleted);
-    average_ttl_ms_ = average_ttl_ms_ == 0 ? mean_ms : average_ttl_ms_ * 0.98 + mean_ms * 0.02;
-  }
+  if (met > deleted) expiry_.EndStep(ttl_sum_ms / static_cast<double>(met - deleted));
   if (met > 0) {
     double& stale = keyspace_->stats().expired_stale_percent;
     stale = stale * 0.95 + 100.0 * static_cast<double>(deleted) / static_cast<double>(met) * 0.05;
   }
-  if (went_round) EndExpiryPass(now_ms);
+  if (went_round) expiry_.EndPass(ExpiryVersion(), now_ms);
   return deleted;
 }
 
@@ -619,35 +691,7 @@ size_t Db::PlainBytesOf(const Entry& entry) const {
 }
 
 void Db::CheckInvariants() const {
-  contents_.tables.CheckInvariants();
-  contents_.pool.CheckInvariants();
-  uint64_t entry_bytes = 0, outside_bytes = 0, outside_count = 0, deadlines = 0, timed = 0;
-  CompressedSums compressed;
-  SumsByType named_sums;
-  const auto add = [&](const Entry& entry) {
-    if (entry.IsCompressed()) compressed.Add(entry);
-    entry_bytes += entry.SizeBytes();
-    outside_bytes += entry.OutsideBytes();
-    outside_count += entry.encoding() >= Encoding::kOutside ? 1 : 0;
-    if (entry.type() == ValueType::kNamed) named_sums.Add(entry.object()->Sums());
-    const int64_t field_expiry_ms = FieldExpiryOf(entry);
-    if (field_expiry_ms == kNoDeadline) return;
-    CHECK(contents_.field_expiry.Contains({field_expiry_ms, keyspace_->MakeKey(entry.key())}));
-    ++timed;
-  };
-  ForEach([&](const Entry& entry) {
-    add(entry);
-    deadlines += entry.has_deadline() ? 1 : 0;
-  });
-  if (contents_.tables.slots() != nullptr) contents_.tables.slots()->ForEachDetached(add);
-  CHECK(entry_bytes == contents_.pool.UsedBytes());
-  CHECK(outside_bytes == contents_.outside_bytes);
-  CHECK(outside_count == contents_.outside_count);
-  CHECK(named_sums == contents_.named_sums);
-  CHECK(compressed == contents_.compressed);
-  CHECK(deadlines == DeadlineCount());
-  CHECK(timed == TimedObjectCount());
-  contents_.field_expiry.CheckInvariants();
+  contents_.CheckInvariants([this](std::string_view key) { return keyspace_->MakeKey(key); });
 }
 
 }  // namespace norn

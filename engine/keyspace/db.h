@@ -13,19 +13,22 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "engine/base/ids.h"
 #include "engine/base/prng.h"
+#include "engine/compression/value_compressor.h"
 #include "engine/keyspace/db_contents.h"
+#include "engine/keyspace/detached_value.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/entry_tables.h"
+#include "engine/keyspace/expiry_forecast.h"
 #include "engine/keyspace/key_map.h"
 
 namespace norn {
 
 class Keyspace;
-class WorkPace;
 
 // What a command knows about now; read from the clock once a batch or command and passed down.
 struct Moment {
@@ -60,42 +63,6 @@ class EntryRef {
 
   Entry* entry_ = nullptr;
   EntryTables::Position at_;
-};
-
-// A value without a key: on its way between keys (RENAME, COPY, MOVE across databases and shards), or just read from a file.
-// Owns an outside value, and is never compressed. Carries the access bits along.
-class DetachedValue {
- public:
-  DetachedValue() = default;
-  // Stored as Db::SetString would: as an integer when canonical.
-  static DetachedValue String(std::string_view value);
-  // The same; a long one is copied in pieces.
-  static DetachedValue String(std::string_view value, WorkPace& pace);
-  // A long string, whose bytes the caller writes to `*bytes`.
-  static DetachedValue UnsetString(size_t size_bytes, char** bytes);
-  static DetachedValue Integer(int64_t value);
-  // A listpack or intset that is a value of that type.
-  static DetachedValue Packed(ValueType type, std::string_view bytes);
-  static DetachedValue OfObject(ValueType type, std::unique_ptr<Object> object);
-  DetachedValue(DetachedValue&& other) noexcept;
-  DetachedValue& operator=(DetachedValue&& other) noexcept;
-  ~DetachedValue();
-
-  ValueType type() const { return type_; }
-  uint32_t access() const { return access_; }
-  void set_access(uint32_t access) { access_ = access; }
-  // Dies with the value.
-  ValueView View() const;
-
- private:
-  friend class Db;
-
-  ValueType type_ = ValueType::kString;
-  Encoding encoding_ = Encoding::kEmbedded;
-  bool modified_ = false;
-  uint32_t access_ = 0;
-  std::string embedded_;
-  uint64_t word_ = 0;
 };
 
 struct SetStringOptions {
@@ -140,6 +107,10 @@ class Db {
   // it for writing until the next call. An empty `found` creates the key without deadline.
   std::span<char> ResizeString(const Key& key, EntryRef found, size_t size_bytes,
                                const Moment& moment);
+  // Tells, once, whether the last ResizeString has expanded a compressed string.
+  bool TakeExpanded() { return std::exchange(has_expanded_, false); }
+  // Compresses such a string after its change, even if the policy is off by now. Not a change.
+  void CompressAgain(const Key& key);
 
   // ---- packed values: small lists, sets, hashes and sorted sets, as bytes like a string's ----
   // What follows up to NoteChanges is not yet a change: one operation may take several of these steps, or end as it began.
@@ -185,7 +156,7 @@ class Db {
   // RENAME, MOVE, COPY: the value without its key. Take erases the key; Copy leaves it. Put stores it under `key` with
   // `deadline_ms`, replacing what is there. Take is not counted as a change of its own, Put is.
   DetachedValue Take(const Key& key, EntryRef found);
-  DetachedValue Copy(EntryRef found) const;
+  DetachedValue Copy(EntryRef found) const { return DetachedValue::CopyOf(*found); }
   void Put(const Key& key, DetachedValue value, int64_t deadline_ms, const Moment& moment);
   // Puts what a snapshot holds into a keyspace that nobody uses yet: not a change, nothing is counted or watched. A key that
   // is there already is replaced, or nothing is done and the answer is false.
@@ -240,7 +211,7 @@ class Db {
   // Returns the unix time from which it is worth looking for expired keys or fields; INT64_MAX: never, unless the database changes.
   int64_t NextExpiryMs() const;
   // Mean remaining life in ms of what ExpireSome met lately; INFO's avg_ttl.
-  int64_t AverageTtlMs() const { return static_cast<int64_t>(average_ttl_ms_); }
+  int64_t AverageTtlMs() const { return expiry_.average_ttl_ms(); }
   // Hashes with field TTLs. Those of a cleared slot count until they are freed.
   size_t TimedObjectCount() const { return contents_.field_expiry.size(); }
   const FieldExpiryIndex& field_expiry() const { return contents_.field_expiry; }
@@ -288,19 +259,7 @@ class Db {
   friend class Defragmenter;
   friend class Keyspace;
 
-  // What ExpireSome has met since it last began to go round the table.
-  struct ExpiryPass {
-    // Both as they were at its start. While they stay so, no TTL has changed.
-    uint64_t changes = 0;
-    size_t deadlines = 0;
-    int64_t earliest_ms = INT64_MAX;
-    double deadline_sum_ms = 0;
-    size_t met = 0;
-    bool complete = false;
-  };
-
-  bool IsUnchangedSince(const ExpiryPass& pass) const;
-  void EndExpiryPass(int64_t now_ms);
+  ExpiryForecast::Version ExpiryVersion() const;
   EntryRef Lookup(const Key& key, const Moment& moment);
   void Touch(Entry* entry, int64_t now_ms);
   void NoteChange(const Key& key) { NoteChanges(key, 1); }
@@ -325,9 +284,9 @@ class Db {
   // As Store, but compresses a string where the policy says so.
   void StoreOrCompress(const Key& key, EntryRef found, const ValueView& value, int64_t deadline_ms,
                        uint32_t access);
-  // Returns false, and stores nothing, if the value is to stay plain. Requires that it is long enough for the policy.
+  // Returns false, and stores nothing, if the value is to stay plain.
   bool StoreCompressed(const Key& key, EntryRef found, std::string_view value, int64_t deadline_ms,
-                       uint32_t access);
+                       uint32_t access, const compression::CompressionPolicy& policy);
   // A new entry in the place of the old one, whose own memory goes; outside values are the caller's.
   Entry* Rebuild(EntryRef found, const ValueView& value, int64_t deadline_ms);
   // Frees the outside value, if any, and accounts for it. The entry still shows it: overwrite or free that next.
@@ -337,15 +296,14 @@ class Db {
   bool OverwriteBlock(EntryRef found, std::string_view value, int64_t deadline_ms);
   std::span<char> ResizeBlock(EntryRef found, size_t size_bytes);
   std::span<char> ResizeEmbedded(EntryRef found, size_t size_bytes);
-  std::span<char> SpliceBlock(EntryRef* found, size_t at, size_t removed, size_t inserted);
 
   Keyspace* keyspace_;
   DbIndex index_;
+  bool has_expanded_ = false;
   DbContents contents_;
   MarkedWalk expire_walk_;
   std::optional<FieldExpiryIndex::Item> field_expiry_cursor_;
-  double average_ttl_ms_ = 0;
-  ExpiryPass expiry_pass_;
+  ExpiryForecast expiry_;
 };
 
 }  // namespace norn

@@ -41,6 +41,7 @@ class DbCompressionTest : public testing::Test {
         return db.Put(keyspace.MakeKey(other), db.Copy(found), 99, {});
       case 5:
         db.ResizeString(key, found, found->StringLength() + 1, {}).back() = '+';
+        if (db.TakeExpanded() && prng.OneIn(2)) db.CompressAgain(key);
         return;
       case 6:
         db.Load(key, DetachedValue::String(value), kNoDeadline, Db::OnDuplicate::kReplace);
@@ -100,6 +101,24 @@ TEST_F(DbCompressionTest, ASnapshotKeepsItsDictionaryPastAFlush) {
   compressing_.ReclaimSome(SIZE_MAX);
   compressor_.Tick();
   EXPECT_EQ(compressor_.Stats().dictionaries, 0U);
+}
+
+TEST_F(DbCompressionTest, AStringThatHasGrownIsCompressedAgain) {
+  Prng prng(1);
+  const Key key = compressing_.MakeKey("key");
+  for (int i = 0; i < 1000; ++i) db_.SetString(key, compression::RecordOfKind(1, prng), {}, {});
+  std::string text = TextOf(*db_.FindAny(key));
+  for (const size_t length : {compression::kPlainBytesMax + 1, compression::kGrownBytesMax,
+                              compression::kGrownBytesMax + 1}) {
+    while (text.size() < length) text += compression::RecordOfKind(1, prng);
+    text.resize(length);
+    text.copy(db_.ResizeString(key, db_.FindAny(key), length, {}).data(), length);
+    ASSERT_TRUE(db_.TakeExpanded());
+    db_.CompressAgain(key);
+    EXPECT_EQ(db_.FindAny(key)->IsCompressed(), length <= compression::kGrownBytesMax);
+    EXPECT_TRUE(TextOf(*db_.FindAny(key)) == text);
+    db_.CheckInvariants();
+  }
 }
 
 TEST_F(DbCompressionTest, AResultMustSaveAnEighthAfterRounding) {

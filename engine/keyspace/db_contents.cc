@@ -62,4 +62,37 @@ bool DbContents::FreeSome(size_t effort, std::vector<std::unique_ptr<Object>>* l
   return pool.DropSome(effort);
 }
 
+void DbContents::CheckInvariants(absl::FunctionRef<Key(std::string_view)> make_key) const {
+  tables.CheckInvariants();
+  pool.CheckInvariants();
+  uint64_t entry_bytes = 0, found_outside_bytes = 0, found_outside_count = 0, deadlines = 0,
+           timed = 0;
+  CompressedSums found_compressed;
+  SumsByType found_named_sums;
+  const auto add = [&](const Entry& entry) {
+    if (entry.IsCompressed()) found_compressed.Add(entry);
+    entry_bytes += entry.SizeBytes();
+    found_outside_bytes += entry.OutsideBytes();
+    found_outside_count += entry.encoding() >= Encoding::kOutside ? 1 : 0;
+    if (entry.type() == ValueType::kNamed) found_named_sums.Add(entry.object()->Sums());
+    const int64_t field_expiry_ms = FieldExpiryOf(entry);
+    if (field_expiry_ms == kNoDeadline) return;
+    CHECK(field_expiry.Contains({field_expiry_ms, make_key(entry.key())}));
+    ++timed;
+  };
+  tables.ForEach([&](const Entry& entry) {
+    add(entry);
+    deadlines += entry.has_deadline() ? 1 : 0;
+  });
+  if (tables.slots() != nullptr) tables.slots()->ForEachDetached(add);
+  CHECK(entry_bytes == pool.UsedBytes());
+  CHECK(found_outside_bytes == outside_bytes);
+  CHECK(found_outside_count == outside_count);
+  CHECK(found_named_sums == named_sums);
+  CHECK(found_compressed == compressed);
+  CHECK(deadlines == tables.marked_size());
+  CHECK(timed == field_expiry.size());
+  field_expiry.CheckInvariants();
+}
+
 }  // namespace norn

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "engine/compression/dictionary_refs.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/entry_builder.h"
@@ -16,8 +17,18 @@
 #include "engine/keyspace/held_values.h"
 #include "engine/keyspace/label_index.h"
 #include "engine/keyspace/object_sums.h"
+#include "engine/structs/timed_listpack.h"
 
 namespace norn {
+
+static_assert(TimedListpack::kNoExpiry == kNoDeadline);
+
+// Returns the time under which the entry belongs in the index of field TTLs, or kNoDeadline.
+inline int64_t FieldExpiryOf(const Entry& entry) {
+  if (entry.type() != ValueType::kHash) return kNoDeadline;
+  return entry.IsPacked() ? TimedListpack(entry.packed()).earliest_ms()
+                          : entry.object()->FieldExpiryMs();
+}
 
 // The compressed strings, and their memory without the keys.
 struct CompressedSums {
@@ -87,6 +98,9 @@ struct DbContents {
   // Frees in steps of about `effort` allocations; true when nothing is left. Nothing else may be done with it then. A
   // snapshot of the table ends. With `later`, objects of many allocations go there instead of being freed.
   bool FreeSome(size_t effort, std::vector<std::unique_ptr<Object>>* later = nullptr);
+
+  // Counts everything again, and compares it with the sums and indexes.
+  void CheckInvariants(absl::FunctionRef<Key(std::string_view)> make_key) const;
 
   EntryPool pool;
   EntryTables tables;

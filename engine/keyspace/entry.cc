@@ -55,7 +55,12 @@ StringBlock* StringBlock::New(std::string_view value) {
 }
 
 StringBlock* StringBlock::Resize(StringBlock* block, size_t size_bytes) {
-  CHECK(!block->IsLent());  // L1
+  if (block->IsLent()) {  // L1
+    StringBlock* const copy = New(size_bytes);
+    CopyBytes(copy->bytes(), block->view().substr(0, size_bytes));
+    Free(block);
+    return copy;
+  }
   if (const size_t capacity = block->capacity_bytes(); size_bytes > capacity) {
     // A long one less, in proportion: what it has ahead counts towards maxmemory.
     const size_t part = capacity < kLongBytes ? 4 : 16;
@@ -64,6 +69,27 @@ StringBlock* StringBlock::Resize(StringBlock* block, size_t size_bytes) {
     return InitBlock(std::realloc(block, allocation), allocation, size_bytes);
   }
   block->size_bytes = size_bytes;
+  return block;
+}
+
+void CopyAround(std::string_view before, size_t at, size_t removed, size_t inserted, char* to) {
+  std::memcpy(to, before.data(), at);
+  std::memcpy(to + at + inserted, before.data() + at + removed, before.size() - at - removed);
+}
+
+StringBlock* StringBlock::Splice(StringBlock* block, size_t at, size_t removed, size_t inserted) {
+  const size_t behind = block->size_bytes - at - removed;
+  const size_t size_bytes = at + inserted + behind;
+  const size_t wanted_bytes = AllocationBytes(sizeof(StringBlock) + size_bytes);
+  if (wanted_bytes < block->UsedBytes() / 2 || size_bytes > block->capacity_bytes()) {
+    StringBlock* resized = New(size_bytes);
+    CopyAround(block->view(), at, removed, inserted, resized->bytes());
+    Free(block);
+    block = resized;
+  } else {
+    std::memmove(block->bytes() + at + inserted, block->bytes() + at + removed, behind);
+    block->size_bytes = size_bytes;
+  }
   return block;
 }
 

@@ -92,11 +92,16 @@ struct StringBlock {
   // Makes room for `size_bytes` and sets the size; keeps what was there, does not set what is new. Grows by a quarter at
   // least, so that a string built by appending is copied a constant number of times a byte.
   static StringBlock* Resize(StringBlock* block, size_t size_bytes);
+  // Puts `inserted` bytes, not set, in the place of the `removed` bytes at `at`. For packed values, which are never lent.
+  static StringBlock* Splice(StringBlock* block, size_t at, size_t removed, size_t inserted);
   static void Free(StringBlock* block);
   // One of its loans is over.
   static void TakeBack(StringBlock* block);
 };
 static_assert(sizeof(StringBlock) == 8);
+
+// Copies `before`, with a gap of `inserted` bytes in the place of the `removed` bytes at `at`.
+void CopyAround(std::string_view before, size_t at, size_t removed, size_t inserted, char* to);
 
 // Returns the memory of a string of this length, in its entry or outside.
 constexpr size_t StringMemoryBytes(size_t length) {

@@ -84,7 +84,7 @@ void Keyspace::Adopt(Keyspace& staged) {
     if (staged.dbs_[i] == nullptr) continue;
     dbs_[i] = std::move(staged.dbs_[i]);
     dbs_[i]->keyspace_ = this;
-    dbs_[i]->expiry_pass_ = {};
+    dbs_[i]->expiry_.DiscardPass();
     databases_used_ = std::max(databases_used_, i + 1);
   }
 }
@@ -94,7 +94,7 @@ void Keyspace::set_hidden_slots(std::vector<bool> by_slot) {
   BeforeKeyCountChange();
   hidden_slots_ = std::move(by_slot);
   for (const auto& db : UsedDbs()) {
-    if (db != nullptr) db->expiry_pass_ = {};  // it has not met the keys that were hidden
+    if (db != nullptr) db->expiry_.DiscardPass();  // it has not met the keys that were hidden
   }
 }
 

@@ -255,6 +255,10 @@ std::unique_ptr<RequestBudget> Node::NewBudget() {
 
 bool Node::AllowsGrowth(uint64_t bytes) { return BudgetAllowsGrowth(Here().state, bytes); }
 
+bool Node::AllowsExpansion(bool from_primary) {
+  return BudgetAllowsExpansion(Here().state, from_primary);
+}
+
 void Node::WarnOnce(const InexactSet& used) {
   if (used.empty()) return;
   env::Executor& executor = env_.executor();

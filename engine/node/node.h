@@ -181,6 +181,7 @@ class Node : public NodeControl {
   ReplicationControl& replication() override { return *replication_; }
   std::unique_ptr<RequestBudget> NewBudget() override;
   bool AllowsGrowth(uint64_t bytes) override;
+  bool AllowsExpansion(bool from_primary) override;
   void WarnOnce(const InexactSet& used) override;
   void NoteUnreplicatedChange() override { node_replication_->NoteUnreplicatedChange(); }
   MigrationControl& migration() override { return *parts_.migration[env_.executor().Current()]; }

@@ -70,6 +70,7 @@ class YieldingSource : public persist::ByteSource {
 // Stores the strings again, with the dictionaries that were learned since. Parks.
 void Recompress(Keyspace& keyspace, env::Executor& executor) {
   constexpr size_t kKeysAtOnce = 64;
+  keyspace.set_compression(keyspace.compression().ForShortage());
   for (uint32_t index = 0; index < keyspace.databases_used(); ++index) {
     Db* const db = keyspace.FindDb(DbIndex{index});
     if (db == nullptr) continue;
@@ -78,7 +79,7 @@ void Recompress(Keyspace& keyspace, env::Executor& executor) {
       std::vector<std::string> names;
       cursor = db->Scan(cursor, kKeysAtOnce, [&](const Entry& entry) {
         const size_t length = entry.IsString() ? entry.StringLength() : 0;
-        if (length >= keyspace.compression().bytes_min && length <= compression::kPlainBytesMax)
+        if (length >= keyspace.compression().bytes_min && length <= compression::kGrownBytesMax)
           names.emplace_back(entry.key());
       });
       for (const std::string& name : names) {

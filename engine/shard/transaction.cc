@@ -3,9 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <memory>
-#include <set>
 #include <span>
 #include <utility>
 
@@ -169,29 +167,6 @@ void RunQueue(std::vector<QueuedWords>& queue, CommandGroup& group, Session& ses
   }
 }
 
-// Returns the plain size of the compressed strings that the queue changes in place. Requires their tokens.
-uint64_t ExpandedBytes(const std::vector<QueuedWords>& queue, DbIndex db, ExecutorState& state) {
-  constexpr auto kInPlace = std::to_array<std::string_view>(
-      {"append", "setrange", "setbit", "bitfield", "pfadd", "pfcount", "pfmerge"});
-  if (state.compressor == nullptr || !state.compressor->WasUsed()) return 0;
-  std::set<std::pair<uint32_t, std::string_view>> counted;
-  uint64_t bytes = 0;
-  for (const QueuedWords& queued : queue) {
-    const CommandRef command = queued.Ref();
-    if (command.spec->Has(kSelectsDb)) {
-      const int64_t index = ParseInt64(command.words[1]).value_or(-1);
-      if (index >= 0 && index < state.keyspaces[0]->database_count())
-        db = DbIndex{static_cast<uint32_t>(index)};
-    }
-    if (std::ranges::count(kInPlace, command.spec->full_name) == 0) continue;
-    const Key key = state.view().MakeKey(command.words[1]);
-    const EntryRef found = state.view().DbFor(key, db).FindAny(key);
-    if (found && found->IsCompressed() && counted.emplace(db.value, key.bytes).second)
-      bytes += found->StringLength();
-  }
-  return bytes;
-}
-
 // All or nothing: a transaction that ran out of memory half way would not be one.
 bool FitsMemory(const std::vector<QueuedWords>& queue, std::span<const uint32_t> shards,
                 const Session& session, ExecutorState& state, Runner& runner) {
@@ -204,10 +179,7 @@ bool FitsMemory(const std::vector<QueuedWords>& queue, std::span<const uint32_t>
   if (neediest == nullptr) return true;
   const bool is_local_write = state.condition.replica && !session.from_primary;
   if (is_local_write && neediest->Has(kDenyOom) && !BudgetAllowsGrowth(state, 1)) return false;
-  if (!runner.FitsMemory(*neediest, shards)) return false;
-  if (!state.budget.on() || session.from_primary) return true;
-  const uint64_t expanded_bytes = ExpandedBytes(queue, session.db, state);
-  return expanded_bytes <= kSmallRequestBytes.value() || BudgetAllowsGrowth(state, expanded_bytes);
+  return runner.FitsMemory(*neediest, shards);
 }
 
 // False: the error is written, or the client has left. What others changed while it waited for the tokens is asked again by the caller.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <vector>
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
@@ -98,28 +99,27 @@ void CombineInto(Operation operation, std::span<char> to, std::string_view with)
   }
 }
 
-// `piece` is zeros before.
+// `piece` is zeros before. part(i) is valid until the next call.
 template <typename Part>
-void CombinePiece(Operation operation, std::span<const std::string_view> sources, Part part,
-                  std::span<char> piece) {
-  const std::string_view first = part(sources[0]);
+void CombinePiece(Operation operation, size_t count, Part part, std::span<char> piece) {
   const auto fold_others = [&](Operation by) {
-    for (const std::string_view other : sources.subspan(1)) CombineInto(by, piece, part(other));
+    for (size_t i = 1; i < count; ++i) CombineInto(by, piece, part(i));
   };
-  if (operation == Operation::kNot) return CombineInto(operation, piece, first);
+  if (operation == Operation::kNot) return CombineInto(operation, piece, part(0));
   if (operation == Operation::kDiff1 || operation == Operation::kAndOr) {
     fold_others(Operation::kOr);
     return CombineInto(operation == Operation::kDiff1 ? Operation::kDiff : Operation::kAnd, piece,
-                       first);
+                       part(0));
   }
-  first.copy(piece.data(), first.size());
+  part(0).copy(piece.data(), piece.size());
   if (operation != Operation::kOne) return fold_others(operation);
   std::string twice(piece.size(), '\0'), both;
-  for (const std::string_view other : sources.subspan(1)) {
+  for (size_t i = 1; i < count; ++i) {
+    const std::string_view other = part(i);
     both.assign(piece.data(), piece.size());
-    CombineInto(Operation::kAnd, both, part(other));
+    CombineInto(Operation::kAnd, both, other);
     CombineInto(Operation::kOr, twice, both);
-    CombineInto(Operation::kOr, piece, part(other));
+    CombineInto(Operation::kOr, piece, other);
   }
   CombineInto(Operation::kDiff, piece, twice);
 }
@@ -207,19 +207,25 @@ std::optional<uint64_t> Find(std::string_view bytes, bool bit, const BitRange& r
   return std::nullopt;
 }
 
-std::string Combine(Operation operation, std::span<const std::string_view> sources) {
-  CHECK(operation == Operation::kNot ? sources.size() == 1 : !sources.empty());
-  size_t size_bytes = 0;
-  for (const std::string_view source : sources) size_bytes = std::max(size_bytes, source.size());
-  std::string result(size_bytes, '\0');
-  for (size_t from = 0; from < size_bytes; from += kPieceBytes) {
-    const std::span<char> piece(result.data() + from, std::min(kPieceBytes, size_bytes - from));
-    const auto part = [&](std::string_view source) {
-      return source.substr(std::min(from, source.size()), piece.size());
+std::string Combine(Operation operation, std::span<const size_t> sizes, size_t unsplit_bytes,
+                    absl::FunctionRef<std::string_view(size_t)> read) {
+  CHECK(operation == Operation::kNot ? sizes.size() == 1 : !sizes.empty());
+  const size_t piece_bytes = std::max(kPieceBytes, unsplit_bytes);
+  std::string result(std::ranges::max(sizes), '\0');
+  for (size_t from = 0; from < result.size(); from += piece_bytes) {
+    const std::span<char> piece(result.data() + from, std::min(piece_bytes, result.size() - from));
+    const auto part = [&](size_t i) {
+      return from < sizes[i] ? read(i).substr(from, piece.size()) : std::string_view();
     };
-    CombinePiece(operation, sources, part, piece);
+    CombinePiece(operation, sizes.size(), part, piece);
   }
   return result;
+}
+
+std::string Combine(Operation operation, std::span<const std::string_view> sources) {
+  std::vector<size_t> sizes;
+  for (const std::string_view source : sources) sizes.push_back(source.size());
+  return Combine(operation, sizes, 0, [&](size_t i) { return sources[i]; });
 }
 
 std::optional<FieldType> ParseFieldType(std::string_view text) {

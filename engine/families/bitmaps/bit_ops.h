@@ -17,6 +17,8 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
+
 namespace norn::bit_ops {
 
 // Bits `first` to `last`, both included.
@@ -53,6 +55,10 @@ enum class Operation : uint8_t {
 
 // As long as the longest source. Requires one source at least; of kNot, exactly one.
 std::string Combine(Operation operation, std::span<const std::string_view> sources);
+// The same for sources that need not be in memory together: read(i) is valid until the next call. A source of up to `unsplit_bytes` is
+// read once, and an empty one never.
+std::string Combine(Operation operation, std::span<const size_t> sizes, size_t unsplit_bytes,
+                    absl::FunctionRef<std::string_view(size_t)> read);
 
 // ---- fields ----
 struct FieldType {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/bitmaps/bit_ops.h"
 #include "engine/families/bitmaps/bit_words.h"
@@ -169,6 +170,7 @@ void RunWrites(CommandContext& c, const std::vector<FieldOperation>& operations)
     if (*value == old) continue;
     bit_ops::SetField(bytes.ForWrite(), operation.type, operation.offset, *value);
   }
+  FinishChangeInPlace(c, key);
   if (changed) c.Notify(config::kNotifyString, "setbit", key.bytes);
 }
 

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <map>
 #include <string>
 #include <vector>
 
@@ -147,6 +146,7 @@ void SetBit(CommandContext& c) {
   const size_t size_bytes = std::max<size_t>(old.size(), *offset / 8 + 1);
   if (size_bytes != old.size() || was_set != (*bit == 1)) {
     bit_ops::Set(c.DbFor(key).ResizeString(key, *found, size_bytes, c.moment), *offset, *bit == 1);
+    FinishChangeInPlace(c, key);
     c.Notify(config::kNotifyString, "setbit", key.bytes);
   }
   c.reply.Integer(was_set ? 1 : 0);
@@ -200,26 +200,21 @@ void BitOp(CommandContext& c) {
     return c.reply.Error(fmt::format("ERR BITOP {} must be called with at least two source keys.",
                                      absl::AsciiStrToUpper(std::string(c.word(1)))));
   }
-  struct Source {
-    StringScratch scratch;
-    std::string_view bytes;
-  };
-  std::map<std::string_view, Source> by_key;  // so that a key which is named often is expanded once
-  std::vector<std::string_view> sources;
-  uint64_t expanded_bytes = 0;
+  std::vector<const Entry*> sources;
+  std::vector<size_t> sizes;
+  size_t expanded_bytes_max = 0;
   for (size_t i = 3; i < c.count(); ++i) {
     const std::optional<EntryRef> found = FindOfType(c, c.KeyAt(i), kType);
     if (!found) return;
-    Source& source = by_key[c.word(i)];
-    if (*found && source.bytes.empty()) {
-      if ((*found)->IsCompressed() && RefusesGrowth(c, expanded_bytes += (*found)->StringLength()))
-        return;
-      source.bytes = (*found)->String(source.scratch);
-    }
-    sources.push_back(source.bytes);
+    const Entry* const source = sources.emplace_back(*found ? &**found : nullptr);
+    sizes.push_back(source == nullptr ? 0 : source->StringLength());
+    if (source != nullptr && source->IsCompressed())
+      expanded_bytes_max = std::max(expanded_bytes_max, sizes.back());
   }
   if (RefusesCopyOf(c, 3, c.count())) return;
-  const std::string result = bit_ops::Combine(*operation, sources);
+  StringScratch scratch;
+  const std::string result = bit_ops::Combine(
+      *operation, sizes, expanded_bytes_max, [&](size_t i) { return sources[i]->String(scratch); });
   const bool changes = StoreBytes(c, c.KeyAt(2), result);
   if (is_of_redis && changes) {  // other servers lack the operation
     result.empty() ? c.effect.Instead({"DEL", c.word(2)})

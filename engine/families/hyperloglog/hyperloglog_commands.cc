@@ -1,5 +1,6 @@
 // PFADD, PFCOUNT, PFMERGE.
 
+#include "engine/command/command_budget.h"
 #include "engine/families/hyperloglog/hyperloglog_handlers.h"
 #include "engine/families/hyperloglog/hyperloglog_words.h"
 
@@ -20,6 +21,7 @@ std::optional<std::string_view> HyperLogLogOf(CommandContext& c, EntryRef found,
 void StoreHyperLogLog(CommandContext& c, const Key& key, EntryRef found, std::string_view bytes) {
   const std::span<char> stored = c.DbFor(key).ResizeString(key, found, bytes.size(), c.moment);
   bytes.copy(stored.data(), bytes.size());
+  FinishChangeInPlace(c, key);
 }
 
 namespace handlers {
@@ -41,6 +43,7 @@ bool AddToDense(CommandContext& c, const Key& key, EntryRef found, std::string_v
     }
     hll::RaiseDense(bytes, mark);
   }
+  FinishChangeInPlace(c, key);
   return !bytes.empty();
 }
 
@@ -78,6 +81,7 @@ void CountOne(CommandContext& c) {
   if (!count) return c.reply.Error(kCorruptHyperLogLog);
   if (MayCache(c)) {
     hll::SetCachedCount(c.DbFor(key).ResizeString(key, found, bytes->size(), c.moment), *count);
+    FinishChangeInPlace(c, key);
     c.effect.Instead({"PFCOUNT", key.bytes});
   }
   c.reply.Integer(static_cast<int64_t>(*count));

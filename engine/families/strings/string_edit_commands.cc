@@ -57,6 +57,7 @@ void IncrByFloat(CommandContext& c) {
 void Append(CommandContext& c) {
   const Key key = c.KeyAt(1);
   const auto length = string_ops::Append(c.DbFor(key), key, c.word(2), StringBytesMax(c), c.moment);
+  FinishChangeInPlace(c, key);
   if (length.error.empty()) c.Notify(config::kNotifyString, "append", key.bytes);
   ReplyLength(c, length);
 }
@@ -70,6 +71,7 @@ void SetRange(CommandContext& c) {
   if (is_allowed && RefusesStringLength(c, key, static_cast<uint64_t>(*offset))) return;
   const auto length =
       string_ops::SetRange(c.DbFor(key), key, *offset, c.word(3), StringBytesMax(c), c.moment);
+  FinishChangeInPlace(c, key);
   const bool changed = length.error.empty() && !c.word(3).empty();
   if (changed) c.Notify(config::kNotifyString, "setrange", key.bytes);
   ReplyLength(c, length);

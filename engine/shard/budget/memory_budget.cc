@@ -258,6 +258,20 @@ bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes) {
   return false;
 }
 
+bool BudgetAllowsExpansion(ExecutorState& state, bool from_primary) {
+  const config::Options& options = state.options();
+  const uint64_t budget = config::BufferBudget(options);
+  if (budget == 0) return true;
+  env::Executor& executor = state.env.executor();
+  if (MeasureProcess(state) > config::ThresholdsOf(options, executor.Count()).high_bytes)
+    return false;
+  // A replica can stay above maxmemory, and would then compress at every change.
+  if (from_primary) return true;
+  // Half of what BudgetAllowsGrowth grants, so that a script is not stopped for it.
+  return state.memory->NodeBytes(executor) + state.budget.fixed_excess_bytes <=
+         config::DataCapacity(options) + budget / 8;
+}
+
 bool MayCacheScript(ExecutorState& state, std::string_view body) {
   constexpr size_t kShortScriptBytes = 4096;
   if (!state.budget.on() || body.size() <= kShortScriptBytes) return true;

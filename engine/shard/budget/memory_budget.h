@@ -72,6 +72,10 @@ size_t BusSendBytesMax(const ExecutorState& state);
 // kSmallRequestBytes stay reserved against other executors until the caller parks or asks again.
 bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes);
 
+// Tells whether a compressed string that was changed in place may stay plain. Nothing is evicted inside a transaction or a script, whose
+// short commands could otherwise expand any amount of data.
+bool BudgetAllowsExpansion(ExecutorState& state, bool from_primary);
+
 // Tells whether EVAL may keep that script. Short ones are bounded by their number.
 bool MayCacheScript(ExecutorState& state, std::string_view body);
 // For each write of a script, which maxmemory no longer stops once it has written.
