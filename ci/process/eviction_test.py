@@ -37,6 +37,16 @@ class Container(unittest.TestCase):
             self.assertIsInstance(wire.run("CONFIG", "SET", "maxmemory", "101%"), ErrorReply)
 
 
+class Watch(unittest.TestCase):
+    def test_exec_fails_if_it_evicts_a_watched_key(self):
+        with Server({"save": "", "maxmemory": "8mb", "maxmemory-policy": "volatile-lru"}) as server, server.wire() as wire, server.wire() as other:
+            for command in ("SETRANGE k 5000000 x", "EXPIRE k 1000", "WATCH k", "MULTI", "APPEND other x", "APPEND k x"):
+                wire.run(*command.split())
+            other.run("SETRANGE", "other", 4_000_000, "x")
+            self.assertIsNone(wire.run("EXEC"))
+            self.assertEqual(wire.run("EXISTS", "k"), 0)
+
+
 class Adaptive(unittest.TestCase):
     VALUE = "v" * 1000
 

@@ -298,6 +298,13 @@ void CountExec(const CommandRef& command, Duration took, ExecutorState& state) {
   cost.input_bytes += kMulti.size() + command.request_bytes;
 }
 
+// For keys that have expired or were evicted before the queue runs, which it may never do. Requires the tokens.
+void PassOnDeletions(std::span<const uint32_t> shards, Runner& runner) {
+  runner.RecordDeletions(shards);
+  runner.Settle();
+  runner.TellTrackers(shards, ClientId{});
+}
+
 void Exec(const CommandRef& command, Session& session, ExecutorState& state, Runner& runner,
           ReplyWriter& reply) {
   const auto conditions = ParseExecConditions(command.Words());
@@ -327,8 +334,14 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   }
   if (refusal.empty() && !conditions->empty())
     refusal = RefusalOfConditions(command, session, state);
-  bool hold = WatchesHold(session, state, Moment{.now_ms = runner.wall().unix_ms()});
+  const Moment now{.now_ms = runner.wall().unix_ms()};
+  bool hold = WatchesHold(session, state, now);
   const bool broken = transaction.broken;
+  if (hold && !broken && redirect.empty() && refusal.empty()) {
+    if (!FitsMemory(queue, shards, session, state, runner)) refusal = OutOfMemoryText(state);
+    hold = WatchesHold(session, state, now);  // making room may have evicted a watched key
+    if (!hold || !refusal.empty()) PassOnDeletions(shards, runner);
+  }
   const std::vector<QueuedCommand> words_owner = std::move(transaction.queue);
   Unwatch(session, state);
   CloseTransaction(session);
@@ -337,17 +350,12 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
     return runner.Fail(*command.spec, "EXECABORT Transaction discarded because of previous errors.",
                        reply);
   }
-  if (hold && refusal.empty() && !FitsMemory(queue, shards, session, state, runner)) {
-    refusal = OutOfMemoryText(state);
-  }
   // After making room, which may have evicted their keys.
   if (hold && refusal.empty() && !conditions->empty()) {
     const Moment moment = runner.MomentOf(command, session);
     hold =
         ConditionsHold(command, *conditions, session, state, moment, &refusal) || !refusal.empty();
-    runner.RecordDeletions(shards);
-    runner.Settle();
-    runner.TellTrackers(shards, ClientId{});
+    PassOnDeletions(shards, runner);
   }
   if (hold && !refusal.empty()) {
     return runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, refusal), reply);
