@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "engine/elastic/model_testing.h"
+#include "engine/elastic/round.h"
 
 namespace norn::elastic {
 namespace {
@@ -29,6 +30,15 @@ TEST_F(Planner, OneShardGetsAReplicaAndAWitnessInOtherZones) {
   EXPECT_EQ(ReplicasOf(*Primaries()[0]).size(), 1u);
   EXPECT_EQ(Count(Duty::kWitness), 1u);
   EXPECT_EQ(plan.state, State::kSteady);
+}
+
+TEST(PlannerRound, OrdersSpareNodesByNameAndNotById) {
+  Survey survey;
+  survey.nodes = {
+      {.id = "a", .name = "node-10"}, {.id = "b", .name = "node-9"}, {.id = "c", .name = "node-1"}};
+  Timers timers;
+  const Round round(survey, timers);
+  EXPECT_THAT(round.idle, ElementsAre(&survey.nodes[2], &survey.nodes[1], &survey.nodes[0]));
 }
 
 TEST_F(Planner, KeepsCopiesOnDifferentHostsWithOneZoneOrNone) {

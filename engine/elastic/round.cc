@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 #include <utility>
 
 #include "engine/base/check.h"
@@ -57,7 +58,10 @@ Round::Round(const Survey& survey, Timers& timers) : survey(survey), timers(time
 void Round::Arrange() {
   Nodes by_rank;
   for (const NodeFacts& node : survey.nodes) by_rank.push_back(&node);
-  std::ranges::stable_sort(by_rank, {}, [](const NodeFacts* node) { return RankOf(*node); });
+  // Names break ties, so that the same nodes get the same roles in each installation. Shorter ones go first: node-9, node-10.
+  std::ranges::stable_sort(by_rank, {}, [](const NodeFacts* node) {
+    return std::tuple(RankOf(*node), node->name.size(), std::string_view(node->name));
+  });
   std::map<std::string, Nodes> replicas;  // by primary
   std::set<std::string> targets;
   for (const NodeFacts* node : by_rank) {
