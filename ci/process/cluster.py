@@ -1,7 +1,7 @@
 """Clusters of real processes: norn nodes, redis-server nodes, or both."""
 
 import os
-import shlex
+import re
 import socket
 import subprocess
 import threading
@@ -80,16 +80,13 @@ class ClusterCase(FolderCase):
         """A killed node's next life."""
         return self.node(path=server.path, flags=flags, folder=server.folder, port=server.port)
 
-    def follow_line(self, line, start):
-        """Runs a line of the manual. One that starts a server goes to `start`; returns that server and its flags, else None."""
-        if not line.startswith("norn-server"):
+    def follow_lines(self, lines, ports):
+        """Runs lines of the manual. `ports` maps the manual's ports to those of the test."""
+        self.assertTrue(lines)
+        for line in lines:
+            line = re.sub(r"\b\d{4,5}\b", lambda match: str(ports.get(int(match.group(0)), match.group(0))), line)
             done = subprocess.run(["bash", "-c", line], capture_output=True, text=True, timeout=60, check=True)
             self.assertNotRegex(done.stdout, "ERR", line)
-            return None
-        words = shlex.split(line)[1:-1]
-        flags = {name[2:]: value for name, value in zip(words[::2], words[1::2])}
-        port, folder = int(flags.pop("port")), flags.pop("dir")
-        return start(flags=flags, folder=folder, port=port), flags
 
     def cli(self, *words, expect=""):
         """redis-cli --cluster, which is told yes whenever it asks; returns what it printed."""

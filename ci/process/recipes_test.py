@@ -114,7 +114,7 @@ class Recipes(FolderCase):
         self.write("build/release/systemctl", SYSTEMCTL.format(folder=self.folder, single=self.here(single), template=self.here(template)),
                    0o755)
         self.write("etc/norn/norn.conf", self.here(read(package, "norn.conf")), 0o660)
-        self.follow("start.md", "Start and disk")
+        self.follow("start.md", "Run norn as a service")
         second = self.ports[6380]
         for port, folder in ((6379, "var/lib/norn"), (6380, f"var/lib/norn/{second}")):
             self.assertEqual(wait_for(lambda: self.ask(port, "CONFIG", "GET", "dir"), "the service answers")[1].decode(),

@@ -10,8 +10,8 @@ import subprocess
 import time
 import unittest
 
-from cluster import ClusterCase, free_node_port, me, nodes_of
-from harness import HOST, NORN, ROOT, wait_for
+from cluster import ClusterCase, me, nodes_of
+from harness import HOST, ROOT, wait_for
 
 MANUAL = os.path.join(ROOT, "server", "manual", "recovery.md")
 QUICK = {"cluster-node-timeout": "1000"}
@@ -28,20 +28,13 @@ def is_error(reply, code):
 
 
 class Recovery(ClusterCase):
-    def follow(self, heading):
-        """Runs the section's lines, with other ports and folders; returns the servers that they start."""
-        servers = []
-        for line in recipe(heading):
-            line = re.sub(r"\b700[123]\b", lambda match: str(self.ports[match.group(0)]), line).replace("/tmp/shard", self.path("shard"))
-            if started := self.follow_line(line, self.start):
-                server, flags = started
-                servers.append(server)
-                self.flags[server.port] = flags
-        return servers
-
     def with_witness(self):
-        self.ports, self.flags = {name: free_node_port() for name in ("7001", "7002", "7003")}, {}
-        primary, replica, witness = self.follow("Two data nodes and a witness")
+        timeout = {"cluster-node-timeout": "2000"}
+        self.data_flags = {**timeout, "target-sync-replicas": "1", "appendonly": "yes", "appendfsync": "always"}
+        witness = self.node(flags={**timeout, "cluster-witness": "yes"})
+        primary, replica = self.pair(self.data_flags)
+        primary.ask("CLUSTER", "MEET", HOST, str(witness.port))
+        wait_for(lambda: replica.info("replication")["sync_member"] == "1", "the replica is in the set")
 
         def votes():
             with open(f"{replica.folder}/nodes.conf", encoding="utf-8") as file:
@@ -51,7 +44,7 @@ class Recovery(ClusterCase):
         return primary, replica, witness
 
     def restart(self, server, more=None):
-        return self.start({**self.flags[server.port], **(more or {})}, folder=server.folder, path=NORN, port=server.port)
+        return self.again(server, {**self.data_flags, **(more or {})})
 
     def pair(self, flags):
         primary, replica = self.node(flags=flags), self.node(flags=flags)
@@ -81,7 +74,7 @@ class Recovery(ClusterCase):
         replica.ask("CLUSTER", "FAILOVER", "FORCE")
         time.sleep(1)
         self.assertFalse(me(replica).is_primary())
-        self.follow("A majority is lost for good")
+        self.follow_lines(recipe("A majority is lost for good"), {7002: replica.port})
         wait_for(lambda: replica.ask("APPEND", "k", "!") == 5, "it takes writes")
         self.assertIn("without the agreement of a majority", replica.log())
 

@@ -110,27 +110,16 @@ class DataPort(SingleShardCase):
 
 
 class Manual(SingleShardCase):
-    def follow(self, lines):
-        """Runs the lines with other ports and folders; returns the servers that they start."""
-        servers = []
-        for line in lines:
-            line = re.sub(r"\b(700[123]|2600[123]|6379)\b", lambda match: str(self.ports[match.group(0)]), line)
-            line = line.strip().replace("/tmp/shard", self.path("shard"))
-            if started := self.follow_line(line, self.node):
-                server, flags = started
-                servers.append(server)
-                self.flags[server.port] = flags
-        return servers
-
     def test_a_running_server_moves_over_without_a_lost_write(self):
         with open(os.path.join(ROOT, "server", "manual", "sentinel.md"), encoding="utf-8") as file:
-            set_up, copy, hand_over = [block.splitlines() for block in re.findall(r"(?m)(?:^    .*\n)+", file.read())]
-        self.ports = {name: free_node_port() for name in ("7001", "7002", "7003", "26001", "26002", "26003", "6379")}
+            ask, copy, hand_over = [block.splitlines() for block in re.findall(r"(?m)(?:^    .*\n)+", file.read())]
         os.makedirs(self.path("old"))
-        old = self.start({"repl-diskless-sync-delay": "0"}, folder=self.path("old"), path=OLD_SERVER, port=self.ports["6379"])
+        old = self.start({"repl-diskless-sync-delay": "0"}, folder=self.path("old"), path=OLD_SERVER)
         old.ask("SET", "early", "1")
-        first, second, witness = self.follow(set_up)
-        self.follow(copy)
+        first, second, witness = self.shard({"cluster-node-timeout": "2000", "target-sync-replicas": "1"})
+        witness.ask("CONFIG", "SET", "cluster-node-timeout", "2000")
+        ports = {7001: first.port, 7002: second.port, 26003: self.sentinel_port(witness), 6379: old.port}
+        self.follow_lines(ask + copy, ports)
         self.await_named(old, first, second, witness)
         counter = Counter([self.sentinel_port(server) for server in (witness, first, second)])
         counter.start()
@@ -151,7 +140,7 @@ class Manual(SingleShardCase):
                  "the first node may lead again")
         wait_for(lambda: copies(first), "it copies the old server")
 
-        self.follow(hand_over)
+        self.follow_lines(hand_over, ports)
         counter.await_more()
         self.await_in_step(second)
         self.assertRegex(str(first.ask("REPLICAOF", HOST, str(old.port))), "would replace the keys")

@@ -91,7 +91,14 @@ class Tutorials(FolderCase):
         self.assertTrue(os.path.exists(self.path("build/reports/k_of_n-7.html")))
 
     def test_the_first_tutorial_kills_a_primary_and_loses_nothing(self) -> None:
-        said = self.paste(commands(read(ROOT, "server", "manual", "tutorial.md")), installed=True)
+        self.check_first_tutorial([])
+
+    def test_the_first_tutorial_needs_no_redis_cli(self) -> None:
+        self.program("bin/redis-cli", "exit 127")
+        self.check_first_tutorial(commands(read(ROOT, "server", "manual", "install.md").split("\n## A client\n")[1]))
+
+    def check_first_tutorial(self, before: list[str]) -> None:
+        said = self.paste(before + commands(read(ROOT, "server", "manual", "tutorial.md")), installed=True)
         told = re.findall(r"^(OK 3|100|paid|role:\w+|master_link_status:up)\b", said, re.M)
         self.assertEqual(told, ["OK 3"] * 3 + ["100", "100", "paid", "role:master", "master_link_status:up"], said)
 
