@@ -111,7 +111,7 @@ persistence:
   storageClass: ""  # the default one; "-": none
   accessModes: [ReadWriteOnce]
   existingClaim: "" # for standalone
-  # With another value, a shard whose pods all crash at once waits for an operator.
+  # With another value, a shard whose pods all crash at once may wait for an operator.
   appendfsync: always
 
 # The continuous backup, and the store that `restore` reads too.
