@@ -37,14 +37,31 @@ class Container(unittest.TestCase):
             self.assertIsInstance(wire.run("CONFIG", "SET", "maxmemory", "101%"), ErrorReply)
 
 
-class Watch(unittest.TestCase):
+class Atomicity(unittest.TestCase):
+    FLAGS = {"save": "", "maxmemory": "8mb", "maxmemory-policy": "volatile-lru"}
+    VICTIM = [["SETRANGE", "k", 5_000_000, "x"], ["EXPIRE", "k", 1000]]
+    OVERFILL = ["SETRANGE", "other", 4_000_000, "x"]
+    READ_TWICE = "return {redis.call('EXISTS', KEYS[1]), redis.call('APPEND', KEYS[2], 'x'), redis.call('EXISTS', KEYS[1])}"
+
     def test_exec_fails_if_it_evicts_a_watched_key(self):
-        with Server({"save": "", "maxmemory": "8mb", "maxmemory-policy": "volatile-lru"}) as server, server.wire() as wire, server.wire() as other:
-            for command in ("SETRANGE k 5000000 x", "EXPIRE k 1000", "WATCH k", "MULTI", "APPEND other x", "APPEND k x"):
-                wire.run(*command.split())
-            other.run("SETRANGE", "other", 4_000_000, "x")
-            self.assertIsNone(wire.run("EXEC"))
-            self.assertEqual(wire.run("EXISTS", "k"), 0)
+        for write in (["APPEND", "other", "x"], ["EVAL", self.READ_TWICE, 2, "k", "other"]):
+            with self.subTest(write[0]), Server(self.FLAGS) as server, server.wire() as wire, server.wire() as other:
+                pipeline(wire, [*self.VICTIM, ["WATCH", "k"], ["MULTI"], write])
+                other.run(*self.OVERFILL)
+                self.assertIsNone(wire.run("EXEC"))
+                self.assertEqual(wire.run("EXISTS", "k"), 0)
+
+    def test_a_script_evicts_before_its_first_read(self):
+        for script in (self.READ_TWICE, self.READ_TWICE.replace("KEYS[2]", "'other'")):
+            with self.subTest(script), Server(self.FLAGS) as server, server.wire() as wire:
+                pipeline(wire, [*self.VICTIM, self.OVERFILL])
+                self.assertEqual(wire.run("EVAL", script, 2, "k", "other"), [0, 4_000_002, 0])
+
+    def test_a_script_evicts_nothing_inside_a_transaction(self):
+        for script in (self.READ_TWICE, "#!lua\n" + self.READ_TWICE):
+            with self.subTest(script), Server(self.FLAGS) as server, server.wire() as wire:
+                pipeline(wire, [*self.VICTIM, ["MULTI"], self.OVERFILL, ["EVAL", script, 2, "k", "other"]])
+                self.assertEqual(wire.run("EXEC")[-1], [1, 4_000_002, 1])
 
 
 class Adaptive(unittest.TestCase):

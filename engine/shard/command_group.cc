@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/plant.h"
+#include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_run.h"
 
@@ -13,6 +14,22 @@ void CommandGroup::Begin() {
   runner_.BeginTurn();
   runner_.CollectEffects(&effects_);
   effects_.BeginGroup();
+}
+
+bool CommandGroup::MakeRoom(bool for_any_shard) {
+  if (state_.options().maxmemory == 0) return true;
+  if (has_room_) return *has_room_;
+  if (shards_.empty()) return runner_.HasRoom({});
+  // Memory that was granted in advance to the held shards says nothing about the others.
+  if ((for_any_shard || tokens_.may_grow()) && shards_.size() < state_.shard_count)
+    TakeBackRoom(state_, shards_.front());
+  // Evictions are propagated whatever a script has chosen for its own writes.
+  const bool to_log = to_log_;
+  const bool to_replicas = to_replicas_;
+  SetPropagation(true, true);
+  has_room_ = runner_.HasRoom(shards_);
+  SetPropagation(to_log, to_replicas);
+  return *has_room_;
 }
 
 BusyWith CommandGroup::Grow(std::span<const uint32_t> wanted, bool refusable,

@@ -5,6 +5,7 @@
 //   collect tokens, Begin, Run ..., End, release them
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -24,6 +25,10 @@ class CommandGroup {
       : state_(state), runner_(runner), tokens_(tokens), shards_(shards), client_(client) {}
 
   void Begin();
+
+  // For scripts: evicts if the node is over maxmemory, and returns whether the data may grow. Only the first call under a token does so,
+  // and later ones repeat its answer: no key may vanish between two commands. So call it before a key is read; that may be before Begin.
+  bool MakeRoom(bool for_any_shard = false);
 
   // Valid until the next Grow.
   std::span<const uint32_t> shards() const { return shards_; }
@@ -74,6 +79,7 @@ class CommandGroup {
 
   EffectLog effects_;
   EffectLog aside_;  // what goes not to all
+  std::optional<bool> has_room_;
   bool wrote_ = false;
   bool to_log_ = true;
   bool to_replicas_ = true;

@@ -62,14 +62,6 @@ uint64_t RowFlags(uint64_t flags, const ScriptFlags& declared) {
   return flags;
 }
 
-// Makes the next check of maxmemory look at the whole node. A script that may grow any shard is checked only once, and the memory
-// that was granted in advance to the shards that it holds then says nothing about the others.
-void DropMemoryGrant(const CommandGroup& group, ExecutorState& state) {
-  const std::span<const uint32_t> held = group.shards();
-  if (state.options().maxmemory == 0 || held.empty() || held.size() == state.shard_count) return;
-  TakeBackRoom(state, held.front());
-}
-
 // Gives the session back as it was: a script may choose a database and a protocol for itself.
 class BorrowedSession {
  public:
@@ -537,10 +529,10 @@ bool ScriptRun::FitsBudget() {
 
 std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
   const bool allows_oom = call_.declares_flags_ && call_.flags_.allow_oom;
-  if (wrote || !spec.Has(kWrite) || allows_oom || session_.from_primary) return {};
-  if (group_.tokens().may_grow()) DropMemoryGrant(group_, state_);
-  return runner_.FitsMemory(spec, group_.shards()) ? std::string()
-                                                   : std::string(OutOfMemoryText(state_));
+  if (wrote || session_.from_primary || spec.placement == Placement::kHome) return {};
+  // Also for a read: the script may rely on its result.
+  if (group_.MakeRoom() || !spec.Has(kDenyOom) || allows_oom) return {};
+  return std::string(OutOfMemoryText(state_));
 }
 
 // The source of a slot migration waits only for scripts that began before it paused the slot. A later one must keep out of it.
@@ -694,12 +686,9 @@ void ScriptRun::TellBusyIfAllHeld() {
 bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state, Runner& runner,
                      ReplyWriter& reply, DebugSession* debug) {
   const CommandSpec& spec = *command_.spec;
-  if (NeedsRoom() && !session.from_primary) {
-    if (key_count_ == 0 || group.tokens().may_grow()) DropMemoryGrant(group, state);
-    if (!runner.HasRoom(group.shards())) {
-      runner.Refuse(&spec, OutOfMemoryText(state), reply);
-      return true;
-    }
+  if (NeedsRoom() && !session.from_primary && !group.MakeRoom(/*for_any_shard=*/key_count_ == 0)) {
+    runner.Refuse(&spec, OutOfMemoryText(state), reply);
+    return true;
   }
   const std::span<const std::string_view> words = command_.Words().subspan(kFirstKey);
   const ScriptInput input{.keys = words.first(key_count_), .args = words.subspan(key_count_)};

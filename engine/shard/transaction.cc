@@ -168,18 +168,19 @@ void RunQueue(std::vector<QueuedWords>& queue, CommandGroup& group, Session& ses
 }
 
 // All or nothing: a transaction that ran out of memory half way would not be one.
-bool FitsMemory(const std::vector<QueuedWords>& queue, std::span<const uint32_t> shards,
-                const Session& session, ExecutorState& state, Runner& runner) {
+bool FitsMemory(const std::vector<QueuedWords>& queue, CommandGroup& group, const Session& session,
+                ExecutorState& state, Runner& runner) {
   const CommandSpec* neediest = nullptr;
   for (const QueuedWords& queued : queue) {
     const CommandSpec* const spec = queued.Ref().spec;
     if (spec->placement == Placement::kHome) continue;
+    if (spec->placement == Placement::kScript && !session.from_primary) group.MakeRoom();
     if (neediest == nullptr || spec->Has(kDenyOom)) neediest = spec;
   }
   if (neediest == nullptr) return true;
   const bool is_local_write = state.condition.replica && !session.from_primary;
   if (is_local_write && neediest->Has(kDenyOom) && !BudgetAllowsGrowth(state, 1)) return false;
-  return runner.FitsMemory(*neediest, shards);
+  return runner.FitsMemory(*neediest, group.shards());
 }
 
 // False: the error is written, or the client has left. What others changed while it waited for the tokens is asked again by the caller.
@@ -337,8 +338,9 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   const Moment now{.now_ms = runner.wall().unix_ms()};
   bool hold = WatchesHold(session, state, now);
   const bool broken = transaction.broken;
+  CommandGroup group(state, runner, tokens, shards, TrackedId(session));
   if (hold && !broken && redirect.empty() && refusal.empty()) {
-    if (!FitsMemory(queue, shards, session, state, runner)) refusal = OutOfMemoryText(state);
+    if (!FitsMemory(queue, group, session, state, runner)) refusal = OutOfMemoryText(state);
     hold = WatchesHold(session, state, now);  // making room may have evicted a watched key
     if (!hold || !refusal.empty()) PassOnDeletions(shards, runner);
   }
@@ -361,7 +363,6 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
     return runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, refusal), reply);
   }
   if (hold) {
-    CommandGroup group(state, runner, tokens, shards, TrackedId(session));
     group.Begin();
     session.executing = true;
     RunQueue(queue, group, session, reply);
