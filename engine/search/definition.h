@@ -14,7 +14,7 @@
 #include "engine/search/expression.h"
 #include "engine/search/text/options.h"
 #include "engine/search/text/synonyms.h"
-#include "engine/search/vector_index.h"
+#include "engine/search/vectors/vector_index.h"
 
 namespace norn::search {
 

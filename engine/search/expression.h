@@ -12,8 +12,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "engine/search/base/pace.h"
 #include "engine/search/functions.h"
-#include "engine/search/pace.h"
 #include "engine/search/scanner.h"
 
 namespace norn::search {

@@ -11,9 +11,9 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/search/base/stretch.h"
 #include "engine/search/index.h"
 #include "engine/search/query.h"
-#include "engine/search/stretch.h"
 #include "engine/search/value.h"
 
 namespace norn::search {

@@ -20,9 +20,9 @@
 #include "absl/container/flat_hash_set.h"
 #include "engine/search/definition.h"
 #include "engine/search/document.h"
-#include "engine/search/further_vectors.h"
 #include "engine/search/scope.h"
 #include "engine/search/tag_index.h"
+#include "engine/search/vectors/further_vectors.h"
 
 namespace norn::search {
 

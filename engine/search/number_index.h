@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
-#include "engine/search/doc_id.h"
-#include "engine/search/pace.h"
-#include "engine/search/sparse_array.h"
+#include "engine/search/base/doc_id.h"
+#include "engine/search/base/pace.h"
+#include "engine/search/base/sparse_array.h"
 
 namespace norn::search {
 

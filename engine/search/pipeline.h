@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "engine/search/base/pace.h"
 #include "engine/search/expression.h"
-#include "engine/search/pace.h"
 #include "engine/search/reducers.h"
 
 namespace norn::search {

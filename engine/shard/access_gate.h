@@ -5,7 +5,7 @@
 #include <string>
 
 #include "engine/shard/command_ref.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -12,7 +12,7 @@
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/held_writes.h"
 #include "engine/shard/redirect.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 namespace {

@@ -38,10 +38,10 @@
 #include <vector>
 
 #include "engine/shard/command_service.h"
-#include "engine/shard/executor_state.h"
 #include "engine/shard/refusal.h"
 #include "engine/shard/runner.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/executor_state.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 
@@ -49,7 +49,10 @@ namespace norn {
 void ServeWaiters(ExecutorState& state, std::span<const uint32_t> held);
 
 // One waiting command.
-class BlockedCommand final : public SuspendedCommand, private KeyWaiter, private env::Task {
+class BlockedCommand final : public SuspendedCommand,
+                             public BlockedOnKeys,
+                             private KeyWaiter,
+                             private env::Task {
  public:
   // Enters the queues. Requires the tokens of `shards`, all that its keys lie in. `state` is the current executor's.
   BlockedCommand(ExecutorState& state, const CommandRef& command, Session& session, KeyWait wait,
@@ -76,8 +79,7 @@ class BlockedCommand final : public SuspendedCommand, private KeyWaiter, private
 
   // ---- at home, while it waits ----
   void Unblock(End end) override;
-  // The wait ends if its keys are not served here any more.
-  void AskForRedirect();
+  void AskForRedirect() override;
 
  private:
   struct Wanted {
@@ -132,7 +134,7 @@ class BlockedCommand final : public SuspendedCommand, private KeyWaiter, private
   bool ended_ = false;
   End end_ = End::kTimeout;
   Refusal error_;
-  std::list<BlockedCommand*>::iterator listed_;
+  std::list<BlockedOnKeys*>::iterator listed_;
 };
 
 }  // namespace norn

@@ -8,7 +8,7 @@
 
 #include "engine/shard/gates.h"
 #include "engine/shard/runner.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 

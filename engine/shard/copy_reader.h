@@ -8,7 +8,7 @@
 #include <string_view>
 #include "engine/shard/copies/hot_copies.h"
 #include "engine/shard/runner.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 

@@ -17,8 +17,8 @@
 #include "engine/script/host.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/command_ref.h"
-#include "engine/shard/executor_state.h"
 #include "engine/shard/runner.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

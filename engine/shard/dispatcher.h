@@ -14,10 +14,10 @@
 
 #include "engine/shard/command_ref.h"
 #include "engine/shard/command_service.h"
-#include "engine/shard/executor_state.h"
-#include "engine/shard/name_cache.h"
 #include "engine/shard/runner.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/executor_state.h"
+#include "engine/shard/state/name_cache.h"
+#include "engine/shard/state/token_set.h"
 #include "engine/shard/wave.h"
 
 namespace norn {

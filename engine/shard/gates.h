@@ -9,8 +9,8 @@
 #include "engine/command/node_control.h"
 #include "engine/command/table.h"
 #include "engine/session/session.h"
-#include "engine/shard/executor_state.h"
 #include "engine/shard/locks/token.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

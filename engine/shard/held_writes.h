@@ -11,8 +11,8 @@
 #include <span>
 
 #include "engine/shard/command_ref.h"
-#include "engine/shard/executor_state.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/executor_state.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 

@@ -6,7 +6,7 @@
 #include <span>
 #include "absl/container/inlined_vector.h"
 #include "engine/command/acl_category.h"
-#include "engine/families/element_ahead.h"
+#include "engine/shard/element_ahead.h"
 #include "engine/structs/prefetch.h"
 
 namespace norn {

@@ -4,7 +4,7 @@
 #include <cstddef>
 
 #include "engine/shard/command_ref.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -10,7 +10,7 @@
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/command_ref.h"
 #include "engine/shard/command_service.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

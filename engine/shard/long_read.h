@@ -23,9 +23,9 @@
 #include "engine/keyspace/open_reads.h"
 #include "engine/shard/budget/admission.h"
 #include "engine/shard/command_ref.h"
-#include "engine/shard/executor_state.h"
 #include "engine/shard/runner.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/executor_state.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 

@@ -13,7 +13,7 @@
 #include "engine/command/errors.h"
 #include "engine/command/exec_conditions.h"
 #include "engine/command/table.h"
-#include "engine/families/expired_fields.h"
+#include "engine/families/hashes/expired_fields.h"
 #include "engine/families/linked_keys.h"
 #include "engine/families/reach.h"
 #include "engine/session/watched_wait.h"

@@ -31,8 +31,8 @@
 #include "engine/cluster/view/slot_routes.h"
 #include "engine/session/session.h"
 #include "engine/shard/command_ref.h"
-#include "engine/shard/executor_state.h"
 #include "engine/shard/refusal.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

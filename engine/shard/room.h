@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <span>
 
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

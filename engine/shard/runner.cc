@@ -22,7 +22,7 @@
 #include "engine/shard/redirect.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/script_home.h"
+#include "engine/shard/state/script_home.h"
 #include "engine/shard/subscriptions.h"
 
 namespace norn {

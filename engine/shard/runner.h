@@ -8,14 +8,11 @@
 
 #include "engine/command/command.h"
 #include "engine/shard/command_ref.h"
-#include "engine/shard/executor_state.h"
-#include "engine/shard/index_service.h"
+#include "engine/shard/indexes/index_service.h"
 #include "engine/shard/refusal.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
-
-inline constexpr std::string_view kOutOfMemory =
-    "OOM command not allowed when used memory > 'maxmemory'.";
 
 class ReplySink;
 

@@ -19,13 +19,13 @@
 #include "engine/fiber/spawn.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/budget/memory_budget.h"
+#include "engine/shard/budget/request_memory.h"
 #include "engine/shard/debug_session.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
-#include "engine/shard/request_memory.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/script_keys.h"
+#include "engine/shard/state/script_keys.h"
 
 namespace norn {
 namespace {

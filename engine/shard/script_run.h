@@ -34,10 +34,10 @@
 #include "engine/shard/budget/admission.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/command_ref.h"
-#include "engine/shard/executor_state.h"
 #include "engine/shard/held_writes.h"
 #include "engine/shard/runner.h"
-#include "engine/shard/script_home.h"
+#include "engine/shard/state/executor_state.h"
+#include "engine/shard/state/script_home.h"
 
 namespace norn {
 

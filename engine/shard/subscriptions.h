@@ -7,7 +7,7 @@
 
 #include "engine/base/slot_set.h"
 #include "engine/session/session.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "engine/shard/command_ref.h"
-#include "engine/shard/executor_state.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/runner.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

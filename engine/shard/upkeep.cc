@@ -8,7 +8,7 @@
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/shard/room.h"
 #include "engine/shard/runner.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 namespace {

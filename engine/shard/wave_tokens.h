@@ -12,9 +12,9 @@
 
 #include <algorithm>
 #include "engine/base/check.h"
-#include "engine/shard/executor_state.h"
 #include "engine/shard/locks/contention.h"
 #include "engine/shard/runner.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

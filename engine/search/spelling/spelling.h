@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/search/pace.h"
+#include "engine/search/base/pace.h"
 #include "engine/search/text/edit_distance.h"
 #include "engine/search/text/term.h"
 

@@ -7,7 +7,7 @@
 #include <span>
 #include <vector>
 
-#include "engine/search/pace.h"
+#include "engine/search/base/pace.h"
 #include "engine/search/text/scoring.h"
 #include "engine/search/text/term.h"
 #include "engine/search/text/text_index.h"

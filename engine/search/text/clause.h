@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "engine/search/doc_id.h"
+#include "engine/search/base/doc_id.h"
 
 namespace norn::search::text {
 

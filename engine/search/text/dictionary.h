@@ -15,7 +15,7 @@
 #include "absl/hash/hash.h"
 #include "engine/base/allocation.h"
 #include "engine/base/hash.h"
-#include "engine/search/sparse_array.h"
+#include "engine/search/base/sparse_array.h"
 
 namespace norn::search::text {
 

@@ -10,8 +10,8 @@
 #include <span>
 #include <vector>
 
-#include "engine/search/doc_id.h"
-#include "engine/search/sparse_array.h"
+#include "engine/search/base/doc_id.h"
+#include "engine/search/base/sparse_array.h"
 
 namespace norn::search::text {
 

@@ -20,8 +20,8 @@
 
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
-#include "engine/search/doc_id.h"
-#include "engine/search/mover.h"
+#include "engine/search/base/doc_id.h"
+#include "engine/search/base/mover.h"
 #include "engine/search/text/scoring.h"
 
 namespace norn::search::text {

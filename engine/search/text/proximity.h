@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "engine/search/pace.h"
+#include "engine/search/base/pace.h"
 #include "engine/search/text/bound_terms.h"
 #include "engine/search/text/clause.h"
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "engine/search/pace.h"
+#include "engine/search/base/pace.h"
 #include "engine/search/text/bound_terms.h"
 #include "engine/search/text/doc_set.h"
 

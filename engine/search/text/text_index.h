@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/search/pace.h"
+#include "engine/search/base/pace.h"
 #include "engine/search/text/forward_index.h"
 #include "engine/search/text/options.h"
 #include "engine/search/text/vocabulary.h"

@@ -17,7 +17,7 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
-#include "engine/search/pace.h"
+#include "engine/search/base/pace.h"
 #include "engine/search/text/dictionary.h"
 #include "engine/search/text/forward_index.h"
 #include "engine/search/text/options.h"

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "engine/search/stretch.h"
+#include "engine/search/base/stretch.h"
 #include "engine/search/text/bound_terms.h"
 #include "engine/search/text/clause.h"
 

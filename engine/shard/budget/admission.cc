@@ -7,9 +7,9 @@
 #include "engine/base/cover.h"
 #include "engine/command/command.h"
 #include "engine/config/budget_plan.h"
+#include "engine/fiber/gather.h"
 #include "engine/pubsub/pubsub.h"
 #include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/gather.h"
 
 namespace norn {
 namespace {

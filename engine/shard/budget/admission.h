@@ -14,7 +14,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "engine/base/time.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

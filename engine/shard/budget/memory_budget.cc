@@ -6,13 +6,14 @@
 #include "engine/base/request_budget.h"
 #include "engine/config/budget_plan.h"
 #include "engine/env/allocator.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
-#include "engine/shard/runner.h"
-#include "engine/shard/script_home.h"
+#include "engine/shard/state/script_home.h"
 
 namespace norn {
 namespace {
+
+constexpr std::string_view kOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
 
 // All executors together leave at most one such part of the budget unreported.
 constexpr uint64_t kStepsInBudget = 64;

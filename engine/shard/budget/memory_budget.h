@@ -20,8 +20,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "engine/shard/budget/buffer_account.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/buffer_account.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

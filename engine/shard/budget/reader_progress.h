@@ -14,7 +14,7 @@
 #include <string>
 
 #include "engine/base/time.h"
-#include "engine/shard/budget/buffer_account.h"
+#include "engine/shard/state/buffer_account.h"
 
 namespace norn {
 

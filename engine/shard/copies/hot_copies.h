@@ -4,7 +4,7 @@
 //   C1  A copy is made under its shard's token, with a stamp (copy_versions.h).
 //   C2  A write makes that stamp stale before it changes the key.
 //   C3  A holder that may show its work before it ends, as a transaction does by a message, or that changes the node's rules, makes all
-//       stamps of its shards stale when it takes their tokens (T2 of engine/shard/token_set.h).
+//       stamps of its shards stale when it takes their tokens (T2 of engine/shard/state/token_set.h).
 //   C4  A copy ends when its key expires, and when a read would change the key's access time or frequency.
 //
 // The table is direct-mapped, and a majority vote among the reads picks the key of each slot. Never parks.

@@ -24,7 +24,7 @@
 #include "engine/base/time.h"
 #include "engine/env/clock.h"
 #include "engine/env/executor.h"
-#include "engine/shard/summary/use_watch.h"
+#include "engine/shard/locks/use_watch.h"
 
 namespace norn {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "engine/command/node_control.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/shard_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 

@@ -15,9 +15,9 @@
 #include <span>
 #include <vector>
 
-#include "engine/shard/executor_state.h"
+#include "engine/shard/locks/shard_flags.h"
+#include "engine/shard/state/executor_state.h"
 #include "engine/shard/summary/shard_figures.h"
-#include "engine/shard/summary/shard_flags.h"
 #include "engine/structs/prefix_sums.h"
 
 namespace norn {
