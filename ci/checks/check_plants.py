@@ -18,7 +18,8 @@ import tree
 TABLE = "engine/base/plant_table.h"
 OLD = "ci/checks/plants_old.txt"
 OLD_MAX = 133
-ALWAYS_PLAIN = ("engine/cluster/vote/", "engine/shard/dispatcher.", "net/replication/commit_gate.", "net/replication/clean_slots.")
+ALWAYS_PLAIN = ("engine/cluster/vote/", "engine/shard/dispatcher.", "engine/shard/command_gate.", "engine/shard/solo_runner.",
+                "net/replication/commit_gate.", "net/replication/clean_slots.")
 
 _MACRO_FILES = ("engine/base/plant.h", "engine/base/plant_test.cc")
 _ID = re.compile(r'NORN_PLANTED\("([^"]*)"\)')

@@ -62,6 +62,15 @@ class ReplySink {
   virtual void WakeSuspended() {}
 };
 
+// Tells whether the command with these args may be suspended in `sink`. Flags that last for one command rule that out: the service
+// resets them when it returns, but they must hold until the command ends.
+inline bool CanSuspend(const std::string_view* args, const Session& session,
+                       const ReplySink& sink) {
+  const bool has_flags = session.reply_mode != ReplyMode::kOn || session.asking ||
+                         (session.tracking != nullptr && session.tracking->caching);
+  return !has_flags && sink.MaySuspend(args);
+}
+
 // A command as parsed.
 struct RawCommand {
   const std::string_view* words;

@@ -14,6 +14,7 @@
 namespace norn {
 
 class Runner;
+struct ExecutorState;
 
 class SuspendedAckWait : public SuspendedCommand {
  public:
@@ -38,5 +39,8 @@ struct SuspensionOffer final : BlockedCall {
 // Runs a WAIT or WAITAOF, which replies or is suspended in `sink`. Parks.
 void RunAckWait(const CommandRef& command, Session& session, Runner& runner, ReplyWriter& reply,
                 ReplySink& sink);
+// Waits for the end of a suspended one, and replies. Parks.
+void FinishAckWait(SuspendedAckWait& wait, const CommandSpec& spec, ExecutorState& state,
+                   Runner& runner, ReplyWriter& reply);
 
 }  // namespace norn

@@ -1,0 +1,338 @@
+#include "engine/shard/command_gate.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/command/errors.h"
+#include "engine/command/table.h"
+#include "engine/families/keys/restored_value.h"
+#include "engine/session/watched_wait.h"
+#include "engine/shard/access_gate.h"
+#include "engine/shard/budget/admission.h"
+#include "engine/shard/budget/memory_budget.h"
+#include "engine/shard/collect_or_refuse.h"
+#include "engine/shard/gates.h"
+#include "engine/shard/held_replies.h"
+#include "engine/shard/held_writes.h"
+#include "engine/shard/redirect.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/script_run.h"
+#include "engine/shard/shard_prefetch.h"
+#include "engine/shard/transaction.h"
+
+namespace norn {
+namespace {
+
+// XREAD and XREADGROUP wait only when they are told to.
+bool MayWaitForKeys(const CommandRef& command) {
+  if (command.spec->group != "stream") return true;
+  for (const std::string_view word : command.Words().subspan(1)) {
+    if (WordIs(word, "streams")) return false;
+    if (WordIs(word, "block")) return true;
+  }
+  return false;
+}
+
+bool FailsOver(const ExecutorState& state) {
+  return (state.write_holds & static_cast<uint8_t>(WriteHold::kFailover)) != 0;
+}
+
+// The runner checks the lease of such a command under its tokens, with a clock that it reads anyway.
+bool IsFencedLater(const CommandRef& command, const Session& session, const ExecutorState& state) {
+  const Placement placement = command.spec->placement;
+  return command.has_slot() && !session.transaction.open && placement != Placement::kScript &&
+         placement != Placement::kDispatcher &&
+         state.fence.refusal == cluster::WriteFence::Refusal::kNone;
+}
+
+// An endpoint answers PING and serves channels while its own node loads data, or lacks its primary.
+bool IgnoresCondition(const CommandSpec& spec) {
+  return spec.Has(kPubSub) || (spec.placement == Placement::kHome && spec.Has(kFast) &&
+                               (spec.flags & (kWrite | kReadonly)) == 0);
+}
+
+bool IsPlainWithSlot(const CommandRef& command) {
+  return command.has_slot() && command.spec->placement == Placement::kKeys &&
+         (command.spec->flags & (kPubSub | kAsksCluster)) == 0;
+}
+
+bool MayPark(const CommandRef& command) {
+  return HasLongPayload(*command.spec, command.Words()) || MayGoOn(command) ||
+         (command.spec->Has(kBlocking) && MayWaitForKeys(command));
+}
+
+// The data of a slot migration waits as a write does, but for less than its source's timeout.
+void PaceImport(ExecutorState& state, const CommandRef& command) {
+  constexpr size_t kControlBytesMax = 1024;
+  constexpr Duration kImportWaitMax = Duration::Seconds(2);
+  if (command.request_bytes <= kControlBytesMax) return;
+  const Instant began = state.env.clock().Now();
+  for (Instant now = began; state.budget.writes_wait && now - began < kImportWaitMax;
+       now = state.env.clock().Now()) {
+    state.env.executor().Park(now + Duration::Millis(1));
+    RefreshBudget(state);
+  }
+  CountMemoryWait(state, began);
+}
+
+// A waiting client keeps a stack and a work area, so thousands of them would take the memory that they wait for.
+bool HasRoomForWaiter(ExecutorState& state) {
+  const size_t waiters = state.memory_queues.writes.size() + state.memory_queues.reads.size();
+  if (waiters * kWaiterBytes * state.env.executor().Count() < state.budget.budget_bytes / 8)
+    return true;
+  RefreshBudget(state);
+  return state.budget.pressure == MemoryPressure::kNone;
+}
+
+// Tells whether it takes less memory to run the command, and as many like it, than to keep its client waiting.
+bool IsCheaperToRun(const CommandRef& command, const Session& session, size_t commands_behind) {
+  constexpr size_t kCheapBytesMax = size_t{8} * 1024;
+  constexpr size_t kCommandBytesMin = 512;
+  const size_t bytes = command.request_bytes + session.transaction.queued_bytes;
+  return std::max(bytes, kCommandBytesMin) * (commands_behind + 1) <= kCheapBytesMax;
+}
+
+}  // namespace
+
+bool MayGoOn(const CommandRef& command) {
+  if (!command.spec->Has(kInSteps)) return false;
+  return command.spec->placement == Placement::kScan ||
+         (command.word_count > 2 && command.words[2].starts_with('-'));
+}
+
+[[gnu::noinline]] const CommandSpec* CommandGate::Resolve(std::span<const std::string_view> words,
+                                                          const Session& session,
+                                                          PreparedCommand* out) {
+  Resolved resolved = state_.names.Resolve(words);
+  // A primary propagates some commands (DEL of an expired key) under the table's names, whatever clients call them.
+  if (resolved.spec == nullptr && session.from_primary) resolved = ResolveCommand(words);
+  if (resolved.spec == nullptr || resolved.unknown_subcommand) {
+    out->refused = true;
+    out->refusal =
+        Refusal(session.authenticated ? UnknownCommandText(words, resolved.unknown_subcommand)
+                                      : std::string(kNotLoggedIn));
+    return nullptr;
+  }
+  const CommandSpec* const spec = resolved.spec;
+  if (spec->parent == nullptr && spec->subcommands.empty()) names_.Remember(words[0], spec);
+  return spec;
+}
+
+void CommandGate::Prepare(const RawCommand& raw, const Session& session, PreparedCommand* out) {
+  const std::span<const std::string_view> words(raw.words, raw.word_count);
+  const CommandSpec* spec = names_.Find(words[0]);
+  out->ref.words = raw.words;
+  out->ref.word_count = raw.word_count;
+  out->ref.request_bytes = raw.request_bytes;
+  out->ref.has_first_key_hash = false;
+  out->ref.slot = CommandRef::kNoSlot;
+  out->single_shard = false;
+  if (spec == nullptr) spec = Resolve(words, session, out);
+  out->ref.spec = spec;
+  if (spec == nullptr) return;
+  if (state_.slot_rules && RouteInStableSlot(session, out->ref)) {
+    out->refused = out->redirected = false;
+    out->single_shard = true;
+    return;
+  }
+  Ask(session, out);
+  if (out->refused) return;
+  out->single_shard = RouteToOneShard(out->ref, state_.view());
+  if ((spec->flags & (kBlocking | kInSteps | kTakesPayload | kPubSub)) != 0 &&
+      (MayPark(out->ref) || (spec->Has(kPubSub) && state_.budget.tight)))  // PacePublisher
+    out->single_shard = false;
+  if (out->single_shard && copies_.WantsMget(out->ref) && !own_keys_only_)
+    out->single_shard = false;
+}
+
+bool CommandGate::RouteInStableSlot(const Session& session, CommandRef& command) const {
+  const CommandSpec& spec = *command.spec;
+  const bool has_one_key = spec.placement == Placement::kKeys && spec.simple_keys &&
+                           spec.first_key == 1 && spec.last_key == 1;
+  if (!has_one_key ||
+      (spec.flags & (kBlocking | kInSteps | kTakesPayload | kPubSub | kAsksCluster)) != 0)
+    return false;
+  if (!session.unrestricted || session.from_primary || !state_.condition.usual() ||
+      state_.fence.reads)
+    return false;
+  if (command.word_count < 2 || !PassesGates(spec, command.word_count, session)) return false;
+  const Key key = state_.key_map.MakeKey(command.words[1]);
+  if (!state_.stable_slots.Contains(key.slot)) return false;
+  command.rights = session.rights;
+  command.slot = key.slot.value;
+  command.first_key_hash = key.hash;
+  command.first_key_slot = key.slot;
+  command.has_first_key_hash = true;
+  command.shard = state_.key_map.ShardOf(key);
+  return true;
+}
+
+void CommandGate::Ask(const Session& session, PreparedCommand* out) {
+  const CommandSpec& spec = *out->ref.spec;
+  const bool usual = (!state_.cluster_mode && state_.condition.usual()) || session.from_primary;
+  out->ref.rights = session.rights;
+  out->refused = !usual || !PassesGates(spec, out->ref.word_count, session);
+  out->redirected = false;
+  if (out->refused || !session.unrestricted) AskClosely(session, out);
+}
+
+[[gnu::noinline]] void CommandGate::AskClosely(const Session& session, PreparedCommand* out) {
+  const CommandSpec& spec = *out->ref.spec;
+  if (!out->refused && session.authenticated && MayRun(out->ref, session, state_)) return;
+  // In a cluster nearly every command comes here, and only its slot can refuse it.
+  if (state_.cluster_mode && session.unrestricted && state_.condition.usual() &&
+      !state_.fence.reads && PassesGates(spec, out->ref.word_count, session)) {
+    Refusal refusal = RedirectBeforeTokens(out->ref, session, state_);
+    out->redirected = !refusal.empty();
+    out->refused = out->redirected || (own_keys_only_ && !IsPlainWithSlot(out->ref));
+    if (out->redirected) out->refusal = std::move(refusal);
+    return;
+  }
+  // The gates said no at a glance; the text decides (a protected command may yet be allowed).
+  out->refusal = Refusal(RefusalText(spec, out->ref.Words(), session, state_));
+  if (out->refusal.empty()) out->refusal.text = AccessText(out->ref, session, state_);
+  if (out->refusal.empty() && state_.cluster_mode) {
+    out->refusal = RedirectBeforeTokens(out->ref, session, state_);
+    out->redirected = !out->refusal.empty();
+  }
+  if (out->refusal.empty()) {
+    out->refusal.text = RedirectToPrimaryText(spec, session, state_.condition);
+    out->redirected = !out->refusal.empty();
+  }
+  if (out->refusal.empty()) out->refusal.text = SubscriberText(spec, session);
+  if (out->refusal.empty() && !(out->ref.has_slot() && AwaitsRole(spec, state_)) &&
+      !(session.endpoint.client != nullptr && IgnoresCondition(spec))) {
+    out->refusal.text = ConditionText(spec, session, state_.condition);
+  }
+  if (out->refusal.empty()) out->refusal.text = HealthText(spec, session, state_);
+  if (state_.fence.reads && out->refusal.empty() && !IsFencedLater(out->ref, session, state_)) {
+    out->refusal.text = EarlyFenceText(out->ref, session);
+  }
+  out->refused = !out->refusal.empty() || (own_keys_only_ && !IsPlainWithSlot(out->ref));
+}
+
+std::string CommandGate::EarlyFenceText(const CommandRef& command, const Session& session) const {
+  if (session.from_primary || !NeedsLease(command, session)) return {};
+  if (FailsOver(state_) || IsHeld(command, session)) return {};  // it waits, and is asked again
+  // A transaction is refused whole, so its scripts cannot run until they write.
+  const bool write = (FlagsWithQueue(*command.spec, session) & kWrite) != 0 ||
+                     (state_.fence.StopsCommits() && command.spec->Has(kRunsMulti) &&
+                      QueuesWritingScript(session, state_));
+  return FenceText(write, session, state_, state_.env.clock().Now());
+}
+
+void CommandGate::Refuse(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
+  const CommandSpec* spec = prepared.ref.spec;
+  BreakTransaction(session);
+  if (spec != nullptr && spec->Has(kRunsMulti)) {
+    AbandonTransaction(session, state_);
+    if (!prepared.redirected) {
+      std::string_view reason = prepared.refusal.text;
+      if (reason.starts_with("ERR ")) reason.remove_prefix(4);
+      prepared.refusal.text = fmt::format("{}{}", kExecAbortedBecause, reason);
+    }
+  }
+  runner_.Refuse(spec, prepared.refusal, reply);
+}
+
+// ---- waiting ----
+
+bool CommandGate::AwaitMemory(const CommandRef& command, size_t commands_behind,
+                              const Session& session, const ReplySink& sink) {
+  const bool is_queued = session.transaction.open && !command.spec->Has(kNotQueued);
+  if (session.from_primary || is_queued) return true;
+  if (command.spec->full_name == "cluster|syncslots") PaceImport(state_, command);
+  if (IsCheaperToRun(command, session, commands_behind) && !HasRoomForWaiter(state_)) return true;
+  AwaitWriteRoom(state_, *command.spec, FlagsWithScripts(command, session, state_),
+                 commands_behind + command.word_count, [&sink] { return sink.Gone(); });
+  runner_.RestartClock();
+  return !sink.Gone();
+}
+
+uint64_t CommandGate::FlagsOf(const CommandRef& command, const Session& session) const {
+  // A failover takes the lease away, which reads need too under synchronous replication.
+  if (state_.fence.reads && FailsOver(state_) && NeedsLease(command)) return kMayReplicate;
+  return FlagsWithScripts(command, session, state_);
+}
+
+bool CommandGate::AwaitPause(const CommandRef& command, Session& session) {
+  if (session.from_primary) return true;
+  for (Pause pause = state_.PauseInForce(); pause.mode != PauseMode::kNone;
+       pause = state_.PauseInForce()) {
+    if (!HeldByPause(FlagsOf(command, session), pause.mode)) return true;
+    session.paused = true;
+    const bool stays = WaitWatched(session, state_.paused_fibers, pause.until);
+    session.paused = false;
+    runner_.RestartClock();
+    if (!stays) return false;
+  }
+  return true;
+}
+
+bool CommandGate::IsHeld(const CommandRef& command, const Session& session) const {
+  if (!command.has_slot() || session.from_primary) return false;
+  if (AwaitsLease(command, state_) || AwaitsRole(*command.spec, state_)) return true;
+  if (state_.single_server && !ReasonToWait(command, session, state_).empty()) return true;
+  return !state_.routes.held.empty() && state_.routes.held.Contains(SlotId{command.slot});
+}
+
+bool CommandGate::AwaitSlot(PreparedCommand& prepared, Session& session) {
+  const Instant began = state_.env.clock().Now();
+  while (!prepared.refused && IsHeld(prepared.ref, session)) {
+    Instant until =
+        AwaitsLease(prepared.ref, state_) ? state_.fence.awaited_until : Instant::Never();
+    std::string reason = state_.single_server ? ReasonToWait(prepared.ref, session, state_) : "";
+    if (!reason.empty()) {
+      until = began + PrimaryPatience(state_.options());
+      if (state_.env.clock().Now() >= until) {
+        session.close_after_reply = MayBeReplaced(state_);
+        prepared.refused = true;
+        prepared.refusal = Refusal(std::move(reason));
+        return !session.close_after_reply;
+      }
+    }
+    if (!WaitWatched(session, state_.held_fibers, until)) return false;
+    Ask(session, &prepared);
+  }
+  runner_.RestartClock();
+  return true;
+}
+
+bool CommandGate::TakeTokens(CommandRef& command, const std::vector<uint32_t>& shards,
+                             TokenSet& tokens, Session& session, ReplyWriter& reply) {
+  PrefetchShards(shards, state_);
+  if (command.spec->placement == Placement::kKeys) tokens.KeepCopies();
+  while (true) {
+    if (session.from_primary) {
+      tokens.Collect(shards);
+      if (AwaitHeldValue(command, session, shards, tokens, state_)) continue;
+      return true;
+    }
+    if (!CollectOrRefuse(tokens, shards, runner_, command.spec, reply)) return false;
+    PrefetchTables(shards, state_, session.db);
+    if (AwaitHeldValue(command, session, shards, tokens, state_)) {
+      if (session.close_after_reply) return false;
+      continue;
+    }
+    // A pause that began while the tokens were collected waits for those who hold them, not for us. Likewise its slot.
+    const PauseMode pause = state_.PauseInForce().mode;
+    if (pause != PauseMode::kNone && HeldByPause(FlagsOf(command, session), pause)) {
+      tokens.Release();
+      if (!AwaitPause(command, session)) return false;
+      continue;
+    }
+    if (!IsHeld(command, session)) return true;
+    tokens.Release();
+    PreparedCommand again{.ref = command, .refusal = {}};
+    if (!AwaitSlot(again, session)) return false;
+    if (again.refused) {
+      Refuse(again, session, reply);
+      return false;
+    }
+    command = again.ref;
+  }
+}
+
+}  // namespace norn

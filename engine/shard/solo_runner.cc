@@ -1,0 +1,384 @@
+#include "engine/shard/solo_runner.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "engine/base/knob.h"
+#include "engine/command/blocking.h"
+#include "engine/command/errors.h"
+#include "engine/families/keys/scan_commands.h"
+#include "engine/pubsub/tracking_word.h"
+#include "engine/shard/billing.h"
+#include "engine/shard/blocking.h"
+#include "engine/shard/budget/admission.h"
+#include "engine/shard/collect_or_refuse.h"
+#include "engine/shard/command_group.h"
+#include "engine/shard/debug_session.h"
+#include "engine/shard/few_shards.h"
+#include "engine/shard/gates.h"
+#include "engine/shard/long_read.h"
+#include "engine/shard/redirect.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/script_run.h"
+#include "engine/shard/summary/shard_summary.h"
+#include "engine/shard/transaction.h"
+#include "engine/shard/upkeep.h"
+
+namespace norn {
+namespace {
+
+// Of a command that goes from shard to shard.
+constexpr int kShardsAtOnce = 16;
+// A few keep their fibers, so that the workers of a busy queue do not pay for a new one with each element.
+constexpr Knob kBlockedFibers("blocked-fibers", 8);
+
+}  // namespace
+
+void SoloRunner::RunWithTokens(CommandRef command, Session& session, ReplyWriter& reply) {
+  const bool whole = command.spec->placement == Placement::kAllShards;
+  if (whole && RunOnFewShards(command, session, reply)) return;
+  if (HasPauses(*command.spec)) return RunLongRead(command, session, reply);
+  const std::vector<uint32_t> shards = OwnShardsOf(command, state_.view());
+  if (command.spec->Has(kWholeDbs)) {
+    NextStep flush;
+    RunOnShards(command, shards, &flush, session, reply);
+    if (flush.awaits_freeing && !session.from_primary) FreeAllDeleted(state_);
+    return;
+  }
+  if (!MayFollowLinks(*command.spec, state_.key_map) || shards.size() == state_.shard_count) {
+    return RunOnShards(command, shards, nullptr, session, reply);
+  }
+  NextStep with_every_shard;
+  RunOnShards(command, shards, &with_every_shard, session, reply);
+  if (with_every_shard.asked) RunAgain(command, session, reply);
+}
+
+void SoloRunner::RunOnShards(CommandRef command, const std::vector<uint32_t>& shards,
+                             NextStep* next, Session& session, ReplyWriter& reply) {
+  TokenSet tokens(state_.env.executor(), state_.shards);
+  if (!gate_.TakeTokens(command, shards, tokens, session, reply)) return;
+  if (shards.size() > 1) ++state_.stats.multi_shard_commands;
+  KeyWait wait;
+  const bool may_wait = command.spec->Has(kBlocking) && !session.from_primary;
+  runner_.RestartClock();
+  runner_.HoldShards(shards);
+  runner_.Run(command, session, reply, may_wait ? &wait : nullptr, next);
+  runner_.HoldShards({});
+  runner_.Settle();
+  if (wait.asked) AwaitKeys(command, std::move(wait), tokens, session, reply);
+}
+
+void SoloRunner::RunAgain(CommandRef command, Session& session, ReplyWriter& reply) {
+  const std::vector<uint32_t> shards = ShardsOf(command, state_.view());
+  TokenSet tokens(state_.env.executor(), state_.shards);
+  if (!gate_.TakeTokens(command, shards, tokens, session, reply)) return;
+  if (shards.size() > 1) ++state_.stats.multi_shard_commands;
+  runner_.RestartClock();
+  runner_.HoldShards(shards);
+  runner_.set_unmonitored(true);
+  runner_.Run(command, session, reply);
+  runner_.set_unmonitored(false);
+  runner_.HoldShards({});
+  runner_.Settle();
+}
+
+void SoloRunner::RunLongRead(CommandRef command, Session& session, ReplyWriter& reply) {
+  const std::vector<uint32_t> shards = ShardsOf(command, state_.view());
+  const size_t begin = reply.out().size();
+  MemoryTurn turn;
+  bool lacks_turn = false;
+  bool has_waited = false;
+  int start = 1;
+  for (bool done = false; !done;) {
+    if (lacks_turn) {
+      if (reply.out().empty()) reply.out().Release();
+      session.handle->OnReplyGrowth();
+      turn.AwaitForReply(state_, [this] { return sink_->Gone(); });
+      has_waited = true;
+    }
+    TokenSet tokens(state_.env.executor(), state_.shards);
+    if (!gate_.TakeTokens(command, shards, tokens, session, reply)) break;
+    if (shards.size() > 1) ++state_.stats.multi_shard_commands;
+    runner_.RestartClock();
+    runner_.HoldShards(shards);
+    LongRead read(state_, runner_, tokens, shards, command, session, reply,
+                  start == LongRead::kStartsMax);
+    read.set_turn(&turn, /*may_wait=*/!has_waited);
+    try {
+      runner_.Run(command, session, reply);
+      done = true;
+    } catch (const ReadIsOutdated&) {
+      reply.out().Truncate(begin);
+      lacks_turn = read.lacks_turn();
+      if (!lacks_turn) ++start;
+    }
+    runner_.HoldShards({});
+    runner_.Settle();
+  }
+  turn.Release(state_);
+}
+
+void SoloRunner::RunWithOwnTokens(const CommandRef& command, Session& session, ReplyWriter& reply) {
+  constexpr int kAttemptsMax = 4;
+  const std::string_view name = command.spec->full_name;
+  const bool may_repeat = name == "ft.search" || name == "ft.aggregate" || name == "ft.hybrid";
+  const size_t begin = reply.out().size();
+  MemoryTurn turn;
+  for (int attempt = 1;; ++attempt) {
+    if (may_repeat && (attempt > 1 || RequestsTakeTurns(state_))) {
+      turn.AwaitForRequest(state_, [this] { return sink_->Gone(); });
+      runner_.RestartClock();
+    }
+    const uint64_t contended = state_.budget.contended_requests;
+    NextStep without_tokens;
+    runner_.Run(command, session, reply, nullptr, &without_tokens);
+    turn.Release(state_);
+    if (!may_repeat || attempt == kAttemptsMax || contended == state_.budget.contended_requests)
+      return;
+    if (reply.out().exceeded() || !reply.out().view().substr(begin).starts_with("-OOM ")) return;
+    reply.out().Truncate(begin);
+  }
+}
+
+void SoloRunner::RunInSteps(CommandRef command, Session& session, ReplyWriter& reply) {
+  NextStep next;
+  next.shard = command.shard;
+  int shards = 0;  // since others had a turn
+  do {
+    // A shard with little in it takes no time.
+    const bool goes_on_there = next.begun && next.shard == command.shard;
+    if (goes_on_there || ++shards > kShardsAtOnce) {
+      state_.env.executor().Yield();
+      shards = 0;
+    }
+    if (std::exchange(next.met_empty_shard, false)) SkipEmptyShards(session.db, next);
+    next.asked = false;
+    command.shard = next.shard;
+    const size_t step_begin = reply.out().size();
+    TokenSet tokens(state_.env.executor(), state_.shards);
+    const auto drop_reply = [&] {
+      if (!reply.out().exceeded()) reply.out().Truncate(reply_begin_);
+    };
+    if (!CollectOrRefuse(tokens, {next.shard}, runner_, command.spec, reply, drop_reply)) return;
+    runner_.RestartClock();
+    runner_.Run(command, session, reply, nullptr, &next);
+    runner_.Settle();
+    if (runner_.taken_back()) return reply.out().Truncate(next.begun ? reply_begin_ : step_begin);
+    if (next.begun && reply.errors() > 0 && !reply.out().exceeded()) {
+      // The slot has gone, or the type has changed: the error alone is the reply.
+      const std::string error(reply.out().view().substr(step_begin));
+      reply.out().Truncate(reply_begin_);
+      reply.Raw(error);
+    }
+  } while (next.asked && !sink_->Gone() && !reply.out().exceeded());
+}
+
+// ---- commands that use the summary ----
+
+bool SoloRunner::RunOnFewShards(CommandRef command, Session& session, ReplyWriter& reply) {
+  if (state_.summary == nullptr) return false;
+  const std::optional<FewShards> which = FindFewShards(*command.spec);
+  if (!which) return false;
+  const bool counts_keys = *which == FewShards::kKeyCount || *which == FewShards::kRandomKey;
+  if (!counts_keys && *which != FewShards::kFigures) {
+    const std::vector<uint32_t> shards = FewShardsOf(command, *which, session, state_.view());
+    RunOnShards(command, shards, nullptr, session, reply);
+    return true;
+  }
+  TokenSet tokens(state_.env.executor(), state_.shards);
+  if (!RefreshSummary(command, counts_keys, tokens, session, reply)) return true;
+  NextStep next;
+  next.key_count = state_.summary->KeyCount(session.db);
+  next.shard = ShardSummary::kGuardShard;
+  if (*which == FewShards::kRandomKey && next.key_count > 0) {
+    next.shard = state_.summary->RandomShard(session.db, state_.keyspaces[next.shard]->prng());
+    tokens.Release();
+    if (!gate_.TakeTokens(command, {next.shard}, tokens, session, reply)) return true;
+  }
+  command.shard = next.shard;
+  runner_.RestartClock();
+  runner_.Run(command, session, reply, nullptr, &next);
+  runner_.Settle();
+  tokens.Release();
+  if (!next.asked) return true;
+  // RANDOMKEY found no live key in its shard.
+  runner_.set_unmonitored(true);
+  RunLongRead(command, session, reply);
+  runner_.set_unmonitored(false);
+  return true;
+}
+
+bool SoloRunner::RefreshSummary(CommandRef& command, bool key_counts_only, TokenSet& tokens,
+                                Session& session, ReplyWriter& reply) {
+  ShardSummary& summary = *state_.summary;
+  const auto scope =
+      key_counts_only ? ShardSummary::Scope::kKeyCounts : ShardSummary::Scope::kAllFigures;
+  const std::vector<uint32_t> guard = {ShardSummary::kGuardShard};
+  if (!gate_.TakeTokens(command, guard, tokens, session, reply)) return false;
+  // As every command, it evicts first.
+  runner_.RestartClock();
+  runner_.FitsMemory(*command.spec, guard);
+  runner_.Settle();
+  if (summary.TryRefresh(state_, scope)) return true;
+  // Where keys come and go all the time, only every token gives one moment.
+  std::vector<uint32_t> shards = summary.Outdated(scope);
+  if (shards.size() > state_.shard_count / 4) shards = EveryShard(state_.shard_count);
+  for (;; shards = EveryShard(state_.shard_count)) {
+    tokens.Release();
+    if (!gate_.TakeTokens(command, shards, tokens, session, reply)) return false;
+    if (summary.Refresh(state_, scope, shards)) break;
+  }
+  tokens.Release();
+  return gate_.TakeTokens(command, guard, tokens, session, reply);
+}
+
+// A key that exists during the whole scan is in a shard that the summary counts or has flagged.
+void SoloRunner::SkipEmptyShards(DbIndex db, NextStep& next) {
+  if (state_.summary == nullptr) return;
+  TokenSet guard(state_.env.executor(), state_.shards);
+  if (!guard.TryTake(ShardSummary::kGuardShard)) return;
+  state_.summary->TryRefresh(state_, ShardSummary::Scope::kKeyCounts);
+  const uint32_t shard =
+      state_.summary->NextWithKeys(db, next.shard).value_or(state_.shard_count - 1);
+  if (shard == next.shard) return;
+  next.shard = shard;
+  next.position = FirstScanCursorOf(shard);
+}
+
+// ---- scripts ----
+
+void SoloRunner::RunScript(CommandRef command, std::span<const RawCommand> behind, Session& session,
+                           ReplyWriter& reply) {
+  if (state_.monitored) runner_.TellMonitors(command, session, session.db);
+  const bool debugs =
+      session.script_debug != ScriptDebug::kNo && !command.spec->Has(kCallsFunction);
+  if (debugs && command.spec->Has(kNamesScript)) {
+    return runner_.Fail(*command.spec, "ERR Please use EVAL instead of EVALSHA for debugging",
+                        reply);
+  }
+  std::optional<ScriptCall> call = ScriptCall::Resolve(command, session, state_, runner_, reply);
+  if (!call) return;
+  bool wrote = false;
+  for (bool done = false; !done;) {
+    MemoryTurn turn;
+    const absl::Cleanup release = [&] { turn.Release(state_); };
+    call->set_turn(&turn);
+    if (state_.budget.tight && !session.from_primary &&
+        (call->needs_turn() || RequestsTakeTurns(state_))) {
+      turn.AwaitForRequest(state_, [this] { return sink_->Gone(); });
+    }
+    std::vector<uint32_t> shards = debugs ? EveryShard(state_.shard_count) : call->Shards(state_);
+    TokenSet tokens(state_.env.executor(), state_.shards);
+    if (call->NeedsLock(state_)) tokens.AllowGrowth(runner_.wall());
+    if (!gate_.TakeTokens(command, shards, tokens, session, reply)) return;
+    if (shards.size() > 1) ++state_.stats.multi_shard_commands;
+    runner_.RestartClock();
+    const Refusal redirect = RedirectUnderTokens(
+        command, session, state_, runner_.MomentOf(command, session), runner_.instant());
+    if (!redirect.empty()) return runner_.Refuse(command.spec, redirect, reply);
+    call->Prefetch(ScriptCall::Part::kPlaces, session, state_);
+    if (!behind.empty() && shards.size() == state_.shard_count) {
+      ScriptCall::PrefetchNext({behind[0].words, behind[0].word_count}, session, state_);
+    }
+    CommandGroup group(state_, runner_, tokens, shards, TrackedId(session));
+    group.Begin();
+    done = debugs ? DebugScript(*call, group, session, reply)
+                  : call->Run(group, session, state_, runner_, reply);
+    group.End();
+    wrote = group.wrote();
+    if (!call->AwaitCopy(session, tokens, state_)) return;
+  }
+  script_fenced_ = call->fenced();
+  if (script_fenced_ && !reply.out().exceeded() &&
+      runner_.GivesBack(ErrorOfReply(reply.out().view().substr(reply_begin_)))) {
+    return reply.out().Truncate(reply_begin_);
+  }
+  if (wrote && !session.from_primary && !script_fenced_)
+    AnswerIfKept(reply_begin_, session, state_, reply);
+}
+
+// Its client reads the lines of the session before the reply, and the end of the connection behind it.
+bool SoloRunner::DebugScript(ScriptCall& call, CommandGroup& group, Session& session,
+                             ReplyWriter& reply) {
+  ByteBuffer result;
+  ReplyWriter writer(result, session.resp);
+  DebugSession debug(group, session, state_, runner_, reply);
+  const bool done = call.Run(group, session, state_, runner_, writer, &debug);
+  reply.Raw(result.view());
+  reply_begin_ = 0;
+  session.script_debug = ScriptDebug::kNo;
+  session.close_after_reply = true;
+  return done;
+}
+
+// ---- commands that wait for keys ----
+
+void SoloRunner::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& tokens,
+                           Session& session, ReplyWriter& reply) {
+  auto blocked = std::make_unique<BlockedCommand>(state_, command, session, std::move(wait),
+                                                  ShardsOf(command, state_.view()));
+  const bool suspends = state_.blocked_commands.size() >= kBlockedFibers.value() &&
+                        CanSuspend(command.words, session, *sink_);
+  if (suspends) blocked->CopyArgs();
+  tokens.Release();
+  // What stands before it in the pipeline is answered.
+  if (!sink_->Drain()) blocked->Unblock(BlockedCall::End::kClosed);
+  if (!suspends) return AwaitBlocked(*blocked, session, reply);
+  reply_begin_ = reply.out().size();
+  blocked->Suspend(*sink_);
+  sink_->Suspend(command.words, std::move(blocked));
+}
+
+void SoloRunner::AwaitBlocked(BlockedCommand& blocked, Session& session, ReplyWriter& reply) {
+  const CommandRef& command = blocked.command();
+  reply_begin_ = reply.out().size();
+  // Await also leaves the queues of the keys, so it runs for a client that has left, too.
+  if (session.handle != nullptr) session.handle->BeginWait();
+  blocked.Await();
+  if (session.handle != nullptr) session.handle->EndWait();
+  runner_.RestartClock();
+  session.wrote |= Reaches(*command.spec);
+  if (GivesBackBlocked(blocked)) return;
+  if (blocked.served()) return reply.Raw(blocked.reply());
+  switch (blocked.end()) {
+    case BlockedCall::End::kClosed:
+      return;
+    case BlockedCall::End::kError:
+      ++state_.stats.commands[command.spec->id].calls;
+      return runner_.Refuse(command.spec, blocked.error(), reply);
+    case BlockedCall::End::kRoleChange:
+      if (const std::string redirect =
+              RedirectToPrimaryText(*command.spec, session, state_.condition);
+          !redirect.empty()) {
+        return runner_.Refuse(command.spec, redirect, reply);
+      }
+      session.close_after_reply = true;
+      ++state_.stats.commands[command.spec->id].calls;
+      return runner_.Refuse(command.spec, kUnblockedByRole, reply);
+    case BlockedCall::End::kTimeout:
+      if (command.spec->Has(kRepliesAtTimeout)) return RunAgain(blocked.command(), session, reply);
+      ++state_.stats.commands[command.spec->id].calls;
+      ++state_.stats.commands_processed;
+      Bill(state_, session, *command.spec, command.request_bytes, Duration());
+      return reply.NullArray();
+  }
+}
+
+// No handler of a blocking command replies an error that a sink takes back: that is a refusal under the tokens.
+bool SoloRunner::GivesBackBlocked(const BlockedCommand& blocked) {
+  std::string_view error;
+  if (blocked.served()) {
+    error = ErrorOfReply(blocked.reply());
+  } else if (blocked.end() == BlockedCall::End::kError) {
+    error = blocked.error().text;
+  } else if (blocked.end() == BlockedCall::End::kRoleChange) {
+    error = kUnblockedByRole;
+  }
+  return !error.empty() && runner_.GivesBack(error, blocked.command().Words());
+}
+
+}  // namespace norn
