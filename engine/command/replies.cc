@@ -38,6 +38,13 @@ std::optional<int64_t> IntegerAt(CommandContext& c, size_t at, std::string_view 
   return value;
 }
 
+std::optional<int64_t> IntegerWithin(CommandContext& c, size_t at, int64_t low, int64_t high) {
+  const std::optional<int64_t> value = IntegerAt(c, at);
+  if (!value || (*value >= low && *value <= high)) return value;
+  c.reply.Error(fmt::format("ERR value is out of range, value must between {} and {}", low, high));
+  return std::nullopt;
+}
+
 std::optional<bool> OnOffAt(CommandContext& c, size_t at) {
   if (WordIs(c.word(at), "on")) return true;
   if (WordIs(c.word(at), "off")) return false;

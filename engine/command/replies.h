@@ -22,6 +22,8 @@ void ReplySubcommandError(CommandContext& c);
 // The integer at a word. Replies `error` and returns nothing where there is none.
 std::optional<int64_t> IntegerAt(CommandContext& c, size_t at,
                                  std::string_view error = kNotAnInteger);
+// The same for one from `low` to `high`, both included.
+std::optional<int64_t> IntegerWithin(CommandContext& c, size_t at, int64_t low, int64_t high);
 
 // For words that are "on" or "off" in any case; nothing for any other, after a syntax error reply.
 std::optional<bool> OnOffAt(CommandContext& c, size_t at);

@@ -1,12 +1,11 @@
 #pragma once
 // Service: a part of a node that lives above the engine and the cluster, such as the controller or Sentinel's port. NodeHost makes one
-// of each kind in service_list.cc, and calls them in that order.
+// of each kind in net/service_list.cc, and calls them in that order.
 //
 // Calls come from a fiber of executor 0, and may park, unless they say otherwise. An error of the first three stops the start.
 
 #include <functional>
 #include <memory>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -67,16 +66,5 @@ class Service : public ClusterExtension {
   // Saves what must outlive a planned stop. Any executor; parks for about a second at most.
   virtual void Flush() {}
 };
-
-struct ServiceKind {
-  // Returns null if this node has no such service.
-  std::unique_ptr<Service> (*make)(const ServiceContext& context);
-  // Refuses options that contradict each other, also on a node without the service. May be null.
-  absl::Status (*check_options)(const config::Options& options) = nullptr;
-  // It is called at the start, and for a CONFIG SET with one of these effects; with any, if there are none.
-  std::span<const config::Effect> checked_effects = {};
-};
-
-std::span<const ServiceKind> ServiceKinds();
 
 }  // namespace norn::net

@@ -29,6 +29,8 @@ void Touch(CommandContext& c);
 void Ttl(CommandContext& c);
 void Type(CommandContext& c);
 void Unlink(CommandContext& c);
+void Wait(CommandContext& c);
+void WaitAof(CommandContext& c);
 void DbSize(CommandContext& c);
 void FlushAll(CommandContext& c);
 void FlushDb(CommandContext& c);

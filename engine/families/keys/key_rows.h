@@ -4,7 +4,6 @@
 #include "engine/command/family.h"
 #include "engine/families/keys/key_forms.h"
 #include "engine/families/keys/key_handlers.h"
-#include "engine/families/server/server_handlers.h"
 
 namespace norn {
 

@@ -1,4 +1,4 @@
-// REPLICAOF, ROLE, FAILOVER, WAIT and WAITAOF; and what replicas say: REPLCONF, PSYNC, SYNC. The latter only note what was
+// REPLICAOF, ROLE and FAILOVER; and what replicas say: REPLCONF, PSYNC, SYNC. The latter only note what was
 // said: the connection turns into a feed when its commands have run.
 
 #include <optional>
@@ -56,21 +56,6 @@ std::optional<int32_t> ParseVersion(std::string_view text) {
     text.remove_prefix(part < 2 ? dot + 1 : dot);
   }
   return version;
-}
-
-std::optional<int64_t> IntegerWithin(CommandContext& c, size_t at, int64_t low, int64_t high) {
-  const std::optional<int64_t> value = IntegerAt(c, at);
-  if (!value || (*value >= low && *value <= high)) return value;
-  c.reply.Error(fmt::format("ERR value is out of range, value must between {} and {}", low, high));
-  return std::nullopt;
-}
-
-std::optional<int64_t> TimeoutAt(CommandContext& c, size_t at) {
-  const auto timeout = IntegerAt(c, at, "ERR timeout is not an integer or out of range");
-  if (!timeout) return std::nullopt;
-  if (*timeout >= 0 && *timeout <= INT64_MAX - c.now.unix_ms()) return timeout;
-  c.reply.Error(*timeout < 0 ? "ERR timeout is negative" : "ERR timeout is out of range");
-  return std::nullopt;
 }
 
 // ---- REPLCONF ----
@@ -270,52 +255,6 @@ void Snapshot(CommandContext& c) {
   }
   if (c.node.backup() == nullptr) return c.reply.Error("ERR this node gives no snapshots");
   c.node.backup()->Run(c.word(1), c.session, c.reply);
-}
-
-void Wait(CommandContext& c) {
-  ReplicationControl& replication = c.node.replication();
-  if (replication.following()) {
-    return c.reply.Error(
-        "ERR WAIT cannot be used with replica instances. Please also note that if a replica is "
-        "configured to be writable (which is not the default) writes to replicas are just local "
-        "and are not propagated.");
-  }
-  const std::optional<int64_t> replicas = IntegerAt(c, 1);
-  if (!replicas) return;
-  const std::optional<int64_t> timeout = TimeoutAt(c, 2);
-  if (!timeout) return;
-  const AckCounts counts = replication.AwaitAcks(
-      c.session, {.replicas = *replicas, .timeout_ms = *timeout, .may_wait = !c.session.executing});
-  if (!counts.error.empty()) return c.reply.Error(counts.error);
-  c.reply.Integer(counts.replicas);
-}
-
-void WaitAof(CommandContext& c) {
-  ReplicationControl& replication = c.node.replication();
-  const std::optional<int64_t> local = IntegerWithin(c, 1, 0, 1);
-  if (!local) return;
-  const std::optional<int64_t> replicas = IntegerAt(c, 2, kMustBePositive);
-  if (!replicas) return;
-  if (*replicas < 0) return c.reply.Error(kMustBePositive);
-  const std::optional<int64_t> timeout = TimeoutAt(c, 3);
-  if (!timeout) return;
-  if (replication.following()) {
-    return c.reply.Error(
-        "ERR WAITAOF cannot be used with replica instances. Please also note that writes to "
-        "replicas are just local and are not propagated.");
-  }
-  if (*local > 0 && !c.node.config().options.appendonly) {
-    return c.reply.Error(kNoLogToAwait);
-  }
-  const AckCounts counts = replication.AwaitAcks(c.session, {.replicas = *replicas,
-                                                             .local = *local,
-                                                             .on_disk = true,
-                                                             .timeout_ms = *timeout,
-                                                             .may_wait = !c.session.executing});
-  if (!counts.error.empty()) return c.reply.Error(counts.error);
-  c.reply.Array(2);
-  c.reply.Integer(counts.local);
-  c.reply.Integer(counts.replicas);
 }
 
 void ReplConf(CommandContext& c) {

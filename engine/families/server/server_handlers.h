@@ -61,8 +61,6 @@ void NodeRecords(CommandContext& c);
 void NodeStatus(CommandContext& c);
 void Snapshot(CommandContext& c);
 void Sync(CommandContext& c);
-void Wait(CommandContext& c);
-void WaitAof(CommandContext& c);
 void SlowLogGet(CommandContext& c);
 void SlowLogHelp(CommandContext& c);
 void SlowLogLen(CommandContext& c);

@@ -1,4 +1,4 @@
-#include "engine/families/server/modules.h"
+#include "engine/families/modules.h"
 
 #include <fmt/format.h>
 

@@ -4,7 +4,7 @@
 
 #include "engine/command/name_index.h"
 #include "engine/command/spec_parse.h"
-#include "engine/families/catalog.h"
+#include "engine/families/catalog/catalog.h"
 
 namespace norn {
 namespace {

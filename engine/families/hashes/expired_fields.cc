@@ -1,4 +1,4 @@
-#include "engine/families/expired_fields.h"
+#include "engine/families/hashes/expired_fields.h"
 
 #include <algorithm>
 #include <optional>

@@ -1,6 +1,5 @@
 #pragma once
-// With synchronous replication, a hash field is missing from a reply only if it was erased (S9 of engine/cluster/vote/sync_keeper.h):
-// the reply then waits until the erasure is committed. A field that is only hidden would return on a primary whose clock is behind.
+// Erases the expired hash fields that a command meets (engine/families/expiry_rule.h). The reply then waits until that is committed.
 //
 // All require the token of the key's shard. The Erase functions do nothing unless ErasesExpired.
 
@@ -10,13 +9,9 @@
 #include <string_view>
 
 #include "engine/command/command.h"
+#include "engine/families/expiry_rule.h"
 
 namespace norn {
-
-// Tells whether the command must erase what it treats as expired.
-inline bool ErasesExpired(const CommandContext& c) {
-  return c.options.target_sync_replicas != 0 && c.moment.expires;
-}
 
 // Erases those of the named fields that have expired. A hash that loses its last field is deleted.
 void EraseExpiredFields(CommandContext& c, const Key& key, std::span<const std::string_view> names);

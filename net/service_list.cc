@@ -1,4 +1,6 @@
-// The services of a node. A new one takes a directory beside this file, and a row here.
+// The services of a node. A new one takes a directory in services/, and a row here.
+
+#include "net/service_list.h"
 
 #include "net/services/archive/archiver.h"
 #include "net/services/backup/snapshot_offer.h"
@@ -6,7 +8,6 @@
 #include "net/services/meter/usage_aggregator.h"
 #include "net/services/prometheus/metrics_server.h"
 #include "net/services/sentinel/sentinel_port.h"
-#include "net/services/service.h"
 #include "net/services/shared_config/shared_config.h"
 #include "net/services/status/status_service.h"
 

@@ -1,4 +1,4 @@
-#include "engine/families/catalog.h"
+#include "engine/families/catalog/catalog.h"
 
 #include <array>
 
