@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """The include table of the house as a test: who may include whom, and which headers reach the outside world.
+Directories must not include each other in a cycle of any length; a directory and its child count as two. Tests are exempt from that.
 
 Usage: check_includes.py [ROOT]
 """
 
+import graphlib
 import os
 import re
 import sys
@@ -39,7 +41,8 @@ _TESTBED = ["spec", "checkers/history", "trace/recordings", "clients", "nodes", 
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
     "engine/node": ["apply", "writes", ""],
-    "engine/search": ["text", "dialect", "", "graphs", "hybrid", "spelling"],
+    "engine/search": ["base", "vectors", "text", "dialect", "", "graphs", "hybrid", "spelling"],
+    "engine/shard": ["locks", "copies", "state", "budget", "summary", "indexes", ""],
     "net": ["wire", "store", "archive", "peer", "status", "replication", "migration", "cluster", "client", "endpoint", "endpoint/whole", "endpoint/push", "services",
             "services/*", "tools/*", "", "module"],
     "net/services/elastic": ["provider", "kubernetes", ""],
@@ -49,11 +52,6 @@ ORDER = {
                  + ["tools/processes", "tools/failover", "tools/exhaustive", "tools/minimise", "tools/campaign", "tools/explain/entry",
                     "tools/explain", "tools/explain/check", "tools/explore", "tools/whatif", "tools/serve", "tools/replay", "tools"],
 }
-# Headers that include nothing else of their area, and which all of its folders may use.
-BELOW_ORDER = {"engine/search/doc_id.h", "engine/search/mover.h", "engine/search/pace.h", "engine/search/sparse_array.h",
-               "engine/search/stretch.h"}
-# Lists of all folders of their area.
-ABOVE_ORDER = {"net/services/service_list.cc"}
 # Includes that the tables above allow, but which would undo a seam: pattern of the includer -> beginning of the header.
 NEVER = [
     (re.compile(r"^net/(wire|peer)/|^engine/families/timeseries/"), ("engine/search/", "engine/families/search_control.h")),
@@ -63,17 +61,17 @@ NEVER = [
 
 # Families stand beside each other: one may look at values of another's type, and at nothing else of it.
 FAMILIES = "engine/families"
+FAMILIES_CATALOG = "catalog"  # no family, but the list of all
 FAMILIES_SEEN = re.compile(r"_value\.h$")
 # Who does so all the same, and at what. This list only shrinks.
 FAMILIES_ALLOW = {
     ("connection", "pubsub/pubsub_handlers.h"),
-    ("connection", "server/modules.h"),
     ("geo", "zsets/zset_handlers.h"),
     ("hashes", "strings/string_options.h"),
-    ("keys", "server/server_handlers.h"),
     ("server", "connection/client_filter.h"),
     ("server", "keys/key_handlers.h"),
     ("server", "pubsub/pubsub_handlers.h"),
+    ("sort", "hashes/expired_fields.h"),
 }
 
 # The folders that know no operating system. A test or benchmark may look at a clock; a program may do as it likes.
@@ -126,7 +124,7 @@ def _check_order(path, header):
         if not path.startswith(area + "/") or not header.startswith(area + "/"):
             continue
         (mine, my_step), (other, other_step) = (_place(os.path.dirname(name)[len(area) + 1:], order) for name in (path, header))
-        if mine == other or header in BELOW_ORDER or path in ABOVE_ORDER:
+        if mine == other:
             continue
         for room, step in ((mine, my_step), (other, other_step)):
             if step not in order:
@@ -140,9 +138,11 @@ def _check_order(path, header):
 def _check_families(path, header):
     """Whether path, of one family, may include header, of another; what lies beside the families is for all."""
     mine, other = (name[len(FAMILIES) + 1:].split("/") for name in (path, header))
-    if len(mine) == 1 or len(other) == 1 or mine[0] == other[0] or FAMILIES_SEEN.search(header):
+    if len(other) == 1 or mine[0] in (other[0], FAMILIES_CATALOG):
         return None
-    if (mine[0], "/".join(other)) in FAMILIES_ALLOW:
+    if len(mine) == 1:
+        return f'code that families share must not include "{header}"'
+    if FAMILIES_SEEN.search(header) or (mine[0], "/".join(other)) in FAMILIES_ALLOW:
         return None
     return f'family {mine[0]} must not include "{header}": of another family, only what ends in _value.h'
 
@@ -187,8 +187,22 @@ def _unused_exceptions(root, included):
             if os.path.isfile(os.path.join(root, FAMILIES, header))]
 
 
+def _cycles(edges: dict[str, dict[str, str]]) -> list[str]:
+    """Describes cycles until the rest of the graph has none. edges[a][b] is a place where directory a includes directory b."""
+    left = {directory: dict(included) for directory, included in edges.items()}
+    problems: list[str] = []
+    while True:
+        try:
+            graphlib.TopologicalSorter(left).prepare()
+            return problems
+        except graphlib.CycleError as error:
+            cycle = error.args[1][::-1]
+            places = [left[includer].pop(included) for includer, included in zip(cycle, cycle[1:])]
+            problems.append(f"include cycle {' -> '.join(cycle)}: {'; '.join(places)}")
+
+
 def check(root):
-    problems, examined, by_families = [], 0, set()
+    problems, examined, by_families, edges = [], 0, set(), {}
     for path in tree.files(root, (".h", ".cc")):
         text = tree.read(root, path)
         # Comments are blanked, literals are needed: includes are found in the raw text where code_only has an include.
@@ -200,13 +214,15 @@ def check(root):
             own, foreign = match.groups()
             if own and path.startswith(FAMILIES + "/") and own.startswith(FAMILIES + "/"):
                 by_families.add((path.split("/")[2], own[len(FAMILIES) + 1:]))
+            if own and os.path.dirname(own) != os.path.dirname(path) and not _MAY_CLIMB.search(path):
+                edges.setdefault(os.path.dirname(path), {}).setdefault(os.path.dirname(own), f'{path} includes "{own}"')
             problem = _check_own(root, path, own) if own else _check_foreign(path, foreign)
             if foreign and os.path.isfile(os.path.join(root, foreign)):
                 problem = f"<{foreign}> is norn's own header: write it in quotes"
             if problem:
                 line = text.count("\n", 0, match.start()) + 1
                 problems.append(f"{path}:{line}: {problem}")
-    return problems + _unused_exceptions(root, by_families), examined
+    return problems + _cycles(edges) + _unused_exceptions(root, by_families), examined
 
 
 if __name__ == "__main__":

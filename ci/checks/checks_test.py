@@ -94,7 +94,7 @@ class Includes(PlantedTree):
         for header in ("net/services/service.h", "net/services/meter/a.h", "net/services/elastic/a.h", "net/cluster/cluster.h"):
             self.plant(header, "#pragma once\n")
         self.plant("net/services/new/b.cc", '#include "net/services/service.h"\n')
-        self.plant("net/services/service_list.cc", '#include "net/services/meter/a.h"\n')
+        self.plant("net/service_list.cc", '#include "net/services/meter/a.h"\n')
         self.assert_clean(check_includes.check)
         self.plant("net/services/new/c.cc", '#include "net/services/meter/a.h"\n#include "net/cluster/cluster.h"\n')
         self.plant("net/services/elastic/kubernetes/b.cc", '#include "net/services/elastic/a.h"\n')
@@ -120,10 +120,35 @@ class Includes(PlantedTree):
         for header in ("table.h", "sets/set_value.h", "sets/set_ops.h"):
             self.plant("engine/families/" + header, "#pragma once\n")
         self.plant("engine/families/sort/a.cc", '#include "engine/families/table.h"\n#include "engine/families/sets/set_value.h"\n')
-        self.plant("engine/families/table.cc", '#include "engine/families/sets/set_ops.h"\n')
+        self.plant("engine/families/catalog/table.cc", '#include "engine/families/sets/set_ops.h"\n')
         self.assert_clean(check_includes.check)
         self.plant("engine/families/sort/b.cc", '#include "engine/families/sets/set_ops.h"\n')
         self.assert_found(check_includes.check, 'family sort must not include "engine/families/sets/set_ops.h"')
+
+    def test_shared_code_includes_no_family(self):
+        self.plant("engine/families/sets/set_value.h", "#pragma once\n")
+        self.plant("engine/families/a.cc", '#include "engine/families/sets/set_value.h"\n')
+        self.assert_found(check_includes.check, "code that families share must not include")
+
+    def test_a_cycle_with_a_child_is_found_unless_a_test_closes_it(self):
+        self.plant("sim/a.h", '#include "sim/disk/a.h"\n')
+        self.plant("sim/disk/a.h", "#pragma once\n")
+        self.plant("sim/disk/a_test.cc", '#include "sim/a.h"\n')
+        self.assert_clean(check_includes.check)
+        self.plant("sim/disk/a.cc", '#include "sim/a.h"\n')
+        self.assert_found(check_includes.check, "include cycle", 'sim/disk/a.cc includes "sim/a.h"', 'sim/a.h includes "sim/disk/a.h"')
+
+    def test_indirect_cycles_and_those_of_siblings_are_all_found(self):
+        self.plant("sim/a.h", '#include "sim/disk/a.h"\n#include "sim/link/tcp/a.h"\n')
+        self.plant("sim/disk/a.h", '#include "sim/link/tcp/a.h"\n')
+        self.plant("sim/link/tcp/a.h", "#pragma once\n")
+        self.assert_clean(check_includes.check)  # two ways to one directory are no cycle
+        self.plant("sim/a.h", '#include "sim/disk/a.h"\n')
+        self.plant("sim/link/tcp/a.cc", '#include "sim/a.h"\n')
+        self.plant("engine/families/sets/a_value.h", '#include "engine/families/lists/a_value.h"\n')
+        self.plant("engine/families/lists/a_value.h", '#include "engine/families/sets/a_value.h"\n')
+        self.assert_found(check_includes.check, "sim/disk -> sim/link/tcp", "engine/families/sets -> engine/families/lists")
+        self.assertEqual(len(check_includes.check(self.root)[0]), 2)
 
     def test_an_exception_that_no_family_needs_is_found(self):
         for family, header in check_includes.FAMILIES_ALLOW:
