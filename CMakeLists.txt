@@ -167,8 +167,10 @@ set(NORN_PARTS_engine_cluster engine/cluster/names engine/cluster/view engine/cl
 set(NORN_PARTS_engine_env engine/env/abi)
 set(NORN_PARTS_engine_node engine/node/apply engine/node/writes)
 set(NORN_PARTS_engine_persist engine/persist/load)
-set(NORN_PARTS_engine_shard engine/shard/budget engine/shard/copies engine/shard/locks)
-set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/search/graphs engine/search/hybrid engine/search/spelling)
+set(NORN_PARTS_engine_shard engine/shard/budget engine/shard/copies engine/shard/indexes engine/shard/locks
+    engine/shard/state engine/shard/summary)
+set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/search/graphs engine/search/hybrid engine/search/spelling
+    engine/search/base engine/search/vectors)
 file(GLOB_RECURSE NORN_PARTS_net CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/net/*.md)
 list(FILTER NORN_PARTS_net EXCLUDE REGEX "\\.md$|/module$|/testdata$")
 set(NORN_PARTS_server server/local server/main)
@@ -178,7 +180,7 @@ list(REMOVE_DUPLICATES NORN_PARTS_scenarios)
 # Which types and commands there are: lower rungs ask, and the list of all families knows. These objects go into each program that has
 # the families, so that no library names a higher one, and the test of a lower rung is built without them. NORN_TEST_LIBS_<name>: what
 # its tests need beyond their own rung.
-set(NORN_CATALOGUE ${PROJECT_SOURCE_DIR}/engine/families/catalog.cc ${PROJECT_SOURCE_DIR}/engine/families/table.cc)
+set(NORN_CATALOGUE ${PROJECT_SOURCE_DIR}/engine/families/catalog/catalog.cc ${PROJECT_SOURCE_DIR}/engine/families/catalog/table.cc)
 set(NORN_TEST_LIBS_engine_command engine_families)
 set(NORN_TEST_LIBS_engine_persist engine_families)
 set(NORN_TEST_LIBS_engine_session engine_families)
@@ -193,7 +195,6 @@ if(CMAKE_BUILD_TYPE STREQUAL Release)
   endif()
 endif()
 set(NORN_OPTIONS_scenarios ${NORN_LESS_OPTIMISED})
-list(APPEND NORN_PARTS_engine_shard engine/shard/summary)
 # Likewise the parts of the server that no command on keys runs through.
 set(NORN_RARELY_RUN "/engine/(config|elastic|shared_config|cluster/(commands|file))/"
     "/net/(services/(archive|elastic|meter|sentinel|shared_config)|store|tools/compare)/")

@@ -55,7 +55,7 @@ option(NORN_TOGETHER "compile neighbouring sources as one" ON)
 function(norn_names OUT SOURCE)  # what it defines in a namespace: clang-format has put that into the first column
   file(READ ${SOURCE} TEXT)
   string(REGEX REPLACE "[][;]" "(" TEXT "${TEXT}")
-  string(REGEX REPLACE "\n(using )?namespace [^\n]*| final" "" TEXT "${TEXT}")
+  string(REGEX REPLACE "\n(using )?namespace [^\n]*| final| alignas\\([0-9]+\\)" "" TEXT "${TEXT}")
   string(REGEX MATCHALL "\nusing [A-Za-z0-9_]+ = [A-Za-z0-9_:]+\\(" ALIASES "${TEXT}")
   list(TRANSFORM ALIASES REPLACE "\nusing (.*) = (.*)\\(" "\\1=\\2")
   string(REGEX MATCHALL "\n[#a-zA-Z]([^\n(={:]|::)*[ &*][A-Za-z0-9_]+(\\(| [={:f])" HEADS "${TEXT}")
@@ -218,7 +218,7 @@ endfunction()
 # norn_fuzzed(OUT FUZZERS SOURCE...): the sources that fuzz targets run: those in the folder of a target, those of a rung that parsers
 # build on, and the codecs of values.
 function(norn_fuzzed OUT FUZZERS)
-  set(FOLDERS engine/base engine/types engine/command)
+  set(FOLDERS engine/base engine/types engine/command engine/search/vectors)
   foreach(FUZZER ${FUZZERS})
     file(RELATIVE_PATH PATH ${PROJECT_SOURCE_DIR} ${FUZZER})
     get_filename_component(FOLDER ${PATH} DIRECTORY)

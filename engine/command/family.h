@@ -1,5 +1,5 @@
 #pragma once
-// What a family of commands brings: one constant in its folder, engine/families/<name>/, and one line in engine/families/catalog.h.
+// What a family of commands brings: one constant in its folder, engine/families/<name>/, and one line in engine/families/catalog/catalog.h.
 // Nothing else in the server knows of it.
 //
 // The columns of a row: name, arity, flags, ACL categories, key specifications, placement, handler, group, since, complexity,

@@ -85,7 +85,7 @@ struct ExecutorStats {
   uint64_t args_read_in_place = 0;
   uint64_t writes_processed = 0;
   uint64_t multi_shard_commands = 0;  // that collected several tokens
-  uint64_t serialized_scripts = 0;    // runs under the script lock (shard/script_lock.h)
+  uint64_t serialized_scripts = 0;    // runs under the script lock (script_lock.h)
   uint64_t hot_copy_hits = 0;
   uint64_t hot_copy_bytes = 0;          // a gauge, set for INFO
   uint64_t repl_parallel_commands = 0;  // of the primary's stream

@@ -12,7 +12,7 @@
 
 #include "engine/base/version.h"
 #include "engine/command/table.h"
-#include "engine/families/server/modules.h"
+#include "engine/families/modules.h"
 
 #include "engine/base/number.h"
 

@@ -14,10 +14,10 @@
 #include "engine/families/acl/configured_users.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/client_filter.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/node.h"
 #include "engine/persist/file_source.h"
-#include "engine/shard/gather.h"
 
 namespace norn {
 namespace {

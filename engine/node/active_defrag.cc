@@ -9,9 +9,9 @@
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/defragmenter.h"
 #include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/index_service.h"
+#include "engine/shard/indexes/index_service.h"
 #include "engine/shard/room.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 namespace {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/replication/primary.h"
-#include "engine/shard/gather.h"
 
 namespace norn {
 

@@ -10,7 +10,7 @@
 
 #include "engine/env/metered_executor.h"
 #include "engine/node/balance_plan.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

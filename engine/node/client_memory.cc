@@ -6,9 +6,9 @@
 
 #include "engine/base/plant.h"
 #include "engine/families/connection/client_filter.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/node.h"
-#include "engine/shard/gather.h"
 
 namespace norn {
 namespace {

@@ -1,10 +1,10 @@
 #include "engine/node/condition_publisher.h"
 
 #include "engine/base/plant.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 

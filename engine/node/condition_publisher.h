@@ -9,7 +9,7 @@
 #include "engine/node/node_replication.h"
 #include "engine/node/persistence.h"
 #include "engine/node/writes/journal.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -9,10 +9,10 @@
 #include "engine/keyspace/defragmenter.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/copies/hot_copies.h"
+#include "engine/shard/locks/shared_sum.h"
 #include "engine/shard/room.h"
 #include "engine/shard/runner.h"
-#include "engine/shard/shared_sum.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 #include "engine/shard/upkeep.h"
 
 namespace norn {

@@ -16,8 +16,8 @@
 #include "engine/node/persistence.h"
 #include "engine/node/tracking_limit.h"
 #include "engine/session/client_registry.h"
-#include "engine/shard/executor_state.h"
-#include "engine/shard/summary/shard_flags.h"
+#include "engine/shard/locks/shard_flags.h"
+#include "engine/shard/state/executor_state.h"
 #include "engine/shard/upkeep.h"
 
 namespace norn {

@@ -14,7 +14,7 @@
 #include "engine/persist/file_source.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/persist/rdb_repair.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 namespace {

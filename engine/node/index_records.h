@@ -16,7 +16,7 @@
 #include "engine/persist/rdb_encoder.h"
 #include "engine/persist/rdb_loader.h"
 #include "engine/search/valkey_section.h"
-#include "engine/shard/index_service.h"
+#include "engine/shard/indexes/index_service.h"
 
 namespace norn {
 

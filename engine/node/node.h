@@ -32,8 +32,8 @@
 #include "engine/node/writes/write_throttle.h"
 #include "engine/pubsub/pubsub.h"
 #include "engine/session/client_registry.h"
-#include "engine/shard/executor_state.h"
-#include "engine/shard/shard.h"
+#include "engine/shard/state/executor_state.h"
+#include "engine/shard/state/shard.h"
 
 namespace norn {
 

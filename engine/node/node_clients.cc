@@ -10,8 +10,8 @@
 
 #include "engine/base/plant.h"
 #include "engine/command/blocking.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
 #include "engine/shard/subscriptions.h"
 #include "engine/shard/transaction.h"
 

@@ -13,8 +13,8 @@
 #include "engine/command/client_control.h"
 #include "engine/pubsub/monitors.h"
 #include "engine/session/client_registry.h"
-#include "engine/shard/executor_state.h"
-#include "engine/shard/shared_sum.h"
+#include "engine/shard/locks/shared_sum.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

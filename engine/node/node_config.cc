@@ -7,12 +7,12 @@
 #include "engine/base/status.h"
 #include "engine/config/rewrite.h"
 #include "engine/families/acl/configured_users.h"
+#include "engine/fiber/gather.h"
 #include "engine/node/config_files.h"
 #include "engine/persist/file_source.h"
-#include "engine/shard/gather.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 

@@ -13,7 +13,7 @@
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/access_control.h"
 #include "engine/node/persistence.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -1,7 +1,7 @@
 #include "engine/node/node_files.h"
 
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
 
 namespace norn {
 

@@ -6,7 +6,7 @@
 
 #include "engine/command/performance_log.h"
 #include "engine/families/server/command_log.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

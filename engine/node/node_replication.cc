@@ -10,14 +10,14 @@
 #include "engine/base/plant.h"
 #include "engine/config/budget_plan.h"
 #include "engine/env/allocator.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/apply/stream_applier.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/script_home.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/script_home.h"
+#include "engine/shard/state/token_set.h"
 #include "engine/shard/upkeep.h"
 
 namespace norn {

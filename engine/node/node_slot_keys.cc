@@ -2,8 +2,8 @@
 
 #include "engine/base/hash.h"
 #include "engine/base/key_slot.h"
+#include "engine/fiber/gather.h"
 #include "engine/node/node.h"
-#include "engine/shard/gather.h"
 
 namespace norn {
 

@@ -7,13 +7,13 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/check.h"
 #include "engine/command/usage_control.h"
+#include "engine/fiber/gather.h"
 #include "engine/node/client_memory.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/copies/hot_copies.h"
-#include "engine/shard/gather.h"
-#include "engine/shard/index_service.h"
-#include "engine/shard/script_home.h"
-#include "engine/shard/shard.h"
+#include "engine/shard/indexes/index_service.h"
+#include "engine/shard/state/script_home.h"
+#include "engine/shard/state/shard.h"
 #include "engine/shard/summary/shard_summary.h"
 
 namespace norn {

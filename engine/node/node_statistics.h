@@ -12,7 +12,7 @@
 #include "engine/node/persistence.h"
 #include "engine/node/rate_sampler.h"
 #include "engine/node/shutdown.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

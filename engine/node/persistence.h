@@ -20,7 +20,7 @@
 #include "engine/node/staged_dataset.h"
 #include "engine/node/writes/journal.h"
 #include "engine/persist/aof_log.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

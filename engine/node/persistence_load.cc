@@ -15,7 +15,7 @@
 #include "engine/persist/file_source.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 namespace {

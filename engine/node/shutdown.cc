@@ -8,7 +8,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/shard/gates.h"
-#include "engine/shard/script_home.h"
+#include "engine/shard/state/script_home.h"
 
 namespace norn {
 namespace {

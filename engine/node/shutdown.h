@@ -35,7 +35,7 @@
 #include "engine/node/cluster_exit.h"
 #include "engine/node/persistence.h"
 #include "engine/replication/primary.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

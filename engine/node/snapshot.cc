@@ -18,8 +18,8 @@
 #include "engine/persist/rdb_stream.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/script_home.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/script_home.h"
+#include "engine/shard/state/token_set.h"
 #include "engine/types/value_types.h"
 
 namespace norn {

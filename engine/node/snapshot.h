@@ -31,8 +31,8 @@
 #include "engine/persist/byte_sink.h"
 #include "engine/persist/rdb_encoder.h"
 #include "engine/session/replica_facts.h"
-#include "engine/shard/executor_state.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/executor_state.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 

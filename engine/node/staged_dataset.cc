@@ -11,17 +11,17 @@
 #include "engine/config/budget_plan.h"
 #include "engine/env/allocator.h"
 #include "engine/families/hashes/field_expiry.h"
+#include "engine/fiber/gather.h"
 #include "engine/keyspace/defragmenter.h"
 #include "engine/node/index_records.h"
 #include "engine/persist/foreign_types.h"
 #include "engine/persist/rdb_stream.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/command_group.h"
-#include "engine/shard/gather.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/script_home.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/script_home.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 namespace {

@@ -19,8 +19,8 @@
 #include "engine/persist/byte_source.h"
 #include "engine/persist/rdb_loader.h"
 #include "engine/persist/rdb_reader.h"
-#include "engine/shard/executor_state.h"
 #include "engine/shard/runner.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -28,7 +28,7 @@
 #include "engine/shard/routing.h"
 #include "engine/shard/script_run.h"
 #include "engine/shard/shard_prefetch.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 namespace {

@@ -64,7 +64,7 @@ class ValueReader {
 
 class NamedObject;
 
-// One constant a type. engine/families/catalog.h lists them.
+// One constant a type. engine/families/catalog/catalog.h lists them.
 struct NamedType {
   // Nine characters of A-Z a-z 0-9 - _: what TYPE replies and snapshots say.
   std::string_view name;

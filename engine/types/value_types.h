@@ -26,7 +26,7 @@ struct ValueKind {
   const persist::ValueCodec* codec;                            // engine/persist/value_codec.h
 };
 
-// Of the types that the families bring (engine/families/catalog.h).
+// Of the types that the families bring (engine/families/catalog/catalog.h).
 const ValueKind& KindOf(ValueType type);
 std::span<const ValueKind* const> ValueKinds();
 

@@ -8,9 +8,9 @@
 #include "engine/base/cover.h"
 #include "engine/config/budget_plan.h"
 #include "engine/families/connection/client_filter.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/gather.h"
 
 namespace norn::net {
 namespace {

@@ -6,7 +6,7 @@
 #include <span>
 
 #include "engine/shard/command_service.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn::net {
 

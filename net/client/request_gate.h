@@ -21,7 +21,7 @@
 #include <string_view>
 
 #include "engine/shard/command_service.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 #include "net/wire/resp_parser.h"
 
 namespace norn::net {

@@ -8,7 +8,7 @@
 #include "engine/node/node_slot_keys.h"
 #include "engine/persist/file_copy.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn::net {
 

@@ -13,7 +13,7 @@
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/cluster/names/standing.h"
 #include "engine/session/peer_proof.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn::net {
 

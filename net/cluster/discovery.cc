@@ -10,7 +10,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/node/node_slot_keys.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 #include "net/cluster/internal_order.h"
 #include "net/wire/address_text.h"
 

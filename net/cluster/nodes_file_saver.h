@@ -13,7 +13,7 @@
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/cluster/view/slot_orders.h"
 #include "engine/fiber/wait_queue.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn::net {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
 #include "engine/shard/subscriptions.h"
 
 namespace norn::net {

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "engine/base/plant.h"
-#include "engine/shard/index_service.h"
+#include "engine/shard/indexes/index_service.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn::net {
 namespace {

@@ -8,7 +8,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/words.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn::net {
 

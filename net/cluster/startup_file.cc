@@ -9,7 +9,7 @@
 #include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/names/features.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {

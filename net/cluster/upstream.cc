@@ -3,9 +3,9 @@
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/cluster/file/nodes_file.h"
-#include "engine/shard/gather.h"
+#include "engine/fiber/gather.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 #include <fmt/format.h>
 

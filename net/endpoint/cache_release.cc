@@ -4,11 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
+#include "engine/shard/state/token_set.h"
 #include "engine/shard/subscriptions.h"
-#include "engine/shard/token_set.h"
 
 namespace norn::net::endpoint {
 namespace {

@@ -4,8 +4,8 @@
 #include <numeric>
 #include <utility>
 
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
 #include "net/client/connection.h"
 #include "net/endpoint/client.h"
 

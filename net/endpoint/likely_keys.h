@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "engine/shard/command_ref.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn::net::endpoint {
 

@@ -10,7 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/command/errors.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn::net {
 namespace {

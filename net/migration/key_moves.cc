@@ -7,11 +7,11 @@
 
 #include "engine/base/number.h"
 #include "engine/base/status.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
+#include "engine/shard/state/token_set.h"
 #include "engine/shard/subscriptions.h"
-#include "engine/shard/token_set.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {

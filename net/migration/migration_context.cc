@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "engine/shard/index_service.h"
+#include "engine/shard/indexes/index_service.h"
 
 namespace norn::net {
 

@@ -11,9 +11,9 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/writes/event_barrier.h"
-#include "engine/shard/gather.h"
 #include "net/migration/slot_export.h"
 #include "net/peer/login.h"
 

@@ -13,7 +13,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/replication/reply_errors.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 #include "net/migration/slot_import.h"
 #include "net/wire/resp_parser.h"
 

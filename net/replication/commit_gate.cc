@@ -4,9 +4,9 @@
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/cluster/names/slot_set.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/session/watched_wait.h"
-#include "engine/shard/gather.h"
 
 #include <algorithm>
 #include <utility>

@@ -3,7 +3,7 @@
 #include "engine/base/plant.h"
 #include "engine/command/cluster_control.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 #include <algorithm>
 #include <utility>

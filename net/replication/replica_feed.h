@@ -13,7 +13,7 @@
 #include "engine/env/env.h"
 #include "engine/node/balancer.h"
 #include "engine/session/session.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 #include "net/wire/resp_parser.h"
 
 namespace norn::net {

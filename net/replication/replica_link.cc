@@ -17,7 +17,7 @@
 #include "engine/persist/foreign_types.h"
 #include "engine/shard/budget/admission.h"
 #include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/index_service.h"
+#include "engine/shard/indexes/index_service.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {

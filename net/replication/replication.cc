@@ -12,7 +12,7 @@
 #include "engine/command/errors.h"
 #include "engine/fiber/spawn.h"
 #include "engine/session/watched_wait.h"
-#include "engine/shard/index_service.h"
+#include "engine/shard/indexes/index_service.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/suspended_ack_wait.h"
 #include "net/wire/zero.h"

@@ -2,8 +2,8 @@
 
 #include "absl/container/inlined_vector.h"
 #include "engine/base/status.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -6,8 +6,8 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
 
 namespace norn::net {
 namespace {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "engine/env/executor.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
 
 namespace norn::net {
 

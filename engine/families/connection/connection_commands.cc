@@ -13,8 +13,8 @@
 #include "engine/config/config.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/connection_handlers.h"
+#include "engine/families/modules.h"
 #include "engine/families/reach.h"
-#include "engine/families/server/modules.h"
 #include "engine/session/peer_link.h"
 
 #include <fmt/format.h>

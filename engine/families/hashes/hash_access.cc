@@ -1,7 +1,7 @@
 #include "engine/families/hashes/hash_access.h"
 
 #include "engine/base/number.h"
-#include "engine/families/expired_fields.h"
+#include "engine/families/hashes/expired_fields.h"
 
 namespace norn::handlers {
 namespace {

@@ -12,7 +12,7 @@
 #include "engine/command/collection_scan.h"
 #include "engine/command/repeated_draw.h"
 #include "engine/command/typed_key.h"
-#include "engine/families/expired_fields.h"
+#include "engine/families/hashes/expired_fields.h"
 #include "engine/families/hashes/hash_access.h"
 #include "engine/families/hashes/hash_handlers.h"
 #include "engine/families/hashes/hash_value.h"

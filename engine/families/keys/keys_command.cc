@@ -16,7 +16,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
 #include "engine/command/arguments.h"
-#include "engine/families/expired_fields.h"
+#include "engine/families/expiry_rule.h"
 #include "engine/families/keys/key_handlers.h"
 
 namespace norn {

@@ -1,7 +1,7 @@
 #pragma once
 // FT.AGGREGATE ... WITHCURSOR and FT.CURSOR. A query that neither sorts nor groups computes its rows as they are read:
 //
-//   on one node    the cursor keeps its place in the index (engine/search/stretch.h) and the keys of one stretch, packed; of a query with
+//   on one node    the cursor keeps its place in the index (engine/search/base/stretch.h) and the keys of one stretch, packed; of a query with
 //                  vectors or scores, all keys. A read loads the next ones, and judges those that have changed again.
 //   in a cluster   the cursor keeps the slots that it has not gathered. A read asks for the next few, as any query asks for all, so
 //                  nodes of earlier releases answer too. Other nodes keep nothing, and slots may move between two reads.

@@ -4,7 +4,7 @@
 
 #include "engine/command/command.h"
 #include "engine/families/search_control.h"
-#include "engine/search/pace.h"
+#include "engine/search/base/pace.h"
 
 namespace norn::search {
 

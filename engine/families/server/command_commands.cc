@@ -15,7 +15,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/command/table.h"
-#include "engine/families/server/modules.h"
+#include "engine/families/modules.h"
 #include "engine/families/server/server_handlers.h"
 
 #include <fmt/format.h>

@@ -7,9 +7,9 @@
 #include "engine/command/replication_control.h"
 #include "engine/command/usage_control.h"
 #include "engine/config/config.h"
+#include "engine/families/modules.h"
 #include "engine/families/search_control.h"
 #include "engine/families/server/info.h"
-#include "engine/families/server/modules.h"
 #include "engine/families/server/server_handlers.h"
 
 namespace norn {

@@ -8,7 +8,7 @@
 #include "engine/base/version.h"
 #include "engine/families/server/info.h"
 
-#include "engine/families/server/modules.h"
+#include "engine/families/modules.h"
 
 #include <fmt/format.h>
 

@@ -14,7 +14,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/config/config.h"
-#include "engine/families/server/modules.h"
+#include "engine/families/modules.h"
 #include "engine/families/server/server_handlers.h"
 
 #include <fmt/format.h>

@@ -9,7 +9,7 @@
 #include "engine/command/command_budget.h"
 #include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
-#include "engine/families/expired_fields.h"
+#include "engine/families/hashes/expired_fields.h"
 #include "engine/families/hashes/hash_value.h"
 #include "engine/families/lists/list_value.h"
 #include "engine/families/sets/set_value.h"

@@ -15,7 +15,7 @@
 #include "engine/command/node_control.h"
 #include "engine/command/slot_gather.h"
 #include "engine/families/cluster_links.h"
-#include "engine/families/expired_fields.h"
+#include "engine/families/expiry_rule.h"
 #include "engine/families/timeseries/selection.h"
 #include "engine/families/timeseries/series_handlers.h"
 #include "engine/families/timeseries/series_keys.h"

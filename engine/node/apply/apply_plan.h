@@ -9,8 +9,8 @@
 #include <vector>
 #include "engine/replication/host.h"
 #include "engine/shard/command_ref.h"
-#include "engine/shard/executor_state.h"
-#include "engine/shard/name_cache.h"
+#include "engine/shard/state/executor_state.h"
+#include "engine/shard/state/name_cache.h"
 
 namespace norn {
 

@@ -15,7 +15,7 @@
 #include "engine/shard/key_prefetch.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/runner.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 #include "engine/structs/prefetch.h"
 
 namespace norn {

@@ -2,7 +2,7 @@
 
 #include "engine/fiber/spawn.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 

@@ -6,7 +6,7 @@
 // may stop waiting at any time.
 //
 //   V1  A round takes each token once, alone, and gives it back. What held tokens when the round began has given them back when it ends.
-//   V2  What comes to a token later finds, under it, that writes are held (Dispatcher::TakeTokens).
+//   V2  What comes to a token later finds, under it, that writes are held (CommandGate::TakeTokens).
 //
 // Executor 0.
 
@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "engine/fiber/wait_queue.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -14,7 +14,7 @@
 
 #include "engine/env/executor.h"
 #include "engine/keyspace/effect_log.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

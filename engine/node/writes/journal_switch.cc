@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <functional>
 
-#include "engine/shard/gather.h"
+#include "engine/fiber/gather.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 

@@ -8,7 +8,7 @@
 #include <span>
 
 #include "engine/node/writes/journal.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -1,6 +1,6 @@
 #include "engine/node/writes/write_holds.h"
 
-#include "engine/shard/gather.h"
+#include "engine/fiber/gather.h"
 
 namespace norn {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include "engine/base/check.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/shared_sum.h"
+#include "engine/shard/locks/shared_sum.h"
 
 namespace norn {
 namespace {

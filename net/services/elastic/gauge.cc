@@ -6,8 +6,8 @@
 
 #include "engine/config/budget_plan.h"
 #include "engine/env/metered_executor.h"
-#include "engine/shard/gather.h"
-#include "engine/shard/index_service.h"
+#include "engine/fiber/gather.h"
+#include "engine/shard/indexes/index_service.h"
 
 namespace norn::net::elastic {
 namespace {

@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "engine/cluster/view/topology.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/access.h"
 #include "engine/search/catalog.h"
-#include "engine/shard/gather.h"
-#include "engine/shard/index_service.h"
-#include "engine/shard/live_index.h"
+#include "engine/shard/indexes/index_service.h"
+#include "engine/shard/indexes/live_index.h"
 
 namespace norn::net::elastic {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/gather.h"
 #include "net/peer/rpc.h"
 
 namespace norn::net {

@@ -14,7 +14,7 @@
 #include "engine/config/words.h"
 #include "engine/fiber/spawn.h"
 #include "engine/metrics/node_metrics.h"
-#include "engine/shard/index_service.h"
+#include "engine/shard/indexes/index_service.h"
 #include "net/cluster/cluster_view.h"
 #include "net/cluster/node_names.h"
 #include "net/endpoint/hub.h"

@@ -7,7 +7,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/status.h"
-#include "engine/shard/script_home.h"
+#include "engine/shard/state/script_home.h"
 #include "net/peer/rpc.h"
 
 namespace norn::net {

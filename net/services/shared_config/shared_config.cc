@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "engine/base/check.h"
-#include "engine/shard/gather.h"
-#include "engine/shard/script_home.h"
+#include "engine/fiber/gather.h"
+#include "engine/shard/state/script_home.h"
 #include "engine/shared_config/settings_script.h"
 #include "net/services/shared_config/shared_config_hook.h"
 #include "net/wire/zero.h"

@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "engine/env/disk.h"
 #include "engine/persist/rdb_reader.h"
-#include "engine/shard/index_service.h"
+#include "engine/shard/indexes/index_service.h"
 #include "net/tools/backup/manifest.h"
 
 namespace norn::net::backup {

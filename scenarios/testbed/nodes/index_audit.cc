@@ -7,9 +7,9 @@
 
 #include "engine/base/words.h"
 #include "engine/families/search/key_reader.h"
-#include "engine/shard/executor_state.h"
-#include "engine/shard/index_service.h"
-#include "engine/shard/live_index.h"
+#include "engine/shard/indexes/index_service.h"
+#include "engine/shard/indexes/live_index.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn::scenarios {
 namespace {

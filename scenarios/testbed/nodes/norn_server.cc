@@ -15,7 +15,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/node/config_files.h"
 #include "engine/persist/file_source.h"
-#include "engine/shard/command_names.h"
+#include "engine/shard/state/command_names.h"
 #include "engine/tls/materials.h"
 #include "engine/types/dataset_digest.h"
 #include "engine/types/value_types.h"

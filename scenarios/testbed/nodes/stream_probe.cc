@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include "engine/base/hash.h"
 #include "engine/base/key_slot.h"
-#include "engine/shard/shard.h"
+#include "engine/shard/state/shard.h"
 #include "engine/types/dataset_digest.h"
 #include "net/node_host.h"
 

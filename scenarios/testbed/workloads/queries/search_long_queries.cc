@@ -1,4 +1,4 @@
-// Queries that are long enough to release their index for writes and resume (engine/search/stretch.h), on a cluster whose slots move.
+// Queries that are long enough to release their index for writes and resume (engine/search/base/stretch.h), on a cluster whose slots move.
 //
 // Resting documents must give exact replies. Writers delete two other keys and add them again, which swaps their numbers in the index:
 // one may so move from the part that a query has passed to the part ahead of it, and must still come at most once.
