@@ -18,7 +18,7 @@
 
 #include "engine/env/executor.h"
 #include "engine/fiber/wait_queue.h"
-#include "engine/node/persistence.h"
+#include "engine/node/storage/persistence.h"
 #include "engine/replication/offset.h"
 
 namespace norn {

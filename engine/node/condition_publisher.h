@@ -7,7 +7,7 @@
 #include <span>
 
 #include "engine/node/node_replication.h"
-#include "engine/node/persistence.h"
+#include "engine/node/storage/persistence.h"
 #include "engine/node/writes/journal.h"
 #include "engine/shard/executor_state.h"
 

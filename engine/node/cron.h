@@ -13,7 +13,7 @@
 #include "engine/node/balancer.h"
 #include "engine/node/node_performance_log.h"
 #include "engine/node/node_statistics.h"
-#include "engine/node/persistence.h"
+#include "engine/node/storage/persistence.h"
 #include "engine/node/tracking_limit.h"
 #include "engine/session/client_registry.h"
 #include "engine/shard/executor_state.h"

@@ -12,7 +12,7 @@
 #include "engine/config/config.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/access_control.h"
-#include "engine/node/persistence.h"
+#include "engine/node/storage/persistence.h"
 #include "engine/shard/executor_state.h"
 
 namespace norn {

@@ -1,5 +1,5 @@
 // Takes the replication position from the files at the start, and tells the append-only log where it stands in the replication stream
-// (engine/persist/aof_position.h).
+// (engine/persist/aof/aof_position.h).
 //
 // A primary's journal feeds the log and the stream in one step, so the log asks once for each write round. A replica runs a batch of
 // commands first and moves its stream afterwards, so it notes the position at the end of each batch.

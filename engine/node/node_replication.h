@@ -10,8 +10,8 @@
 #include <string>
 #include <utility>
 
-#include "engine/node/persistence.h"
-#include "engine/node/snapshot.h"
+#include "engine/node/storage/persistence.h"
+#include "engine/node/storage/snapshot.h"
 #include "engine/node/writes/journal.h"
 #include "engine/replication/host.h"
 #include "engine/replication/primary.h"

@@ -9,9 +9,9 @@
 #include "engine/node/access_control.h"
 #include "engine/node/balancer.h"
 #include "engine/node/node_clients.h"
-#include "engine/node/persistence.h"
 #include "engine/node/rate_sampler.h"
 #include "engine/node/shutdown.h"
+#include "engine/node/storage/persistence.h"
 #include "engine/shard/executor_state.h"
 
 namespace norn {

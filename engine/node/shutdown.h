@@ -33,7 +33,7 @@
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/client_drain.h"
 #include "engine/node/cluster_exit.h"
-#include "engine/node/persistence.h"
+#include "engine/node/storage/persistence.h"
 #include "engine/replication/primary.h"
 #include "engine/shard/executor_state.h"
 

@@ -4,8 +4,6 @@
 
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
-#include "engine/persist/file_copy.h"
-#include "engine/persist/file_source.h"
 
 namespace norn::persist {
 namespace {
@@ -68,26 +66,6 @@ void AtomicFile::Abandon() {
   file_.reset();
   // If it cannot be removed the next snapshot overwrites it.
   disk_.Remove(TemporaryPathOf(options_)).IgnoreError();
-}
-
-absl::StatusOr<bool> CopyFile(env::Disk& disk, std::string_view from, AtomicFileOptions to) {
-  const auto old = disk.Open(from, env::OpenMode::kRead);
-  if (absl::IsNotFound(old.status())) return false;
-  if (!old.ok()) return old.status();
-  auto copy = AtomicFile::Create(disk, std::move(to));
-  if (!copy.ok()) return copy.status();
-  FileSource source(**old);
-  std::string piece(FileSource::kPieceBytes, '\0');
-  for (;;) {
-    const absl::StatusOr<size_t> read = source.Read(piece);
-    if (read.ok() && *read == 0) break;
-    const absl::Status copied = read.ok() ? (*copy)->Write({piece.data(), *read}) : read.status();
-    if (copied.ok()) continue;
-    (*copy)->Abandon();
-    return copied;
-  }
-  if (absl::Status kept = (*copy)->Commit(); !kept.ok()) return kept;
-  return true;
 }
 
 }  // namespace norn::persist

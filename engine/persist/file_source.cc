@@ -44,4 +44,15 @@ absl::StatusOr<std::string> ReadWhole(env::Disk& disk, const std::string& path,
   return text;
 }
 
+absl::StatusOr<std::string> ReadRange(env::File& file, uint64_t begin, uint64_t end) {
+  std::string bytes(end - begin, '\0');
+  for (size_t have = 0; have < bytes.size();) {
+    const absl::StatusOr<size_t> read = file.Read(begin + have, std::span(bytes).subspan(have));
+    if (!read.ok()) return read.status();
+    if (*read == 0) return absl::DataLossError("the file became shorter while it was read");
+    have += *read;
+  }
+  return bytes;
+}
+
 }  // namespace norn::persist

@@ -34,4 +34,7 @@ class FileSource : public ByteSource {
 absl::StatusOr<std::string> ReadWhole(env::Disk& disk, const std::string& path,
                                       uint64_t bytes_max = UINT64_MAX);
 
+// Returns the bytes from `begin` up to `end`. DataLoss: the file ends earlier. Parks.
+absl::StatusOr<std::string> ReadRange(env::File& file, uint64_t begin, uint64_t end);
+
 }  // namespace norn::persist

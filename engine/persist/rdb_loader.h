@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "engine/keyspace/keyspace.h"
-#include "engine/persist/load/load_queue.h"
+#include "engine/persist/load_queue.h"
 #include "engine/persist/rdb_reader.h"
 
 namespace norn::persist {

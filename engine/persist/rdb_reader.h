@@ -15,7 +15,7 @@
 #include "engine/base/ids.h"
 #include "engine/base/key_slot.h"
 #include "engine/keyspace/db.h"
-#include "engine/persist/load/decompressing_source.h"
+#include "engine/persist/decompressing_source.h"
 #include "engine/persist/rdb_input.h"
 #include "engine/types/type_rules.h"
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "engine/base/status.h"
-#include "engine/persist/aof_cut.h"
 #include "engine/persist/atomic_file.h"
 #include "engine/persist/crc64.h"
+#include "engine/persist/file_copy.h"
 #include "engine/persist/file_source.h"
 #include "engine/persist/rdb_encoder.h"
 #include "engine/persist/rdb_loader.h"

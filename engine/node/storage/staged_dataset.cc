@@ -1,0 +1,479 @@
+#include "engine/node/storage/staged_dataset.h"
+
+#include <fmt/format.h>
+
+#include "engine/base/knob.h"
+#include "engine/base/number.h"
+#include "engine/base/plant.h"
+#include "engine/base/status.h"
+#include "engine/command/table.h"
+#include "engine/compression/value_codec.h"
+#include "engine/config/budget_plan.h"
+#include "engine/env/allocator.h"
+#include "engine/families/hashes/field_expiry.h"
+#include "engine/keyspace/defragmenter.h"
+#include "engine/node/storage/index_records.h"
+#include "engine/persist/foreign_types.h"
+#include "engine/persist/rdb_stream.h"
+#include "engine/shard/budget/memory_budget.h"
+#include "engine/shard/command_group.h"
+#include "engine/shard/gather.h"
+#include "engine/shard/room.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/script_home.h"
+#include "engine/shard/token_set.h"
+
+namespace norn {
+namespace {
+
+// Commands or reads between two looks whether others want the executor.
+constexpr Knob kAppliedAtOnce("load-turn-commands", 256);
+// So many slow commands could keep a liveness probe waiting until the node is killed, at every start.
+constexpr Duration kLoadTurnMax = Duration::Millis(20);
+// Of a node that reads a log, whatever `databases` is today.
+constexpr int64_t kLoggedDatabases = 1024;
+
+// Between two measurements of the process, while a log is read.
+constexpr uint64_t kCheckedLogBytes = uint64_t{64} * 1024;
+// A compaction that leaves less room would have to be repeated at once.
+constexpr uint64_t kCompactedRoomBytesMin = uint64_t{512} * 1024;
+constexpr int kRecompressionsMax = 2;
+constexpr uint64_t kLoadMarginBytesMax = uint64_t{16} << 20;
+
+// Lets other fibers run every so many bytes, and ends the reading when memory runs out.
+class YieldingSource : public persist::ByteSource {
+ public:
+  using Check = std::function<absl::Status(uint64_t more_bytes)>;
+  YieldingSource(persist::ByteSource& source, env::Executor& executor, Check check)
+      : source_(source), executor_(executor), check_(std::move(check)) {}
+
+  absl::StatusOr<size_t> Read(std::span<char> buf) override {
+    executor_.Yield();
+    absl::StatusOr<size_t> read =
+        source_.Read(buf.first(std::min(buf.size(), kBytesAtOnce.value())));
+    if (absl::Status fits = check_(0); !fits.ok()) return fits;
+    return read;
+  }
+  absl::Status Expands(size_t bytes) override {
+    const absl::Status status = source_.Expands(bytes);
+    return status.ok() ? check_(bytes) : status;
+  }
+
+ private:
+  static constexpr Knob kBytesAtOnce{"copy-read-bytes", size_t{64} * 1024};
+
+  persist::ByteSource& source_;
+  env::Executor& executor_;
+  const Check check_;
+};
+
+// Stores the strings again, with the dictionaries that were learned since. Parks.
+void Recompress(Keyspace& keyspace, env::Executor& executor) {
+  constexpr size_t kKeysAtOnce = 64;
+  for (uint32_t index = 0; index < keyspace.databases_used(); ++index) {
+    Db* const db = keyspace.FindDb(DbIndex{index});
+    if (db == nullptr) continue;
+    uint64_t cursor = 0;
+    do {
+      std::vector<std::string> names;
+      cursor = db->Scan(cursor, kKeysAtOnce, [&](const Entry& entry) {
+        const size_t length = entry.IsString() ? entry.StringLength() : 0;
+        if (length >= keyspace.compression().bytes_min && length <= compression::kPlainBytesMax)
+          names.emplace_back(entry.key());
+      });
+      for (const std::string& name : names) {
+        const Key key = keyspace.MakeKey(name);
+        const EntryRef found = db->FindAny(key);
+        db->Load(key, db->Copy(found), found->deadline_ms(), Db::OnDuplicate::kReplace);
+      }
+      executor.Yield();
+    } while (cursor != 0);
+  }
+}
+
+absl::Status IndexOutsideDatabases(DbIndex db, uint32_t count) {
+  return absl::FailedPreconditionError(
+      fmt::format("the data has a search index in database {}, this server has {} databases; "
+                  "raise the option `databases`",
+                  db.value, count));
+}
+
+}  // namespace
+
+StagedDataset::StagedDataset(ExecutorState* const* states, Takes takes) : states_(states) {
+  ExecutorState& node = *states[0];
+  const int64_t databases = takes == Takes::kLog
+                                ? std::max(node.options().databases, kLoggedDatabases)
+                                : node.options().databases;
+  for (uint32_t i = 0; i < node.shard_count; ++i) {
+    keyspaces_.push_back(
+        std::make_unique<Keyspace>(KeyspaceOptions{.hash_seed = node.key_map.hash_seed,
+                                                   .prng_seed = node.env.entropy().Next(),
+                                                   .databases = static_cast<uint32_t>(databases),
+                                                   .slots = node.key_map.slots,
+                                                   .shard_index = i,
+                                                   .shard_count = node.shard_count}));
+    keyspaces_.back()->set_access_policy(node.keyspaces[i]->access_policy());
+    keyspaces_.back()->set_compression(node.keyspaces[i]->compression());
+    pointers_.push_back(keyspaces_.back().get());
+  }
+  state_ = std::make_unique<ExecutorState>(node.env, node.node, 0, node.config, nullptr,
+                                           pointers_.data(), node.key_map);
+  state_->config.options.maxmemory = 0;  // what was there once fits, or the next write will evict
+  state_->config.options.databases = databases;
+  indexes_.emplace(*state_);
+  runner_.emplace(*state_);
+  session_.LogIn(NORN_PLANTED("load-as-default") ? acl::Find(*node.users, acl::kDefaultUser)
+                                                 : nullptr);
+  session_.from_primary = true;
+}
+
+persist::RdbReadOptions ReadOptionsOf(const config::Options& options, std::string name) {
+  return {.name = std::move(name),
+          .verify_checksum = options.rdbchecksum,
+          .relaxed_version = options.rdb_version_check == config::RdbVersionCheck::kRelaxed,
+          .rules = {.options = options}};
+}
+
+absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
+    persist::ByteSource& source, const persist::RdbReadOptions& read,
+    const persist::RdbLoadOptions& load) {
+  persist::RdbLoadOptions with_functions = load;
+  with_functions.on_function = [this](std::string_view code) { return LoadLibrary(code); };
+  with_functions.executor = &state_->env.executor();
+  IndexRecordLoader loader(pointers_, with_functions, *indexes_);
+  int recompressions = kRecompressionsMax;
+  YieldingSource yielding(source, state_->env.executor(), [&](uint64_t bytes) {
+    absl::Status fits = CheckMemory(bytes);
+    if (fits.ok() || !compresses()) return fits;
+    // Entry pools have taken over the dirty pages of plain values.
+    loader.Settle();
+    Compact();
+    while (!(fits = CheckMemory(bytes + kCompactedRoomBytesMin)).ok() && recompressions-- > 0) {
+      states_[0]->log.Notice("Memory is short: compressing the loaded values again");
+      for (Keyspace* keyspace : pointers_) Recompress(*keyspace, state_->env.executor());
+      Compact();
+    }
+    return fits;
+  });
+  persist::RdbReadOptions options = read;
+  options.decompress = true;
+  options.rules.hash_seed = pointers_[0]->hash_seed();
+  persist::RdbReader reader(yielding, options);
+  reader.set_pace({persist::kDecodePieceBytes.value(), [this] { state_->env.executor().Yield(); }});
+  if (absl::Status status = reader.Read(loader); !status.ok()) {
+    loader.Settle();
+    return status;
+  }
+  if (loader.graphs_skipped() > 0) {
+    states_[0]->log.Warning(
+        "Skipped {} stored pieces of vector graphs, which are damaged or of another version: the "
+        "rebuild takes longer",
+        loader.graphs_skipped());
+  }
+  for (const std::string& record : loader.records()) {
+    if (absl::Status status = DefineIndex(record); !status.ok()) return status;
+  }
+  return Loaded{.info = loader.info(),
+                .keys = loader.keys_loaded(),
+                .expired = loader.keys_expired(),
+                .bytes = reader.consumed_bytes(),
+                .unread = std::string(reader.unread())};
+}
+
+absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
+  const config::Options& options = states_[0]->options();
+  env::Allocator* const allocator = env::Allocator::Of(state_->env);
+  const uint64_t resident = allocator == nullptr ? 0 : allocator->ResidentBytes();
+  uint64_t limit = config::MemoryLimit(options);
+  uint64_t bytes_max = config::ThresholdsOf(options).load_bytes;
+  // Without maxmemory nothing has kept the data below memory-limit, so only the kernel's limit stops a load.
+  const bool keeps_to_option = options.memory_limit != 0 && options.maxmemory != 0;
+  if (options.maxmemory == 0) {
+    limit = options.usable_memory_bytes;
+    bytes_max = limit - std::min(limit / 128, kLoadMarginBytesMax);
+  }
+  if (resident == 0 || resident + more_bytes <= bytes_max / 8 * 7) return absl::OkStatus();
+  const auto fits = [&] {
+    const uint64_t kernel =
+        options.memory_limit == 0 ? allocator->ReadKernelMemory().other_bytes : 0;
+    return allocator->ResidentBytes() + kernel + more_bytes <= bytes_max;
+  };
+  if (fits() || (!keeps_to_option && !allocator->ReadLimit().enforced)) return absl::OkStatus();
+  allocator->ReleaseFreedPages();
+  if (fits()) return absl::OkStatus();
+  if (compresses()) {  // the executors that help have cached the blocks of plain values
+    env::Executor& executor = state_->env.executor();
+    OnEveryExecutor(executor, static_cast<uint32_t>(executor.Count()),
+                    [allocator](uint32_t) { allocator->ReleaseFreedPages(); });
+    if (fits()) return absl::OkStatus();
+  }
+  return absl::ResourceExhaustedError(fmt::format(
+      "the data does not fit this node's memory limit of {} bytes. No file was changed: "
+      "raise the limit{}",
+      limit, compresses() ? "" : ", or set value-compression yes if the data was written with it"));
+}
+
+void StagedDataset::Compact() {
+  constexpr size_t kFreedAtOnce = 1000;
+  env::Allocator& allocator = *env::Allocator::Of(state_->env);
+  BlockMover mover(allocator);
+  for (Keyspace* keyspace : pointers_) {
+    while (!keyspace->ReclaimSome(kFreedAtOnce)) state_->env.executor().Yield();
+  }
+  allocator.ReleaseFreedPages();
+  const config::ProcessThresholds thresholds = config::ThresholdsOf(states_[0]->options());
+  if (allocator.ResidentBytes() <= thresholds.high_bytes) return;
+  env::Clock& clock = state_->env.clock();
+  Instant turn_ends = clock.Now() + kLoadTurnMax;
+  allocator.BeginMoves();
+  for (Keyspace* keyspace : pointers_) {
+    Defragmenter walk(*keyspace, mover);
+    while (keyspace->databases_used() != 0 && !walk.Step()) {
+      if (clock.Now() < turn_ends) continue;
+      allocator.EndMoves();
+      allocator.ReleaseFreedPages();
+      state_->env.executor().Yield();
+      turn_ends = clock.Now() + kLoadTurnMax;
+      allocator.BeginMoves();
+    }
+  }
+  allocator.EndMoves();
+}
+
+absl::Status StagedDataset::LoadLibrary(std::string_view code) {
+  ScriptHome& scripts = *state_->scripts;
+  LibrarySet libraries = scripts.libraries();
+  const absl::StatusOr<LibraryPtr> loaded =
+      scripts.LoadLibrary(&libraries, code, /*replace=*/false);
+  if (!loaded.ok()) {
+    return absl::InvalidArgumentError(
+        fmt::format("a library of functions: {}", MessageOf(loaded.status())));
+  }
+  scripts.PublishLibraries(libraries);
+  return absl::OkStatus();
+}
+
+absl::Status StagedDataset::DefineIndex(std::string_view record) {
+  const absl::StatusOr<IndexService::Command> command = ParseIndexRecord(record);
+  if (!command.ok()) return command.status();
+  const uint32_t count = pointers_[0]->database_count();
+  if (command->db.value >= count) return IndexOutsideDatabases(command->db, count);
+  const DbIndex selected = std::exchange(session_.db, command->db);
+  const absl::Status status =
+      Apply(std::vector<std::string_view>(command->args.begin(), command->args.end()));
+  session_.db = selected;
+  return status;
+}
+
+// Logs of servers up to Redis 6 repeat scripts, and not what they did.
+void StagedDataset::RunScript(const CommandRef& command, ReplyWriter& reply) {
+  TokenSet none(state_->env.executor(), nullptr);
+  std::vector<uint32_t> shards = EveryShard(state_->shard_count);
+  CommandGroup group(*state_, *runner_, none, shards, session_.id);
+  group.Begin();
+  group.Run(command, session_, reply);
+  group.End();
+}
+
+// Earlier releases and other servers wrote the name that the client used, which rename-command may have made.
+Resolved StagedDataset::Resolve(std::span<const std::string_view> words) const {
+  const Resolved resolved = ResolveCommand(words);
+  return resolved.spec == nullptr ? states_[0]->names.Resolve(words) : resolved;
+}
+
+absl::Status StagedDataset::CheckDatabases() const {
+  const auto count = static_cast<uint32_t>(states_[0]->options().databases);
+  for (const IndexService::Command& command : indexes_->DefiningCommands()) {
+    if (command.db.value >= count) return IndexOutsideDatabases(command.db, count);
+  }
+  for (const Keyspace* keyspace : pointers_) {
+    for (uint32_t at = count; at < keyspace->database_count(); ++at) {
+      const Db* db = keyspace->FindDb(DbIndex{at});
+      if (db == nullptr || db->Size() == 0) continue;
+      return absl::FailedPreconditionError(
+          fmt::format("the data has keys in database {}, this server has {} databases; "
+                      "raise the option `{}`",
+                      at, count, state_->slot_rules ? "cluster-databases" : "databases"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
+  const Resolved resolved = Resolve(words);
+  if (resolved.spec == nullptr || resolved.unknown_subcommand) {
+    const std::string why = persist::WhyForeignWrite(words);
+    if (!why.empty())
+      return absl::InvalidArgumentError(fmt::format("unknown command '{}': {}", words[0], why));
+    return absl::InvalidArgumentError(fmt::format("unknown command '{}'", words[0]));
+  }
+  const CommandSpec& spec = *resolved.spec;
+  const int count = static_cast<int>(words.size());
+  if ((spec.arity > 0 && count != spec.arity) || count < -spec.arity ||
+      (spec.handler == nullptr && spec.placement != Placement::kScript)) {
+    return absl::InvalidArgumentError(fmt::format("'{}' with {} words", words[0], count));
+  }
+  // Such a command (CONFIG SET, SHUTDOWN) is about the server, which is not there yet.
+  if (spec.Has(kAdmin) && !spec.Has(kWrite)) {
+    return absl::InvalidArgumentError(
+        fmt::format("'{}' changes no data and does not belong in a log", spec.full_name));
+  }
+  // A question about the cluster changes no data, and would wait for the end of this load.
+  if (spec.group == "cluster" && !spec.Has(kWrite)) return absl::OkStatus();
+  for (const std::string_view word : words) unchecked_bytes_ += word.size();
+  if (std::max(unchecked_bytes_, grown_bytes_) >= kCheckedLogBytes) {
+    grown_bytes_ = 0;
+    states_[0]->compressor->FreeUnused();  // no housekeeping runs before the start has loaded
+    const uint64_t bytes = std::exchange(unchecked_bytes_, 0);
+    if (!CheckMemory(bytes).ok()) {
+      Compact();
+      if (absl::Status fits = CheckMemory(bytes + kCompactedRoomBytesMin); !fits.ok()) return fits;
+    }
+  }
+  CommandRef command{
+      .spec = &spec, .words = words.data(), .word_count = static_cast<uint32_t>(words.size())};
+  const bool has_one_shard = RouteToOneShard(command, state_->view());
+  const uint64_t used_bytes = has_one_shard ? pointers_[command.shard]->UsedBytes() : 0;
+  if (applied_++ % kAppliedAtOnce.value() == 0 || state_->env.clock().Now() >= turn_ends_) {
+    state_->env.executor().Yield();
+    turn_ends_ = state_->env.clock().Now() + kLoadTurnMax;
+    runner_->RestartClock();
+  }
+  replies_.Clear();
+  ReplyWriter reply(replies_, Resp::k2);
+  if (spec.placement == Placement::kScript) {
+    RunScript(command, reply);
+  } else {
+    runner_->Run(command, session_, reply);
+  }
+  // A short command can add much: SETBIT, COPY, a filter.
+  grown_bytes_ += has_one_shard ? SaturatingSub(pointers_[command.shard]->UsedBytes(), used_bytes)
+                                : kCheckedLogBytes / 4;
+  // Servers up to Redis 6 log a script also where it failed after its first writes: it does so again.
+  const bool failed_before = spec.placement == Placement::kScript &&
+                             !replies_.view().starts_with("-NOSCRIPT") &&
+                             !replies_.view().starts_with("-ERR Function not found");
+  if (replies_.view().starts_with('-') && !failed_before) {
+    // What follows would change another database. An arg that is no number is damage, which no option mends.
+    if (spec.Has(kSelectsDb) && ParseInt64(words[1]).has_value()) {
+      return absl::FailedPreconditionError(
+          fmt::format("'{} {}' failed; raise the option `databases`", words[0], words[1]));
+    }
+    const std::string_view line = replies_.view().substr(1, replies_.view().find('\r') - 1);
+    return absl::InvalidArgumentError(fmt::format("'{}' failed: {}", words[0], line));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status StagedDataset::ApplyFromStream(std::span<const std::string_view> words) {
+  const CommandSpec* const spec = Resolve(words).spec;
+  if (spec == nullptr || spec->Has(kWrite) || spec->Has(kSelectsDb)) return Apply(words);
+  // Scripts, and PFCOUNT, which stores its result in the value.
+  const bool may_write = spec->Has(kMayReplicate) && !spec->Has(kPubSub) && !spec->Has(kAdmin);
+  return may_write ? Apply(words) : absl::OkStatus();
+}
+
+absl::Status StagedDataset::Save(const SlotSet& slots, persist::ByteSink& sink) {
+  constexpr size_t kScanEntries = 256;
+  persist::RdbEncoder encoder({.compress = false});
+  persist::RdbStream stream(sink, /*checksum=*/true);
+  ByteBuffer bytes;
+  encoder.Header(bytes, std::ranges::any_of(pointers_, [](const Keyspace* keyspace) {
+                   return FindTimedHash(*keyspace) != nullptr;
+                 }));
+  for (const auto& [name, library] : state_->scripts->libraries().libraries()) {
+    encoder.Function(library->code, bytes);
+  }
+  for (const IndexService::Command& command : indexes_->DefiningCommands()) {
+    encoder.Aux(kIndexRecordName, IndexRecord(command), bytes);
+  }
+  for (const Keyspace* keyspace : pointers_) {
+    for (uint32_t index = 0; index < keyspace->database_count(); ++index) {
+      const Db* const db = keyspace->FindDb(DbIndex{index});
+      if (db == nullptr || db->Size() == 0) continue;
+      encoder.SelectDb(DbIndex{index}, bytes);
+      uint64_t cursor = 0;
+      do {
+        cursor = db->Scan(cursor, kScanEntries, [&](const Entry& entry) {
+          if (slots.Contains(KeySlot(entry.key()))) encoder.AddEntry(entry, bytes);
+        });
+        if (absl::Status status = stream.Write(bytes.view()); !status.ok()) return status;
+        bytes.Clear();
+      } while (cursor != 0);
+    }
+  }
+  if (absl::Status status = stream.Write(bytes.view()); !status.ok()) return status;
+  return stream.Finish();
+}
+
+void StagedDataset::Adopt(const std::function<void()>& at_swap) {
+  TokenSet tokens(state_->env.executor(), states_[0]->shards);
+  tokens.Collect(EveryShard(static_cast<uint32_t>(pointers_.size())));
+  Swap();
+  at_swap();
+}
+
+void StagedDataset::AdoptUnlessChanged(uint64_t changes) {
+  TokenSet tokens(state_->env.executor(), states_[0]->shards);
+  tokens.Collect(EveryShard(static_cast<uint32_t>(pointers_.size())));
+  if (ChangesOf(*states_[0]) == changes) Swap();
+}
+
+uint64_t ChangesOf(const ExecutorState& state) {
+  uint64_t changes = 0;
+  for (uint32_t i = 0; i < state.shard_count; ++i) changes += state.keyspaces[i]->stats().changes;
+  return changes;
+}
+
+uint64_t DataBytesOf(const ExecutorState& state) {
+  uint64_t bytes = state.indexes->UsedBytes();
+  for (uint32_t i = 0; i < state.shard_count; ++i) bytes += state.keyspaces[i]->UsedBytes();
+  return bytes;
+}
+
+CompressedSums CompressedSumsOf(const ExecutorState& state) {
+  CompressedSums sums;
+  for (uint32_t i = 0; i < state.shard_count; ++i) sums += state.keyspaces[i]->Compressed();
+  return sums;
+}
+
+absl::Status CheckRoomForSecondDataset(ExecutorState* const* states) {
+  ExecutorState& state = *states[0];
+  if (!state.budget.on()) return absl::OkStatus();
+  const uint64_t bytes = state.memory->NodeBytes(state.env.executor());
+  const uint64_t capacity = config::CapacityForTwoDatasets(state.options());
+  if (bytes > capacity / 2)
+    return absl::ResourceExhaustedError("a second copy of the data does not fit the memory limit");
+  if (state.options().value_compression || !state.compressor->WasUsed()) return absl::OkStatus();
+  TokenSet tokens(state.env.executor(), state.shards);
+  tokens.Collect(EveryShard(state.shard_count));
+  const uint64_t plain_bytes = bytes + CompressedSumsOf(state).SavedBytes();
+  if (bytes + plain_bytes <= capacity) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      fmt::format("a second copy of the data does not fit the memory limit: it takes {} bytes now, "
+                  "and {} without value-compression",
+                  bytes, plain_bytes));
+}
+
+void StagedDataset::Swap() {
+  for (size_t i = 0; i < pointers_.size(); ++i) states_[0]->shards[i]->local_keys().Clear();
+  for (size_t i = 0; i < pointers_.size(); ++i) states_[0]->keyspaces[i]->Adopt(*pointers_[i]);
+  states_[0]->scripts->PublishLibraries(state_->scripts->libraries());
+  states_[0]->indexes->Adopt(*indexes_);
+  CountAnew(*states_[0]);
+}
+
+uint64_t StagedDataset::UsedBytes() const {
+  uint64_t bytes = 0;
+  for (const Keyspace* keyspace : pointers_) bytes += keyspace->UsedBytes();
+  return bytes;
+}
+
+uint64_t StagedDataset::KeyCount() const {
+  uint64_t keys = 0;
+  for (const Keyspace* keyspace : pointers_) keys += keyspace->KeyCount();
+  return keys;
+}
+
+}  // namespace norn
