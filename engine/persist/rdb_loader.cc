@@ -1,5 +1,6 @@
 #include "engine/persist/rdb_loader.h"
 
+#include <absl/strings/cord.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,10 +8,14 @@
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
-#include "engine/base/status.h"
 #include "engine/keyspace/access.h"
 
 namespace norn::persist {
+namespace {
+
+constexpr char kLackOfDatabasesKey[] = "norn.LackOfDatabases";
+
+}  // namespace
 
 uint32_t RestoredAccess(const AccessPolicy& policy, int64_t now_ms,
                         std::optional<uint64_t> idle_seconds, std::optional<uint8_t> frequency) {
@@ -80,15 +85,20 @@ absl::Status RdbLoader::OnAux(std::string_view key, std::string_view value) {
 
 absl::Status CheckSnapshotDatabase(DbIndex db, uint32_t count) {
   if (db.value < count) return absl::OkStatus();
-  return absl::FailedPreconditionError(
+  return LackOfDatabasesError(
       fmt::format("the snapshot has keys in database {}, this server has {} databases; raise the "
                   "option `databases`, in a cluster `cluster-databases`",
                   db.value, count));
 }
 
+absl::Status LackOfDatabasesError(const std::string& message) {
+  absl::Status status = absl::FailedPreconditionError(message);
+  status.SetPayload(kLackOfDatabasesKey, absl::Cord());
+  return status;
+}
+
 bool IsLackOfDatabases(const absl::Status& status) {
-  return absl::IsFailedPrecondition(status) &&
-         MessageOf(status).find(" databases; raise the option") != std::string_view::npos;
+  return status.GetPayload(kLackOfDatabasesKey).has_value();
 }
 
 absl::Status RdbLoader::OnDb(DbIndex db) {

@@ -115,9 +115,10 @@ class RdbLoader : public RdbVisitor {
   std::vector<bool> unfinished_slots_;  // by slot; empty: none
 };
 
-// Returns FailedPrecondition, with the option to raise, if a server with `count` databases lacks one that a snapshot uses.
+// Returns LackOfDatabasesError, with the option to raise, if a server with `count` databases lacks one that a snapshot uses.
 absl::Status CheckSnapshotDatabase(DbIndex db, uint32_t count);
-// Whether a load failed for that reason.
+// A FailedPrecondition error for data in a database that this server lacks. IsLackOfDatabases recognises it by its payload.
+absl::Status LackOfDatabasesError(const std::string& message);
 bool IsLackOfDatabases(const absl::Status& status);
 
 // The access bits that an entry gets from what a file or RESTORE says; those of a new key where it says nothing that the

@@ -246,6 +246,13 @@ TEST_F(RdbReading, ADatabaseBeyondTheOptionIsRefused) {
   EXPECT_THAT(LoadError(File("fe04")), HasSubstr("raise the option `databases`"));
 }
 
+TEST_F(RdbReading, ALackOfDatabasesIsNotRecognisedByItsText) {
+  const absl::Status status = Load(File("fe04"));
+  EXPECT_TRUE(absl::IsFailedPrecondition(status));
+  EXPECT_TRUE(IsLackOfDatabases(status));
+  EXPECT_FALSE(IsLackOfDatabases(absl::FailedPreconditionError(status.message())));
+}
+
 TEST_F(RdbReading, AKeyThatComesTwiceIsRefusedUnlessAllowed) {
   const std::string twice = File("fe00 00016b0161 00016b0162");
   EXPECT_THAT(LoadError(twice),

@@ -92,7 +92,7 @@ void Recompress(Keyspace& keyspace, env::Executor& executor) {
 }
 
 absl::Status IndexOutsideDatabases(DbIndex db, uint32_t count) {
-  return absl::FailedPreconditionError(
+  return persist::LackOfDatabasesError(
       fmt::format("the data has a search index in database {}, this server has {} databases; "
                   "raise the option `databases`",
                   db.value, count));
@@ -291,7 +291,7 @@ absl::Status StagedDataset::CheckDatabases() const {
     for (uint32_t at = count; at < keyspace->database_count(); ++at) {
       const Db* db = keyspace->FindDb(DbIndex{at});
       if (db == nullptr || db->Size() == 0) continue;
-      return absl::FailedPreconditionError(
+      return persist::LackOfDatabasesError(
           fmt::format("the data has keys in database {}, this server has {} databases; "
                       "raise the option `{}`",
                       at, count, state_->slot_rules ? "cluster-databases" : "databases"));
@@ -350,10 +350,12 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   // A short command can add much: SETBIT, COPY, a filter.
   grown_bytes_ += has_one_shard ? SaturatingSub(pointers_[command.shard]->UsedBytes(), used_bytes)
                                 : kCheckedLogBytes / 4;
+  const bool lacks_function =
+      spec.Has(kCallsFunction) &&
+      state_->scripts->libraries().FindFunction(words[1]).function == nullptr;
   // Servers up to Redis 6 log a script also where it failed after its first writes: it does so again.
   const bool failed_before = spec.placement == Placement::kScript &&
-                             !replies_.view().starts_with("-NOSCRIPT") &&
-                             !replies_.view().starts_with("-ERR Function not found");
+                             !replies_.view().starts_with("-NOSCRIPT") && !lacks_function;
   if (replies_.view().starts_with('-') && !failed_before) {
     // What follows would change another database. An arg that is no number is damage, which no option mends.
     if (spec.Has(kSelectsDb) && ParseInt64(words[1]).has_value()) {
