@@ -1,12 +1,13 @@
 #include "engine/persist/aof/aof_log.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/cover.h"
+#include "engine/base/knob.h"
 #include "engine/base/plant.h"
+#include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 
 namespace norn::persist {
@@ -14,11 +15,14 @@ namespace {
 
 // With appendfsync everysec at most that much is at risk before replies wait.
 constexpr Duration kUnsyncedMax = Duration::Seconds(2);
-constexpr Duration kBatchGrain = Duration::Millis(100);
-
-void AppendWord(std::string_view word, std::string* out) {
-  fmt::format_to(std::back_inserter(*out), "${}\r\n{}\r\n", word.size(), word);
-}
+constexpr Duration kSyncEvery = Duration::Seconds(1);
+// That much unsynced is not left to wait for its second: it would have to be held in memory (L2).
+constexpr Knob kUnsyncedBytesMax("log-unsynced-bytes", 32ull * 1024 * 1024);
+constexpr Duration kSyncIsLate = Duration::Seconds(2);
+constexpr Duration kRetryWriteAfter = Duration::Millis(100);
+constexpr Duration kRetrySyncAfter = Duration::Seconds(1);
+// A replica's batch of commands takes less, unless it waits for a script or a large value.
+constexpr Duration kPositionWaitMax = Duration::Millis(10);
 
 }  // namespace
 
@@ -26,13 +30,13 @@ AofLog::AofLog(env::Env& env, env::Logger& logger, AofNames names, const AofOpti
                AofHooks hooks)
     : env_(env),
       logger_(logger),
-      names_(std::move(names)),
       options_(options),
       hooks_(std::move(hooks)),
+      store_(env, std::move(names), hooks_.on_latency),
+      unsynced_age_(env.clock()),
       writer_work_(env.executor()),
       syncer_work_(env.executor()),
-      progress_(env.executor()),
-      manifest_free_(env.executor()) {}
+      progress_(env.executor()) {}
 
 AofLog::~AofLog() = default;
 
@@ -61,6 +65,107 @@ void AofLog::WakeAll() {
   progress_.WakeAll();
 }
 
+// ---- on and off ----
+
+absl::Status AofLog::Open(const AofLoadResult& loaded) {
+  CHECK(state_ == State::kOff && file_ == nullptr && !close_wanted_);
+  const AofStore::Lock lock(store_);
+  absl::StatusOr<AofIncrFile> file = store_.Open(loaded.manifest);
+  if (!file.ok()) return file.status();
+  CHECK(loaded.total_bytes >= file->old_bytes);
+  settled_bytes_ = loaded.total_bytes - file->old_bytes;
+  size_after_rewrite_ = loaded.base_bytes;
+  UseFile(*std::move(file), appended());
+  AofContent content = loaded.content;
+  if (loaded.manifest.incrs.empty()) content.inherited = 0;
+  encoder_.Continue(content);
+  if (!loaded.manifest.empty() && !loaded.manifest.ended) loaded_end_ = loaded.end;
+  state_ = State::kOn;
+  store_.RemoveTempIncr();
+  CollectHistory();
+  WakeAll();
+  return absl::OkStatus();
+}
+
+// The bytes from `position` on go to `file`.
+void AofLog::UseFile(AofIncrFile file, uint64_t position) {
+  file_ = std::move(file.write);
+  sync_file_ = std::move(file.sync);
+  file_begin_ = position;
+  file_base_offset_ = file.old_bytes + AofBlockLine::kBytes;
+}
+
+void AofLog::MoveTo(AofNames names) {
+  CHECK(state_ == State::kOff);
+  store_.MoveTo(std::move(names));
+}
+
+absl::Status AofLog::MarkEnded() {
+  const AofStore::Lock lock(store_);
+  return store_.MarkEnded();
+}
+
+void AofLog::AwaitManifestIdle() { const AofStore::Lock lock(store_); }
+
+void AofLog::TurnOn() {
+  if (state_ != State::kOff) return;
+  state_ = State::kWaitRewrite;
+  write_ok_ = true;
+  sync_ok_ = true;
+  WakeAll();
+}
+
+void AofLog::TurnOff() {
+  if (state_ == State::kOff) return;
+  const uint64_t position = appended();
+  force_sync_to_ = std::max(force_sync_to_, position);
+  WakeAll();
+  while (state_ == State::kOn && ok() && synced_ < position) progress_.Wait(Instant::Never());
+  const AofStore::Lock lock(store_);
+  if (state_ == State::kOff) return;
+  if (switch_wanted_) {
+    switch_wanted_ = false;
+    switch_status_ = absl::CancelledError("the append-only log was switched off");
+  }
+  if (rewriting()) RewriteEnded(false, false);
+  rewrite_scheduled_ = false;
+  synced_when_off_ = synced();
+  state_ = State::kOff;
+  RequestClose();
+  WakeAll();
+}
+
+// Asks the writer to close the file and forget what was appended until now.
+void AofLog::RequestClose() {
+  close_wanted_ = true;
+  close_at_ = appended();
+  buffer_.Seal();
+  encoder_.ForgetDb();
+  writer_work_.WakeAll();
+}
+
+void AofLog::CloseFile() {
+  close_wanted_ = false;
+  file_ = nullptr;
+  sync_file_ = nullptr;
+  ForgetUpTo(close_at_);
+}
+
+// The bytes before `position` will not be written any more: a base holds them, or the log is off.
+void AofLog::ForgetUpTo(uint64_t position) {
+  CHECK(!sync_running_ && !round_running_);
+  buffer_.DropBefore(position);
+  written_ = std::max(written_, position);
+  written_max_ = std::max(written_max_, written_);
+  synced_ = written_;
+  // No retry will clear a failure of those bytes, and no other bytes come while writes are refused.
+  if (!ok() && !dead_)
+    logger_.Notice("The AOF file that failed is given up. The server can write again.");
+  write_ok_ = sync_ok_ = true;
+  unsynced_age_.DropBefore(position);
+  progress_.WakeAll();
+}
+
 // ---- appending ----
 
 bool AofLog::TakesAppends() const {
@@ -72,33 +177,17 @@ uint64_t AofLog::Append(DbIndex db, std::string_view commands) {
   CHECK(!commands.empty());
   if (noted_position_) AppendPosition();
   if (!TakesAppends()) return appended();
-  if (options_.timestamps) {
-    const int64_t now_s = env_.clock().Wall().unix_s();
-    if (now_s > last_timestamp_s_) {
-      last_timestamp_s_ = now_s;
-      buffer_.Append(fmt::format("#TS:{}\r\n", now_s));
-    }
-  }
-  if (selected_db_ != db) {
-    std::string select = "*2\r\n$6\r\nSELECT\r\n";
-    AppendWord(std::to_string(db.value), &select);
-    buffer_.Append(select);
-    content_.command_bytes += select.size();
-    selected_db_ = db;
-  }
-  buffer_.Append(commands);
-  content_.command_bytes += commands.size();
+  if (options_.timestamps) encoder_.AddTimestamp(env_.clock().Wall().unix_s());
+  encoder_.AddCommands(db, commands);
   needs_position_ = true;
   NoteAppended();
-  WakeIdleWriter();
   return appended();
 }
 
-void AofLog::WakeIdleWriter() {
+void AofLog::NoteAppended() {
+  unsynced_age_.NoteAppended(buffer_);
   if (std::exchange(writer_idle_, false)) writer_work_.WakeAll();
 }
-
-// ---- the replication position ----
 
 void AofLog::NotePosition(AofPosition position) {
   noted_position_ = std::move(position);
@@ -113,12 +202,8 @@ void AofLog::NotePosition(AofPosition position) {
 void AofLog::AppendPosition() {
   std::optional<AofPosition> position = std::exchange(noted_position_, std::nullopt);
   if (!position || !TakesAppends()) return;
-  if (diverged_) position->replication_id = AofPosition::kDiverged;
-  if (position->NeedsLongForm(appended_position_)) position->check = content_.Check();
-  buffer_.Append(position->Format(appended_position_));
-  appended_position_ = std::move(position);
+  encoder_.AddPosition(*std::move(position));
   NoteAppended();
-  WakeIdleWriter();
 }
 
 bool AofLog::AppendCurrentPosition() {
@@ -128,30 +213,6 @@ bool AofLog::AppendCurrentPosition() {
 }
 
 // ---- waiting ----
-
-// From now on the bytes are at risk; those of about one moment share an entry. So do those of a chunk, which becomes safe as a whole.
-void AofLog::NoteAppended() {
-  const uint64_t chunk = buffer_.last_chunk_begin();
-  if (std::exchange(timed_chunk_, chunk) == chunk && !batches_.empty()) {
-    batches_.back().end = appended();
-    return;
-  }
-  const Instant now = Now();
-  if (!batches_.empty() && now - batches_.back().began < kBatchGrain) {
-    batches_.back().end = appended();
-  } else {
-    batches_.push_back({appended(), now});
-  }
-}
-
-void AofLog::ForgetBatches(uint64_t position) {
-  while (!batches_.empty() && batches_.front().end <= position) batches_.pop_front();
-}
-
-// How long ago the oldest byte came that is not safe. Not since its write began: that may have waited for a slow disk too.
-Duration AofLog::OldestUnsynced() const {
-  return batches_.empty() ? Duration{0} : Now() - batches_.front().began;
-}
 
 absl::Status AofLog::Await(uint64_t position, bool safe, Instant deadline) {
   CHECK(position <= appended());
@@ -181,8 +242,8 @@ bool AofLog::Answerable(uint64_t position) const {
     case config::AppendSync::kAlways:
       return NORN_PLANTED("B41") || (SyncsSuspended() && written() >= position);
     case config::AppendSync::kEverySecond:
-      if (NORN_PLANTED("B41-kill")) return OldestUnsynced() < kUnsyncedMax;
-      return written() >= position && (SyncsSuspended() || OldestUnsynced() < kUnsyncedMax);
+      if (NORN_PLANTED("B41-kill")) return unsynced_age_.Oldest() < kUnsyncedMax;
+      return written() >= position && (SyncsSuspended() || unsynced_age_.Oldest() < kUnsyncedMax);
     case config::AppendSync::kNo:
       return NORN_PLANTED("B41-kill") || written() >= position;
   }
@@ -207,7 +268,401 @@ absl::Status AofLog::Flush(Instant deadline) {
   return AwaitSynced(position, deadline);
 }
 
-// ---- INFO ----
+// ---- the writer ----
+
+void AofLog::RunWriter() {
+  while (!dead_) {
+    if (close_wanted_ && !sync_running_) {
+      CloseFile();
+      continue;
+    }
+    if (switch_wanted_ && ReadyToSwitch()) {
+      SwitchFile();
+      continue;
+    }
+    const uint64_t target = WriteTarget();
+    Instant at = Instant::Never();
+    if (target > written_) {
+      at = MayWriteAt(Now());
+      if (at <= Now()) {
+        if (const uint64_t end = PrepareRound(); end > written_) {
+          WriteRound(end);
+          continue;
+        }
+        at = position_due_;
+      }
+    }
+    writer_idle_ = target <= written_;
+    writer_work_.Wait(at);
+    writer_idle_ = false;
+  }
+}
+
+// Up to where bytes belong to the file that is open.
+uint64_t AofLog::WriteTarget() const {
+  if (file_ == nullptr || close_wanted_) return 0;
+  if (!switch_wanted_) return appended();
+  // While the log is being switched on, what the old file misses will be in the new base.
+  return state_ == State::kOn ? switch_at_ : 0;
+}
+
+// Returns where the next round ends, if possible behind a replication position. written_: it waits for one, until position_due_.
+uint64_t AofLog::PrepareRound() {
+  if (!switch_wanted_ && awaited_position_end_ > written_ && needs_position_) {
+    return awaited_position_end_;
+  }
+  const Instant due = std::exchange(position_due_, Instant::Never());
+  const bool position_follows = AppendCurrentPosition();
+  if (!position_follows || switch_wanted_ || Now() >= due) return WriteTarget();
+  position_due_ = std::min(due, Now() + kPositionWaitMax);
+  return written_;
+}
+
+// A write during a sync of the same file makes both slow. Under `always` replies need the next sync anyway, so rounds wait for this
+// one. Valkey: under everysec too, for up to two seconds, and a process that is killed then loses writes that were answered.
+Instant AofLog::MayWriteAt(Instant now) {
+  if (retry_at_ > now) return retry_at_;
+  if (!sync_running_) return Instant::Past();
+  if (options_.sync == config::AppendSync::kAlways) return Instant::Never();
+  if (!sync_is_late_ && now - last_sync_began_ >= kSyncIsLate) {
+    sync_is_late_ = true;
+    ++delayed_syncs_;
+    logger_.Notice("Asynchronous AOF fsync is taking too long (disk is busy?).");
+  }
+  return Instant::Past();
+}
+
+void AofLog::WriteRound(uint64_t target) {
+  const Instant began = Now();
+  const uint64_t rewinds = rewinds_;
+  round_running_ = true;
+  absl::Status status;
+  while (written_ < target && status.ok()) {
+    const uint64_t offset = FileOffset(written_);
+    const std::string_view chunk = buffer_.ChunkAt(written_, offset, FileOffset(synced_));
+    status = file_->Write(offset, std::span<const char>(chunk.data(), chunk.size()));
+    if (rewinds != rewinds_) break;  // a sync failed meanwhile; written_ is back where it was (L2)
+    if (status.ok()) written_ += chunk.size();
+  }
+  round_running_ = false;
+  written_max_ = std::max(written_max_, written_);
+  Latency(sync_running_     ? "aof-write-pending-fsync"
+          : disk_users_ > 0 ? "aof-write-active-child"
+                            : "aof-write-alone",
+          began);
+  Latency("aof-write", began);
+  if (dead_) return;
+  if (!status.ok()) {
+    WriteFailed(status);
+  } else if (!write_ok_) {
+    write_ok_ = true;
+    logger_.Notice("AOF write error looks solved. The server can write again.");
+  }
+  DropSafe();
+  if (SyncDueAt() < syncer_sleeps_until_) syncer_work_.WakeAll();
+  progress_.WakeAll();
+}
+
+void AofLog::WriteFailed(const absl::Status& status) {
+  if (options_.sync == config::AppendSync::kAlways && state_ == State::kOn) {
+    Fatal(status);
+    return;
+  }
+  if (write_ok_) {
+    logger_.Warning("Error writing to the AOF file: {}. Writes are refused until it is solved.",
+                    MessageOf(status));
+  }
+  NORN_COVER("aof_write_failed");
+  write_ok_ = false;
+  last_error_ = status;
+  retry_at_ = Now() + kRetryWriteAfter;
+  FailSwitch(status);
+  // L3. Not needed by this server: the bytes will be written over, and a tail that is torn is cut by the next start.
+  // What was written once stays there, though a failed sync has it written again: replies may have left for it.
+  const absl::Status cut = file_->Truncate(FileOffset(written_max_));
+  if (!cut.ok()) {
+    logger_.Warning("Could not truncate an incomplete write in the AOF file: {}", MessageOf(cut));
+  }
+}
+
+// ---- the syncer ----
+
+void AofLog::RunSyncer() {
+  while (!dead_) {
+    const Instant due = SyncDueAt();
+    if (due > Now()) {
+      syncer_sleeps_until_ = due;
+      syncer_work_.Wait(due);
+      syncer_sleeps_until_ = Instant::Past();
+    } else {
+      SyncOnce();
+    }
+  }
+}
+
+Instant AofLog::SyncDueAt() const {
+  if (sync_file_ == nullptr || close_wanted_ || synced_ >= written_) return Instant::Never();
+  // Whatever the options are by now: writes wait for it.
+  if (!sync_ok_) return last_sync_began_ + kRetrySyncAfter;
+  if (force_sync_to_ > synced_ && written_ >= std::min(force_sync_to_, appended())) {
+    return Instant::Past();
+  }
+  if (SyncsSuspended()) return Instant::Never();
+  switch (options_.sync) {
+    case config::AppendSync::kAlways:
+      return round_running_ ? Instant::Never() : Instant::Past();
+    case config::AppendSync::kEverySecond:
+      if (written_ - synced_ >= kUnsyncedBytesMax.value()) return Instant::Past();
+      if (written_ - synced_ >= options_.unsynced_bytes_max) return Instant::Past();
+      return last_sync_began_ + kSyncEvery;
+    case config::AppendSync::kNo:
+      return Instant::Never();
+  }
+  return Instant::Never();
+}
+
+void AofLog::SyncOnce() {
+  const uint64_t covered = written_;
+  const std::shared_ptr<env::File> file = sync_file_;
+  sync_running_ = true;
+  sync_is_late_ = false;
+  last_sync_began_ = Now();
+  const absl::Status status = file->Sync();
+  if (options_.sync == config::AppendSync::kAlways) Latency("aof-fsync-always", last_sync_began_);
+  if (!status.ok() && !dead_) SyncFailed(status);
+  sync_running_ = false;
+  if (dead_) return;
+  if (status.ok()) {
+    CHECK(covered <= written_);
+    synced_ = std::max(synced_, covered);
+    if (!sync_ok_) logger_.Notice("AOF fsync error looks solved. The server can write again.");
+    sync_ok_ = true;
+    unsynced_age_.DropBefore(synced_);
+    DropSafe();
+    if (hooks_.on_synced) hooks_.on_synced();
+  }
+  writer_work_.WakeAll();
+  progress_.WakeAll();
+}
+
+// L2 holds for the next process too: it would load the unsynced bytes from the kernel's cache, and append behind a hole on the disk. So
+// they are written again at once: here if the process exits, otherwise by the writer. May park.
+void AofLog::SyncFailed(const absl::Status& status) {
+  if (buffer_.begin() > synced_) return Fatal(status);
+  if (options_.sync == config::AppendSync::kAlways && state_ == State::kOn) {
+    std::string bytes;
+    for (uint64_t at = synced_; at < written_; at = synced_ + bytes.size())
+      bytes += buffer_.ChunkAt(at, FileOffset(at), FileOffset(synced_));
+    const std::shared_ptr<env::File> file = sync_file_;
+    file->Write(FileOffset(synced_), bytes).IgnoreError();
+    Fatal(status);
+    return;
+  }
+  if (sync_ok_) {
+    logger_.Warning("Error syncing the AOF file: {}. Writes are refused until it is solved.",
+                    MessageOf(status));
+  }
+  NORN_COVER("aof_sync_failed");
+  sync_ok_ = false;
+  last_error_ = status;
+  written_ = synced_;  // L2
+  ++rewinds_;
+  FailSwitch(status);
+}
+
+// Forgets the bytes that need not be written again.
+void AofLog::DropSafe() {
+  const bool kept = !sync_ok_ || (options_.sync != config::AppendSync::kNo && !SyncsSuspended());
+  buffer_.DropBefore(kept ? synced_ : written_);
+  if (!kept) unsynced_age_.DropBefore(written_);
+}
+
+void AofLog::Fatal(const absl::Status& status) {
+  CHECK(!status.ok());
+  if (dead_) return;
+  dead_ = true;
+  last_error_ = status;
+  logger_.Warning("Cannot keep the append-only log: {}. Exiting.", MessageOf(status));
+  FailSwitch(status);
+  WakeAll();
+  if (hooks_.on_fatal) hooks_.on_fatal(status);
+}
+
+void AofLog::Latency(std::string_view event, Instant began) const {
+  if (hooks_.on_latency) hooks_.on_latency(event, Now() - began);
+}
+
+// ---- rewrites ----
+
+bool AofLog::RewriteDue() const {
+  if (rewriting() || dead_) return false;
+  if (rewrite_scheduled_) return true;
+  if (!backoff_.Allows(Now())) return false;
+  if (state_ == State::kWaitRewrite) return true;
+  return state_ == State::kOn &&
+         AofGrownEnough(options_.growth, Info().aof_current_size, size_after_rewrite_);
+}
+
+absl::Status AofLog::BeginRewrite() {
+  if (absl::Status cut = CutForRewrite(); !cut.ok()) return cut;
+  return AwaitRewriteBegun();
+}
+
+absl::Status AofLog::CutForRewrite() {
+  if (dead_) return last_error_;
+  if (rewriting()) return absl::FailedPreconditionError("a rewrite of the log is running");
+  rewrite_scheduled_ = false;
+  rewrite_began_ = Now();
+  ++rewrites_;
+  encoder_.NoteCut();
+  if (state_ == State::kOff) {
+    rewrite_ = Rewrite::kRunning;
+    return absl::OkStatus();
+  }
+  rewrite_ = Rewrite::kSwitching;
+  AppendCurrentPosition();
+  buffer_.Seal();
+  switch_at_ = appended();
+  switch_wanted_ = true;
+  encoder_.BeginFile();
+  // The base has no position, so the file behind it begins with one.
+  needs_position_ = true;
+  AppendCurrentPosition();
+  force_sync_to_ = std::max(force_sync_to_, switch_at_);
+  writer_work_.WakeAll();
+  syncer_work_.WakeAll();
+  return absl::OkStatus();
+}
+
+absl::Status AofLog::AwaitRewriteBegun() {
+  if (rewrite_ == Rewrite::kRunning) return absl::OkStatus();  // the log was off
+  while (switch_wanted_) progress_.Wait(Instant::Never());
+  const absl::Status status = switch_status_;
+  if (rewrite_ != Rewrite::kSwitching) {
+    return status.ok() ? absl::CancelledError("the append-only log was switched off") : status;
+  }
+  if (status.ok()) {
+    rewrite_ = Rewrite::kRunning;
+  } else {
+    RewriteEnded(false, true);
+  }
+  return status;
+}
+
+bool AofLog::ReadyToSwitch() const {
+  if (sync_running_) return false;
+  return state_ != State::kOn || (written_ == switch_at_ && synced_ == switch_at_);  // L4
+}
+
+void AofLog::FailSwitch(const absl::Status& status) {
+  if (!switch_wanted_) return;
+  switch_wanted_ = false;
+  switch_status_ = status;
+  progress_.WakeAll();
+}
+
+// Runs on the writer, so that nothing is written meanwhile.
+void AofLog::SwitchFile() {
+  const AofStore::Lock lock(store_);
+  if (!switch_wanted_) return;
+  const bool on = state_ == State::kOn;
+  absl::StatusOr<AofIncrFile> file = on ? store_.AddIncr() : store_.CreateTempIncr();
+  const absl::Status status = file.status();
+  if (status.ok()) {
+    if (on) {
+      settled_bytes_ += FileOffset(written_);
+    } else {
+      ForgetUpTo(switch_at_);
+    }
+    UseFile(*std::move(file), switch_at_);
+    // The file's first position is not left unsynced while the base replaces the files that have one.
+    if (encoder_.has_position()) force_sync_to_ = std::max(force_sync_to_, switch_at_ + 1);
+  }
+  switch_wanted_ = false;
+  switch_status_ = status;
+  progress_.WakeAll();
+}
+
+absl::Status AofLog::FinishRewrite(std::string_view temp_path, AofBaseKind kind) {
+  const absl::Status cancelled = absl::CancelledError("the rewrite of the log was cancelled");
+  if (rewrite_ != Rewrite::kRunning) return cancelled;
+  rewrite_ = Rewrite::kFinishing;
+  const AofStore::Lock lock(store_);
+  if (rewrite_ != Rewrite::kFinishing) return cancelled;
+  const absl::Status status = InstallBase(std::string(temp_path), kind);
+  if (std::exchange(turning_on_, false)) progress_.WakeAll();
+  RewriteEnded(status.ok(), true);
+  if (status.ok()) CollectHistory();
+  return status;
+}
+
+// L7
+absl::Status AofLog::AwaitTurnedOn() {
+  turning_on_ = true;
+  const uint64_t position = appended();
+  while (state_ == State::kWaitRewrite && ok() && !Answerable(position)) {
+    progress_.Wait(Instant::Never());
+  }
+  return ok() ? absl::OkStatus() : last_error_;
+}
+
+absl::Status AofLog::InstallBase(const std::string& temp_path, AofBaseKind kind) {
+  absl::Status status = store_.ReadManifest();
+  if (status.ok() && state_ == State::kWaitRewrite) status = AwaitTurnedOn();
+  if (!status.ok()) return status;
+  const absl::StatusOr<AofStore::SyncedBase> base = store_.SyncBase(temp_path);
+  if (!base.ok()) return base.status();
+  const AofStore::Tail tail = state_ == State::kOn    ? AofStore::Tail::kLastAdded
+                              : state_ == State::kOff ? AofStore::Tail::kNone
+                                                      : AofStore::Tail::kTemporary;
+  status = store_.InstallBase(temp_path, kind, tail);
+  if (!status.ok()) return status;
+  if (dead_) return last_error_;
+
+  settled_bytes_ = base->bytes;
+  if (state_ == State::kWaitRewrite) state_ = State::kOn;  // L7
+  encoder_.NoteNewBase(base->fingerprint);
+  needs_position_ = true;
+  AppendCurrentPosition();
+  size_after_rewrite_ = Info().aof_current_size;
+  WakeAll();
+  return absl::OkStatus();
+}
+
+void AofLog::AbortRewrite(bool failed) {
+  if (rewrite_ == Rewrite::kRunning) RewriteEnded(false, failed);
+}
+
+void AofLog::RewriteEnded(bool ok, bool counts) {
+  rewrite_ = Rewrite::kNone;
+  last_rewrite_s_ = static_cast<int64_t>((Now() - rewrite_began_).seconds());
+  if (ok) {
+    last_rewrite_ok_ = true;
+    backoff_.Succeeded();
+    return;
+  }
+  if (counts) {
+    last_rewrite_ok_ = false;
+    backoff_.Failed(Now());
+    if (backoff_.delay_s() > 0) {
+      logger_.Warning("Background AOF rewrite has failed {} times; retrying in {} minutes",
+                      backoff_.failures(), backoff_.delay_s() / 60);
+    }
+  }
+  if (state_ == State::kWaitRewrite) RequestClose();
+}
+
+// Deleting big files takes long; nobody waits for it.
+void AofLog::CollectHistory() {
+  if (options_.keep_history || manifest().history.empty()) return;
+  SpawnFiber(env_.executor(), [log = shared_from_this()] {
+    const AofStore::Lock lock(log->store_);
+    if (const absl::Status status = log->store_.RemoveHistoryFiles(); !status.ok()) {
+      log->logger_.Warning("Could not remove old files of the append-only log: {}",
+                           MessageOf(status));
+    }
+  });
+}
 
 AofInfo AofLog::Info() const {
   AofInfo info;
@@ -230,15 +685,6 @@ AofInfo AofLog::Info() const {
   info.aof_pending_bio_fsync = sync_running_ ? 1 : 0;
   info.aof_delayed_fsync = delayed_syncs_;
   return info;
-}
-
-bool AofLog::RewriteDue() const {
-  if (rewriting() || dead_) return false;
-  if (rewrite_scheduled_) return true;
-  if (!backoff_.Allows(Now())) return false;
-  if (state_ == State::kWaitRewrite) return true;
-  return state_ == State::kOn &&
-         AofGrownEnough(options_.growth, Info().aof_current_size, size_after_rewrite_);
 }
 
 }  // namespace norn::persist

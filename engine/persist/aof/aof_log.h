@@ -10,6 +10,7 @@
 //
 // Two fibers of its own: the writer writes what was appended, in rounds (all that has come while the last round ran, so that
 // under `always` one sync serves many writes), and changes the file; the syncer syncs. Each has a handle of its own on the file.
+// AofEncoder produces the bytes, and AofStore creates the files and changes the manifest.
 //
 //   L1  synced <= written <= appended. synced and appended never fall. A byte at or above `synced` may be lost by a crash of the
 //       machine, one below it is read back by LoadAof.
@@ -40,7 +41,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -55,10 +55,13 @@
 #include "engine/fiber/wait_queue.h"
 #include "engine/persist/aof/aof_buffer.h"
 #include "engine/persist/aof/aof_directory.h"
+#include "engine/persist/aof/aof_encoder.h"
 #include "engine/persist/aof/aof_info.h"
 #include "engine/persist/aof/aof_loader.h"
 #include "engine/persist/aof/aof_position.h"
 #include "engine/persist/aof/aof_rewrite_schedule.h"
+#include "engine/persist/aof/aof_store.h"
+#include "engine/persist/aof/unsynced_age.h"
 
 namespace norn::persist {
 
@@ -128,7 +131,7 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   void AppendPosition();
   // The data has changed, or is about to, in a way that the log and the stream need not both have. Replication does not resume from
   // later positions, until a rewrite that begins afterwards has ended.
-  void MarkDiverged() { diverged_ = diverged_since_cut_ = true; }
+  void MarkDiverged() { encoder_.MarkDiverged(); }
   // Commands were appended since the last position was noted, or a new file has begun.
   bool needs_position() const { return needs_position_; }
   // `source` is called before a write round and at the cut of a rewrite while needs_position(), and may call NotePosition. It
@@ -188,43 +191,31 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   bool RewriteDue() const;
 
   AofInfo Info() const;
-  const AofNames& names() const { return names_; }
-  const AofManifest& manifest() const { return manifest_; }
+  const AofNames& names() const { return store_.names(); }
+  const AofManifest& manifest() const { return store_.manifest(); }
   // Returns where `position` lies, or the beginning of the file written to if that is later. Requires: kOn.
   AofPlace PlaceOf(uint64_t position) const {
-    return {manifest_.incrs.back().seq, FileOffset(std::max(position, file_begin_))};
+    return {manifest().incrs.back().seq, FileOffset(std::max(position, file_begin_))};
   }
-  // `listener` hears of a manifest with a new base when its files are in place, before it may come into force. It may park.
-  void ListenToBases(std::function<void(const AofManifest&)> listener) {
-    base_listener_ = std::move(listener);
-  }
+  void ListenToBases(AofStore::BaseListener listener) { store_.ListenToBases(std::move(listener)); }
 
  private:
   enum class Rewrite : uint8_t { kNone, kSwitching, kRunning, kFinishing };
-  class ManifestLock;
-  // Bytes that were appended at about the same time.
-  struct Batch {
-    uint64_t end;
-    Instant began;
-  };
 
   AofLog(env::Env& env, env::Logger& logger, AofNames names, const AofOptions& options,
          AofHooks hooks);
 
-  // ---- aof_log.cc ----
+  // ---- appending and waiting ----
   bool TakesAppends() const;
   bool SyncsSuspended() const { return options_.no_sync_on_rewrite && disk_users_ > 0; }
   void NoteAppended();
-  void WakeIdleWriter();
   // Returns true if none is known, and one is about to follow.
   bool AppendCurrentPosition();
-  void ForgetBatches(uint64_t position);
-  Duration OldestUnsynced() const;
   absl::Status Await(uint64_t position, bool safe, Instant deadline);
   void WakeAll();
   Instant Now() const { return env_.clock().Now(); }
 
-  // ---- aof_writer.cc ----
+  // ---- the writer and the syncer ----
   void RunWriter();
   void RunSyncer();
   uint64_t WriteTarget() const;
@@ -242,39 +233,24 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   }
   void Latency(std::string_view event, Instant began) const;
 
-  // ---- aof_rewrite.cc ----
-  struct Handles {
-    std::unique_ptr<env::File> write;
-    std::shared_ptr<env::File> sync;
-  };
-  absl::StatusOr<Handles> OpenHandles(const std::string& path, bool fresh);
-  absl::Status WriteFirstLine(Handles* handles, uint64_t offset);
-  absl::Status CreateNextIncr(AofManifest* next, Handles* handles);
+  // ---- changes of the file, and rewrites ----
+  void UseFile(AofIncrFile file, uint64_t position);
   void RequestClose();
   void CloseFile();
   void ForgetUpTo(uint64_t position);
   bool ReadyToSwitch() const;
   void FailSwitch(const absl::Status& status);
   void SwitchFile();
-  absl::Status SwitchToIncr(Handles* handles);
-  absl::Status SwitchToTemp(Handles* handles);
-  absl::Status LoadedManifest();
-  struct SyncedBase {
-    uint64_t bytes = 0;
-    uint64_t fingerprint = 0;
-  };
-  absl::StatusOr<SyncedBase> SyncBase(const std::string& path);
   absl::Status AwaitTurnedOn();
   absl::Status InstallBase(const std::string& temp_path, AofBaseKind kind);
   void RewriteEnded(bool ok, bool counts);
   void CollectHistory();
-  absl::Status SyncLoaded(const AofLoadResult& loaded);
 
   env::Env& env_;
   env::Logger& logger_;
-  AofNames names_;
   AofOptions options_;
   const AofHooks hooks_;
+  AofStore store_;
 
   State state_ = State::kOff;
   bool turning_on_ = false;  // L7
@@ -285,27 +261,20 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
 
   // ---- bytes ----
   AofBuffer buffer_;
-  std::optional<DbIndex> selected_db_;  // in the file, behind all that is appended
-  int64_t last_timestamp_s_ = 0;
+  AofEncoder encoder_{buffer_};
   uint64_t written_ = 0;  // falls back to synced_ when a sync fails (L2)
   uint64_t written_max_ = 0;
   uint64_t synced_ = 0;
   uint64_t synced_when_off_ = 0;
   uint64_t force_sync_to_ = 0;  // asked for whatever the options say
-  std::deque<Batch> batches_;   // not yet synced
-  uint64_t timed_chunk_ = 0;    // the begin of the last chunk whose time is in them
+  UnsyncedAge unsynced_age_;
 
   // ---- the replication position ----
   std::function<bool()> position_source_;
-  std::optional<AofPosition> noted_position_;     // not appended yet
-  std::optional<AofPosition> appended_position_;  // the last in the file that takes appends
+  std::optional<AofPosition> noted_position_;  // not appended yet
   bool needs_position_ = false;
   Instant position_due_ = Instant::Never();  // until when a round waits for the next position
   uint64_t awaited_position_end_ = 0;        // behind the last one that a round waited for
-  AofContent content_;                       // up to appended()
-  uint64_t command_bytes_at_cut_ = 0;        // of content_, when the last rewrite began
-  bool diverged_ = false;
-  bool diverged_since_cut_ = false;
   std::optional<AofEnd> loaded_end_;
 
   // ---- the file ----
@@ -331,17 +300,11 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   WaitQueue syncer_work_;
   WaitQueue progress_;  // who waits for written, synced, state
 
-  // ---- files and rewrites ----
-  AofManifest manifest_;
-  std::function<void(const AofManifest&)> base_listener_;
-  bool manifest_loaded_ = false;
-  bool manifest_busy_ = false;
-  WaitQueue manifest_free_;
+  // ---- rewrites ----
   Rewrite rewrite_ = Rewrite::kNone;
   bool switch_wanted_ = false;
   uint64_t switch_at_ = 0;
   absl::Status switch_status_;
-  int64_t rewrite_from_seq_ = 0;
   Instant rewrite_began_{};
   bool rewrite_scheduled_ = false;
   bool last_rewrite_ok_ = true;
