@@ -1,348 +1,236 @@
-// Saving: the snapshot file, its save points, and the end of the node. persistence_log.cc has the append-only log,
-// persistence_load.cc the start.
-
 #include "engine/node/storage/persistence.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <numeric>
+#include <optional>
 #include <utility>
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
-#include "engine/base/version.h"
-#include "engine/config/path.h"
-#include "engine/fiber/spawn.h"
-#include "engine/persist/atomic_file.h"
-#include "engine/persist/file_copy.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/token_set.h"
 
 namespace norn {
 namespace {
 
 constexpr Duration kDiskLinePeriod = Duration::Seconds(10);
-// After a failed save, how long the save points wait before the next try.
-constexpr int64_t kRetryS = 5;
-// After a requested save: this, or twice as long as the last save took.
-constexpr Duration kSoonSavePauseMin = Duration::Seconds(1);
 constexpr Duration kDurableRequestLasts = Duration::Seconds(30);
 
-double Megabytes(uint64_t bytes) { return static_cast<double>(bytes) / (1024.0 * 1024.0); }
-
-// A file that its first write creates, so that a snapshot's cut does not wait for the disk.
-class FileAfterCut final : public persist::ByteSink {
- public:
-  FileAfterCut(env::Disk& disk, persist::AtomicFileOptions options)
-      : disk_(disk), options_(std::move(options)) {}
-
-  absl::Status Write(std::string_view bytes) override {
-    if (file_.ok() && *file_ == nullptr) file_ = persist::AtomicFile::Create(disk_, options_);
-    return file_.ok() ? (*file_)->Write(bytes) : file_.status();
-  }
-
-  bool exists() const { return file_.ok() && *file_ != nullptr; }
-  // Requires exists().
-  persist::AtomicFile* operator->() { return file_->get(); }
-
- private:
-  env::Disk& disk_;
-  const persist::AtomicFileOptions options_;
-  absl::StatusOr<std::unique_ptr<persist::AtomicFile>> file_ =
-      std::unique_ptr<persist::AtomicFile>();
-};
+absl::Status DataDroppedError() {
+  return absl::FailedPreconditionError(
+      "this replica has dropped its data from memory, and has not loaded a full sync yet");
+}
 
 }  // namespace
 
 Persistence::Persistence(ExecutorState* const* states, SnapshotWriter& snapshots, Journal& journal,
                          Hooks hooks)
-    : states_(states),
+    : context_(states),
       snapshots_(snapshots),
       journal_(journal),
       hooks_(std::move(hooks)),
-      start_dir_(states[0]->options().dir),
-      log_dir_(start_dir_),
-      seen_dir_(start_dir_),
-      changes_(states[0]->env.executor().Count(), 0),
-      last_save_unix_s_(UnixSeconds()),
-      save_cut_(states[0]->env.executor()) {
-  journal_.Listen(this);
-}
+      progress_(context_.logger()),
+      aof_(context_, snapshots, journal,
+           {.set_journaling = hooks_.set_journaling,
+            .on_condition = hooks_.on_condition,
+            .on_synced = hooks_.on_log_synced,
+            .on_latency = hooks_.on_latency}),
+      saver_(context_, snapshots, journal, aof_,
+             {.on_condition = hooks_.on_condition,
+              .history_aux = hooks_.history_aux,
+              .on_latency = hooks_.on_latency}),
+      loader_(context_, progress_, [this] {
+        if (loading_) hooks_.on_long_load();
+      }) {}
 
 Persistence::~Persistence() = default;
 
-// Files are opened from where the process started. It stays there when CONFIG SET dir points elsewhere: what else is open or
-// named relative to it (the log's files, nodes.conf) must not move under those who write it.
-std::string Persistence::InDir(const std::string& name, const config::Options& o) const {
-  return o.dir == start_dir_ ? name : config::PathFrom(o.dir, name);
+// ---- loading ----
+
+absl::Status Persistence::LoadSnapshotFile(StagedDataset& dataset, bool* found) {
+  const absl::StatusOr<std::optional<persist::RdbInfo>> info = loader_.LoadSnapshot(dataset);
+  *found = info.ok() && info->has_value();
+  // Data that is loaded again belongs to the history that this node is in already: its replicas stay.
+  if (*found && loading_) hooks_.on_loaded(**info);
+  return info.status();
 }
 
-// ---- the snapshot file ----
-
-persist::RdbEncodeOptions Persistence::EncodeOptions() const {
-  return persist::RdbEncodeOptionsOf(options(), env().clock().Wall().unix_ms());
+absl::Status Persistence::LoadLog(StagedDataset& dataset, persist::AofLoadResult* result) {
+  return aof_.WithLock([&] { return loader_.LoadLog(dataset, result); });
 }
 
-SnapshotFields SnapshotAux(env::Env& env, bool aof_base) {
-  return {{"valkey-ver", std::string(kRedisVersion)},
-          {"norn-ver", std::string(kVersion)},
-          {"redis-bits", "64"},
-          {"ctime", std::to_string(env.clock().Wall().unix_s())},
-          {"used-mem", std::to_string(env.Stats().allocated_bytes)},
-          {"aof-base", aof_base ? "1" : "0"}};
-}
-
-void Persistence::NoteSaveCut() {
-  saves_cut_ = saves_;
-  save_cut_.WakeAll();
-}
-
-absl::Status Persistence::WriteSnapshotFile() {
-  const config::Options& o = options();
-  FileAfterCut file(
-      env().disk(),
-      {.path = InDir(o.dbfilename),
-       .temporary_name = fmt::format("temp-{}.rdb", env().Stats().pid),
-       .sync_every_bytes =
-           o.rdb_save_incremental_fsync ? persist::AtomicFileOptions::kSyncEveryBytes : 0});
-  uint64_t changes_at_cut = 0;
-  const SnapshotRequest request{
-      .encode = EncodeOptions(),
-      .checksum = o.rdbchecksum,
-      .format = SnapshotFormat::kRdb,
-      .at_cut =
-          [&] {
-            journal_.Settle();
-            changes_at_cut = ChangesOf(*states_[0]);
-            NoteSaveCut();
-            auto aux = SnapshotAux(env(), false);
-            for (auto& field : hooks_.history_aux()) aux.push_back(std::move(field));
-            return aux;
-          },
-      .cancelled = [this] { return cancel_save_; },
-  };
-  const persist::DiskInUse in_use(*log_);
-  const Instant began = env().clock().Now();
-  absl::Status status = snapshots_.Write(request, file);
-  NoteSaveCut();
-  if (!file.exists()) {
-    NoteSaveEnded(status, began);
-    return status;
+// The data comes from the append-only log if there is one and it is on, else from the snapshot file.
+absl::Status Persistence::Load() {
+  aof_.Start();
+  loading_ = true;
+  loader_.StartTimer();
+  loading_began_unix_s_ = context_.UnixSeconds();
+  hooks_.on_condition();
+  StagedDataset dataset(context_.states(), StagedDataset::Takes::kLog);
+  persist::AofLoadResult loaded;
+  bool from_snapshot = false;
+  absl::Status status;
+  if (options().appendonly) status = LoadLog(dataset, &loaded);
+  const bool no_log = loaded.manifest.empty();
+  // Valkey: with appendonly on and no log it starts empty, even beside a snapshot. Here the snapshot becomes the log's base.
+  if (status.ok() && (!options().appendonly || no_log)) {
+    status = LoadSnapshotFile(dataset, &from_snapshot);
   }
-  const uint64_t bytes = file->bytes_written();
-  if (status.ok()) status = GuardSnapshotFile();
-  if (status.ok() && cancel_save_) status = absl::CancelledError("cancelled");
-  if (status.ok()) {
-    const Instant commit_began = env().clock().Now();
-    status = file->Commit();
-    // Valkey: its child process syncs, so it has no such event.
-    hooks_.on_latency("rdb-fsync", env().clock().Now() - commit_began);
-  } else {
-    file->Abandon();
-  }
-  NoteSaveEnded(status, began);
+  if (status.ok()) status = dataset.CheckDatabases();
   if (!status.ok()) return status;
-  saved_changes_ = changes_at_cut;
-  if (committed_save_ >= full_sync_save_) snapshot_is_of_replaced_data_ = false;
-  last_save_unix_s_ = UnixSeconds();
-  const double seconds = static_cast<double>((env().clock().Now() - began).ns) / 1e9;
-  log_lines().Notice("DB saved on disk: {:.1f} MB in {:.2f} s ({:.1f} MB/s)", Megabytes(bytes),
-                     seconds, Megabytes(bytes) / std::max(seconds, 1e-6));
-  return absl::OkStatus();
-}
-
-void Persistence::NoteSaveEnded(const absl::Status& status, Instant began) {
-  const Instant now = env().clock().Now();
-  if (status.ok()) {
-    committed_save_ = saves_;
-    if (saving_on_request_) next_soon_save_ = now + std::max(kSoonSavePauseMin, (now - began) * 2);
-    next_save_retry_ = Instant::Past();
-  } else if (!absl::IsCancelled(status)) {
-    failed_save_ = saves_;
-    save_error_ = status;
-    next_save_retry_ = now + Duration::Seconds(kRetryS);
+  found_data_ = from_snapshot || !no_log;
+  if (loaded.manifest.ended) {
+    context_.logger().Warning(
+        "The server has run with appendonly no since the append-only log was written: writes of "
+        "that time are missing. {} may have them.",
+        context_.InDir(options().dbfilename));
   }
-}
-
-absl::Status Persistence::GuardSnapshotFile() {
-  const auto cancelled = [this] { return cancel_save_; };
-  if (snapshot_guard_ == nullptr || snapshot_guard_(cancelled)) return absl::OkStatus();
-  return CopySnapshotAside();
-}
-
-std::string Persistence::AsidePath() const {
-  return InDir(fmt::format("{}.aside-{}", options().dbfilename, env().clock().Wall().unix_ms()));
-}
-
-// Not by a rename: a crash right after it would leave no snapshot.
-absl::Status Persistence::CopySnapshotAside() {
-  const std::string path = AsidePath();
-  const absl::StatusOr<bool> copied = persist::CopyFile(
-      env().disk(), InDir(options().dbfilename),
-      {.path = path, .temporary_name = fmt::format("temp-previous-{}.rdb", env().Stats().pid)});
-  if (!copied.ok() || !*copied) return copied.status();
-  log_lines().Warning("The previous snapshot may have the only saved copy of them: kept as {}",
-                      path);
+  if (!options().appendonly) aof_.MarkEnded();
+  const uint64_t keys = dataset.KeyCount();
+  found_keys_ = keys > 0;
+  dataset.Adopt([] {});
+  const double seconds = loader_.Elapsed().seconds();
+  if (from_snapshot || !no_log) {
+    context_.logger().Notice("DB loaded from {}: {:.3f} seconds, {} keys",
+                             from_snapshot ? "disk" : "append only file", seconds, keys);
+  }
+  if (options().appendonly) {
+    if (no_log && keys > 0) {
+      log().TurnOn();
+    } else if (status = log().Open(loaded); !status.ok()) {
+      return status;
+    }
+    hooks_.set_journaling(true);
+  }
+  hooks_.before_serving();
+  loading_ = false;
+  hooks_.on_condition();
+  if (options().appendonly && no_log && keys > 0) aof_.BeginRewrite();
   return absl::OkStatus();
 }
+
+absl::Status Persistence::Reload(bool save) {
+  if (absl::Status fits = CheckRoomForSecondDataset(context_.states()); !fits.ok()) return fits;
+  if (save) {
+    if (absl::Status saved = Save(); !saved.ok()) return saved;
+  }
+  const uint64_t changes = saver_.saved_changes();
+  StagedDataset dataset(context_.states());
+  bool found = false;
+  loader_.StartTimer();
+  if (absl::Status status = LoadSnapshotFile(dataset, &found); !status.ok()) return status;
+  if (!found) return absl::NotFoundError("no snapshot to load");
+  if (save) {
+    dataset.AdoptUnlessChanged(changes);
+    return absl::OkStatus();
+  }
+  dataset.Adopt([this] { context_.state().node.NoteUnreplicatedChange(); });
+  // What was loaded need not be what the log says.
+  if (logs_writes() && !aof_.rewriting()) aof_.BeginRewrite();
+  return absl::OkStatus();
+}
+
+absl::Status Persistence::ReloadLog() {
+  if (absl::Status fits = CheckRoomForSecondDataset(context_.states()); !fits.ok()) return fits;
+  if (log().state() == persist::AofLog::State::kWaitRewrite) {
+    return absl::FailedPreconditionError("the append-only log waits for its first rewrite");
+  }
+  TokenSet tokens(context_.env().executor(), context_.state().shards);
+  tokens.Collect(EveryShard(context_.state().shard_count));
+  journal_.Settle();
+  const uint64_t changes = ChangesOf(context_.state());
+  tokens.Release();
+  // With the log off, what BGREWRITEAOF has left there is read.
+  if (absl::Status flushed = log().Flush(Instant::Never()); !flushed.ok()) return flushed;
+  StagedDataset dataset(context_.states(), StagedDataset::Takes::kLog);
+  persist::AofLoadResult loaded;
+  loader_.StartTimer();
+  if (absl::Status status = LoadLog(dataset, &loaded); !status.ok()) return status;
+  if (loaded.manifest.empty()) return absl::NotFoundError("no append-only log to load");
+  if (absl::Status status = dataset.CheckDatabases(); !status.ok()) return status;
+  dataset.AdoptUnlessChanged(changes);
+  return absl::OkStatus();
+}
+
+// ---- commands and options ----
 
 absl::Status Persistence::Save() {
-  CancelRequestedSave();
+  saver_.CancelRequested();
   if (data_dropped_) return DataDroppedError();
-  if (saving_) return absl::FailedPreconditionError("Background save already in progress");
-  saving_ = true;
-  cancel_save_ = false;
-  save_began_unix_s_ = UnixSeconds();
-  ++saves_;
-  const absl::Status status = WriteSnapshotFile();
-  saving_ = false;
-  if (status.ok()) {
-    last_bgsave_ok_ = true;
-    hooks_.on_condition();
-    return status;
-  }
-  log_lines().Warning("Error saving the snapshot: {}", MessageOf(status));
-  return status;
-}
-
-absl::StatusOr<std::string> Persistence::SaveAside() {
-  const std::string path = AsidePath();
-  auto file = persist::AtomicFile::Create(
-      env().disk(),
-      {.path = path, .temporary_name = fmt::format("temp-aside-{}.rdb", env().Stats().pid)});
-  if (!file.ok()) return file.status();
-  const SnapshotRequest request{.encode = EncodeOptions(),
-                                .checksum = true,
-                                .format = SnapshotFormat::kRdb,
-                                .at_cut = [this] { return SnapshotAux(env(), false); }};
-  if (absl::Status written = snapshots_.Write(request, **file); !written.ok()) {
-    (*file)->Abandon();
-    return written;
-  }
-  if (absl::Status kept = (*file)->Commit(); !kept.ok()) return kept;
-  return path;
-}
-
-void Persistence::BeginBackgroundSave() {
-  saving_ = true;
-  save_scheduled_ = cancel_save_ = false;
-  last_try_unix_s_ = save_began_unix_s_ = UnixSeconds();
-  ++saves_;
-  log_lines().Notice("Background saving started");
-  SpawnFiber(env().executor(), [this] {
-    const absl::Status status = WriteSnapshotFile();
-    saving_ = saving_on_request_ = false;
-    last_bgsave_s_ = UnixSeconds() - save_began_unix_s_;
-    if (status.ok()) {
-      if (!NORN_PLANTED("misconf-stays")) last_bgsave_ok_ = true;
-      log_lines().Notice("Background saving terminated with success");
-    } else if (absl::IsCancelled(status)) {
-      log_lines().Notice("Background saving cancelled");
-    } else {
-      last_bgsave_ok_ = false;
-      log_lines().Warning("Background saving error: {}", MessageOf(status));
-    }
-    hooks_.on_condition();
-  });
+  return saver_.Save();
 }
 
 absl::StatusOr<std::string> Persistence::SaveInBackground(PersistenceControl::BackgroundSave how) {
-  if (how.awaits_cut) CancelRequestedSave();
+  if (how.awaits_cut) saver_.CancelRequested();
   if (data_dropped_) return DataDroppedError();
-  if (saving_on_request_) {
-    save_scheduled_ = true;
+  if (saver_.saving_on_request()) {
+    saver_.Schedule();
     return "Background saving scheduled";
   }
-  if (saving_) return absl::FailedPreconditionError("Background save already in progress");
-  if (rewriting_ || snapshots_.progress().running) {
+  if (saver_.saving()) return absl::FailedPreconditionError("Background save already in progress");
+  if (aof_.rewriting() || snapshots_.progress().running) {
     if (!how.schedule) {
       return absl::FailedPreconditionError(
           "Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in "
           "order to schedule a BGSAVE whenever possible.");
     }
-    save_scheduled_ = true;
+    saver_.Schedule();
     return "Background saving scheduled";
   }
-  BeginBackgroundSave();
-  for (const uint64_t save = saves_; how.awaits_cut && saves_cut_ < save;) {
-    save_cut_.Wait(Instant::Never());
-  }
+  saver_.Begin();
+  if (how.awaits_cut) saver_.AwaitCut();
   return "Background saving started";
 }
 
 void Persistence::OnFlushed() {
   if (loading_ || data_dropped_ || options().save.empty()) return;
-  CancelRunningSave();  // it holds what is gone
-  save_scheduled_ = true;
-  if (!snapshots_.progress().running && !saving_ && !rewriting_) BeginBackgroundSave();
+  saver_.CancelRunning();  // it holds what is gone
+  saver_.Schedule();
+  if (!writes_snapshot()) saver_.Begin();
 }
 
-void Persistence::CancelRunningSave() {
-  if (!saving_) return;
-  cancel_save_ = true;
-  snapshots_.AskCancelled();
-}
-
-absl::StatusOr<std::string> Persistence::CancelSave() {
-  if (saving_) {
-    CancelRunningSave();
-    return "Background saving cancelled";
+absl::StatusOr<std::string> Persistence::RewriteInBackground() {
+  if (!options().appendonly) {
+    if (absl::Status locked = aof_.TryLock(); !locked.ok()) return locked;
   }
-  if (save_scheduled_) {
-    save_scheduled_ = false;
-    return "Scheduled background saving cancelled";
+  if (data_dropped_) return DataDroppedError();
+  if (aof_.rewriting()) {
+    return absl::FailedPreconditionError(
+        "Background append only file rewriting already in progress");
   }
-  return absl::FailedPreconditionError(
-      "Background saving is currently not in progress or scheduled");
+  if (saver_.saving() || snapshots_.progress().running) {
+    log().ScheduleRewrite();
+    return "Background append only file rewriting scheduled";
+  }
+  aof_.BeginRewrite();
+  return "Background append only file rewriting started";
 }
 
-uint64_t Persistence::ChangesSinceSave(uint64_t changes_now) const {
-  const uint64_t full_syncs = snapshot_is_of_replaced_data_ ? 1 : 0;
-  return (changes_now > saved_changes_ ? changes_now - saved_changes_ : 0) + full_syncs;
+absl::Status Persistence::MakeLogFolder(const config::Options& after) {
+  if (data_dropped_ && after.appendonly != options().appendonly) return DataDroppedError();
+  return aof_.Prepare(after);
 }
 
-bool Persistence::SavePointReached() const {
-  const uint64_t changes =
-      ChangesSinceSave(std::accumulate(changes_.begin(), changes_.end(), uint64_t{0}));
-  const int64_t now_s = UnixSeconds();
-  if (!last_bgsave_ok_ && now_s - last_try_unix_s_ <= kRetryS) return false;
-  for (const config::SavePoint& point : options().save) {
-    const bool old_enough = now_s - last_save_unix_s_ > point.seconds;
-    if (changes >= static_cast<uint64_t>(point.changes) && changes > 0 && old_enough) {
-      log_lines().Notice("{} changes in {} seconds. Saving...", point.changes, point.seconds);
-      return true;
-    }
-  }
-  return false;
+void Persistence::OnConfig() {
+  if (!aof_.started()) return;
+  aof_.OnConfig();
+  if (!loading_ && !data_dropped_) aof_.BeginSwitch();
 }
 
 // ---- data whose other durable copy is about to be given up ----
 
 void Persistence::RequestSave() {
-  requested_save_ = saves_cut_ + 1;
+  saver_.Request();
   BeginRequestedSave();
 }
 
 void Persistence::BeginRequestedSave() {
-  if (requested_save_ <= committed_save_ || !restarts_from_snapshot()) return;
-  if (loading_ || swapping_ || saving_ || rewriting_ || snapshots_.progress().running) return;
-  const Instant now = env().clock().Now();
-  if (now < next_save_retry_ || (urgent_save_ <= committed_save_ && now < next_soon_save_)) return;
-  log_lines().Notice("This node has received data, or its shard has lost a member. Saving...");
-  saving_on_request_ = true;
-  BeginBackgroundSave();
+  if (!restarts_from_snapshot() || loading_ || swapping_ || writes_snapshot()) return;
+  saver_.BeginIfRequested();
 }
 
 bool Persistence::can_persist_now() const {
   if (options().appendonly) return log_is_current();
-  return !saving_ && !snapshots_.progress().running && env().clock().Now() >= next_soon_save_;
-}
-
-// An operator's save takes its place, and is not refused because of it. Parks.
-void Persistence::CancelRequestedSave() {
-  while (saving_on_request_) {
-    CancelRunningSave();
-    env().executor().Park(env().clock().Now() + Duration::Millis(1));
-  }
+  return !saver_.saving() && !snapshots_.progress().running && !saver_.RequestsPaused();
 }
 
 absl::StatusOr<bool> Persistence::PollDurable(ClientId client, DurableScope scope,
@@ -350,15 +238,14 @@ absl::StatusOr<bool> Persistence::PollDurable(ClientId client, DurableScope scop
   journal_.Settle();
   if (!keeps_files()) return true;
   if (!durable_requests_.contains(client)) {
-    if (scope == DurableScope::kAll) requested_save_ = saves_cut_ + 1;
-    urgent_save_ = requested_save_;
-    durable_requests_[client] = {.save = requested_save_, .log_position = log_->appended()};
+    if (scope == DurableScope::kAll) saver_.Request();
+    durable_requests_[client] = {.save = saver_.Expedite(), .log_position = log().appended()};
   }
-  durable_requests_[client].polled_at = env().clock().Now();
+  durable_requests_[client].polled_at = context_.Now();
   const DurableRequest request = durable_requests_[client];
   absl::StatusOr<bool> durable = IsDurable(request);
-  while (durable.ok() && !*durable && env().clock().Now() < deadline) {
-    env().executor().Park(std::min(deadline, env().clock().Now() + Duration::Millis(1)));
+  while (durable.ok() && !*durable && context_.Now() < deadline) {
+    context_.env().executor().Park(std::min(deadline, context_.Now() + Duration::Millis(1)));
     durable = IsDurable(request);
   }
   if (!durable.ok() || *durable) durable_requests_.erase(client);
@@ -368,64 +255,93 @@ absl::StatusOr<bool> Persistence::PollDurable(ClientId client, DurableScope scop
 // Also starts the save or sync that is missing.
 absl::StatusOr<bool> Persistence::IsDurable(const DurableRequest& request) {
   if (restarts_from_snapshot()) {
-    if (committed_save_ >= request.save) return true;
-    if (failed_save_ >= request.save && !saving_) return save_error_;
-    BeginRequestedSave();
-    return false;
+    absl::StatusOr<bool> committed = saver_.IsCommitted(request.save);
+    if (committed.ok() && !*committed) BeginRequestedSave();
+    return committed;
   }
   if (!options().appendonly) return true;
   if (!log_is_current()) {
-    if (rewriting_ || switching_ || log_->Info().aof_last_bgrewrite_status) return false;
+    if (aof_.rewriting() || aof_.switching() || log().Info().aof_last_bgrewrite_status)
+      return false;
     return absl::DataLossError("the first rewrite of the append-only log has failed");
   }
-  if (log_->synced() >= request.log_position) return true;
-  if (!log_->ok()) return log_->last_error();
-  log_->Flush(env().clock().Now()).IgnoreError();
+  if (log().synced() >= request.log_position) return true;
+  if (!log().ok()) return log().last_error();
+  log().Flush(context_.Now()).IgnoreError();
   return false;
+}
+
+// ---- full syncs ----
+
+// Parks until neither a snapshot nor a rewrite is under way.
+void Persistence::CancelWriting() {
+  saver_.MarkCancelled();
+  aof_.MarkRewriteCancelled();
+  snapshots_.AskCancelled();
+  while (saver_.saving() || aof_.rewriting()) context_.ParkBriefly();
+}
+
+void Persistence::BeforeSwap() {
+  swapping_ = true;
+  if (saver_.saving() || aof_.rewriting()) {
+    context_.logger().Notice("Cancelling the save: the dataset is about to be replaced");
+    CancelWriting();
+  }
+  if (logs_writes()) log().TurnOff();
+}
+
+void Persistence::BeforeDrop() {
+  data_dropped_ = true;
+  while (aof_.switching()) context_.ParkBriefly();
+  BeforeSwap();
+}
+
+void Persistence::AtSwap() {
+  data_dropped_ = false;
+  saver_.OnDataReplaced();
+  if (!options().appendonly) return;
+  log().TurnOn();
+  hooks_.on_condition();
+}
+
+void Persistence::AfterSwap() {
+  swapping_ = false;
+  if (options().appendonly && !aof_.rewriting()) aof_.BeginRewrite();
+  BeginRequestedSave();
+}
+
+bool Persistence::log_is_current() const {
+  return !options().appendonly || aof_.log().state() == persist::AofLog::State::kOn;
 }
 
 // ---- now and then ----
 
-// A line a second about what takes longer than one.
 void Persistence::TellProgress() {
-  const Instant now = env().clock().Now();
+  const Instant now = context_.Now();
   const SnapshotProgress progress = snapshots_.progress();
-  if (!progress.running || !(saving_ || rewriting_)) {
-    writing_began_ = now;
-    next_progress_line_ = now + Duration::Seconds(1);
-    return;
-  }
-  if (now < next_progress_line_) return;
-  next_progress_line_ = now + Duration::Seconds(1);
-  const double seconds = std::max(static_cast<double>((now - writing_began_).ns) / 1e9, 1e-3);
-  const double done = static_cast<double>(progress.keys_done);
-  const double total = static_cast<double>(std::max(progress.keys_total, progress.keys_done));
-  const double left_s = done < 1 ? 0 : (total - done) / (done / seconds);
-  log_lines().Notice("{}: {:.0f}% ({} of {} keys), {:.1f} MB, {:.1f} MB/s, {:.0f} s left",
-                     saving_ ? "Saving" : "Rewriting the append only file",
-                     total < 1 ? 100.0 : 100 * done / total, progress.keys_done,
-                     progress.keys_total, Megabytes(progress.bytes_written),
-                     Megabytes(progress.bytes_written) / seconds, left_s);
+  if (!progress.running || !(saver_.saving() || aof_.rewriting()))
+    return progress_.OnNotWriting(now);
+  progress_.OnWriting(now, saver_.saving() ? "Saving" : "Rewriting the append only file", progress);
 }
 
 // A replica that has writes which its disk does not take. Valkey: it ends by default. Here it is worth more alive, as it may be the only
 // other copy.
 void Persistence::MindReplicasDisk() {
   const config::Options& o = options();
-  const bool snapshot_fails =
-      disk_broken() && o.stop_writes_on_bgsave_error && !o.save.empty() &&
-      ChangesSinceSave(std::accumulate(changes_.begin(), changes_.end(), uint64_t{0})) > 0;
-  if (!states_[0]->condition.replica || !(snapshot_fails || log_broken())) return;
+  const bool snapshot_fails = disk_broken() && o.stop_writes_on_bgsave_error && !o.save.empty() &&
+                              saver_.UnsavedChanges() > 0;
+  if (!context_.state().condition.replica || !(snapshot_fails || log_broken())) return;
   if (!o.replica_ignore_disk_write_errors) {
-    log_lines().Warning(
+    context_.logger().Warning(
         "This replica cannot write its primary's changes to disk, exiting "
         "(replica-ignore-disk-write-errors no)");
-    return env().Exit(1);
+    return context_.env().Exit(1);
   }
-  const Instant now = env().clock().Now();
+  const Instant now = context_.Now();
   if (now < next_disk_line_) return;
   next_disk_line_ = now + kDiskLinePeriod;
-  log_lines().Warning("Replica is applying a command even though it is unable to write to disk.");
+  context_.logger().Warning(
+      "Replica is applying a command even though it is unable to write to disk.");
 }
 
 void Persistence::Tick() {
@@ -433,64 +349,45 @@ void Persistence::Tick() {
   TellProgress();
   MindReplicasDisk();
   // Any change of the condition publishes log_broken(), so it is compared with what the executors have.
-  const bool published_broken = states_[0]->condition.log_broken;
+  const bool published_broken = context_.state().condition.log_broken;
   if (logs_writes() != told_logs_writes_ || log_broken() != published_broken) {
     told_logs_writes_ = logs_writes();
     const bool healed = published_broken && !log_broken();
     if (!(healed && NORN_PLANTED("log-misconf-stays"))) hooks_.on_condition();
   }
   if (data_dropped_) return;
-  if (!saving_ && !rewriting_ && !swapping_ && !snapshots_.progress().running) {
-    if (save_scheduled_ || SavePointReached()) BeginBackgroundSave();
-  }
+  if (!swapping_ && !writes_snapshot()) saver_.BeginIfDue();
   BeginRequestedSave();
-  std::erase_if(durable_requests_, [now = env().clock().Now()](const auto& entry) {
+  std::erase_if(durable_requests_, [now = context_.Now()](const auto& entry) {
     return now - entry.second.polled_at > kDurableRequestLasts;
   });
-  ReleaseLogLocks();
+  aof_.ReleaseUnusedLocks();
   if (NORN_PLANTED("log-without-base") && first_log_pending()) return;
   // Who switches the log on begins its first rewrite, once effects are recorded.
-  if (!saving_ && !rewriting_ && !switching_ && log_->RewriteDue()) BeginBackgroundRewrite();
-}
-
-// The log tries a failed write again, each time the disk may have room. Not for ever, or nothing could end this process.
-absl::Status Persistence::FlushLog(const ShutdownRequest& request) {
-  constexpr Duration kTurn = Duration::Millis(100);
-  constexpr Duration kFailingPatience = Duration::Seconds(2);  // a few tries
-  const Duration patience = Duration::Seconds(options().shutdown_timeout);
-  const Instant began = env().clock().Now();
-  Instant went_well = began;
-  for (;;) {
-    const absl::Status status = log_->Flush(env().clock().Now() + kTurn);
-    const Instant now = env().clock().Now();
-    if (!absl::IsDeadlineExceeded(status)) return status;
-    if (log_->ok()) went_well = now;
-    if (now - went_well >= kFailingPatience) return log_->last_error();
-    const bool forced = request.force || request.nosave;
-    if (forced && now - began >= patience) return status;
-  }
+  if (!saver_.saving() && !aof_.rewriting() && !aof_.switching() && log().RewriteDue())
+    aof_.BeginRewrite();
 }
 
 absl::Status Persistence::BeforeExit(const ShutdownRequest& request) {
-  if (log_ == nullptr || loading_) return absl::OkStatus();  // what is on disk is what there is
+  if (!aof_.started() || loading_) return absl::OkStatus();  // what is on disk is what there is
   if (data_dropped_) return absl::OkStatus();
   // The next start would read a log of other data, or none.
   if (first_log_pending() && !request.force) {
     return absl::FailedPreconditionError("Writing initial AOF, can't exit.");
   }
   absl::Status status;
-  if (log_->state() == persist::AofLog::State::kOn) {
-    log_lines().Notice("Calling fsync() on the AOF file.");
-    status = FlushLog(request);
-    if (!status.ok()) log_lines().Warning("Error syncing the log: {}", MessageOf(status));
+  if (log().state() == persist::AofLog::State::kOn) {
+    context_.logger().Notice("Calling fsync() on the AOF file.");
+    status = aof_.FlushBeforeExit(request);
+    if (!status.ok()) context_.logger().Warning("Error syncing the log: {}", MessageOf(status));
   }
   if (!request.save && (request.nosave || options().save.empty())) return status;
-  if (saving_ || rewriting_) {
-    log_lines().Warning("Cancelling the running {}: the server is shutting down.",
-                        saving_ ? "save" : "rewrite of the append only file");
+  if (saver_.saving() || aof_.rewriting()) {
+    context_.logger().Warning("Cancelling the running {}: the server is shutting down.",
+                              saver_.saving() ? "save" : "rewrite of the append only file");
     CancelWriting();  // and nothing can begin before Save does
   }
-  log_lines().Notice("Saving the final RDB snapshot before exiting.");
+  context_.logger().Notice("Saving the final RDB snapshot before exiting.");
   status.Update(Save());
   return status;
 }
@@ -500,24 +397,13 @@ PersistenceStats Persistence::Stats(uint64_t changes_now) const {
   PersistenceStats stats;
   stats.loading = loading_;
   stats.loading_start_unix_s = static_cast<uint64_t>(loading_began_unix_s_);
-  stats.loading_total_bytes = loading_total_bytes_;
-  stats.loading_loaded_bytes = loaded_bytes_;
-  const double loading_s = static_cast<double>((env().clock().Now() - loading_began_).ns) / 1e9;
-  stats.loading_bytes_per_s = static_cast<double>(loaded_bytes_) / std::max(loading_s, 1e-3);
+  loader_.FillStats(stats);
   stats.save_keys_processed = progress.keys_done;
   stats.save_keys_total = progress.keys_total;
-  stats.changes_since_last_save = ChangesSinceSave(changes_now);
-  stats.bgsave_in_progress = saving_;
-  stats.last_save_unix_s = last_save_unix_s_;
-  stats.last_bgsave_ok = last_bgsave_ok_;
-  stats.last_bgsave_s = last_bgsave_s_;
-  stats.current_bgsave_s = saving_ ? UnixSeconds() - save_began_unix_s_ : -1;
-  stats.saves = saves_;
-  stats.last_load_keys_expired = last_load_expired_;
-  stats.last_load_keys_loaded = last_load_keys_;
-  if (log_ != nullptr) stats.aof = log_->Info();  // clients may ask before Load has begun
+  saver_.FillStats(changes_now, stats);
+  if (aof_.started()) stats.aof = aof_.log().Info();  // clients may ask before Load has begun
   // The log knows of a rewrite from its cut on only; whoever asked for one and waits must see it at once.
-  stats.aof.aof_rewrite_in_progress = rewriting_ || switching_;
+  stats.aof.aof_rewrite_in_progress = aof_.rewriting() || aof_.switching();
   return stats;
 }
 

@@ -7,6 +7,7 @@
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/number.h"
+#include "engine/base/version.h"
 #include "engine/base/work.h"
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/spawn.h"
@@ -647,6 +648,15 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
   token.Release();
   GiveWay(run, state, begin, by_writes);
   return false;
+}
+
+SnapshotFields SnapshotAux(env::Env& env, bool aof_base) {
+  return {{"valkey-ver", std::string(kRedisVersion)},
+          {"norn-ver", std::string(kVersion)},
+          {"redis-bits", "64"},
+          {"ctime", std::to_string(env.clock().Wall().unix_s())},
+          {"used-mem", std::to_string(env.Stats().allocated_bytes)},
+          {"aof-base", aof_base ? "1" : "0"}};
 }
 
 }  // namespace norn

@@ -1,0 +1,288 @@
+#include "engine/node/storage/log_controller.h"
+
+#include <absl/cleanup/cleanup.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "engine/base/plant.h"
+#include "engine/base/status.h"
+#include "engine/config/budget_plan.h"
+#include "engine/fiber/spawn.h"
+#include "engine/node/storage/log_lock.h"
+#include "engine/persist/aof/block_sink.h"
+#include "engine/persist/file_sink.h"
+
+namespace norn {
+
+LogController::LogController(const StorageContext& context, SnapshotWriter& snapshots,
+                             Journal& journal, Hooks hooks)
+    : context_(context),
+      snapshots_(snapshots),
+      journal_(journal),
+      hooks_(std::move(hooks)),
+      log_dir_(context.start_dir()),
+      seen_dir_(context.start_dir()) {
+  journal_.Listen(this);
+}
+
+persist::AofOptions LogController::LogOptions() const {
+  const config::Options& o = options();
+  persist::AofOptions log;
+  log.sync = o.appendfsync;
+  log.no_sync_on_rewrite = o.no_appendfsync_on_rewrite;
+  // Well below the share from which writes wait for the disk.
+  if (const uint64_t budget = config::BufferBudget(o); budget != 0) {
+    log.unsynced_bytes_max = budget / 16;
+  }
+  log.timestamps = o.aof_timestamp_enabled;
+  log.keep_history = o.aof_disable_auto_gc;
+  log.growth.percentage = o.auto_aof_rewrite_percentage;
+  log.growth.min_bytes = static_cast<uint64_t>(o.auto_aof_rewrite_min_size);
+  return log;
+}
+
+void LogController::Start() {
+  persist::AofHooks hooks;
+  hooks.on_fatal = [this](const absl::Status& status) { Die(status); };
+  hooks.on_synced = hooks_.on_synced;
+  hooks.on_latency = hooks_.on_latency;
+  log_ = persist::AofLog::Start(context_.env(), context_.logger(), context_.LogNames(),
+                                LogOptions(), std::move(hooks));
+}
+
+// What clients were told, or will be, cannot be kept: better no server than a wrong one.
+void LogController::Die(const absl::Status& status) {
+  context_.logger().Warning(
+      "Can't persist the append-only log under appendfsync always, exiting: {}", MessageOf(status));
+  context_.env().Exit(1);
+}
+
+void LogController::OnEffects(DbIndex db, std::string_view resp) {
+  if (log_ != nullptr) log_->Append(db, resp);
+}
+
+// The log tries a failed write again, each time the disk may have room. Not for ever, or nothing could end this process.
+absl::Status LogController::FlushBeforeExit(const ShutdownRequest& request) {
+  constexpr Duration kTurn = Duration::Millis(100);
+  constexpr Duration kFailingPatience = Duration::Seconds(2);  // a few tries
+  const Duration patience = Duration::Seconds(options().shutdown_timeout);
+  const Instant began = context_.Now();
+  Instant went_well = began;
+  for (;;) {
+    const absl::Status status = log_->Flush(context_.Now() + kTurn);
+    const Instant now = context_.Now();
+    if (!absl::IsDeadlineExceeded(status)) return status;
+    if (log_->ok()) went_well = now;
+    if (now - went_well >= kFailingPatience) return log_->last_error();
+    const bool forced = request.force || request.nosave;
+    if (forced && now - began >= patience) return status;
+  }
+}
+
+// ---- on and off ----
+
+absl::Status LogController::Prepare(const config::Options& after) {
+  reserved_lock_.clear();
+  if (!after.appendonly) return absl::OkStatus();
+  const persist::AofNames names = context_.LogNames(after);
+  if (absl::Status made = persist::MakeAofDir(context_.disk(), names); !made.ok()) return made;
+  const absl::Status listed = context_.disk().List(names.Dir()).status();
+  if (!listed.ok()) return listed;  // a file of that name is no folder
+  // Before Start, and while the log is on, there is no other log to lock.
+  if (log_ == nullptr || options().appendonly) return absl::OkStatus();
+  absl::Status locked = AcquireLock(names, kLogLockPatience);
+  if (locked.ok()) reserved_lock_ = LogLockPath(names);
+  return locked;
+}
+
+void LogController::OnConfig() {
+  log_->SetOptions(LogOptions());
+  WarnIfDirChanged();
+  if (options().appendonly) reserved_lock_.clear();
+}
+
+// A log that is on is a chain of files that name each other: it does not follow `dir`, and a start would miss it there.
+void LogController::WarnIfDirChanged() {
+  const std::string before = std::exchange(seen_dir_, options().dir);
+  if (before == seen_dir_ || log_->state() == persist::AofLog::State::kOff || log_dir_ == seen_dir_)
+    return;
+  context_.logger().Warning(
+      "dir is {} now, and the append-only log stays in {}: before a start with the new dir move {} "
+      "there, or switch appendonly off and on",
+      options().dir, log_dir_, options().appenddirname);
+}
+
+void LogController::BeginSwitch() {
+  const auto differs = [this] { return logs_writes() != options().appendonly; };
+  if (switching_ || !differs()) return;
+  // One fiber, until the log is what the option says: it may change again while the last bytes are written. From now on, since who
+  // has switched the log on asks whether its rewrite still runs.
+  switching_ = true;
+  SpawnFiber(context_.env().executor(), [this, differs] {
+    while (differs()) Switch(options().appendonly);
+    switching_ = false;
+    hooks_.on_condition();
+    ReleaseUnusedLocks();
+  });
+}
+
+void LogController::Switch(bool on) {
+  if (on) {
+    // One that runs began without this log, or is being cancelled: the log needs one of its own.
+    while (rewriting_) context_.ParkBriefly();
+    log_->MoveTo(context_.LogNames());
+    log_dir_ = options().dir;
+    log_->TurnOn();
+    hooks_.on_condition();
+    hooks_.set_journaling(true);
+    if (NORN_PLANTED("log-without-base")) return;
+    BeginRewrite();
+  } else {
+    MarkEnded();
+    log_->TurnOff();
+    hooks_.set_journaling(false);
+  }
+}
+
+void LogController::MarkEnded() {
+  if (log_->state() != persist::AofLog::State::kOn) {
+    const absl::StatusOr<bool> exists =
+        persist::FileExists(context_.disk(), log_->names().ManifestPath());
+    if (exists.ok() && !*exists) return;
+    // A log that another process writes is not this server's, and has not ended.
+    if (!TryLock().ok()) return;
+  }
+  if (const absl::Status marked = log_->MarkEnded(); !marked.ok()) {
+    context_.logger().Warning(
+        "Could not note in {} that this log ends here ({}): a start with appendonly yes would "
+        "take it for complete",
+        log_->names().ManifestPath(), MessageOf(marked));
+  }
+}
+
+// ---- rewrites ----
+
+void LogController::BeginRewrite() {
+  rewriting_ = true;
+  cancel_rewrite_ = false;
+  context_.logger().Notice("Background append only file rewriting started");
+  SpawnFiber(context_.env().executor(), [this] {
+    const absl::Status status = Rewrite();
+    rewriting_ = false;
+    if (status.ok()) {
+      context_.logger().Notice("Background AOF rewrite finished successfully");
+    } else {
+      context_.logger().Warning("Background AOF rewrite failed: {}", MessageOf(status));
+    }
+    hooks_.on_condition();
+    ReleaseUnusedLocks();
+  });
+}
+
+absl::Status LogController::Rewrite() {
+  const std::string path =
+      log_->names().Path(fmt::format("temp-rewriteaof-bg-{}.aof", context_.env().Stats().pid));
+  if (absl::Status made = persist::MakeAofDir(context_.disk(), log_->names()); !made.ok())
+    return made;
+  if (absl::Status locked = AcquireLock(log_->names(), kLogLockPatience); !locked.ok()) {
+    return locked;
+  }
+  absl::Status status = WriteBase(path);
+  const auto kind = options().aof_use_rdb_preamble ? persist::AofBaseKind::kSnapshot
+                                                   : persist::AofBaseKind::kCommands;
+  if (status.ok()) {
+    status = log_->FinishRewrite(path, kind);
+  } else {
+    log_->AbortRewrite(!absl::IsCancelled(status));
+  }
+  if (!status.ok()) context_.disk().Remove(path).IgnoreError();
+  return status;
+}
+
+// The cut of the data and the cut of the log are one instant. The log's switch to its new file goes on beside the writing.
+absl::Status LogController::WriteBase(const std::string& path) {
+  auto file = context_.disk().Open(path, env::OpenMode::kCreateOrTrim);
+  if (!file.ok()) return file.status();
+  persist::FileSink sink(
+      **file, 0, options().aof_rewrite_incremental_fsync ? persist::FileSink::kSyncEveryBytes : 0);
+  std::optional<absl::Status> begun;
+  SnapshotRequest request{
+      .encode = context_.EncodeOptions(),
+      .checksum = options().rdbchecksum,
+      .format = options().aof_use_rdb_preamble ? SnapshotFormat::kRdb : SnapshotFormat::kCommands,
+      .at_cut =
+          [&] {
+            journal_.Settle();
+            begun = log_->CutForRewrite();
+            return SnapshotAux(context_.env(), true);
+          },
+      .cancelled = [this] { return cancel_rewrite_; },
+  };
+  const persist::DiskInUse in_use(*log_);
+  persist::BlockSink blocks(sink);  // a snapshot has a checksum of its own
+  absl::Status status = request.format == SnapshotFormat::kRdb ? snapshots_.Write(request, sink)
+                                                               : snapshots_.Write(request, blocks);
+  if (!begun.has_value()) return status;  // never got to the cut
+  if (begun->ok()) begun = log_->AwaitRewriteBegun();
+  status.Update(*begun);
+  if (status.ok()) status = sink.Flush();
+  return status;
+}
+
+// ---- locks ----
+
+absl::Status LogController::AcquireLock(const persist::AofNames& names, Duration patience) {
+  while (releasing_locks_) context_.ParkBriefly();
+  const std::string lock_path = LogLockPath(names);
+  if (locks_.contains(lock_path)) return absl::OkStatus();
+  ++lock_users_;
+  const absl::Status locked = LockLog(context_.env(), names, patience);
+  --lock_users_;
+  if (absl::IsFailedPrecondition(locked)) return locked;
+  if (!locked.ok()) {
+    context_.logger().Warning("Can't lock the append-only log against a second server: {}",
+                              MessageOf(locked));
+  }
+  const bool is_new = locks_.insert(lock_path).second;
+  // Another process may have changed the manifest since this one read it.
+  if (is_new && log_->state() == persist::AofLog::State::kOff && !log_->rewriting()) {
+    log_->MoveTo(log_->names());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LogController::WithLock(const std::function<absl::Status()>& work) {
+  if (absl::Status locked = AcquireLock(context_.LogNames(), kLogLockPatience); !locked.ok()) {
+    return locked;
+  }
+  ++lock_users_;
+  const absl::Cleanup done = [this] { --lock_users_; };
+  return work();
+}
+
+bool LogController::NeedsLock(const std::string& lock_path) const {
+  if (lock_users_ > 0 || switching_ || rewriting_ || lock_path == reserved_lock_) {
+    return true;
+  }
+  return options().appendonly && lock_path == LogLockPath(log_->names());
+}
+
+void LogController::ReleaseUnusedLocks() {
+  const auto needed = [this](const std::string& lock_path) { return NeedsLock(lock_path); };
+  if (releasing_locks_ || std::ranges::all_of(locks_, needed)) return;
+  releasing_locks_ = true;
+  SpawnFiber(context_.env().executor(), [this] {
+    log_->AwaitManifestIdle();
+    for (const std::string& lock_path : std::set(locks_)) {
+      if (NeedsLock(lock_path)) continue;
+      locks_.erase(lock_path);
+      UnlockLog(context_.disk(), lock_path);
+    }
+    releasing_locks_ = false;
+  });
+}
+
+}  // namespace norn
