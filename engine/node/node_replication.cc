@@ -8,6 +8,7 @@
 
 #include "engine/base/cover.h"
 #include "engine/base/plant.h"
+#include "engine/base/status.h"
 #include "engine/config/budget_plan.h"
 #include "engine/env/allocator.h"
 #include "engine/fiber/spawn.h"
@@ -23,8 +24,6 @@
 namespace norn {
 namespace {
 
-// Where WAITAOF may find the log synced: no more often than this, in bytes of the log.
-constexpr uint64_t kMarkBytes = 256;
 constexpr Duration kSnapshotEndMax = Duration::Seconds(5);
 
 // The source has an end of its own (a length, a mark), which must be reached: the stream begins behind it.
@@ -45,6 +44,7 @@ NodeReplication::NodeReplication(ExecutorState* const* states, SnapshotWriter& s
       journal_(journal),
       persistence_(persistence),
       hooks_(std::move(hooks)),
+      positions_(*states[0], persistence),
       applier_(std::make_unique<StreamApplier>(states)),
       apply_turn_(states[0]->env.executor()) {
   journal.Listen(this);
@@ -55,33 +55,112 @@ NodeReplication::~NodeReplication() = default;
 
 void NodeReplication::Attach(PrimaryStream& stream, std::function<void()> on_log_synced) {
   stream_ = &stream;
+  positions_.Attach(stream);
   on_log_synced_ = std::move(on_log_synced);
+}
+
+// ---- the start ----
+
+absl::StatusOr<ResumePoint> NodeReplication::LoadedResumePoint() {
+  const int64_t databases = states_[0]->options().databases;
+  if (loaded_snapshot_) return ResumePointOfSnapshot(*loaded_snapshot_, databases);
+  if (log().loaded_end()) return ResumePointOfLog(*log().loaded_end(), databases);
+  return absl::FailedPreconditionError("the server has run without it since");
+}
+
+void NodeReplication::RestoreHistory() {
+  if (stream_ == nullptr) return;
+  // A replica expires no key and takes no write, also before its link is set up.
+  gates_.following = starts_as_replica_ || !states_[0]->options().replicaof.host.empty();
+  if (!found_data()) return;
+  const std::string_view source = loaded_snapshot_ ? "snapshot" : "append-only log";
+  const absl::StatusOr<ResumePoint> point = LoadedResumePoint();
+  if (!point.ok()) {
+    if (loaded_snapshot_) {
+      const persist::RdbInfo& info = *loaded_snapshot_;
+      stream_->StartAt(std::max<StreamOffset>(
+          info.replication_offset.value_or(info.terms_offset.value_or(0)), 0));
+    }
+    return states_[0]->log.Notice(
+        "Replication cannot resume from the {}: {}. {}", source, MessageOf(point.status()),
+        gates_.following ? "This replica needs a full sync." : "Any replica needs a full sync.");
+  }
+  if (gates_.following) {
+    stream_->RestoreAsReplica(*point);
+  } else {
+    stream_->RestoreAsPrimary(*point);
+  }
+  states_[0]->log.Notice("Replication can resume from the {}, at offset {} of replication ID {}.",
+                         source, point->offset, point->id);
+  SetJournaling(true);  // the first key that expires belongs to the stream
+}
+
+void NodeReplication::StartLogPositions() {
+  if (stream_ == nullptr) return;
+  log().SetPositionSource([this] {
+    if (!LogMatchesStream()) return true;
+    positions_.NoteCurrent();
+    return false;
+  });
+  if (term_hooks_.of_files) RestoreTerms();
+  const std::optional<persist::AofEnd>& end = log().loaded_end();
+  if (!states_[0]->options().cluster_enabled || !end) return;
+  if (!end->position || !end->position->term) {
+    return states_[0]->log.Notice("The append-only log does not tell its replication offset.");
+  }
+  const persist::AofPosition& at = *end->position;
+  states_[0]->log.Notice("The append-only log ends {} offset {} of replication ID {}, in term {}.",
+                         end->exact ? "at" : "after", at.offset, at.replication_id, *at.term);
+}
+
+LoadedFiles NodeReplication::DescribeLoadedFiles() {
+  LoadedFiles files{.has_keys = persistence_.found_keys()};
+  if (loaded_snapshot_) {
+    const persist::RdbInfo& info = *loaded_snapshot_;
+    files.offset = info.replication_offset ? info.replication_offset : info.terms_offset;
+    if (info.diverged == persist::kDivergedByRepair || files.offset < 0) files.offset.reset();
+    files.history = info.terms;
+    files.shard = info.cluster_shard;
+    files.term = info.cluster_reign;
+  } else if (const auto& end = log().loaded_end(); end && end->position && end->position->term) {
+    files.offset = end->position->offset;
+    files.history = end->position->terms;
+    files.term = end->position->term;
+  }
+  return files;
+}
+
+void NodeReplication::RestoreTerms() {
+  const LoadedFiles files = DescribeLoadedFiles();
+  if (files.offset && !stream_->active()) stream_->StartAt(*files.offset);
+  TermHistory terms = term_hooks_.of_files(files);
+  if (!gates_.following) terms.Seal(files.offset.value_or(stream_->offset()));
+  stream_->SetTerms(std::move(terms));
+  positions_.KeepLoaded();
 }
 
 // ---- the stream ----
 
-// The log listens first, so a mark says: what the log has up to here is what the stream has up to there.
 void NodeReplication::OnEffects(DbIndex db, std::string_view resp) {
   if (stream_ == nullptr) return;
   stream_->Append(db, resp);
-  if (positions_in_flight_ > 0)
-    return;  // a replica's offset is ahead of its log: OnStreamApplied marks it
-  const uint64_t log = persistence_.log().appended();
-  const bool due = marks_.empty() || log - marks_.back().log >= kMarkBytes;
-  if (due && marks_.size() < kMarksMax) marks_.push_back({log, stream_->offset()});
+  positions_.OnEffects();
 }
 
-StreamOffset NodeReplication::LogSyncedOffset() {
-  persist::AofLog& log = persistence_.log();
-  if (stream_ == nullptr || log.state() != persist::AofLog::State::kOn) return -1;
-  while (!marks_.empty() && marks_.front().log <= log.synced()) {
-    synced_stream_ = std::max(synced_stream_, marks_.front().stream);
-    marks_.pop_front();
+void NodeReplication::RecordLogPosition() {
+  if (persistence_.loading() || !persistence_.logs_writes()) return;
+  if (LogMatchesStream()) positions_.NoteIfChanged();
+  log().AppendPosition();
+}
+
+void NodeReplication::SyncLogPosition(Instant deadline) {
+  if (persistence_.loading() || !persistence_.logs_writes() || !log().ok()) return;
+  env::Env& env = states_[0]->env;
+  while (!LogMatchesStream() && env.clock().Now() < deadline) {
+    env.executor().Park(env.clock().Now() + Duration::Millis(1));
   }
-  // Nothing is on its way to the disk: so is nothing of the stream.
-  if (log.synced() == log.appended() && positions_in_flight_ == 0)
-    synced_stream_ = stream_->offset();
-  return synced_stream_;
+  RecordLogPosition();
+  SyncLog(deadline);
 }
 
 std::optional<uint64_t> NodeReplication::SyncLog(Instant deadline) {
@@ -346,10 +425,7 @@ void NodeReplication::DropData() {
   // Only once the log has stopped: it must end in the history that it belongs to.
   drop_hooks_.on_drop();
   hooks_.publish_condition(false);
-  StagedDataset(states_).Adopt([this] {
-    marks_.clear();
-    synced_stream_ = 0;
-  });
+  StagedDataset(states_).Adopt([this] { positions_.Reset(); });
   // A snapshot for this node's own replicas, which are gone, keeps the data until it has noticed.
   const Instant deadline = state.env.clock().Now() + kSnapshotEndMax;
   while (snapshots_.progress().running && state.env.clock().Now() < deadline) {
@@ -396,10 +472,7 @@ absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
     at_swap(loaded);
     if (term_hooks_.of_copy) stream_->SetTerms(term_hooks_.of_copy(read->info));
     if (stream_ != nullptr && !read->info.diverged.empty()) stream_->MarkDiverged();
-    // Offsets of the old stream say nothing about this one. The log is on again only once its base has the copy.
-    marks_.clear();
-    synced_stream_ = 0;
-    if (stream_ != nullptr) marks_.push_back({persistence_.log().appended(), stream_->offset()});
+    positions_.OnFullSync();
     persistence_.AtSwap();
   });
 

@@ -3,13 +3,13 @@
 //
 // Executor 0, but for what says otherwise.
 
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "engine/node/log_positions.h"
 #include "engine/node/storage/persistence.h"
 #include "engine/node/storage/snapshot.h"
 #include "engine/node/writes/journal.h"
@@ -20,10 +20,7 @@ namespace norn {
 
 class StreamApplier;
 
-class NodeReplication : public ReplicationHost,
-                        private JournalListener,
-
-                        private CutGate {
+class NodeReplication : public ReplicationHost, private JournalListener, private CutGate {
  public:
   struct Hooks {
     // Effects are wanted for the stream, or no longer. Parks.
@@ -94,14 +91,14 @@ class NodeReplication : public ReplicationHost,
   // The log may have been synced further. Never parks.
   void OnLogSynced();
 
-  // ---- the log's replication position (node_log_position.cc); what parks says so ----
+  // ---- the log's replication position (log_positions.h); what parks says so ----
   // Persistence::Hooks::before_serving: continues the history of the loaded files if that is safe (engine/replication/resume.h), and
   // logs the decision. Parks.
   void RestoreHistory();
   // After the data is loaded. In a cluster the stream's offset goes on from the log's, so that members can compare their copies.
   void StartLogPositions();
   // This replica's stream has moved behind the commands that Apply ran.
-  void OnStreamApplied();
+  void OnStreamApplied() { positions_.OnBatchApplied(); }
   // Appends what no write round has recorded: a new id or term, or bytes of the stream that are not logged, such as PING.
   void RecordLogPosition();
   // The same after the batch that a replica is applying, and syncs the log. Parks until the deadline at most.
@@ -120,18 +117,12 @@ class NodeReplication : public ReplicationHost,
   void ResetPrimarySession(DbIndex db) override;
   std::optional<MissedWrite> Apply(std::span<const StreamCommand> commands) override;
   StreamOffset WriteOffsetOf(Session& session) override;
-  StreamOffset LogSyncedOffset() override;
+  StreamOffset LogSyncedOffset() override { return positions_.SyncedOffset(); }
   void HoldWrites(bool on) override { hooks_.hold_writes(on); }
   bool AwaitWrites(Instant deadline) override { return hooks_.await_writes(deadline); }
   void OnLineageChanged() override {}
 
  private:
-  // Where the log and the stream stood at the same time.
-  struct Mark {
-    uint64_t log;
-    StreamOffset stream;
-  };
-
   class FullSyncRoom;
 
   // Empties the node, and leaves its files as they are. Parks.
@@ -140,11 +131,8 @@ class NodeReplication : public ReplicationHost,
   bool repeats_messages() const override { return true; }
   void Close() override;
   void Open() override;
-  // nullopt: there is no history to record.
-  std::optional<persist::AofPosition> StreamPosition() const;
   // The log holds exactly the stream up to its offset.
-  bool LogMatchesStream() const;
-  void NoteLogPosition(std::optional<persist::AofPosition> position);
+  bool LogMatchesStream() const { return !applying() && !positions_.batch_in_flight(); }
   absl::StatusOr<ResumePoint> LoadedResumePoint();
   LoadedFiles DescribeLoadedFiles();
   void RestoreTerms();
@@ -166,11 +154,7 @@ class NodeReplication : public ReplicationHost,
   bool asks_to_drop_ = false;
   const StagedDataset* staged_ = nullptr;
 
-  static constexpr size_t kMarksMax = 100000;
-  std::deque<Mark> marks_;
-  StreamOffset synced_stream_ = 0;
-  std::optional<persist::AofPosition> noted_position_;  // the last that the log was given
-  size_t positions_in_flight_ = 0;                      // posted by OnStreamApplied
+  LogPositions positions_;
 
   // ---- the primary's commands ----
   const std::unique_ptr<StreamApplier> applier_;
