@@ -107,7 +107,7 @@ inline constexpr uint8_t kRdbLength64 = 0x81;
 
 inline constexpr size_t kRdbMagicBytes = 9;
 
-// Valkey 9.2 puts this before a snapshot that is compressed as a whole (load/decompressing_source.h).
+// Valkey 9.2 puts this before a snapshot that is compressed as a whole (decompressing_source.h).
 inline constexpr std::string_view kCompressedMagic = "VCS";
 
 // `head`: at least the first 6 bytes of a file, if it has that many.
