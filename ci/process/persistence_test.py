@@ -138,6 +138,19 @@ class LogSwitch(FolderCase):
         self.assertEqual(server.ask("DEBUG", "LOADAOF"), "OK")
         self.assertEqual(server.ask("GET", "a"), b"19")
 
+    def test_bgrewriteaof_does_not_run_beside_the_first_rewrite(self):
+        server = self.start({"save": "", "enable-debug-command": "yes"}, folder=self.path())
+        populate(server, 30_000)
+        with server.wire() as wire:
+            for command in ("MULTI", "CONFIG SET appendonly yes", "BGREWRITEAOF", "EXEC"):
+                wire.run(*command.split())
+            for _ in range(400):
+                wire.run("INCR", "counter")
+        wait_rewritten(server)
+        self.assertEqual(server.ask("DEBUG", "LOADAOF"), "OK")
+        self.assertEqual(server.ask("GET", "counter"), b"400")
+        self.assertNotIn("AOF rewrite failed", server.log())
+
 
 class Snapshots(PersistenceCase):
     def test_a_stop_under_load_loses_nothing_that_was_answered(self):

@@ -137,7 +137,9 @@ void LogController::Switch(bool on) {
     log_dir_ = options().dir;
     log_->TurnOn();
     hooks_.on_condition();
+    awaits_journal_ = true;
     hooks_.set_journaling(true);
+    awaits_journal_ = false;
     if (NORN_PLANTED("log-without-base")) return;
     BeginRewrite();
   } else {
@@ -166,6 +168,8 @@ void LogController::MarkEnded() {
 // ---- rewrites ----
 
 void LogController::BeginRewrite() {
+  // Switch is about to begin one, and two would write the same temporary file.
+  if (awaits_journal_) return;
   rewriting_ = true;
   cancel_rewrite_ = false;
   context_.logger().Notice("Background append only file rewriting started");

@@ -58,7 +58,7 @@ class LogController : private JournalListener {
   // Syncs the log. Gives up if the disk keeps failing, or after shutdown-timeout if `request` is or becomes forced. Parks.
   absl::Status FlushBeforeExit(const ShutdownRequest& request);
 
-  // Rewrites the log in the background.
+  // Rewrites the log in the background. While the log is being switched on, its first rewrite may serve instead.
   void BeginRewrite();
   // The running rewrite ends when the SnapshotWriter asks next.
   void MarkRewriteCancelled() { cancel_rewrite_ = true; }
@@ -93,6 +93,7 @@ class LogController : private JournalListener {
   std::string log_dir_;   // `dir` as the log took it
   std::string seen_dir_;  // by OnConfig
   bool switching_ = false;
+  bool awaits_journal_ = false;  // Switch, before the first rewrite
   bool rewriting_ = false;
   bool cancel_rewrite_ = false;
 
