@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "engine/base/status.h"
-#include "engine/node/file_check.h"
+#include "engine/node/storage/file_check.h"
 #include "net/tools/backup/manifest.h"
 #include "net/tools/backup/shard_file.h"
 #include "net/tools/backup/stored/archive_check.h"

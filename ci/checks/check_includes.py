@@ -38,7 +38,8 @@ _TESTBED = ["spec", "checkers/history", "trace/recordings", "clients", "nodes", 
 # holds; those may not include each other. Tests and what they share may climb it.
 ORDER = {
     "engine/cluster": ["names", "view", "slots", "vote", "bus", "file", "member", "flight", "commands"],
-    "engine/node": ["apply", "writes", ""],
+    "engine/node": ["apply", "writes", "storage", ""],
+    "engine/persist": ["", "aof"],
     "engine/search": ["text", "dialect", "", "graphs", "hybrid", "spelling"],
     "net": ["wire", "store", "archive", "peer", "status", "replication", "migration", "cluster", "client", "endpoint", "endpoint/whole", "endpoint/push", "services",
             "services/*", "tools/*", "", "module"],

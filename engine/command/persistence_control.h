@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "engine/persist/aof_info.h"
+#include "engine/persist/aof/aof_info.h"
 
 namespace norn {
 

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "engine/persist/aof_position.h"
+#include "engine/persist/aof/aof_position.h"
 #include "engine/persist/rdb_loader.h"
 #include "engine/replication/primary.h"
 

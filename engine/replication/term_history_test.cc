@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <initializer_list>
 #include <string>
-#include "engine/persist/aof_position.h"
+#include "engine/persist/aof/aof_position.h"
 
 namespace norn {
 namespace {

@@ -6,6 +6,7 @@
 #include "engine/config/path.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/node_slot_keys.h"
+#include "engine/persist/aof/aof_directory.h"
 #include "engine/persist/file_copy.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/token_set.h"

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 #include "engine/base/time.h"
-#include "engine/node/persistence.h"
+#include "engine/node/storage/persistence.h"
 
 namespace norn::net {
 

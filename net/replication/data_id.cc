@@ -7,7 +7,7 @@
 #include "engine/base/words.h"
 #include "engine/env/page_cache.h"
 #include "engine/fiber/spawn.h"
-#include "engine/node/file_check.h"
+#include "engine/node/storage/file_check.h"
 #include "engine/persist/file_source.h"
 
 #include <fmt/format.h>

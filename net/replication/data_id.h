@@ -4,7 +4,7 @@
 // A start keeps the id only if the file vouches for the data that was loaded. It says one of:
 //
 //   log <id> <mark> <mark>           with appendfsync always, or after a clean shutdown: a log that reaches either mark
-//                                    (engine/persist/aof_mark.h) holds all that the node acknowledged. They differ while a rewrite
+//                                    (engine/persist/aof/aof_mark.h) holds all that the node acknowledged. They differ while a rewrite
 //                                    ends, when either manifest may be in force. 0.3.0 writes none, and skips them
 //   written <id> <mark> <mark> <cache id>
 //                                    with another appendfsync: the same, but only while this file and the log's directory have that
@@ -25,7 +25,7 @@
 #include "absl/status/status.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
-#include "engine/persist/aof_mark.h"
+#include "engine/persist/aof/aof_mark.h"
 #include "engine/persist/state_file.h"
 #include "engine/replication/primary.h"
 

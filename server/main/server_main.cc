@@ -25,7 +25,7 @@
 #include "engine/config/help.h"
 #include "engine/families/acl/configured_users.h"
 #include "engine/fiber/spawn.h"
-#include "engine/node/log_lock.h"
+#include "engine/node/storage/log_lock.h"
 #include "net/node_host.h"
 #include "net/services/archive/store_worker.h"
 #include "net/store/location.h"

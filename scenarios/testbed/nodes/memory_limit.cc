@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "engine/fiber/spawn.h"
-#include "engine/node/staged_dataset.h"
+#include "engine/node/storage/staged_dataset.h"
 #include "net/migration/slot_migration.h"
 #include "net/node_host.h"
 

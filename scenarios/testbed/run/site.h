@@ -19,7 +19,7 @@
 
 #include "engine/base/prng.h"
 #include "engine/env/env.h"
-#include "engine/node/file_check.h"
+#include "engine/node/storage/file_check.h"
 #include "faults/injector.h"
 #include "scenarios/testbed/checkers/error_judge.h"
 #include "scenarios/testbed/nodes/layout.h"

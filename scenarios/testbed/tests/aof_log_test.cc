@@ -1,7 +1,7 @@
 // The append-only log over time: how soon bytes are safe, who waits for what, and what happens when the disk is slow, full or
 // broken. What a crash leaves is aof_crash_test.
 
-#include "engine/persist/aof_log.h"
+#include "engine/persist/aof/aof_log.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -16,8 +16,8 @@
 #include "engine/base/status.h"
 #include "engine/env/logger.h"
 #include "engine/fiber/spawn.h"
-#include "engine/persist/aof_loader.h"
-#include "engine/persist/aof_log.h"
+#include "engine/persist/aof/aof_loader.h"
+#include "engine/persist/aof/aof_log.h"
 #include "sim/world.h"
 
 namespace norn {

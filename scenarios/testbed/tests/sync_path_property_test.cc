@@ -19,7 +19,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/persist/aof_block.h"
+#include "engine/persist/aof/aof_block.h"
 #include "scenarios/testbed/tests/dense_room_testing.h"
 #include "scenarios/testbed/tests/sync_path_testing.h"
 

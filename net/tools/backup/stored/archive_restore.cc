@@ -10,7 +10,7 @@
 
 #include "engine/base/status.h"
 #include "engine/base/version.h"
-#include "engine/node/staged_dataset.h"
+#include "engine/node/storage/staged_dataset.h"
 #include "engine/persist/file_sink.h"
 #include "net/archive/restore_plan.h"
 #include "net/archive/sealed_store.h"

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "engine/base/check.h"
-#include "engine/node/file_check.h"
+#include "engine/node/storage/file_check.h"
 #include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/run/site_faults.h"
 #include "scenarios/testbed/workloads/models/copies.h"
