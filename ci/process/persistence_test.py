@@ -152,6 +152,36 @@ class LogSwitch(FolderCase):
         self.assertNotIn("AOF rewrite failed", server.log())
 
 
+class FilesThatCannotBeCreated(FolderCase):
+    def test_the_directory_of_a_rewrite(self) -> None:
+        server = self.start({"save": ""})
+        os.symlink("missing", self.path("appendonlydir"))
+        server.ask("BGREWRITEAOF")
+        wait_for(lambda: server.info("persistence")["aof_rewrite_in_progress"] == "0", "the rewrite ends")
+        self.assertEqual(server.info("persistence")["aof_last_bgrewrite_status"], "err", server.log())
+
+    def test_the_temporary_file_of_an_automatic_rewrite(self) -> None:
+        server = self.start(LOG)
+        obstacle = self.path("appendonlydir", f"temp-rewriteaof-bg-{server.pid}.aof")
+        os.makedirs(os.path.join(obstacle, "not empty"))
+        server.ask("SET", "a", "x" * 1000)
+        server.ask("CONFIG", "SET", "auto-aof-rewrite-min-size", "1")
+        wait_for(lambda: server.log().count("AOF rewrite failed") >= 3, "three rewrites fail")
+        time.sleep(0.3)  # without a backoff, there are ten attempts a second
+        info = server.info("persistence")
+        self.assertEqual((info["aof_last_bgrewrite_status"], info["aof_rewrites_consecutive_failures"]), ("err", "3"))
+        os.rename(obstacle, self.path("moved"))
+        server.ask("BGREWRITEAOF")
+        wait_rewritten(server)
+
+    def test_the_temporary_file_of_a_snapshot(self) -> None:
+        server = self.start({"save": ""})
+        os.makedirs(self.path(f"temp-{server.pid}.rdb", "not empty"))
+        server.ask("BGSAVE")
+        wait_for(lambda: not is_saving(server), "the save ends")
+        self.assertEqual(server.info("persistence")["rdb_last_bgsave_status"], "err", server.log())
+
+
 class Snapshots(PersistenceCase):
     def test_a_stop_under_load_loses_nothing_that_was_answered(self):
         for words in (["SHUTDOWN", "SAVE"], None):

@@ -190,9 +190,9 @@ absl::Status LogController::Rewrite() {
   const std::string path =
       log_->names().Path(fmt::format("temp-rewriteaof-bg-{}.aof", context_.env().Stats().pid));
   if (absl::Status made = persist::MakeAofDir(context_.disk(), log_->names()); !made.ok())
-    return made;
+    return FailBeforeCut(made);
   if (absl::Status locked = AcquireLock(log_->names(), kLogLockPatience); !locked.ok()) {
-    return locked;
+    return FailBeforeCut(locked);
   }
   absl::Status status = WriteBase(path);
   const auto kind = options().aof_use_rdb_preamble ? persist::AofBaseKind::kSnapshot
@@ -206,10 +206,15 @@ absl::Status LogController::Rewrite() {
   return status;
 }
 
+absl::Status LogController::FailBeforeCut(absl::Status status) {
+  if (!absl::IsCancelled(status)) log_->FailRewriteBeforeCut();
+  return status;
+}
+
 // The cut of the data and the cut of the log are one instant. The log's switch to its new file goes on beside the writing.
 absl::Status LogController::WriteBase(const std::string& path) {
   auto file = context_.disk().Open(path, env::OpenMode::kCreateOrTrim);
-  if (!file.ok()) return file.status();
+  if (!file.ok()) return FailBeforeCut(file.status());
   persist::FileSink sink(
       **file, 0, options().aof_rewrite_incremental_fsync ? persist::FileSink::kSyncEveryBytes : 0);
   std::optional<absl::Status> begun;
@@ -229,7 +234,7 @@ absl::Status LogController::WriteBase(const std::string& path) {
   persist::BlockSink blocks(sink);  // a snapshot has a checksum of its own
   absl::Status status = request.format == SnapshotFormat::kRdb ? snapshots_.Write(request, sink)
                                                                : snapshots_.Write(request, blocks);
-  if (!begun.has_value()) return status;  // never got to the cut
+  if (!begun.has_value()) return FailBeforeCut(status);
   if (begun->ok()) begun = log_->AwaitRewriteBegun();
   status.Update(*begun);
   if (status.ok()) status = sink.Flush();

@@ -80,6 +80,8 @@ class LogController : private JournalListener {
   void WarnIfDirChanged();
   void Switch(bool on);
   absl::Status Rewrite();
+  // Counts `status` as a failed rewrite, unless it is a cancellation, and returns it.
+  absl::Status FailBeforeCut(absl::Status status);
   absl::Status WriteBase(const std::string& path);
   absl::Status AcquireLock(const persist::AofNames& names, Duration patience);
   bool NeedsLock(const std::string& lock_path) const;

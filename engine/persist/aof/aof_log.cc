@@ -633,6 +633,12 @@ void AofLog::AbortRewrite(bool failed) {
   if (rewrite_ == Rewrite::kRunning) RewriteEnded(false, failed);
 }
 
+void AofLog::FailRewriteBeforeCut() {
+  CHECK(!rewriting());
+  rewrite_scheduled_ = false;  // a scheduled rewrite ignores the backoff
+  CountFailedRewrite();
+}
+
 void AofLog::RewriteEnded(bool ok, bool counts) {
   rewrite_ = Rewrite::kNone;
   last_rewrite_s_ = static_cast<int64_t>((Now() - rewrite_began_).seconds());
@@ -641,15 +647,17 @@ void AofLog::RewriteEnded(bool ok, bool counts) {
     backoff_.Succeeded();
     return;
   }
-  if (counts) {
-    last_rewrite_ok_ = false;
-    backoff_.Failed(Now());
-    if (backoff_.delay_s() > 0) {
-      logger_.Warning("Background AOF rewrite has failed {} times; retrying in {} minutes",
-                      backoff_.failures(), backoff_.delay_s() / 60);
-    }
-  }
+  if (counts) CountFailedRewrite();
   if (state_ == State::kWaitRewrite) RequestClose();
+}
+
+void AofLog::CountFailedRewrite() {
+  last_rewrite_ok_ = false;
+  backoff_.Failed(Now());
+  if (backoff_.delay_s() > 0) {
+    logger_.Warning("Background AOF rewrite has failed {} times; retrying in {} minutes",
+                    backoff_.failures(), backoff_.delay_s() / 60);
+  }
 }
 
 // Deleting big files takes long; nobody waits for it.

@@ -183,6 +183,8 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   // The rewrite failed, or was cancelled by the user (not counted as a failure then). Nothing when none runs between Begin and
   // Finish.
   void AbortRewrite(bool failed);
+  // Counts the failure of a rewrite that did not reach CutForRewrite. Requires: !rewriting().
+  void FailRewriteBeforeCut();
 
   bool rewriting() const { return rewrite_ != Rewrite::kNone; }
   // BGREWRITEAOF while another child works.
@@ -244,6 +246,7 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   absl::Status AwaitTurnedOn();
   absl::Status InstallBase(const std::string& temp_path, AofBaseKind kind);
   void RewriteEnded(bool ok, bool counts);
+  void CountFailedRewrite();
   void CollectHistory();
 
   env::Env& env_;

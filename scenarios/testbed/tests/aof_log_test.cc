@@ -347,6 +347,16 @@ TEST_F(AofLogTest, AfterThreeFailedRewritesTheNextWaits) {
   EXPECT_TRUE(finished);
 }
 
+TEST_F(AofLogTest, AScheduledRewriteThatFailsBeforeItsCutIsNotRepeated) {
+  Play({}, [&](AofMachine&, AofMachine::Life& life) {
+    life.log->ScheduleRewrite();
+    life.log->FailRewriteBeforeCut();
+    EXPECT_FALSE(life.log->RewriteDue());
+    EXPECT_FALSE(life.log->Info().aof_last_bgrewrite_status);
+  });
+  EXPECT_TRUE(finished);
+}
+
 TEST_F(AofLogTest, SwitchedOffItLetsEverybodyGo) {
   Play({.sync = AppendSync::kEverySecond}, [&](AofMachine& m, AofMachine::Life& life) {
     m.Append(life, 5);
