@@ -165,8 +165,8 @@ endif()
 set(NORN_PARTS_engine_cluster engine/cluster/names engine/cluster/view engine/cluster/slots engine/cluster/vote
     engine/cluster/bus engine/cluster/file engine/cluster/member engine/cluster/flight engine/cluster/commands)
 set(NORN_PARTS_engine_env engine/env/abi)
-set(NORN_PARTS_engine_node engine/node/apply engine/node/writes)
-set(NORN_PARTS_engine_persist engine/persist/load)
+set(NORN_PARTS_engine_node engine/node/apply engine/node/writes engine/node/storage)
+set(NORN_PARTS_engine_persist engine/persist/aof)
 set(NORN_PARTS_engine_shard engine/shard/budget engine/shard/copies engine/shard/indexes engine/shard/locks
     engine/shard/state engine/shard/summary)
 set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/search/graphs engine/search/hybrid engine/search/spelling

@@ -1,7 +1,7 @@
 // The append-only log over time: how soon bytes are safe, who waits for what, and what happens when the disk is slow, full or
 // broken. What a crash leaves is aof_crash_test.
 
-#include "engine/persist/aof_log.h"
+#include "engine/persist/aof/aof_log.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -343,6 +343,16 @@ TEST_F(AofLogTest, AfterThreeFailedRewritesTheNextWaits) {
     EXPECT_FALSE(life.log->Info().aof_last_bgrewrite_status);
     life.log->ScheduleRewrite();
     EXPECT_TRUE(life.log->RewriteDue()) << "who asks for it gets it";
+  });
+  EXPECT_TRUE(finished);
+}
+
+TEST_F(AofLogTest, AScheduledRewriteThatFailsBeforeItsCutIsNotRepeated) {
+  Play({}, [&](AofMachine&, AofMachine::Life& life) {
+    life.log->ScheduleRewrite();
+    life.log->FailRewriteBeforeCut();
+    EXPECT_FALSE(life.log->RewriteDue());
+    EXPECT_FALSE(life.log->Info().aof_last_bgrewrite_status);
   });
   EXPECT_TRUE(finished);
 }
