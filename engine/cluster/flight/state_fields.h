@@ -109,10 +109,12 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, Election& election) {
     auto& [view, options, record, won, change, voter, candidate, legacy, manual, lease, released,
-           holds_writes, needs_term, outdated_since, keeper, data_id, imports, old_nodes,
-           accepts_loss, denied_as_outsider, told_unfit, set_asked_at, successor,
-           successor_asked_at, paused_for, paused_at, hold_back, lost_paused_for, awaits_table,
-           awaits_table_since, objectors] = election;
+           needs_term, outdated_since, hold_back, sync, handover] = election;
+    auto& [view_of_sync, options_of_sync, record_of_sync, lease_of_sync, keeper, data_id, imports,
+           old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at, objectors] = sync;
+    auto& [view_of_handover, options_of_handover, record_of_handover, keeper_of_handover,
+           change_of_handover, manual_of_handover, awaits_table, awaits_table_since, successor,
+           successor_asked_at, paused_for, paused_at, lost_paused_for, holds_writes] = handover;
     Duration stood_for_term;  // only states before 0.6.0 use these two
     Instant stepped_at;
     codec(options, record, won, change, voter, candidate, legacy, manual, lease, released,

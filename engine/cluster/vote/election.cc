@@ -12,14 +12,12 @@
 
 namespace norn::cluster {
 
-using election_action::PauseWrites;
 using election_action::Persist;
 using election_action::Promoted;
 using election_action::ResumeWrites;
 using election_action::Send;
 using election_action::SendAll;
 using election_action::SendQuorum;
-using election_action::TellOffset;
 
 namespace {
 
@@ -38,6 +36,10 @@ bool SiblingHasLaterTerm(const Topology& view, const ClusterNode& primary, const
   });
 }
 
+uint32_t ListedVotes(const Electorate& electorate, const VoterChange& change) {
+  return electorate.size - std::min(electorate.size, change.UnlistedVotes());
+}
+
 }  // namespace
 
 Election::Election(Topology& view, const FailureDetector& detector, const ElectionOptions& options,
@@ -50,7 +52,9 @@ Election::Election(Topology& view, const FailureDetector& detector, const Electi
       candidate_(view, options, random.Fork()),
       legacy_(view, options, random.Fork()),
       manual_(options.manual_timeout),
-      lease_(view, detector, options, boot) {
+      lease_(view, detector, options, boot),
+      sync_(view, options_, record_, lease_),
+      handover_(view, options_, record_, sync_.keeper(), change_, manual_) {
   if (record_.voters.recent) voter_.OnNewTable(now);
 }
 
@@ -78,7 +82,7 @@ Obstacle Election::ObstacleOf(const SelfFacts& facts) {
 
 bool Election::NeedsLease() const {
   const ClusterNode& self = view_.self();
-  return Leads() || (self.is_primary() && view_.MembersOf(self.shard).size() > 1);
+  return sync_.Leads() || (self.is_primary() && view_.MembersOf(self.shard).size() > 1);
 }
 
 // Redis 7 would not follow a successor that takes no slot from it.
@@ -126,7 +130,7 @@ void Election::NoteOutdated(const SelfFacts& facts, Instant now) {
 ElectionActions Election::StepNorn(const SelfFacts& facts, Instant now) {
   const Candidate::Mission mission = Mission(facts, now);
 
-  candidate_.ShowSet(data_id_, known_set(), accepts_loss_);
+  candidate_.ShowSet(sync_.data_id(), known_set(), sync_.accepts_loss());
   ElectionActions actions =
       candidate_.Step(mission, facts, manual_.released(), PromisedHere(), now);
   return actions;
@@ -136,14 +140,13 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   ElectionActions actions;
   const bool deposed = manual_.paused() && !view_.self().is_primary();
   if (deposed) manual_.Stop();  // the failover is done: clients need not wait for the pause's end
-  EndPauseForFailed(actions);
+  handover_.EndPauseForFailed(actions);
   const bool ran = manual_.running();
   if (manual_.Step(now) || ran != manual_.running()) {
     actions.push_back(election_action::Tell{.warning = true, .line = "Manual failover timed out."});
   }
   // A pause may also have ended between two steps: deposed, and at once told to take over again.
-  if (holds_writes_ && !manual_.paused()) {
-    holds_writes_ = false;
+  if (handover_.TakeEndOfPause()) {
     lease_.Resume();
     actions.push_back(ResumeWrites{});
   }
@@ -155,9 +158,9 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   const bool norn_rules = view_.voters().electorate().norn_rules;
   needs_term_ &= view_.voters().UsesTables() && NeedsLease() && view_.HoldsKeys(self);
   StepOrders(facts.hears_quorum, actions, now);
-  if (!facts.saving) CountSetGrants(actions);
+  if (!facts.saving) sync_.CountGrants(actions);
   if (!self.data.loading) StepSet(facts.sync, actions, now);
-  StepHandover(actions, now);
+  handover_.StepTable(actions, now);
   if (norn_rules) {
     Append(actions, change_.Step(facts.hears_quorum, now));
     if (voter_.SettleTable(now)) actions.push_back(Persist{});
@@ -174,6 +177,20 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
     AskForLease(actions, now);
   }
   return DeliverOwn(std::move(actions), now);
+}
+
+void Election::StepSet(const SyncFacts& facts, ElectionActions& actions, Instant now) {
+  sync_.Observe(facts, manual_.running());
+  if (!sync_.LeadsSet()) {
+    handover_.DropSuccessor();
+    return sync_.Stop();
+  }
+  const SyncMembership::Needs needs =
+      sync_.Step(facts, handover_.successor(), needs_term_, actions, now);
+  needs_term_ |= needs.new_term;
+  if (needs.lease_request && !needs_term_ && !holds_back()) AskForLease(actions, now);
+  sync_.WarnIfUnfit(actions);
+  handover_.StepSuccessor(actions, now);
 }
 
 void Election::Win(uint64_t epoch, ElectionActions& actions, Instant now) {
@@ -194,19 +211,17 @@ void Election::Win(uint64_t epoch, ElectionActions& actions, Instant now) {
   }
   actions.push_back(Persist{});
   actions.push_back(Promoted{.epoch = epoch, .led_before = led_before});
-  denied_as_outsider_ = false;
-  objectors_.clear();
-  BeginSet(now);
+  sync_.OnWon(now);
   AskForLease(actions, now);
 }
 
 // Where all are asked, also those who do not vote yet, and under legacy rules too: when they do, and when the rules change, their
 // grants are there.
 void Election::AskForLease(ElectionActions& actions, Instant now) {
-  const bool few = !keeper_.asks() && lease_.SparesVoters();
+  const bool few = !keeper().asks() && lease_.SparesVoters();
   LeaseRequest request = lease_.Ask(record_.reign, now);
   request.set = known_set();
-  if (keeper_.asks()) set_asked_at_ = now;
+  sync_.OnLeaseRequested(now);
   if (few) {
     actions.push_back(SendQuorum{request});
   } else {
@@ -227,7 +242,7 @@ ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant
   ElectionActions learned;
   const auto learn = [&](const TermFacts& facts) {
     if (NORN_PLANTED("sync-table-forgets")) return;
-    for (const auto& [shard, set] : facts.sets) LearnSet(shard, set, learned);
+    for (const auto& [shard, set] : facts.sets) sync_.LearnSet(shard, set, learned);
   };
   ElectionActions actions;
   if (const auto* prepare = std::get_if<TablePrepare>(&message)) {
@@ -245,7 +260,7 @@ ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant
   if (record_.voters.table.version == version) return actions;
   voter_.OnNewTable(now);
   lease_.OnNewTable(held_until);
-  keeper_.OnNewTable();
+  sync_.OnNewTable();
   candidate_.Stop();  // a ballot is counted by one table
   // Voters answered no request while the table changed (W2), and clients wait.
   if (NeedsLease() && WantsLease(now) && !lease_.IsHeld(now)) AskForLease(actions, now);
@@ -255,7 +270,7 @@ ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant
 ElectionActions Election::OnSlotsGiven(Instant now) {
   ElectionActions actions;
   const ClusterNode& self = view_.self();
-  if (keeper_.phase() == SyncKeeper::Phase::kIdle) BeginSet(now);
+  if (keeper().phase() == SyncKeeper::Phase::kIdle) sync_.BeginSet(needs_term_, now);
   if (!self.is_primary() || !self.owns_slots() || !WantsLease(now)) return actions;
   AskForLease(actions, now);
   return DeliverOwn(std::move(actions), now);
@@ -280,23 +295,22 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
     return change_.Compare(request->candidate, request->table, now);
   }
   if (const auto* vote = std::get_if<BallotVote>(&message)) {
-    LearnSet(vote->shard, vote->set, actions);
+    sync_.LearnSet(vote->shard, vote->set, actions);
     if (candidate_.OnVote(*vote, PromisedHere(), now)) Win(candidate_.ballot(), actions, now);
   } else if (const auto* denial = std::get_if<BallotDenial>(&message)) {
     candidate_.OnDenial(*denial, now);
-    if (denial->reason == DenialReason::kNotInSync) OnOutsiderDenied(denial->voter, actions);
+    if (denial->reason == DenialReason::kNotInSync)
+      sync_.OnOutsiderDenied(denial->voter, candidate_.asks(), actions);
   } else if (const auto* lease = std::get_if<LeaseRequest>(&message)) {
-    // A denial is outdated once the primary shows a set with this node.
-    const bool names_self = lease->set.Has(OwnMember());
-    if (names_self && !known_set().IsAfter(lease->set)) denied_as_outsider_ = false;
+    sync_.OnSetShown(lease->set);
     if (!change_.AgreesBy(lease->table)) return change_.Compare(lease->primary, lease->table, now);
     actions = voter_.OnLeaseRequest(*lease, now);
     // A replica whose own ballot has failed grants this term nothing (V3), but must know that it can take over.
-    if (names_self && lease->primary == view_.self().primary)
-      LearnSet(lease->shard, lease->set, actions);
+    if (lease->set.Has(sync_.OwnMember()) && lease->primary == view_.self().primary)
+      sync_.LearnSet(lease->shard, lease->set, actions);
   } else if (const auto* grant = std::get_if<LeaseGrant>(&message)) {
     if (grant->voter != view_.self().id) voter_.OnOthersGrant(*grant);
-    if (lease_.OnGrant(*grant)) OnSetGranted(*grant, actions, now);
+    if (lease_.OnGrant(*grant)) sync_.OnGrant(*grant, needs_term_, actions, now);
   } else if (const auto* legacy = std::get_if<LegacyVoteRequest>(&message)) {
     view_.ObserveEpoch(legacy->current_epoch);
     return voter_.OnLegacyRequest(*legacy, now);
@@ -304,52 +318,16 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
     view_.ObserveEpoch(legacy_vote->current_epoch);
     if (legacy_.OnVote(*legacy_vote, now)) Win(legacy_.epoch(), actions, now);
   } else if (const auto* start = std::get_if<ManualStart>(&message)) {
-    OnManualStart(start->replica, actions, now);
+    handover_.OnManualStart(start->replica, actions, now);
   } else {
     return AnswerOfTables(message, now);
   }
   return actions;
 }
 
-void Election::BeginHandover(const NodeId& replica, ElectionActions& actions, Instant now) {
-  if (!keeper_.serves() || manual_.paused()) return PauseFor(replica, actions, now);
-  successor_ = replica;
-  successor_asked_at_ = now;
-  StepSuccessor(actions, now);
-}
-
-void Election::PauseFor(const NodeId& replica, ElectionActions& actions, Instant now) {
-  const Instant until = manual_.Pause(now);
-  holds_writes_ = true;
-  paused_for_ = replica;
-  paused_at_ = now;
-  lost_paused_for_ = false;
-  actions.push_back(election_action::Tell{
-      .line = fmt::format("Manual failover requested by replica {}.", replica.view())});
-  actions.push_back(PauseWrites{until});
-  actions.push_back(TellOffset{replica});
-}
-
-// Safe under norn rules only: had the replica won before it failed, this node would get no lease.
-void Election::EndPauseForFailed(ElectionActions& actions) {
-  if (!manual_.paused() || !view_.voters().electorate().norn_rules) return;
-  const ClusterNode* const replica = view_.Find(paused_for_);
-  // One that failed before the pause has asked since.
-  const bool failed =
-      replica != nullptr && replica->health == Health::kFailed && replica->failed_at > paused_at_;
-  if (!failed && !lost_paused_for_) return;
-  manual_.Stop();
-  actions.push_back(election_action::Tell{
-      .warning = true,
-      .line = fmt::format("Manual failover aborted: replica {} failed.", paused_for_.view())});
-}
-
-// A replica that restarts forgets its failover, and may be back before any node declares it failed.
 void Election::OnLinkDown(const NodeId& id) {
   lease_.OnLinkDown(id);
-  if (manual_.paused() && id == paused_for_) lost_paused_for_ = true;
-  if (!manual_.paused() && id == successor_) successor_ = NodeId();
-  if (id == awaits_table_) awaits_table_ = NodeId();
+  handover_.OnLinkDown(id);
 }
 
 ElectionActions Election::DeliverOwn(ElectionActions actions, Instant now) {
@@ -377,7 +355,7 @@ void Election::OnOvertaken(uint64_t epoch) {
 }
 
 void Election::OnFollow() {
-  objectors_.clear();
+  sync_.OnFollow();
   candidate_.Stop();
   legacy_.Reset();
   outdated_since_.reset();
@@ -386,7 +364,7 @@ void Election::OnFollow() {
 ElectionActions Election::StartManual(ManualMode mode, Instant now) {
   CHECK(view_.Find(view_.self().primary) != nullptr);
   if (mode == ManualMode::kTakeover) return TakeOver(now);
-  accepts_loss_ = MayLackWrites(mode);
+  sync_.OnManualFailover(mode);
   legacy_.Reset();
   // Under norn rules nobody votes while the primary's lease lasts: FORCE, too, asks it to give that up. It need not answer.
   manual_.Start(mode, mode == ManualMode::kNormal || view_.voters().electorate().norn_rules, now);
@@ -407,8 +385,8 @@ void Election::OnPrimaryPaused(StreamOffset offset, LeaseStamp released) {
 Instant Election::WritableUntil() const {
   const ClusterNode& self = view_.self();
   if (!self.is_primary() || holds_back()) return Instant::Past();
-  if (KeepsSet() && Leads()) {  // S3 of sync_keeper.h
-    const bool serves = keeper_.serves() && view_.voters().electorate().norn_rules;
+  if (sync_.LeadsSet()) {  // S3 of sync_keeper.h
+    const bool serves = keeper().serves() && view_.voters().electorate().norn_rules;
     return serves ? lease_.HeldUntil() : Instant::Past();
   }
   if (!view_.voters().electorate().norn_rules || !NeedsLease()) return Instant::Never();
@@ -422,13 +400,79 @@ WriteFence Election::Fence() const {
     const bool table_changes = record_.voters.accepted.round != 0;
     fence.awaited_until = table_changes ? lease_.AwaitedDuringTableChange() : lease_.AwaitedUntil();
   }
-  return KeepsSet() && Leads() ? SetFence(fence) : fence;
+  return sync_.LeadsSet() ? sync_.Restrict(fence) : fence;
 }
 
 Instant Election::next_at() const {
   // The first set of a term is proposed as soon as the voters are read.
-  if (keeper_.phase() == SyncKeeper::Phase::kRead && !needs_term_) return set_asked_at_;
+  if (keeper().phase() == SyncKeeper::Phase::kRead && !needs_term_) return sync_.asked_at();
   return candidate_.next_at();
+}
+
+// ---- CLUSTER FORGET and TAKEOVER (W9 and W10 of voter_change.h) ----
+
+ElectionActions Election::Dismiss(const NodeId& id, Instant now) {
+  if (!view_.self().hears_quorum) return {};
+  return DeliverOwn(change_.Dismiss(id, now), now);
+}
+
+ElectionActions Election::OnForgotten(const NodeId& id, const ClusterShardId& shard, Instant now) {
+  ElectionActions actions;
+  if (NORN_PLANTED("forget-outvotes")) lease_.SetOverruled(true);
+  change_.OnForgotten(id);
+  if (shard == view_.self().shard) lease_.OnMemberForgotten(now);
+  const Electorate& electorate = view_.voters().electorate();
+  const uint32_t listed = ListedVotes(electorate, change_);
+  if (electorate.table != 0 && listed < electorate.quorum() && sync_.Leads() &&
+      !lease_.overruled()) {
+    actions.push_back(election_action::Tell{
+        .warning = true,
+        .line = fmt::format(
+            "The nodes that are still listed have {} of {} votes, which is no majority: a "
+            "forgotten node votes until a majority agrees to go on without it. If the forgotten "
+            "nodes are lost for good, send CLUSTER FAILOVER TAKEOVER to this node.",
+            listed, electorate.size)});
+  }
+  return actions;
+}
+
+bool Election::LacksQuorum(Instant now) const {
+  const ClusterNode& self = view_.self();
+  if (!NeedsLease() || manual_.paused()) return false;
+  const Electorate& electorate = view_.voters().electorate();
+  if (!electorate.norn_rules) return false;
+  // Half of the votes grant a lease, but can never agree on a table without the forgotten half.
+  if (electorate.table != 0 && ListedVotes(electorate, change_) < electorate.quorum()) return true;
+  return lease_.VotedUntil() <= now || (!self.hears_quorum && !view_.voters().IsDecisive());
+}
+
+ElectionActions Election::TakeOver(Instant now) {
+  CHECK(view_.Find(view_.self().primary) != nullptr || LacksQuorum(now));
+  ElectionActions actions;
+  sync_.OnManualFailover(ManualMode::kTakeover);
+  Win(std::max(view_.GreatestEpoch(), PromisedHere()) + 1, actions, now);
+  lease_.SetOverruled(true);
+  return DeliverOwn(std::move(actions), now);
+}
+
+void Election::StepOrders(bool hears_quorum, ElectionActions& actions, Instant now) {
+  const bool overruled = lease_.overruled();
+  if (now < lease_.VotedUntil()) lease_.SetOverruled(false);
+  if (change_.DropTableIfAlone(now)) actions.push_back(Persist{});
+  if (!overruled || hears_quorum || view_.voters().electorate().table == 0) return;
+  if (change_.UnlistedVotes() == 0) return;
+  change_.StrikeUnlisted(now);
+  actions.push_back(Persist{});
+  actions.push_back(election_action::Tell{
+      .warning = true,
+      .line = "After a TAKEOVER, forgotten nodes lose their votes without the agreement of a "
+              "majority. Should they still run, a shard may have two primaries."});
+}
+
+void Election::Succeed(const Election& before) {
+  hold_back_ = before.hold_back_;
+  lease_.OnMemberForgotten(before.lease_.member_forgotten_at());
+  lease_.SetOverruled(before.lease_.overruled());
 }
 
 }  // namespace norn::cluster

@@ -1,7 +1,7 @@
 #pragma once
 // Elections of one node, whole: the voter, the candidate, the lease and the failover by hand, put together so that a node has
 // one thing to feed with messages and steps and one list of actions to carry out. The rules are explained where they live:
-// voter.h, candidate.h, lease.h, voter_change.h, sync_keeper.h, legacy_candidate.h, manual_failover.h.
+// voter.h, candidate.h, lease.h, voter_change.h, sync_keeper.h, legacy_candidate.h, manual_failover.h, handover.h.
 //
 // Which rules apply is the electorate's matter (topology.h) at each moment: legacy elections among Valkey voters, ballots and
 // leases among norn voters. A node that changes over keeps its record: votes of both kinds are never given twice.
@@ -39,16 +39,17 @@
 #include <cstdint>
 #include <optional>
 
-#include <set>
 #include "engine/base/prng.h"
 #include "engine/cluster/view/failure_detector.h"
 #include "engine/cluster/view/topology.h"
 #include "engine/cluster/vote/candidate.h"
 #include "engine/cluster/vote/election_types.h"
+#include "engine/cluster/vote/handover.h"
 #include "engine/cluster/vote/lease.h"
 #include "engine/cluster/vote/legacy_candidate.h"
 #include "engine/cluster/vote/manual_failover.h"
 #include "engine/cluster/vote/sync_keeper.h"
+#include "engine/cluster/vote/sync_membership.h"
 #include "engine/cluster/vote/voter.h"
 #include "engine/cluster/vote/voter_change.h"
 #include "engine/cluster/vote/write_fence.h"
@@ -91,7 +92,7 @@ class Election {
   // Requests the lease before that is due, if this node holds one.
   ElectionActions RenewLease(Instant now);
 
-  // ---- CLUSTER FORGET and TAKEOVER (election_orders.cc) ----
+  // ---- CLUSTER FORGET and TAKEOVER ----
 
   // That voter is about to leave: the voters are asked to go on without it (W9 of voter_change.h).
   ElectionActions Dismiss(const NodeId& id, Instant now);
@@ -121,7 +122,7 @@ class Election {
   // Paused for a failover by hand; what its messages to the replica say.
   bool paused() const { return manual_.paused(); }
   // PauseWrites was asked for, and ResumeWrites not yet.
-  bool holds_writes() const { return holds_writes_; }
+  bool holds_writes() const { return handover_.holds_writes(); }
   // How often an election made this node, in this life, the primary.
   uint64_t won() const { return won_; }
   bool manual_running() const { return manual_.running(); }
@@ -133,24 +134,17 @@ class Election {
   const ElectionRecord& record() const { return record_; }
   Instant next_at() const;
 
-  // ---- synchronous replication (election_sync.cc) ----
+  // ---- synchronous replication: see SyncMembership ----
 
-  const SyncKeeper& keeper() const { return keeper_; }
-  // The latest in-sync set of this node's shard that it has stored.
-  const SyncSet& known_set() const;
-  // The option is on, or the shard has a set that is not ended yet.
-  bool KeepsSet() const;
-  // As far as this node knows, it is a member with its present data.
-  bool InSet() const;
-  bool denied_as_outsider() const { return denied_as_outsider_; }
-  // This primary is no member: it has read that, or the voters deny its ballots for it.
-  bool unfit() const;
-  // Tells whether that failover of this node may lose acknowledged writes. StartManual then accepts the loss.
-  bool MayLackWrites(ManualMode mode) const;
-  // Lets an unfit primary lead with the data that it has.
-  void AcceptLoss();
-  // Every node of a shard with slots can store in-sync sets.
-  bool AllKnowSets() const;
+  const SyncKeeper& keeper() const { return sync_.keeper(); }
+  const SyncSet& known_set() const { return sync_.known_set(); }
+  bool KeepsSet() const { return sync_.KeepsSet(); }
+  bool InSet() const { return sync_.InSet(); }
+  bool denied_as_outsider() const { return sync_.denied_as_outsider(); }
+  bool unfit() const { return sync_.unfit(); }
+  bool AllKnowSets() const { return sync_.AllKnowSets(); }
+  bool MayLackWrites(ManualMode mode) const { return sync_.MayLackWrites(mode); }
+  void AcceptLoss() { sync_.AcceptLoss(); }
 
  private:
   friend struct StateFields;
@@ -162,38 +156,18 @@ class Election {
   uint64_t PromisedHere() const;
   ElectionActions StepNorn(const SelfFacts& facts, Instant now);
   void StepOrders(bool hears_quorum, ElectionActions& actions, Instant now);
+  void StepSet(const SyncFacts& facts, ElectionActions& actions, Instant now);
   void AskForLease(ElectionActions& actions, Instant now);
   void Win(uint64_t epoch, ElectionActions& actions, Instant now);
   // Takes what is addressed to this node itself out of `actions`, and puts its answers in.
   ElectionActions DeliverOwn(ElectionActions actions, Instant now);
   ElectionActions Answer(const ElectionMessage& message, Instant now);
   ElectionActions AnswerOfTables(const ElectionMessage& message, Instant now);
-  void OnManualStart(const NodeId& replica, ElectionActions& actions, Instant now);
-  void StepHandover(ElectionActions& actions, Instant now);
-  bool HandoverNeedsTable(Instant now) const;
-  bool Follows(const NodeId& replica) const;
-  void BeginHandover(const NodeId& replica, ElectionActions& actions, Instant now);
-  void PauseFor(const NodeId& replica, ElectionActions& actions, Instant now);
-  void EndPauseForFailed(ElectionActions& actions);
-  // A primary that has data to answer for: it holds slots, or imports some under synchronous replication.
-  bool Leads() const;
-  // It Leads, or is a primary that another member of its shard could replace.
+  // SyncMembership::Leads, or a primary that another member of its shard could replace.
   bool NeedsLease() const;
   bool MayBeReplaced(const ClusterNode& primary) const;
   // Tells whether a primary should ask for its lease now.
   bool WantsLease(Instant now) const;
-
-  SyncMember OwnMember() const { return {view_.self().id, data_id_}; }
-  bool IsSetQuorum(const std::set<NodeId>& voters) const;
-  void BeginSet(Instant now);
-  void StepSet(const SyncFacts& facts, ElectionActions& actions, Instant now);
-  void StepKeeper(const SyncFacts& facts, ElectionActions& actions, Instant now);
-  void StepSuccessor(ElectionActions& actions, Instant now);
-  void OnSetGranted(const LeaseGrant& grant, ElectionActions& actions, Instant now);
-  void CountSetGrants(ElectionActions& actions);
-  void LearnSet(const ClusterShardId& shard, const SyncSet& set, ElectionActions& actions);
-  void OnOutsiderDenied(const NodeId& voter, ElectionActions& actions);
-  WriteFence SetFence(WriteFence fence) const;
 
   Topology& view_;
   ElectionOptions options_;
@@ -206,27 +180,12 @@ class Election {
   ManualFailover manual_;
   Lease lease_;
   LeaseStamp released_;
-  bool holds_writes_ = false;
   bool needs_term_ = false;
 
   std::optional<Instant> outdated_since_;  // this replica's primary (Topology::IsOutdated)
-  SyncKeeper keeper_;
-  uint64_t data_id_ = 0;
-  bool imports_ = false;
-  bool old_nodes_ = false;     // not AllKnowSets, as of the last step
-  bool accepts_loss_ = false;  // until the first set of the term is proposed
-  bool denied_as_outsider_ = false;
-  bool told_unfit_ = false;
-  Instant set_asked_at_ = Instant::Past();
-  NodeId successor_;                              // asked for a manual failover
-  Instant successor_asked_at_ = Instant::Past();  // Past(): writes are paused for it
-  NodeId paused_for_;                             // the replica that asked for the last pause
-  Instant paused_at_ = Instant::Past();
   HoldBack hold_back_ = HoldBack::kNo;
-  bool lost_paused_for_ = false;  // the link to that replica broke during the pause
-  NodeId awaits_table_;           // asked for a manual failover (election_handover.cc)
-  Instant awaits_table_since_ = Instant::Past();
-  std::set<NodeId> objectors_;  // voters that denied this primary a new term, as an outsider
+  SyncMembership sync_;
+  Handover handover_;
 };
 
 }  // namespace norn::cluster

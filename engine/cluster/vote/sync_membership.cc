@@ -1,11 +1,13 @@
-// Election, second part: carries the in-sync set (sync_keeper.h) between the keeper, the voters and the record.
-
-#include "engine/base/plant.h"
-#include "engine/cluster/vote/election.h"
+#include "engine/cluster/vote/sync_membership.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string>
+#include <utility>
+
+#include "engine/base/check.h"
+#include "engine/base/plant.h"
 
 namespace norn::cluster {
 namespace {
@@ -15,8 +17,6 @@ using SyncPhase = SyncKeeper::Phase;
 constexpr Duration kSyncRepeat = Duration::Millis(100);
 // Commands wait this long for the first set of a term: two rounds of messages, each with a sync.
 constexpr Duration kOpeningPatience = Duration::Seconds(1);
-// A replica that asked for a failover has this long to join the set before writes are paused all the same.
-constexpr Duration kSuccessorPatience = Duration::Seconds(1);
 
 election_action::Tell SyncWarning(std::string line) {
   return {.warning = true, .line = std::move(line)};
@@ -32,25 +32,25 @@ election_action::Tell MinimumNews(const SyncKeeper& keeper, const SyncOptions& o
 
 }  // namespace
 
-const SyncSet& Election::known_set() const { return record_.SetOf(view_.self().shard); }
+const SyncSet& SyncMembership::known_set() const { return record_.SetOf(view_.self().shard); }
 
-bool Election::KeepsSet() const {
+bool SyncMembership::KeepsSet() const {
   return options_.sync.on() || known_set().live() || keeper_.asks();
 }
 
-bool Election::Leads() const {
+bool SyncMembership::Leads() const {
   const ClusterNode& self = view_.self();
   return self.is_primary() && (view_.HoldsSlots(self) || imports_);
 }
 
-bool Election::InSet() const { return known_set().Has(OwnMember()) && !denied_as_outsider_; }
+bool SyncMembership::InSet() const { return known_set().Has(OwnMember()) && !denied_as_outsider_; }
 
-bool Election::MayLackWrites(ManualMode mode) const {
+bool SyncMembership::MayLackWrites(ManualMode mode) const {
   if (!KeepsSet()) return false;
   return mode == ManualMode::kTakeover || (mode == ManualMode::kForce && !InSet());
 }
 
-bool Election::unfit() const {
+bool SyncMembership::unfit() const {
   if (keeper_.phase() == SyncPhase::kUnfit) return true;
   if (objectors_.empty() || !Leads()) return false;
   uint32_t left = 0;
@@ -61,13 +61,13 @@ bool Election::unfit() const {
   return left < view_.voters().electorate().quorum();
 }
 
-void Election::AcceptLoss() {
+void SyncMembership::AcceptLoss() {
   objectors_.clear();
   accepts_loss_ = true;
   keeper_.Stop();
 }
 
-bool Election::AllKnowSets() const {
+bool SyncMembership::AllKnowSets() const {
   return std::ranges::all_of(view_.nodes(), [this](const auto& entry) {
     const ClusterNode& node = entry.second;
     return node.told.norn_level >= LevelOf(Feature::kSyncSets) || !view_.HasSlots(node.shard);
@@ -76,7 +76,7 @@ bool Election::AllKnowSets() const {
 
 // Before the first voter table, views may differ on who votes. A decisive node (L6 of lease.h) is in every quorum, so it is one by
 // itself, unless another node of its shard could say the same.
-bool Election::IsSetQuorum(const std::set<NodeId>& voters) const {
+bool SyncMembership::IsSetQuorum(const std::set<NodeId>& voters) const {
   const Electorate& electorate = view_.voters().electorate();
   const ClusterNode& self = view_.self();
   if (!voters.contains(self.id)) return false;
@@ -90,29 +90,40 @@ bool Election::IsSetQuorum(const std::set<NodeId>& voters) const {
          });
 }
 
-void Election::BeginSet(Instant now) {
+void SyncMembership::BeginSet(bool needs_term, Instant now) {
   keeper_.Stop();
-  if (!KeepsSet() || !Leads() || old_nodes_) return;
+  if (!LeadsSet() || old_nodes_) return;
   keeper_.Begin(OwnMember(), record_.reign, accepts_loss_, now);
   if (NORN_PLANTED("sync-outsider")) return;
   // A primary that restarted with another data id need not bind the voters to learn that it is unfit.
   const bool lost_data =
-      (needs_term_ || known_set().term == record_.reign) && !known_set().Admits(OwnMember());
+      (needs_term || known_set().term == record_.reign) && !known_set().Admits(OwnMember());
   if (lost_data && !accepts_loss_) keeper_.GiveUp();
 }
 
-void Election::StepSet(const SyncFacts& facts, ElectionActions& actions, Instant now) {
+void SyncMembership::OnWon(Instant now) {
+  denied_as_outsider_ = false;
+  objectors_.clear();
+  BeginSet(/*needs_term=*/false, now);
+}
+
+void SyncMembership::Observe(const SyncFacts& facts, bool manual_running) {
   data_id_ = facts.data_id;
   imports_ = facts.imports && options_.sync.on();
-  if (!view_.self().is_primary() && !manual_.running()) accepts_loss_ = false;
+  if (!view_.self().is_primary() && !manual_running) accepts_loss_ = false;
   // Voters keep the set of a shard that was emptied. It has no writes to lose, so its primary may begin the next set with any data.
   const bool empty = view_.self().is_primary() && !Leads() && !view_.HoldsKeys(view_.self());
   if (empty) accepts_loss_ = KeepsSet();
-  if (!KeepsSet() || !Leads()) {
-    old_nodes_ = false;
-    successor_ = NodeId();
-    return keeper_.Stop();
-  }
+}
+
+void SyncMembership::Stop() {
+  old_nodes_ = false;
+  keeper_.Stop();
+}
+
+SyncMembership::Needs SyncMembership::Step(const SyncFacts& facts, const NodeId& successor,
+                                           bool needs_term, ElectionActions& actions, Instant now) {
+  CHECK(LeadsSet());
   if (std::exchange(old_nodes_, !AllKnowSets()) != old_nodes_ && old_nodes_) {
     actions.push_back(SyncWarning(
         "Synchronous replication needs every node of the cluster to be norn 0.3.0 or later: this "
@@ -121,8 +132,12 @@ void Election::StepSet(const SyncFacts& facts, ElectionActions& actions, Instant
   }
   const SyncPhase before = keeper_.phase();
   const bool stale = keeper_.self() != OwnMember() || keeper_.term() != record_.reign;
-  if (before == SyncPhase::kIdle || stale || old_nodes_) BeginSet(now);
-  if (!old_nodes_ && !lease_.released()) StepKeeper(facts, actions, now);
+  if (before == SyncPhase::kIdle || stale || old_nodes_) BeginSet(needs_term, now);
+  if (old_nodes_ || lease_.released()) return {};
+  return StepKeeper(facts, successor, actions, now);
+}
+
+void SyncMembership::WarnIfUnfit(ElectionActions& actions) {
   if (unfit() && !std::exchange(told_unfit_, true)) {
     actions.push_back(SyncWarning(fmt::format(
         "This primary may lack acknowledged writes: its data is not that of a member of the "
@@ -132,10 +147,10 @@ void Election::StepSet(const SyncFacts& facts, ElectionActions& actions, Instant
         NodesText(known_set()))));
   }
   told_unfit_ = unfit();
-  StepSuccessor(actions, now);
 }
 
-void Election::StepKeeper(const SyncFacts& facts, ElectionActions& actions, Instant now) {
+SyncMembership::Needs SyncMembership::StepKeeper(const SyncFacts& facts, const NodeId& successor,
+                                                 ElectionActions& actions, Instant now) {
   const ClusterNode& self = view_.self();
   SyncFacts of_shard = facts;
   std::erase_if(of_shard.acks, [&](const SyncAck& ack) {
@@ -149,14 +164,12 @@ void Election::StepKeeper(const SyncFacts& facts, ElectionActions& actions, Inst
   SyncSet known = known_set();
   const bool opens = keeper_.phase() == SyncPhase::kRead;
   const bool outsider = !known.Admits(OwnMember());
-  if (opens && known.term > record_.reign) {
-    view_.ObserveEpoch(known.term);
-    needs_term_ = true;
-  }
+  const bool is_overtaken = opens && known.term > record_.reign;
+  if (is_overtaken) view_.ObserveEpoch(known.term);
   const SyncKeeper::Inputs inputs{.options = options_.sync,
                                   .facts = of_shard,
                                   .down = down,
-                                  .successor = successor_,
+                                  .successor = successor,
                                   .patience = std::max(options_.node_timeout, SyncKeeper::kStall)};
   const bool had_too_few = keeper_.too_few();
   const bool changed = keeper_.Step(inputs, known, now);
@@ -173,39 +186,22 @@ void Election::StepKeeper(const SyncFacts& facts, ElectionActions& actions, Inst
           "writes that it lacks are lost."));
     }
   }
-  const bool due = changed || now >= set_asked_at_ + kSyncRepeat;
-  if (keeper_.asks() && due && !needs_term_ && !holds_back()) AskForLease(actions, now);
+  const bool due = changed || now >= asked_at_ + kSyncRepeat;
+  return {.new_term = is_overtaken, .lease_request = keeper_.asks() && due};
 }
 
-// CLUSTER FAILOVER of a replica outside the set: writes are paused once it has joined.
-void Election::StepSuccessor(ElectionActions& actions, Instant now) {
-  if (successor_.empty()) return;
-  if (successor_asked_at_ == Instant::Past()) {  // paused for it
-    if (!manual_.paused()) successor_ = NodeId();
-    return;
-  }
-  const ClusterNode* const node = view_.Find(successor_);
-  if (node == nullptr ||
-      (node->health == Health::kFailed && node->failed_at > successor_asked_at_)) {
-    successor_ = NodeId();  // no pause for a node that has failed since it asked
-    return;
-  }
-  const bool joined = !keeper_.asks() && std::ranges::any_of(keeper_.agreed().members,
-                                                             [this](const SyncMember& member) {
-                                                               return member.node == successor_;
-                                                             });
-  if (!joined && now - successor_asked_at_ < kSuccessorPatience) return;
-  successor_asked_at_ = Instant::Past();
-  PauseFor(successor_, actions, now);
+void SyncMembership::OnLeaseRequested(Instant now) {
+  if (keeper_.asks()) asked_at_ = now;
 }
 
-void Election::OnSetGranted(const LeaseGrant& grant, ElectionActions& actions, Instant now) {
+void SyncMembership::OnGrant(const LeaseGrant& grant, bool needs_term, ElectionActions& actions,
+                             Instant now) {
   if (keeper_.phase() == SyncPhase::kIdle) {
     if (NORN_PLANTED("sync-unread")) return;
     // The option is off here, and this node must end a set that it did not know of.
     if (grant.set.IsAfter(known_set()) && grant.set.live()) {
       LearnSet(view_.self().shard, grant.set, actions);
-      BeginSet(now);
+      BeginSet(needs_term, now);
     }
     return;
   }
@@ -215,10 +211,10 @@ void Election::OnSetGranted(const LeaseGrant& grant, ElectionActions& actions, I
   const bool is_unsaved = grant.voter == view_.self().id &&
                           keeper_.phase() != SyncPhase::kReading &&
                           view_.MembersOf(view_.self().shard).size() > 1;
-  if (!is_unsaved) CountSetGrants(actions);
+  if (!is_unsaved) CountGrants(actions);
 }
 
-void Election::CountSetGrants(ElectionActions& actions) {
+void SyncMembership::CountGrants(ElectionActions& actions) {
   if (!keeper_.asks() || !IsSetQuorum(keeper_.heard())) return;
   keeper_.OnQuorum();
   if (!keeper_.serves()) return;
@@ -234,15 +230,17 @@ void Election::CountSetGrants(ElectionActions& actions) {
                                                 agreed.version, agreed.term, NodesText(agreed))});
 }
 
-void Election::LearnSet(const ClusterShardId& shard, const SyncSet& set, ElectionActions& actions) {
+void SyncMembership::LearnSet(const ClusterShardId& shard, const SyncSet& set,
+                              ElectionActions& actions) {
   if (!set.IsAfter(record_.SetOf(shard))) return;
   record_.sets[shard] = set;
   if (shard == view_.self().shard) denied_as_outsider_ = false;
   actions.push_back(election_action::Persist{});
 }
 
-void Election::OnOutsiderDenied(const NodeId& voter, ElectionActions& actions) {
-  if (view_.self().is_primary() && candidate_.asks() && !accepts_loss_) objectors_.insert(voter);
+void SyncMembership::OnOutsiderDenied(const NodeId& voter, bool asks_for_votes,
+                                      ElectionActions& actions) {
+  if (view_.self().is_primary() && asks_for_votes && !accepts_loss_) objectors_.insert(voter);
   if (view_.self().is_primary() || std::exchange(denied_as_outsider_, true)) return;
   actions.push_back(SyncWarning(
       "A voter denied this replica's election: it is not in the in-sync set, and may lack "
@@ -251,7 +249,12 @@ void Election::OnOutsiderDenied(const NodeId& voter, ElectionActions& actions) {
       "set with the highest sync_set_version: writes that it lacks are then lost."));
 }
 
-WriteFence Election::SetFence(WriteFence fence) const {
+// A denial is outdated once the primary shows a set with this node.
+void SyncMembership::OnSetShown(const SyncSet& set) {
+  if (set.Has(OwnMember()) && !known_set().IsAfter(set)) denied_as_outsider_ = false;
+}
+
+WriteFence SyncMembership::Restrict(WriteFence fence) const {
   using Refusal = WriteFence::Refusal;
   fence.reads = true;
   if (old_nodes_ || unfit()) {
