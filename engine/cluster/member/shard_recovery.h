@@ -59,7 +59,7 @@ class ShardRecovery {
 
   explicit ShardRecovery(MemberContext& context) : context_(context) {}
 
-  // ---- the term history (shard_recovery_terms.cc); the caller keeps it with the data ----
+  // ---- the term history; the caller keeps it with the data ----
 
   // `origin`: that of the file `<cluster-config-file>.origin`.
   static TermHistory HistoryOfFiles(const LoadedFiles& files, const std::optional<NodesFile>& file,
@@ -73,7 +73,7 @@ class ShardRecovery {
   const std::optional<Term>& term() const { return term_; }
   bool IsRecorded(const TermHistory& history) const;
 
-  // ---- what this node reports (shard_recovery_terms.cc) ----
+  // ---- what this node reports ----
 
   // Begins or ends term(). Call it whenever the role or the election may have changed.
   void NoteRole();
