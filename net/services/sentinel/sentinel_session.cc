@@ -1,5 +1,14 @@
 #include "net/services/sentinel/sentinel_session.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <initializer_list>
+#include <memory>
+#include <utility>
+#include <vector>
+
 #include "engine/base/check.h"
 #include "engine/base/glob.h"
 #include "engine/base/number.h"
@@ -8,18 +17,12 @@
 #include "engine/command/access.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
-#include "engine/config/table.h"
 #include "engine/families/connection/authentication.h"
+#include "engine/families/connection/client_filter.h"
+#include "engine/pubsub/remote_answers.h"
 #include "engine/shard/gates.h"
+#include "net/services/sentinel/sentinel_command.h"
 #include "net/services/sentinel/sentinel_replies.h"
-
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
-#include <algorithm>
-#include <initializer_list>
-#include <utility>
-#include <vector>
 
 namespace norn::net {
 namespace {
@@ -45,146 +48,38 @@ void ReplyArity(std::string_view command, ReplyWriter& reply) {
   reply.Error(fmt::format("ERR wrong number of arguments for '{}' command", command));
 }
 
-enum class SentinelOrder : uint8_t {
-  kAddress,
-  kConfig,
-  kFailover,
-  kFlushConfig,
-  kHelp,
-  kId,
-  kInfoCache,
-  kIsDown,
-  kPendingScripts,
-  kPrimaries,
-  kPrimary,
-  kQuorum,
-  kReplicas,
-  kReset,
-  kSentinels,
-  kRefused,
-};
-
-struct SentinelOrderRow {
-  std::string_view name;
-  SentinelOrder order;
-  size_t args_min = 3;
-  size_t args_max = 3;
-};
-
-constexpr SentinelOrderRow kSentinelOrders[] = {
-    {"get-master-addr-by-name", SentinelOrder::kAddress},
-    {"get-primary-addr-by-name", SentinelOrder::kAddress},
-    {"failover", SentinelOrder::kFailover, 3, 4},
-    {"help", SentinelOrder::kHelp, 2, 2},
-    {"myid", SentinelOrder::kId, 2, 2},
-    {"masters", SentinelOrder::kPrimaries, 2, 2},
-    {"primaries", SentinelOrder::kPrimaries, 2, 2},
-    {"master", SentinelOrder::kPrimary},
-    {"primary", SentinelOrder::kPrimary},
-    {"ckquorum", SentinelOrder::kQuorum},
-    {"replicas", SentinelOrder::kReplicas},
-    {"slaves", SentinelOrder::kReplicas},
-    {"sentinels", SentinelOrder::kSentinels},
-    {"config", SentinelOrder::kConfig, 4, SIZE_MAX},
-    {"flushconfig", SentinelOrder::kFlushConfig, 2, 2},
-    {"info-cache", SentinelOrder::kInfoCache, 3, SIZE_MAX},
-    {"is-master-down-by-addr", SentinelOrder::kIsDown, 6, 6},
-    {"is-primary-down-by-addr", SentinelOrder::kIsDown, 6, 6},
-    {"pending-scripts", SentinelOrder::kPendingScripts, 2, 2},
-    {"reset", SentinelOrder::kReset},
-    {"debug", SentinelOrder::kRefused, 2, SIZE_MAX},
-    {"monitor", SentinelOrder::kRefused, 2, SIZE_MAX},
-    {"remove", SentinelOrder::kRefused, 2, SIZE_MAX},
-    {"simulate-failure", SentinelOrder::kRefused, 2, SIZE_MAX},
-    {"set", SentinelOrder::kRefused, 2, SIZE_MAX},
-};
-
-constexpr std::string_view kSentinelHelp[] = {
-    "SENTINEL <subcommand> [<arg> ...]. Subcommands are:",
-    "GET-MASTER-ADDR-BY-NAME <name>: the host and port of the primary.",
-    "MASTER <name>, MASTERS: the primary.",
-    "REPLICAS <name>: its replicas.",
-    "SENTINELS <name>: the other nodes that answer as Sentinels.",
-    "CKQUORUM <name>: whether enough voters answer for a failover.",
-    "FAILOVER <name> [COORDINATED]: let the best replica take over, without losing a write.",
-    "MYID: this node's id.",
-    "CONFIG GET <pattern> ...: this node's settings, by Sentinel's names.",
-    "INFO-CACHE <name>: the roles and offsets of the servers.",
-    "IS-MASTER-DOWN-BY-ADDR <host> <port> <epoch> <id>: whether this node misses that primary.",
-    "RESET <pattern>, FLUSHCONFIG, PENDING-SCRIPTS: accepted; there is nothing to do.",
-};
-
-constexpr std::string_view kOnlyOwnShard =
-    "ERR This node reports only its own shard: change that with CLUSTER and CONFIG on the data "
-    "port";
-
-// Nodes do not log in on this port, so there is no sentinel-user.
-void ReplySentinelConfig(SentinelSession::Args args, const config::Options& options,
-                         ReplyWriter& reply) {
-  if (!WordIs(args[2], "get")) return reply.Error(kOnlyOwnShard);
-  const std::string uses_names = options.cluster_announce_hostname.empty() ? "no" : "yes";
-  std::vector<std::pair<std::string_view, std::string>> settings = {
-      {"resolve-hostnames", uses_names},
-      {"announce-hostnames", uses_names},
-      {"announce-ip", options.cluster_announce_ip},
-      {"announce-port", "0"},
-      {"sentinel-user", ""},
-      {"sentinel-pass", ""},
-      {"loglevel", config::Format(*config::FindOption("loglevel"), options)}};
-  std::erase_if(settings, [&](const auto& setting) {
-    return std::ranges::none_of(args.subspan(3), [&](std::string_view pattern) {
-      return GlobMatch(Lower(pattern), setting.first);
-    });
-  });
-  reply.Map(settings.size());
-  for (const auto& [name, value] : settings) {
-    reply.Bulk(name);
-    reply.Bulk(value);
+// Returns null, and replies the error, if a Sentinel has no such subcommand or its arity is wrong.
+const CommandSpec* FindSentinelRow(SentinelSession::Args args, ReplyWriter& reply) {
+  const Resolved resolved = ResolveCommand(args);
+  CHECK(resolved.spec != nullptr);
+  const CommandSpec& spec = *resolved.spec;
+  if (resolved.unknown_subcommand || !spec.Has(kSentinel)) {
+    reply.Error(UnknownCommandText(args, true));
+    return nullptr;
   }
+  if (spec.arity > 0 ? std::ssize(args) == spec.arity : std::ssize(args) >= -spec.arity)
+    return &spec;
+  ReplyArity(spec.full_name, reply);
+  return nullptr;
 }
 
-// The reply has no vote: elections are the cluster's.
-void ReplyIsDown(SentinelSession::Args args, const SentinelView& view, ReplyWriter& reply) {
-  const std::optional<int64_t> port = ParseInt64(args[3]);
-  if (!port || !ParseInt64(args[4]))
-    return reply.Error("ERR value is not an integer or out of range");
-  const bool is_primary =
-      view.primary && view.primary->host == args[2] && view.primary->port == *port;
-  reply.Array(3);
-  reply.Integer(is_primary && view.primary->down ? 1 : 0);
-  reply.Bulk("*");
-  reply.Integer(0);
-}
-
-// Returns false if the subcommand needs the primary's name.
-bool ReplyWithoutName(SentinelOrder order, SentinelSession::Args args, const SentinelView& view,
-                      ReplyWriter& reply) {
-  if (order == SentinelOrder::kHelp) {
-    reply.Array(std::size(kSentinelHelp));
-    for (const std::string_view line : kSentinelHelp) reply.Simple(line);
-  } else if (order == SentinelOrder::kId) {
-    reply.Bulk(view.own_id);
-  } else if (order == SentinelOrder::kPrimaries) {
-    // After an error redis-py would not ask the next Sentinel.
-    reply.Array(view.reliable() ? 1 : 0);
-    if (view.reliable()) ReplyPrimaryEntry(view, reply);
-  } else if (order == SentinelOrder::kInfoCache) {
-    const bool named = view.primary && std::ranges::count(args.subspan(2), view.name) > 0;
-    named ? ReplyInfoCache(view, reply) : reply.Array(0);
-  } else if (order == SentinelOrder::kIsDown) {
-    ReplyIsDown(args, view, reply);
-  } else if (order == SentinelOrder::kPendingScripts) {
-    reply.Array(0);
-  } else if (order == SentinelOrder::kFlushConfig) {
-    reply.Ok();  // nodes.conf is saved at each change
-  } else if (order == SentinelOrder::kReset) {
-    reply.Integer(view.primary && GlobMatch(args[2], view.name) ? 1 : 0);  // each view is made anew
-  } else if (order == SentinelOrder::kRefused) {
-    reply.Error(kOnlyOwnShard);
-  } else {
-    return false;
+// COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]
+void ListSentinelCommands(SentinelSession::Args args, ReplyWriter& reply) {
+  const auto filters = [args](std::string_view by) {
+    return args.size() == 5 && WordIs(args[2], "filterby") && WordIs(args[3], by);
+  };
+  if (args.size() > 2 && !filters("module") && !filters("aclcat") && !filters("pattern"))
+    return reply.Error(kSyntaxError);
+  std::vector<std::string_view> names;
+  for (uint32_t id = 0; id < CommandIdCount() && !filters("module"); ++id) {
+    const CommandSpec& spec = CommandById(id);
+    if (!spec.Has(kSentinel)) continue;
+    if (filters("aclcat") && (spec.acl_bits & AclCatalog().CategoryBit(args[4])) == 0) continue;
+    if (!filters("pattern") || GlobMatch(Lower(args[4]), spec.full_name))
+      names.push_back(spec.full_name);
   }
-  return true;
+  reply.Array(names.size());
+  for (const std::string_view name : names) reply.Bulk(name);
 }
 
 }  // namespace
@@ -469,31 +364,10 @@ void SentinelSession::Info(Args args, ReplyWriter& reply) {
 }
 
 void SentinelSession::Sentinel(Args args, ReplyWriter& reply) {
-  const auto named = [&](const SentinelOrderRow& row) { return WordIs(args[1], row.name); };
-  const SentinelOrderRow* const row = std::ranges::find_if(kSentinelOrders, named);
-  if (row == std::end(kSentinelOrders)) return reply.Error(UnknownCommandText(args, true));
-  if (args.size() < row->args_min || args.size() > row->args_max) {
-    return ReplyArity(fmt::format("sentinel|{}", row->name), reply);
-  }
+  const std::optional<SentinelOrder> order = ParseSentinelOrder(args, reply);
+  if (!order) return;
   const SentinelView view = host_.View(audience_);
-  if (row->order == SentinelOrder::kConfig)
-    return ReplySentinelConfig(args, host_.Options(), reply);
-  if (ReplyWithoutName(row->order, args, view, reply)) return;
-  if (args[2] != view.name || !view.primary) {
-    if (row->order == SentinelOrder::kAddress) return reply.NullArray();
-    return reply.Error("ERR No such master with that name");
-  }
-  if (row->order == SentinelOrder::kQuorum) return ReplyQuorum(view, reply);
-  if (!view.hears_majority) {
-    return reply.Error("NOQUORUM This node hears no majority: ask another Sentinel");
-  }
-  if (row->order == SentinelOrder::kPrimary) return ReplyPrimaryEntry(view, reply);
-  if (row->order == SentinelOrder::kReplicas) return ReplyReplicaEntries(view, reply);
-  if (row->order == SentinelOrder::kSentinels) return ReplySentinelEntries(view, reply);
-  if (row->order == SentinelOrder::kFailover) return Failover(args, view, reply);
-  reply.Array(2);
-  reply.Bulk(view.primary->host);
-  reply.BulkInteger(view.primary->port);
+  if (!AnswerSentinelOrder(*order, args, view, host_.Options(), reply)) Failover(args, view, reply);
 }
 
 bool SentinelSession::MayRun(std::string_view full_name, Args args, ReplyWriter& reply,
@@ -523,6 +397,146 @@ void SentinelSession::Failover(Args args, const SentinelView& view, ReplyWriter&
   }
   const std::string error = host_.Failover();
   error.empty() ? reply.Ok() : reply.Error(error);
+}
+
+// ---- ACL, CLIENT and COMMAND ----
+//
+// The command table says which subcommands a Sentinel has. Those that concern only the connection or the table run the data port's
+// handlers.
+
+// NOLINTNEXTLINE(readability-convert-member-functions-to-static): a row of the command table
+void SentinelSession::RefuseAdministration(Args, ReplyWriter& reply) {
+  reply.Error("ERR This Sentinel is part of a server: send the command to its data port");
+}
+
+void SentinelSession::Acl(Args args, ReplyWriter& reply) {
+  constexpr std::string_view kPublic[] = {"cat", "genpass", "help"};
+  constexpr std::string_view kReports[] = {"dryrun", "getuser", "list", "log", "users"};
+  const CommandSpec* const spec = FindSentinelRow(args, reply);
+  if (spec == nullptr) return;
+  if (spec->name == "whoami") return reply.Bulk(user_);
+  if (std::ranges::count(kPublic, spec->name) == 0) {
+    if (std::ranges::count(kReports, spec->name) == 0) return RefuseAdministration(args, reply);
+    if (!MayRun(spec->full_name, args, reply, /*needs_data_login=*/true)) return;
+  }
+  host_.RunHandler(*spec, args, client_, reply);
+}
+
+void SentinelSession::Commands(Args args, ReplyWriter& reply) {
+  constexpr std::string_view kInfo[] = {"command", "info"};
+  if (args.size() == 1) args = kInfo;
+  const CommandSpec* const spec = FindSentinelRow(args, reply);
+  if (spec == nullptr) return;
+  if (spec->name == "list") return ListSentinelCommands(args, reply);
+  std::vector<std::string_view> asked(args.begin(), args.end());
+  if (spec->name == "info" || spec->name == "docs" || spec->name == "count") {
+    if (asked.size() > CommandIdCount()) return reply.Error("ERR Too many command names");
+    for (std::string_view& name : std::span(asked).subspan(2)) {
+      if (Find(name.substr(0, name.find('|'))) == nullptr) name = "";
+    }
+    for (uint32_t id = 0; id < CommandIdCount() && args.size() == 2; ++id) {
+      const CommandSpec& row = CommandById(id);
+      if (row.parent == nullptr && row.Has(kSentinel)) asked.push_back(row.name);
+    }
+  }
+  if (spec->name == "count") return reply.Integer(std::ssize(asked) - 2);
+  host_.RunHandler(*spec, asked, client_, reply);
+}
+
+void SentinelSession::Client(Args args, ReplyWriter& reply) {
+  const CommandSpec* const spec = FindSentinelRow(args, reply);
+  if (spec == nullptr) return;
+  const std::string_view name = spec->name;
+  if (spec->Has(kAdmin) && name != "no-evict" && !MayRun(spec->full_name, args, reply)) return;
+  if (name == "setname") {
+    if (SetName(args[2], reply)) reply.Ok();
+  } else if (name == "info") {
+    const std::string id = std::to_string(client_.id.value);
+    const std::string_view list[] = {"client", "list", "id", id};
+    ListOrKill(/*kills=*/false, list, reply);
+  } else if (name == "list" || name == "kill") {
+    ListOrKill(name == "kill", args, reply);
+  } else if (name == "pause") {
+    Pause(args, reply);
+  } else if (name == "unpause") {
+    reply.Ok();  // it runs only when no pause holds it
+  } else if (name == "unblock") {
+    // No command of this port blocks.
+    ParseInt64(args[2]) ? reply.Integer(0)
+                        : reply.Error("ERR value is not an integer or out of range");
+  } else if (name == "tracking") {
+    Track(*spec, args, reply);
+  } else {
+    host_.RunHandler(*spec, args, client_, reply);
+  }
+}
+
+void SentinelSession::ListOrKill(bool kills, Args args, ReplyWriter& reply) {
+  ClientFilter filter;
+  const bool by_address = args.size() == 3;
+  if (by_address && !kills) return reply.Error(kSyntaxError);
+  filter.skip_self = kills && !by_address;
+  if (by_address) {
+    filter.required.peer_address = args[2];
+  } else if (const std::string error = ParseClientFilter(args.subspan(2), host_.Users(), 1, filter);
+             !error.empty()) {
+    return reply.Error(error);
+  }
+  std::string lines;
+  int64_t count = 0;
+  for (const ClientInfo& client : host_.Clients()) {
+    if (!filter.Matches(client, client_.id)) continue;
+    ++count;
+    if (!kills) {
+      lines += ClientLine(client) + '\n';
+    } else if (client.session.id == client_.id) {
+      ended_ = true;
+    } else {
+      host_.Kill(client.session.id);
+    }
+  }
+  if (!kills) return reply.Verbatim("txt", lines);
+  if (!by_address) return reply.Integer(count);
+  count > 0 ? reply.Ok() : reply.Error("ERR No such client");
+}
+
+// This port has no writes to hold.
+void SentinelSession::Pause(Args args, ReplyWriter& reply) {
+  const bool all = args.size() == 3 || WordIs(args[3], "all");
+  if (args.size() > 4) return reply.Error(kSyntaxError);
+  if (!all && !WordIs(args[3], "write"))
+    return reply.Error("ERR CLIENT PAUSE mode must be WRITE or ALL");
+  const std::optional<int64_t> timeout_ms = ParseInt64(args[2]);
+  if (!timeout_ms || *timeout_ms > INT32_MAX)
+    return reply.Error("ERR timeout is not an integer or out of range");
+  if (*timeout_ms < 0) return reply.Error("ERR timeout is negative");
+  // Paused clients count towards the maxclients of the whole node.
+  if (all && !MayRun("client|pause", args, reply, /*needs_data_login=*/true)) return;
+  if (all) host_.Pause(Duration::Millis(*timeout_ms));
+  reply.Ok();
+}
+
+void SentinelSession::Track(const CommandSpec& spec, Args args, ReplyWriter& reply) {
+  size_t prefixes = client_.tracking == nullptr ? 0 : client_.tracking->prefixes.size();
+  for (size_t at = 3; at + 1 < args.size(); ++at) {
+    if (WordIs(args[at], "prefix")) {
+      if (++prefixes <= kSentinelSubscriptionsMax && args[++at].size() <= kSentinelNameBytesMax)
+        continue;
+      return reply.Error(fmt::format("ERR A client may have {} prefixes of {} bytes each",
+                                     kSentinelSubscriptionsMax, kSentinelNameBytesMax));
+    }
+    if (!WordIs(args[at], "redirect")) continue;
+    const auto is_target = [id = ParseUint64(args[at + 1])](const ClientInfo& client) {
+      return client.session.id.value == id;
+    };
+    if (std::ranges::none_of(host_.Clients(), is_target))
+      return reply.Error("ERR The client ID you want redirect to does not exist");
+  }
+  // The handler must not look for the target among the clients of the data port.
+  client_.endpoint.remote_answers = std::make_shared<RemoteAnswers>();
+  client_.endpoint.remote_answers->redirect = RemoteAnswers::Place();
+  host_.RunHandler(spec, args, client_, reply);
+  client_.endpoint.remote_answers.reset();
 }
 
 }  // namespace norn::net

@@ -87,7 +87,6 @@ class SentinelSession {
   void Subscribe(Args args, ReplyWriter& reply);
   void Unsubscribe(Args args, ReplyWriter& reply);
 
-  // ---- sentinel_subcommands.cc ----
   void Acl(Args args, ReplyWriter& reply);
   void Client(Args args, ReplyWriter& reply);
   void Commands(Args args, ReplyWriter& reply);
