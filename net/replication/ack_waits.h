@@ -1,6 +1,7 @@
 #pragma once
-// The clients in WAIT and WAITAOF: each is a waiting client of its own executor, and an entry here, at executor 0, where the
-// acknowledgements arrive.
+// Tracks the clients that are blocked in WAIT or WAITAOF, and wakes each when enough replicas and the local log have its writes.
+//
+// Runs on executor 0, where acknowledgements arrive. A client waits on its own executor (ack_wait_call.h).
 
 #include <string_view>
 #include <vector>

@@ -10,17 +10,24 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
-#include "engine/base/words.h"
+#include "engine/base/version.h"
 #include "engine/command/status_control.h"
 #include "engine/config/budget_plan.h"
 #include "engine/fiber/spawn.h"
-#include "engine/persist/foreign_types.h"
+#include "engine/persist/rdb_loader.h"
 #include "engine/shard/budget/admission.h"
 #include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/index_service.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
+namespace {
+
+constexpr Duration kProgressEvery = Duration::Seconds(5);
+// How long the gathering of the stream may take to notice that the copy is loaded.
+constexpr Duration kGatherTurn = Duration::Millis(50);
+
+}  // namespace
+
 ReplicaLink::ReplicaLink(Node& node, ReplicationHost& host, PrimaryStream& stream,
                          SyncReplication& sync, TlsEndpoint& tls, LinkOwner& owner)
     : node_(node),
@@ -47,8 +54,8 @@ void ReplicaLink::Follow(std::string host, int64_t port, bool failover) {
 void ReplicaLink::Stop() {
   ++generation_;
   pause_.WakeAll();
-  if (copy_link_ != nullptr) copy_link_->stream->Close();
-  if (link_ != nullptr) link_->stream->Close();
+  if (copy_link_ != nullptr) copy_link_->Interrupt();
+  if (link_ != nullptr) link_->Interrupt();
   while (link_ != nullptr) ended_.Wait(Instant::Never());
   status_ = LinkStatus();
 }
@@ -80,16 +87,17 @@ void ReplicaLink::RunOnce(uint64_t generation, Course* course) {
   std::unique_ptr<env::Stream> stream = Connect();
   if (stream == nullptr || Stopped(generation)) return;
   // Registered until it is closed and silent: Stop waits for that.
-  Link link(node_.env(), std::move(stream), received_bytes_);
+  PrimaryConnection link(node_.env(), std::move(stream), received_bytes_);
   link_ = &link;
   link_generation_ = generation;
   Serve(link, course);
-  CloseLink(link);
+  link.Close();
   if (course->stream_since != Instant::Never()) {
     host_.ResetPrimarySession(
         DbIndex{0});  // a MULTI that stays open would take the cluster's orders
     owner_.OnLinkUp(false);
   }
+  acks_.SetConnection(nullptr);
   link_ = nullptr;
   ended_.WakeAll();
 }
@@ -120,14 +128,9 @@ std::unique_ptr<env::Stream> ReplicaLink::ConnectBesideLink() {
   return std::move(*made).value_or(nullptr);
 }
 
-void ReplicaLink::CloseLink(Link& link) {
-  link.stream->Close();
-  link.output.AwaitEnd();
-}
-
 bool ReplicaLink::Drop() {
   if (link_ == nullptr) return false;
-  link_->stream->Close();
+  link_->Interrupt();
   return true;
 }
 
@@ -146,8 +149,8 @@ void ReplicaLink::RetrySoon() {
 
 // ---- handshake ----
 
-void ReplicaLink::Serve(Link& link, Course* course) {
-  link.reader.SetSilenceMax(Duration::Seconds(options().repl_timeout));
+void ReplicaLink::Serve(PrimaryConnection& link, Course* course) {
+  link.reader().SetSilenceMax(Duration::Seconds(options().repl_timeout));
   status_.state = LinkState::kHandshake;
   using Verdict = Handshake::Verdict;
   const Handshake::Action action = Talk(link, Handshake(Facts()));
@@ -168,7 +171,7 @@ void ReplicaLink::Serve(Link& link, Course* course) {
       log().Notice("Primary does not support PSYNC or is in error state (reply: {}); using SYNC",
                    action.text);
       course->copied = true;
-      if (!Send(link, "SYNC\r\n") || !LoadCopy(link, "", 0)) return;
+      if (!link.Send("SYNC\r\n") || !LoadCopy(link, "", 0)) return;
       break;
     case Verdict::kLater:
       log().Notice("Primary is currently unable to PSYNC but should be in the future: {}",
@@ -186,7 +189,7 @@ bool ReplicaLink::Resume(const std::string& primary_id) {
   if (told_terms_ && told_id_ != primary_id) return false;
   if (told_terms_) stream_.SetTerms(*told_terms_);
   log().Notice("Successful partial resynchronization with primary.");
-  if (progress_.in_transaction()) NORN_COVER("resume_in_transaction");
+  if (applier_.in_transaction()) NORN_COVER("resume_in_transaction");
   const bool new_id = stream_.AdoptContinue(primary_id);
   if (new_id) {
     log().Notice("Primary replication ID changed to {}", primary_id);
@@ -229,13 +232,13 @@ HandshakeFacts ReplicaLink::Facts() {
   return facts;
 }
 
-Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
+Handshake::Action ReplicaLink::Talk(PrimaryConnection& link, Handshake handshake) {
   Handshake::Action action = handshake.Begin();
   bool answered = false;
   // A primary that is starting may not answer yet, and its host may fail meanwhile.
   constexpr Duration kFirstReplyMax = Duration::Seconds(10);
   const Duration silence_max = Duration::Seconds(options().repl_timeout);
-  link.reader.SetSilenceMax(std::min(silence_max, kFirstReplyMax));
+  link.reader().SetSilenceMax(std::min(silence_max, kFirstReplyMax));
   for (;;) {
     if (action.verdict == Handshake::Verdict::kSend && handshake.needs_login()) {
       if (const auto why = LogInAs(link, NodeCredentials(options()))) {
@@ -246,14 +249,14 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
       }
       if (!LearnTerms(link)) return {Handshake::Verdict::kFailed, "the connection was lost", -1};
     }
-    if (action.verdict == Handshake::Verdict::kSend && !Send(link, action.text)) {
+    if (action.verdict == Handshake::Verdict::kSend && !link.Send(action.text)) {
       return {Handshake::Verdict::kFailed, "the connection was lost", -1};
     }
-    link.awaits_reply_since = Now();
-    const std::optional<std::string> line = link.reader.ReadLine();
-    link.awaits_reply_since = Instant::Never();
-    if (!line) return {Handshake::Verdict::kFailed, link.reader.error(), -1};
-    link.reader.SetSilenceMax(silence_max);
+    awaits_reply_since_ = Now();
+    const std::optional<std::string> line = link.reader().ReadLine();
+    awaits_reply_since_ = Instant::Never();
+    if (!line) return {Handshake::Verdict::kFailed, link.reader().error(), -1};
+    link.reader().SetSilenceMax(silence_max);
     status_.last_io = Now();
     action = handshake.OnLine(*line);
     const bool goes_on =
@@ -266,22 +269,11 @@ Handshake::Action ReplicaLink::Talk(Link& link, Handshake handshake) {
   }
 }
 
-std::optional<std::string> ReplicaLink::LogInAs(Link& link, Credentials credentials) {
+std::optional<std::string> ReplicaLink::LogInAs(PrimaryConnection& link, Credentials credentials) {
   Login login{
       .credentials = std::move(credentials), .node = expected_, .kind = LinkKind::kReplication};
   if (login.node) login.node->ip = status_.host;
-  const auto exchange = [&](std::span<const std::string_view> args) -> std::optional<Reply> {
-    if (!Send(link, RespCommand({args.begin(), args.end()}))) return std::nullopt;
-    std::optional<std::string> line = link.reader.ReadLine();
-    const bool bulk = line && line->starts_with('$');
-    if (bulk) line = link.reader.ReadLine();
-    if (!line) return std::nullopt;
-    Reply reply;
-    reply.type = !bulk && line->starts_with('-') ? ReplyType::kError : ReplyType::kSimple;
-    reply.text = line->substr(bulk || line->empty() ? 0 : 1);
-    return reply;
-  };
-  const absl::Status status = LogIn(login, exchange);
+  const absl::Status status = link.LogIn(login);
   if (status.ok()) return std::nullopt;
   if (absl::IsUnauthenticated(status)) {
     return fmt::format("Unable to AUTH to PRIMARY: -{}", MessageOf(status));
@@ -289,30 +281,231 @@ std::optional<std::string> ReplicaLink::LogInAs(Link& link, Credentials credenti
   if (!absl::IsUnavailable(status)) {
     return fmt::format("at {}:{}, {}", status_.host, status_.port, MessageOf(status));
   }
-  return link.reader.error().empty() ? "the connection was lost" : link.reader.error();
+  return link.reader().error().empty() ? "the connection was lost" : link.reader().error();
 }
 
-bool ReplicaLink::LearnUpstream(Link& link) {
+bool ReplicaLink::LearnUpstream(PrimaryConnection& link) {
   if (!on_upstream_ || !expected_ || &link != link_) return true;
-  if (!Send(link, RespCommand({"REPLCONF", "UPSTREAM", "?"}))) return false;
-  const std::optional<std::string> line = link.reader.ReadLine();
+  if (!link.Send(RespCommand({"REPLCONF", "UPSTREAM", "?"}))) return false;
+  const std::optional<std::string> line = link.reader().ReadLine();
   // An earlier release copies no outside server.
   if (line && line->starts_with("-ERR Unrecognized REPLCONF option")) return on_upstream_("");
   return line && line->starts_with('+') && on_upstream_(std::string_view(*line).substr(1));
 }
 
 // A full sync carries the term history, and the stream does not.
-bool ReplicaLink::LearnTerms(Link& link) {
+bool ReplicaLink::LearnTerms(PrimaryConnection& link) {
   told_terms_.reset();
   if (!expected_) return true;
-  if (!Send(link, RespCommand({"REPLCONF", "TERMS", "?"}))) return false;
-  const std::optional<std::string> line = link.reader.ReadLine();
+  if (!link.Send(RespCommand({"REPLCONF", "TERMS", "?"}))) return false;
+  const std::optional<std::string> line = link.reader().ReadLine();
   if (!line) return false;
   // Earlier releases and other servers refuse it.
   if (!line->starts_with('+') || line->size() < kReplicationIdChars + 2) return true;
   told_id_ = line->substr(1, kReplicationIdChars);
   told_terms_ = TermHistory::Parse(std::string_view(*line).substr(kReplicationIdChars + 2));
   return true;
+}
+
+// ---- full sync ----
+
+// Counts what is read, for INFO and the log.
+class ReplicaLink::WatchedSource : public persist::ByteSource {
+ public:
+  WatchedSource(CopySource source, ReplicaLink& link)
+      : source_(std::move(source)), link_(link), begun_(link.Now()), said_(begun_) {
+    link_.status_.transfer_total_bytes = source_.total_bytes();
+    link_.status_.transfer_read_bytes = 0;
+  }
+
+  absl::StatusOr<size_t> Read(std::span<char> buf) override {
+    auto read = source_.Read(buf);
+    const Instant now = link_.Now();
+    link_.status_.transfer_read_bytes = source_.read_bytes();
+    link_.status_.last_io = now;
+    if (now - said_ >= kProgressEvery) {
+      said_ = now;
+      link_.log().Notice("PRIMARY <-> REPLICA sync: {}", Progress(now));
+    }
+    return read;
+  }
+
+  std::string Progress(Instant now) const {
+    return DescribeTransfer(source_.read_bytes(), source_.total_bytes(), now - begun_);
+  }
+
+ private:
+  CopySource source_;
+  ReplicaLink& link_;
+  Instant begun_;
+  Instant said_;
+};
+
+bool ReplicaLink::LoadCopy(PrimaryConnection& link, std::string primary_id, StreamOffset offset) {
+  log().Notice("Full resync from primary: {}:{}", primary_id, offset);
+  return LoadFrom(link, primary_id, offset, -1);
+}
+
+bool ReplicaLink::LoadFrom(PrimaryConnection& link, const std::string& primary_id,
+                           StreamOffset offset, int64_t stream_db) {
+  status_.state = LinkState::kTransfer;
+  std::optional<std::string> header;
+  do {
+    header = link.reader().ReadLine();
+    status_.last_io = Now();
+  } while (header && header->empty());
+  if (!header) {
+    log().Warning("I/O error reading the copy's header from PRIMARY: {}", link.reader().error());
+    return false;
+  }
+  auto source = CopySource::FromHeader(link.reader(), *header);
+  if (!source.ok()) {
+    log().Warning("Bad protocol from PRIMARY: {}", MessageOf(source.status()));
+    return false;
+  }
+  WatchedSource watched(*std::move(source), *this);
+  const auto at_swap = [&](const LoadedSnapshot& loaded) {
+    owner_.OnHistoryChanged();
+    if (on_copy_) on_copy_(loaded);
+    const int64_t db = stream_db >= 0 ? stream_db : std::max<int64_t>(loaded.stream_db, 0);
+    const DbIndex selected{static_cast<uint32_t>(db)};
+    if (NORN_PLANTED("B45") && &link == copy_link_) {
+      return stream_.AdoptFullCopy(stream_.lineage().id(), stream_.offset(), selected);
+    }
+    stream_.AdoptFullCopy(primary_id, offset, selected);
+    sync_.OnOtherData();
+  };
+  if (NORN_PLANTED("emptied-early")) {
+    const std::string_view words[] = {"FLUSHALL"};
+    const StreamCommand flush[] = {{.words = words}};
+    host_.Apply(flush);
+  }
+  const auto loaded = host_.LoadSnapshot(watched, at_swap);
+  if (!loaded.ok()) {
+    NORN_COVER("copy_not_loaded");
+    log().Warning("Failed trying to load the PRIMARY synchronization DB, the old data stays{}: {}",
+                  node_.replication_host().data_dropped() ? " on disk only" : "",
+                  MessageOf(loaded.status()));
+    // A type that this node lacks, or too many databases: the next copy would cost the primary as much, and fail alike.
+    if (absl::IsUnimplemented(loaded.status()) || persist::IsLackOfDatabases(loaded.status())) {
+      status_.error = fmt::format("the copy: {}", MessageOf(loaded.status()));
+      waits_for_order_ = true;
+      log().Warning(
+          "No copy of this primary can be read here as long as it holds that: the link stays down "
+          "until REPLICAOF (in a cluster CLUSTER REPLICATE) names the primary again.");
+    }
+    return false;
+  }
+  host_.OnLineageChanged();
+  log().Notice("PRIMARY <-> REPLICA sync: finished with success, {} keys, {}", loaded->keys,
+               watched.Progress(Now()));
+  return true;
+}
+
+// Valkey's dual channel sync: the snapshot comes over a connection of its own, while the stream is buffered here.
+bool ReplicaLink::LoadDualChannel(PrimaryConnection& link) {
+  log().Notice("The primary sends the snapshot over a separate connection");
+  std::unique_ptr<env::Stream> transport = ConnectBesideLink();
+  if (transport == nullptr) return false;
+  PrimaryConnection copy(node_.env(), std::move(transport), received_bytes_);
+  copy.reader().SetSilenceMax(Duration::Seconds(options().repl_timeout));
+  copy_link_ = &copy;
+  std::string line;
+  bool ok = OpenCopyChannel(copy, &line);
+  // "$ENDOFF:<offset> <id> <db> <client>"
+  std::vector<std::string> words;
+  if (ok) {
+    words.resize(4);
+    size_t at = std::string_view("$ENDOFF:").size();
+    for (std::string& word : words) {
+      const size_t blank = std::min(line.find(' ', at), line.size());
+      word = line.substr(at, blank - at);
+      at = std::min(blank + 1, line.size());
+    }
+  }
+  const auto offset = ok ? ParseInt64(words[0]) : std::nullopt;
+  const auto db = ok ? ParseInt64(words[2]) : std::nullopt;
+  ok = offset && db && words[1].size() == kReplicationIdChars;
+  ok = ok && link.AskForStream(words[3], words[1], *offset);
+  if (ok) {
+    bool gathering = true;
+    bool gathered = false;
+    SpawnFiber(node_.env().executor(), [this, &link, &gathering, &gathered] {
+      GatherStream(link, gathering);
+      gathered = true;
+      ended_.WakeAll();
+    });
+    ok = LoadFrom(copy, words[1], *offset, *db);
+    gathering = false;
+    while (!gathered) ended_.Wait(Instant::Never());
+    status_.stream_buffer_bytes = 0;
+  }
+  copy.Close();
+  copy_link_ = nullptr;
+  return ok;
+}
+
+// The stream that arrives while the copy is loaded is read into the main reader's input. What is beyond the hard limit of a
+// replica's output buffer stays at the primary, which has limits of its own (Valkey: the same limit).
+void ReplicaLink::GatherStream(PrimaryConnection& link, const bool& gathering) {
+  bool full = false;
+  while (gathering) {
+    size_t limit = options().client_output_buffer_limit[config::kReplicaClient].hard_bytes;
+    if (const BudgetView& budget = node_.state(0).budget; budget.on()) {
+      limit = std::min<size_t>(limit == 0 ? SIZE_MAX : limit, budget.allowance_bytes / 2);
+    }
+    const size_t held = link.reader().input().size();
+    status_.stream_buffer_bytes = held;
+    status_.stream_buffer_peak_bytes = std::max(status_.stream_buffer_peak_bytes, held);
+    const bool was_full = std::exchange(full, limit > 0 && held >= limit);
+    if (full && !was_full) {
+      NORN_COVER("copy_stream_held_back");
+      log().Notice(
+          "Pausing the replication stream: {} bytes are buffered until the snapshot is loaded",
+          held);
+    }
+    if (full) {
+      ended_.Wait(Now() + kGatherTurn);
+    } else if (!link.reader().Poll(kGatherTurn)) {
+      return;
+    }
+  }
+}
+
+bool ReplicaLink::OpenCopyChannel(PrimaryConnection& copy, std::string* end_offset_line) {
+  Credentials credentials = NodeCredentials(options());
+  if (NORN_PLANTED("channel-user")) credentials.user.clear();
+  if (const std::optional<std::string> why = LogInAs(copy, std::move(credentials))) {
+    log().Warning("The snapshot connection is not used: {}", *why);
+    return false;
+  }
+  std::vector<std::vector<std::string>> commands;
+  commands.push_back({"REPLCONF", "capa", "eof", "rdb-only", "1", "rdb-channel", "1",
+                      "listening-port", std::to_string(Facts().listening_port)});
+  // Told on this connection too: the primary chooses the copy's format by it (B47).
+  if (!NORN_PLANTED("B47")) {
+    commands.push_back({"REPLCONF", "version", std::string(kReplicaVersion)});
+  }
+  for (size_t i = 0; i < commands.size(); ++i) {
+    if (!copy.Send(RespCommand(commands[i]))) return false;
+    const auto reply = copy.reader().ReadLine();
+    if (!reply) return false;
+    const bool version = commands[i][1] == "version";
+    if (reply->starts_with('-') && !version) {
+      log().Warning("The primary refused the snapshot connection: {}", *reply);
+      return false;
+    }
+  }
+  if (!copy.Send(RespCommand({"SYNC"}))) return false;
+  status_.state = LinkState::kTransfer;
+  for (;;) {
+    const auto line = copy.reader().ReadLine();
+    if (!line) return false;
+    status_.last_io = Now();
+    if (line->empty()) continue;
+    *end_offset_line = *line;
+    return line->starts_with("$ENDOFF:");
+  }
 }
 
 // ---- the stream ----
@@ -322,37 +515,30 @@ void ReplicaLink::SetPaused(bool paused) {
   pause_.WakeAll();
 }
 
-void ReplicaLink::ApplyStream(Link& link, Course* course) {
-  const DbIndex db = stream_.stream_db().value_or(DbIndex{0});
-  host_.ResetPrimarySession(db);
-  progress_ = StreamProgress(db);
-  uncounted_.Release();
+void ReplicaLink::ApplyStream(PrimaryConnection& link, Course* course) {
+  applier_.BeginStream();
+  acks_.SetConnection(&link);
   status_.state = LinkState::kConnected;
   status_.read_offset = stream_.offset();
   status_.last_io = Now();
   status_.error.clear();
   course->stream_since = Now();
   owner_.OnLinkUp(true);
-  ++streams_;
-  logged_offset_ = stream_.offset();
-  safe_offset_ = -1;
-  load_ = ApplyLoad(Now());
-  SendAck(link);
-  if (sync_.on()) Acknowledge();
+  acks_.BeginStream();
   RespParser parser;
   CommandBatch batch;
-  ByteBuffer& input = link.reader.input();
+  ByteBuffer& input = link.reader().input();
   constexpr Knob kCommandsAtOnce("link-batch-commands", 4096);
   const ParseLimits limits{.bulk_bytes_max = int64_t{1} << 40, .arrays_only = true};
   for (Instant applied_at = Now();;) {
     while (paused_ && !Stopped(link_generation_)) pause_.Wait(Instant::Never());
-    load_.NoteWait(Now() - applied_at);
+    acks_.load().NoteWait(Now() - applied_at);
     batch.Clear();
     size_t consumed = 0;
     const auto outcome =
         parser.Parse(input.view(), limits, kCommandsAtOnce.value(), batch, &consumed);
     if (!batch.commands.empty() && !AwaitMemory(batch, consumed)) return;
-    if (!batch.commands.empty() && !ApplyAroundCommits(batch, input.view().substr(0, consumed))) {
+    if (!batch.commands.empty() && !ApplyBatch(batch, input.view().substr(0, consumed))) {
       return;
     }
     if (batch.commands.empty() && consumed > 0) return LeaveDamagedStream("empty commands");
@@ -360,7 +546,7 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
     if (node_.state(0).budget.tight) ReleaseLongBuffers(input, consumed);
     if (outcome == RespParser::Outcome::kError) return LeaveDamagedStream(parser.error());
     applied_at = Now();
-    if (load_.EndBatch(applied_at)) Acknowledge();
+    if (acks_.load().EndBatch(applied_at)) acks_.Acknowledge();
     // While it catches up, clients, the journal and the memory budget need their turns on this executor.
     constexpr size_t kLongBatchBytes = size_t{16} * 1024;
     if (consumed >= kLongBatchBytes) {
@@ -368,19 +554,19 @@ void ReplicaLink::ApplyStream(Link& link, Course* course) {
       applied_at = Now();
     }
     if (outcome == RespParser::Outcome::kFull) continue;
-    link.reader.SetSilenceMax(Duration::Seconds(options().repl_timeout));
+    link.reader().SetSilenceMax(Duration::Seconds(options().repl_timeout));
     const size_t before = input.size();
-    if (!link.reader.Fill()) break;
-    status_.last_io = link.reader.last_io();
+    if (!link.reader().Fill()) break;
+    status_.last_io = link.reader().last_io();
     status_.read_offset += static_cast<StreamOffset>(input.size() - before);
   }
-  log().Warning("Connection with primary lost: {}", link.reader.error());
+  log().Warning("Connection with primary lost: {}", link.reader().error());
 }
 
 // After a long command both buffers would keep several times its size.
 void ReplicaLink::ReleaseLongBuffers(ByteBuffer& input, size_t consumed_bytes) {
   const size_t kept_bytes = node_.state(0).budget.budget_bytes / 8;
-  if (uncounted_.empty()) uncounted_.Release(kept_bytes);
+  applier_.ShrinkBuffer(kept_bytes);
   if (consumed_bytes == 0 || input.capacity() <= kept_bytes || input.size() > kept_bytes / 2)
     return;
   ByteBuffer fitting;
@@ -412,7 +598,7 @@ bool ReplicaLink::AwaitMemory(const CommandBatch& batch, size_t batch_bytes) {
     for (; must_wait() && !Stopped(link_generation_); RefreshBudget(state))
       pause_.Wait(Now() + Duration::Millis(2));
     CountMemoryWait(state, began);
-    load_.NoteWait(Now() - began);
+    acks_.load().NoteWait(Now() - began);
     if (Stopped(link_generation_)) return false;
   }
   if (!grows || !state.budget.exhausted) return true;
@@ -439,101 +625,11 @@ void ReplicaLink::LeaveHistory() {
   owner_.OnDataMissed();
 }
 
-bool ReplicaLink::ApplyAroundCommits(const CommandBatch& batch, std::string_view raw) {
-  std::span<const ParsedCommand> rest = batch.commands;
-  size_t bytes = 0;
-  for (size_t at = 0; sync_.enabled() && at < rest.size();) {
-    const ParsedCommand& parsed = rest[at];
-    const std::optional<StreamOffset> commit =
-        ReadCommit({&batch.words[parsed.first_word], parsed.word_count});
-    if (!commit) {
-      bytes += parsed.request_bytes;
-      ++at;
-      continue;
-    }
-    if (at > 0 && !ApplyBatch(batch, rest.first(at), raw.substr(0, bytes))) return false;
-    sync_.OnCommit(*commit);
-    status_.read_offset -= static_cast<StreamOffset>(parsed.request_bytes);
-    raw.remove_prefix(bytes + parsed.request_bytes);
-    rest = rest.subspan(at + 1);
-    at = bytes = 0;
-  }
-  return raw.empty() || ApplyBatch(batch, rest, raw);
-}
-
-bool ReplicaLink::ApplyBatch(const CommandBatch& batch, std::span<const ParsedCommand> part,
-                             std::string_view raw) {
-  std::vector<StreamCommand> commands;
-  commands.reserve(part.size());
-  size_t counted = 0;
-  bool wants_ack = false;
-  std::optional<MissedWrite> missed;
-  const StreamOffset begin = stream_.offset() + static_cast<StreamOffset>(uncounted_.size());
-  for (const ParsedCommand& parsed : part) {
-    const std::span<const std::string_view> words(&batch.words[parsed.first_word],
-                                                  parsed.word_count);
-    MissedWrite why;
-    const bool known = Judge(words, &why);
-    if (!known && !NORN_PLANTED("B42-missed")) {
-      missed = std::move(why);
-      break;  // what stands before it, and before its MULTI, is applied and counts
-    }
-    counted += parsed.request_bytes;
-    progress_.OnCommand(words, parsed.request_bytes);
-    if (IsGetAck(words)) {
-      wants_ack = true;
-    } else if (known) {
-      commands.push_back({words, parsed.request_bytes});
-      if (sync_.enabled()) sync_.Mark(words, begin + static_cast<StreamOffset>(counted));
-    }
-  }
-  if (!missed && counted != raw.size()) {
-    LeaveDamagedStream("unexpected bytes between commands");
-    return false;
-  }
-  if (!commands.empty()) {
-    const Instant began = Now();
-    const Duration write_time = node_.state(0).write_time;
-    const std::optional<MissedWrite> failed = host_.Apply(commands);
-    load_.NoteApply(Now() - began, node_.state(0).write_time - write_time);
-    if (failed && !NORN_PLANTED("B42-missed")) {
-      Miss(*failed);  // before anything parks: a snapshot now must not say the old history
-      return false;
-    }
-  }
-  uncounted_.Append(raw.substr(0, counted));
-  const size_t applied = progress_.applied_bytes();
-  if (applied > 0) {
-    stream_.AppendFromPrimary(uncounted_.view().substr(0, applied), progress_.applied_db());
-    uncounted_.Consume(applied);
-    progress_.TakeApplied();
-    node_.replication_host().OnStreamApplied();
-  }
-  if (missed) {
-    Miss(*missed);
-    return false;
-  }
-  if (wants_ack || sync_.on()) Acknowledge();
-  return true;
-}
-
-bool ReplicaLink::Judge(std::span<const std::string_view> words, MissedWrite* missed) {
-  const Resolved resolved = node_.state(0).names.Resolve(words);
-  if (resolved.spec != nullptr && !resolved.unknown_subcommand) {
-    if (!resolved.spec->Has(kSelectsDb) || words.size() != 2) return true;
-    const std::optional<int64_t> db = ParseInt64(words[1]);
-    if (!db || *db < options().databases) return true;
-    *missed = {.command = fmt::format("SELECT {}", *db),
-               .reason = fmt::format("this node has {} databases", options().databases),
-               .lasting = true};
-    return false;
-  }
-  constexpr size_t kShownBytesMax = 64;
-  const std::string why = persist::WhyForeignWrite(words);
-  *missed = {.command = QuoteWord(words[0].substr(0, kShownBytesMax)),
-             .reason = why.empty() ? "this node has no such command" : why,
-             .lasting = true};
-  return false;
+bool ReplicaLink::ApplyBatch(const CommandBatch& batch, std::string_view raw) {
+  const BatchApplier::Result result = applier_.Apply(batch, raw);
+  if (result.damaged) LeaveDamagedStream("unexpected bytes between commands");
+  if (result.missed) Miss(*result.missed);
+  return result.ok();
 }
 
 void ReplicaLink::Miss(const MissedWrite& missed) {
@@ -565,72 +661,12 @@ void ReplicaLink::Miss(const MissedWrite& missed) {
 
 void ReplicaLink::Tick() {
   if (link_ == nullptr) return;
-  if (status_.state == LinkState::kConnected) {
-    if (acknowledging_) SendAck(*link_);  // a disk that is stuck is no dead link
-    Acknowledge();
-  }
+  acks_.Tick();
   // So that a primary does not take a replica that loads for a dead one.
-  if (status_.state == LinkState::kTransfer && copy_link_ == nullptr) Send(*link_, "\n");
+  if (status_.state == LinkState::kTransfer && copy_link_ == nullptr) link_->Send("\n");
   // A host that has restarted resets the connection only when it receives something.
-  const bool waits = link_ != nullptr && link_->awaits_reply_since <= Now() - Duration::Seconds(1);
-  if (waits) Send(*link_, "\n");
-}
-
-void ReplicaLink::ReportRebuilt() {
-  if (!told_rebuilding_ || link_ == nullptr || status_.state != LinkState::kConnected) return;
-  if (!node_.state(0).indexes->Rebuilding()) Acknowledge();
-}
-
-void ReplicaLink::AskCommit(StreamOffset offset) {
-  if (link_ == nullptr || status_.state != LinkState::kConnected) return;
-  Send(*link_, RespCommand({"REPLCONF", "GETCOMMIT", std::to_string(offset)}));
-}
-
-void ReplicaLink::Acknowledge() {
-  // Clients wait for a synchronous replica. With no disk to wait for, it answers before it applies the next batch.
-  if (sync_.on() && !acknowledging_ && !options().appendonly && !sync_.data_id().needs_log()) {
-    logged_offset_ = safe_offset_ = stream_.offset();
-    return SendAck(*link_);
-  }
-  ack_due_ = true;
-  if (std::exchange(acknowledging_, true)) return;
-  SpawnFiber(node_.env().executor(), [this] {
-    while (std::exchange(ack_due_, false)) {
-      const uint64_t stream = streams_;
-      const StreamOffset offset = stream_.offset();
-      node_.AwaitAnswerable();
-      const bool safe = sync_.on() && sync_.data_id().AwaitSafe();
-      if (link_ == nullptr || status_.state != LinkState::kConnected || streams_ != stream)
-        continue;
-      logged_offset_ = offset;
-      if (safe) safe_offset_ = offset;
-      if (NORN_PLANTED("sync-ack-unsynced")) safe_offset_ = safe ? stream_.offset() : safe_offset_;
-      SendAck(*link_);
-      if (safe || !sync_.on()) continue;
-      // The log is being rewritten after a copy, and the in-sync set waits for that.
-      constexpr Duration kLogLook = Duration::Millis(50);
-      node_.env().executor().Park(Now() + kLogLook);
-      ack_due_ = true;
-    }
-    acknowledging_ = false;
-  });
-}
-
-void ReplicaLink::SendAck(Link& link) {
-  Ack ack{.applied = logged_offset_, .on_disk = host_.LogSyncedOffset()};
-  ack.rebuilding = told_rebuilding_ = node_.state(0).indexes->Rebuilding();
-  const bool is_outside = !expected_ && node_.state(0).single_server;
-  if (!is_outside) sync_.Sign(ack, safe_offset_);
-  const bool stands = expected_ ? options().cluster_replica_no_failover != config::NoFailover::kYes
-                                : options().replica_priority != 0;
-  if (stands) ack.report = load_.IsLimited(Now()) ? ApplyReport::kLimited : ApplyReport::kKeepsUp;
-  Send(link, AckCommand(ack));
-}
-
-bool ReplicaLink::Send(Link& link, std::string_view bytes) {
-  ByteBuffer buffer;
-  buffer.Append(bytes);
-  return link.output.Send(buffer);
+  const bool waits = link_ != nullptr && awaits_reply_since_ <= Now() - Duration::Seconds(1);
+  if (waits) link_->Send("\n");
 }
 
 }  // namespace norn::net

@@ -20,9 +20,11 @@
 #include "engine/replication/replica.h"
 #include "engine/replication/throttle.h"
 #include "net/peer/login.h"
+#include "net/replication/ack_sender.h"
+#include "net/replication/batch_applier.h"
 #include "net/replication/link_reader.h"
+#include "net/replication/primary_connection.h"
 #include "net/replication/sync_replication.h"
-#include "net/wire/output.h"
 #include "net/wire/resp_parser.h"
 #include "net/wire/tls_endpoint.h"
 
@@ -74,7 +76,7 @@ class ReplicaLink {
   // While paused, the link stays up and begins no batch of commands. Never parks.
   void SetPaused(bool paused);
   // Counts how often a link began to apply the stream.
-  uint64_t streams() const { return streams_; }
+  uint64_t streams() const { return acks_.streams(); }
   // Ends, with the last command of the stream applied and counted. Parks. Idempotent.
   void Stop();
 
@@ -88,28 +90,18 @@ class ReplicaLink {
 
   const LinkStatus& status() const { return status_; }
   // What this link has acknowledged for the in-sync set; -1: nothing.
-  StreamOffset safe_offset() const { return safe_offset_; }
+  StreamOffset safe_offset() const { return acks_.safe_offset(); }
   // Copies and streams of all primaries.
   uint64_t received_bytes() const { return received_bytes_; }
   void ResetReceivedBytes() { received_bytes_ = 0; }
   // Once a second: acknowledges, or tells a primary whose copy is being loaded that we live.
   void Tick();
   // Tells the primary soon after the search indexes can answer again, so that it accepts FAILOVER.
-  void ReportRebuilt();
+  void ReportRebuilt() { acks_.ReportRebuilt(); }
   // Sends GETCOMMIT (sync_replication.h), if the stream is being applied. Never parks.
-  void AskCommit(StreamOffset offset);
+  void AskCommit(StreamOffset offset) { acks_.AskCommit(offset); }
 
  private:
-  struct Link {
-    Link(env::Env& env, std::unique_ptr<env::Stream> transport, uint64_t& received_bytes)
-        : stream(std::move(transport)),
-          reader(env.clock(), *stream, received_bytes),
-          output(env.executor(), *stream) {}
-    std::unique_ptr<env::Stream> stream;
-    LinkReader reader;
-    Output output;
-    Instant awaits_reply_since = Instant::Never();  // in the handshake
-  };
   // What a link went through, for the reconnect policy.
   struct Course {
     bool copied = false;
@@ -124,26 +116,24 @@ class ReplicaLink {
   // Both return null if that failed, or Stop was called meanwhile.
   std::unique_ptr<env::Stream> Connect();
   std::unique_ptr<env::Stream> ConnectBesideLink();
-  void CloseLink(Link& link);
-  void Serve(Link& link, Course* course);
+  void Serve(PrimaryConnection& link, Course* course);
   // What the target of FAILOVER said. False: the link has to begin anew.
   bool JudgeFailover(const Handshake::Action& action, Course* course);
   HandshakeFacts Facts();
-  Handshake::Action Talk(Link& link, Handshake handshake);
+  Handshake::Action Talk(PrimaryConnection& link, Handshake handshake);
   // Returns why no data may be taken from the server.
-  std::optional<std::string> LogInAs(Link& link, Credentials credentials);
-  bool LearnUpstream(Link& link);
-  bool LearnTerms(Link& link);
+  std::optional<std::string> LogInAs(PrimaryConnection& link, Credentials credentials);
+  bool LearnUpstream(PrimaryConnection& link);
+  bool LearnTerms(PrimaryConnection& link);
   // False: the primary has begun a term since LearnTerms.
   bool Resume(const std::string& primary_id);
-  bool LoadCopy(Link& link, std::string primary_id, StreamOffset offset);
-  bool LoadDualChannel(Link& link);
-  void GatherStream(Link& link, const bool& gathering);
-  bool OpenCopyChannel(Link& copy, std::string* end_offset_line);
-  bool LoadFrom(Link& link, const std::string& primary_id, StreamOffset offset, int64_t stream_db);
-  bool AskForStream(Link& link, std::string_view copy_client, const std::string& id,
-                    StreamOffset offset);
-  void ApplyStream(Link& link, Course* course);
+  bool LoadCopy(PrimaryConnection& link, std::string primary_id, StreamOffset offset);
+  bool LoadDualChannel(PrimaryConnection& link);
+  void GatherStream(PrimaryConnection& link, const bool& gathering);
+  bool OpenCopyChannel(PrimaryConnection& copy, std::string* end_offset_line);
+  bool LoadFrom(PrimaryConnection& link, const std::string& primary_id, StreamOffset offset,
+                int64_t stream_db);
+  void ApplyStream(PrimaryConnection& link, Course* course);
   // Parks while memory is being freed; the primary holds the stream meanwhile. Returns false if the link must end.
   bool AwaitMemory(const CommandBatch& batch, size_t batch_bytes);
   void ReleaseLongBuffers(ByteBuffer& input, size_t consumed_bytes);
@@ -151,17 +141,9 @@ class ReplicaLink {
   void LeaveDamagedStream(std::string_view why);
   // The data here is no longer a state of the primary's, and only a full copy makes it one again.
   void LeaveHistory();
-  // Applies the commands between the COMMITs, which are not part of the stream.
-  bool ApplyAroundCommits(const CommandBatch& batch, std::string_view raw);
-  bool ApplyBatch(const CommandBatch& batch, std::span<const ParsedCommand> part,
-                  std::string_view raw);
-  // Whether this node can run a command of the stream; else `missed` says why not.
-  bool Judge(std::span<const std::string_view> words, MissedWrite* missed);
+  // Returns false if the link must end.
+  bool ApplyBatch(const CommandBatch& batch, std::string_view raw);
   void Miss(const MissedWrite& missed);
-  bool Send(Link& link, std::string_view bytes);
-  // Tells the primary how far this node is, once its own log has that too: what WAIT counts outlives a killed process here.
-  void Acknowledge();
-  void SendAck(Link& link);
   bool Stopped(uint64_t generation) const { return generation != generation_; }
   Instant Now() { return node_.env().clock().Now(); }
   env::Logger& log() { return node_.state(0).log; }
@@ -185,24 +167,18 @@ class ReplicaLink {
   uint64_t generation_ = 0;
   uint64_t link_generation_ = 0;  // in which the main link was made
   uint64_t received_bytes_ = 0;
-  uint64_t unbudgeted_bytes_ = 0;  // of the stream, since the memory budget was last read
-  bool failover_ = false;          // the next PSYNC asks the target to take over
-  Link* link_ = nullptr;           // the main one, while there is one
-  Link* copy_link_ = nullptr;      // the copy's own, in a dual channel sync
+  uint64_t unbudgeted_bytes_ = 0;           // of the stream, since the memory budget was last read
+  bool failover_ = false;                   // the next PSYNC asks the target to take over
+  PrimaryConnection* link_ = nullptr;       // the main one, while there is one
+  PrimaryConnection* copy_link_ = nullptr;  // the copy's own, in a dual channel sync
   WaitQueue pause_;
   WaitQueue ended_;
   ReconnectPolicy policy_;
   MissedWritePolicy missed_policy_;
   bool waits_for_order_ = false;
-  StreamProgress progress_{DbIndex{0}};
-  ApplyLoad load_{Instant()};
-  uint64_t streams_ = 0;  // begun
-  StreamOffset logged_offset_ = 0;
-  StreamOffset safe_offset_ = -1;  // for the in-sync set (D1 of data_id.h)
-  bool ack_due_ = false;
-  bool told_rebuilding_ = false;  // in the last acknowledgement
-  bool acknowledging_ = false;    // a fiber waits for the log
-  ByteBuffer uncounted_;          // bytes of the stream behind the last point that counts
+  Instant awaits_reply_since_ = Instant::Never();  // in the handshake
+  AckSender acks_{node_, host_, stream_, sync_, expected_};
+  BatchApplier applier_{node_, host_, stream_, sync_, acks_, status_};
 };
 
 }  // namespace norn::net

@@ -1,27 +1,28 @@
 #include "net/replication/replication.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
+#include "engine/command/status_control.h"
 #include "engine/fiber/spawn.h"
-#include "engine/session/watched_wait.h"
 #include "engine/shard/index_service.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/suspended_ack_wait.h"
+#include "net/replication/ack_wait_call.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {
 namespace {
 
 constexpr Duration kTick = Duration::Millis(100);
-constexpr int32_t kVersion8 = 8 << 16;
 
 // When the node ends, for what was not sent: how long at most, and how long while no replica takes any of it.
 constexpr Duration kFarewell = Duration::Seconds(1);
@@ -46,63 +47,6 @@ bool IsHeld(const ExecutorState& state) {
 // An executor with no more clients leaves them their fibers in WAIT, which is faster.
 constexpr size_t kClientsWithFibersMax = 16;
 
-// A client in WAIT or WAITAOF.
-class AckWaitCall final : public SuspendedAckWait {
- public:
-  // Unregisters the waiter and returns its counts. Runs on executor 0.
-  using Leave = std::function<AckCounts(AckWaits::Waiter&)>;
-
-  AckWaitCall(env::Executor& executor, Session& session, Leave leave)
-      : executor_(executor), session_(session), leave_(std::move(leave)) {}
-
-  AckWaits::Waiter& waiter() { return waiter_; }
-  // Follows the waiter's registration. `sink` is null unless the command is suspended.
-  void Begin(Instant deadline, ReplySink* sink) {
-    deadline_ = deadline;
-    sink_ = sink;
-    session_.blocked = true;
-    session_.blocked_call = this;
-  }
-
-  bool on_disk() const override { return waiter_.wanted.on_disk; }
-  Instant DueAt() const override { return end_ ? Instant::Past() : deadline_; }
-  void Unblock(End end) override {
-    if (end_) return;
-    end_ = end;
-    if (fiber_) return executor_.Wake(*fiber_);
-    if (sink_ != nullptr) sink_->WakeSuspended();
-  }
-  AckCounts Finish() override {
-    fiber_ = executor_.Self();
-    WaitWatched(session_, [this] {
-      while (!end_ && executor_.Park(deadline_) == env::ParkResult::kWoken) {
-      }
-    });
-    end_ = end_.value_or(End::kTimeout);
-    session_.blocked = false;
-    session_.blocked_call = nullptr;
-    AckCounts counts;
-    // Through a post even at executor 0: a wake that is under way comes before it.
-    OnExecutor(executor_, 0, [&] { counts = leave_(waiter_); });
-    if (end_ == End::kError) counts.error = kUnblockedByClient;
-    if (end_ == End::kRoleChange) {
-      counts.error = kUnblockedByRole;
-      session_.close_after_reply |= !session_.endpoint.routed;
-    }
-    return counts;
-  }
-
- private:
-  env::Executor& executor_;
-  Session& session_;
-  const Leave leave_;
-  AckWaits::Waiter waiter_;
-  Instant deadline_ = Instant::Never();
-  ReplySink* sink_ = nullptr;
-  std::optional<env::FiberId> fiber_;
-  std::optional<End> end_;
-};
-
 }  // namespace
 
 Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
@@ -122,7 +66,9 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
       max_lag_s_(node.state(0).options().min_replicas_max_lag),
       following_(node.executor_count(), 0),
       role_turn_(node.env().executor()),
-      acked_(node.env().executor()) {
+      orders_(
+          node, stream_, sync_, feeds_, [this] { return primary_host_.empty(); },
+          [this] { RequestAcks(); }) {
   stream_.SetWake([this] { WakeFeedsSoon(); });
   node.replication_host().SetDropHooks(
       {.may_drop = [this] { return !changing_role_ && (may_drop_ == nullptr || may_drop_()); },
@@ -184,7 +130,7 @@ void Replication::WakeFeedsSoon() {
 // ---- feeds ----
 
 Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request) {
-  if (failover_ != FailoverState::kNone) {
+  if (failover_.active()) {
     return {false, "-NOMASTERLINK Can't SYNC while failing over\r\n"};
   }
   if (!primary_host_.empty() && !link_up_) {
@@ -226,7 +172,7 @@ void Replication::OnAck(ClientId id, const Ack& ack) {
   }
   sync_.OnAck(id, ack);
   waits_.Check(host_.LogSyncedOffset());
-  acked_.WakeAll();
+  orders_.OnAck();
 }
 
 void Replication::UpdateThrottle(Instant now) {
@@ -256,6 +202,210 @@ std::string Replication::TakeOver(const std::string& id) {
   const std::string reply = keeper_ != nullptr ? keeper_->Order("", 0, "failover request")
                                                : ChangeRole("", 0, "failover request");
   return reply.starts_with('-') ? reply + "\r\n" : "";
+}
+
+// ---- roles ----
+
+std::string Replication::ReplicaOf(const std::string& host, int64_t port, std::string_view who) {
+  std::string reply;
+  OnFiberAtZero(node_.env().executor(), [&] {
+    if (host.empty() && node_.replication_host().data_dropped()) {
+      reply = fmt::format("-{}", kDataDropped);
+      return;
+    }
+    if (keeper_ != nullptr) {
+      reply = keeper_->Order(host, port, who);
+      return;
+    }
+    reply = failover_.active() ? std::string("-ERR REPLICAOF not allowed while failing over.")
+                               : ChangeRole(host, port, who);
+  });
+  return reply;
+}
+
+void Replication::SetRoleKeeper(RoleKeeper& keeper) {
+  keeper_ = &keeper;
+  link_.SetUpstreamListener([&keeper](std::string_view text) { return keeper.Learn(text); });
+}
+
+std::string Replication::FollowOutside(const std::string& host, int64_t port,
+                                       std::string_view who) {
+  link_.ExpectNoMember();
+  return ChangeRole(host, port, who);
+}
+
+void Replication::SuspendLink() {
+  while (changing_role_) role_turn_.Wait(Instant::Never());
+  if (primary_host_.empty() || link_suspended_) return;
+  changing_role_ = true;
+  link_.Stop();
+  link_suspended_ = true;
+  changing_role_ = false;
+  role_turn_.WakeAll();
+}
+
+std::string Replication::ChangeRole(const std::string& host, int64_t port, std::string_view who) {
+  while (changing_role_) role_turn_.Wait(Instant::Never());
+  if (host == primary_host_ && (host.empty() || port == primary_port_)) {
+    if (host.empty()) return "+OK";
+    if (std::exchange(link_suspended_, false)) {
+      link_.Follow(host, port, false);
+      return "+OK";
+    }
+    if (link_.TryAgain()) {
+      state().log.Notice("REPLICAOF {}:{}: reconnecting (user request from '{}')", host, port, who);
+      return "+OK";
+    }
+    state().log.Notice(
+        "REPLICAOF would result into synchronization with the primary we are already connected "
+        "with. No operation performed.");
+    return "+OK Already connected to specified master";
+  }
+  changing_role_ = true;
+  link_suspended_ = false;
+  if (host.empty()) {
+    BecomePrimary();
+    state().log.Notice("PRIMARY MODE enabled ({})",
+                       who == kCluster ? "after a cluster failover or reset"
+                                       : fmt::format("user request from '{}'", who));
+  } else {
+    BecomeReplica(host, port, false);
+    state().log.Notice("REPLICAOF {}:{} enabled (user request from '{}')", host, port, who);
+  }
+  changing_role_ = false;
+  role_turn_.WakeAll();
+  return "+OK";
+}
+
+void Replication::BecomeReplica(const std::string& host, int64_t port, bool failover) {
+  const bool was_primary = primary_host_.empty();
+
+  current_at_ = LastCurrent();
+  if (!was_primary) link_.Stop();
+  primary_host_ = host;
+  primary_port_ = port;
+  link_up_ = synced_ = false;
+  RefreshGates();  // writes that ran before are in the stream when it returns
+  while (setting_gates_) role_turn_.Wait(Instant::Never());
+  if (was_primary) {
+    waits_.EndAll();
+    // Replicas stay: they may go on from here, if this node can resume at its primary.
+    stream_.Demote();
+    host_.OnLineageChanged();
+  }
+  node_.NoteReplicaOf({.host = host, .port = port});
+  link_.Follow(host, port, failover);
+}
+
+void Replication::BecomePrimary() {
+  if (!link_.status().error.empty() && state().log.Wants(env::LogLevel::kWarning)) {
+    LogUserData(node_, env::LogLevel::kWarning,
+                "Promoted to primary without all data of the old primary: " + link_.status().error);
+  }
+  link_.Stop();
+  node_.replication_host().AbandonDroppedData();
+  primary_host_.clear();
+  primary_port_ = 0;
+  link_up_ = false;
+  NoteDataIsCurrent();
+  stream_.Promote();
+  listeners_.on_promoted();
+  sync_.OnPromoted();
+  host_.SetJournaling(true);
+  // They may resume, and learn the new id by it.
+  feeds_.DropAll();
+  stream_.replicas().RestartEmptyTime(Now());
+  host_.OnLineageChanged();
+  RefreshGates();
+  while (setting_gates_) role_turn_.Wait(Instant::Never());
+  if (!NORN_PLANTED("B50-role")) node_.NoteReplicaOf({});
+}
+
+void Replication::BeginTerm(std::string_view shard, const TermEntry& entry) {
+  stream_.BeginTerm(shard, entry);
+  feeds_.DropAll();
+}
+
+void Replication::OnLinkUp(bool up) {
+  link_up_ = up;
+  synced_ |= up;
+
+  if (up) NoteDataIsCurrent();
+  RefreshGates();
+}
+
+// ---- FAILOVER ----
+
+std::string Replication::Failover(const FailoverRequest& request) {
+  std::string reply;
+  OnFiberAtZero(node_.env().executor(), [&] { reply = BeginFailover(request); });
+  return reply;
+}
+
+std::string Replication::BeginFailover(const FailoverRequest& request) {
+  if (request.abort) {
+    if (!failover_.active()) return "-ERR No failover in progress.";
+    EndFailover("Failover manually aborted", true);
+    return "+OK";
+  }
+  if (failover_.active()) return "-ERR FAILOVER already in progress.";
+  if (!primary_host_.empty()) return "-ERR FAILOVER is not valid when server is a replica.";
+  const std::string_view refusal = failover_.Begin(request, Now());
+  if (!refusal.empty()) return std::string(refusal);
+  if (request.host.empty()) {
+    state().log.Notice("FAILOVER requested to any replica.");
+  } else {
+    state().log.Notice("FAILOVER requested to {}:{}.", request.host, request.port);
+  }
+  host_.HoldWrites(true);
+  // As a rule nothing takes long. Else the failover's steps wait.
+  if (host_.AwaitWrites(Now() + Duration::Millis(10))) RequestAcks();
+  return "+OK";
+}
+
+void Replication::StepFailover(Instant now) {
+  if (!failover_.waits_for_sync() || changing_role_) return;
+  if (failover_.HasExpired(now)) {
+    return EndFailover("Replica never caught up before timeout", true);
+  }
+  // What a script writes reaches the stream when it is over: until then a replica that has all of the stream has not all. Nor is a
+  // script cut by FORCE.
+  const bool settled = host_.AwaitWrites(Instant::Past()) || NORN_PLANTED("unseen-event");
+  if (!settled || !failover_.waits_for_sync() || changing_role_) return;
+  RequestAcks();
+  using Kind = CoordinatedFailover::Decision::Kind;
+  const CoordinatedFailover::Decision decision = failover_.Step(stream_.offset(), now);
+  if (decision.kind == Kind::kWait) return;
+  if (decision.kind == Kind::kAbort) return EndFailover(decision.why, true);
+  const FailoverRequest& target = failover_.request();
+  state().log.Notice("Failover target {}:{} {}, failing over.", target.host, target.port,
+                     decision.why);
+  changing_role_ = true;
+  BecomeReplica(target.host, target.port, true);
+  changing_role_ = false;
+  role_turn_.WakeAll();
+}
+
+void Replication::OnFailoverAnswer(std::string_view refusal) {
+  if (!failover_.in_progress()) return;
+  if (refusal.empty()) return EndFailover("", false);
+  // Becoming a primary again ends the link whose fiber calls this.
+  SpawnFiber(node_.env().executor(), [this, why = std::string(refusal)] {
+    if (failover_.in_progress()) EndFailover(why, true);
+  });
+}
+
+void Replication::EndFailover(std::string_view why, bool aborted) {
+  if (aborted) {
+    const std::string& host = failover_.request().host;
+    state().log.Notice("FAILOVER to {} aborted: {}", host.empty() ? "any replica" : host, why);
+  }
+  const bool in_progress = failover_.in_progress();
+  failover_.End();
+  if (aborted && in_progress) ChangeRole("", 0, "failover aborted");
+  RefreshGates();  // the writes that were held are sent on
+  while (setting_gates_) role_turn_.Wait(Instant::Never());
+  host_.HoldWrites(false);
 }
 
 // ---- time ----
@@ -291,8 +441,7 @@ void Replication::EverySecond(Instant now) {
   link_.Tick();
   feeds_.SendKeepAlives();
   const bool pinging = primary_host_.empty() && stream_.active() && !IsHeld(state()) &&
-                       !finishing_ && failover_ == FailoverState::kNone &&
-                       !stream_.replicas().empty();
+                       !finishing_ && !failover_.active() && !stream_.replicas().empty();
   if (pinging && seconds_ % options.repl_ping_replica_period == 0) stream_.AppendPing();
   const Duration ttl = Duration::Seconds(options.repl_backlog_ttl);
   // A backlog that was restored from a snapshot has been without replicas only since the start.
@@ -315,8 +464,8 @@ void Replication::RequestAcks() {
 
 // Valkey: clients wait while a replica is taking over. Here they may read meanwhile, what they read is the same at both ends.
 std::string Replication::RedirectTarget() {
-  const bool leads = !primary_host_.empty() && failover_ != FailoverState::kInProgress &&
-                     !state().options().cluster_enabled;
+  const bool leads =
+      !primary_host_.empty() && !failover_.in_progress() && !state().options().cluster_enabled;
   return leads ? fmt::format("{}:{}", primary_host_, primary_port_) : std::string();
 }
 
@@ -339,80 +488,9 @@ void Replication::RefreshGates() {
   role_turn_.WakeAll();
 }
 
-// ---- orders for replicas ----
-
 void Replication::RunAsOrder(std::span<const StreamCommand> commands) {
   if (!primary_host_.empty()) node_.NoteUnreplicatedChange();
   host_.Apply(commands);
-}
-
-void Replication::AppendOrder(std::span<const std::string_view> words) {
-  ByteBuffer order;
-  AppendCommand(&order, words);
-  stream_.Append(stream_.stream_db().value_or(DbIndex{0}), order.view());
-}
-
-std::set<uint64_t> Replication::OnlineReplicas() const {
-  std::set<uint64_t> online;
-  for (const auto& [id, replica] : stream_.replicas().all()) {
-    if (replica.state == ReplicaState::kOnline) online.insert(id);
-  }
-  return online;
-}
-
-Replication::Told Replication::TellReplicas(std::span<const std::string_view> words,
-                                            Duration timeout) {
-  const Instant deadline = timeout == Duration() ? Instant::Never() : Now() + timeout;
-  for (;;) {
-    const std::set<uint64_t> online = OnlineReplicas();
-    const Told told = TellOnline(words, timeout);
-    if (told == Told::kAllLeft && sync_.enabled()) return Told::kTooLate;
-    if (!primary_host_.empty() || Missed(told)) return told;
-    if (!sync_.AwaitCommitted(deadline)) return Told::kTooLate;
-    // A member that linked meanwhile may have acknowledged a full copy, which holds no orders.
-    if (!sync_.enabled() || std::ranges::includes(online, OnlineReplicas())) return told;
-    if (Now() >= deadline) return Told::kTooLate;
-  }
-}
-
-Replication::Told Replication::TellOnline(std::span<const std::string_view> words,
-                                          Duration timeout) {
-  // Redis and Valkey 7 would refuse it.
-  std::set<uint64_t> told = OnlineReplicas();
-  if (!primary_host_.empty()) return Told::kNobodyThere;
-  const auto present = [this](uint64_t id) { return stream_.replicas().Find(ClientId{id}); };
-  // A controller moves slots while a zone is down. A replica that has failed would make each move pause writes, and then fail.
-  const config::Options& options = state().options();
-  if (options.elastic_shards.on()) {
-    const Duration silence =
-        std::max(Duration::Millis(options.cluster_node_timeout), Duration::Seconds(2));
-    std::erase_if(told, [&](uint64_t id) { return Now() - present(id)->last_ack > silence; });
-  }
-  const size_t online = told.size();
-  std::erase_if(told, [&](uint64_t id) { return present(id)->facts.version < kVersion8; });
-  // Who is away hears it when it resumes.
-  if (!told.empty() || online == 0) AppendOrder(words);
-  if (told.empty()) return Told::kNobodyThere;
-  const StreamOffset end = stream_.offset();
-  RequestAcks();
-  const Instant deadline = timeout == Duration() ? Instant::Never() : Now() + timeout;
-  while (true) {
-    // Who has left cannot answer. Who stays has it, and with it the better history when the shard elects.
-    std::erase_if(told, [&](uint64_t id) { return present(id) == nullptr; });
-    const bool all =
-        std::ranges::all_of(told, [&](uint64_t id) { return present(id)->acked >= end; });
-    if (all) return told.empty() ? Told::kAllLeft : Told::kAll;
-    const bool late = acked_.Wait(std::min(deadline, Now() + kTick)) == env::ParkResult::kDeadline;
-    if (!primary_host_.empty()) return Told::kTooLate;
-    if (late && Now() >= deadline) break;
-  }
-  for (const uint64_t id : told) {
-    const Replica* replica = present(id);
-    if (replica == nullptr || replica->acked >= end) continue;
-    state().log.Warning("Replica {} did not acknowledge within {} ms: it is at offset {} of {}",
-                        feeds_.Describe(ClientId{id}), timeout.millis(), replica->acked, end);
-  }
-  return Told::kTooLate;
 }
 
 // ---- what commands ask ----
@@ -493,7 +571,7 @@ ReplicationView Replication::ViewHere() {
   }
   view.info += stream_.replicas().InfoLines(now);
   view.info += fmt::format("replicas_waiting_psync:{}\r\nmaster_failover_state:{}\r\n",
-                           feeds_.waiting_for_main_channel(), FailoverName());
+                           feeds_.waiting_for_main_channel(), failover_.StateName());
   view.info += stream_.InfoLines();
   view.info +=
       fmt::format("repl_throttle_threads:{:.2f}\r\n", node_.write_throttle().limit().value_or(0));

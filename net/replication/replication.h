@@ -11,16 +11,18 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include <utility>
 #include "engine/command/replication_control.h"
 #include "engine/node/node.h"
 #include "engine/replication/host.h"
 #include "engine/replication/primary.h"
 #include "net/replication/ack_waits.h"
+#include "net/replication/coordinated_failover.h"
 #include "net/replication/feed_directory.h"
 #include "net/replication/replica_link.h"
+#include "net/replication/replica_orders.h"
 #include "net/replication/sync_replication.h"
 
 namespace norn::net {
@@ -137,16 +139,14 @@ class Replication : public ReplicationControl, private LinkOwner {
   void ThrottleForMove(double threads) { throttle_.LimitForMove(threads, Now()); }
   void HoldWrites(bool on) { host_.HoldWrites(on); }
   bool AwaitWrites(Instant deadline) { return host_.AwaitWrites(deadline); }
-  // Puts a command that changes no keys into the stream, for replicas of Valkey 8's level or later, and parks until each of
-  // those that are online now has it. `timeout` zero: however long that takes. With synchronous replication it is also committed.
-  enum class Told : uint8_t { kAll, kNobodyThere, kAllLeft, kTooLate };
-  // Tells whether a replica that was online may lack it.
-  static bool Missed(Told told) { return told == Told::kAllLeft || told == Told::kTooLate; }
-  Told TellReplicas(std::span<const std::string_view> words, Duration timeout);
-  // The same without waiting.
-  void AppendOrder(std::span<const std::string_view> words);
-  // Replicas that get the stream, by client.
-  std::set<uint64_t> OnlineReplicas() const;
+  // See ReplicaOrders.
+  using Told = ReplicaOrders::Told;
+  static bool Missed(Told told) { return ReplicaOrders::Missed(told); }
+  Told TellReplicas(std::span<const std::string_view> words, Duration timeout) {
+    return orders_.Tell(words, timeout);
+  }
+  void AppendOrder(std::span<const std::string_view> words) { orders_.Append(words); }
+  std::set<uint64_t> OnlineReplicas() const { return orders_.OnlineReplicas(); }
   // Runs commands that no client sent, as a primary's stream would. Parks.
   void RunAsOrder(std::span<const StreamCommand> commands);
 
@@ -165,7 +165,6 @@ class Replication : public ReplicationControl, private LinkOwner {
 
  private:
   static constexpr std::string_view kCluster = "the cluster";
-  enum class FailoverState : uint8_t { kNone, kWaitForSync, kInProgress };
 
   // ---- LinkOwner ----
   void OnLinkUp(bool up) override;
@@ -179,7 +178,6 @@ class Replication : public ReplicationControl, private LinkOwner {
   void WakeFeedsSoon();
   void RequestAcks();
   void UpdateThrottle(Instant now);
-  Told TellOnline(std::span<const std::string_view> words, Duration timeout);
   void RefreshGates();
   std::string RedirectTarget();
   // Role changes, one at a time. Park.
@@ -192,7 +190,6 @@ class Replication : public ReplicationControl, private LinkOwner {
   void StepFailover(Instant now);
   void EndFailover(std::string_view why, bool aborted);
   ReplicationView ViewHere();
-  std::string_view FailoverName() const;
   ExecutorState& state() { return node_.state(0); }
   Instant Now() { return node_.env().clock().Now(); }
 
@@ -227,15 +224,12 @@ class Replication : public ReplicationControl, private LinkOwner {
   // A shutdown has begun to write the final files. Replicas can resume only at their offset, so the stream stands still.
   bool finishing_ = false;
   WaitQueue role_turn_;
-  WaitQueue acked_;
+  ReplicaOrders orders_;
   StreamOffset acks_requested_at_ = -1;
   int64_t seconds_ = 0;
   Instant current_at_ = Instant::Past();  // the data here was a primary's, or fresh from one
   Instant next_second_;
-
-  FailoverState failover_ = FailoverState::kNone;
-  FailoverRequest failover_request_;
-  Instant failover_deadline_ = Instant::Never();
+  CoordinatedFailover failover_{stream_.replicas()};
 };
 
 }  // namespace norn::net

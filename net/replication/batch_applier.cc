@@ -1,0 +1,118 @@
+#include "net/replication/batch_applier.h"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/base/number.h"
+#include "engine/base/words.h"
+#include "engine/persist/foreign_types.h"
+
+namespace norn::net {
+
+void BatchApplier::BeginStream() {
+  const DbIndex db = stream_.stream_db().value_or(DbIndex{0});
+  host_.ResetPrimarySession(db);
+  progress_ = StreamProgress(db);
+  uncounted_.Release();
+}
+
+void BatchApplier::ShrinkBuffer(size_t kept_bytes) {
+  if (uncounted_.empty()) uncounted_.Release(kept_bytes);
+}
+
+BatchApplier::Result BatchApplier::Apply(const CommandBatch& batch, std::string_view raw) {
+  std::span<const ParsedCommand> rest = batch.commands;
+  size_t bytes = 0;
+  for (size_t at = 0; sync_.enabled() && at < rest.size();) {
+    const ParsedCommand& parsed = rest[at];
+    const std::optional<StreamOffset> commit =
+        ReadCommit({&batch.words[parsed.first_word], parsed.word_count});
+    if (!commit) {
+      bytes += parsed.request_bytes;
+      ++at;
+      continue;
+    }
+    if (at > 0) {
+      Result result = ApplyPart(batch, rest.first(at), raw.substr(0, bytes));
+      if (!result.ok()) return result;
+    }
+    sync_.OnCommit(*commit);
+    status_.read_offset -= static_cast<StreamOffset>(parsed.request_bytes);
+    raw.remove_prefix(bytes + parsed.request_bytes);
+    rest = rest.subspan(at + 1);
+    at = bytes = 0;
+  }
+  return raw.empty() ? Result() : ApplyPart(batch, rest, raw);
+}
+
+BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
+                                             std::span<const ParsedCommand> part,
+                                             std::string_view raw) {
+  std::vector<StreamCommand> commands;
+  commands.reserve(part.size());
+  size_t counted = 0;
+  bool wants_ack = false;
+  std::optional<MissedWrite> missed;
+  const StreamOffset begin = stream_.offset() + static_cast<StreamOffset>(uncounted_.size());
+  for (const ParsedCommand& parsed : part) {
+    const std::span<const std::string_view> words(&batch.words[parsed.first_word],
+                                                  parsed.word_count);
+    MissedWrite why;
+    const bool known = CanRun(words, &why);
+    if (!known) {
+      missed = std::move(why);
+      break;  // what stands before it, and before its MULTI, is applied and counts
+    }
+    counted += parsed.request_bytes;
+    progress_.OnCommand(words, parsed.request_bytes);
+    if (IsGetAck(words)) {
+      wants_ack = true;
+    } else {
+      commands.push_back({words, parsed.request_bytes});
+      if (sync_.enabled()) sync_.Mark(words, begin + static_cast<StreamOffset>(counted));
+    }
+  }
+  if (!missed && counted != raw.size()) return {.damaged = true};
+  if (!commands.empty()) {
+    const Instant began = Now();
+    const Duration write_time = node_.state(0).write_time;
+    std::optional<MissedWrite> failed = host_.Apply(commands);
+    acks_.load().NoteApply(Now() - began, node_.state(0).write_time - write_time);
+    if (failed) return {.missed = std::move(failed)};
+  }
+  uncounted_.Append(raw.substr(0, counted));
+  const size_t applied = progress_.applied_bytes();
+  if (applied > 0) {
+    stream_.AppendFromPrimary(uncounted_.view().substr(0, applied), progress_.applied_db());
+    uncounted_.Consume(applied);
+    progress_.TakeApplied();
+    node_.replication_host().OnStreamApplied();
+  }
+  if (missed) return {.missed = std::move(missed)};
+  if (wants_ack || sync_.on()) acks_.Acknowledge();
+  return {};
+}
+
+bool BatchApplier::CanRun(std::span<const std::string_view> words, MissedWrite* missed) {
+  const Resolved resolved = node_.state(0).names.Resolve(words);
+  if (resolved.spec != nullptr && !resolved.unknown_subcommand) {
+    if (!resolved.spec->Has(kSelectsDb) || words.size() != 2) return true;
+    const std::optional<int64_t> db = ParseInt64(words[1]);
+    if (!db || *db < options().databases) return true;
+    *missed = {.command = fmt::format("SELECT {}", *db),
+               .reason = fmt::format("this node has {} databases", options().databases),
+               .lasting = true};
+    return false;
+  }
+  constexpr size_t kShownBytesMax = 64;
+  const std::string why = persist::WhyForeignWrite(words);
+  *missed = {.command = QuoteWord(words[0].substr(0, kShownBytesMax)),
+             .reason = why.empty() ? "this node has no such command" : why,
+             .lasting = true};
+  return false;
+}
+
+}  // namespace norn::net

@@ -1,0 +1,65 @@
+#pragma once
+// Applies batches of commands from the primary, appends their bytes to this node's own stream, and has them acknowledged. The offset
+// advances only by whole transactions.
+//
+// One fiber of executor 0.
+
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "engine/base/byte_buffer.h"
+#include "engine/node/node.h"
+#include "engine/replication/host.h"
+#include "engine/replication/missed_write.h"
+#include "engine/replication/primary.h"
+#include "engine/replication/replica.h"
+#include "net/replication/ack_sender.h"
+#include "net/replication/sync_replication.h"
+#include "net/wire/resp_parser.h"
+
+namespace norn::net {
+
+class BatchApplier {
+ public:
+  struct Result {
+    bool damaged = false;  // there are bytes between the commands
+    std::optional<MissedWrite> missed = {};
+
+    bool ok() const { return !damaged && !missed; }
+  };
+
+  // Subtracts COMMITs, which are not part of the stream, from `status.read_offset`. All arguments outlive this.
+  BatchApplier(Node& node, ReplicationHost& host, PrimaryStream& stream, SyncReplication& sync,
+               AckSender& acks, LinkStatus& status)
+      : node_(node), host_(host), stream_(stream), sync_(sync), acks_(acks), status_(status) {}
+
+  // Discards an unfinished transaction: the next batch begins at the stream's offset.
+  void BeginStream();
+  // `raw` has the bytes that `batch` was parsed from. Parks. After a failure the data is no state of the primary's: the caller must
+  // leave the primary's history before it parks, or a snapshot could name that history.
+  Result Apply(const CommandBatch& batch, std::string_view raw);
+  bool in_transaction() const { return progress_.in_transaction(); }
+  // Frees the buffer if it is empty and larger than that.
+  void ShrinkBuffer(size_t kept_bytes);
+
+ private:
+  // Applies the commands between two COMMITs.
+  Result ApplyPart(const CommandBatch& batch, std::span<const ParsedCommand> part,
+                   std::string_view raw);
+  // Tells whether this node can run a command; if not, `missed` says why.
+  bool CanRun(std::span<const std::string_view> words, MissedWrite* missed);
+  Instant Now() { return node_.env().clock().Now(); }
+  const config::Options& options() { return node_.state(0).options(); }
+
+  Node& node_;
+  ReplicationHost& host_;
+  PrimaryStream& stream_;
+  SyncReplication& sync_;
+  AckSender& acks_;
+  LinkStatus& status_;
+  StreamProgress progress_{DbIndex{0}};
+  ByteBuffer uncounted_;  // received after the stream's offset
+};
+
+}  // namespace norn::net
