@@ -1,6 +1,9 @@
 // The source's side of slot migrations: a fiber for each.
 
+#include "net/migration/slot_export.h"
+
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>
@@ -12,10 +15,14 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
+#include "engine/keyspace/effect_log.h"
 #include "engine/node/writes/event_barrier.h"
 #include "engine/shard/gather.h"
-#include "net/migration/slot_export.h"
-#include "net/peer/login.h"
+#include "engine/shard/script_home.h"
+#include "engine/shard/token_set.h"
+#include "net/migration/move_durability.h"
+#include "net/migration/slot_fit.h"
+#include "net/replication/library_copy.h"
 
 namespace norn::net {
 
@@ -28,12 +35,10 @@ using cluster::SlotSet;
 
 namespace {
 
-constexpr Knob kPieceBytes("move-piece-bytes", 64 * 1024);
-constexpr Knob kPartBytes("move-part-bytes", 256 * 1024);
+constexpr Knob kQueuedBytesMax("move-queue-bytes", 1024 * 1024);
 constexpr Duration kAskEvery = Duration::Millis(100);
 constexpr Duration kTakeMax = Duration::Seconds(5);
 constexpr Duration kAskMax = Duration::Seconds(1);
-constexpr Duration kLoginMax = Duration::Seconds(2);
 constexpr Duration kTellMax = Duration::Seconds(2);
 constexpr Duration kReportAfter = Duration::Seconds(1);
 constexpr Duration kReportEvery = Duration::Seconds(5);
@@ -51,26 +56,30 @@ bool IsOfOwnShard(const cluster::Topology& view, const NodeId& target) {
 
 }  // namespace
 
+// Slots that were given up earlier need no copy.
+SlotExports::Export::Export(SlotExport initial, MigrationContext& context, TlsEndpoint& tls)
+    : machine(std::move(initial)),
+      copier(context.node, queue, machine.granted() ? SlotSet() : machine.row().slots),
+      link(context, tls, machine) {}
+
 SlotExports::SlotExports(MigrationContext& context, TlsEndpoint& tls)
     : context_(context), tls_(tls) {
   context.node.state(0).memory->buffers().holders.emplace_back(
       [this](std::vector<HeldBuffer>* held) { ListHeld(held); });
 }
 
-// A held value costs no memory while it waits. From the grant on, nothing is queued and nothing can be aborted.
+// From the grant on, nothing is queued and nothing can be aborted.
 void SlotExports::ListHeld(std::vector<HeldBuffer>* held) {
   for (const std::unique_ptr<Export>& job : exports_) {
-    if (job->pieces.empty() || job->machine.granted()) continue;
-    uint64_t bytes = 0;
-    for (const Piece& piece : job->pieces) bytes += piece.bytes.size();
+    if (job->queue.empty() || job->machine.granted()) continue;
     const auto release = [&machine = job->machine]() -> std::string {
       if (machine.row().ended() || machine.next() == SlotExport::Step::kWithdraw) return "";
       machine.Abort("the target is too far behind the writes for the memory budget", false);
       return "slot migration " + machine.row().name;
     };
-    held->push_back({.bytes = bytes,
+    held->push_back({.bytes = job->queue.CommandBytes(),
                      .reader = "migration " + job->machine.row().name,
-                     .taken_bytes = job->taken_bytes,
+                     .taken_bytes = job->link.taken_bytes(),
                      .holds_values = true,
                      .release = release});
   }
@@ -78,10 +87,8 @@ void SlotExports::ListHeld(std::vector<HeldBuffer>* held) {
 
 SlotExports::Export& SlotExports::Begin(SlotExport machine) {
   machine.row().created_unix_s = machine.row().updated_unix_s = context_.UnixSeconds();
-  exports_.push_front(std::make_unique<Export>(std::move(machine), context_.node.env().executor()));
+  exports_.push_front(std::make_unique<Export>(std::move(machine), context_, tls_));
   Export* const job = exports_.front().get();
-  // What was given up before this life began has no copy to be made.
-  if (!job->machine.granted()) job->uncopied = job->machine.row().slots;
   job->report_at = context_.Now() + kReportAfter;
   SpawnFiber(context_.node.env().executor(), [this, job] { RunExport(*job); });
   return *job;
@@ -111,11 +118,10 @@ void SlotExports::RunExport(Export& job) {
   if (job.holds && !context_.ended) Release(job);
   if (context_.ended) return;
   context_.CountEnded(row);
-  job.client.Close();
-  const std::deque<Piece> unsent = std::exchange(job.pieces, {});
-  job.queued_bytes = 0;
+  job.link.Close();
+  const std::deque<ExportQueue::Piece> unsent = job.queue.TakeAll();
   context_.log().Notice("Slot migration {}: {}; {} bytes sent{}{}", row.name,
-                        cluster::MigrationStateName(row.state), job.sent_bytes,
+                        cluster::MigrationStateName(row.state), job.link.sent_bytes(),
                         row.message.empty() ? "" : ": ", row.message);
   context_.list.WatchJournal();
   context_.list.TrimLog();
@@ -171,50 +177,16 @@ std::string SlotExports::WhyLost(Export& job) {
   return {};
 }
 
-// ---- talking ----
-
-bool SlotExports::Connect(Export& job, const ClusterNode& node) {
-  if (job.client.connected() && job.connected_to == node.id) return true;
-  job.client.Close();
-  const NodeId id = node.id;
-  const std::optional<PeerNode> peer = context_.peers.Find(id.view());
-  if (!peer) return false;
-  Login login{.credentials = NodeCredentials(context_.options()),
-              .kind = LinkKind::kSlots,
-              .durable = context_.options().target_sync_replicas != 0};
-  if (NORN_PLANTED("migration-user")) login.credentials.user.clear();
-  auto client = DialPeer(tls_, context_.peers, *peer, std::move(login), context_.Now() + kLoginMax);
-  if (client.ok()) {
-    job.client = *std::move(client);
-    job.connected_to = id;
-    return true;
-  }
-  if (absl::IsUnavailable(client.status())) return false;
-  job.login_error = MessageOf(client.status());
-  if (absl::IsUnauthenticated(client.status())) {
-    job.login_error =
-        fmt::format("the target refuses AUTH: {} (primaryuser, primaryauth)", job.login_error);
-  }
-  context_.peers.Warn(
-      fmt::format("Slot migration {}: {}", job.machine.row().name, job.login_error));
-  return false;
-}
-
-// nullopt: nobody knows whether it was heard.
-std::optional<Reply> SlotExports::Request(Export& job, const ClusterNode* node, Words words,
-                                          Duration timeout) {
-  if (node == nullptr || !Connect(job, *node)) return std::nullopt;
-  return AskPeer(job.client, words, context_.Now() + timeout);
-}
-
 void SlotExports::Establish(Export& job) {
-  if (const std::string why = WhyNoRoom(job); !why.empty()) return job.machine.Abort(why, false);
   const MigrationRow& row = job.machine.row();
+  const std::string why = WhySlotsDoNotFit(context_, row, job.link);
+  if (!why.empty()) return job.machine.Abort(why, false);
   std::vector<std::string> room;
   std::vector<std::string_view> words = SlotOrder("ESTABLISH", row.slots, row.name, room);
   words.insert(words.begin() + 4, row.source.view());
-  const auto reply = Request(job, context_.member()->view().Find(row.target), words, kTakeMax);
-  if (!reply && !job.login_error.empty()) return job.machine.Abort(job.login_error, false);
+  const auto reply = job.link.RequestTarget(words, kTakeMax);
+  if (!reply && !job.link.login_error().empty())
+    return job.machine.Abort(job.link.login_error(), false);
   if (!reply) return job.machine.Abort("the target cannot be reached", false);
   if (reply->IsError()) {
     return job.machine.Abort(fmt::format("the target refuses: {}", reply->text), false);
@@ -225,94 +197,31 @@ void SlotExports::Establish(Export& job) {
 
 // ---- the copy and the stream ----
 
-// Whole commands; each message selects its databases itself.
-std::string SlotExports::ComposeMessage(Export& job) {
-  ByteBuffer out;
-  std::optional<DbIndex> selected;
-  while (!job.pieces.empty() && job.pieces.front().value == nullptr &&
-         out.size() < job.lag.message_bytes()) {
-    const Piece& piece = job.pieces.front();
-    if (selected != piece.db) {
-      const Int64Text number(piece.db.value);
-      const std::string_view select[] = {"SELECT", number.view()};
-      AppendCommand(&out, select);
-      selected = piece.db;
-    }
-    out.Append(piece.bytes);
-    job.queued_bytes -= piece.bytes.size();
-    job.pieces.pop_front();
-  }
-  return std::string(out.view());
+void SlotExports::CopySome(Export& job) {
+  if (job.queue.bytes() >= kQueuedBytesMax.value() || job.copier.uncopied().empty())
+    return SendSome(job);
+  job.copier.CopySome();
 }
 
 // False: it was ended by that.
 bool SlotExports::SendMessage(Export& job) {
-  if (!job.pieces.empty() && job.pieces.front().value != nullptr) return SendHeld(job);
-  const std::string message = ComposeMessage(job);
-  const uint64_t queued_before = job.queued_bytes;
+  if (job.queue.NextValue() != nullptr) return SendHeld(job);
+  const std::string message = job.queue.TakeMessage(job.lag.message_bytes());
+  const uint64_t queued_before = job.queue.bytes();
   const Instant began = context_.Now();
-  if (!SendData(job, message)) return false;
+  if (!job.link.SendData(message)) return false;
   job.lag.OnMessage({.sent_bytes = message.size(),
-                     .arrived_bytes = job.queued_bytes - queued_before,
+                     .arrived_bytes = job.queue.bytes() - queued_before,
                      .took = context_.Now() - began});
   const std::optional<double> limit = job.lag.WriteLimit();
-  if (limit && job.queued_bytes > ExportLag::kMessageBytes)
+  if (limit && job.queue.bytes() > ExportLag::kMessageBytes)
     context_.replication.ThrottleForMove(*limit);
-  return true;
-}
-
-// Returns true, and aborts the job, unless the target has taken what was sent.
-bool SlotExports::EndsBy(Export& job, const std::optional<Reply>& reply) {
-  if (reply && !reply->IsError()) return false;
-  job.machine.Abort(reply ? fmt::format("the target stopped: {}", reply->text)
-                          : "the connection to the target broke",
-                    false);
-  return true;
-}
-
-// Sends `message` and `more` as one message, which neither side then copies at once. Targets before 0.4.0 take it whole only.
-bool SlotExports::SendInParts(Export& job, ByteBuffer& message, std::string_view more) {
-  const MigrationRow& row = job.machine.row();
-  const std::string total = fmt::format("{}", message.size() + more.size());
-  size_t sent_bytes = 0;
-  while (job.takes_parts && more.size() > kPartBytes.value()) {
-    message.Append(more.substr(0, kPartBytes.value()));
-    more.remove_prefix(kPartBytes.value());
-    const std::string position = fmt::format("{}", sent_bytes);
-    const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "PART",        row.name,
-                                      position,  total,       message.view()};
-    const auto reply = Request(job, context_.member()->view().Find(row.target), words, kTakeMax);
-    if (reply && reply->IsError() && sent_bytes == 0) {
-      job.takes_parts = false;
-      break;
-    }
-    if (EndsBy(job, reply)) return false;
-    sent_bytes += message.size();
-    job.taken_bytes += message.size();
-    message.Clear();
-  }
-  message.Append(more);
-  return SendData(job, message.view(), sent_bytes);
-}
-
-// `in_parts_bytes` of the message have gone before.
-bool SlotExports::SendData(Export& job, std::string_view message, size_t in_parts_bytes) {
-  if (message.empty()) return true;
-  const MigrationRow& row = job.machine.row();
-  const std::string offset = fmt::format("{}", job.sent_bytes);
-  const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "DATA", row.name, offset, message};
-  const auto reply = Request(job, context_.member()->view().Find(row.target), words, kTakeMax);
-  if (EndsBy(job, reply)) return false;
-  job.sent_bytes += in_parts_bytes + message.size();
-  job.taken_bytes += message.size();
-  context_.totals.sent_bytes += in_parts_bytes + message.size();
-  job.machine.row().acked_unix_s = context_.UnixSeconds();
   return true;
 }
 
 void SlotExports::SendSome(Export& job) {
   if (!SendMessage(job)) return;
-  job.machine.OnSent(job.uncopied.empty(), job.queued_bytes, PauseBytesOf(job));
+  job.machine.OnSent(job.copier.uncopied().empty(), job.queue.bytes(), PauseBytesOf(job));
 }
 
 uint64_t SlotExports::PauseBytesOf(const Export& job) const {
@@ -320,7 +229,137 @@ uint64_t SlotExports::PauseBytesOf(const Export& job) const {
   return most < 0 ? UINT64_MAX : std::max(static_cast<uint64_t>(most), job.lag.pause_bytes());
 }
 
+// Sends all of the value that comes first. False: the job has ended meanwhile.
+bool SlotExports::SendHeld(Export& job) {
+  constexpr Duration kPoll = Duration::Millis(1);
+  const ExportQueue::Piece first = *job.queue.NextValue();
+  HeldValue& value = *first.value;
+  env::Executor& executor = context_.node.env().executor();
+  const auto step = job.machine.next();
+  const Int64Text number(first.db.value);
+  const std::string_view select[] = {"SELECT", number.view()};
+  bool goes_on = true;
+  TokenSet token(executor, context_.node.state(0).shards);
+  token.Collect({first.shard});
+  const auto send_piece = [&] {
+    ByteBuffer message;
+    const bool has_piece = value.piece_count() > 0;
+    const ByteBuffer piece = has_piece ? value.TakePiece() : ByteBuffer();
+    token.Release();
+    // Without a piece, a client that wants to change the value is making them.
+    if (!has_piece) executor.Park(context_.Now() + kPoll);
+    if (has_piece && piece.empty()) executor.Yield();
+    if (!piece.empty()) AppendCommand(&message, select);
+    goes_on = job.link.SendInParts(message, piece.view()) && !context_.ended;
+    if (const std::string lost = goes_on ? WhyLost(job) : ""; !lost.empty()) {
+      job.machine.Abort(lost, false);
+    }
+    goes_on = goes_on && job.machine.next() == step;
+    token.Collect({first.shard});
+    if (!goes_on) value.Abandon();
+  };
+  if (!value.writer_reads()) value.Read(send_piece);
+  while (goes_on && (!value.ended() || value.piece_count() > 0)) send_piece();
+  job.queue.PopValue();
+  return goes_on;
+}
+
+void SlotExports::Abandon(const std::deque<ExportQueue::Piece>& unsent) {
+  for (const ExportQueue::Piece& piece : unsent) {
+    if (piece.value == nullptr) continue;
+    TokenSet token(context_.node.env().executor(), context_.node.state(0).shards);
+    token.Collect({piece.shard});
+    piece.value->Abandon();
+  }
+}
+
+// Sends the function libraries before the first key, and again if they change before the slots are given up.
+void SlotExports::CopyLibraries(Export& job) {
+  constexpr Duration kListMax = Duration::Seconds(5);
+  const bool copies = job.established && !job.machine.granted() &&
+                      job.machine.next() != cluster::SlotExport::Step::kWithdraw;
+  const LibrarySet& own = context_.node.state(0).scripts->libraries();
+  if (!copies || own.libraries() == job.libraries.libraries()) return;
+  const cluster::MigrationRow& row = job.machine.row();
+  const cluster::ClusterNode* const target = context_.view().Find(row.target);
+  // A successor in this shard has later libraries than this node.
+  if (target == nullptr || target->shard == context_.view().self().shard) return;
+  const bool has_slots = target->owns_slots();
+  const LibrarySet before = std::exchange(job.libraries, own);
+  const std::string_view list[] = {"FUNCTION", "LIST", "WITHCODE"};
+  const std::optional<Reply> listed = job.link.Request(target, list, kListMax);
+  if (!listed) return void(job.link.AbortIfFailed(listed));
+  const LibraryCopy copy = LibraryCopy::Plan({.source = job.libraries,
+                                              .source_before = before,
+                                              .target_list = *listed,
+                                              .target_has_slots = has_slots});
+  if (!copy.conflicts.empty()) {
+    context_.log().Warning(
+        "Slot migration {}: the target keeps its own function libraries, which conflict with {}",
+        row.name, fmt::join(copy.conflicts, ", "));
+  }
+  if (!job.link.SendData(copy.commands.view()) || copy.sent.empty()) return;
+  context_.log().Notice("Slot migration {}: sent the function libraries {}", row.name,
+                        fmt::join(copy.sent, ", "));
+}
+
 // ---- the hand-over ----
+
+// V1 of move_durability.h. False: the job has ended meanwhile.
+bool SlotExports::AwaitTargetSaved(Export& job) {
+  // A snapshot that this node cuts meanwhile has later writes than the target's. With frequent save points there is always one.
+  constexpr int kSaveRoundsMax = 3;
+  const Persistence& persistence = context_.persistence();
+  for (int round = 0; round < kSaveRoundsMax; ++round) {
+    const uint64_t saves = persistence.saves_cut();
+    // The target's save must have all that this node's last snapshot has, so the request may not overtake what is queued. The bound
+    // allows for the SELECTs between the pieces, and ends the loop under steady writes.
+    context_.node.journal().Settle();
+    const uint64_t sent_bytes_max = job.link.sent_bytes() + 3 * job.queue.bytes();
+    while (!job.queue.empty() && job.link.sent_bytes() <= sent_bytes_max) {
+      if (!SendMessage(job)) return false;
+    }
+    if (!SendWhileTargetSaves(job)) return false;
+    if (persistence.saves_cut() == saves || !persistence.restarts_from_snapshot()) break;
+  }
+  return true;
+}
+
+// Also sends what was queued meanwhile, so that the pause stays short.
+bool SlotExports::SendWhileTargetSaves(Export& job) {
+  constexpr Duration kPollTimeout = Duration::Seconds(5);
+  constexpr Duration kSendBetweenPolls = Duration::Millis(200);
+  const cluster::MigrationRow& row = job.machine.row();
+  const auto step = job.machine.next();
+  const auto lags = [&] { return job.queue.bytes() > PauseBytesOf(job); };
+  PersistRequest request(context_, tls_, row.target, row.name);
+  for (absl::StatusOr<bool> saved = false; !*saved || lags();) {
+    if (!*saved) saved = request.Poll(kPollTimeout);
+    // An earlier release does not save.
+    if (absl::IsUnimplemented(saved.status())) {
+      if (context_.persistence().restarts_from_snapshot()) {
+        context_.log().Warning(
+            "Slot migration {}: the target cannot be asked to save: send it SAVE", row.name);
+      }
+      saved = true;
+    }
+    if (!saved.ok()) {
+      job.machine.Abort(fmt::format("the target has not saved: {}", MessageOf(saved.status())),
+                        false);
+      return false;
+    }
+    // The target drops an import whose source is silent, also while only its replicas are saving.
+    if (!*saved && job.queue.bytes() == 0 && !job.link.SendKeepAlive()) return false;
+    const Instant until = context_.Now() + kSendBetweenPolls;
+    while ((*saved ? lags() : job.queue.bytes() > 0) && context_.Now() < until) {
+      if (!SendMessage(job)) return false;
+    }
+    if (const std::string lost = WhyLost(job); !lost.empty()) job.machine.Abort(lost, false);
+    if (context_.ended || job.machine.next() != step) return false;
+    Report(job);
+  }
+  return true;
+}
 
 void SlotExports::HoldAll() {
   SlotSet held;
@@ -341,7 +380,7 @@ void SlotExports::Pause(Export& job) {
   // What the target's replicas and disk lag behind is caught up with before anybody waits.
   const MigrationRow& row = job.machine.row();
   const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "READY", row.name};
-  const auto ready = Request(job, context_.member()->view().Find(row.target), words, kTakeMax);
+  const auto ready = job.link.RequestTarget(words, kTakeMax);
   if (!ready || ready->IsError()) {
     return job.machine.Abort("the target's replicas or disk do not keep up", false);
   }
@@ -401,17 +440,17 @@ void SlotExports::Grant(Export& job) {
   context_.host.CarryOut();
   AwaitStragglers(job);
   bool sent = true;
-  while (sent && job.queued_bytes > 0) sent = SendMessage(job);
+  while (sent && job.queue.bytes() > 0) sent = SendMessage(job);
   // One that could lead this shard next would serve them, or the target lacks something: it will be told that nothing comes of it.
   if (Replication::Missed(told) || !sent) job.machine.OnAnswer(SlotExport::Answer::kNone);
 }
 
 void SlotExports::Take(Export& job) {
   const MigrationRow& row = job.machine.row();
-  const std::string end = fmt::format("{}", job.sent_bytes);
+  const std::string end = fmt::format("{}", job.link.sent_bytes());
   const std::string epoch_max = fmt::format("{}", job.epoch_max);
   const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "TAKE", row.name, end, epoch_max};
-  const auto reply = Request(job, context_.member()->view().Find(row.target), words, kTakeMax);
+  const auto reply = job.link.RequestTarget(words, kTakeMax);
   const bool taken = reply && reply->text == "TAKEN";
   // The answer may have been on its way while the target was replaced: then its successor is asked.
   const ClusterNode* const leader = LeaderFor(row.target);
@@ -455,7 +494,7 @@ std::optional<Reply> SlotExports::RequestOutcome(Export& job, const ClusterNode*
   std::vector<std::string_view> words = SlotOrder("DROP", row.slots, row.name, room);
   const std::string epoch = fmt::format("{}", GrantedAt(job.epoch_max));
   words.insert(words.begin() + 4, {row.source.view(), epoch});
-  return Request(job, node, words, kAskMax);
+  return job.link.Request(node, words, kAskMax);
 }
 
 void SlotExports::Ask(Export& job) {
@@ -479,7 +518,7 @@ void SlotExports::Ask(Export& job) {
   if (answer == kSlotsTaken) return job.machine.OnAnswer(SlotExport::Answer::kTaken);
   if (answer == kSlotsDropped) return job.machine.OnAnswer(SlotExport::Answer::kDropped);
   if (answer.starts_with(kSlotsMixed) && row.slots.count() > 1) return AskInHalves(job);
-  job.client.Close();
+  job.link.Close();
   context_.node.env().executor().Park(context_.Now() + kAskEvery);
 }
 
@@ -554,25 +593,10 @@ void SlotExports::OnEffect(DbIndex db, Words words, std::span<const size_t> keys
                            std::string_view raw) {
   const SlotId slot = KeySlot(words[keys.front()]);
   for (const auto& job : exports_) {
-    if (job->machine.row().ended() || !job->live.Contains(slot)) continue;
-    Queue(*job, db, raw);
-    if (!job->part || job->part->slot != slot) continue;
-    // MOVE names one key, and means it in two databases.
-    const bool two_places = keys.size() > 1 || (leaves_db && !NORN_PLANTED("slot-other-db"));
-    if (!two_places || NORN_PLANTED("slot-again")) continue;
-    for (const size_t key : keys) job->part->again.emplace(words[key]);
+    if (job->machine.row().ended() || !job->copier.IsLive(slot)) continue;
+    if (job->machine.next() != SlotExport::Step::kWithdraw) job->queue.Append(db, raw);
+    job->copier.OnEffect(slot, words, keys, leaves_db);
   }
-}
-
-// A piece is no longer than a message, but for its last command.
-void SlotExports::Queue(Export& job, DbIndex db, std::string_view command) {
-  if (job.machine.next() == SlotExport::Step::kWithdraw) return;  // it will not be sent
-  const bool next = job.pieces.empty() || job.pieces.back().db != db ||
-                    job.pieces.back().value != nullptr ||
-                    job.pieces.back().bytes.size() >= kPieceBytes.value();
-  if (next) job.pieces.push_back({db, {}});
-  job.pieces.back().bytes += command;
-  job.queued_bytes += command.size();
 }
 
 void SlotExports::Report(Export& job) {
@@ -581,8 +605,8 @@ void SlotExports::Report(Export& job) {
   const MigrationRow& row = job.machine.row();
   context_.log().Notice("Slot migration {}: {}, {} of {} slots copied, {} bytes sent, {} waiting",
                         row.name, cluster::MigrationStateName(row.state),
-                        row.slots.count() - job.uncopied.count(), row.slots.count(), job.sent_bytes,
-                        job.queued_bytes);
+                        row.slots.count() - job.copier.uncopied().count(), row.slots.count(),
+                        job.link.sent_bytes(), job.queue.bytes());
 }
 
 }  // namespace norn::net

@@ -1,4 +1,4 @@
-// Compressed values grow at a target that does not compress. The source asks for its room with INFO, which every release answers.
+#include "net/migration/slot_fit.h"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,6 @@
 
 #include "engine/compression/value_codec.h"
 #include "engine/shard/budget/memory_budget.h"
-#include "net/migration/slot_export.h"
 #include "net/wire/info_fields.h"
 
 namespace norn::net {
@@ -59,16 +58,16 @@ MovedBytes EstimateMovedBytes(ExecutorState& state, const cluster::SlotSet& slot
 
 }  // namespace
 
-std::string SlotExports::WhyNoRoom(Export& job) {
+std::string WhySlotsDoNotFit(MigrationContext& context, const cluster::MigrationRow& row,
+                             ExportLink& link) {
   constexpr Duration kInfoTimeout = Duration::Seconds(1);
-  ExecutorState& state = context_.node.state(0);
+  ExecutorState& state = context.node.state(0);
   if (!state.compressor->WasUsed()) return {};
-  const cluster::MigrationRow& row = job.machine.row();
-  const cluster::ClusterNode* const target = context_.view().Find(row.target);
+  const cluster::ClusterNode* const target = context.view().Find(row.target);
   // A successor in this shard must get the slots in any case.
-  if (target == nullptr || target->shard == context_.view().self().shard) return {};
+  if (target == nullptr || target->shard == context.view().self().shard) return {};
   const std::string_view args[] = {"INFO", "memory"};
-  const std::optional<Reply> reply = Request(job, target, args, kInfoTimeout);
+  const std::optional<Reply> reply = link.Request(target, args, kInfoTimeout);
   if (!reply || reply->IsError()) return {};
   const std::string_view info = reply->text;
   const uint64_t maxmemory = NumberOfInfo(info, "maxmemory");
@@ -85,7 +84,7 @@ std::string SlotExports::WhyNoRoom(Export& job) {
       bytes.stored, bytes.plain, free_bytes, limit);
   const bool evicts = maxmemory != 0 && FieldOfInfo(info, "maxmemory_policy") != "noeviction";
   if (!evicts || bytes.plain > limit) return "the slots do not fit: " + sizes;
-  context_.log().Warning("Slot migration {}: the slots will cause evictions: {}", row.name, sizes);
+  context.log().Warning("Slot migration {}: the slots will cause evictions: {}", row.name, sizes);
   return {};
 }
 
