@@ -63,7 +63,7 @@ class Remainder {
       other_is_decisive |= IsDecisive(member);
     }
     if (set_shrinks)
-      return IsDecisive(shard.primary()) && !other_is_decisive;  // Election::IsSetQuorum
+      return IsDecisive(shard.primary()) && !other_is_decisive;  // SyncMembership::IsSetQuorum
     return shard_grants || IsDecisive(shard.primary());          // L4 and L6 of lease.h
   }
 

@@ -183,7 +183,7 @@ void Agent::DescribeMoves(planning::Report& report) {
     if (row.ended()) continue;
     report.targets.push_back(row.target.str());
     report.slots_leaving += row.slots.count();
-    report.slots_copied += row.slots.count() - job->uncopied.count();
+    report.slots_copied += row.slots.count() - job->copier.uncopied().count();
   }
 }
 

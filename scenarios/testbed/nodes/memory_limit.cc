@@ -49,7 +49,7 @@ HeldMemory MeasureMemory(net::NodeHost& host) {
   held.snapshot = node.snapshots().BufferedBytesAtRest();
   if (host.cluster() == nullptr) return held;
   for (const auto& job : host.cluster()->migrations().exports().all()) {
-    for (const net::SlotExports::Piece& piece : job->pieces) held.migrations += piece.bytes.size();
+    held.migrations += job->queue.CommandBytes();
   }
   return held;
 }
