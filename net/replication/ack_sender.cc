@@ -12,10 +12,21 @@
 
 namespace norn::net {
 
-void AckSender::BeginStream() {
-  ++streams_;
+void AckSender::SetConnection(PrimaryConnection* connection) {
+  connection_ = connection;
+  // An acknowledgement may be sent before BeginStream, and the earlier offsets may be of another history.
+  if (connection != nullptr) ResetOffsets();
+}
+
+void AckSender::ResetOffsets() {
+  ++resets_;
   logged_offset_ = stream_.offset();
   safe_offset_ = -1;
+}
+
+void AckSender::BeginStream() {
+  ++streams_;
+  ResetOffsets();
   load_ = ApplyLoad(Now());
   SendAck();
   if (sync_.on()) Acknowledge();
@@ -47,11 +58,11 @@ void AckSender::Acknowledge() {
   if (std::exchange(acknowledging_, true)) return;
   SpawnFiber(node_.env().executor(), [this] {
     while (std::exchange(ack_due_, false)) {
-      const uint64_t stream = streams_;
+      const uint64_t resets = resets_;
       const StreamOffset offset = stream_.offset();
       node_.AwaitAnswerable();
       const bool safe = sync_.on() && sync_.data_id().AwaitSafe();
-      if (connection_ == nullptr || streams_ != stream) continue;
+      if (connection_ == nullptr || resets_ != resets) continue;
       logged_offset_ = offset;
       if (safe) safe_offset_ = offset;
       if (NORN_PLANTED("sync-ack-unsynced")) safe_offset_ = safe ? stream_.offset() : safe_offset_;

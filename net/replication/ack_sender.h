@@ -24,9 +24,9 @@ class AckSender {
             const std::optional<ExpectedNode>& expected)
       : node_(node), host_(host), stream_(stream), sync_(sync), expected_(expected) {}
 
-  // Names the connection that carries the stream; null: none does.
-  void SetConnection(PrimaryConnection* connection) { connection_ = connection; }
-  // Discards what is pending for an earlier stream, and acknowledges the present offset. Requires a connection.
+  // Names the connection that carries the stream; null: none does. It gets no offset of an earlier stream.
+  void SetConnection(PrimaryConnection* connection);
+  // Counts a new stream, and acknowledges the present offset. Requires a connection.
   void BeginStream();
   // Acknowledges the present offset as soon as the log has it. Requires a connection.
   void Acknowledge();
@@ -42,6 +42,8 @@ class AckSender {
   StreamOffset safe_offset() const { return safe_offset_; }
 
  private:
+  // Also discards the offset that waits for the log.
+  void ResetOffsets();
   void SendAck();
   Instant Now() { return node_.env().clock().Now(); }
   const config::Options& options() { return node_.state(0).options(); }
@@ -54,6 +56,7 @@ class AckSender {
   PrimaryConnection* connection_ = nullptr;
   ApplyLoad load_{Instant()};
   uint64_t streams_ = 0;  // begun
+  uint64_t resets_ = 0;   // calls of ResetOffsets
   StreamOffset logged_offset_ = 0;
   StreamOffset safe_offset_ = -1;  // for the in-sync set (D1 of data_id.h)
   bool ack_due_ = false;
