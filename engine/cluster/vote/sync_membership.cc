@@ -124,7 +124,8 @@ void SyncMembership::Stop() {
 SyncMembership::Needs SyncMembership::Step(const SyncFacts& facts, const NodeId& successor,
                                            bool needs_term, ElectionActions& actions, Instant now) {
   CHECK(LeadsSet());
-  if (std::exchange(old_nodes_, !AllKnowSets()) != old_nodes_ && old_nodes_) {
+  const bool had_old_nodes = std::exchange(old_nodes_, !AllKnowSets());
+  if (old_nodes_ && !had_old_nodes) {
     actions.push_back(SyncWarning(
         "Synchronous replication needs every node of the cluster to be norn 0.3.0 or later: this "
         "shard serves nothing until the others are upgraded or removed, or target-sync-replicas is "
