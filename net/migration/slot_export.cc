@@ -594,6 +594,7 @@ void SlotExports::OnEffect(DbIndex db, Words words, std::span<const size_t> keys
   const SlotId slot = KeySlot(words[keys.front()]);
   for (const auto& job : exports_) {
     if (job->machine.row().ended() || !job->copier.IsLive(slot)) continue;
+    // An export that withdraws sends no more data.
     if (job->machine.next() != SlotExport::Step::kWithdraw) job->queue.Append(db, raw);
     job->copier.OnEffect(slot, words, keys, leaves_db);
   }
