@@ -7,6 +7,9 @@
 namespace norn::net {
 namespace {
 
+// 100 years. A longer timeout never expires; it could overflow the deadline.
+constexpr int64_t kFailoverTimeoutMaxMs = int64_t{100} * 365 * 24 * 3600 * 1000;
+
 bool AllRebuild(const ReplicaTable& replicas) {
   return std::ranges::all_of(replicas.all(),
                              [](const auto& entry) { return entry.second.rebuilding; });
@@ -32,8 +35,8 @@ std::string_view CoordinatedFailover::Begin(const FailoverRequest& request, Inst
   }
   state_ = State::kWaitForSync;
   request_ = request;
-  deadline_ =
-      request.timeout_ms > 0 ? now + Duration::Millis(request.timeout_ms) : Instant::Never();
+  const bool expires = request.timeout_ms > 0 && request.timeout_ms <= kFailoverTimeoutMaxMs;
+  deadline_ = expires ? now + Duration::Millis(request.timeout_ms) : Instant::Never();
   return {};
 }
 

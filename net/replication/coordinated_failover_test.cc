@@ -56,6 +56,13 @@ TEST_F(CoordinatedFailoverTest, OnlyForceFollowsALaggingTargetAtTheTimeout) {
   EXPECT_EQ(failover_.Step(kEnd, late_).kind, Kind::kFollow);
 }
 
+TEST_F(CoordinatedFailoverTest, TheLongestTimeoutDoesNotExpire) {
+  AddReplica(7001, 0);
+  const FailoverRequest request{.host = "127.0.0.1", .port = 7001, .timeout_ms = INT64_MAX};
+  ASSERT_EQ(failover_.Begin(request, start_), "");
+  EXPECT_FALSE(failover_.HasExpired(late_));
+}
+
 }  // namespace
 
 }  // namespace norn::net
