@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <new>
+#include <utility>
 
 #include "engine/acl/users.h"
-#include "engine/base/line_pace.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/shared_config_control.h"
@@ -14,7 +14,7 @@
 #include "engine/families/connection/authentication.h"
 #include "engine/families/timeseries/series_defaults.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/budget/admission.h"
+#include "engine/session/endpoint_ids.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/gather.h"
 #include "net/client/budget_enforcer.h"
@@ -22,19 +22,19 @@
 #include "net/cluster/cluster.h"
 #include "net/cluster/routed_links.h"
 #include "net/cluster/stop_carrier.h"
+#include "net/endpoint/client.h"
 #include "net/endpoint/endpoint.h"
 #include "net/endpoint/endpoint_drain.h"
+#include "net/endpoint/endpoint_service.h"
+#include "net/endpoint/forwarded_service.h"
+#include "net/endpoint/owner_link.h"
 #include "net/endpoint/push/feed_hub.h"
+#include "net/endpoint/push/push_hook.h"
+#include "net/endpoint/whole/whole_hook.h"
 #include "net/peer/peer_pool.h"
-#include "net/wire/accept_loop.h"
-#include "net/wire/address_text.h"
 
 namespace norn::net {
 namespace {
-
-const std::vector<std::string>& EndpointBind(const config::Options& options) {
-  return options.endpoint_bind.empty() ? options.bind : options.endpoint_bind;
-}
 
 constexpr std::string_view kNoMemoryForClient =
     "OOM the process is too close to its memory limit for another client";
@@ -42,6 +42,8 @@ constexpr size_t kClientsAlwaysAdmitted = 16;  // of one executor
 constexpr std::string_view kTooManyClients = "ERR max number of clients reached";
 // How long the first clients wait for a start that takes its time, before they are told that it does.
 constexpr Duration kAcceptDelayMax = Duration::Seconds(2);
+// Each client that waits for another node holds one.
+constexpr size_t kKeptEndpointAreas = 256;
 
 void SendLastWords(env::Stream& stream, std::string_view error) {
   const std::string line = fmt::format("-{}\r\n", error);
@@ -57,50 +59,6 @@ bool IsLoopback(std::string_view peer) {
 bool IsProtected(const ExecutorState& state) {
   return state.options().protected_mode &&
          acl::Find(*state.users, acl::kDefaultUser)->needs_no_password();
-}
-
-std::string_view PortOf(std::string_view address) { return address.substr(address.rfind(':') + 1); }
-
-std::vector<std::string> Without(std::vector<std::string> all,
-                                 const std::vector<std::string>& others) {
-  std::erase_if(
-      all, [&](const std::string& one) { return std::ranges::find(others, one) != others.end(); });
-  return all;
-}
-
-// An address that this node listens on begins with what it speaks, since the same port may have spoken something else before.
-constexpr std::string_view kTlsPrefix = "tls:";
-constexpr std::string_view kEndpointPrefix = "endpoint:";
-constexpr std::string_view kReadsPrefix = "reads:";
-
-std::string_view WithoutPrefixes(std::string_view address) {
-  for (const std::string_view prefix : {kTlsPrefix, kEndpointPrefix, kReadsPrefix}) {
-    if (address.starts_with(prefix)) address.remove_prefix(prefix.size());
-  }
-  return address;
-}
-
-std::string CannotListen(std::string_view address) {
-  return fmt::format("Failed listening on port {} ({}), aborting.", PortOf(address),
-                     address.starts_with(kTlsPrefix) ? "tls" : "tcp");
-}
-
-std::vector<BindAddress> PlacesOf(const config::Options& options) {
-  std::vector<BindAddress> places;
-  const auto add = [&](int64_t port, bool tls, std::string_view prefix) {
-    for (const std::string& word : prefix.empty() ? options.bind : EndpointBind(options)) {
-      if (port == 0) return;
-      BindAddress place = ParseBind(word, port);
-      place.address = fmt::format("{}{}{}", tls ? kTlsPrefix : "", prefix, place.address);
-      places.push_back(std::move(place));
-    }
-  };
-  add(options.port, /*tls=*/false, "");
-  add(options.tls_port, /*tls=*/true, "");
-  add(options.endpoint_port, options.endpoint_tls, kEndpointPrefix);
-  add(options.endpoint_read_port, options.endpoint_tls, kReadsPrefix);
-  if (!options.unixsocket.empty()) places.push_back({"unix:" + options.unixsocket, false});
-  return places;
 }
 
 // `effect` is nullopt at the start.
@@ -134,7 +92,11 @@ constexpr std::string_view kProtectedMode =
 
 NodeHost::NodeHost(env::Env& env, config::Config config, HostFacts host,
                    ReplicationHost* replication_host)
-    : env_(env), node_(env, std::move(config), std::move(host)), tls_(node_) {
+    : env_(env),
+      node_(env, std::move(config), std::move(host)),
+      tls_(node_),
+      ports_(node_, {.await_endpoint = [this] { AwaitEndpoint(); },
+                     .admit = std::bind_front(&NodeHost::Admit, this)}) {
   if (replication_host == nullptr) replication_host = &node_.replication_host();
   replication_ = std::make_unique<Replication>(node_, *replication_host, tls_);
   node_.replication_host().Attach(replication_->stream(), [this] { replication_->OnLogSynced(); });
@@ -181,6 +143,46 @@ void NodeHost::MakeServices() {
   }
 }
 
+void NodeHost::MakeEndpoint() {
+  const endpoint::Surroundings around{node_, *replication_, tls_, cluster_->peers(),
+                                      [this](Session& session) { return DecideLogin(session); }};
+  endpoint_ = std::make_unique<endpoint::Endpoint>(around, cluster_->member());
+  feed_hub_ = std::make_unique<endpoint::FeedHub>(endpoint_->hub(0));
+  drain_ = std::make_unique<EndpointDrain>(
+      node_, *endpoint_,
+      EndpointDrain::Ports{.close = [this](bool only_endpoint) { ports_.Close(only_endpoint); },
+                           .reopen = [this] { ports_.Reopen(); }});
+  node_.SetClientDrain(*drain_);
+  for (uint32_t i = 0; i < node_.executor_count(); ++i) {
+    endpoint::Hub& hub = endpoint_->hub(i);
+    AddEndpointHooks(hub);
+    PerExecutor& here = *executors_[i];
+    here.endpoint_pool = std::make_unique<WorkAreaPool>(
+        [&hub] { return std::make_unique<endpoint::EndpointService>(hub); }, kKeptEndpointAreas);
+    here.forwarded_pool = std::make_unique<WorkAreaPool>(
+        [this, i] { return std::make_unique<endpoint::ForwardedService>(endpoint_->hub(i)); });
+    const auto serve = [this, i](env::Stream& stream, const Session& link, std::string_view first) {
+      endpoint::ServeOwnerLink(endpoint_->AwaitHub(), stream, link, first,
+                               [this, i](std::unique_ptr<env::Stream> linked, ClientId id) {
+                                 AdmitForwarded(i, std::move(linked), id);
+                               });
+    };
+    here.connections.SetEndpoint({here.endpoint_pool.get(), serve});
+  }
+}
+
+// The first hook that claims a command handles it.
+void NodeHost::AddEndpointHooks(endpoint::Hub& hub) {
+  for (const auto& one : services_) one->OnEndpoint(hub);
+  hub.AddHook(std::make_unique<endpoint::PushHook>(*feed_hub_));
+  hub.AddHook(std::make_unique<endpoint::WholeHook>());
+}
+
+void NodeHost::AwaitEndpoint() {
+  endpoint_->AwaitHub();
+  if (process_.await_endpoint) process_.await_endpoint();
+}
+
 absl::Status NodeHost::RunServices(absl::Status (Service::*step)()) {
   for (const auto& one : services_) {
     if (absl::Status status = (*one.*step)(); !status.ok()) return status;
@@ -202,20 +204,21 @@ absl::Status NodeHost::Start() {
   }
   if (absl::Status users = node_.LoadUsers(); !users.ok()) return users;
   if (absl::Status users = RunServices(&Service::LoadUsers); !users.ok()) return users;
-  WarnIfOpenToAll();
+  WarnIfOpenToAll(node_.state(0));
   if (absl::Status tls = tls_.Apply(node_.config().options); !tls.ok()) return tls;
-  if (absl::Status listening = Listen(node_.config().options); !listening.ok()) return listening;
+  if (absl::Status listening = ports_.Listen(node_.config().options); !listening.ok())
+    return listening;
   node_.SetHooks(NodeHooks{
       .apply_effect = [this](config::Effect effect,
                              const config::Config& after) { return ApplyEffect(effect, after); },
       .stop_listening = [this] { StopListening(); },
-      .on_long_load = [this] { StartAccepting(); },
+      .on_long_load = [this] { ports_.StartAccepting(); },
       .on_role = process_.on_role,
   });
   // A client that connects as soon as it can is served, not told that the server loads: there may be nothing to load.
   SpawnFiber(env_.executor(), [this] {
     env_.executor().Park(env_.clock().Now() + kAcceptDelayMax);
-    StartAccepting();
+    ports_.StartAccepting();
   });
   if (cluster_ != nullptr) {
     if (absl::Status loaded = cluster_->LoadFiles(); !loaded.ok()) return loaded;
@@ -232,42 +235,8 @@ absl::Status NodeHost::Start() {
     if (absl::Status started = cluster_->Start(); !started.ok()) return started;
   }
   if (absl::Status started = RunServices(&Service::Start); !started.ok()) return started;
-  StartAccepting();
+  ports_.StartAccepting();
   return absl::OkStatus();
-}
-
-// As in most containers, where nothing but the network's own rules keeps anybody out.
-void NodeHost::WarnIfOpenToAll() {
-  const ExecutorState& state = node_.state(0);
-  const config::Options& options = state.options();
-  const auto reaches_others = [](std::string_view word) {
-    if (word.starts_with('-')) word.remove_prefix(1);
-    return !word.starts_with("127.") && word != "::1" && word != "localhost";
-  };
-  const bool by_tls =
-      options.tls_port != 0 && options.tls_auth_clients != config::TlsAuthClients::kYes;
-  const bool by_endpoint =
-      (options.endpoint_port != 0 || options.endpoint_read_port != 0) &&
-      (!options.endpoint_tls || options.tls_auth_clients != config::TlsAuthClients::kYes);
-  const bool is_open =
-      ((options.port != 0 || by_tls) && std::ranges::any_of(options.bind, reaches_others)) ||
-      (by_endpoint && std::ranges::any_of(EndpointBind(options), reaches_others));
-  if (options.protected_mode || !is_open) return;
-  if (!acl::Find(*state.users, acl::kDefaultUser)->needs_no_password()) return;
-  node_.state(0).log.Warning(
-      "WARNING: protected-mode is off and the default user has no password: every machine that "
-      "reaches this server can read and change all data. Set requirepass, or bind it to addresses "
-      "that only trusted machines reach.");
-}
-
-void NodeHost::StartAccepting() {
-  if (executors_[0]->open) return;
-  for (uint32_t i = 0; i < node_.executor_count(); ++i) {
-    PostCall(env_.executor(), i, [this, i] {
-      executors_[i]->open = true;
-      executors_[i]->opening.WakeAll();
-    });
-  }
 }
 
 bool NodeHost::Stop(StopSignal signal, bool again) {
@@ -283,147 +252,6 @@ bool NodeHost::Stop(StopSignal signal, bool again) {
   return node_.Shutdown(request).ok();
 }
 
-absl::Status NodeHost::Listen(const config::Options& options) {
-  const env::ListenOptions listen{.backlog = static_cast<int>(options.tcp_backlog),
-                                  .unix_mode = static_cast<int>(options.unixsocketperm),
-                                  .unix_group = options.unixsocketgroup,
-                                  .packet_mark = static_cast<uint32_t>(options.socket_mark_id)};
-  const std::vector<BindAddress> places = PlacesOf(options);
-  if (places.empty()) {
-    return absl::InvalidArgumentError("Configured to not listen anywhere, exiting.");
-  }
-  if (absl::Status listening = ListenAnew(places, listen); !listening.ok()) return listening;
-  node_.SetListeningPort(std::to_string(options.port != 0 ? options.port : options.tls_port));
-  return absl::OkStatus();
-}
-
-absl::Status NodeHost::ListenAnew(const std::vector<BindAddress>& places,
-                                  const env::ListenOptions& listen) {
-  const std::vector<std::string> before = addresses_;
-  // A port that changes its language is closed first: one address has one kind of clients.
-  std::vector<std::string> turned;
-  for (const std::string& address : before) {
-    const bool turns = std::ranges::any_of(places, [&](const BindAddress& place) {
-      return place.address != address && WithoutPrefixes(place.address) == WithoutPrefixes(address);
-    });
-    if (turns) turned.push_back(address);
-  }
-  CloseAddresses(turned);
-  absl::Status listening = ListenOnAll(places, listen);
-  const auto shares_port = [&](const std::string& address) {
-    return std::ranges::any_of(
-        places, [&](const BindAddress& p) { return PortOf(p.address) == PortOf(address); });
-  };
-  if (!listening.ok() && std::ranges::any_of(before, shares_port)) {
-    // An address of this node itself may be in the way: 127.0.0.1 and * overlap.
-    CloseAddresses(before);
-    listening = ListenOnAll(places, listen);
-  }
-  if (!listening.ok()) {
-    CloseAddresses(Without(addresses_, before));
-    for (const std::string& address : Without(before, addresses_)) {
-      const absl::Status again = ListenOnEvery(address, listen);
-      if (again.ok()) continue;
-      node_.state(0).log.Warning("Lost the listening socket {}: {}", address, MessageOf(again));
-    }
-    return listening;
-  }
-  std::vector<std::string> wanted;
-  for (const BindAddress& place : places) wanted.push_back(place.address);
-  CloseAddresses(Without(before, wanted));
-  return absl::OkStatus();
-}
-
-absl::Status NodeHost::ListenOnAll(std::vector<BindAddress> places,
-                                   const env::ListenOptions& options) {
-  const auto listens = [this](const BindAddress& place) {
-    return std::ranges::find(addresses_, place.address) != addresses_.end();
-  };
-  for (const BindAddress& place : places) {
-    if (listens(place)) continue;
-    const absl::Status status = ListenOnEvery(place.address, options);
-    if (status.ok() || place.optional) continue;
-    if (place.address.starts_with("unix:")) {
-      return absl::UnavailableError(
-          fmt::format("Failed opening Unix socket: bind: {}", MessageOf(status)));
-    }
-    node_.state(0).log.Warning("Warning: Could not create server TCP listening socket {}: {}",
-                               place.address, MessageOf(status));
-    return absl::UnavailableError(CannotListen(place.address));
-  }
-  // All words of `bind` may be optional, but not all in vain.
-  for (const BindAddress& place : places) {
-    const auto serves_port = [&](const BindAddress& other) {
-      return PortOf(other.address) == PortOf(place.address) && listens(other);
-    };
-    if (std::ranges::none_of(places, serves_port)) {
-      return absl::UnavailableError(CannotListen(place.address));
-    }
-  }
-  return absl::OkStatus();
-}
-
-void NodeHost::CloseAddresses(const std::vector<std::string>& addresses) {
-  if (addresses.empty()) return;
-  const auto named = [&](const std::string& address) {
-    return std::ranges::find(addresses, address) != addresses.end();
-  };
-  OnEveryExecutor(env_.executor(), node_.executor_count(), [&](uint32_t i) {
-    for (const OpenAddress& open : executors_[i]->listeners) {
-      if (named(open.address)) open.listener->Close();
-    }
-  });
-  std::erase_if(addresses_, named);
-}
-
-absl::Status NodeHost::ListenOnEvery(const std::string& address,
-                                     const env::ListenOptions& options) {
-  std::vector<absl::Status> results(node_.executor_count());
-  PortKind port{.tls = address.starts_with(kTlsPrefix)};
-  const std::string_view kind = std::string_view(address).substr(port.tls ? kTlsPrefix.size() : 0);
-  if (kind.starts_with(kEndpointPrefix)) port.kind = PortKind::Kind::kEndpoint;
-  if (kind.starts_with(kReadsPrefix)) port.kind = PortKind::Kind::kEndpointReads;
-  const std::string_view place = WithoutPrefixes(address);
-  const auto listen = [&](uint32_t i) {
-    auto listener = env_.network().Listen(place, options);
-    results[i] = listener.status();
-    if (!listener.ok()) return;
-    env::Listener* raw = listener->get();
-    executors_[i]->listeners.push_back({address, *std::move(listener)});
-    SpawnFiber(env_.executor(), [this, i, raw, port] { AcceptLoop(i, raw, port); });
-  };
-  // The first one finds out whether the address can be had at all.
-  listen(0);
-  if (!results[0].ok()) return results[0];
-  for (uint32_t i = 1; i < node_.executor_count(); ++i) {
-    OnExecutor(env_.executor(), i, [&] { listen(i); });
-  }
-  addresses_.push_back(address);
-  for (const absl::Status& result : results) {
-    if (!result.ok()) return result;
-  }
-  return absl::OkStatus();
-}
-
-void NodeHost::CloseClientPorts(bool only_endpoint) {
-  std::vector<std::string> closed = addresses_;
-  std::erase_if(closed, [only_endpoint](std::string_view address) {
-    if (address.starts_with(kTlsPrefix)) address.remove_prefix(kTlsPrefix.size());
-    return only_endpoint && !address.starts_with(kEndpointPrefix) &&
-           !address.starts_with(kReadsPrefix);
-  });
-  CloseAddresses(closed);
-}
-
-void NodeHost::ReopenClientPorts() {
-  const config::Options options = node_.config().options;  // CONFIG SET may run while this parks
-  if (options.endpoint_port == 0 && options.endpoint_read_port == 0) return;
-  if (const absl::Status status = Listen(options); !status.ok()) {
-    node_.state(0).log.Warning("The endpoint stays closed after the shutdown was called off: {}",
-                               MessageOf(status));
-  }
-}
-
 void NodeHost::StopListening() {
   if (process_.on_end) process_.on_end();
   PostCall(env_.executor(), 0, [this] {
@@ -436,11 +264,7 @@ void NodeHost::StopListening() {
   }
   for (const auto& one : services_) one->Flush();
   if (cluster_ != nullptr) PostCall(env_.executor(), 0, [this] { cluster_->Stop(); });
-  for (uint32_t i = 0; i < node_.executor_count(); ++i) {
-    PostCall(env_.executor(), i, [this, i] {
-      for (const OpenAddress& open : executors_[i]->listeners) open.listener->Close();
-    });
-  }
+  ports_.Stop();
 }
 
 absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& after) {
@@ -453,7 +277,7 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
     if (absl::Status s = ApplyTls(after.options); !s.ok()) return s;
   }
   if (effect == config::Effect::kListeners) {
-    if (absl::Status s = Listen(after.options); !s.ok()) {
+    if (absl::Status s = ports_.Listen(after.options); !s.ok()) {
       node_.state(0).log.Warning("{}", MessageOf(s));
       return absl::UnavailableError(node_.state(0).options().bind == after.options.bind
                                         ? "Unable to listen on this port. Check server logs."
@@ -496,29 +320,6 @@ absl::Status NodeHost::ApplyTls(const config::Options& after) {
                        clustered != tls_.Secures(Purpose::kCluster);
   if (changed && endpoint_ != nullptr) endpoint_->DropLinks();
   return absl::OkStatus();
-}
-
-void NodeHost::AcceptLoop(uint32_t executor, env::Listener* listener, PortKind port) {
-  PerExecutor& here = *executors_[executor];
-  while (!here.open) here.opening.Wait(Instant::Never());
-  if (port.kind != PortKind::Kind::kNode) endpoint_->AwaitHub();
-  if (port.kind != PortKind::Kind::kNode && process_.await_endpoint) process_.await_endpoint();
-  const config::Options& options = node_.state(executor).options();
-  LinePace pace;
-  int64_t accepted = 0;
-  const auto admit = [&](std::unique_ptr<env::Stream> stream) {
-    Admit(executor, std::move(stream), port);
-    const int64_t at_once = port.tls ? options.max_new_tls_connections_per_cycle
-                                     : options.max_new_connections_per_cycle;
-    if (++accepted % at_once == 0) env_.executor().Yield();
-    PaceAccepts(node_.state(executor));
-  };
-  RunAcceptLoop(env_, *listener, admit, [&](const absl::Status& why) {
-    if (!pace.Due(MessageOf(why), env_.clock().Now())) return;
-    node_.state(executor).log.Warning("Error accepting a client connection: {}", MessageOf(why));
-  });
-  std::erase_if(here.listeners,
-                [listener](const auto& own) { return own.listener.get() == listener; });
 }
 
 void NodeHost::Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port) {
@@ -571,7 +372,7 @@ ClientEntrance NodeHost::MakeEntrance() {
     const auto held = std::make_shared<std::unique_ptr<env::Stream>>(std::move(stream));
     SpawnFiber(env_.executor(), [this, held, names, tls_ports] {
       ExecutorState& state = node_.state(0);
-      if (!executors_[0]->open || RefusedByProtectedMode(state, **held)) return held->reset();
+      if (!ports_.accepting() || RefusedByProtectedMode(state, **held)) return held->reset();
       const std::optional<ClientId> id = TakeClientId(state, **held, /*tls=*/false);
       if (id) Attend(0, std::move(*held), *id, {.tls = tls_ports}, names);
     });
@@ -620,6 +421,38 @@ std::unique_ptr<Connection> NodeHost::Connect(uint32_t executor,
                                                  executors_[executor]->pool, std::move(stream), id);
   connection->session().tls = port.tls;
   return connection;
+}
+
+std::unique_ptr<Connection> NodeHost::ConnectToEndpoint(uint32_t executor,
+                                                        std::unique_ptr<env::Stream> stream,
+                                                        ClientId id, PortKind port) {
+  const cluster::NodeId& self = endpoint_->hub(executor).map().self();
+  auto connection = std::make_unique<Connection>(
+      node_, *replication_, node_.state(executor), *executors_[executor]->endpoint_pool,
+      std::move(stream), EndpointClientId(self.view(), id));
+  Session& session = connection->session();
+  session.tls = port.tls;
+  session.endpoint.routed = true;
+  connection->Extend(std::make_unique<endpoint::Client>(
+      endpoint_->hubs(), session, port.kind == PortKind::Kind::kEndpointReads));
+  return connection;
+}
+
+void NodeHost::AdmitForwarded(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id) {
+  PerExecutor& here = *executors_[executor];
+  ExecutorState& state = node_.state(executor);
+  auto connection = std::make_unique<Connection>(node_, *replication_, state, *here.forwarded_pool,
+                                                 std::move(stream), id);
+  Session& session = connection->session();
+  session.endpoint.forwarded = session.endpoint.routed = session.pinned = true;
+  session.LogOut(session.user);  // until the endpoint names the user
+  try {
+    SpawnFiber(env_.executor(), [&here, own = std::move(connection)]() mutable {
+      here.connections.Serve(std::move(own));
+    });
+  } catch (const std::bad_alloc&) {
+    state.log.Warning("Forwarded client refused: no memory for its stack (fiber-stack-size)");
+  }
 }
 
 bool NodeHost::DefersLogin(PortKind port) {

@@ -10,14 +10,13 @@
 #include "absl/status/status.h"
 #include "engine/config/config.h"
 #include "engine/env/env.h"
-#include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
 #include "engine/shard/dispatcher.h"
+#include "net/client/client_ports.h"
 #include "net/client/connection_set.h"
 #include "net/cluster/migrator.h"
 #include "net/replication/replication.h"
 #include "net/services/service.h"
-#include "net/wire/address_text.h"
 #include "net/wire/tls_endpoint.h"
 #include "net/wire/work_area.h"
 
@@ -81,53 +80,25 @@ class NodeHost {
   }
 
  private:
-  // By which port a client comes.
-  struct PortKind {
-    enum class Kind : uint8_t { kNode, kEndpoint, kEndpointReads };
-    Kind kind = Kind::kNode;
-    bool tls = false;
-  };
-  struct OpenAddress {
-    std::string address;
-    std::unique_ptr<env::Listener> listener;
-  };
   struct PerExecutor {
     PerExecutor(Node& node, ExecutorState& state, TlsEndpoint& tls, ClusterView* cluster,
                 const std::vector<ConnectionSet*>& all)
         : pool([&state] { return std::make_unique<Dispatcher>(state); }),
           connections(node, state, pool, all),
-          migrator(state, tls, cluster),
-          opening(state.env.executor()) {}
+          migrator(state, tls, cluster) {}
     WorkAreaPool pool;
     std::unique_ptr<WorkAreaPool> endpoint_pool;   // in a cluster
     std::unique_ptr<WorkAreaPool> forwarded_pool;  // likewise
     ConnectionSet connections;
     Migrator migrator;
-    std::vector<OpenAddress> listeners;
-    bool open = false;  // connections are served (StartAccepting)
-    WaitQueue opening;
   };
 
   void MakeServices();
   // Calls `step` of each service, until one fails.
   absl::Status RunServices(absl::Status (Service::*step)());
-  // Listens where `options` say and nowhere else. After an error it listens where it did before.
-  absl::Status Listen(const config::Options& options);
-  absl::Status ListenAnew(const std::vector<BindAddress>& places,
-                          const env::ListenOptions& options);
-  absl::Status ListenOnAll(std::vector<BindAddress> places, const env::ListenOptions& options);
-  absl::Status ListenOnEvery(const std::string& address, const env::ListenOptions& options);
-  void CloseAddresses(const std::vector<std::string>& addresses);
   void StopListening();
-  // For a shutdown. Both park.
-  void CloseClientPorts(bool only_endpoint);
-  void ReopenClientPorts();
-  // Connections that came before are served from now on, and all that follow. Executor 0; never parks.
-  void StartAccepting();
   absl::Status ApplyEffect(config::Effect effect, const config::Config& after);
   absl::Status ApplyTls(const config::Options& after);
-  void WarnIfOpenToAll();
-  void AcceptLoop(uint32_t executor, env::Listener* listener, PortKind port);
   void Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port);
   void Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port);
   // Serves a client that has its id, until it rests or leaves.
@@ -148,10 +119,11 @@ class NodeHost {
   std::string_view DecideLogin(Session& session);
   bool RefusedByProtectedMode(ExecutorState& state, env::Stream& stream);
 
-  // ---- node_host_endpoint.cc ----
+  // ---- the endpoint ----
   void MakeEndpoint();
   void AddEndpointHooks(endpoint::Hub& hub);
-  static absl::Status CheckEndpointPorts(const config::Options& options);
+  // Parks until the endpoint may accept clients on this executor.
+  void AwaitEndpoint();
   std::unique_ptr<Connection> ConnectToEndpoint(uint32_t executor,
                                                 std::unique_ptr<env::Stream> stream, ClientId id,
                                                 PortKind port);
@@ -173,7 +145,7 @@ class NodeHost {
   std::vector<std::unique_ptr<Service>> services_;
   std::vector<ConnectionSet*> connection_sets_;  // of executors_
   std::vector<std::unique_ptr<PerExecutor>> executors_;
-  std::vector<std::string> addresses_;  // that every executor listens on
+  ClientPorts ports_;
   ProcessHooks process_;
 };
 
