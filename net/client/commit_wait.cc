@@ -1,0 +1,34 @@
+#include "net/client/commit_wait.h"
+
+#include "engine/config/options.h"
+
+namespace norn::net {
+
+HeldReplies* CommitWait::held_replies(const ExecutorState& state) {
+  if (state.options().target_sync_replicas == 0 && held_ == nullptr) return nullptr;
+  const bool waits = durability_ == Durability::kSync ||
+                     (durability_ == Durability::kDefault && state.waits_for_commits());
+  // Replies behind one that is held are noted too: they leave together.
+  if (!waits && !HoldsReplies()) return nullptr;
+  if (held_ == nullptr) held_ = std::make_unique<Held>();
+  if (!held_->replies.waits()) held_->generation = gate_.generation();
+  return &held_->replies;
+}
+
+bool CommitWait::AwaitHeld(Session& session, ByteBuffer& replies) {
+  HeldReplies& held = held_->replies;
+  bool committed = true;
+  if (held.waits()) {
+    const CommitGate::Request request{.slots = held.slots(),
+                                      .whole_keyspace = held.whole_keyspace(),
+                                      .generation = held_->generation,
+                                      .client = &session};
+    committed = gate_.Await(request) == CommitGate::Outcome::kCommitted;
+    if (!committed) held.Refuse(replies);
+  }
+  held.Clear();
+  held_->generation = gate_.generation();
+  return committed;
+}
+
+}  // namespace norn::net
