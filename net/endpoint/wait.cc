@@ -1,14 +1,13 @@
-// WAIT and WAITAOF at an endpoint: the least count of all primaries that have the client's writes.
-//
-// A node speaks for writes while its life lasts (OwnerStatus). One that has become a replica within that life has resumed from its new
-// primary, which therefore has all its writes.
+#include "net/endpoint/wait.h"
 
 #include <algorithm>
+#include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "engine/base/number.h"
 #include "engine/command/errors.h"
-#include "net/endpoint/endpoint_service.h"
 #include "net/wire/reply_parser.h"
 
 namespace norn::net::endpoint {
@@ -24,9 +23,7 @@ bool AnswersAsPrimary(const Job& job) {
          error.find("with replica instances") == std::string_view::npos;
 }
 
-}  // namespace
-
-struct EndpointService::Acks {
+struct Acks {
   // Returns nullopt if the reply is no count.
   static std::optional<Acks> Of(std::string_view bytes) {
     const std::optional<Reply> reply = ParseReply(bytes);
@@ -45,48 +42,9 @@ struct EndpointService::Acks {
   std::string error = {};  // a whole reply
 };
 
-void EndpointService::Wait() {
-  sink_->Drain();
-  const Instant began = state_.env.clock().Now();
-  Acks acks;
-  for (std::optional<Instant> until;;) {
-    acks = {};
-    if (FollowHandovers() && (client_->loss() != Client::Loss::kNone || CountAcks(&acks, began)))
-      break;
-    const Instant now = state_.env.clock().Now();
-    if (!until) until = now + kHandoverPatience;
-    if (now < *until && !client_->gone()) {
-      client_->Pause(now + kHandoverPoll);
-      continue;
-    }
-    acks = {0, 0};
-    const size_t untraced = std::erase_if(client_->written(), [this](const Client::Written& one) {
-      const MapNode* const node = hub_.map().Find(one.node);
-      return !one.confirmed && (node == nullptr || node->slots.empty());
-    });
-    if (untraced > 0) client_->loss() = Client::Loss::kUntold;
-    break;
-  }
-  if (client_->loss() != Client::Loss::kNone) {
-    client_->loss() = Client::Loss::kTold;
-    acks = {0, 0};
-  }
-  if (!acks.error.empty()) return own_reply_.Raw(acks.error);
-  if (acks.replicas == INT64_MAX) {  // it has written nothing
-    ForwardRequest request = ForwardRequestTo(Target::PrimaryOf(AnySlot()));
-    request.blocks = request.repeatable = true;
-    request.options.billing = Billing::kNone;
-    EmitReplyOf(RunRequest(request));
-    return forwarder_.EndRound();
-  }
-  if (spec_->name == "waitaof") {
-    own_reply_.Array(2);
-    own_reply_.Integer(acks.local);
-  }
-  own_reply_.Integer(acks.replicas);
-}
-
-bool EndpointService::FollowHandovers() {
+// Returns false if a later try may tell more.
+bool FollowHandovers(Pipeline& pipeline) {
+  Client& client = pipeline.client();
   bool settled = true;
   std::vector<Client::Written> kept;
   const auto keep = [&](const Client::Written& one) {
@@ -94,17 +52,18 @@ bool EndpointService::FollowHandovers() {
     if (same == kept.end()) return kept.push_back(one);
     if (same->confirmed || (!one.confirmed && !same->life)) *same = one;
   };
-  for (const Client::Written& one : client_->written()) {
-    const MapNode* const node = hub_.map().Find(one.node);
+  for (const Client::Written& one : client.written()) {
+    const MapNode* const node = pipeline.hub().map().Find(one.node);
     if (node != nullptr && !node->slots.empty()) {
       keep(one);
       continue;
     }
     if (one.confirmed) continue;
     const bool up = node != nullptr && node->health == cluster::Health::kUp;
-    const std::optional<OwnerStatus> status = up ? hub_.AskStatus(one.node) : std::nullopt;
+    const std::optional<OwnerStatus> status =
+        up ? pipeline.hub().AskStatus(one.node) : std::nullopt;
     if (!up || (status && status->life != one.life.value_or(status->life))) {
-      client_->loss() = Client::Loss::kUntold;
+      client.loss() = Client::Loss::kUntold;
     } else if (status && !node->primary.empty() && status->follows == node->primary) {
       keep({.node = node->primary, .life = std::nullopt});
     } else {
@@ -112,41 +71,43 @@ bool EndpointService::FollowHandovers() {
       settled &= node->primary.empty();  // a primary that gave its slots away speaks for itself
     }
   }
-  client_->written() = std::move(kept);
+  client.written() = std::move(kept);
   return settled;
 }
 
+// Returns the args of the command, with what is left of its timeout since `began`.
 // K4 of forwarder.h. A successor is left the time to hear from its replicas.
-std::vector<std::string_view> EndpointService::ArgsOfWait(Instant began) {
-  const Duration waited = state_.env.clock().Now() - began - kHandoverPatience;
-  std::vector<std::string_view> rest(args().begin(), args().end());
-  if (waited > Duration()) rest.back() = Keep(RestOfTimeout(rest.back(), false, waited));
+std::vector<std::string_view> ArgsOfWait(Pipeline& pipeline, Instant began) {
+  const Duration waited = pipeline.state().env.clock().Now() - began - kHandoverPatience;
+  std::vector<std::string_view> rest(pipeline.args().begin(), pipeline.args().end());
+  if (waited > Duration()) rest.back() = pipeline.Keep(RestOfTimeout(rest.back(), false, waited));
   return rest;
 }
 
-bool EndpointService::CountAcks(Acks* acks, Instant began) {
-  std::vector<Client::Written>& written = client_->written();
-  const std::vector<std::string_view> rest = ArgsOfWait(began);
+// Returns false if a later try may tell more.
+bool CountAcks(Pipeline& pipeline, Acks* acks, Instant began) {
+  std::vector<Client::Written>& written = pipeline.client().written();
+  const std::vector<std::string_view> rest = ArgsOfWait(pipeline, began);
   for (const Client::Written& one : written) {
-    ForwardRequest request = ForwardRequestTo(Target::Node(one.node));
+    ForwardRequest request = pipeline.ForwardRequestTo(Target::Node(one.node));
     request.command.words = rest.data();
     request.options.at_primary = request.options.after_writes = true;
     request.blocks = request.apart = true;
     request.options.billing = Billing::kNone;
-    forwarder_.Add(request);
+    pipeline.forwarder().Add(request);
   }
-  forwarder_.RunRound(Instant::Never());
-  const Acks wanted = Acks::WantedBy(args());
+  pipeline.forwarder().RunRound(Instant::Never());
+  const Acks wanted = Acks::WantedBy(pipeline.args());
   bool settled = true;
   for (size_t i = 0; i < written.size(); ++i) {
     Client::Written& one = written[i];
-    const Job& job = forwarder_.jobs()[i];
+    const Job& job = pipeline.forwarder().jobs()[i];
     if (!AnswersAsPrimary(job)) {
       settled &= one.confirmed;
       continue;
     }
     const bool same_life = one.life.value_or(job.exchange.life) == job.exchange.life;
-    if (!same_life && !one.confirmed) client_->loss() = Client::Loss::kUntold;
+    if (!same_life && !one.confirmed) pipeline.client().loss() = Client::Loss::kUntold;
     one.life = job.exchange.life;
     const std::optional<Acks> counted = Acks::Of(job.exchange.reply);
     if (!counted) {
@@ -158,8 +119,53 @@ bool EndpointService::CountAcks(Acks* acks, Instant began) {
     one.confirmed |= (wanted.local > 0 || wanted.replicas > 0) && counted->local >= wanted.local &&
                      counted->replicas >= wanted.replicas;
   }
-  forwarder_.EndRound();
+  pipeline.forwarder().EndRound();
   return settled;
+}
+
+}  // namespace
+
+void RunWait(Pipeline& pipeline) {
+  Client& client = pipeline.client();
+  pipeline.sink().Drain();
+  const Instant began = pipeline.state().env.clock().Now();
+  Acks acks;
+  for (std::optional<Instant> until;;) {
+    acks = {};
+    if (FollowHandovers(pipeline) &&
+        (client.loss() != Client::Loss::kNone || CountAcks(pipeline, &acks, began)))
+      break;
+    const Instant now = pipeline.state().env.clock().Now();
+    if (!until) until = now + kHandoverPatience;
+    if (now < *until && !client.gone()) {
+      client.Pause(now + kHandoverPoll);
+      continue;
+    }
+    acks = {0, 0};
+    const size_t untraced = std::erase_if(client.written(), [&](const Client::Written& one) {
+      const MapNode* const node = pipeline.hub().map().Find(one.node);
+      return !one.confirmed && (node == nullptr || node->slots.empty());
+    });
+    if (untraced > 0) client.loss() = Client::Loss::kUntold;
+    break;
+  }
+  if (client.loss() != Client::Loss::kNone) {
+    client.loss() = Client::Loss::kTold;
+    acks = {0, 0};
+  }
+  if (!acks.error.empty()) return pipeline.reply().Raw(acks.error);
+  if (acks.replicas == INT64_MAX) {  // it has written nothing
+    ForwardRequest request = pipeline.ForwardRequestTo(Target::PrimaryOf(pipeline.AnySlot()));
+    request.blocks = request.repeatable = true;
+    request.options.billing = Billing::kNone;
+    pipeline.EmitReplyOf(pipeline.RunRequest(request));
+    return pipeline.forwarder().EndRound();
+  }
+  if (pipeline.spec().name == "waitaof") {
+    pipeline.reply().Array(2);
+    pipeline.reply().Integer(acks.local);
+  }
+  pipeline.reply().Integer(acks.replicas);
 }
 
 }  // namespace norn::net::endpoint
