@@ -30,6 +30,7 @@ class RestoredValue;
 struct CommandSpec;
 struct RemoteAnswers;
 struct PeerLink;
+struct SuspensionOffer;
 
 // A command waiting for EXEC; owns its words.
 struct QueuedCommand {
@@ -186,6 +187,9 @@ struct Session {
   ClientHandle* handle = nullptr;     // its connection; null: a client that no message can reach
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
   std::shared_ptr<ClientTracking> tracking;      // null: it does not track
+
+  // While the handler of a WAIT or WAITAOF runs that may be suspended (engine/shard/suspended_ack_wait.h).
+  SuspensionOffer* suspension_offer = nullptr;
 
   // Of synchronous replication.
   bool skips_commits = false;  // CLIENT DURABILITY ASYNC

@@ -47,10 +47,10 @@ void RunAckWait(const CommandRef& command, Session& session, Runner& runner, Rep
   SuspensionOffer offer;
   offer.sink = &sink;
   if (!HasFlagsForOneCommand(session) && sink.MaySuspend(command.words))
-    session.blocked_call = &offer;
+    session.suspension_offer = &offer;
   const size_t begin = reply.out().size();
   runner.Run(command, session, reply);
-  session.blocked_call = offer.accepted.get();
+  session.suspension_offer = nullptr;
   if (offer.accepted == nullptr) return;
   if (!reply.out().exceeded()) reply.out().Truncate(begin);
   sink.Suspend(command.words, std::move(offer.accepted));

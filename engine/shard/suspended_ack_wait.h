@@ -23,13 +23,12 @@ class SuspendedAckWait : public SuspendedCommand {
   virtual bool on_disk() const = 0;
 };
 
-// Is the session's blocked_call from the start of the handler until AwaitAcks takes it. Nothing parks in between.
-struct SuspensionOffer final : BlockedCall {
+// Is in the session from the start of the handler until AwaitAcks takes it. Nothing parks in between.
+struct SuspensionOffer {
   // Returns null if the command cannot be suspended.
   static SuspensionOffer* Take(Session& session) {
-    return dynamic_cast<SuspensionOffer*>(std::exchange(session.blocked_call, nullptr));
+    return std::exchange(session.suspension_offer, nullptr);
   }
-  void Unblock(End /*end*/) override {}
 
   ReplySink* sink = nullptr;  // to be told when the wait is due
   std::unique_ptr<SuspendedAckWait> accepted;
