@@ -9,10 +9,10 @@ void RunAckWait(const CommandRef& command, Session& session, Runner& runner, Rep
                 ReplySink& sink) {
   SuspensionOffer offer;
   offer.sink = &sink;
-  if (CanSuspend(command.words, session, sink)) session.blocked_call = &offer;
+  if (CanSuspend(command.words, session, sink)) session.suspension_offer = &offer;
   const size_t begin = reply.out().size();
   runner.Run(command, session, reply);
-  session.blocked_call = offer.accepted.get();
+  session.suspension_offer = nullptr;
   if (offer.accepted == nullptr) return;
   if (!reply.out().exceeded()) reply.out().Truncate(begin);
   sink.Suspend(command.words, std::move(offer.accepted));
