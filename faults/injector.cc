@@ -129,7 +129,7 @@ size_t Injector::InRole(size_t machine, AimedRole role) const {
 
 Injector::Patient& Injector::PatientOf(const PlannedFault& fault) {
   const size_t machine = InRole(Pick(fault, patients_.size()), fault.role);
-  aimed_at_.push_back(machine);
+  aimed_at_ = {machine};
   return patients_[machine];
 }
 

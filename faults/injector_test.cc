@@ -364,5 +364,15 @@ TEST(Injector, TellsOfEachFaultWhetherItStruckAndWhom) {
   EXPECT_FALSE(room.told[1].fired) << "it stands still already";
 }
 
+TEST(Injector, NamesTheMachineOfADiskFaultOnce) {
+  Room room;
+  room.Begin({{.at = Duration::Millis(100),
+               .kind = FaultKind::kLyingSync,
+               .lasts = Duration::Millis(50)}});
+  room.world().RunFor(Duration::Millis(300));
+  ASSERT_EQ(room.told.size(), 1u);
+  EXPECT_EQ(room.told[0], (Room::Told{0, true, {0}}));
+}
+
 }  // namespace
 }  // namespace norn::faults
