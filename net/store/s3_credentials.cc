@@ -11,6 +11,7 @@
 #include "engine/config/words.h"
 #include "engine/families/json/document.h"
 #include "engine/persist/file_source.h"
+#include "net/store/s3_http.h"
 #include "net/store/s3_text.h"
 #include "net/store/utc_time.h"
 
@@ -112,7 +113,7 @@ S3Credentials::S3Credentials(env::Env& env, const config::Options& options)
     origin = HttpOrigin::Parse(options.s3_token_service);
     proxy = HttpOrigin::Parse(options.s3_proxy);
   }
-  if (origin) service_.emplace(env, *origin, options.s3_ca_cert_file, proxy);
+  if (origin) service_.emplace(env, *origin, S3HttpOptions(options.s3_ca_cert_file, proxy));
   if (options.s3_access_key.empty()) return;
   keys_ = KeysInOptions(options);
   renew_at_ = Instant::Never();
@@ -195,7 +196,7 @@ absl::StatusOr<S3Keys> S3Credentials::AskContainerAgent() {
 
 absl::StatusOr<S3Keys> S3Credentials::AskMetadataService() {
   const auto word_of =
-      [this](const absl::StatusOr<HttpClient::Response>& response) -> absl::StatusOr<std::string> {
+      [this](const absl::StatusOr<HttpReply>& response) -> absl::StatusOr<std::string> {
     if (!response.ok()) return response.status();
     const std::string_view word = config::Trim(response->body);
     if (IsHeaderWord(word)) return std::string(word);
@@ -211,9 +212,8 @@ absl::StatusOr<S3Keys> S3Credentials::AskMetadataService() {
   return AcceptJson(Ask(roles + *role, header));
 }
 
-absl::StatusOr<HttpClient::Response> S3Credentials::Ask(const std::string& request,
-                                                        const std::string& headers,
-                                                        std::string_view body) {
+absl::StatusOr<HttpReply> S3Credentials::Ask(const std::string& request, const std::string& headers,
+                                             std::string_view body) {
   CHECK(service_.has_value());
   auto response = service_->Call(fmt::format("{} HTTP/1.1\r\nHost: {}\r\n{}", request,
                                              service_->origin().Authority(), headers),
@@ -226,8 +226,7 @@ absl::StatusOr<HttpClient::Response> S3Credentials::Ask(const std::string& reque
                       "replies " + DescribeS3Error(response->status, response->body));
 }
 
-absl::StatusOr<S3Keys> S3Credentials::AcceptJson(
-    const absl::StatusOr<HttpClient::Response>& response) {
+absl::StatusOr<S3Keys> S3Credentials::AcceptJson(const absl::StatusOr<HttpReply>& response) {
   constexpr size_t kDepthMax = 8;
   if (!response.ok()) return response.status();
   json::ParseResult result{};
@@ -238,12 +237,12 @@ absl::StatusOr<S3Keys> S3Credentials::AcceptJson(
 }
 
 absl::StatusOr<S3Keys> S3Credentials::Accept(S3Keys keys, std::string_view expiration,
-                                             const HttpClient::Response& response) {
+                                             const HttpReply& response) {
   const std::optional<int64_t> expires_ms = ParseIsoTime(expiration);
   if (!AreUsable(keys) || !expires_ms) {
     return ServiceError(absl::StatusCode::kUnavailable, "replies without credentials");
   }
-  const int64_t now_ms = response.date_unix_s.value_or(env_.clock().Wall().unix_s()) * 1000;
+  const int64_t now_ms = ParseHttpDate(response.date).value_or(env_.clock().Wall().unix_s()) * 1000;
   const int64_t life_ms = std::clamp<int64_t>(*expires_ms - now_ms, 2000, kKeysLifeMaxMs);
   renew_at_ = env_.clock().Now() + Duration::Millis(life_ms / 2);
   return keys;

@@ -11,8 +11,8 @@
 #include "absl/status/statusor.h"
 #include "engine/config/options.h"
 #include "engine/env/env.h"
-#include "net/store/http_client.h"
 #include "net/store/sigv4.h"
+#include "net/wire/http_client.h"
 
 namespace norn::net::store {
 
@@ -40,12 +40,12 @@ class S3Credentials {
   absl::StatusOr<S3Keys> AskMetadataService();
   absl::StatusOr<std::string> ReadToken(std::string_view option, const std::string& path);
   // `request` is a method and a path. A reply other than 200 is an error.
-  absl::StatusOr<HttpClient::Response> Ask(const std::string& request, const std::string& headers,
-                                           std::string_view body = {});
-  absl::StatusOr<S3Keys> AcceptJson(const absl::StatusOr<HttpClient::Response>& response);
+  absl::StatusOr<HttpReply> Ask(const std::string& request, const std::string& headers,
+                                std::string_view body = {});
+  absl::StatusOr<S3Keys> AcceptJson(const absl::StatusOr<HttpReply>& response);
   // Schedules the renewal.
   absl::StatusOr<S3Keys> Accept(S3Keys keys, std::string_view expiration,
-                                const HttpClient::Response& response);
+                                const HttpReply& response);
   absl::Status ServiceError(absl::StatusCode code, std::string_view what) const;
 
   env::Env& env_;

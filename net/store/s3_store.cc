@@ -13,7 +13,9 @@
 #include "engine/base/status.h"
 #include "engine/fiber/fan_out.h"
 #include "engine/tls/md5.h"
+#include "net/store/s3_http.h"
 #include "net/store/s3_text.h"
+#include "net/store/utc_time.h"
 
 namespace norn::net::store {
 namespace {
@@ -52,7 +54,7 @@ S3Store::S3Store(env::Env& env, const config::Options& options, HttpOrigin endpo
       connections_(static_cast<size_t>(std::max<int64_t>(options.s3_connections, 1))),
       encryption_headers_(EncryptionHeaders(options)),
       client_(env, OriginOfBucket(std::move(endpoint), place_.bucket, path_style_),
-              options.s3_ca_cert_file, HttpOrigin::Parse(options.s3_proxy)),
+              S3HttpOptions(options.s3_ca_cert_file, HttpOrigin::Parse(options.s3_proxy))),
       credentials_(env, options),
       pauses_(env.entropy().Next()) {}
 
@@ -208,14 +210,15 @@ absl::StatusOr<std::string> S3Store::Attempt(const Request& request,
       fmt::format("{} replies {}", host, DescribeS3Error(response->status, response->body)));
 }
 
-absl::StatusCode S3Store::CodeOfRefusal(const HttpClient::Response& response, const S3Keys& keys) {
+absl::StatusCode S3Store::CodeOfRefusal(const HttpReply& response, const S3Keys& keys) {
   const int status = response.status;
   const std::string code = XmlText(response.body, "Code");
   if (IsTransientReply(status, response.body)) return absl::StatusCode::kUnavailable;
   if (code == "InvalidObjectState") return absl::StatusCode::kDataLoss;  // it is in cold storage
   if (status == 416) return absl::StatusCode::kOutOfRange;
-  if (code == "RequestTimeTooSkewed" && response.date_unix_s) {
-    clock_offset_s_ = *response.date_unix_s - env_.clock().Wall().unix_s();
+  const std::optional<int64_t> date_unix_s = ParseHttpDate(response.date);
+  if (code == "RequestTimeTooSkewed" && date_unix_s) {
+    clock_offset_s_ = *date_unix_s - env_.clock().Wall().unix_s();
     return absl::StatusCode::kAborted;
   }
   if (status == 401 || status == 403 || code == "ExpiredToken" || code == "InvalidToken") {

@@ -9,9 +9,9 @@
 
 #include "engine/base/prng.h"
 #include "engine/config/options.h"
-#include "net/store/http_client.h"
 #include "net/store/object_store.h"
 #include "net/store/s3_credentials.h"
+#include "net/wire/http_client.h"
 
 namespace norn::net::store {
 
@@ -48,7 +48,7 @@ class S3Store final : public ObjectStore {
   absl::StatusOr<std::string> Call(const Request& request);
   // Aborted: a second attempt may succeed at once.
   absl::StatusOr<std::string> Attempt(const Request& request, const std::string& body_sha256);
-  absl::StatusCode CodeOfRefusal(const HttpClient::Response& response, const S3Keys& keys);
+  absl::StatusCode CodeOfRefusal(const HttpReply& response, const S3Keys& keys);
   std::string HashOfBody(std::string_view body);
 
   env::Env& env_;

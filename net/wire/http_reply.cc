@@ -31,7 +31,7 @@ HttpReplyReader::Result HttpReplyReader::TakeHead(std::string_view head) {
   if (!status || *status < 100 || *status > 599) return Result::kMalformed;
   if (*status < 200) return Result::kMore;
   reply_.status = static_cast<int>(*status);
-  date_ = HttpHeader(head, "date");
+  reply_.date = HttpHeader(head, "date");
   if (const auto seconds = ParseInt64(HttpHeader(head, "retry-after")); seconds && *seconds >= 0) {
     reply_.retry_after_s = *seconds;
   }

@@ -19,7 +19,8 @@ struct HttpReply {
 
   int status = 0;
   std::optional<uint64_t> retry_after_s = {};
-  bool closes = false;  // the connection takes no further request
+  std::string date = {};  // the value of that header
+  bool closes = false;    // the connection takes no further request
   std::string body = {};
 };
 
@@ -35,8 +36,6 @@ class HttpReplyReader {
   // Returns whether the end of the connection completes the response, as it does for a body without a length.
   bool EndsAtClose() const { return framing_ == Framing::kClose; }
   HttpReply& reply() { return reply_; }
-  // The value of the header Date, or "".
-  const std::string& date() const { return date_; }
 
  private:
   using Framing = HttpResponse::Framing;
@@ -46,7 +45,6 @@ class HttpReplyReader {
 
   size_t body_bytes_max_;
   HttpReply reply_;
-  std::string date_;
   std::string head_;
   std::optional<Framing> framing_;  // after the head
   uint64_t length_ = 0;

@@ -302,6 +302,18 @@ TEST_F(KubernetesProviderTest, AfterABrokenReplyTheNextRequestHasANewConnection)
   EXPECT_EQ(api_.connections, 5);
 }
 
+TEST_F(KubernetesProviderTest, ARequestIsNotRepeatedAfterItsDeadline) {
+  ASSERT_TRUE(Read().ok());
+  api_.script = {std::string(ScriptedApiServer::kSilence)};
+  EXPECT_EQ(ReadError(), "the API server at 10.0.0.2:443 does not reply in time");
+  EXPECT_EQ(api_.connections, 1);
+}
+
+TEST_F(KubernetesProviderTest, AReplyOfMoreThanEightMebibytesIsRefused) {
+  api_.script = {"HTTP/1.1 200 OK\r\nContent-Length: 8388609\r\n\r\n"};
+  EXPECT_THAT(ReadError(), HasSubstr("too long"));
+}
+
 TEST_F(KubernetesProviderTest, TheTokenGoesToNoServerOfAnotherNameOrCa) {
   const tls::Credential other_ca = Certificate(nullptr, "");
   for (const tls::Credential& shown :

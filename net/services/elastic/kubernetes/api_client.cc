@@ -3,17 +3,16 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/number.h"
 #include "engine/base/status.h"
-#include "engine/base/version.h"
 #include "engine/config/words.h"
 #include "engine/persist/file_source.h"
-#include "engine/tls/stream.h"
 #include "net/services/elastic/kubernetes/api_objects.h"
 #include "net/wire/address_text.h"
-#include "net/wire/write_all.h"
 
 namespace norn::net::elastic {
 namespace {
@@ -34,13 +33,22 @@ bool FitsIntoHeader(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
 }
 
+HttpOrigin OriginOfApiServer(std::string_view address) {
+  const std::optional<int64_t> port = ParseInt64(address.substr(address.rfind(':') + 1));
+  CHECK(port.has_value());
+  return {.tls = true, .host = HostOfAddress(address), .port = *port};  // A1
+}
+
 }  // namespace
 
 ApiClient::ApiClient(env::Env& env, std::string address, std::string account)
     : env_(env),
       address_(std::move(address)),
       account_(std::move(account)),
-      turns_(env.executor()) {}
+      http_(env, OriginOfApiServer(address_),
+            {.ca_path = account_ + "/ca.crt",
+             .ca_option = "elastic-kubernetes-account",
+             .ca_bytes_max = kAccountFileBytesMax}) {}
 
 absl::StatusOr<std::string> ApiClient::Get(std::string_view target, Instant deadline) {
   return Call("GET", target, "", "", deadline);
@@ -75,85 +83,20 @@ absl::StatusOr<std::string> ApiClient::Call(std::string_view method, std::string
   if (!token.ok()) return token;
   if (!FitsIntoHeader(*token))
     return absl::FailedPreconditionError(account_ + "/token has no token");
-  std::string request = fmt::format(
-      "{} {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: norn/{}\r\nAccept: application/json\r\n"
-      "Authorization: Bearer {}\r\n",
-      method, target, address_, kVersion, *token);
-  if (!patch.empty()) {
-    request += fmt::format("Content-Type: {}\r\nContent-Length: {}\r\n", patch_type, patch.size());
-  }
-  request += fmt::format("\r\n{}", patch);
+  std::string head = fmt::format(
+      "{} {} HTTP/1.1\r\nHost: {}\r\nAccept: application/json\r\nAuthorization: Bearer {}\r\n",
+      method, target, address_, *token);
+  if (!patch.empty()) head += fmt::format("Content-Type: {}\r\n", patch_type);
 
-  const bool was_kept = stream_ != nullptr;
-  absl::StatusOr<HttpReply> reply = Exchange(request, deadline);
-  // The server, or a proxy before it, may have closed the connection while it was idle.
-  if (!reply.ok() && was_kept && env_.clock().Now() < deadline) reply = Exchange(request, deadline);
-  if (!reply.ok()) return reply.status();
+  absl::StatusOr<HttpReply> reply = http_.Call(head, patch, deadline);
+  if (!reply.ok()) return Failure(reply.status().code(), MessageOf(reply.status()));
   if (reply->status == 200) return std::move(reply->body);
   if (reply->status == 429 || reply->retry_after_s) {
     const uint64_t seconds = std::min(reply->retry_after_s.value_or(1), kRetryAfterMaxS);
     not_before_ = env_.clock().Now() + Duration::Seconds(static_cast<int64_t>(seconds));
   }
-  // Another server behind the same address may be healthy.
-  if (reply->status >= 500) stream_ = nullptr;
   return Failure(CodeOfHttpStatus(reply->status),
                  fmt::format("replies {}: {}", reply->status, ApiMessage(reply->body)));
-}
-
-absl::StatusOr<HttpReply> ApiClient::Exchange(std::string_view request, Instant deadline) {
-  if (stream_ == nullptr) {
-    if (absl::Status connected = Connect(deadline); !connected.ok()) return connected;
-  }
-  absl::StatusOr<HttpReply> reply =
-      WriteAll(*stream_, request, deadline)
-          ? ReadReply(deadline)
-          : Failure(absl::StatusCode::kUnavailable, "does not take the request");
-  // A reply that came late would be mistaken for that of the next request.
-  if (!reply.ok() || reply->closes) stream_ = nullptr;
-  return reply;
-}
-
-absl::Status ApiClient::Connect(Instant deadline) {
-  const absl::StatusOr<std::string> ca = AccountFile("ca.crt");
-  if (!ca.ok()) return ca.status();
-  const auto context =
-      tls::Context::MakeForHost(HostOfAddress(address_), account_ + "/ca.crt", *ca, env_.entropy());
-  if (!context.ok()) return absl::FailedPreconditionError(context.status().message());
-  auto transport = env_.network().Connect(address_, deadline);
-  if (!transport.ok()) {
-    return Failure(absl::StatusCode::kUnavailable,
-                   fmt::format("cannot be reached: {}", MessageOf(transport.status())));
-  }
-  auto stream =
-      std::make_unique<tls::Stream>(env_, **context, *std::move(transport),
-                                    tls::Stream::Side::kMade, tls::Stream::PeerCheck::kRequired);
-  if (const absl::Status agreed = stream->Handshake(turns_, deadline); !agreed.ok()) {  // A1
-    return Failure(absl::IsPermissionDenied(agreed) ? absl::StatusCode::kFailedPrecondition
-                                                    : absl::StatusCode::kUnavailable,
-                   fmt::format("fails the TLS handshake: {}", MessageOf(agreed)));
-  }
-  stream_ = std::move(stream);
-  return absl::OkStatus();
-}
-
-absl::StatusOr<HttpReply> ApiClient::ReadReply(Instant deadline) {
-  using Result = HttpReplyReader::Result;
-  constexpr absl::StatusCode kCode = absl::StatusCode::kUnavailable;
-  HttpReplyReader reader;
-  char bytes[4096];
-  // A read does not look at the deadline while bytes keep coming.
-  while (env_.clock().Now() < deadline) {
-    const env::IoResult read = stream_->Read(bytes, deadline);
-    if (read.code == env::IoCode::kDeadline) break;
-    if (read.code == env::IoCode::kEof && reader.EndsAtClose()) return std::move(reader.reply());
-    if (!read.ok()) return Failure(kCode, "has closed the connection");
-    const Result result = reader.Feed({bytes, read.bytes});
-    if (result == Result::kDone) return std::move(reader.reply());
-    if (result == Result::kMalformed) return Failure(kCode, "does not reply in HTTP/1");
-    if (result == Result::kTooLong) return Failure(kCode, "sends a reply that is too long");
-    env_.executor().Yield();
-  }
-  return Failure(kCode, "does not reply in time");
 }
 
 absl::StatusOr<std::string> ApiClient::AccountFile(std::string_view name) {

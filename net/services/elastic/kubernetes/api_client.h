@@ -7,14 +7,12 @@
 //
 // One call at a time, from fibers of one executor.
 
-#include <memory>
 #include <string>
 #include <string_view>
 
 #include "absl/status/statusor.h"
 #include "engine/env/env.h"
-#include "engine/tls/handshake_turns.h"
-#include "net/wire/http_reply.h"
+#include "net/wire/http_client.h"
 
 namespace norn::net::elastic {
 
@@ -40,9 +38,6 @@ class ApiClient {
   absl::StatusOr<std::string> Call(std::string_view method, std::string_view target,
                                    std::string_view patch_type, std::string_view patch,
                                    Instant deadline);
-  absl::StatusOr<HttpReply> Exchange(std::string_view request, Instant deadline);
-  absl::Status Connect(Instant deadline);
-  absl::StatusOr<HttpReply> ReadReply(Instant deadline);
   absl::StatusOr<std::string> AccountFile(std::string_view name);
   absl::Status Failure(absl::StatusCode code, std::string_view what) const;
 
@@ -50,8 +45,7 @@ class ApiClient {
   const std::string address_;
   const std::string account_;
   std::string namespace_;
-  tls::HandshakeTurns turns_;
-  std::unique_ptr<env::Stream> stream_;  // kept between requests
+  HttpClient http_;
   Instant not_before_ = Instant::Past();
 };
 

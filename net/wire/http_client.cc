@@ -1,4 +1,4 @@
-#include "net/store/http_client.h"
+#include "net/wire/http_client.h"
 
 #include <fmt/format.h>
 
@@ -8,21 +8,16 @@
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/base/version.h"
+#include "engine/config/words.h"
 #include "engine/persist/file_source.h"
 #include "engine/tls/stream.h"
-#include "net/store/utc_time.h"
 #include "net/wire/address_text.h"
 #include "net/wire/write_all.h"
 
-namespace norn::net::store {
+namespace norn::net {
 namespace {
 
-// An exchange ends when one piece has taken kHttpStallMax, or all of them kHttpExchangeMax.
-constexpr Duration kHttpStallMax = Duration::Seconds(10);
-constexpr Duration kHttpExchangeMax = Duration::Seconds(600);
 constexpr size_t kHttpPieceBytes = size_t{64} * 1024;
-constexpr size_t kObjectBytesMax = size_t{2} << 30;
-constexpr uint64_t kCaFileBytesMax = uint64_t{16} << 20;
 
 int64_t DefaultPort(bool tls) { return tls ? 443 : 80; }
 
@@ -56,19 +51,15 @@ std::string HttpOrigin::Authority() const {
   return port == DefaultPort(tls) ? address.substr(0, address.rfind(':')) : address;
 }
 
-HttpClient::HttpClient(env::Env& env, HttpOrigin origin, std::string ca_path,
-                       std::optional<HttpOrigin> proxy)
-    : env_(env),
-      origin_(std::move(origin)),
-      ca_path_(std::move(ca_path)),
-      proxy_(std::move(proxy)) {}
+HttpClient::HttpClient(env::Env& env, HttpOrigin origin, HttpClientOptions options)
+    : env_(env), origin_(std::move(origin)), options_(std::move(options)) {}
 
 void HttpClient::CloseSpare() {
   while (idle_.size() > 1) idle_.pop_back();
 }
 
-absl::StatusOr<HttpClient::Response> HttpClient::Call(std::string_view head,
-                                                      std::string_view body) {
+absl::StatusOr<HttpReply> HttpClient::Call(std::string_view head, std::string_view body,
+                                           Instant deadline) {
   const bool has_length = !body.empty() || head.starts_with("PUT ");
   const std::string whole_head =
       fmt::format("{}User-Agent: norn/{}\r\n{}\r\n", head, kVersion,
@@ -76,36 +67,40 @@ absl::StatusOr<HttpClient::Response> HttpClient::Call(std::string_view head,
   const bool was_kept = !idle_.empty();
   Connection connection = was_kept ? std::move(idle_.back()) : Connection();
   if (was_kept) idle_.pop_back();
-  absl::StatusOr<Response> response = Exchange(connection, whole_head, body);
+  absl::StatusOr<HttpReply> response = Exchange(connection, whole_head, body, deadline);
   // The server may have closed the connection while it was idle.
-  if (!response.ok() && was_kept) response = Exchange(connection, whole_head, body);
+  if (!response.ok() && was_kept && env_.clock().Now() < deadline) {
+    response = Exchange(connection, whole_head, body, deadline);
+  }
   if (connection.stream != nullptr) idle_.push_back(std::move(connection));
   return response;
 }
 
-absl::StatusOr<HttpClient::Response> HttpClient::Exchange(Connection& connection,
-                                                          std::string_view head,
-                                                          std::string_view body) {
-  connection.deadline = env_.clock().Now() + kHttpExchangeMax;
+absl::StatusOr<HttpReply> HttpClient::Exchange(Connection& connection, std::string_view head,
+                                               std::string_view body, Instant deadline) {
+  connection.deadline = Within(options_.exchange_max, deadline);
   if (connection.stream == nullptr) {
     if (absl::Status connected = Connect(connection); !connected.ok()) return connected;
   }
   // A server may refuse a request before it has read the body, and its response says why.
   const bool sent = Send(connection, head) && Send(connection, body);
-  absl::StatusOr<Response> response = Receive(connection);
+  absl::StatusOr<HttpReply> response = Receive(connection);
   if (!sent && response.ok() && response->status < 300) {
     response = absl::UnavailableError("does not take the request");
   }
+  // A late reply would be mistaken for that of the next request.
   // After a server error, another server behind the same address may be healthy.
   if (!sent || !response.ok() || response->status >= 500) connection.stream = nullptr;
   return response;
 }
 
 absl::Status HttpClient::LoadCas() {
-  absl::StatusOr<std::string> cas = persist::ReadWhole(env_.disk(), ca_path_, kCaFileBytesMax);
+  absl::StatusOr<std::string> cas =
+      persist::ReadWhole(env_.disk(), options_.ca_path, options_.ca_bytes_max);
   if (!cas.ok()) return cas.status();
   if (context_ != nullptr && *cas == cas_) return absl::OkStatus();
-  auto context = tls::Context::MakeForHost(origin_.host, ca_path_, *cas, env_.entropy());
+  auto context = tls::Context::MakeForHost(origin_.host, options_.ca_path,
+                                           std::string(config::Trim(*cas)), env_.entropy());
   if (!context.ok()) return context.status();
   context_ = *std::move(context);
   cas_ = *std::move(cas);
@@ -115,16 +110,16 @@ absl::Status HttpClient::LoadCas() {
 absl::Status HttpClient::Connect(Connection& connection) {
   if (const absl::Status loaded = origin_.tls ? LoadCas() : absl::OkStatus(); !loaded.ok()) {
     return absl::FailedPreconditionError(
-        fmt::format("cannot be verified (s3-ca-cert-file): {}", MessageOf(loaded)));
+        fmt::format("cannot be verified ({}): {}", options_.ca_option, MessageOf(loaded)));
   }
-  const HttpOrigin& peer = proxy_ ? *proxy_ : origin_;
+  const HttpOrigin& peer = options_.proxy ? *options_.proxy : origin_;
   auto transport =
       env_.network().Connect(AddressText(peer.host, peer.port), StallDeadline(connection));
   if (!transport.ok()) {
     return absl::UnavailableError(
         fmt::format("cannot be reached: {}", MessageOf(transport.status())));
   }
-  if (proxy_) {
+  if (options_.proxy) {
     if (absl::Status s = OpenTunnel(**transport, StallDeadline(connection)); !s.ok()) return s;
   }
   if (!origin_.tls) {
@@ -159,13 +154,20 @@ absl::Status HttpClient::OpenTunnel(env::Stream& proxy, Instant deadline) {
   }
   const int status = reader.reply().status;
   if (status / 100 == 2) return absl::OkStatus();
-  if (status == 0) return absl::UnavailableError("cannot be reached: s3-proxy does not reply");
+  if (status == 0) {
+    return absl::UnavailableError(
+        fmt::format("cannot be reached: {} does not reply", options_.proxy_option));
+  }
   return {status >= 500 ? absl::StatusCode::kUnavailable : absl::StatusCode::kFailedPrecondition,
-          fmt::format("cannot be reached: s3-proxy replies {}", status)};
+          fmt::format("cannot be reached: {} replies {}", options_.proxy_option, status)};
+}
+
+Instant HttpClient::Within(std::optional<Duration> limit, Instant deadline) {
+  return limit ? std::min(deadline, env_.clock().Now() + *limit) : deadline;
 }
 
 Instant HttpClient::StallDeadline(const Connection& connection) {
-  return std::min(connection.deadline, env_.clock().Now() + kHttpStallMax);
+  return Within(options_.stall_max, connection.deadline);
 }
 
 bool HttpClient::Send(Connection& connection, std::string_view bytes) {
@@ -177,9 +179,9 @@ bool HttpClient::Send(Connection& connection, std::string_view bytes) {
   return true;
 }
 
-absl::StatusOr<HttpClient::Response> HttpClient::Receive(Connection& connection) {
+absl::StatusOr<HttpReply> HttpClient::Receive(Connection& connection) {
   using Result = HttpReplyReader::Result;
-  HttpReplyReader reader(kObjectBytesMax);
+  HttpReplyReader reader(options_.reply_body_bytes_max);
   std::string piece(kHttpPieceBytes, '\0');
   for (Result result = Result::kMore; result != Result::kDone;) {
     const env::IoResult read = connection.stream->Read(piece, StallDeadline(connection));
@@ -195,7 +197,7 @@ absl::StatusOr<HttpClient::Response> HttpClient::Receive(Connection& connection)
   }
   HttpReply& reply = reader.reply();
   if (reply.closes) connection.stream = nullptr;
-  return Response{reply.status, ParseHttpDate(reader.date()), std::move(reply.body)};
+  return std::move(reply);
 }
 
-}  // namespace norn::net::store
+}  // namespace norn::net

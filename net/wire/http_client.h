@@ -3,6 +3,8 @@
 //
 //   H1  With TLS, nothing is sent to a server whose certificate is not of a CA in the file, or does not name the origin's host.
 //   H2  A request may reach the server twice.
+//   H3  The file of CAs is read for each new connection.
+//   H4  It connects only to the origin, or to the proxy in its options. It follows no redirect.
 //
 // Fibers of one executor may call it at once; each call has a connection to itself.
 
@@ -19,7 +21,7 @@
 #include "engine/tls/handshake_turns.h"
 #include "net/wire/http_reply.h"
 
-namespace norn::net::store {
+namespace norn::net {
 
 struct HttpOrigin {
   // Accepts http://HOST[:PORT] and https://HOST[:PORT], with or without a final slash.
@@ -33,23 +35,29 @@ struct HttpOrigin {
   int64_t port = 0;
 };
 
+struct HttpClientOptions {
+  std::string ca_path = {};
+  std::string ca_option = {};  // the name under which errors mention that file
+  uint64_t ca_bytes_max = 0;
+  std::optional<HttpOrigin> proxy = {};  // each connection is a tunnel through it
+  std::string proxy_option = {};         // the name under which errors mention it
+  // Limits besides the deadline of a call: for each step (connect, handshake, 64 KiB sent, a read), and for one attempt.
+  std::optional<Duration> stall_max = {};
+  std::optional<Duration> exchange_max = {};
+  size_t reply_body_bytes_max = kHttpReplyBodyBytesMax;
+};
+
 class HttpClient {
  public:
-  struct Response {
-    int status = 0;
-    std::optional<int64_t> date_unix_s = {};
-    std::string body = {};
-  };
-
-  // With a proxy, each connection is a tunnel through it.
-  HttpClient(env::Env& env, HttpOrigin origin, std::string ca_path,
-             std::optional<HttpOrigin> proxy = std::nullopt);
+  HttpClient(env::Env& env, HttpOrigin origin, HttpClientOptions options);
 
   const HttpOrigin& origin() const { return origin_; }
 
-  // `head` is the request line and the headers, each with its CR LF, but without Content-Length. Parks.
-  // Unavailable: there is no whole response. FailedPrecondition: H1. The message continues a sentence that begins with the server.
-  absl::StatusOr<Response> Call(std::string_view head, std::string_view body);
+  // `head` is the request line and the headers, each with its CR LF, but without User-Agent and Content-Length. Parks.
+  // Unavailable: there is no whole response. FailedPrecondition: H1, or the proxy refuses.
+  // The message continues a sentence that begins with the server.
+  absl::StatusOr<HttpReply> Call(std::string_view head, std::string_view body,
+                                 Instant deadline = Instant::Never());
   // Closes all idle connections but one.
   void CloseSpare();
 
@@ -60,19 +68,19 @@ class HttpClient {
     Instant deadline;                             // of the present exchange
   };
 
-  absl::StatusOr<Response> Exchange(Connection& connection, std::string_view head,
-                                    std::string_view body);
+  absl::StatusOr<HttpReply> Exchange(Connection& connection, std::string_view head,
+                                     std::string_view body, Instant deadline);
   absl::Status Connect(Connection& connection);
   absl::Status OpenTunnel(env::Stream& proxy, Instant deadline);
   absl::Status LoadCas();
   bool Send(Connection& connection, std::string_view bytes);
-  absl::StatusOr<Response> Receive(Connection& connection);
+  absl::StatusOr<HttpReply> Receive(Connection& connection);
+  Instant Within(std::optional<Duration> limit, Instant deadline);
   Instant StallDeadline(const Connection& connection);
 
   env::Env& env_;
   const HttpOrigin origin_;
-  const std::string ca_path_;
-  const std::optional<HttpOrigin> proxy_;
+  const HttpClientOptions options_;
   std::string cas_;  // the text from which context_ was made
   std::shared_ptr<const tls::Context> context_;
   const std::shared_ptr<tls::HandshakeTurns> turns_ =
@@ -80,4 +88,4 @@ class HttpClient {
   std::vector<Connection> idle_;
 };
 
-}  // namespace norn::net::store
+}  // namespace norn::net
