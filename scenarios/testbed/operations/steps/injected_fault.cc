@@ -263,7 +263,7 @@ bool InjectedFault::AimAtLink(faults::PlannedFault* fault, std::vector<size_t>* 
       (drawn ? own + 1 + site_.prng().Below(machines_.size() - 1) : step_.other) % machines_.size();
   if (other == own) return false;
   const auto [low, high] = std::minmax(own, other);
-  fault->target = static_cast<uint32_t>(high * (high - 1) / 2 + low);  // Injector::PairNumber
+  fault->target = static_cast<uint32_t>(high * (high - 1) / 2 + low);  // NetworkFaults::PairNumber
   if (!drawn) fault->other = own == high;
   *hit = {machines_[own], machines_[other]};
   return true;
