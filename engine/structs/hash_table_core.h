@@ -1,5 +1,5 @@
 #pragma once
-// The part of HashTable that does not know what an item is: directory, segments, resizing, walking, snapshots. Items are
+// The part of HashTable that does not know what an item is: finding, inserting, erasing, resizing, snapshots. Items are
 // addresses with a hash. hash_table.h has the essay, the picture and the invariants; use the table through it.
 
 #include <algorithm>
@@ -12,7 +12,9 @@
 #include "absl/functional/function_ref.h"
 #include "engine/base/check.h"
 #include "engine/base/prng.h"
+#include "engine/structs/hash_table_directory.h"
 #include "engine/structs/hash_table_layout.h"
+#include "engine/structs/hash_table_walk.h"
 #include "engine/structs/prefetch.h"
 #include "engine/structs/tag_match.h"
 
@@ -20,47 +22,12 @@ namespace norn {
 
 class BlockMover;
 
-struct HashTableStats {
-  uint64_t items = 0;
-  uint64_t marked = 0;
-  uint64_t directory_words = 0;
-  uint64_t segments = 0;
-  uint64_t lines = 0;
-  uint64_t segments_of_lines[64] = {};  // normal segments, by their line count
-  uint64_t segments_piled = 0;          // beyond 63 lines
-  uint64_t items_at_distance[8] = {};   // lines between home and place; the last counts 7 and more
-};
-
 class HashTableCore {
  public:
-  // Where an item sits: segment address | line << 48 | slot. Valid until the next call that may insert, erase or resize.
-  class Position {
-   public:
-    Position() = default;
-    explicit operator bool() const { return bits_ != 0; }
-
-   private:
-    friend class HashTableCore;
-    Position(hash_layout::Segment* segment, uint32_t line, unsigned slot)
-        : bits_(reinterpret_cast<uint64_t>(segment) | (static_cast<uint64_t>(line) << 48) | slot) {}
-    hash_layout::Segment* segment() const { return hash_layout::SegmentOf(bits_); }
-    uint32_t line_index() const { return static_cast<uint32_t>(bits_ >> 48); }
-    unsigned slot() const { return static_cast<unsigned>(bits_ & 7); }
-    hash_layout::Line* line() const { return segment()->line(line_index()); }
-    hash_layout::Cell& cell() const { return line()->cells[slot()]; }
-
-    uint64_t bits_ = 0;
-  };
-
-  // Computes an item's hash again, where the 15 bits at hand are not enough.
-  struct Hasher {
-    uint64_t (*hash)(const void* context, const void* item);
-    const void* context;
-    uint64_t operator()(const void* item) const { return hash(context, item); }
-  };
-
-  using Visit = absl::FunctionRef<void(void* item)>;
-  using VisitAt = absl::FunctionRef<void(void* item, Position at)>;
+  using Position = hash_layout::CellRef;
+  using Hasher = hash_layout::ItemHasher;
+  using Visit = hash_walk::Visit;
+  using VisitAt = hash_walk::VisitAt;
   using SnapshotVisit = std::function<void(void* item)>;
 
   HashTableCore() = default;
@@ -76,12 +43,10 @@ class HashTableCore {
 
   size_t size() const { return size_; }
   size_t marked() const { return marked_; }
-  uint64_t UsedBytes() const {
-    return (lines_ + segments_) * hash_layout::kLineBytes + DirectoryBytes();
-  }
+  uint64_t UsedBytes() const { return directory_.UsedBytes(); }
   // Items that the last insert, erase or compaction had to move: a measure of work that no clock disturbs.
   size_t moved_by_last_call() const { return moved_; }
-  HashTableStats Stats() const;  // walks the table
+  HashTableStats Stats() const { return hash_walk::Stats(directory_); }  // walks the table
 
   // True when `matches(item)` for one of the items that may have this hash; it is then at `*at`.
   template <typename Matches>
@@ -102,13 +67,19 @@ class HashTableCore {
     if (snapshot_ != nullptr) SaveLine(at.segment(), at.line_index());
   }
 
-  uint64_t ScanItems(uint64_t cursor, size_t count, Hasher hasher, Visit visit) const;
-  void ForEachItem(Visit visit) const;
-  void* RandomItem(Prng& prng, bool only_marked, Position* at) const;
-  // Visits marked items in segments from hash-order point *point on, until about `lines` lines of work are done or one
-  // segment that has any is through or the end is met; moves *point behind what was looked at (0: the end, begin
-  // again). Returns the work in lines, at least 1. `visit` must not change the table.
-  size_t WalkMarked(uint64_t* point, size_t lines, VisitAt visit);
+  // As in hash_table_walk.h.
+  uint64_t ScanItems(uint64_t cursor, size_t count, Hasher hasher, Visit visit) const {
+    return hash_walk::ScanItems(directory_, cursor, count, hasher, visit);
+  }
+  void ForEachItem(Visit visit) const { hash_walk::ForEachItem(directory_, visit); }
+  void* RandomItem(Prng& prng, bool only_marked, Position* at) const {
+    if ((only_marked ? marked_ : size_) == 0) return nullptr;
+    return hash_walk::RandomItem(directory_, prng, only_marked, at);
+  }
+  size_t WalkMarked(uint64_t* point, size_t lines, VisitAt visit) {
+    return hash_walk::WalkMarked(directory_, point, lines, visit);
+  }
+
   // Goes on shrinking, if the table is or should be (I6), by `segments` segments.
   void CompactSome(size_t segments);
   // Tells whether CompactSome has stopped in the middle of the segments.
@@ -143,25 +114,16 @@ class HashTableCore {
     bool walked = false;       // SaveSome has been round
   };
 
-  // ---- directory and segments (hash_table_core.cc) ----
-  size_t DirectoryIndex(uint64_t hash) const { return (hash >> 1) >> (63 - depth_); }
-  Word WordAt(uint64_t hash) const { return directory_[DirectoryIndex(hash)]; }
-  size_t DirectoryBytes() const { return depth_ == 0 ? 0 : sizeof(Word) << depth_; }
-  size_t WordsOf(const Segment* segment) const { return size_t{1} << (depth_ - segment->depth); }
-  void PointDirectoryAt(const Segment* segment);
-  void DoubleDirectory();
-  void HalveDirectoryWhileUnused();
-  void FreeDirectory();
   void Swap(HashTableCore& other) noexcept;
 
+  // ---- segments ----
   Segment* NewSegment(uint32_t lines, uint32_t depth, uint64_t prefix);
-  void FreeSegment(Segment* segment);
   static void Place(Segment* segment, Cell cell, uint8_t tag);
   void RemoveCell(Segment* segment, uint32_t line_index, unsigned slot);
   void AddMark(Segment* segment, uint32_t line_index);
   void DropMark(Segment* segment);
 
-  // ---- resizing (hash_table_resize.cc) ----
+  // ---- resizing ----
   void Grow(Segment* segment, Hasher hasher);
   void Resize(Segment* segment, uint32_t lines);
   void Split(Segment* segment, Hasher hasher);
@@ -171,14 +133,10 @@ class HashTableCore {
   void GrowInStep(Hasher hasher);
   void ShrinkInStep();
   void ShrinkNextSegment();
-  uint64_t Slots() const { return lines_ * hash_layout::kSlotsPerLine; }
+  uint64_t Slots() const { return directory_.lines() * hash_layout::kSlotsPerLine; }
   bool ShouldShrink() const { return size_ * 100 < Slots() * hash_layout::kShrinkPercent; }
 
-  // ---- walking (hash_table_walk.cc) ----
-  void* NextItem(uint64_t point, bool only_marked, Position* at) const;
-  void CheckSegment(Segment* segment, Hasher hasher) const;
-
-  // ---- snapshot (hash_table_snapshot.cc) ----
+  // ---- snapshot ----
   void SaveLine(Segment* segment, uint32_t line_index);
   void SaveGroup(Segment* segment, unsigned group);
   void SaveSegment(Segment* segment);
@@ -186,16 +144,11 @@ class HashTableCore {
     return segment->version == version_ ? segment->saved : 0;
   }
 
-  Word* directory_ = &root_;
-  Word root_ = 0;  // the directory while its depth is 0
+  HashDirectory directory_;
   size_t size_ = 0;
   size_t marked_ = 0;
-  uint64_t lines_ = 0;  // of all segments
-  uint64_t segments_ = 0;
   uint64_t version_ = 0;  // of the last snapshot begun
   std::unique_ptr<Snapshot> snapshot_;
-  uint32_t depth_ = 0;
-  uint32_t segments_deepest_ = 0;  // segments as deep as the directory; meaningful when depth_ > 0
   enum class Sweep : uint8_t { kNone, kGrow, kShrink };
   Sweep sweep_ = Sweep::kNone;
   uint64_t sweep_point_ = 0;  // hash-order point that the sweep has come to
@@ -204,7 +157,7 @@ class HashTableCore {
 
 template <typename Matches>
 void* HashTableCore::FindIf(uint64_t hash, Position* at, Matches&& matches) const {
-  const Word word = WordAt(hash);
+  const Word word = directory_.WordAt(hash);
   if (word == 0) return nullptr;
   const uint32_t lines = hash_layout::LinesOf(word);
   const uint32_t position = hash_layout::PositionIn(hash, hash_layout::DepthOf(word));
@@ -232,7 +185,7 @@ void* HashTableCore::FindIf(uint64_t hash, Position* at, Matches&& matches) cons
 // The line behind the home line comes along: one item in eight sits there or further, and waiting for its line and then
 // for the item would cost more than all the spare lines.
 inline void HashTableCore::PrefetchLine(uint64_t hash) const {
-  const Word word = WordAt(hash);
+  const Word word = directory_.WordAt(hash);
   if (word == 0) return;
   const uint32_t position = hash_layout::PositionIn(hash, hash_layout::DepthOf(word));
   const Line* home =
@@ -242,7 +195,7 @@ inline void HashTableCore::PrefetchLine(uint64_t hash) const {
 }
 
 inline void HashTableCore::PrefetchRoom(uint64_t hash) const {
-  const Word word = WordAt(hash);
+  const Word word = directory_.WordAt(hash);
   if (word == 0) return;
   const uint32_t position = hash_layout::PositionIn(hash, hash_layout::DepthOf(word));
   const Segment* segment = hash_layout::SegmentOf(word);
@@ -251,7 +204,7 @@ inline void HashTableCore::PrefetchRoom(uint64_t hash) const {
 }
 
 inline void HashTableCore::PrefetchItem(uint64_t hash) const {
-  const Word word = WordAt(hash);
+  const Word word = directory_.WordAt(hash);
   if (word == 0) return;
   const uint32_t lines = hash_layout::LinesOf(word);
   const uint32_t position = hash_layout::PositionIn(hash, hash_layout::DepthOf(word));

@@ -127,6 +127,33 @@ inline uint64_t PointBehind(uint64_t hash, unsigned depth) {
   return depth == 0 ? 0 : ((hash >> (64 - depth)) + 1) << (64 - depth);
 }
 
+// ---- items ----
+
+// Where an item sits: segment address | line << 48 | slot. Valid until the next call that may insert, erase or resize.
+class CellRef {
+ public:
+  CellRef() = default;
+  CellRef(Segment* segment, uint32_t line, unsigned slot)
+      : bits_(reinterpret_cast<uint64_t>(segment) | (static_cast<uint64_t>(line) << 48) | slot) {}
+
+  explicit operator bool() const { return bits_ != 0; }
+  Segment* segment() const { return SegmentOf(bits_); }
+  uint32_t line_index() const { return static_cast<uint32_t>(bits_ >> 48); }
+  unsigned slot() const { return static_cast<unsigned>(bits_ & 7); }
+  Line* line() const { return segment()->line(line_index()); }
+  Cell& cell() const { return line()->cells[slot()]; }
+
+ private:
+  uint64_t bits_ = 0;
+};
+
+// Computes an item's hash again, where the 15 bits at hand are not enough.
+struct ItemHasher {
+  uint64_t (*hash)(const void* context, const void* item);
+  const void* context;
+  uint64_t operator()(const void* item) const { return hash(context, item); }
+};
+
 // ---- size classes: with the header line these are 128, 256, 512, 1024, 2048, 2560, 3072, 3584, 4096 bytes ----
 
 inline constexpr uint32_t NextLines(uint32_t lines) {
