@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/plant.h"
+#include "engine/families/json/document_type.h"
 #include "engine/families/json/printer.h"
 
 namespace norn::json {
@@ -23,6 +24,16 @@ std::unique_ptr<Document> Document::Of(std::string_view text, size_t depth_max, 
 }
 
 Document::~Document() { FreeSome(SIZE_MAX); }
+
+const NamedType& Document::type() const { return kDocumentType; }
+
+void Document::Save(ValueWriter& out) const { SaveDocument(*this, out); }
+
+void Document::MixInto(DatasetDigest& digest) const { DigestDocument(*this, digest); }
+
+void Document::EmitRebuild(std::string_view key, EmitCommand emit) const {
+  EmitDocument(*this, key, emit);
+}
 
 std::unique_ptr<Object> Document::Copy() const {
   auto copy = std::make_unique<Document>();

@@ -1,4 +1,4 @@
-// A document as a value of the server: in snapshots, in the log, in digests.
+#include "engine/families/json/document_type.h"
 
 #include <bit>
 #include <cmath>
@@ -6,7 +6,6 @@
 
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
-#include "engine/families/json/document.h"
 #include "engine/families/json/measure.h"
 #include "engine/families/json/printer.h"
 
@@ -224,40 +223,39 @@ class Sequences {
 
 const NamedType kDocumentType = {"ReJSON-RL", kTextVersion, Load};
 
-const NamedType& Document::type() const { return kDocumentType; }
-
-void Document::Save(ValueWriter& out) const {
+void SaveDocument(const Document& document, ValueWriter& out) {
   constexpr size_t kPartBytes = 16 * 1024;
   constexpr size_t kCompressedBytesMax = 256 * 1024;
   // The length comes first, so a long text is printed twice.
   std::string text;
   size_t bytes = 0;
-  PrintInParts(root(), keys_, kPartBytes, [&](std::string_view part) {
+  PrintInParts(document.root(), document.keys(), kPartBytes, [&](std::string_view part) {
     bytes += part.size();
     if (bytes <= kCompressedBytesMax || !out.is_paced()) text += part;
     out.NoteWork(part.size());
   });
   if (text.size() == bytes) return out.String(text);
   out.BeginString(bytes);
-  PrintInParts(root(), keys_, kPartBytes, [&](std::string_view part) { out.StringPart(part); });
+  PrintInParts(document.root(), document.keys(), kPartBytes,
+               [&](std::string_view part) { out.StringPart(part); });
 }
 
-void Document::EmitRebuild(std::string_view key, EmitCommand emit) const {
-  Rebuild(*this, key, emit).Run();
+void EmitDocument(const Document& document, std::string_view key, EmitCommand emit) {
+  Rebuild(document, key, emit).Run();
 }
 
-void Document::MixInto(DatasetDigest& digest) const {
+void DigestDocument(const Document& document, DatasetDigest& digest) {
   Sequences sequences;
-  sequences.AddWhole(root());
+  sequences.AddWhole(document.root());
   std::vector<Items> open;
-  if (root().IsContainer()) open.emplace_back(root());
+  if (document.root().IsContainer()) open.emplace_back(document.root());
   while (!open.empty()) {
     Items& items = open.back();
     if (!items.Next()) {
       open.pop_back();
       continue;
     }
-    if (items.keyed()) sequences.Add(keys_.Name(items.key()));
+    if (items.keyed()) sequences.Add(document.keys().Name(items.key()));
     const Value value = items.value();
     sequences.AddWhole(value);
     if (value.IsContainer()) open.emplace_back(value);
