@@ -1,8 +1,7 @@
 #pragma once
-// What a node of a ShardWorld has besides its Member: files, and a process with the real PrimaryStream over abstract data.
-//
-// Plain data.
+// What a node of a ShardModel has besides its Member: files, and a process with the real PrimaryStream over abstract data.
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -11,11 +10,20 @@
 
 #include "engine/cluster/file/nodes_file.h"
 #include "engine/cluster/member/member_actions.h"
+#include "engine/cluster/member/shard_recovery.h"
 #include "engine/cluster/names/sync_set.h"
 #include "engine/replication/primary.h"
+#include "scenarios/tools/exhaustive/fault_sequence.h"
 #include "scenarios/tools/exhaustive/write_tree.h"
+#include "scenarios/tools/failover/member_bus.h"
 
 namespace norn::scenarios::exhaustive {
+
+inline constexpr Duration kTick = Duration::Millis(50);
+inline constexpr Duration kNodeTimeout = Duration::Seconds(2);
+// Lower than the defaults, so that data grows too old within a wait of 12 s.
+inline constexpr int64_t kValidityFactor = 3;
+inline constexpr Duration kPingPeriod = Duration::Seconds(1);
 
 // A snapshot, a log, or the payload of a full sync.
 struct DataImage {
@@ -52,6 +60,9 @@ struct ModelProcess {
 
   explicit ModelProcess(Prng ids) : stream(kBacklogBytes, ids) {}
   DataImage Image() const { return {data, stream.resume_point(), stream.terms().text()}; }
+  cluster::DataPosition Position() const {
+    return cluster::ShardRecovery::PositionOf(stream.terms(), stream.offset());
+  }
 
   Phase phase = Phase::kLoading;
   Instant phase_ends_at = {};
@@ -93,6 +104,38 @@ struct ModelNode {
   Instant heard_until = {};  // its last process, once that has ended
   Instant isolated_at = {};
   Instant repaired_at = {};  // the end of its last isolation, stall or pause
+};
+
+// The nodes of one shard, numbered as on their bus.
+class ModelNodes {
+ public:
+  // Keeps both references.
+  ModelNodes(const ShardConfig& config, const MemberBus& bus)
+      : config_(config), bus_(bus), nodes_(bus.size()) {}
+
+  ModelNode& operator[](size_t node) { return nodes_[node]; }
+  const ModelNode& operator[](size_t node) const { return nodes_[node]; }
+
+  bool IsAnyLost() const { return std::ranges::any_of(nodes_, &ModelNode::lost); }
+  bool IsDataNode(size_t node) const { return config_.layout[node] == 'd'; }
+  bool IsLoaded(size_t node) const {
+    return bus_.IsUp(node) && nodes_[node].process->phase >= ModelProcess::Phase::kRunning;
+  }
+  bool Reaches(size_t one, size_t other) const { return Answers(one) && Answers(other); }
+
+  // Empty until the first node joins the bus.
+  const cluster::ClusterShardId& shard() const { return shard_; }
+  void set_shard(const cluster::ClusterShardId& shard) { shard_ = shard; }
+
+ private:
+  bool Answers(size_t node) const {
+    return !bus_.IsIsolated(node) && !bus_.IsSilent(node) && !bus_.IsPaused(node);
+  }
+
+  const ShardConfig& config_;
+  const MemberBus& bus_;
+  std::vector<ModelNode> nodes_;
+  cluster::ClusterShardId shard_;
 };
 
 }  // namespace norn::scenarios::exhaustive

@@ -53,6 +53,7 @@ class MemberBus {
   size_t size() const { return nodes_.size(); }
   cluster::Member& member(size_t node) { return *nodes_[node].member; }
   const cluster::Member& member(size_t node) const { return *nodes_[node].member; }
+  const cluster::NodeId& IdOf(size_t node) const { return ids_[node]; }
   bool IsUp(size_t node) const { return nodes_[node].state == State::kUp; }
 
   // The host is gone without a word: links to it stay up, nothing answers.
@@ -102,7 +103,6 @@ class MemberBus {
   void SaveFile(size_t node);
   std::optional<cluster::NodesFile> SavedFile(size_t node) const;
 
-  const cluster::NodeId& IdOf(size_t node) const { return ids_[node]; }
   static cluster::NodeEndpoint EndpointOf(size_t node);
   static cluster::ClusterShardId DrawShardId(Prng& random);
   std::optional<size_t> NodeAt(const std::string& ip) const;

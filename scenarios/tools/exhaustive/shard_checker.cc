@@ -1,0 +1,172 @@
+#include "scenarios/tools/exhaustive/shard_checker.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace norn::scenarios::exhaustive {
+namespace {
+
+// An attempt to connect that began during the fault has timed out, and the next has succeeded.
+constexpr Duration kReconnectedWithin = Duration::Millis(1500);
+constexpr StreamOffset kUnreportedBytesMax = 15 * kWriteBytes;  // three seconds
+
+}  // namespace
+
+ShardChecker::ShardChecker(const ShardConfig& config, const MemberBus& bus, const ModelNodes& hosts,
+                           const WriteTree& tree, NodeLog log)
+    : config_(config), bus_(bus), hosts_(hosts), tree_(tree), log_(std::move(log)) {}
+
+void ShardChecker::Fail(std::string_view check, size_t node, std::string_view detail) {
+  if (violation_) return;
+  violation_ = {check, fmt::format("n{} {}", node, detail)};
+  log_(node, fmt::format("*** {}: {}", check, violation_->detail));
+}
+
+void ShardChecker::OnSetAgreed(const cluster::SyncSet& set) {
+  if (set.IsAfter(agreed_set_)) agreed_set_ = set;
+}
+
+void ShardChecker::CheckCommit(size_t node, WriteId write) {
+  if (tree_.Holds(committed_, write)) return;
+  if (!tree_.Holds(write, committed_)) Fail("committed_kept", node, "commits a second history");
+  committed_ = write;
+}
+
+void ShardChecker::CheckWriter(size_t node) {
+  if (const std::optional<size_t> other = std::exchange(writer_, node)) {
+    Fail("single_writer", node, fmt::format("and n{} both take writes", *other));
+  }
+  if (!tree_.Holds(process(node).data, committed_))
+    Fail("committed_kept", node, "serves without a committed write");
+}
+
+void ShardChecker::CheckPosition(size_t node, std::string_view verb,
+                                 const cluster::History& position) {
+  const WriteId data = process(node).data;
+  if (!position.has_data || tree_.IsAt(data, position.reign, position.offset)) return;
+  Fail("position_true", node,
+       fmt::format("{} term {}, offset {}, but its last write is of term {}, offset {}", verb,
+                   position.reign, position.offset, tree_[data].term, tree_[data].offset));
+}
+
+void ShardChecker::CheckWinner(size_t node) {
+  const ModelNode& winner = hosts_[node];
+  const WriteId data = process(node).data;
+  // Only a member that answers can show that a data id was restored with older files.
+  if (winner.restored) committed_ = tree_.Common(committed_, data);
+  if (!process(node).recovering) return;
+  for (size_t i = 0; i < bus_.size(); ++i) {
+    const ModelNode& other = hosts_[i];
+    if (i == node || !hosts_.IsDataNode(i) || !Works(i) || !hosts_.Reaches(node, i)) continue;
+    if (config_.sync && !IsInSet(i)) continue;
+    const Instant answers_since =
+        std::max({other.joined_at, other.repaired_at, winner.repaired_at});
+    if (bus_.now() - answers_since < kReconnectedWithin) continue;
+    const Duration yielded = bus_.now() - std::max(answers_since, winner.joined_at);
+    if (hosts_.IsLoaded(i) && yielded > bus_.member(node).options().election.old_data_wait())
+      continue;
+    const WriteId theirs = hosts_.IsLoaded(i) ? process(i).data : other.written.image->data;
+    if (std::pair(tree_[theirs].term, tree_[theirs].offset) >
+        std::pair(process(node).Position().term, tree_[data].offset)) {
+      Fail("best_recovers", node,
+           fmt::format("wins while it recovers, though n{} answers and has term {}, offset {}", i,
+                       tree_[theirs].term, tree_[theirs].offset));
+    }
+  }
+}
+
+// Y3 of shard_recovery.h. The voters may not have heard of the primary's last moments.
+void ShardChecker::CheckReplacement(size_t node, size_t primary) {
+  const std::optional<DataImage>& files = hosts_[primary].written.image;
+  if (config_.sync || process(node).current_at || bus_.IsUp(primary) || !files) return;
+  for (size_t i = 0; i < bus_.size() && config_.keeps_log(); ++i) {
+    // A log need only reach what the voters heard, and this one was cut off.
+    if (i != node && i != primary && hosts_[i].repaired_at > tree_[process(node).data].at) return;
+  }
+  if (tree_[files->data].term < process(node).Position().term ||
+      tree_[files->data].offset - tree_[process(node).data].offset <= kUnreportedBytesMax)
+    return;
+  Fail("best_recovers", node,
+       fmt::format("has not synced since its start, and replaces n{}, whose files are far ahead",
+                   primary));
+}
+
+// The files of other nodes do not count as copies, since they will be replaced too.
+void ShardChecker::CheckErasure(size_t node, WriteId new_data, const TermHistory& new_terms) {
+  const WriteId data = process(node).data;
+  WriteId kept = tree_.Common(data, new_data);
+  for (const WriteId aside : saved_aside_) kept = std::max(kept, tree_.Common(data, aside));
+  for (WriteId write = data; write != kept; write = tree_[write].parent) {
+    if (!tree_[write].acknowledged || !tree_.WasDroppedUncleanly(write, new_terms)) continue;
+    return Fail(
+        "last_copy_kept", node,
+        fmt::format("erases the acknowledged write of term {}, offset {} after an unclean election",
+                    tree_[write].term, tree_[write].offset));
+  }
+}
+
+void ShardChecker::FailRecovery() {
+  Fail("shard_recovers", writer_.value_or(tree_.terms().back().primary),
+       writer_ ? "leads, but acknowledges no write or is not followed by all replicas"
+               : "has led last, and the shard stays down with a quorum and an eligible member");
+}
+
+bool ShardChecker::IsConverged() const {
+  if (!writer_ || bus_.now() - tree_[acknowledged_].at > Duration::Millis(300)) return false;
+  for (size_t i = 0; i < bus_.size(); ++i) {
+    if (hosts_[i].lost) continue;
+    if (!hosts_.IsLoaded(i) || bus_.IsPaused(i) ||
+        process(i).phase != ModelProcess::Phase::kRunning)
+      return false;
+    if (!hosts_.IsDataNode(i) || i == writer_ || bus_.IsDiskStalled(i)) continue;
+    if (process(i).primary != writer_ || !process(i).link.up ||
+        bus_.member(i).election().manual_running())
+      return false;
+  }
+  return true;
+}
+
+bool ShardChecker::MustServe() const {
+  std::set<cluster::NodeId> working;
+  for (size_t i = 0; i < bus_.size(); ++i) {
+    if (Works(i)) working.insert(bus_.IdOf(i));
+  }
+  bool has_candidate = false;
+  for (size_t i = 0; i < bus_.size(); ++i) {
+    if (!Works(i)) continue;
+    const auto& voters = bus_.member(i).view().voters();
+    if (voters.VotesOf(working) < voters.electorate().quorum()) return false;
+    has_candidate |= hosts_.IsDataNode(i) && MayLead(i);
+  }
+  return has_candidate;
+}
+
+// A voter cannot tell whether a later set that it has stored was agreed, so each of them counts.
+bool ShardChecker::IsInSet(size_t node) const {
+  const cluster::SyncMember self{bus_.IdOf(node), process(node).data_id};
+  for (size_t i = 0; i < bus_.size(); ++i) {
+    const cluster::SyncSet& stored = bus_.member(i).election().record().SetOf(hosts_.shard());
+    if (bus_.IsUp(i) && stored.IsAfter(agreed_set_) && !stored.Has(self)) return false;
+  }
+  return agreed_set_.Has(self);
+}
+
+bool ShardChecker::MayLead(size_t node) const {
+  if (config_.sync) return IsInSet(node);
+  const ModelProcess& self = process(node);
+  if (!self.primary || Works(*self.primary))
+    return Works(tree_.terms().back().primary) || !self.primary;
+  if (self.recovering) return false;  // Y3 of shard_recovery.h
+  const ModelNode& primary = hosts_[*self.primary];
+  if (self.data == tree_.newest() &&
+      process(node).Position().term == bus_.member(*self.primary).election().record().reign)
+    return true;
+  // Y4: data that is behind has aged for as long as its primary was heard.
+  return (primary.lost ? primary.heard_until : bus_.now()) - tree_[self.data].at <=
+         kNodeTimeout * kValidityFactor;
+}
+
+}  // namespace norn::scenarios::exhaustive
