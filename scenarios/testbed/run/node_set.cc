@@ -7,7 +7,6 @@
 #include <string_view>
 #include "engine/base/check.h"
 #include "scenarios/testbed/run/site.h"
-#include "scenarios/testbed/spec/shard_zones.h"
 
 namespace norn::scenarios {
 namespace {
@@ -30,16 +29,13 @@ std::string StateOfHost(const ServerHost& host) {
   return text + (host.TakesWrites() ? "takes writes" : "takes no writes");
 }
 
-void AddRoleOptions(LayoutRole role, const Drawn& drawn, ServerOptions& options) {
+}  // namespace
+
+void AddRoleOptions(LayoutRole role, ServerOptions& options) {
   if (role == LayoutRole::kNoFailover) options.emplace_back("cluster-replica-no-failover", "yes");
   if (role == LayoutRole::kWitness) options.emplace_back("cluster-witness", "yes");
-  if (role != LayoutRole::kEndpoint) return;
-  options.emplace_back("endpoint-only", "yes");
-  if (drawn.Option("endpoint-port").empty())
-    options.emplace_back("endpoint-port", workloads::kProxyPort);
+  if (role == LayoutRole::kEndpoint) options.emplace_back("endpoint-only", "yes");
 }
-
-}  // namespace
 
 void NodeSet::Create(const Scenario& scenario, const Drawn& drawn, const ServerFactory& factory) {
   CHECK(world_.nodes().empty());
@@ -83,8 +79,12 @@ ServerOptions NodeSet::OptionsOf(size_t node, const Scenario& scenario, const Dr
   }
   if (old_bus_nodes_.contains(static_cast<NodeNumber>(node)))
     options.emplace_back("cluster-old-bus", "yes");
-  if (node < drawn.places.size())
-    AddRoleOptions(LayoutEntries(scenario.cluster.layout, drawn.shards)[node].role, drawn, options);
+  if (node < drawn.places.size()) {
+    const LayoutRole role = LayoutEntries(scenario.cluster.layout, drawn.shards)[node].role;
+    AddRoleOptions(role, options);
+    if (role == LayoutRole::kEndpoint && !has("endpoint-port"))
+      options.emplace_back("endpoint-port", workloads::kProxyPort);
+  }
   const size_t data_nodes =
       std::max(drawn.layout().nodes(), static_cast<size_t>(scenario.fleet.machines));
   if (cluster && node >= data_nodes &&

@@ -8,8 +8,12 @@
 #include <vector>
 #include "scenarios/testbed/nodes/server_host.h"
 #include "scenarios/testbed/run/drawn.h"
+#include "scenarios/testbed/spec/shard_zones.h"
 
 namespace norn::scenarios {
+
+// Appends the options that give a node its role. An endpoint also needs an endpoint-port.
+void AddRoleOptions(LayoutRole role, ServerOptions& options);
 
 class NodeSet {
  public:

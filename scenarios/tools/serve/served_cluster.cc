@@ -9,6 +9,7 @@
 #include "engine/base/number.h"
 #include "scenarios/testbed/operations/node_roles.h"
 #include "scenarios/testbed/run/fault_targets.h"
+#include "scenarios/testbed/run/node_set.h"
 #include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/trace/page/run_page.h"
 
@@ -102,10 +103,7 @@ ServerOptions ServedCluster::OptionsOf(size_t node) const {
   options.emplace_back("cluster-port", std::to_string(kBusPort));
   options.emplace_back("cluster-announce-client-ipv4", kClientsIp);
   if (!drawn_.places.empty()) {
-    const LayoutRole role = LayoutEntries(scenario_.cluster.layout, drawn_.shards)[node].role;
-    if (role == LayoutRole::kNoFailover) options.emplace_back("cluster-replica-no-failover", "yes");
-    if (role == LayoutRole::kWitness) options.emplace_back("cluster-witness", "yes");
-    if (role == LayoutRole::kEndpoint) options.emplace_back("endpoint-only", "yes");
+    AddRoleOptions(LayoutEntries(scenario_.cluster.layout, drawn_.shards)[node].role, options);
   }
   if (form_.offer == Offer::kShard) options.emplace_back("cluster-single-shard", "yes");
   if (form_.ports_of_node() == 1) return options;
