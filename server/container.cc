@@ -8,12 +8,12 @@
 #include <cerrno>
 #include <fstream>
 #include <mutex>
-#include <sstream>
 #include <string_view>
 #include <thread>
 #include <vector>
 
 #include "engine/base/number.h"
+#include "engine/base/text.h"
 
 namespace norn::server {
 namespace {
@@ -21,10 +21,8 @@ namespace {
 using Fields = std::vector<std::string>;
 
 Fields FieldsOf(const std::string& text, char separator) {
-  Fields fields;
-  std::istringstream in(text);
-  for (std::string field; std::getline(in, field, separator);) fields.push_back(field);
-  return fields;
+  const std::vector<std::string_view> pieces = SplitTerminated(text, separator);
+  return Fields(pieces.begin(), pieces.end());
 }
 
 // Counts the files that this thread could not open for lack of resources.

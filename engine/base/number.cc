@@ -7,6 +7,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "engine/base/words.h"
+
 namespace norn {
 namespace {
 
@@ -155,8 +157,7 @@ std::string FormatLongDoubleHuman(long double value) {
 std::optional<uint64_t> ParseMemory(std::string_view text) {
   size_t digits = 0;
   while (digits < text.size() && text[digits] >= '0' && text[digits] <= '9') ++digits;
-  std::string unit(text.substr(digits));
-  for (char& c : unit) c = static_cast<char>(c >= 'A' && c <= 'Z' ? c + 32 : c);
+  const std::string unit = Lower(text.substr(digits));
   uint64_t factor = 0;
   if (unit.empty() || unit == "b") factor = 1;
   if (unit == "k") factor = 1000;

@@ -1,11 +1,11 @@
 #include "engine/base/sha256.h"
 
-#include <fmt/format.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
 #include <array>
 
+#include "absl/strings/escaping.h"
 #include "engine/base/check.h"
 
 namespace norn {
@@ -14,9 +14,7 @@ namespace {
 using Sha256Digest = std::array<unsigned char, SHA256_DIGEST_LENGTH>;
 
 std::string HexOfDigest(const Sha256Digest& digest) {
-  std::string hex;
-  for (const unsigned char byte : digest) hex += fmt::format("{:02x}", byte);
-  return hex;
+  return absl::BytesToHexString({reinterpret_cast<const char*>(digest.data()), digest.size()});
 }
 
 }  // namespace

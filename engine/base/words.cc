@@ -4,10 +4,11 @@
 
 #include <cstddef>
 
+#include "absl/strings/ascii.h"
+#include "engine/base/text.h"
+
 namespace norn {
 namespace {
-
-bool IsBlank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 // Valkey: vertical tabs and form feeds separate words only where none has begun; a zero byte ends the line.
 bool EndsWord(char c) { return c == ' ' || c == '\n' || c == '\r' || c == '\t' || c == '\0'; }
@@ -73,7 +74,7 @@ bool ReadSingle(std::string_view line, size_t* at, std::string* word) {
 bool SplitWords(std::string_view line, std::vector<std::string>* words) {
   size_t i = 0;
   for (;;) {
-    while (i < line.size() && IsBlank(line[i])) ++i;
+    while (i < line.size() && absl::ascii_isspace(line[i])) ++i;
     if (i >= line.size() || line[i] == '\0') return true;
     std::string word;
     while (i < line.size() && !EndsWord(line[i])) {
@@ -133,10 +134,6 @@ bool WordIs(std::string_view word, std::string_view lower) {
   return true;
 }
 
-std::string Lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-  return lower;
-}
+std::string Lower(std::string_view text) { return absl::AsciiStrToLower(ToAbsl(text)); }
 
 }  // namespace norn

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "engine/base/number.h"
+#include "engine/base/text.h"
 #include "engine/command/access.h"
 #include "engine/command/exec_conditions.h"
 #include "engine/command/table.h"
@@ -16,20 +17,14 @@ struct Range {
   int64_t last;
 };
 
-bool EqualIgnoringCase(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) {
-    return x == y || ((x ^ y) == 0x20 && (x | 0x20) >= 'a' && (x | 0x20) <= 'z');
-  });
-}
-
 // MIGRATE's keys are all that stands behind its option KEYS. Searched from the end, as the specification says, a key that is called
 // "keys" would hide those before it.
 int64_t BehindKeysOption(std::span<const std::string_view> words) {
   constexpr size_t kFirstOption = 6;
   for (size_t i = kFirstOption; i < words.size(); ++i) {
-    if (EqualIgnoringCase(words[i], "keys")) return static_cast<int64_t>(i) + 1;
-    if (EqualIgnoringCase(words[i], "auth")) i += 1;
-    if (EqualIgnoringCase(words[i], "auth2")) i += 2;
+    if (EqualsIgnoreCase(words[i], "keys")) return static_cast<int64_t>(i) + 1;
+    if (EqualsIgnoreCase(words[i], "auth")) i += 1;
+    if (EqualsIgnoreCase(words[i], "auth2")) i += 2;
   }
   return 0;
 }
@@ -38,9 +33,9 @@ int64_t BehindKeysOption(std::span<const std::string_view> words) {
 int64_t BehindLastDestination(const KeySpec& spec, std::span<const std::string_view> words) {
   int64_t found = 0;
   for (size_t i = static_cast<size_t>(spec.index); i + 1 < words.size(); ++i) {
-    const bool distances = EqualIgnoringCase(words[i], "storedist");
-    if (!distances && !EqualIgnoringCase(words[i], "store")) continue;
-    const bool own = EqualIgnoringCase(words[i], spec.keyword);
+    const bool distances = EqualsIgnoreCase(words[i], "storedist");
+    if (!distances && !EqualsIgnoreCase(words[i], "store")) continue;
+    const bool own = EqualsIgnoreCase(words[i], spec.keyword);
     ++i;
     found = own ? static_cast<int64_t>(i) : 0;
   }
@@ -53,7 +48,7 @@ int64_t BeginOf(const KeySpec& spec, std::span<const std::string_view> words) {
   if (spec.index < 0) return BehindKeysOption(words);
   if ((spec.flags & kKeyOw) != 0) return BehindLastDestination(spec, words);
   for (size_t i = static_cast<size_t>(spec.index); i < words.size(); ++i) {
-    if (EqualIgnoringCase(words[i], spec.keyword)) return static_cast<int64_t>(i) + 1;
+    if (EqualsIgnoreCase(words[i], spec.keyword)) return static_cast<int64_t>(i) + 1;
   }
   return 0;
 }

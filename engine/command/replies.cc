@@ -5,22 +5,14 @@
 #include <string>
 
 #include "engine/base/number.h"
+#include "engine/base/text.h"
 
 namespace norn {
-namespace {
-
-std::string Upper(std::string_view word) {
-  std::string upper(UpToNul(word));
-  for (char& c : upper) c = static_cast<char>(c >= 'a' && c <= 'z' ? c - ('a' - 'A') : c);
-  return upper;
-}
-
-}  // namespace
 
 void ReplyHelp(CommandContext& c, std::initializer_list<std::string_view> lines) {
   c.reply.Array(lines.size() + 3);
-  c.reply.Simple(
-      fmt::format("{} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:", Upper(c.word(0))));
+  c.reply.Simple(fmt::format("{} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+                             Upper(UpToNul(c.word(0)))));
   for (std::string_view line : lines) c.reply.Simple(line);
   c.reply.Simple("HELP");
   c.reply.Simple("    Print this help.");
@@ -29,7 +21,7 @@ void ReplyHelp(CommandContext& c, std::initializer_list<std::string_view> lines)
 void ReplySubcommandError(CommandContext& c) {
   c.reply.Error(
       fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'. Try {} HELP.",
-                  UpToNul(c.word(1)).substr(0, 128), Upper(c.word(0))));
+                  UpToNul(c.word(1)).substr(0, 128), Upper(UpToNul(c.word(0)))));
 }
 
 std::optional<int64_t> IntegerAt(CommandContext& c, size_t at, std::string_view error) {

@@ -13,6 +13,8 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_join.h"
+
 namespace norn::config {
 namespace {
 
@@ -49,11 +51,9 @@ Reason SetAddresses(std::vector<std::string>& addresses, Words words) {
 
 std::string JoinedPlain(const std::vector<std::string>& addresses) {
   if (addresses.empty()) return "\"\"";
-  std::string line;
-  for (const std::string& address : addresses) {
-    line += line.empty() ? "" : " ";
-    line += PlainWord(address);
-  }
+  const std::string line = absl::StrJoin(
+      addresses, " ",
+      [](std::string* out, const std::string& address) { *out += PlainWord(address); });
   // A single word is split once more when it is read (see Loader::Option).
   const bool split_again = addresses.size() == 1 && line[0] == '"';
   return split_again ? QuoteWord(line) : line;
@@ -360,12 +360,8 @@ Reason SetPercentiles(Options& options, Words words, bool) {
 }
 
 std::string FormatPercentiles(const Options& options) {
-  std::string text;
-  for (const double percentile : options.latency_tracking_info_percentiles) {
-    text += text.empty() ? "" : " ";
-    text += FormatPercentile(percentile);
-  }
-  return text;
+  return absl::StrJoin(options.latency_tracking_info_percentiles, " ",
+                       [](std::string* out, double value) { *out += FormatPercentile(value); });
 }
 
 // Always written, like save: no line means the default percentiles, not none.

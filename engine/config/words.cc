@@ -4,6 +4,9 @@
 
 #include <utility>
 
+#include "absl/strings/str_split.h"
+#include "engine/base/text.h"
+
 namespace norn::config {
 
 std::optional<std::vector<std::string>> SplitWords(std::string_view line) {
@@ -13,17 +16,8 @@ std::optional<std::vector<std::string>> SplitWords(std::string_view line) {
 }
 
 std::vector<std::string> SplitAtBlanks(std::string_view text) {
-  std::vector<std::string> pieces;
-  if (text.empty()) return pieces;
-  size_t from = 0;
-  while (true) {
-    const size_t blank = text.find(' ', from);
-    if (blank == std::string_view::npos) break;
-    pieces.emplace_back(text.substr(from, blank - from));
-    from = blank + 1;
-  }
-  pieces.emplace_back(text.substr(from));
-  return pieces;
+  if (text.empty()) return {};
+  return absl::StrSplit(ToAbsl(text), ' ');
 }
 
 std::string ShortBytes(uint64_t bytes) {

@@ -4,10 +4,10 @@
 #include <cstring>
 #include <string>
 
+#include "absl/strings/ascii.h"
 #include "engine/base/byte_buffer.h"
 #include "engine/base/plain_text.h"
 #include "engine/script/json_options.h"
-#include "engine/script/letters.h"
 #include "engine/script/vm.h"
 
 namespace norn::script {
@@ -34,7 +34,7 @@ constexpr const char* kTokenNames[] = {"T_OBJ_BEGIN", "T_OBJ_END", "T_ARR_BEGIN"
 
 int HexValue(char c) {
   if (c >= '0' && c <= '9') return c - '0';
-  c = Lower(c);
+  c = absl::ascii_tolower(c);
   return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
@@ -139,9 +139,9 @@ class Decoder {
     const char* at = at_;
     if (*at == '+') return true;
     if (*at == '-') ++at;
-    if (*at == '0') return Lower(at[1]) == 'x' || (at[1] >= '0' && at[1] <= '9');
+    if (*at == '0') return absl::ascii_tolower(at[1]) == 'x' || (at[1] >= '0' && at[1] <= '9');
     char word[4] = {};
-    for (int i = 0; i < 3 && at[i] != '\0'; ++i) word[i] = Lower(at[i]);
+    for (int i = 0; i < 3 && at[i] != '\0'; ++i) word[i] = absl::ascii_tolower(at[i]);
     return std::strcmp(word, "inf") == 0 || std::strcmp(word, "nan") == 0;
   }
 

@@ -5,24 +5,21 @@
 
 #include <fmt/format.h>
 
+#include "absl/strings/ascii.h"
+#include "engine/base/text.h"
 #include "engine/base/words.h"
 #include "engine/script/interpreter.h"
-#include "engine/script/letters.h"
 
 namespace norn {
 namespace {
-
-using script::EqualInAnyCase;
-using script::Lower;
 
 constexpr std::string_view kNameRule =
     " names can only contain letters, numbers, or underscores(_) and must be at least one "
     "character long";
 
 bool IsName(std::string_view name) {
-  return !name.empty() && std::all_of(name.begin(), name.end(), [](char c) {
-    return (c >= '0' && c <= '9') || (Lower(c) >= 'a' && Lower(c) <= 'z') || c == '_';
-  });
+  return !name.empty() && std::all_of(name.begin(), name.end(),
+                                      [](char c) { return absl::ascii_isalnum(c) || c == '_'; });
 }
 
 // The name in a shebang line: #!lua name=mylib
@@ -36,7 +33,7 @@ absl::StatusOr<std::string> ReadName(std::string_view code) {
   std::optional<std::string> name;
   for (size_t i = 1; i < words.size(); ++i) {
     constexpr std::string_view kOption = "name=";
-    if (!EqualInAnyCase(words[i].substr(0, kOption.size()), kOption)) {
+    if (!EqualsIgnoreCase(words[i].substr(0, kOption.size()), kOption)) {
       return absl::InvalidArgumentError("Invalid metadata value given: " + words[i]);
     }
     if (name.has_value()) {
@@ -48,7 +45,7 @@ absl::StatusOr<std::string> ReadName(std::string_view code) {
   if (!name.has_value()) return absl::InvalidArgumentError("Library name was not given");
   if (!IsName(*name)) return absl::InvalidArgumentError(fmt::format("Library{}", kNameRule));
   const std::string engine = words[0].substr(2);
-  if (!EqualInAnyCase(engine, "lua")) {
+  if (!EqualsIgnoreCase(engine, "lua")) {
     return absl::InvalidArgumentError(fmt::format("Engine '{}' not found", engine));
   }
   return *std::move(name);
@@ -59,7 +56,7 @@ absl::Status CheckFunctions(const std::vector<LibraryFunction>& functions) {
     if (!IsName(functions[i].name))
       return absl::InvalidArgumentError(fmt::format("Function{}", kNameRule));
     for (size_t j = 0; j < i; ++j) {
-      if (EqualInAnyCase(functions[i].name, functions[j].name)) {
+      if (EqualsIgnoreCase(functions[i].name, functions[j].name)) {
         return absl::InvalidArgumentError("Function already exists in the library");
       }
     }
@@ -76,8 +73,9 @@ size_t BytesOfLibrary(const Library& library) {
 }  // namespace
 
 bool LibrarySet::AnyCase::operator()(std::string_view a, std::string_view b) const {
-  return std::lexicographical_compare(a.begin(), a.end(), b.begin(), b.end(),
-                                      [](char x, char y) { return Lower(x) < Lower(y); });
+  return std::lexicographical_compare(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) {
+    return absl::ascii_tolower(x) < absl::ascii_tolower(y);
+  });
 }
 
 absl::StatusOr<LibraryPtr> LibrarySet::Load(Interpreter& interpreter, std::string_view code,

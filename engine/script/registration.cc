@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
+#include "engine/base/text.h"
 #include "engine/script/globals.h"
-#include "engine/script/letters.h"
 #include "engine/script/values.h"
 #include "engine/script/vm.h"
 
@@ -29,20 +29,20 @@ const char* ReadNamed(lua_State* lua, Registered& registered) {
   if (lua_isstring(lua, -2) == 0)
     return "named argument key given to server.register_function is not a string";
   const std::string_view name = lua_type(lua, -2) == LUA_TSTRING ? ToView(lua, -2) : "";
-  if (EqualInAnyCase(name, "function_name")) {
+  if (EqualsIgnoreCase(name, "function_name")) {
     if (lua_isstring(lua, -1) == 0)
       return "function_name argument given to server.register_function must be a string";
     registered.function.name = ToView(lua, -1);
-  } else if (EqualInAnyCase(name, "description")) {
+  } else if (EqualsIgnoreCase(name, "description")) {
     if (lua_isstring(lua, -1) == 0)
       return "description argument given to server.register_function must be a string";
     registered.function.description = ToView(lua, -1);
-  } else if (EqualInAnyCase(name, "callback")) {
+  } else if (EqualsIgnoreCase(name, "callback")) {
     if (!lua_isfunction(lua, -1))
       return "callback argument given to server.register_function must be a function";
     lua_pushvalue(lua, -1);
     registered.reference = luaL_ref(lua, LUA_REGISTRYINDEX);
-  } else if (EqualInAnyCase(name, "flags")) {
+  } else if (EqualsIgnoreCase(name, "flags")) {
     if (!lua_istable(lua, -1)) {
       return "flags argument to server.register_function must be a table representing function "
              "flags";
@@ -64,7 +64,7 @@ const char* ReadTable(lua_State* lua, Registered& registered) {
   lua_pushnil(lua);
   while (lua_next(lua, 1) != 0) {
     if (const char* const error = ReadNamed(lua, registered)) return error;
-    has_name = has_name || EqualInAnyCase(ToView(lua, -2), "function_name");
+    has_name = has_name || EqualsIgnoreCase(ToView(lua, -2), "function_name");
     lua_pop(lua, 1);
   }
   if (!has_name) return "server.register_function must get a function name argument";

@@ -6,9 +6,10 @@
 
 #include <fmt/format.h>
 
+#include "absl/strings/ascii.h"
 #include "engine/base/sha1.h"
+#include "engine/base/text.h"
 #include "engine/base/words.h"
-#include "engine/script/letters.h"
 
 namespace norn {
 namespace {
@@ -29,7 +30,7 @@ absl::Status ReadFlags(std::string_view list, ScriptFlags* flags) {
     const size_t comma = list.find(',');
     const std::string_view name = list.substr(0, comma);
     const bool is_lower =
-        std::all_of(name.begin(), name.end(), [](char c) { return c == script::Lower(c); });
+        std::all_of(name.begin(), name.end(), [](char c) { return c == absl::ascii_tolower(c); });
     if (!is_lower || !SetFlag(name, flags)) {
       return absl::InvalidArgumentError(fmt::format("Unexpected flag in script shebang: {}", name));
     }
@@ -71,7 +72,7 @@ std::vector<std::string_view> FlagNames(const ScriptFlags& flags) {
 
 bool SetFlag(std::string_view name, ScriptFlags* flags) {
   for (const auto& [known, flag] : kFlags) {
-    if (!script::EqualInAnyCase(name, known)) continue;
+    if (!EqualsIgnoreCase(name, known)) continue;
     flags->*flag = true;
     return true;
   }
@@ -91,7 +92,7 @@ ScriptSha ShaOf(std::string_view body) {
 std::optional<ScriptSha> ShaFrom(std::string_view text) {
   if (text.size() != kShaDigits) return std::nullopt;
   ScriptSha sha;
-  std::transform(text.begin(), text.end(), sha.begin(), script::Lower);
+  std::transform(text.begin(), text.end(), sha.begin(), absl::ascii_tolower);
   return sha;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "engine/base/words.h"
 #include "engine/config/words.h"
 #include "engine/shared_config/user_record.h"
@@ -11,9 +12,8 @@ namespace norn::shared_config {
 namespace {
 
 std::string ScriptLine(const std::vector<std::string>& args) {
-  std::string line;
-  for (const std::string& arg : args) line += (line.empty() ? "" : " ") + norn::QuoteWord(arg);
-  return line + '\n';
+  const auto quote = [](std::string* out, const std::string& arg) { *out += norn::QuoteWord(arg); };
+  return absl::StrJoin(args, " ", quote) + '\n';
 }
 
 std::string AclLine(const std::string& subcommand, std::string_view name, std::string_view rules) {

@@ -1,8 +1,8 @@
 #include "engine/types/dataset_digest.h"
 
-#include <fmt/format.h>
-
+#include "absl/strings/escaping.h"
 #include "engine/base/sha1.h"
+#include "engine/base/text.h"
 #include "engine/types/value_types.h"
 
 namespace norn {
@@ -33,11 +33,7 @@ void DatasetDigest::MixValue(const Entry& entry) {
   if (entry.has_deadline()) Xor("!!expire!!");
 }
 
-std::string DatasetDigest::Hex() const {
-  std::string text;
-  for (const uint8_t byte : sum_) text += fmt::format("{:02x}", byte);
-  return text;
-}
+std::string DatasetDigest::Hex() const { return absl::BytesToHexString(ToAbsl(bytes())); }
 
 DatasetDigest DigestOf(std::span<const Keyspace* const> shards) {
   DatasetDigest all;

@@ -6,7 +6,9 @@
 #include <charconv>
 #include <cstdint>
 
+#include "absl/strings/escaping.h"
 #include "engine/base/check.h"
+#include "engine/base/text.h"
 #include "engine/base/words.h"
 
 namespace norn::net {
@@ -28,23 +30,6 @@ std::string PercentDecoded(std::string_view text) {
                          std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
     decoded += escaped ? static_cast<char>(byte) : text[at] == '+' ? ' ' : text[at];
     at += escaped ? 2 : 0;
-  }
-  return decoded;
-}
-
-std::optional<std::string> Base64Decoded(std::string_view text) {
-  constexpr std::string_view kDigits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string decoded;
-  size_t pending = 0, bits = 0;
-  for (const char c : text.substr(0, text.find('='))) {
-    const size_t digit = kDigits.find(c);
-    if (digit == std::string_view::npos) return std::nullopt;
-    pending = pending << 6 | digit;
-    bits += 6;
-    if (bits < 8) continue;
-    bits -= 8;
-    decoded += static_cast<char>(pending >> bits);
   }
   return decoded;
 }
@@ -132,9 +117,10 @@ std::optional<std::string_view> HttpRequest::OtherParameter(
 std::optional<HttpRequest::Login> HttpRequest::BasicLogin() const {
   std::string_view encoded = Header("authorization");
   if (!WordIs(CutHttpPart(encoded, " "), "basic")) return std::nullopt;
-  const std::optional<std::string> decoded = Base64Decoded(encoded);
-  if (!decoded) return std::nullopt;
-  std::string_view password = *decoded;
+  std::string decoded;
+  // The padding is not checked.
+  if (!absl::Base64Unescape(ToAbsl(CutHttpPart(encoded, "=")), &decoded)) return std::nullopt;
+  std::string_view password = decoded;
   const std::string_view user = CutHttpPart(password, ":");
   return Login{std::string(user), std::string(password)};
 }

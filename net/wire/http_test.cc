@@ -55,5 +55,16 @@ TEST(HttpRequest, TellsPagesAndBrowsersFromOtherClients) {
   }
 }
 
+TEST(HttpRequest, ABasicLoginIsBase64WithOrWithoutPadding) {
+  const auto password = [](const std::string& encoded) {
+    const std::string head = "GET / HTTP/1.1\r\nAuthorization: Basic " + encoded;
+    const auto login = HttpRequest::Parse(head).value().BasicLogin();
+    return login ? login->password : "refused";
+  };
+  EXPECT_EQ(password("YTpiOmM="), "b:c");
+  EXPECT_EQ(password("YTpiOmM"), "b:c");
+  EXPECT_EQ(password("YTpi*mM="), "refused");
+}
+
 }  // namespace
 }  // namespace norn::net

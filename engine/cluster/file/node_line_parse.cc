@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "engine/base/number.h"
+#include "engine/base/text.h"
 #include "engine/base/words.h"
 #include "engine/cluster/file/node_flag_words.h"
 #include "engine/cluster/file/node_line.h"
@@ -17,16 +18,6 @@ constexpr uint32_t kBusPortIncrement = 10000;
 
 // Why a word is refused; nullptr: it is not.
 using Complaint = const char*;
-
-std::vector<std::string_view> Split(std::string_view text, char by) {
-  std::vector<std::string_view> parts;
-  while (true) {
-    const size_t at = text.find(by);
-    parts.push_back(text.substr(0, at));
-    if (at == std::string_view::npos) return parts;
-    text.remove_prefix(at + 1);
-  }
-}
 
 template <typename Number>
 bool ParseSmall(std::string_view text, uint64_t limit, Number& number) {
@@ -123,7 +114,7 @@ Complaint ParseEndpoint(std::string_view text, bool is_tls_cluster, NamedPorts n
 }
 
 Complaint ParseAddress(std::string_view word, bool is_tls_cluster, NodeLine& node) {
-  const std::vector<std::string_view> parts = Split(word, ',');
+  const std::vector<std::string_view> parts = SplitAt(word, ',');
   if (parts.size() > 1) {
     if (!IsPlainText(parts[1])) return "a hostname with characters that cannot be there";
     node.hostname = parts[1];
@@ -155,7 +146,7 @@ Complaint ParseFlag(std::string_view word, NodeFlags& flags) {
 }
 
 Complaint ParseFlags(std::string_view word, NodeLine& node) {
-  for (const std::string_view flag : Split(word, ',')) {
+  for (const std::string_view flag : SplitAt(word, ',')) {
     if (const Complaint why = ParseFlag(flag, node.flags)) return why;
   }
   return nullptr;

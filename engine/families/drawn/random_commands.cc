@@ -4,6 +4,7 @@
 #include <array>
 
 #include "engine/base/check.h"
+#include "engine/base/text.h"
 #include "engine/command/family.h"
 #include "engine/command/table.h"
 
@@ -37,16 +38,6 @@ std::string_view CutItem(std::string_view* form) {
   return item;
 }
 
-std::vector<std::string_view> Split(std::string_view text, char by) {
-  std::vector<std::string_view> parts;
-  for (;;) {
-    const size_t at = text.find(by);
-    parts.push_back(text.substr(0, at));
-    if (at == std::string_view::npos) return parts;
-    text.remove_prefix(at + 1);
-  }
-}
-
 bool Writes(const DrawnForm& form) {
   const CommandSpec& spec = SpecOf(form);
   return spec.Has(kWrite) || spec.Has(kMayReplicate);
@@ -63,7 +54,7 @@ std::vector<const DrawnForm*> DrawnForms() {
 }
 
 const CommandSpec& SpecOf(const DrawnForm& form) {
-  const Resolved resolved = ResolveCommand(Split(form.text, ' '));
+  const Resolved resolved = ResolveCommand(SplitAt(form.text, ' '));
   CHECK_MSG(resolved.spec != nullptr && !resolved.unknown_subcommand, form.text);
   return *resolved.spec;
 }
@@ -99,7 +90,7 @@ void RandomCommands::DrawItem(std::string_view item, std::vector<std::string>* w
   Prng& prng = source_.prng();
   if (item.front() == '[') {
     if (prng.OneIn(2)) return;
-    const auto parts = Split(item.substr(1, item.size() - 2), '/');
+    const auto parts = SplitAt(item.substr(1, item.size() - 2), '/');
     return Draw(parts[prng.Below(parts.size())], words);
   }
   if (item.front() == '(') {
@@ -114,7 +105,7 @@ void RandomCommands::DrawItem(std::string_view item, std::vector<std::string>* w
     return;
   }
   if (item.front() == '<') return words->push_back(Word(item.substr(1, item.size() - 2)));
-  const auto parts = Split(item, '|');
+  const auto parts = SplitAt(item, '|');
   words->emplace_back(parts[prng.Below(parts.size())]);
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/base/text.h"
 #include "engine/base/words.h"
 #include "engine/config/config.h"
 #include "engine/config/foreign.h"
@@ -14,14 +15,6 @@
 
 namespace norn::timeseries {
 namespace {
-
-std::vector<std::string_view> SplitAt(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  for (size_t begin = 0; begin <= text.size(); begin += parts.back().size() + 1) {
-    parts.push_back(text.substr(begin, text.find(separator, begin) - begin));
-  }
-  return parts;
-}
 
 // Reads "90s" as milliseconds. The unit "m" is milliseconds, and "M" minutes. 0 needs none.
 std::optional<int64_t> ParseSpan(std::string_view text) {

@@ -3,15 +3,11 @@
 #include <charconv>
 #include <cmath>
 
+#include "engine/base/text.h"
+
 namespace norn::timeseries {
 
-std::string CapitalName(Aggregator aggregator) {
-  std::string name = aggregator.Name();
-  for (char& c : name) {
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  }
-  return name;
-}
+std::string CapitalName(Aggregator aggregator) { return Upper(aggregator.Name()); }
 
 void ReplySampleValue(ReplyWriter& reply, double value) {
   if (reply.resp() == Resp::k3) return reply.Double(value);

@@ -7,6 +7,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/sha256.h"
+#include "engine/base/text.h"
 
 namespace norn::net::backup {
 namespace {
@@ -14,16 +15,6 @@ namespace {
 constexpr std::string_view kFormatWord = "norn-backup ";
 constexpr std::string_view kFormatLine = "norn-backup 1";
 constexpr std::string_view kNoSlots = "none";
-
-std::vector<std::string_view> Pieces(std::string_view text, char separator) {
-  std::vector<std::string_view> pieces;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(separator), text.size());
-    pieces.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return pieces;
-}
 
 std::string SlotsText(const SlotSet& slots) {
   std::string text;
@@ -37,7 +28,7 @@ std::string SlotsText(const SlotSet& slots) {
 std::optional<SlotSet> ParseSlots(std::string_view text) {
   SlotSet slots;
   if (text == kNoSlots) return slots;
-  for (const std::string_view range : Pieces(text, ',')) {
+  for (const std::string_view range : SplitTerminated(text, ',')) {
     const size_t dash = range.find('-');
     const std::optional<uint64_t> first = ParseUint64(range.substr(0, dash));
     const std::optional<uint64_t> last =
@@ -49,7 +40,7 @@ std::optional<SlotSet> ParseSlots(std::string_view text) {
 }
 
 std::optional<ShardEntry> ParseShard(std::string_view line) {
-  const std::vector<std::string_view> words = Pieces(line, ' ');
+  const std::vector<std::string_view> words = SplitTerminated(line, ' ');
   if (words.size() != 12 || words[0] != "file" || words[2] != "bytes" || words[4] != "sha256" ||
       words[6] != "keys" || words[8] != "slots" || words[10] != "importing") {
     return std::nullopt;
@@ -73,7 +64,7 @@ absl::Status BadLine(size_t index, std::string_view why) {
 
 absl::StatusOr<Manifest> Manifest::Parse(std::string_view text) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
-  std::vector<std::string_view> lines = Pieces(text, '\n');
+  std::vector<std::string_view> lines = SplitTerminated(text, '\n');
   for (std::string_view& line : lines) {
     if (line.ends_with('\r')) line.remove_suffix(1);
   }
@@ -87,7 +78,7 @@ absl::StatusOr<Manifest> Manifest::Parse(std::string_view text) {
   if (lines.size() < 4 || lines.back() != "end " + Sha256Hex(covered)) {
     return BadLine(lines.size() - 1, "the checksum is missing or wrong: it was cut off or changed");
   }
-  const std::vector<std::string_view> taken = Pieces(lines[1], ' ');
+  const std::vector<std::string_view> taken = SplitTerminated(lines[1], ' ');
   const bool is_taken = taken.size() == 4 && taken[0] == "taken" && taken[2] == "by";
   const std::optional<uint64_t> unix_ms = is_taken ? ParseUint64(taken[1]) : std::nullopt;
   if (!unix_ms) return BadLine(1, "expected: taken MILLISECONDS by VERSION");

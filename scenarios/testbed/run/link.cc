@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/text.h"
 #include "engine/base/words.h"
 #include "engine/replication/handshake.h"
 #include "scenarios/testbed/run/run.h"
@@ -23,13 +24,8 @@ bool WasKilled(const Site& site, size_t node, uint32_t deaths) {
 }  // namespace
 
 Words SplitArgs(std::string_view line) {
-  Words args;
-  for (size_t at = 0; at < line.size();) {
-    const size_t end = std::min(line.find(' ', at), line.size());
-    args.emplace_back(line.substr(at, end - at));
-    at = end + 1;
-  }
-  return args;
+  const std::vector<std::string_view> pieces = SplitTerminated(line, ' ');
+  return Words(pieces.begin(), pieces.end());
 }
 
 std::string Shown(const Words& command) {

@@ -7,8 +7,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
 #include "engine/base/byte_buffer.h"
+#include "engine/base/hex.h"
 #include "engine/base/number.h"
+#include "engine/base/text.h"
 #include "engine/base/version.h"
 #include "engine/base/words.h"
 
@@ -18,27 +22,20 @@ namespace {
 constexpr size_t kRequestBytesMax = 64 * 1024;
 
 void AddWords(std::string_view text, std::string_view separators, Orders::Words* words) {
-  while (!text.empty()) {
-    const size_t end = std::min(text.find_first_of(separators), text.size());
-    if (end > 0) words->emplace_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
+  for (const absl::string_view word :
+       absl::StrSplit(ToAbsl(text), absl::ByAnyChar(ToAbsl(separators)), absl::SkipEmpty())) {
+    words->emplace_back(word);
   }
-}
-
-int HexDigit(char c) {
-  const size_t digit = std::string_view("0123456789abcdef")
-                           .find(static_cast<char>(std::tolower(static_cast<unsigned char>(c))));
-  return digit == std::string_view::npos ? -1 : static_cast<int>(digit);
 }
 
 // "%3a" is ":" in an address.
 std::string Decoded(std::string_view text) {
   std::string decoded;
   for (size_t i = 0; i < text.size(); ++i) {
-    const int high = text[i] == '%' && i + 2 < text.size() ? HexDigit(text[i + 1]) : -1;
-    const int low = high >= 0 ? HexDigit(text[i + 2]) : -1;
-    decoded += low >= 0 ? static_cast<char>(high * 16 + low) : text[i];
-    if (low >= 0) i += 2;
+    const bool escaped = text[i] == '%' && i + 2 < text.size() &&
+                         absl::ascii_isxdigit(text[i + 1]) && absl::ascii_isxdigit(text[i + 2]);
+    decoded += escaped ? DecodeHexDigits(std::string(text.substr(i + 1, 2)))[0] : text[i];
+    if (escaped) i += 2;
   }
   return decoded;
 }

@@ -6,18 +6,14 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/text.h"
 #include "scenarios/testbed/checkers/history/history.h"
 
 namespace norn::scenarios {
 
 inline Words Split(std::string_view line) {
-  Words words;
-  while (!line.empty()) {
-    const size_t end = line.find(' ');
-    words.emplace_back(line.substr(0, end));
-    line.remove_prefix(end == std::string_view::npos ? line.size() : end + 1);
-  }
-  return words;
+  const std::vector<std::string_view> pieces = SplitTerminated(line, ' ');
+  return Words(pieces.begin(), pieces.end());
 }
 
 class HistoryBuilder {

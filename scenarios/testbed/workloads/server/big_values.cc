@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "absl/strings/str_replace.h"
+#include "engine/base/text.h"
 #include "engine/families/drawn/random_commands.h"
 #include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
@@ -43,9 +45,7 @@ constexpr BigType kBigTypes[] = {
 // clang-format on
 
 std::string Replaced(std::string_view pattern, char mark, std::string_view by) {
-  std::string text;
-  for (const char c : pattern) c == mark ? text += by : text += c;
-  return text;
+  return absl::StrReplaceAll(ToAbsl(pattern), {{absl::string_view(&mark, 1), ToAbsl(by)}});
 }
 
 class BigValue {
