@@ -13,7 +13,7 @@
 namespace norn::scenarios::workloads {
 namespace {
 
-constexpr Duration kSeekerPause = Duration::Millis(25);
+constexpr Duration kTagClientPause = Duration::Millis(25);
 constexpr size_t kFirstSlotField = 8;
 
 // The keys of these clients are the arguments with a hash tag of Stage::tags.
@@ -71,10 +71,10 @@ std::optional<size_t> NodeAtAddress(const Site& site, std::string_view address) 
   return std::nullopt;
 }
 
-Seeker::Seeker(Site& site, Duration timeout)
+TagClient::TagClient(Site& site, Duration timeout)
     : site_(site), router_(site.RouterSettingsWith(timeout), site.world(), Prng(0)) {}
 
-Answer Seeker::Try(size_t tag, Commands commands) {
+Answer TagClient::Try(size_t tag, Commands commands) {
   // Try never reads the nodes' slot map, so any number can name a route.
   const SlotId route{static_cast<uint16_t>(tag)};
   if (router_.map().Find(route) == nullptr) router_.Prefer(route, site_.AddressOf(0));
@@ -89,9 +89,9 @@ Answer Seeker::Try(size_t tag, Commands commands) {
   for (size_t i = 0; i < answer.replies.size(); ++i) site_.CountCommand();
   const std::string_view code = ErrorCode(answer.error());
   if (code == "MOVED") {
-    site_.Sleep(kSeekerPause / 5);
+    site_.Sleep(kTagClientPause / 5);
   } else if (!answer.answered() || (code != "ASK" && IsRefusalCode(code))) {
-    site_.Sleep(kSeekerPause);
+    site_.Sleep(kTagClientPause);
   }
   return answer;
 }

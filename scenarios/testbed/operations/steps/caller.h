@@ -43,9 +43,9 @@ class Caller {
 };
 
 // The cluster client (clients/router.h), by tags and node numbers. A call is one attempt: what it learns is for the next.
-class Seeker {
+class TagClient {
  public:
-  Seeker(Site& site, Duration timeout);
+  TagClient(Site& site, Duration timeout);
 
   Answer Try(size_t tag, Commands commands);
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "scenarios/testbed/operations/steps/data_files.h"
-#include "scenarios/testbed/operations/steps/mender.h"
+#include "scenarios/testbed/operations/steps/repairer.h"
 #include "scenarios/testbed/operations/steps/true_state.h"
 
 namespace norn::scenarios::workloads {
@@ -48,7 +48,7 @@ bool ContinueJoin(Stage& stage, size_t node) {
   stage.ids[node] = listed[0].id;
   if (!listed[0].primary || !listed[0].slots.empty()) return true;
   if (listed.size() >= site.PresentNodes().size()) {
-    Mender(stage).Rejoin(node, listed);
+    Repairer(stage).Rejoin(node, listed);
   } else if (const size_t other = site.DrawNode(); other != node) {
     stage.Meet(caller, node, other);
   }

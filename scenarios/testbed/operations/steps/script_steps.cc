@@ -327,7 +327,7 @@ bool ScriptSteps::StaysDown(Disruption& disruption) {
 }
 
 void ScriptSteps::RestartNeededNodes() {
-  // The manual's recipes that Mender follows begin with "start the lost nodes if you can".
+  // The manual's recipes that Repairer follows begin with "start the lost nodes if you can".
   if (!stage_.Awaits(cost::kMending) && stage_.WasAbleRecently()) return;
   for (Disruption* const disruption : std::exchange(endless_, {})) {
     stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", disruption->node));

@@ -44,7 +44,7 @@ class ArchiveWatcher {
         site_(stage.site),
         s3_(StartSimulatedS3(site_)),
         restorer_(site_),
-        seeker_(site_, Duration::Seconds(1)),
+        tag_client_(site_, Duration::Seconds(1)),
         caller_(site_, kOrderTimeout) {}
 
   void Run() {
@@ -70,7 +70,7 @@ class ArchiveWatcher {
   bool Add(size_t number) {
     const size_t tag = number % kScriptTags;
     for (int tries = 0; tries < kAddTriesMax && !stage_.calm; ++tries) {
-      if (seeker_.Try(tag, {{"SADD", SetOf(tag), std::to_string(number)}}).ok()) return true;
+      if (tag_client_.Try(tag, {{"SADD", SetOf(tag), std::to_string(number)}}).ok()) return true;
     }
     return false;
   }
@@ -84,7 +84,7 @@ class ArchiveWatcher {
   std::optional<ArchivedNumbers> ReadCluster() {
     ArchivedNumbers numbers;
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
-      const Answer answer = seeker_.Try(tag, {{"SMEMBERS", SetOf(tag)}});
+      const Answer answer = tag_client_.Try(tag, {{"SMEMBERS", SetOf(tag)}});
       if (!answer.ok()) return std::nullopt;
       for (const size_t number : NumbersOf(answer.replies.back())) numbers.insert(number);
     }
@@ -224,7 +224,7 @@ class ArchiveWatcher {
   Site& site_;
   const std::shared_ptr<SimulatedS3> s3_;
   ArchiveRestorer restorer_;
-  Seeker seeker_;
+  TagClient tag_client_;
   Caller caller_;
   size_t next_ = 0;
   std::map<std::string, ArchivedNumbers> shown_;  // by the name of a mark

@@ -72,7 +72,7 @@ bool MustKeep(const Stage& stage, size_t tag) {
 void ReadInitialKeys(Stage& stage, std::string_view label,
                      const std::function<bool(size_t tag)>& is_due) {
   Site& site = stage.site;
-  Seeker seeker(site, kOrderTimeout);
+  TagClient tag_client(site, kOrderTimeout);
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
     if (!is_due(tag)) continue;
     // Only a primary runs the transaction.
@@ -80,7 +80,7 @@ void ReadInitialKeys(Stage& stage, std::string_view label,
     for (size_t i = 0; i < kInitialKeysOfTag; ++i) commands[2].push_back(InitialKey(stage, tag, i));
     Answer answer;
     site.Await(CheckId::kOptionsHold, kRecoveredWithin, [&] {
-      answer = seeker.Try(tag, commands);
+      answer = tag_client.Try(tag, commands);
       if (answer.ok() && answer.replies.back().elements.size() == 2) return std::string();
       return fmt::format("unread: node{} replies \"{}\" for the initial keys of tag {}",
                          answer.node, answer.error(), tag);
@@ -121,14 +121,14 @@ bool WriteInitialData(Stage& stage) {
     return answer.ok() ? ""
                        : fmt::format("initial: node{} replies \"{}\"", answer.node, answer.text());
   };
-  Seeker seeker(site, kOrderTimeout);
+  TagClient tag_client(site, kOrderTimeout);
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
     Words write = {"MSET"};
     for (size_t i = 0; i < kInitialKeysOfTag; ++i) {
       write.insert(write.end(), {InitialKey(stage, tag, i), InitialValue(i)});
     }
     site.Await(CheckId::kOptionsHold, kRecoveredWithin,
-               [&] { return refusal(seeker.Try(tag, {write})); });
+               [&] { return refusal(tag_client.Try(tag, {write})); });
   }
   Caller caller(site, kOrderTimeout);
   const Commands load = {{"FUNCTION", "LOAD", "REPLACE", std::string(kInitialLibrary)}};

@@ -12,8 +12,8 @@
 #include "scenarios/testbed/operations/steps/drawn_steps.h"
 #include "scenarios/testbed/operations/steps/fleet.h"
 #include "scenarios/testbed/operations/steps/membership_steps.h"
-#include "scenarios/testbed/operations/steps/mender.h"
 #include "scenarios/testbed/operations/steps/orders.h"
+#include "scenarios/testbed/operations/steps/repairer.h"
 #include "scenarios/testbed/operations/steps/script_steps.h"
 #include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/spec/workload_row.h"
@@ -198,7 +198,7 @@ class StepsWorkload {
   // ---- after ----
 
   void Heal() {
-    Mender mender(stage_);
+    Repairer repairer(stage_);
     const Instant until = site_.Now() + kHealWithin;
     for (Instant since = site_.Now();; site_.Sleep(kMendPause)) {
       steps_.RestartNeededNodes();
@@ -206,7 +206,7 @@ class StepsWorkload {
       const auto least = std::ranges::min_element(stage_.served_at);
       const bool served = *least >= since;
       since = site_.Now();
-      mender.Round();
+      repairer.Round();
       const bool joined = ContinueMembershipChanges(stage_);
       if (undone && joined && served && stage_.open_moves.empty() && ViewsDiffer().empty()) return;
       if (site_.Now() < until) continue;
@@ -266,9 +266,9 @@ class StepsWorkload {
   }
 
   void Conclude() {
-    Mender mender(stage_);
+    Repairer repairer(stage_);
     site_.Await(CheckId::kCopiesEqual, kHealWithin, [&] {
-      mender.Round();
+      repairer.Round();
       return Disagreement();
     });
     if (!stage_.user_changes.empty()) {
@@ -278,11 +278,11 @@ class StepsWorkload {
 
     for (Disruption& disruption : stage_.disruptions) disruption.repaired = site_.Now();
     stage_.writes.Settle();
-    Seeker seeker(site_, kOrderTimeout);
+    TagClient tag_client(site_, kOrderTimeout);
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       site_.Await(CheckId::kSlotsServed, kHealWithin, [&] {
-        if (clients_.Audit(seeker, tag)) return std::string();
-        mender.Round();
+        if (clients_.Audit(tag_client, tag)) return std::string();
+        repairer.Round();
         return "unread: " + Unserved(tag);
       });
     }

@@ -18,10 +18,10 @@ constexpr Duration kSteadyTimeout = Duration::Millis(400);
 constexpr Duration kProbePause = Duration::Millis(200);
 
 // For commands that are not tried again otherwise. ASKING covers only the first.
-void TryAndFollowAsk(Seeker& seeker, size_t tag, const Commands& commands) {
-  const Answer answer = seeker.Try(tag, commands);
+void TryAndFollowAsk(TagClient& tag_client, size_t tag, const Commands& commands) {
+  const Answer answer = tag_client.Try(tag, commands);
   const bool first_failed = answer.answered() && answer.replies[0].IsError();
-  if (first_failed && ErrorCode(answer.error()) == "ASK") seeker.Try(tag, commands);
+  if (first_failed && ErrorCode(answer.error()) == "ASK") tag_client.Try(tag, commands);
 }
 
 }  // namespace
@@ -31,11 +31,11 @@ Duration ScriptClients::Timeout() {
   return Duration::Millis(site_.Pick<int64_t>({20, 300, 1000, 5000}));
 }
 
-void ScriptClients::Write(Seeker& seeker, size_t tag) {
+void ScriptClients::Write(TagClient& tag_client, size_t tag) {
   ListRecorder& lists = stage_.lists;
   const Instant sent = site_.Now();
   const ListWrite write = DrawListWrite(stage_, tag);
-  const Answer answer = seeker.Try(tag, write.commands);
+  const Answer answer = tag_client.Try(tag, write.commands);
   const Fate fate = FateOf(answer);
   for (size_t i = 0; i < write.numbers.size(); ++i) {
     size_t length = 0;
@@ -48,13 +48,13 @@ void ScriptClients::Write(Seeker& seeker, size_t tag) {
   if (fate == Fate::kAcknowledged) stage_.served_at[tag] = std::max(stage_.served_at[tag], sent);
 }
 
-bool ScriptClients::Audit(Seeker& seeker, size_t tag) {
+bool ScriptClients::Audit(TagClient& tag_client, size_t tag) {
   const Instant asked = site_.Now();
   Commands commands = {{"LRANGE", stage_.ListOf(tag), "0", "-1"}};
   // Where replicas answer reads, only a write tells a primary from them.
   const bool redirects = site_.is_cluster() && !site_.is_single_shard();
   if (!redirects) commands = {{"MULTI"}, {"DEL", "none"}, commands[0], {"EXEC"}};
-  const Answer answer = seeker.Try(tag, commands);
+  const Answer answer = tag_client.Try(tag, commands);
   if (!answer.ok()) return false;
   const Reply& last = answer.replies.back();
   if (!redirects && last.elements.size() != 2) return false;
@@ -64,10 +64,10 @@ bool ScriptClients::Audit(Seeker& seeker, size_t tag) {
 }
 
 void ScriptClients::KeepWriting(size_t tag) {
-  Seeker seeker(site_, kSteadyTimeout);
+  TagClient tag_client(site_, kSteadyTimeout);
   while (!stage_.ended) {
     const Instant before = stage_.served_at[tag];
-    Write(seeker, tag);
+    Write(tag_client, tag);
     if (stage_.served_at[tag] != before) site_.Sleep(kSteadyPause);
   }
 }
@@ -135,7 +135,7 @@ void ScriptClients::AuditWorkload() {
 
 void ScriptClients::Work(size_t number) {
   if (HasWorkload()) return MakeClient(number).Run(site_.env());
-  Seeker seeker(site_, Timeout());
+  TagClient tag_client(site_, Timeout());
   const size_t own_tag = site_.prng().Below(kScriptTags);
   RandomCommands others({.prefix = stage_.tags[own_tag],
                          .modules = true,
@@ -146,14 +146,14 @@ void ScriptClients::Work(size_t number) {
   while (!stage_.calm) {
     switch (number % 4) {
       case 0:
-        Write(seeker, site_.prng().Below(kScriptTags));
+        Write(tag_client, site_.prng().Below(kScriptTags));
         break;
       case 1:
-        Audit(seeker, site_.prng().Below(kScriptTags));
+        Audit(tag_client, site_.prng().Below(kScriptTags));
         site_.Sleep(Duration::Millis(think_ms));
         break;
       case 2:
-        TryAndFollowAsk(seeker, own_tag, {others.Next(), others.Next()});
+        TryAndFollowAsk(tag_client, own_tag, {others.Next(), others.Next()});
         break;
       default:
         Chatter();

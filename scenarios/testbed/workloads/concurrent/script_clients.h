@@ -21,7 +21,7 @@ class ScriptClients {
   void Work(size_t number);
 
   // Reads the tag's list at its primary, and has it judged. Returns whether it was read.
-  bool Audit(Seeker& seeker, size_t tag);
+  bool Audit(TagClient& tag_client, size_t tag);
 
   // Reads all lists of the workload once more.
   void AuditWorkload();
@@ -29,7 +29,7 @@ class ScriptClients {
  private:
   bool HasWorkload() const;
   ClusterClient MakeClient(size_t number);
-  void Write(Seeker& seeker, size_t tag);
+  void Write(TagClient& tag_client, size_t tag);
   void Chatter();
   Duration Timeout();
 

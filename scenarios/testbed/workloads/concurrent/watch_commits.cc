@@ -39,13 +39,13 @@ class CommitWatch {
         site_(stage.site),
         own_database_(site_.Option("cluster-databases", "1") != "1"),
         select_{"SELECT", own_database_ ? "1" : "0"},
-        seeker_(site_, kCommitTimeout),
+        tag_client_(site_, kCommitTimeout),
         writer_(site_, kCommitTimeout),
         reader_(site_, kCommitTimeout) {}
 
   void Round(uint64_t number) {
     key_ = fmt::format("{}commit{}", stage_.tags[kWatchedTag], number);
-    const Answer set = seeker_.Try(kWatchedTag, {select_, {"SET", key_, "there"}});
+    const Answer set = tag_client_.Try(kWatchedTag, {select_, {"SET", key_, "there"}});
     if (!set.ok()) return;
     const bool over_slots = site_.is_single_shard() && site_.prng().OneIn(2);
     const Words read =
@@ -106,7 +106,7 @@ class CommitWatch {
   Site& site_;
   const bool own_database_;  // which may be flushed
   const Words select_;
-  Seeker seeker_;
+  TagClient tag_client_;
   Caller writer_;
   Caller reader_;
   std::string key_;

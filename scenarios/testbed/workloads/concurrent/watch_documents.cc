@@ -34,7 +34,7 @@ constexpr auto kDocumentChanges = std::to_array<std::array<std::string_view, 2>>
 class DocumentWatch {
  public:
   explicit DocumentWatch(Stage& stage)
-      : stage_(stage), site_(stage.site), seeker_(site_, kDocumentTimeout) {}
+      : stage_(stage), site_(stage.site), tag_client_(site_, kDocumentTimeout) {}
 
   void Round() {
     if (!defined_) return Define();
@@ -52,7 +52,7 @@ class DocumentWatch {
       if (i == kDocuments) commands.push_back(stage_.Expand(query));
       commands.push_back({"HGET", KeyOf(i % kDocuments), "n"});
     }
-    const Answer answer = seeker_.Try(kWatchedTag, commands);
+    const Answer answer = tag_client_.Try(kWatchedTag, commands);
     // What was left behind may still run.
     if (answer.sent && !answer.answered()) ++generation_;
     if (answer.error().find("ndex") != std::string_view::npos) defined_ = false;
@@ -71,7 +71,7 @@ class DocumentWatch {
         Prefix());
     Commands commands = {{"DEL", Prefix()}, create};
     if (!site_.is_cluster()) commands.push_back({"FT.INFO", "documents"});
-    const Answer answer = seeker_.Try(kWatchedTag, commands);
+    const Answer answer = tag_client_.Try(kWatchedTag, commands);
     if (!answer.answered() || answer.replies[0].IsError()) return;
     defined_ = site_.is_cluster() ||
                FlatText(answer.replies.back()).find(" indexing 0") != std::string::npos;
@@ -113,7 +113,7 @@ class DocumentWatch {
 
   Stage& stage_;
   Site& site_;
-  Seeker seeker_;
+  TagClient tag_client_;
   bool defined_ = false;
   uint64_t generation_ = 0;
 };

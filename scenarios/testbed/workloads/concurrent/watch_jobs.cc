@@ -19,21 +19,21 @@ Commands DrawWaitForJob(Site& site, const std::string& key) {
   return commands;
 }
 
-void OfferJob(Stage& stage, Seeker& seeker, const std::string& key) {
+void OfferJob(Stage& stage, TagClient& tag_client, const std::string& key) {
   Site& site = stage.site;
   const Instant began = site.Now();
-  const Answer found = seeker.Try(kWatchedTag, {{"DEL", key}});
+  const Answer found = tag_client.Try(kWatchedTag, {{"DEL", key}});
   if (!found.ok()) return;
   const Commands wait = DrawWaitForJob(site, key);
   Caller(site, Duration::Millis(site.prng().Between(1, 30))).Ask(found.node, wait);
   site.Sleep(kLeftSince);
   const bool migrates = !stage.open_moves.empty();
   const Instant push_sent = site.Now();
-  const Answer pushed = seeker.Try(kWatchedTag, {{"RPUSH", key, "job"}});
+  const Answer pushed = tag_client.Try(kWatchedTag, {{"RPUSH", key, "job"}});
   if (!pushed.ok() || pushed.node != found.node) return;
   // MIGRATE holds its partition until the target answers, so the worker's command may run only after the push.
   if (migrates && site.Now() - push_sent > kLeftSince) return;
-  const Answer left = seeker.Try(kWatchedTag, {{"LPOP", key}});
+  const Answer left = tag_client.Try(kWatchedTag, {{"LPOP", key}});
   if (!left.ok() || left.node != found.node || stage.AllowsForTag(cost::kRuin, kWatchedTag, began))
     return;
   // A node that stood still learns of the end and of the job at once.
@@ -47,9 +47,9 @@ void OfferJob(Stage& stage, Seeker& seeker, const std::string& key) {
 }  // namespace
 
 void WatchJobs(Stage& stage) {
-  Seeker seeker(stage.site, kJobTimeout);
+  TagClient tag_client(stage.site, kJobTimeout);
   for (uint64_t round = 0; !stage.calm; ++round) {
-    OfferJob(stage, seeker, fmt::format("{}job{}", stage.tags[kWatchedTag], round));
+    OfferJob(stage, tag_client, fmt::format("{}job{}", stage.tags[kWatchedTag], round));
     stage.site.Sleep(kJobPause);
   }
 }

@@ -98,7 +98,7 @@ class QueueRound {
     return false;
   }
 
-  Seeker& ConnectedToOwner() {
+  TagClient& ConnectedToOwner() {
     // The first attempt learns the owner, and the second connects to it.
     for (int i = 0; i < 2; ++i) direct_.Try(tag_, {{"LLEN", key_}});
     return direct_;
@@ -106,11 +106,11 @@ class QueueRound {
 
   // Pushes the first job so that it is on its way when the step begins. It goes to the owner, since the step may stop an endpoint.
   void PushAtStep(Instant step) {
-    Seeker& seeker = ConnectedToOwner();
+    TagClient& tag_client = ConnectedToOwner();
     const Duration latency = site_.world().fabric().options().link.latency;
     site_.Sleep(step - site_.Now() +
                 Duration::Nanos(site_.prng().Between(-2 * latency.ns, kStepLasts.ns)));
-    NotePush(seeker.Try(tag_, {{"RPUSH", key_, "0"}}), 0);
+    NotePush(tag_client.Try(tag_, {{"RPUSH", key_, "0"}}), 0);
   }
 
   void NotePush(const Answer& answer, uint64_t job) {
@@ -187,7 +187,7 @@ class QueueRound {
   const uint32_t life_;  // of that node
   PortClient worker_;
   PortClient producer_;
-  Seeker direct_{site_, kPatientTimeout};
+  TagClient direct_{site_, kPatientTimeout};
   std::vector<std::string> pushed_;  // acknowledged
   bool all_known_ = true;            // each push was acknowledged or refused
   bool returned_ = false;

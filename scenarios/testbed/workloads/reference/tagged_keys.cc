@@ -14,7 +14,7 @@ TaggedKeys::TaggedKeys(Stage& stage, const std::string& round, Words names)
   if (stage.site.is_cluster()) window_.emplace(stage, tag_);
 }
 
-Answer TaggedKeys::Ask(Seeker& seeker, Commands commands) const {
+Answer TaggedKeys::Ask(TagClient& tag_client, Commands commands) const {
   constexpr int kAttemptsMax = 4;
   for (Words& command : commands) {
     for (std::string& arg : command) {
@@ -22,15 +22,15 @@ Answer TaggedKeys::Ask(Seeker& seeker, Commands commands) const {
     }
   }
   for (int attempt = 1;; ++attempt) {
-    Answer answer = seeker.Try(tag_, commands);
+    Answer answer = tag_client.Try(tag_, commands);
     if (FateOf(answer) != ListRecorder::Fate::kRefused || attempt == kAttemptsMax) return answer;
   }
 }
 
-void TaggedKeys::Delete(Seeker& seeker) const {
+void TaggedKeys::Delete(TagClient& tag_client) const {
   Words command = names_;
   command.insert(command.begin(), "UNLINK");
-  Ask(seeker, {command});
+  Ask(tag_client, {command});
 }
 
 bool TaggedKeys::MayBeLost() const {

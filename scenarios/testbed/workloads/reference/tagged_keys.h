@@ -14,9 +14,9 @@ class TaggedKeys {
   TaggedKeys(Stage& stage, const std::string& round, Words names);
 
   // Repeats the commands a few times while the last one is redirected or refused.
-  Answer Ask(Seeker& seeker, Commands commands) const;
+  Answer Ask(TagClient& tag_client, Commands commands) const;
   // A key that cannot be reached stays.
-  void Delete(Seeker& seeker) const;
+  void Delete(TagClient& tag_client) const;
   // Tells whether an allowance excuses a lost write or a stale read since the round began.
   bool MayBeLost() const;
 

@@ -46,8 +46,8 @@ void RestoreIntoReference(Site& site, ReferenceServer& target, const std::string
 
 class BackupRound {
  public:
-  BackupRound(Stage& stage, Seeker& seeker, ReferenceServer& target, int round)
-      : stage_(stage), site_(stage.site), seeker_(seeker), target_(target), round_(round) {}
+  BackupRound(Stage& stage, TagClient& tag_client, ReferenceServer& target, int round)
+      : stage_(stage), site_(stage.site), tag_client_(tag_client), target_(target), round_(round) {}
 
   void Run() {
     const LossWindow window(stage_);
@@ -68,7 +68,7 @@ class BackupRound {
       if (!window.MayHaveLostWrites()) site_.Judge(CheckId::kRepliesTrue, WhatIsWrongWithChain());
       CheckLists(began);
     }
-    for (size_t i = 0; i < kChainKeys; ++i) seeker_.Try(i % kScriptTags, {{"DEL", KeyOf(i)}});
+    for (size_t i = 0; i < kChainKeys; ++i) tag_client_.Try(i % kScriptTags, {{"DEL", KeyOf(i)}});
   }
 
  private:
@@ -80,7 +80,7 @@ class BackupRound {
   bool WriteChain(size_t from, size_t to) {
     for (size_t i = from; i < to; ++i) {
       int tries = 1;
-      while (!seeker_.Try(i % kScriptTags, {{"SET", KeyOf(i), std::to_string(i)}}).ok()) {
+      while (!tag_client_.Try(i % kScriptTags, {{"SET", KeyOf(i), std::to_string(i)}}).ok()) {
         if (++tries > kChainTriesMax || stage_.calm) return false;
       }
     }
@@ -111,7 +111,7 @@ class BackupRound {
 
   Stage& stage_;
   Site& site_;
-  Seeker& seeker_;
+  TagClient& tag_client_;
   ReferenceServer& target_;
   const int round_;
 };
@@ -121,9 +121,9 @@ class BackupRound {
 void WatchBackups(Stage& stage) {
   if (!TakesBackups(stage.site)) return;
   ReferenceServer target(stage.site);
-  Seeker seeker(stage.site, Duration::Seconds(1));
+  TagClient tag_client(stage.site, Duration::Seconds(1));
   for (int round = 0; !stage.calm; ++round) {
-    BackupRound(stage, seeker, target, round).Run();
+    BackupRound(stage, tag_client, target, round).Run();
     stage.site.Sleep(kBackupPause);
   }
 }

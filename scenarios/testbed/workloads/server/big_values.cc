@@ -195,25 +195,25 @@ void BeginCopy(Site& site, Link& link) {
 }
 
 // Returns "" unless the key's owner has answered.
-std::string DigestAtOwner(const TaggedKeys& keys, Seeker& seeker, const std::string& key) {
+std::string DigestAtOwner(const TaggedKeys& keys, TagClient& tag_client, const std::string& key) {
   // DEBUG is never redirected, but EXISTS is.
   const Answer answer =
-      keys.Ask(seeker, {{"MULTI"}, {"EXISTS", key}, {"DEBUG", "DIGEST-VALUE", key}, {"EXEC"}});
+      keys.Ask(tag_client, {{"MULTI"}, {"EXISTS", key}, {"DEBUG", "DIGEST-VALUE", key}, {"EXEC"}});
   return answer.ok() && ErrorOf(answer.replies).empty() ? FlatText(answer.replies.back()) : "";
 }
 
-void BuildAndObserve(Stage& stage, const TaggedKeys& keys, Seeker& seeker) {
+void BuildAndObserve(Stage& stage, const TaggedKeys& keys, TagClient& tag_client) {
   constexpr int kChanges = 3;
   Site& site = stage.site;
   bool answered = true;  // otherwise a write may still run
   BigValue value(site, {.elements = 513, .bytes = 40'000}, [&](const Commands& commands) {
-    answered = answered && keys.Ask(seeker, commands).answered();
+    answered = answered && keys.Ask(tag_client, commands).answered();
   });
   value.Build();
   for (int i = 0; i < kChanges && answered && !stage.calm; ++i) {
-    const std::string before = DigestAtOwner(keys, seeker, value.key());
+    const std::string before = DigestAtOwner(keys, tag_client, value.key());
     site.Sleep(Duration::Millis(site.prng().Between(10, 600)));
-    const std::string after = DigestAtOwner(keys, seeker, value.key());
+    const std::string after = DigestAtOwner(keys, tag_client, value.key());
     if (!before.empty() && !after.empty() && !keys.MayBeLost()) {
       site.Judge(CheckId::kRepliesTrue,
                  before == after
@@ -262,12 +262,12 @@ void RunBigValuesClient(Stage& stage) {
   Words names;
   for (const BigType& type : kBigTypes)
     names.insert(names.end(), {std::string(type.key), Replaced(type.key, '0', "1")});
-  Seeker seeker(stage.site, Duration::Seconds(1));
+  TagClient tag_client(stage.site, Duration::Seconds(1));
   for (uint64_t round = 0; !stage.calm; ++round) {
     const TaggedKeys keys(stage, fmt::format("big{}", round), names);
-    BuildAndObserve(stage, keys, seeker);
+    BuildAndObserve(stage, keys, tag_client);
     // The last value stays for the final comparison of the replicas.
-    if (!stage.calm) keys.Delete(seeker);
+    if (!stage.calm) keys.Delete(tag_client);
   }
 }
 

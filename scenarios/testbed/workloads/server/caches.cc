@@ -287,7 +287,7 @@ class CacheWatch {
   const std::string prefix_;
   std::string key_ = prefix_;
   PortClient reader_;
-  Seeker writer_;
+  TagClient writer_;
   uint64_t version_ = 0;
   bool settled_ = true;  // every change so far was answered
 };

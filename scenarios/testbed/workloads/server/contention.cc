@@ -97,18 +97,18 @@ class ContentionClients {
     const TaggedKeys keys(stage_, fmt::format("hot{}", ++rounds_),
                           SplitArgs("a b s x y queue urgent"));
     model_ = {};
-    site_.Together(std::size(seekers_), [&](size_t client) {
-      for (int i = 0; i < kRequests && !stage_.calm; ++i) Request(keys, seekers_[client]);
+    site_.Together(std::size(tag_clients_), [&](size_t client) {
+      for (int i = 0; i < kRequests && !stage_.calm; ++i) Request(keys, tag_clients_[client]);
     });
     if (ReadRest(keys, "queue") && ReadRest(keys, "urgent") && !keys.MayBeLost())
       site_.Judge(CheckId::kRepliesTrue, model_.WhatIsWrong());
-    if (!stage_.calm) keys.Delete(seekers_[0]);
+    if (!stage_.calm) keys.Delete(tag_clients_[0]);
   }
 
  private:
   static constexpr Duration kTimeout = Duration::Seconds(1);
 
-  void Request(const TaggedKeys& keys, Seeker& seeker) {
+  void Request(const TaggedKeys& keys, TagClient& tag_client) {
     Prng& prng = site_.prng();
     site_.Sleep(Duration::Millis(prng.Between(0, 40)));
     const bool of_queue = !prng.OneIn(3);
@@ -122,7 +122,7 @@ class ContentionClients {
       request[0].insert(request[0].end(), command.begin() + 1, command.end() - 1);
       request[0].insert(request[0].end(), command.begin(), command.end());
     }
-    const Answer answer = keys.Ask(seeker, request);
+    const Answer answer = keys.Ask(tag_client, request);
     if (FateOf(answer) == ListRecorder::Fate::kRefused) return;
     model_.Record(command, answer.ok() ? &answer.replies.back() : nullptr);
   }
@@ -130,7 +130,7 @@ class ContentionClients {
   // Returns false if no primary has answered before the end of the run.
   bool ReadRest(const TaggedKeys& keys, std::string_view queue) {
     for (;; site_.Sleep(Duration::Millis(100))) {
-      const Answer answer = keys.Ask(seekers_[0], {Args("LRANGE {} 0 -1", queue)});
+      const Answer answer = keys.Ask(tag_clients_[0], {Args("LRANGE {} 0 -1", queue)});
       if (answer.ok()) model_.RecordRest(answer.replies[0]);
       if (answer.ok() || stage_.ended) return answer.ok();
     }
@@ -138,7 +138,7 @@ class ContentionClients {
 
   Stage& stage_;
   Site& site_;
-  Seeker seekers_[3] = {{site_, kTimeout}, {site_, kTimeout}, {site_, kTimeout}};
+  TagClient tag_clients_[3] = {{site_, kTimeout}, {site_, kTimeout}, {site_, kTimeout}};
   HotKeysModel model_;
   uint64_t rounds_ = 0;
   uint64_t texts_ = 0;

@@ -1,4 +1,4 @@
-#include "scenarios/testbed/operations/steps/mender.h"
+#include "scenarios/testbed/operations/steps/repairer.h"
 
 #include <algorithm>
 #include <string>
@@ -13,7 +13,7 @@ constexpr Duration kForceAfter = Duration::Seconds(14);
 
 }  // namespace
 
-void Mender::Round() {
+void Repairer::Round() {
   if (!site_.is_cluster()) return RestoreRoles();
   Reunite();
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
@@ -31,7 +31,7 @@ void Mender::Round() {
 }
 
 // After FORGET and RESET, and when nodes have lost each other's addresses.
-void Mender::Reunite() {
+void Repairer::Reunite() {
   for (const size_t node : site_.PresentNodes()) stage_.LearnId(caller_, node);
   for (const size_t node : site_.PresentNodes()) {
     const std::vector<ListedNode> listed = ListNodes(caller_, node);
@@ -52,7 +52,7 @@ void Mender::Reunite() {
   }
 }
 
-void Mender::Rejoin(size_t node, const std::vector<ListedNode>& listed) {
+void Repairer::Rejoin(size_t node, const std::vector<ListedNode>& listed) {
   const ListedNode& self = listed[0];
   const bool follows_nobody = self.primary
                                   ? self.slots.empty()
@@ -70,7 +70,7 @@ void Mender::Rejoin(size_t node, const std::vector<ListedNode>& listed) {
 }
 
 // "A majority is lost for good", "No write commits" and "No member has all writes" of recovery.md.
-void Mender::Force(size_t node) {
+void Repairer::Force(size_t node) {
   if (stage_.WasAbleRecently()) return;  // it must recover by itself
   const std::string state = caller_.Info(node, "replication", "sync_state");
   if (state == "too-few-replicas") caller_.Ask(node, "CONFIG SET min-sync-replicas 0");
@@ -87,7 +87,7 @@ void Mender::Force(size_t node) {
 }
 
 // Outside a cluster the configuration files say who leads.
-void Mender::RestoreRoles() {
+void Repairer::RestoreRoles() {
   if (!stage_.Awaits(cost::kMending)) return;
   for (size_t node = 0; node < site_.nodes(); ++node) {
     const std::string& first = site_.host(0).node()->ip();

@@ -1,5 +1,5 @@
 #pragma once
-// What an operator does, by the manual, about what the steps of a script may have left undone. Only what a step has caused is mended.
+// What an operator does, by the manual, about what the steps of a script may have left undone. Only what a step has caused is repaired.
 
 #include <cstddef>
 #include <vector>
@@ -8,9 +8,9 @@
 
 namespace norn::scenarios::workloads {
 
-class Mender {
+class Repairer {
  public:
-  explicit Mender(Stage& stage)
+  explicit Repairer(Stage& stage)
       : stage_(stage), site_(stage.site), caller_(stage.site, kOrderTimeout), began_(site_.Now()) {}
 
   // One look at all nodes, and the orders that follow from it.
