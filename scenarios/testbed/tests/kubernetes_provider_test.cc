@@ -379,6 +379,8 @@ TEST(KubernetesSetup, ComesFromThePodsName) {
     return std::string(MessageOf(KubernetesSetup::From(options).status()));
   };
   EXPECT_THAT(error(), HasSubstr("KUBERNETES_SERVICE_HOST"));
+  options.elastic_provider_address = "[]:443";
+  EXPECT_THAT(error(), HasSubstr("host:port"));
   options.elastic_provider_address = "[fd00::1]:443";
   options.cluster_announce_hostname = "cache.example";
   EXPECT_THAT(error(), HasSubstr("the pod's name"));

@@ -9,6 +9,7 @@
 #include "engine/base/number.h"
 #include "net/services/elastic/kubernetes/api_client.h"
 #include "net/services/elastic/kubernetes/api_objects.h"
+#include "net/wire/address_text.h"
 
 namespace norn::net::elastic {
 namespace {
@@ -124,7 +125,7 @@ class KubernetesProvider : public Provider {
 absl::StatusOr<KubernetesSetup> KubernetesSetup::From(const config::Options& options) {
   const std::string& address = options.elastic_provider_address;
   const size_t colon = address.rfind(':');
-  const bool is_address = colon != std::string::npos && colon > 0 &&
+  const bool is_address = colon != std::string::npos && !HostOfAddress(address).empty() &&
                           ParseInt64(std::string_view(address).substr(colon + 1)) &&
                           address.find_first_of(" \t\r\n/") == std::string::npos;
   if (!is_address) {
