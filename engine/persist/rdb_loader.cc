@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/cord.h"
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/status.h"
@@ -78,17 +79,20 @@ absl::Status RdbLoader::OnAux(std::string_view key, std::string_view value) {
   return absl::OkStatus();  // others are for others
 }
 
+constexpr char kLackOfDatabasesKey[] = "norn.LackOfDatabases";
+
 absl::Status CheckSnapshotDatabase(DbIndex db, uint32_t count) {
   if (db.value < count) return absl::OkStatus();
-  return absl::FailedPreconditionError(
+  absl::Status status = absl::FailedPreconditionError(
       fmt::format("the snapshot has keys in database {}, this server has {} databases; raise the "
                   "option `databases`, in a cluster `cluster-databases`",
                   db.value, count));
+  status.SetPayload(kLackOfDatabasesKey, absl::Cord());
+  return status;
 }
 
 bool IsLackOfDatabases(const absl::Status& status) {
-  return absl::IsFailedPrecondition(status) &&
-         MessageOf(status).find(" databases; raise the option") != std::string_view::npos;
+  return status.GetPayload(kLackOfDatabasesKey).has_value();
 }
 
 absl::Status RdbLoader::OnDb(DbIndex db) {

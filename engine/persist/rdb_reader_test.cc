@@ -244,6 +244,8 @@ TEST_F(RdbReading, UnknownFormsAreNamed) {
 
 TEST_F(RdbReading, ADatabaseBeyondTheOptionIsRefused) {
   EXPECT_THAT(LoadError(File("fe04")), HasSubstr("raise the option `databases`"));
+  EXPECT_TRUE(IsLackOfDatabases(Load(File("fe04"))));
+  EXPECT_FALSE(IsLackOfDatabases(Load(File("fe c0 01"))));
 }
 
 TEST_F(RdbReading, AKeyThatComesTwiceIsRefusedUnlessAllowed) {
