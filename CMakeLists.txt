@@ -278,7 +278,7 @@ function(norn_rung FOLDER)
   endforeach()
 endfunction()
 
-norn_rung(engine/base fmt::fmt absl::status absl::statusor OpenSSL::Crypto norn::xxhash)
+norn_rung(engine/base fmt::fmt absl::status absl::statusor absl::strings OpenSSL::Crypto norn::xxhash)
 norn_rung(engine/env engine_base)
 norn_rung(engine/fiber engine_env Boost::context)
 norn_rung(engine/config engine_env)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/text.h"
 #include "engine/command/name_index.h"
 #include "engine/command/spec_parse.h"
 #include "engine/families/catalog.h"
@@ -93,16 +94,9 @@ constexpr Index BuildIndex() {
 
 constinit const Index kIndex = BuildIndex();
 
-// Rows of what other servers have from modules are in upper case, as these name their commands.
-bool IsNamed(std::string_view word, std::string_view name) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c + 32 : c; };
-  return std::equal(word.begin(), word.end(), name.begin(), name.end(),
-                    [&](char a, char b) { return lower(a) == lower(b); });
-}
-
 const CommandSpec* FindSubcommand(const CommandSpec& container, std::string_view name) {
   for (const CommandSpec& spec : container.subcommands) {
-    if (IsNamed(name, spec.name)) return &spec;
+    if (EqualsIgnoreCase(name, spec.name)) return &spec;
   }
   return nullptr;
 }
@@ -119,7 +113,7 @@ const CommandSpec* FindCommand(std::string_view name) {
   const uint16_t at = kIndex.Find(name);
   if (at == Index::kNone) return nullptr;
   const CommandSpec& spec = kSpecs.rows[at];
-  if (name.size() > NameWords::kExactBytes && !IsNamed(name, spec.name)) return nullptr;
+  if (name.size() > NameWords::kExactBytes && !EqualsIgnoreCase(name, spec.name)) return nullptr;
   return &spec;
 }
 

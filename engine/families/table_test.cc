@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_split.h"
+#include "engine/base/text.h"
 #include "engine/base/words.h"
 #include "engine/command/acl_category.h"
 #include "engine/command/name_index.h"
@@ -22,24 +24,8 @@ constexpr std::string_view kFacts =
 #include "engine/families/testdata/commands.inc"
     ;
 
-std::vector<std::string> Split(std::string_view text, char by) {
-  std::vector<std::string> parts(1);
-  for (const char c : text) {
-    if (c == by) {
-      parts.emplace_back();
-    } else {
-      parts.back() += c;
-    }
-  }
-  return parts;
-}
-
 std::set<std::string> Set(std::string_view text) {
-  std::set<std::string> parts;
-  for (const std::string& part : Split(text, ',')) {
-    if (!part.empty()) parts.insert(part);
-  }
-  return parts;
+  return absl::StrSplit(ToAbsl(text), ',', absl::SkipEmpty());
 }
 
 // In the words of the facts.
@@ -80,8 +66,8 @@ using Row = std::vector<std::string>;  // the columns of the facts
 
 std::vector<Row> Facts() {
   std::vector<Row> rows;
-  for (const std::string& line : Split(kFacts, '\n')) {
-    if (!line.empty()) rows.push_back(Split(line, '\t'));
+  for (const absl::string_view line : absl::StrSplit(ToAbsl(kFacts), '\n')) {
+    if (!line.empty()) rows.push_back(absl::StrSplit(line, '\t'));
   }
   return rows;
 }

@@ -12,6 +12,7 @@
 #include "engine/base/cover.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/base/text.h"
 #include "engine/persist/aof_block.h"
 #include "engine/persist/aof_cut.h"
 #include "engine/persist/command_reader.h"
@@ -25,11 +26,6 @@ namespace norn::persist {
 namespace {
 
 constexpr uint64_t kProgressStepBytes = 2 * 1024 * 1024;
-
-bool IsWord(std::string_view word, std::string_view upper) {
-  return std::equal(word.begin(), word.end(), upper.begin(), upper.end(),
-                    [](char a, char b) { return (a >= 'a' && a <= 'z' ? a - 32 : a) == b; });
-}
 
 // The commands behind a MULTI, until its EXEC is seen.
 class Transaction {
@@ -294,12 +290,12 @@ absl::Status Loader::Take(const CommandReader& reader, const LogFile& log_file,
   const std::span<const std::string_view> words = reader.words();
   const bool alone = words.size() == 1;
   const Transaction::Extent extent = {reader.begin(), reader.end()};
-  if (alone && IsWord(words[0], "MULTI")) {
+  if (alone && EqualsIgnoreCase(words[0], "MULTI")) {
     if (transaction->open()) return Misplaced("MULTI inside of MULTI", extent, log_file);
     transaction->Open({reader.begin(), reader.block()});
     return absl::OkStatus();
   }
-  if (alone && IsWord(words[0], "EXEC")) {
+  if (alone && EqualsIgnoreCase(words[0], "EXEC")) {
     if (!transaction->open()) return Misplaced("EXEC without MULTI", extent, log_file);
     ++result_.transactions;
     result_.commands += transaction->commands();

@@ -16,11 +16,6 @@ namespace {
 // What servers that read the file into a buffer of this size refuse.
 constexpr size_t kLineBytesMax = 1024;
 
-bool SameWord(std::string_view word, std::string_view lower) {
-  return std::equal(word.begin(), word.end(), lower.begin(), lower.end(),
-                    [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a + 32 : a) == b; });
-}
-
 bool NeedsQuotes(std::string_view name) {
   return std::any_of(name.begin(), name.end(), [](char c) {
     return c <= ' ' || c > '~' || c == '"' || c == '\'' || c == '\\';
@@ -43,20 +38,20 @@ absl::StatusOr<Line> ParseLine(std::string_view text) {
   Line line;
   for (size_t i = 0; i < words.size(); i += 2) {
     const std::string& value = words[i + 1];
-    if (SameWord(words[i], "file")) {
+    if (WordIs(words[i], "file")) {
       if (value.empty() || value == "." || value == ".." ||
           value.find_first_of(std::string_view("/\\\0", 3)) != std::string::npos) {
         return absl::InvalidArgumentError("the file must be a plain name, not a path");
       }
       line.file.name = value;
-    } else if (SameWord(words[i], "seq")) {
+    } else if (WordIs(words[i], "seq")) {
       const std::optional<int64_t> seq = ParseInt64(value);
       // The highest number is refused so that one above it can always be formed.
       if (!seq || *seq < 1 || *seq == INT64_MAX) {
         return absl::InvalidArgumentError("the sequence number is not a positive integer");
       }
       line.file.seq = *seq;
-    } else if (SameWord(words[i], "type")) {
+    } else if (WordIs(words[i], "type")) {
       line.type = value.size() == 1 ? value[0] : '?';
     }
   }

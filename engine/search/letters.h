@@ -3,15 +3,16 @@
 
 #include <string_view>
 
+#include "absl/strings/ascii.h"
+#include "engine/base/text.h"
+
 namespace norn::search {
 
-inline bool IsBlank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
+inline bool IsBlank(char c) { return absl::ascii_isspace(c); }
 
 // Removes blanks from both ends.
 inline std::string_view Trimmed(std::string_view text) {
-  while (!text.empty() && IsBlank(text.front())) text.remove_prefix(1);
-  while (!text.empty() && IsBlank(text.back())) text.remove_suffix(1);
-  return text;
+  return FromAbsl(absl::StripAsciiWhitespace(ToAbsl(text)));
 }
 
 }  // namespace norn::search

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "engine/base/text.h"
 #include "engine/command/errors.h"
 #include "engine/command/replies.h"
 #include "engine/families/scripting/script_errors.h"
@@ -44,8 +45,7 @@ std::string WriteText(const NodeCondition& condition) {
 
 std::string UnknownCommandText(std::span<const std::string_view> words, bool unknown_subcommand) {
   if (unknown_subcommand) {
-    std::string command(UpToNul(words[0]));
-    for (char& c : command) c = static_cast<char>(c >= 'a' && c <= 'z' ? c - 32 : c);
+    const std::string command = Upper(UpToNul(words[0]));
     return WithoutLineBreaks(fmt::format("ERR unknown subcommand '{}'. Try {} HELP.",
                                          UpToNul(words[1]).substr(0, kShownBytesMax), command));
   }
