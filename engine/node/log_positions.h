@@ -15,7 +15,7 @@
 #include "engine/node/storage/persistence.h"
 #include "engine/persist/aof/aof_position.h"
 #include "engine/replication/primary.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -12,8 +12,8 @@
 #include "engine/config/config.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/access_control.h"
-#include "engine/shard/state/executor_state.h"
 #include "engine/node/storage/persistence.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

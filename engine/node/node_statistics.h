@@ -11,8 +11,8 @@
 #include "engine/node/node_clients.h"
 #include "engine/node/rate_sampler.h"
 #include "engine/node/shutdown.h"
-#include "engine/shard/state/executor_state.h"
 #include "engine/node/storage/persistence.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -7,8 +7,8 @@
 #include <memory>
 
 #include "engine/shard/command_service.h"
-#include "engine/shard/executor_state.h"
 #include "engine/shard/held_replies.h"
+#include "engine/shard/state/executor_state.h"
 #include "net/replication/commit_gate.h"
 
 namespace norn::net {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "engine/shard/command_service.h"
-#include "engine/shard/name_cache.h"
+#include "engine/shard/state/name_cache.h"
 #include "net/endpoint/forwarder.h"
 #include "net/endpoint/hook.h"
 #include "net/endpoint/local_runner.h"

@@ -10,12 +10,12 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/dump_payload.h"
 #include "engine/persist/paced_commands.h"
-#include "engine/shard/gather.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn::net {
 

@@ -8,7 +8,7 @@
 #include "engine/fiber/spawn.h"
 #include "engine/replication/handshake.h"
 #include "engine/replication/replica.h"
-#include "engine/shard/index_service.h"
+#include "engine/shard/indexes/index_service.h"
 
 namespace norn::net {
 

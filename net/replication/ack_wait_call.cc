@@ -1,8 +1,8 @@
 #include "net/replication/ack_wait_call.h"
 
 #include "engine/command/errors.h"
+#include "engine/fiber/gather.h"
 #include "engine/session/watched_wait.h"
-#include "engine/shard/gather.h"
 
 namespace norn::net {
 

@@ -7,7 +7,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/token_set.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn {
 namespace {

@@ -22,8 +22,8 @@
 #include "engine/node/storage/staged_dataset.h"
 #include "engine/node/storage/storage_context.h"
 #include "engine/node/writes/journal.h"
-#include "engine/shard/state/executor_state.h"
 #include "engine/persist/aof/aof_log.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -7,7 +7,7 @@
 #include "engine/config/path.h"
 #include "engine/persist/aof/aof_directory.h"
 #include "engine/persist/rdb_encoder.h"
-#include "engine/shard/executor_state.h"
+#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 
