@@ -195,7 +195,7 @@ bool MachineFaults::Strike(const PlannedFault& fault, MachineList victims, bool 
   return true;
 }
 
-// It ends when it is ready to. Who heals all meanwhile cannot start it again before that.
+// The process exits when it is ready to. If Heal comes first, it restarts only after that exit.
 bool MachineFaults::FireStop(const PlannedFault& fault) {
   const MachineList primaries = fault.other ? machines_.Primaries(fault) : MachineList();
   MachineState& state = primaries.empty() ? machines_.Aim(fault) : *primaries.front();

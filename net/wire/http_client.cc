@@ -186,6 +186,7 @@ absl::StatusOr<HttpReply> HttpClient::Receive(Connection& connection) {
   for (Result result = Result::kMore; result != Result::kDone;) {
     const env::IoResult read = connection.stream->Read(piece, StallDeadline(connection));
     if (read.code == env::IoCode::kEof && reader.EndsAtClose()) break;
+    // A read does not look at the deadline while bytes keep coming.
     if (read.code == env::IoCode::kDeadline || env_.clock().Now() >= connection.deadline) {
       return absl::UnavailableError("does not reply in time");
     }

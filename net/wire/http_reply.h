@@ -19,7 +19,7 @@ struct HttpReply {
 
   int status = 0;
   std::optional<uint64_t> retry_after_s = {};
-  std::string date = {};  // the value of that header
+  std::string date = {};  // the value of the header Date, or ""
   bool closes = false;    // the connection takes no further request
   std::string body = {};
 };

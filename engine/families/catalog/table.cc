@@ -94,6 +94,7 @@ constexpr Index BuildIndex() {
 
 constinit const Index kIndex = BuildIndex();
 
+// Rows of what other servers have from modules are in upper case, so WordIs would not find them.
 const CommandSpec* FindSubcommand(const CommandSpec& container, std::string_view name) {
   for (const CommandSpec& spec : container.subcommands) {
     if (EqualsIgnoreCase(name, spec.name)) return &spec;
