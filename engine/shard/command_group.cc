@@ -17,8 +17,8 @@ void CommandGroup::Begin() {
 }
 
 bool CommandGroup::MakeRoom(bool for_any_shard) {
-  if (state_.options().maxmemory == 0) return true;
   if (has_room_) return *has_room_;
+  if (state_.options().maxmemory == 0) return has_room_.emplace(true);
   if (shards_.empty()) return runner_.HasRoom({});
   // Memory that was granted in advance to the held shards says nothing about the others.
   if ((for_any_shard || tokens_.may_grow()) && shards_.size() < state_.shard_count)

@@ -529,7 +529,8 @@ bool ScriptRun::FitsBudget() {
 
 std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
   const bool allows_oom = call_.declares_flags_ && call_.flags_.allow_oom;
-  if (wrote || session_.from_primary || spec.placement == Placement::kHome) return {};
+  if (wrote || call_.read_only_ || session_.from_primary || spec.placement == Placement::kHome)
+    return {};
   // Also for a read: the script may rely on its result.
   if (group_.MakeRoom() || !spec.Has(kDenyOom) || allows_oom) return {};
   return std::string(OutOfMemoryText(state_));

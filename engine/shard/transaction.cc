@@ -231,9 +231,11 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
     wanted.Add(state.view().ShardOf(state.view().MakeKey(command.words[key.word])));
   }
   bool renames = false;
+  bool has_script = false;
   for (const QueuedWords& queued : queue) {
     const CommandRef ref = queued.Ref();
     if (ref.spec->placement == Placement::kScript) {
+      has_script = true;
       wanted.Add(ShardsOf(ref, state.view()));
       if (state.single())
         wanted.AddAll();  // there is no script lock, and it may have declared no key
@@ -248,6 +250,9 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
     }
   }
   *shards = wanted.Ascending();
+  // Making room for the scripts takes a token, and any will do.
+  if (shards->empty() && has_script && state.options().maxmemory != 0)
+    shards->push_back(state.index % state.shard_count);
   PrefetchShards(*shards, state);
   if (!CollectForExec(command, *shards, tokens, session, state, runner, reply)) return false;
   if (!renames || shards->size() == state.shard_count) return true;
