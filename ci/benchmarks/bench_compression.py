@@ -18,7 +18,7 @@ MEMORY_TARGET = 0.45
 GET_TARGET_NS, SET_TARGET_NS, NOISE_TARGET_NS = 2000, 8000, 1000
 
 
-def _set_ns(values: list[bytes], server: Server) -> float:
+def set_ns(values: list[bytes], server: Server) -> float:
     """Writes the values to the first keys that redis-benchmark reads. Returns the CPU time of one SET."""
     commands = [encode(["SET", f"key:{number:012}", value]) for number, value in enumerate(values)]
     batches = (commands[first:first + PIPELINE] for first in range(0, len(commands), PIPELINE))
@@ -27,9 +27,9 @@ def _set_ns(values: list[bytes], server: Server) -> float:
     return float(server.cpu_ns() - before) / len(values)
 
 
-def _resident_bytes_per_key(values: list[bytes], server: Server) -> float:
+def resident_bytes_per_key(values: list[bytes], server: Server) -> float:
     empty = server.settled_rss_bytes()
-    _set_ns(values, server)
+    set_ns(values, server)
     return float(server.settled_rss_bytes() - empty) / len(values)
 
 
@@ -49,9 +49,9 @@ def run(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores:
     for kind, path in bench.contestants.items():
         if kind != "norn":
             with Server(path, kind, server_cores) as peer:
-                figures[kind] = _resident_bytes_per_key(values, peer)
+                figures[kind] = resident_bytes_per_key(values, peer)
     with Server(norn, "norn", server_cores, flags={"value-compression": "yes"}) as on, Server(norn, "norn", server_cores) as off:
-        figures["norn"], plain = _resident_bytes_per_key(values, on), _resident_bytes_per_key(values, off)
+        figures["norn"], plain = resident_bytes_per_key(values, on), resident_bytes_per_key(values, off)
         base = "valkey" if "valkey" in figures else "redis"
         bench.say("compression-memory: " + ", ".join(f"{kind} {size:.0f} B" for kind, size in figures.items()) + f", off {plain:.0f} B")
         bench.add("compression-memory", f"resident bytes a JSON record of {sum(map(len, values)) // count} bytes, of {base}'s, {count:,}",
@@ -61,4 +61,4 @@ def run(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores:
                    [lambda server: server.benchmark("get", count, PIPELINE, count, load_cores)[0]] * rounds)
         for row, target_ns, written in (("compression-set", SET_TARGET_NS, values),
                                         ("compression-set-random", NOISE_TARGET_NS, records.draw(records.noise, count))):
-            _added_cpu(bench, row, target_ns, servers, [functools.partial(_set_ns, written[first::rounds]) for first in range(rounds)])
+            _added_cpu(bench, row, target_ns, servers, [functools.partial(set_ns, written[first::rounds]) for first in range(rounds)])

@@ -50,7 +50,7 @@ WORK = {
 }
 
 
-def _batches(work: Work) -> list[bytes]:
+def batches_of(work: Work) -> list[bytes]:
     return [b"".join(encode(command) for i in range(first, first + BATCH) for command in work.commands(i))
             for first in range(0, work.units, BATCH)]
 
@@ -69,7 +69,7 @@ def _play(connection: Connection, batches: list[bytes]) -> None:
             raise SystemExit(f"thread-cost: an error reply: {replies[:200]!r}")
 
 
-def _cost_us(server: Server, connection: Connection, batches: list[bytes]) -> float:
+def cost_us(server: Server, connection: Connection, batches: list[bytes]) -> float:
     before = server.cpu_ns()
     _play(connection, batches)
     return float(server.cpu_ns() - before) / (len(batches) * BATCH) / 1000
@@ -92,14 +92,14 @@ def run(bench: Any, wanted: Collection[str], cores: set[int]) -> None:
                    for kind, threads in [("redis", 1), *(("norn", count) for count in THREADS)]]
         _idle(bench, servers)
         connections = [stack.enter_context(server.connect()) for server in servers]
-        keys = _batches(WORK["set"])
+        keys = batches_of(WORK["set"])
         for connection in connections:
             connection.command("SCRIPT", "LOAD", COUNTER)
             connection.command("SCRIPT", "LOAD", JOB)
             _play(connection, keys)
         for name, work in WORK.items():
-            batches = _batches(work)
-            rounds = [[_cost_us(server, connection, batches) for server, connection in zip(servers, connections)]
+            batches = batches_of(work)
+            rounds = [[cost_us(server, connection, batches) for server, connection in zip(servers, connections)]
                       for _ in range(bench.repetitions)]
             other, *ours = (min(costs) for costs in zip(*rounds))
             for threads, cost in zip(THREADS, ours):

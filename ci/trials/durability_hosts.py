@@ -100,6 +100,12 @@ class Host:
                  f"chain out {{ type filter hook output priority 0; ip daddr {{ {ips} }} drop; }}\n}}\n")
         run(f"ip netns exec {self.name} nft -f -", "flush ruleset\n" + (rules if others else ""))
 
+    def power_off(self) -> None:
+        """Drops all IP packets at one instant, those of clients too, and kills the server. No FIN, RST, ICMP or unsent data leaves."""
+        chains = "".join(f"chain {hook} {{ type filter hook {hook} priority 0; policy drop; }}\n" for hook in ("input", "output"))
+        run(f"ip netns exec {self.name} nft -f -", f"table ip off {{\n{chains}}}\n")
+        self.kill()
+
     def set_disk_full(self, full: bool) -> None:
         """Shrinks the file system to nothing and grows it again."""
         ballast = os.path.join(self.disk, "ballast")

@@ -58,11 +58,11 @@ LAYOUTS = {
 
 
 class Writer(threading.Thread):
-    """Adds new members to its shard's set on one node, whatever that node's role is."""
+    """Adds new members to its shard's set on one node, whatever that node's role is. waits: a write counts only if WAIT 1 confirms it."""
 
-    def __init__(self, node: Host, key: str) -> None:
+    def __init__(self, node: Host, key: str, waits: bool = False) -> None:
         super().__init__(daemon=True)
-        self.node, self.key, self.halt = node, key, threading.Event()
+        self.node, self.key, self.waits, self.halt = node, key, waits, threading.Event()
         self.acknowledged: dict[bytes, float] = {}  # when
 
     def run(self) -> None:
@@ -71,7 +71,7 @@ class Writer(threading.Thread):
             member = f"{self.node.name}:{time.monotonic_ns()}".encode()
             try:
                 wire = wire or Wire((self.node.ip, PORT), 0.25)
-                if wire.run("SADD", self.key, member) == 1:
+                if wire.run("SADD", self.key, member) == 1 and (not self.waits or wire.run("WAIT", 1, 0) == 1):
                     self.acknowledged[member] = time.monotonic()
             except (OSError, WireError):
                 if wire:
@@ -96,7 +96,7 @@ def longest_outage(times_by_shard: Iterable[Sequence[float]], end: float) -> Opt
 
 class Cluster:
     def __init__(self, server: str, layout: Layout, folder: str) -> None:
-        options = {"cluster-enabled": "yes", "protected-mode": "no", **layout.options(), **({"threads": "1"} if is_norn(server) else {})}
+        options = {"cluster-enabled": "yes", "protected-mode": "no", **({"threads": "1"} if is_norn(server) else {}), **layout.options()}
         argv = [server] + [word for name, value in options.items() for word in (f"--{name}", value)]
         numbers = iter(range(1, 100))
         self.layout = layout

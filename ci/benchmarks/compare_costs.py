@@ -1,0 +1,115 @@
+"""The rows of ci/compare about single servers: CPU time and resident memory."""
+
+import contextlib
+import functools
+import os
+import resource
+import time
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+import bench_compression
+import bench_thread_cost
+import bench_wide
+from bench_server import IdleConnections, Server
+from compare_defaults import Defaults, config_of
+
+import records
+
+THREADS = 16
+KEYS, RECORDS, IDLE_CLIENTS = 1_000_000, 200_000, 5000
+TURNS, QUICK_TURNS, QUICK_DIVISOR = 11, 3, 10
+
+
+class Row(NamedTuple):
+    title: str
+    unit: str
+    samples: dict[str, list[float]]  # by server
+    is_cost: bool = True  # the table shows a ratio; otherwise ranges
+
+
+def _once(title: str, unit: str, servers: list[Server], measure: Callable[[Server], float]) -> Row:
+    return Row(title, unit, {server.kind: [measure(server)] for server in servers})
+
+
+def _bytes_per_key(keys: int, server: Server) -> float:
+    empty = server.settled_rss_bytes()
+    server.load(0, keys)
+    return float(server.settled_rss_bytes() - empty) / keys
+
+
+def _bytes_per_client(clients: int, server: Server) -> float:
+    empty = server.settled_rss_bytes()
+    with contextlib.closing(IdleConnections(server.port, clients)):
+        time.sleep(6)  # both servers shrink a client's buffers only after some idle seconds
+        return float(server.settled_rss_bytes() - empty) / clients
+
+
+class Costs:
+    def __init__(self, programs: dict[str, Defaults], quick: bool) -> None:
+        self._programs, self._cores = programs, os.sched_getaffinity(0)
+        self._turns, self._divisor = (QUICK_TURNS, QUICK_DIVISOR) if quick else (TURNS, 1)
+
+    def cpu(self) -> Iterator[Row]:
+        keys = KEYS // self._divisor
+        for how, pipeline, requests in (("without a pipeline", 1, 10_000), ("in pipelines of 16", 16, 80_000)):
+            with self._servers() as servers:
+                for server in servers:
+                    server.load(0, keys)
+                for test in ("get", "set"):
+                    yield self._benchmark(f"a {test.upper()} {how}", servers, bench_wide.Kind(["-t", test], requests, pipeline, keys))
+        with self._servers() as servers:
+            batches = bench_thread_cost.batches_of(bench_thread_cost.WORK["multi2"])[::self._divisor]
+
+            def transaction_ns(server: Server) -> float:
+                with server.connect() as connection:
+                    return bench_thread_cost.cost_us(server, connection, batches) * 1000
+            yield self._in_turns("MULTI, INCR, EXPIRE, EXEC, pipelined by one client", servers, transaction_ns)
+            yield self._benchmark("a SET of 1 MiB", servers, bench_wide.KINDS["set-1m"])
+
+    def memory(self) -> Iterator[Row]:
+        _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+        keys, clients = KEYS // self._divisor, IDLE_CLIENTS // self._divisor
+        with self._servers() as servers:
+            yield _once("memory of an empty server", "MiB", servers, lambda server: server.settled_rss_bytes() / 2**20)
+            yield _once(f"memory of an idle client, of {clients:,}", "bytes", servers, functools.partial(_bytes_per_client, clients))
+        with self._servers() as servers:
+            yield _once(f"memory of a key of 16 bytes with a value of 16, of {keys:,}", "bytes", servers, functools.partial(_bytes_per_key, keys))
+
+    def records(self) -> Iterator[Row]:
+        values = records.draw(records.account, RECORDS // self._divisor)
+        for what, options in ((f"a JSON string of {sum(map(len, values)) // len(values)} bytes", None),
+                              ("that string with `value-compression yes`", {"value-compression": "yes"})):
+            with self._servers(options) as servers:
+                yield _once(f"memory of {what}, of {len(values):,}", "bytes", servers, functools.partial(bench_compression.resident_bytes_per_key, values))
+                yield self._benchmark(f"a pipelined GET of {what}", servers, bench_wide.Kind(["-t", "get"], 32_000, 16, len(values)))
+                yield self._in_turns(f"a pipelined SET of {what}", servers, functools.partial(bench_compression.set_ns, values[:len(values) // 16]))
+
+    @contextlib.contextmanager
+    def _servers(self, norn_options: dict[str, str] | None = None) -> Iterator[list[Server]]:
+        """New servers, for less than the minute after which the default `save` takes a snapshot: Valkey's child would not be counted."""
+        with contextlib.ExitStack() as stack:
+            servers = []
+            for kind, defaults in self._programs.items():
+                options = {"threads": str(THREADS), **(norn_options or {})} if kind == "norn" else {}
+                servers.append(Server(defaults.path, kind, self._cores, flags=defaults.flags | options))
+                stack.callback(servers[-1].kill)
+                with servers[-1].connect() as connection:
+                    defaults.check(config_of(connection), [*options, "io-threads"] if options else [])  # norn's alias of `threads`
+            yield servers
+            for server in servers:
+                info = server.info("all")
+                for field in ("keyspace_misses", "total_error_replies", "rdb_saves", "rdb_bgsave_in_progress"):
+                    if info[field] != "0":
+                        raise SystemExit(f"compare: the measurement of {server.kind} is invalid: INFO has {field}:{info[field]}"
+                                         + ("; it took over a minute, so the machine is too busy" if field.startswith("rdb") else ""))
+
+    def _benchmark(self, what: str, servers: list[Server], kind: bench_wide.Kind) -> Row:
+        requests = kind.requests // self._divisor
+        return self._in_turns(what, servers, lambda server: server.benchmark(kind.words, requests, kind.pipeline, kind.keys, self._cores)[0])
+
+    def _in_turns(self, what: str, servers: list[Server], cost_ns: Callable[[Server], float]) -> Row:
+        """The first turn warms up and is not counted."""
+        turns = [{server.kind: cost_ns(server) / 1000 for server in servers} for _ in range(self._turns + 1)][1:]
+        return Row(f"CPU time of {what}", "µs", {server.kind: [turn[server.kind] for turn in turns] for server in servers})
