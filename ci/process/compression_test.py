@@ -135,7 +135,7 @@ class Compression(PeerCase):
                 server.ask("FLUSHALL", "SYNC")
                 store(server, dict.fromkeys(keys, value))
                 pipeline(server.port, [["MULTI"], *commands, ["EXEC"]])
-                self.assert_holds(server, {keys[-1]: expected})
+                self.assert_holds(server, {keys[-1]: expected.encode()})
                 self.assertGreater(figure(server, "compressed_values"), 700)
 
     def test_flushall_frees_the_dictionaries(self):
