@@ -63,6 +63,12 @@ class Atomicity(unittest.TestCase):
                 pipeline(wire, [*self.VICTIM, ["MULTI"], self.OVERFILL, ["EVAL", script, 2, "k", "other"]])
                 self.assertEqual(wire.run("EXEC")[-1], [1, 4_000_002, 1])
 
+    def test_a_script_that_needs_room_aborts_its_transaction(self):
+        with Server({"save": ""}) as server, server.wire() as wire:
+            pipeline(wire, [["SET", "k", 1], ["CONFIG", "SET", "maxmemory", 1], ["MULTI"], ["DEL", "k"], ["EVAL", "#!lua\nreturn 1", 0]])
+            self.assertIn("EXECABORT", str(wire.run("EXEC")))
+            self.assertEqual(wire.run("EXISTS", "k"), 1)
+
 
 class Adaptive(unittest.TestCase):
     VALUE = "v" * 1000

@@ -174,7 +174,10 @@ bool FitsMemory(const std::vector<QueuedWords>& queue, CommandGroup& group, cons
   for (const QueuedWords& queued : queue) {
     const CommandSpec* const spec = queued.Ref().spec;
     if (spec->placement == Placement::kHome) continue;
-    if (spec->placement == Placement::kScript && !session.from_primary) group.MakeRoom();
+    if (spec->placement == Placement::kScript && !session.from_primary && !group.MakeRoom() &&
+        (FlagsWithScripts(queued.Ref(), session, state) & kDenyOom) != 0) {
+      return false;
+    }
     if (neediest == nullptr || spec->Has(kDenyOom)) neediest = spec;
   }
   if (neediest == nullptr) return true;
