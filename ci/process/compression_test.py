@@ -138,6 +138,18 @@ class Compression(PeerCase):
                 self.assert_holds(server, {keys[-1]: expected.encode()})
                 self.assertGreater(figure(server, "compressed_values"), 700)
 
+    def test_strings_that_have_grown_fit_after_a_restart(self):
+        values = {f"k{number}": b"a" * 65_536 for number in range(400)}
+        for appendonly in ("no", "yes"):
+            flags = {**ON, "maxmemory": "16mb", "appendonly": appendonly}
+            server = self.serve(flags, name=appendonly)
+            store(server, values)
+            pipeline(server.port, [["MULTI"], *(["APPEND", key, "x"] for key in values), ["EXEC"], ["SAVE"]])
+            server.stop()
+            server = self.serve(flags, name=appendonly)
+            self.assertEqual(server.ask("SET", "more", 1), "OK")
+            self.assert_holds(server, {key: value + b"x" for key, value in values.items()})
+
     def test_flushall_frees_the_dictionaries(self):
         server = self.filled()
         self.assertGreater(figure(server, "compression_dictionaries"), 0)

@@ -67,8 +67,11 @@ class YieldingSource : public persist::ByteSource {
   const Check check_;
 };
 
-// Stores the strings again, with the dictionaries that were learned since. Parks.
-void Recompress(Keyspace& keyspace, env::Executor& executor) {
+enum class Strings : uint8_t { kPlain, kAll };
+
+// Stores the strings again, with the dictionaries that were learned since. That includes those which were changed in place or have grown
+// beyond the usual limit: their writer may have compressed them for lack of memory. Parks.
+void Recompress(Keyspace& keyspace, Strings which, env::Executor& executor) {
   constexpr size_t kKeysAtOnce = 64;
   keyspace.set_compression(keyspace.compression().ForShortage());
   for (uint32_t index = 0; index < keyspace.databases_used(); ++index) {
@@ -78,6 +81,7 @@ void Recompress(Keyspace& keyspace, env::Executor& executor) {
     do {
       std::vector<std::string> names;
       cursor = db->Scan(cursor, kKeysAtOnce, [&](const Entry& entry) {
+        if (which == Strings::kPlain && entry.IsCompressed()) return;
         const size_t length = entry.IsString() ? entry.StringLength() : 0;
         if (length >= keyspace.compression().bytes_min && length <= compression::kGrownBytesMax)
           names.emplace_back(entry.key());
@@ -85,7 +89,11 @@ void Recompress(Keyspace& keyspace, env::Executor& executor) {
       for (const std::string& name : names) {
         const Key key = keyspace.MakeKey(name);
         const EntryRef found = db->FindAny(key);
-        db->Load(key, db->Copy(found), found->deadline_ms(), Db::OnDuplicate::kReplace);
+        if (which == Strings::kPlain) {
+          db->CompressAgain(key);
+        } else {
+          db->Load(key, db->Copy(found), found->deadline_ms(), Db::OnDuplicate::kReplace);
+        }
       }
       executor.Yield();
     } while (cursor != 0);
@@ -144,7 +152,16 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
   with_functions.executor = &state_->env.executor();
   IndexRecordLoader loader(pointers_, with_functions, *indexes_);
   int recompressions = kRecompressionsMax;
+  const uint64_t maxmemory = states_[0]->options().maxmemory;
+  env::Allocator* const allocator = env::Allocator::Of(state_->env);
+  bool watches_maxmemory = compresses() && maxmemory != 0 && allocator != nullptr;
   YieldingSource yielding(source, state_->env.executor(), [&](uint64_t bytes) {
+    if (watches_maxmemory && allocator->ResidentBytes() > maxmemory) {
+      watches_maxmemory = false;
+      loader.Settle();
+      for (Keyspace* keyspace : pointers_)
+        Recompress(*keyspace, Strings::kPlain, state_->env.executor());
+    }
     absl::Status fits = CheckMemory(bytes);
     if (fits.ok() || !compresses()) return fits;
     // Entry pools have taken over the dirty pages of plain values.
@@ -152,7 +169,8 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
     Compact();
     while (!(fits = CheckMemory(bytes + kCompactedRoomBytesMin)).ok() && recompressions-- > 0) {
       states_[0]->log.Notice("Memory is short: compressing the loaded values again");
-      for (Keyspace* keyspace : pointers_) Recompress(*keyspace, state_->env.executor());
+      for (Keyspace* keyspace : pointers_)
+        Recompress(*keyspace, Strings::kAll, state_->env.executor());
       Compact();
     }
     return fits;
@@ -411,6 +429,11 @@ absl::Status StagedDataset::Save(const SlotSet& slots, persist::ByteSink& sink) 
 }
 
 void StagedDataset::Adopt(const std::function<void()>& at_swap) {
+  const uint64_t maxmemory = states_[0]->options().maxmemory;
+  if (compresses() && maxmemory != 0 && UsedBytes() > maxmemory) {
+    for (Keyspace* keyspace : pointers_)
+      Recompress(*keyspace, Strings::kPlain, state_->env.executor());
+  }
   TokenSet tokens(state_->env.executor(), states_[0]->shards);
   tokens.Collect(EveryShard(static_cast<uint32_t>(pointers_.size())));
   Swap();

@@ -266,11 +266,10 @@ bool BudgetAllowsExpansion(ExecutorState& state, bool from_primary) {
   env::Executor& executor = state.env.executor();
   if (MeasureProcess(state) > config::ThresholdsOf(options, executor.Count()).high_bytes)
     return false;
-  // A replica can stay above maxmemory, and would then compress at every change.
-  if (from_primary) return true;
-  // Half of what BudgetAllowsGrowth grants, so that a script is not stopped for it.
+  // BudgetAllowsGrowth would stop a script at a quarter. A replica gets more than its primary, or it might compress at every change.
+  const uint64_t excess_bytes_max = budget / (from_primary ? 4 : 16);
   return state.memory->NodeBytes(executor) + state.budget.fixed_excess_bytes <=
-         config::DataCapacity(options) + budget / 8;
+         config::DataCapacity(options) + excess_bytes_max;
 }
 
 bool MayCacheScript(ExecutorState& state, std::string_view body) {
