@@ -430,7 +430,8 @@ absl::Status StagedDataset::Save(const SlotSet& slots, persist::ByteSink& sink) 
 
 void StagedDataset::Adopt(const std::function<void()>& at_swap) {
   const uint64_t maxmemory = states_[0]->options().maxmemory;
-  if (compresses() && maxmemory != 0 && UsedBytes() > maxmemory) {
+  // A log's changes in place leave strings plain.
+  if (applied_ != 0 && compresses() && maxmemory != 0 && UsedBytes() > maxmemory) {
     for (Keyspace* keyspace : pointers_)
       Recompress(*keyspace, Strings::kPlain, state_->env.executor());
   }
