@@ -4,6 +4,7 @@
 // which members are current: those that were in step with the last primary, and whose process or log has kept all since.
 
 #include <fmt/format.h>
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
@@ -53,7 +54,11 @@ class ShardRecoversChecker final : public Checker {
  private:
   void NoteCurrent(NodeNumber node) {
     const RecoveryTracker::Win* const win = tracker_.LastWinOfShard(node);
-    if (win == nullptr || !IsHealthy(win->node) || !seen_.HoldsLease(win->node)) return;
+    if (win == nullptr || !IsHealthy(win->node)) return;
+    if (!seen_.HoldsLease(win->node)) {
+      if (current_.contains(node) && WasRemovedFromSet(node, win->node)) current_.erase(node);
+      return;
+    }
     const cluster::SyncSet* const set = seen_.view(win->node)->SyncSetOf(seen_[node].shard);
     const bool follows = seen_.ReplicatedPrimaryOf(node) == win->node && Reaches(node, win->node) &&
                          !tracker_.IsRecovering(node) &&
@@ -63,6 +68,24 @@ class ShardRecoversChecker final : public Checker {
     } else {
       current_.erase(node);
     }
+  }
+
+  // A winner can get that agreed before its first lease. Data ids are not compared: a node must not lose its id without cause.
+  bool WasRemovedFromSet(NodeNumber node, NodeNumber primary) const {
+    const auto omits_it = [&](NodeNumber voter) {
+      const NodeView* const view = seen_.Runs(voter) ? seen_.view(voter) : nullptr;
+      const cluster::SyncSet* const set =
+          view == nullptr ? nullptr : view->SyncSetOf(seen_[node].shard);
+      return set != nullptr &&
+             std::ranges::count(set->members, seen_[node].id, &cluster::SyncMember::node) == 0;
+    };
+    if (!omits_it(primary)) return false;
+    std::set<cluster::NodeId> voters;
+    for (NodeNumber voter = 0; voter < seen_.size(); ++voter) {
+      if (omits_it(voter)) voters.insert(seen_[voter].id);
+    }
+    const NodeView& view = *seen_.view(primary);
+    return view.VotesOf(voters) >= view.electorate().quorum();
   }
 
   bool IsHealthy(NodeNumber node) const {
