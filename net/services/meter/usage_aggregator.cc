@@ -127,14 +127,14 @@ void UsageAggregator::BeginSharing() {
   if (!started_ || std::exchange(sharing_, true)) return;
   SpawnFiber(node_.env().executor(), [this] {
     for (;;) {
-      Step();
+      RunRound();
       const Instant until = Now() + Period();
       while (Now() < until) node_.env().executor().Park(until);
     }
   });
 }
 
-void UsageAggregator::Step() {
+void UsageAggregator::RunRound() {
   CountOwn();
   if (Now() >= save_at_ && saved_version_ != table_.version()) {
     save_at_ = Now() + kUsageSavePeriod;

@@ -49,7 +49,7 @@ class UsageAggregator final : public Service, public UsageControl {
   };
 
   void BeginSharing();
-  void Step();
+  void RunRound();
   Duration Period();
   bool HasRates();
   // Parks.
