@@ -115,7 +115,12 @@ void Peers::OnLinkDown(LinkId link, Instant now) {
   if (taken == nullptr) return;
   const Link& down = *taken;
   if (down.peer != nullptr) down.peer->told_claim = 0;
-  if (!down.outgoing) return;
+  if (!down.outgoing) {
+    // A request to pause can arrive after its sender has restarted, and after the own link to it broke. Only this link tells then.
+    if (down.peer != nullptr && context_.election->paused())
+      context_.election->OnLinkDown(down.peer->node->id);
+    return;
+  }
   if (Handshake* handshake = handshakes_.Find(down.node)) {
     return handshakes_.RetryLater(*handshake, now);
   }
