@@ -9,6 +9,13 @@ namespace {
 // Voters wait longer than this for later data to come back (V6 of voter.h).
 constexpr int64_t kOutlivedNs = 5'000'000'000;
 
+bool ReachesAnotherNode(const SeenCluster& seen, NodeNumber node) {
+  for (NodeNumber other = 0; other < seen.size(); ++other) {
+    if (other != node && seen.Passes(node, other, Duration{kOutlivedNs})) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 void BackedPromotions::Judge(const Sighting& winner) {
@@ -51,7 +58,7 @@ void BestPromotions::Judge(NodeNumber winner) {
     // The votes may have been given before a node came back.
     if (seen_.Runs(i) && seen_[i].born_ns <= now_ns - DataBook::kToldAfterNs) {
       Compare(winner, i);
-      continue;
+      if (ReachesAnotherNode(seen_, i)) continue;
     }
     const bool later = died_in_reign_[i] > data_.PlaceOf(winner).reign;
     if (later && seen_[i].died_ns + kOutlivedNs < now_ns) losses_.Outlives(winner);
