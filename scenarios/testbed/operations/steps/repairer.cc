@@ -80,7 +80,13 @@ void Repairer::Force(size_t node) {
   };
   const bool takes_over = stage_.Awaits(cost::kVote) && state != "may-lack-writes" &&
                           is_primary(caller_.Info(node, "replication", "role"));
-  if (state != "may-lack-writes" && !takes_over) return;
+  // In a fleet, Reunite gives no new primary to the empty replica of one that is lost for good.
+  const NodeView* const view = site_.host(node).view();
+  const bool is_orphan = stage_.fleet != nullptr && stage_.Awaits(cost::kMending) &&
+                         view != nullptr && !view->self().is_primary() &&
+                         !view->self().history.has_data &&
+                         std::ranges::count(stage_.ids, view->self().primary.str()) == 0;
+  if (state != "may-lack-writes" && !takes_over && !is_orphan) return;
   Disruption& disruption = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
   stage_.Order(caller_, node, {"CLUSTER", "FAILOVER", takes_over ? "TAKEOVER" : "FORCE"});
   disruption.ended = site_.Now();

@@ -177,6 +177,17 @@ class SimulatedFleet final : public Fleet {
     return last;
   }
 
+  // A shard needs an operator if all replicas lose their data before they can have replaced a primary that is lost for good.
+  void NoteLostShards() {
+    for (const LostPrimary& lost : lost_primaries_) {
+      const Instant at = lost.disruption->began;
+      const bool has_no_copy = std::ranges::all_of(lost.replicas, [&](size_t node) {
+        return HappenedAt(stage_.disruptions, node, cost::kCopy, at, at + stage_.recovery);
+      });
+      if (has_no_copy) lost.disruption->costs |= cost::kMending;
+    }
+  }
+
   bool IsTroubled() const {
     // A node that stops hands over to another, unless that one stops too.
     const auto stops = std::ranges::count_if(stage_.disruptions, [this](const Disruption& one) {
@@ -194,6 +205,7 @@ class SimulatedFleet final : public Fleet {
     for (; !ended_; site_.Sleep(kHoldingsLook)) {
       LookAtAll();
       const Instant now = site_.Now();
+      NoteLostShards();
       const bool troubled = IsTroubled();
       const bool still =
           !troubled && stage_.open_moves.empty() && now - LastStir(now) > kStillAfter;
@@ -408,6 +420,13 @@ class SimulatedFleet final : public Fleet {
     }
     Disruption& disruption = stage_.Begin(node, cost::kOutage | cost::kFault | cost::kAway |
                                                     cost::kDeath | cost::kCopy | cost::kDataId);
+    const NodeView* const lost = site_.host(node).view();
+    std::vector<size_t> replicas = site_.PresentNodes();
+    std::erase_if(replicas, [&](size_t other) {
+      const NodeView* const view = site_.host(other).view();
+      return lost == nullptr || view == nullptr || view->self().primary != lost->self().id;
+    });
+    if (!replicas.empty()) lost_primaries_.push_back({&disruption, std::move(replicas)});
     machines_.Lose(node, lasts);
     site_.Sleep(lasts);
     disruption.ended = site_.Now();
@@ -533,6 +552,11 @@ class SimulatedFleet final : public Fleet {
   std::vector<double> awaited_s_;
   std::vector<size_t> owners_then_;
   bool losing_ = false;
+  struct LostPrimary {
+    Disruption* disruption;
+    std::vector<size_t> replicas;
+  };
+  std::vector<LostPrimary> lost_primaries_;
   bool ended_ = false;
 };
 
