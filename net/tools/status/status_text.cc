@@ -16,7 +16,7 @@
 namespace norn::net::status {
 namespace {
 
-using elastic::Counted;
+using ::norn::elastic::Counted;
 
 constexpr size_t kTextWidth = 110;
 constexpr size_t kShownRowsMax = 18;
