@@ -13,6 +13,8 @@ namespace {
 // What is drawn may belong to slots that are on their way here: then others are looked for that often.
 constexpr int kRoundsMax = 100;
 constexpr int kDrawsMax = 500;
+// Once there is a candidate, at most so many shards are visited for each sample.
+constexpr size_t kShardsPerSampleMax = 16;
 
 bool IsAdaptive(EvictionPolicy policy) {
   return policy == EvictionPolicy::kAllkeysAdaptive || policy == EvictionPolicy::kVolatileAdaptive;
@@ -40,6 +42,19 @@ uint64_t ScoreOf(const Entry& entry, EvictionPolicy policy, const AccessPolicy& 
     default:
       return 0;
   }
+}
+
+size_t CandidateCount(const Db* db, bool volatile_only) {
+  if (db == nullptr) return 0;
+  return volatile_only ? db->DeadlineCount() : db->Size();
+}
+
+size_t CandidateCount(const Keyspace& keyspace, bool volatile_only) {
+  size_t count = 0;
+  for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
+    count += CandidateCount(keyspace.FindDb({i}), volatile_only);
+  }
+  return count;
 }
 
 // Returns how many keys it looked at.
@@ -81,19 +96,12 @@ Eviction Evict(Keyspace& keyspace, Db& db, std::string key, EntryRef found) {
 
 // Any key, of each database in proportion to its candidates. None: there is no candidate, or the one drawn is hidden.
 Eviction EvictDrawn(Keyspace& keyspace, bool volatile_only, Prng& prng) {
-  const auto candidates = [&](const Db* db) -> size_t {
-    if (db == nullptr) return 0;
-    return volatile_only ? db->DeadlineCount() : db->Size();
-  };
-  size_t total = 0;
-  for (uint32_t i = 0; i < keyspace.database_count(); ++i) {
-    total += candidates(keyspace.FindDb({i}));
-  }
+  const size_t total = CandidateCount(keyspace, volatile_only);
   if (total == 0) return {};
   size_t draw = prng.Below(total);
   for (uint32_t i = 0; i < keyspace.database_count(); ++i) {
     Db* db = keyspace.FindDb({i});
-    const size_t here = candidates(db);
+    const size_t here = CandidateCount(db, volatile_only);
     if (draw >= here) {
       draw -= here;
       continue;
@@ -179,41 +187,44 @@ Eviction EvictOne(EvictionSource& source, EvictionPool& pool, EvictionPolicy pol
   if (policy == EvictionPolicy::kNoEviction) return none;
   const uint32_t count = source.Count();
   const auto first = static_cast<uint32_t>(count == 1 ? 0 : prng.Below(count));
-  for (uint32_t i = 0; i < count; ++i) {
-    const uint32_t shard = (first + i) % count;
-    Keyspace* const keyspace = source.Enter(shard);
-    if (keyspace == nullptr) {
-      none.missed_some = true;
-      continue;
-    }
-    if (IsRandom(policy)) {
-      Eviction eviction = EvictRandom(*keyspace, VolatileOnly(policy), prng);
+  for (;;) {
+    // With long values a shard has fewer keys than `samples`, and its samples repeat them.
+    size_t candidates = 0;
+    for (uint32_t i = 0; i < count; ++i) {
+      const bool has_enough = candidates >= samples || i >= samples * kShardsPerSampleMax;
+      if (has_enough && !pool.empty() && !IsRandom(policy)) break;
+      const uint32_t shard = (first + i) % count;
+      Keyspace* const keyspace = source.Enter(shard);
+      if (keyspace == nullptr) {
+        none.missed_some = true;
+        continue;
+      }
+      if (IsRandom(policy)) {
+        Eviction eviction = EvictRandom(*keyspace, VolatileOnly(policy), prng);
+        source.Leave(shard);
+        if (eviction.evicted) return eviction;
+        continue;
+      }
+      if (IsAdaptive(policy)) {
+        pool.judge().Meet(keyspace->evicted_keys(), keyspace->KeyCount() * count);
+        pool.Rescore(now_ms);
+      }
+      int rounds = keyspace->hides_some() ? kRoundsMax : 1;
+      do {
+        none.sampled += Populate(*keyspace, shard, pool, policy, samples, prng, now_ms);
+      } while (pool.empty() && --rounds > 0);
+      candidates += CandidateCount(*keyspace, VolatileOnly(policy));
       source.Leave(shard);
-      if (eviction.evicted) return eviction;
-      continue;
     }
-    if (IsAdaptive(policy)) {
-      pool.judge().Meet(keyspace->evicted_keys(), keyspace->KeyCount() * count);
-      pool.Rescore(now_ms);
-    }
-    // A round that finds only keys that have gone empties the pool; the next begins with samples of now.
-    int rounds = keyspace->hides_some() ? kRoundsMax : 1;
-    do {
-      none.sampled += Populate(*keyspace, shard, pool, policy, samples, prng, now_ms);
-    } while (pool.empty() && --rounds > 0);
-    source.Leave(shard);
-    bool gone = false;
+    if (pool.empty() || IsRandom(policy)) return none;
+    // If all candidates have gone, they have displaced the new samples, so the search starts again.
     while (!pool.empty()) {
       Eviction eviction = EvictBest(source, pool, policy);
       eviction.sampled = none.sampled;
       if (eviction.evicted) return eviction;
       none.missed_some |= eviction.missed_some;
-      gone = true;
     }
-    if (gone)
-      --i;  // its samples were worse than those that have gone, and are not in the pool any more
   }
-  return none;
 }
 
 }  // namespace norn

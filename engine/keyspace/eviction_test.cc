@@ -160,15 +160,15 @@ TEST_P(EvictionTest, EveryDatabaseGivesItsShare) {
 }
 
 // Three keyspaces that take turns at being busy.
-class ThreeKeyspaces : public EvictionSource {
+class Keyspaces : public EvictionSource {
  public:
-  ThreeKeyspaces() {
-    for (uint32_t i = 0; i < 3; ++i) {
+  explicit Keyspaces(uint32_t count) {
+    for (uint32_t i = 0; i < count; ++i) {
       keyspaces_.push_back(
           std::make_unique<Keyspace>(KeyspaceOptions{.hash_seed = 5, .prng_seed = i}));
     }
   }
-  uint32_t Count() const override { return 3; }
+  uint32_t Count() const override { return static_cast<uint32_t>(keyspaces_.size()); }
   Keyspace* Enter(uint32_t shard) override {
     EXPECT_EQ(entered_, -1) << "one at a time";
     if (static_cast<int>(shard) == busy) return nullptr;
@@ -189,7 +189,7 @@ class ThreeKeyspaces : public EvictionSource {
 };
 
 TEST(EvictionOfShards, TheOldestKeysGoWhereverTheyAre) {
-  ThreeKeyspaces source;
+  Keyspaces source(3);
   Moment now{.now_ms = 1'700'000'000'000};
   const auto set = [&](uint32_t shard, const std::string& name) {
     Db& db = source.db(shard);
@@ -210,8 +210,24 @@ TEST(EvictionOfShards, TheOldestKeysGoWhereverTheyAre) {
   EXPECT_GT(old, 190);
 }
 
+TEST(EvictionOfShards, RecentKeysStayWhenShardsHaveFewerKeysThanSamples) {
+  Keyspaces source(400);
+  const int64_t now_ms = 1'700'000'000'000;
+  for (uint32_t shard = 0; shard < source.Count(); ++shard) {
+    const bool is_old = shard % 2 == 0;
+    const std::string_view name = is_old ? "old" : "new";
+    source.db(shard).SetString(Key{.bytes = name, .hash = HashBytes(name, 5)}, "value", {},
+                               {.now_ms = is_old ? now_ms - 1'000'000 : now_ms});
+  }
+  EvictionPool pool;
+  Prng prng(3);
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_EQ(EvictOne(source, pool, EvictionPolicy::kAllkeysLru, 5, prng, now_ms).key, "old") << i;
+  }
+}
+
 TEST(EvictionOfShards, WhatIsBusyIsPassedByAndSaidToBe) {
-  ThreeKeyspaces source;
+  Keyspaces source(3);
   const Moment now{.now_ms = 1'700'000'000'000};
   source.db(1).SetString(Key{.bytes = "k", .hash = HashBytes("k", 5)}, "value", {}, now);
   EvictionPool pool;
