@@ -13,6 +13,7 @@ from memory_loads import MB, pipeline
 from metrics_test import get, samples
 from peer import PEER, PeerCase
 from statuses import address, codes, run_status
+from wire import encode
 
 ON = {"value-compression": "yes", "save": ""}
 
@@ -149,6 +150,32 @@ class Compression(PeerCase):
             server = self.serve(flags, name=appendonly)
             self.assertEqual(server.ask("SET", "more", 1), "OK")
             self.assert_holds(server, {key: value + b"x" for key, value in values.items()})
+
+    def test_a_load_leaves_strings_plain_that_cannot_grow_while_compressed(self):
+        values = {f"{length}:{number}": b"a" * length for length in (96 * 1024, 192 * 1024) for number in range(20)}
+        server = self.serve(ON, name="long")
+        store(server, values)
+        self.assertEqual(server.ask("SAVE"), "OK")
+        if server.info("memory")["mem_allocator"] != "jemalloc":
+            # reason: a build with sanitizers has no jemalloc; owner: engine/node/storage/staged_dataset.h
+            self.skipTest("the load does not measure resident memory")
+        server.stop()
+        server = self.serve({**ON, "maxmemory": "5mb"}, name="long")
+        self.assertEqual(figure(server, "compressed_values"), 20)
+        self.assert_holds(server, values)
+
+    def test_strings_that_outgrow_compression_keep_the_memory_limit(self):
+        server, keys = self.serve({**ON, "maxmemory": "16mb"}), [f"k{number}" for number in range(1200)]
+        limit = figure(server, "used_memory_rss") + 64 * MB
+        server.ask("CONFIG", "SET", "memory-limit", limit)
+        store(server, dict.fromkeys(keys, "a" * 65_536))
+        commands = [*(["SETRANGE", key, 192 * 1024 - 1, "x"] for key in keys), *(["APPEND", key, "y"] for key in keys)]
+        with server.wire() as wire:
+            wire.send(b"".join(map(encode, [["MULTI"], *commands, ["EXEC"]])))
+            replies = [wire.read_raw() for _ in range(len(commands) + 2)][-1].splitlines()[1:]
+        self.assertEqual(replies[len(keys)], b":196609")
+        self.assertTrue(replies[-1].startswith(b"-OOM"), replies[-1])
+        self.assertLess(figure(server, "used_memory"), limit)
 
     def test_flushall_frees_the_dictionaries(self):
         server = self.filled()

@@ -26,7 +26,8 @@ bool RefusesGrowth(CommandContext& c, uint64_t bytes) {
 bool RefusesStringLength(CommandContext& c, const Key& key, uint64_t length_bytes) {
   if (length_bytes <= kSmallRequestBytes.value()) return false;
   const EntryRef found = c.DbFor(key).FindAny(key);
-  const uint64_t has_bytes = found && found->IsString() ? found->StringLength() : 0;
+  const uint64_t has_bytes =
+      found && found->IsString() && !found->IsCompressed() ? found->StringLength() : 0;
   return length_bytes > has_bytes && RefusesGrowth(c, length_bytes - has_bytes);
 }
 

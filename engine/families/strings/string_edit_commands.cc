@@ -54,8 +54,17 @@ void IncrByFloat(CommandContext& c) {
   c.reply.Bulk(sum.text);
 }
 
+// A compressed string may become too long to be compressed again.
+bool RefusesExpansion(CommandContext& c, const Key& key) {
+  Db& db = c.DbFor(key);
+  if (db.compressed().values == 0) return false;
+  const EntryRef found = db.FindAny(key);
+  return found && found->IsString() && RefusesStringLength(c, key, found->StringLength());
+}
+
 void Append(CommandContext& c) {
   const Key key = c.KeyAt(1);
+  if (RefusesExpansion(c, key)) return;
   const auto length = string_ops::Append(c.DbFor(key), key, c.word(2), StringBytesMax(c), c.moment);
   FinishChangeInPlace(c, key);
   if (length.error.empty()) c.Notify(config::kNotifyString, "append", key.bytes);

@@ -7,7 +7,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/table.h"
-#include "engine/compression/value_codec.h"
+#include "engine/compression/value_compressor.h"
 #include "engine/config/budget_plan.h"
 #include "engine/env/allocator.h"
 #include "engine/families/hashes/field_expiry.h"
@@ -73,7 +73,10 @@ enum class Strings : uint8_t { kPlain, kAll };
 // beyond the usual limit: their writer may have compressed them for lack of memory. Parks.
 void Recompress(Keyspace& keyspace, Strings which, env::Executor& executor) {
   constexpr size_t kKeysAtOnce = 64;
-  keyspace.set_compression(keyspace.compression().ForShortage());
+  compression::CompressionPolicy policy = keyspace.compression().ForShortage();
+  // Unless the load would fail, leave room to grow: a string that exceeds the limit cannot be compressed again after a change.
+  if (which == Strings::kPlain) policy.plain_bytes_max /= 2;
+  keyspace.set_compression(policy);
   for (uint32_t index = 0; index < keyspace.databases_used(); ++index) {
     Db* const db = keyspace.FindDb(DbIndex{index});
     if (db == nullptr) continue;
@@ -83,7 +86,7 @@ void Recompress(Keyspace& keyspace, Strings which, env::Executor& executor) {
       cursor = db->Scan(cursor, kKeysAtOnce, [&](const Entry& entry) {
         if (which == Strings::kPlain && entry.IsCompressed()) return;
         const size_t length = entry.IsString() ? entry.StringLength() : 0;
-        if (length >= keyspace.compression().bytes_min && length <= compression::kGrownBytesMax)
+        if (length >= policy.bytes_min && length <= policy.plain_bytes_max)
           names.emplace_back(entry.key());
       });
       for (const std::string& name : names) {
@@ -98,6 +101,10 @@ void Recompress(Keyspace& keyspace, Strings which, env::Executor& executor) {
       executor.Yield();
     } while (cursor != 0);
   }
+}
+
+void Recompress(std::span<Keyspace* const> keyspaces, Strings which, env::Executor& executor) {
+  for (Keyspace* keyspace : keyspaces) Recompress(*keyspace, which, executor);
 }
 
 absl::Status IndexOutsideDatabases(DbIndex db, uint32_t count) {
@@ -159,8 +166,7 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
     if (watches_maxmemory && allocator->ResidentBytes() > maxmemory) {
       watches_maxmemory = false;
       loader.Settle();
-      for (Keyspace* keyspace : pointers_)
-        Recompress(*keyspace, Strings::kPlain, state_->env.executor());
+      Recompress(pointers_, Strings::kPlain, state_->env.executor());
     }
     absl::Status fits = CheckMemory(bytes);
     if (fits.ok() || !compresses()) return fits;
@@ -169,8 +175,7 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
     Compact();
     while (!(fits = CheckMemory(bytes + kCompactedRoomBytesMin)).ok() && recompressions-- > 0) {
       states_[0]->log.Notice("Memory is short: compressing the loaded values again");
-      for (Keyspace* keyspace : pointers_)
-        Recompress(*keyspace, Strings::kAll, state_->env.executor());
+      Recompress(pointers_, Strings::kAll, state_->env.executor());
       Compact();
     }
     return fits;
@@ -432,8 +437,7 @@ void StagedDataset::Adopt(const std::function<void()>& at_swap) {
   const uint64_t maxmemory = states_[0]->options().maxmemory;
   // A log's changes in place leave strings plain.
   if (applied_ != 0 && compresses() && maxmemory != 0 && UsedBytes() > maxmemory) {
-    for (Keyspace* keyspace : pointers_)
-      Recompress(*keyspace, Strings::kPlain, state_->env.executor());
+    Recompress(pointers_, Strings::kPlain, state_->env.executor());
   }
   TokenSet tokens(state_->env.executor(), states_[0]->shards);
   tokens.Collect(EveryShard(static_cast<uint32_t>(pointers_.size())));
