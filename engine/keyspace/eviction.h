@@ -82,8 +82,8 @@ class EvictionSource {
   virtual void Leave(uint32_t shard) = 0;
 };
 
-// Deletes one key as `policy` says, looking at `samples` keys of each database of a drawn shard, and of others where that has none
-// to give; counts it in evicted_keys. Call again while memory is short. The pool of candidates belongs to one policy: clear it when
+// Deletes one key as `policy` says, looking at `samples` keys of each database of a drawn shard, and of others while these have
+// too few; counts it in evicted_keys. Call again while memory is short. The pool of candidates belongs to one policy: clear it when
 // the policy changes.
 Eviction EvictOne(EvictionSource& source, EvictionPool& pool, EvictionPolicy policy, size_t samples,
                   Prng& prng, int64_t now_ms);
