@@ -30,6 +30,12 @@ constexpr Duration kFirstGrantPatience = Duration::Millis(500);
 // Several rounds, each with a sync on slow disks.
 constexpr Duration kTableChangePatience = Duration::Millis(1500);
 
+// A replica that has moved keeps the data of its former shard until its first sync. If it is moved back, it can be elected without the
+// primary knowing, so L4 counts it as a member. It does not report which shard that was.
+bool HasDataOfFormerShard(const ClusterNode& node) {
+  return !node.is_primary() && !node.history.has_data && node.history != History();
+}
+
 }  // namespace
 
 bool Lease::IsDue(Instant now) const {
@@ -104,7 +110,9 @@ Instant Lease::VotedUntil() const {
 Instant Lease::HeldUntil() const {
   const Instant voted = VotedUntil();
   // Votes that come in as usual need no help of the shard.
-  const bool suffices = last_asked_ && voted >= *last_asked_ + options_.lease() / 2;
+  const bool many = view_.voters().electorate().size > kAsksAll;
+  const Duration margin = options_.lease() / (many ? 4 : 2);
+  const bool suffices = last_asked_ && voted >= *last_asked_ + margin;
   return released_ || suffices ? voted : std::max(voted, HeldByShardUntil());
 }
 
@@ -129,16 +137,23 @@ Instant Lease::HeldByShardUntil() const {
 
 Instant Lease::HeldByShardUntil(Instant safe_until) const {
   const ClusterNode& self = view_.self();
+  const auto lent_by = [&](const ClusterNode& node) {
+    if (node.told.norn_level < LevelOf(Feature::kVoterTables)) return Instant::Past();
+    const FailureDetector::Absence gone = detector_.AbsenceOf(node.id);
+    const bool absent = gone.seen_at != Instant::Past() && gone.since <= safe_until;
+    const Instant granted = GrantedBy(node.id);
+    const bool agreed = granted != Instant::Past() && granted - options_.lease() <= safe_until;
+    return std::max(absent ? gone.seen_at + options_.absence() : Instant::Past(),
+                    agreed ? granted : Instant::Past());
+  };
   Instant until = GrantedBy(self.id);
   for (const ClusterNode* member : view_.MembersOf(self.shard)) {
-    if (member == &self) continue;
-    if (member->told.norn_level < LevelOf(Feature::kVoterTables)) return Instant::Past();
-    const FailureDetector::Absence gone = detector_.AbsenceOf(member->id);
-    const bool absent = gone.seen_at != Instant::Past() && gone.since <= safe_until;
-    const Instant granted = GrantedBy(member->id);
-    const bool agreed = granted != Instant::Past() && granted - options_.lease() <= safe_until;
-    until = std::min(until, std::max(absent ? gone.seen_at + options_.absence() : Instant::Past(),
-                                     agreed ? granted : Instant::Past()));
+    if (member != &self) until = std::min(until, lent_by(*member));
+  }
+  // The voters lend as much, or an operator has accepted the risk.
+  if (until <= held_until_ || overruled_) return until;
+  for (const auto& [id, node] : view_.nodes()) {
+    if (HasDataOfFormerShard(node)) until = std::min(until, lent_by(node));
   }
   return until;
 }
