@@ -84,6 +84,13 @@ class Requests(FolderCase):
             self.assertGreater(number(server, "stats", "rejected_requests_memory"), before)
             self.assertEqual(number(server, "memory", "mem_requests"), 0)
 
+    def test_a_reported_peak_stays_until_it_is_reset(self):
+        server = self.start(threads=2)
+        pipeline(server, [("MULTI",), ("SETRANGE", "k", 20 * MB, "x"), ("INFO", "memory"), ("FLUSHALL", "SYNC"), ("EXEC",)])
+        self.assertGreater(number(server, "memory", "used_memory_peak"), 20 * MB)
+        ask(server, "CONFIG RESETSTAT")
+        self.assertLess(number(server, "memory", "used_memory_peak"), 20 * MB)
+
     def test_queries_end_at_either_limit(self):
         server = self.indexed(300, {"maxmemory": "20mb"})
         server.ask("HSET", "k0", "body", "x" * MB, "words", "word " * 100_000)

@@ -12,6 +12,7 @@
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/copies/hot_copies.h"
 #include "engine/shard/indexes/index_service.h"
+#include "engine/shard/locks/shared_sum.h"
 #include "engine/shard/state/script_home.h"
 #include "engine/shard/state/shard.h"
 #include "engine/shard/summary/shard_summary.h"
@@ -72,6 +73,15 @@ class ReportLock {
   env::SharedWord& word_;
   const bool held_;
 };
+
+// Sets the word to `value` unless it is greater, and returns the result.
+uint64_t RaiseWord(env::Executor& executor, env::SharedWord* word, uint64_t value) {
+  for (;;) {
+    const uint64_t found = LoadWord(executor, word);
+    if (found >= value) return found;
+    executor.CompareAndSwap(word, found, value);
+  }
+}
 
 }  // namespace
 
@@ -317,8 +327,10 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
   sum.startup_memory_bytes = startup_memory_bytes_;
   sum.used_memory_bytes +=
       sum.client_memory_bytes + sum.request_memory_bytes + startup_memory_bytes_;
+  const uint64_t reported =
+      RaiseWord(env_.executor(), &reported_peak_bytes_, sum.used_memory_bytes);
   sum.used_memory_peak_bytes =
-      std::max(sum.used_memory_peak_bytes + startup_memory_bytes_, sum.used_memory_bytes);
+      std::max(sum.used_memory_peak_bytes + startup_memory_bytes_, reported);
   return sum;
 }
 
@@ -350,6 +362,9 @@ void NodeStatistics::Reset() {
     if (states_[i]->slot_counters != nullptr) *states_[i]->slot_counters = SlotCounters();
     executors_[i].used_memory_peak_bytes = executors_[i].peak_with_requests_bytes = 0;
   });
+  // This fails only if Gather has just stored the present figure.
+  env_.executor().CompareAndSwap(&reported_peak_bytes_,
+                                 LoadWord(env_.executor(), &reported_peak_bytes_), 1);
   if (replication_ != nullptr) replication_->ResetStats();
   node_.OnEveryShard([](uint32_t, Keyspace& keyspace) {
     // Not a counter of work but a fact about the data.

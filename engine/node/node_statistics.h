@@ -93,6 +93,8 @@ class NodeStatistics {
   std::vector<PerExecutor> executors_;
   env::MeteredExecutor* const metered_;  // null: no report is cached
   std::vector<CachedReport> cached_;     // by executor
+  // The most used_memory that Gather has returned, which the executors' samples can miss. Never 0.
+  env::SharedWord reported_peak_bytes_{1};
 
   // ---- executor 0's own ----
   RateSampler repl_input_rate_;
