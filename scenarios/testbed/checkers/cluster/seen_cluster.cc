@@ -158,6 +158,12 @@ bool SeenCluster::HasHalfOpen(NodeNumber one, NodeNumber other) const {
   return world_.fabric().HasHalfOpen(hosts_[one]->node()->index(), hosts_[other]->node()->index());
 }
 
+bool SeenCluster::WasCorrupted(NodeNumber from, NodeNumber to) const {
+  const sim::LinkCounters& counters =
+      world_.fabric().CountersOf(hosts_[from]->node()->index(), hosts_[to]->node()->index());
+  return counters.corrupted > 0;
+}
+
 bool SeenCluster::MayForget(const Sighting& sighting, int64_t since_ns) const {
   const Life& life = lives_[sighting.node];
   return sighting.first &&

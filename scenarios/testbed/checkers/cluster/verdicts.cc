@@ -81,6 +81,7 @@ void VerdictsTold::Declared(NodeNumber by, const cluster::NodeId& of) {
   // The line about a verdict waits behind saves of nodes.conf, so on a slow disk it does not tell when the verdict fell.
   if (seen_.host(by).disk().counters().slowed > 0) return;
   if (data_.LastApartNs(by, first.by) >= first.at_ns - kNewLinkNs) return;
+  if (seen_.WasCorrupted(first.by, by)) return;  // FAIL is sent only once
   seen_.Fail(tally_, by,
              fmt::format("finds {} failed {:.0f} ms after node {} did", of.short_name(),
                          static_cast<double>(now_ns - first.at_ns) / 1e6, first.by));

@@ -31,8 +31,18 @@ void VoteOnce::Hear(NodeNumber node, std::string_view line) {
   line.remove_prefix(kVote.size());
   const cluster::NodeId candidate = cluster::NodeId::Parse(line.substr(0, line.find(' '))).value();
   const uint64_t ballot = ParseUint64(line.substr(line.rfind(' ') + 1)).value();
-  if (const std::optional<NodeNumber> number = seen_.NumberOf(candidate))
-    Count(node, {seen_[*number].shard, ballot}, candidate);
+  const std::optional<NodeNumber> number = seen_.NumberOf(candidate);
+  if (!number) return;
+  const cluster::ClusterShardId& shard = seen_[*number].shard;
+  // A node that loads has no view yet, so JudgeForgotten has not dropped its unsaved promise.
+  Memory& memory = memory_.at(seen_[node].id);
+  const auto before = memory.promises.find(shard);
+  if (before != memory.promises.end() && before->second.ballot >= ballot &&
+      seen_.MayForget({.node = node, .first = true}, memory.promised_ns.at(shard))) {
+    votes_[{shard, before->second.ballot}][before->second.candidate].erase(seen_[node].id);
+    memory.promises.erase(before);
+  }
+  Count(node, {shard, ballot}, candidate);
 }
 
 void VoteOnce::Count(NodeNumber node, const Ballot& ballot, const cluster::NodeId& candidate) {

@@ -292,7 +292,7 @@ bool WriteChecker::MustSurvive(WriteId id) const {
 // A volume that is put back with its data id equals one that crashed at that time. Only a member that answers can show the difference.
 bool WriteChecker::WasRolledBackUnseen(const Takeover& takeover, WriteId id) const {
   const auto could_show = [&](NodeNumber member) {
-    return Keeps(member, id) && !HappenedAt(disruptions_, member, cost::kAway,
+    return Keeps(member, id) && !HappenedAt(disruptions_, member, cost::kAway | cost::kStop,
                                             takeover.began - kGossipTime, takeover.ended);
   };
   return takeover.counts && members_.Was(takeover.node, SlotOf(id), SentAt(id)) &&
