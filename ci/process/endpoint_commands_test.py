@@ -41,10 +41,9 @@ class WholeCase(EndpointCase):
         return names(keys), calls
 
     def fail_over(self, replica):
-        def leads():
-            replica.ask("CLUSTER", "FAILOVER")
-            return replica.ask("ROLE")[0] == b"master"
-        wait_for(leads, "the replica leads")
+        # A repeated request would start the failover again.
+        wait_for(lambda: replica.ask("CLUSTER", "FAILOVER") == "OK", "the replica accepts the request")
+        wait_for(lambda: replica.ask("ROLE")[0] == b"master", "the replica leads")
 
     def assert_error(self, reply, text):
         self.assertIsInstance(reply, ErrorReply)
