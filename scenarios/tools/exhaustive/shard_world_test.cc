@@ -85,6 +85,12 @@ TEST(ShardWorld, YieldingLastsUntilTheMemberAheadCanBeElected) {
             "serves");
 }
 
+TEST(ShardWorld, AHostWithoutPowerSendsNothingAfterAnIsolation) {
+  ShardConfig config = kAsyncLog;
+  config.seed = 104;
+  EXPECT_EQ(OutcomeOf(config, "isolate1+300 stall1+0 power0+12000 lose0@4"), "serves");
+}
+
 TEST(ShardWorld, AResumedLinkDoesNotMakeOldFilesWin) {
   EXPECT_EQ(OutcomeOf({.layout = "ddd"}, "kill1+100 failover2+1500 power2+12000 start1+12000"),
             "serves");

@@ -205,7 +205,13 @@ bool MemberBus::IsBlocked(const Event& event) const {
 
 // The events keep their times, and so their order (W1).
 void MemberBus::RetryBlocked() {
-  for (const Event& event : std::exchange(blocked_, {})) Enqueue(event);
+  for (const Event& event : std::exchange(blocked_, {})) {
+    if (IsBlocked(event)) {
+      blocked_.push_back(event);  // where Silence finds it
+    } else {
+      Enqueue(event);
+    }
+  }
 }
 
 void MemberBus::HandleMessage(const Event& event) {
