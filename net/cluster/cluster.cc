@@ -304,7 +304,12 @@ void Cluster::RunClock() {
       member_.Do(input::Step{.data = Data(), .now = now, .wall = Wall()});
       Pump();
       if (loaded_) {
-        if (state().routes.is_primary && TakesWrites()) replication_.NoteDataIsCurrent();
+        // A lease proves that no other node writes, even while the cluster's state refuses clients.
+        const Instant until = state().fence.until;
+        const bool has_lease =
+            member_->view().self().owns_slots() && now < until && until != Instant::Never();
+        if (state().routes.is_primary && (has_lease || TakesWrites()))
+          replication_.NoteDataIsCurrent();
         actions_.FollowAtOtherPort();
         slot_orders_.TellOpenSlots();
         terms_.Tick(now);

@@ -96,6 +96,9 @@ void ShardModel::Tick() {
     }
     ReadAcks(i);
     if (process(i).primary) continue;
+    const Instant until = member(i).Fence().until;
+    if (member(i).view().self().owns_slots() && now() < until && until != Instant::Never())
+      process(i).current_at = now();  // as Cluster::RunClock
     if (TakesWrites(i)) Serve(i);
     Persist(i);
     Commit(i);

@@ -91,6 +91,12 @@ TEST(ShardWorld, AHostWithoutPowerSendsNothingAfterAnIsolation) {
   EXPECT_EQ(OutcomeOf(config, "isolate1+300 stall1+0 power0+12000 lose0@4"), "serves");
 }
 
+TEST(ShardWorld, APrimaryThatHasHeldALeaseHasRecoveredEvenIfItNeverServed) {
+  EXPECT_EQ(OutcomeOf({.seed = 104},
+                      "isolate2+300 heal2@11 reboot0+1500 failover1+0 stop1@6 stall0@8 lose1+1500"),
+            "serves");
+}
+
 TEST(ShardWorld, AResumedLinkDoesNotMakeOldFilesWin) {
   EXPECT_EQ(OutcomeOf({.layout = "ddd"}, "kill1+100 failover2+1500 power2+12000 start1+12000"),
             "serves");
