@@ -336,7 +336,7 @@ EXISTS k
 RESTORE nosuch 1000 "\x00\x05hello\n\x00cr\xdfve4 \n" ABSTTL
 EXISTS nosuch
 RESTORE n 0 "\x00\xc0\a\n\x00t\xcdH\xa2\x83\xab\xce\x92" IDLETIME 1000
-OBJECT IDLETIME n
+{near:2} OBJECT IDLETIME n
 INCR n
 OBJECT ENCODING n
 RESTORE r 0 "\x00\xc3\t@A\x01aa\xe04\x00\x01aa\n\x00K\xb4\x1c\xd1\xde\xe2\x01z" FREQ 255
