@@ -96,7 +96,9 @@ class Compression(PeerCase):
         script = "local a, b = redis.call('GET', KEYS[1]), redis.call('GET', KEYS[2]) redis.call('SET', KEYS[1], a) return {a, b}"
         with server.wire() as ours, plain.wire() as theirs:
             for key in values:
-                for command in (["GET", key], ["DUMP", key], ["MEMORY", "USAGE", key], ["OBJECT", "ENCODING", key], ["STRLEN", key],
+                # One of the tables may still be growing in the background.
+                wait_for(lambda key=key: ours.run("MEMORY", "USAGE", key) == theirs.run("MEMORY", "USAGE", key), f"equal usage of {key}")
+                for command in (["GET", key], ["DUMP", key], ["OBJECT", "ENCODING", key], ["STRLEN", key],
                                 ["GETRANGE", key, -50, -1], ["EVAL", script, 2, key, "text:65536"], ["APPEND", key, "!"], ["GETDEL", key]):
                     self.assertEqual(ours.raw(*command), theirs.raw(*command), command)
 
