@@ -31,9 +31,10 @@ constexpr Duration kFirstGrantPatience = Duration::Millis(500);
 constexpr Duration kTableChangePatience = Duration::Millis(1500);
 
 // A replica that has moved keeps the data of its former shard until its first sync. If it is moved back, it can be elected without the
-// primary knowing, so L4 counts it as a member. It does not report which shard that was.
-bool HasDataOfFormerShard(const ClusterNode& node) {
-  return !node.is_primary() && !node.history.has_data && node.history != History();
+// primary knowing, so L4 counts it as a member. It does not report which shard that was. While it loads, or if that data
+// is empty, it reports the same as a new replica.
+bool MayHaveDataOfFormerShard(const ClusterNode& node) {
+  return !node.is_primary() && !node.history.has_data && node.offset_at != Instant::Past();
 }
 
 }  // namespace
@@ -153,7 +154,7 @@ Instant Lease::HeldByShardUntil(Instant safe_until) const {
   // The voters lend as much, or an operator has accepted the risk.
   if (until <= held_until_ || overruled_) return until;
   for (const auto& [id, node] : view_.nodes()) {
-    if (HasDataOfFormerShard(node)) until = std::min(until, lent_by(node));
+    if (MayHaveDataOfFormerShard(node)) until = std::min(until, lent_by(node));
   }
   return until;
 }

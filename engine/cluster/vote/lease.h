@@ -24,6 +24,7 @@
 //   L4  The other members of its shard can lend it too, all together: only they could take the shard over. Each of them has granted
 //       it, or its process was not there: a connection begun at t was refused, and whoever starts after t does not lead before
 //       t + absence() (IsYoung in voter.h). Nobody leads without a grant of its own voter, so none of those who granted does.
+//       A replica of another shard counts as a member until it has that shard's data.
 //       Only a lease that voters lent goes on like that, and without a gap: somebody else may have led in it.
 //       Without that wait, CLUSTER FAILOVER TAKEOVER on a node that just started makes two writers (fencing_rules_test.cc).
 //       Not after a member was forgotten, until a quorum has granted a later request: it has then heard of that, and no longer

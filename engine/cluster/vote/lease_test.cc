@@ -133,6 +133,33 @@ TEST_F(LeaseTest, AmongManyAQuorumIsAskedAsLongAsItAnswers) {
   EXPECT_EQ(lease_.HeldUntil(), At(10) + options_.lease());
 }
 
+TEST(LeaseOfShard, NeedsTheGrantOfAReplicaThatMayHaveMovedAway) {  // L4
+  for (const History history : {History(), History{.reign = 1}, History{.has_data = true}}) {
+    const uint16_t level = LevelOf(Feature::kRecovery);
+    Topology view(Node(1), Shard(1), TopologyOptions{.node_timeout = kTimeout});
+    view.DescribeSelf({.norn_level = level}, {.has_data = true}, true, At(0));
+    ClusterNode moved = MemberNode(4, 2, 2, level);
+    moved.history = history;
+    moved.offset_at = At(0);
+    for (const ClusterNode& node : {MemberNode(2, 2, 0, level), MemberNode(3, 3, 0, level), moved})
+      view.Add(node, At(0));
+    for (const int i : {1, 2, 3}) view.SetOwner(Slots(i, i), Node(i));
+    const ElectionOptions options{.node_timeout = kTimeout};
+    const FailureDetector detector(view);
+    Lease lease(view, detector, options, 7);
+    const auto renew = [&](Instant now, int voters) {
+      const LeaseStamp stamp = lease.Ask(1, now).stamp;
+      for (int i = 1; i <= voters; ++i)
+        lease.OnGrant({.voter = Node(i), .shard = Shard(1), .stamp = stamp, .granted = true});
+      return lease.HeldUntil();
+    };
+    const Instant voted = renew(At(10), 4);
+    ASSERT_EQ(voted, At(10) + options.lease());
+    const Instant late = voted - Duration::Millis(1);
+    EXPECT_EQ(renew(late, 1), history.has_data ? late + options.lease() : voted);
+  }
+}
+
 TEST_F(LeaseTest, AmongFewAllAreAskedAlways) {
   Ask(10);
   for (int i = 1; i <= 3; ++i) Grant(i);
