@@ -8,6 +8,7 @@
 #include <array>
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/cluster/member/current_data.h"
 #include "engine/command/errors.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/command/table.h"
@@ -304,11 +305,8 @@ void Cluster::RunClock() {
       member_.Do(input::Step{.data = Data(), .now = now, .wall = Wall()});
       Pump();
       if (loaded_) {
-        // A lease proves that no other node writes, even while the cluster's state refuses clients.
-        const Instant until = state().fence.until;
-        const bool has_lease =
-            member_->view().self().owns_slots() && now < until && until != Instant::Never();
-        if (state().routes.is_primary && (has_lease || TakesWrites()))
+        if (state().routes.is_primary &&
+            (TakesWrites() || cluster::LeaseProvesDataCurrent(*member_, now)))
           replication_.NoteDataIsCurrent();
         actions_.FollowAtOtherPort();
         slot_orders_.TellOpenSlots();

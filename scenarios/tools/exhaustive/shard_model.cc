@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "engine/base/check.h"
+#include "engine/cluster/member/current_data.h"
 
 namespace norn::scenarios::exhaustive {
 
@@ -96,9 +97,7 @@ void ShardModel::Tick() {
     }
     ReadAcks(i);
     if (process(i).primary) continue;
-    const Instant until = member(i).Fence().until;
-    if (member(i).view().self().owns_slots() && now() < until && until != Instant::Never())
-      process(i).current_at = now();  // as Cluster::RunClock
+    if (cluster::LeaseProvesDataCurrent(member(i), now())) process(i).current_at = now();
     if (TakesWrites(i)) Serve(i);
     Persist(i);
     Commit(i);
