@@ -63,6 +63,15 @@ class Atomicity(unittest.TestCase):
                 pipeline(wire, [*self.VICTIM, ["MULTI"], self.OVERFILL, ["EVAL", script, 2, "k", "other"]])
                 self.assertEqual(wire.run("EXEC")[-1], [1, 4_000_002, 1])
 
+    def test_the_growth_of_a_script_evicts_nothing_until_it_ends(self):
+        script = """redis.call('SETRANGE', 'other', 7000000, 'x')
+                    for _ = 1, 60000000 do end
+                    return redis.call('DBSIZE')"""
+        with Server(self.FLAGS, threads=16) as server, server.wire() as wire:
+            pipeline(wire, [["SET", i, "v" * 10_000, "EX", 1000] for i in range(400)])
+            self.assertEqual(wire.run("EVAL", script, 0), 401)
+            wait_for(lambda: wire.run("DBSIZE") < 200, "eviction follows the script")
+
     def test_a_script_that_needs_room_aborts_its_transaction(self):
         with Server({"save": ""}) as server, server.wire() as wire:
             pipeline(wire, [["SET", "k", 1], ["CONFIG", "SET", "maxmemory", 1], ["MULTI"], ["DEL", "k"], ["EVAL", "#!lua\nreturn 1", 0]])

@@ -103,7 +103,7 @@ class Clients(ReplicationCase):
         self.assertEqual(server.ask("SETRANGE", "large", 29 * MB, "y"), 30 * MB)
         script = "for i = 1, 100000 do redis.call('set', i, ARGV[1]) end"
         self.assertIn("OOM ", str(server.ask("EVAL", script, 0, VALUE)))
-        self.assertLess(number(server, "memory", "used_memory"), 60 * MB)
+        self.assertLess(peak_bytes(server), 96 * MB)
 
     def full_with_large_collections(self) -> Server:
         """The data may grow by about 10 MB, and each of the keys set, zset and list has 12 MB."""
@@ -201,6 +201,25 @@ class Clients(ReplicationCase):
         server = self.serve({**LIMITED, "appendonly": "yes"})
         script = "for i = 1, 30000 do redis.call('set', KEYS[1], ARGV[1]) end"
         self.assertIn("OOM ", str(server.ask("EVAL", script, 1, "key", VALUE)))
+
+    def test_a_script_may_use_the_room_of_the_process(self):
+        server = self.serve({**LIMITED, "maxmemory-policy": "allkeys-lru"})
+        write(server, 6000)
+        script = "for i = 1, 2500 do redis.call('set', i, ARGV[1]) end return 'done'"
+        self.assertEqual(server.ask("EVAL", script, 0, VALUE), b"done")
+        wait_for(lambda: number(server, "memory", "used_memory") < 41 * MB, "the excess is evicted")
+
+    def test_concurrent_scripts_keep_the_limit(self):
+        server = self.serve({**LIMITED, "appendonly": "yes", "threads": "16", "io-threads-always-active": "yes"})
+        write(server, 4000)
+        script = "for i = 1, 30000 do redis.call('set', KEYS[1], ARGV[1]) end"
+        with contextlib.ExitStack() as stack:
+            wires = [stack.enter_context(server.wire()) for _ in range(16)]
+            for i, wire in enumerate(wires):
+                wire.send(encode(["EVAL", script, 1, i, VALUE]))
+            for wire in wires:
+                self.assertIn(b"OOM ", wire.read_raw())
+        self.assertLess(peak_bytes(server), 104 * MB)
 
     def test_cached_scripts_count_and_are_bounded(self):
         server = self.serve(LIMITED)

@@ -159,7 +159,7 @@ TEST_P(EvictionTest, EveryDatabaseGivesItsShare) {
   EXPECT_EQ(seen, (std::set<uint32_t>{0, 1, 2}));
 }
 
-// Three keyspaces that take turns at being busy.
+// Keyspaces that take turns at being busy.
 class Keyspaces : public EvictionSource {
  public:
   explicit Keyspaces(uint32_t count) {

@@ -82,7 +82,10 @@ bool Draw(ExecutorState& state, uint32_t shard) {
     share.granted = share.counted;
     return true;
   }
-  return state.memory->Count(executor, share, used) < maxmemory;
+  const uint64_t sum = state.memory->Count(executor, share, used);
+  if (sum < maxmemory) return true;
+  ScriptLock* const lock = state.shards[0]->script_lock();
+  return lock != nullptr && sum - maxmemory < lock->GrowthBytes(executor);  // L5 of script_lock.h
 }
 
 uint64_t NodeBytes(ExecutorState& state) { return state.memory->NodeBytes(state.env.executor()); }
@@ -253,6 +256,18 @@ void ReturnRoom(ExecutorState& state, uint32_t shard) {
   if (NORN_PLANTED("N14") && used <= share.counted) return;
   if (used <= share.counted && used + 2 * PieceOf(state) >= share.counted) return;
   state.memory->Count(state.env.executor(), share, used);
+}
+
+void ReturnRoom(ExecutorState& state, uint32_t shard, ScriptLock& lock) {
+  env::Executor& executor = state.env.executor();
+  const MemoryShare& share = state.shards[shard]->memory();
+  const uint64_t before = share.counted;
+  // In this order, so that no other executor finds the growth in the node's sum alone.
+  lock.SetGrowth(executor,
+                 lock.growth_bytes() + SaturatingSub(state.keyspaces[shard]->UsedBytes(), before));
+  ReturnRoom(state, shard);
+  lock.SetGrowth(executor,
+                 SaturatingSub(lock.growth_bytes(), SaturatingSub(before, share.counted)));
 }
 
 void TakeBackRoom(ExecutorState& state, uint32_t shard) {

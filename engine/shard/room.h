@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <span>
 
+#include "engine/shard/locks/script_lock.h"
 #include "engine/shard/state/executor_state.h"
 
 namespace norn {
@@ -43,6 +44,8 @@ bool HasRoomToSpare(ExecutorState& state);
 
 // Gives back what `shard` no longer needs, and counts what it took without asking. Requires its token.
 void ReturnRoom(ExecutorState& state, uint32_t shard);
+// The same after a write of a script that holds `lock` (L5 of script_lock.h).
+void ReturnRoom(ExecutorState& state, uint32_t shard, ScriptLock& lock);
 
 // `shard` counts for what it holds now, and has to ask before it grows. Requires its token.
 void TakeBackRoom(ExecutorState& state, uint32_t shard);

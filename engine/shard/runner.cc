@@ -134,7 +134,10 @@ constexpr Duration kTurn = Duration::Millis(1);
   }
   Account(command, session, took, reply_bytes, reply);
   if (__builtin_expect(state_.options().maxmemory != 0, 0) && command.spec->Has(kWrite)) {
-    for (const uint32_t shard : TouchedBy(command)) ReturnRoom(state_, shard);
+    for (const uint32_t shard : TouchedBy(command)) {
+      script_lock_ == nullptr ? ReturnRoom(state_, shard)
+                              : ReturnRoom(state_, shard, *script_lock_);
+    }
   }
   if (!session.executing) ServeReady(HeldBy(command));
   if (__builtin_expect(session.executing, 0)) PauseTransaction(took);

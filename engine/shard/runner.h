@@ -9,6 +9,7 @@
 #include "engine/command/command.h"
 #include "engine/shard/command_ref.h"
 #include "engine/shard/indexes/index_service.h"
+#include "engine/shard/locks/script_lock.h"
 #include "engine/shard/refusal.h"
 #include "engine/shard/state/executor_state.h"
 
@@ -164,6 +165,8 @@ class Runner final : private ReplyPace {
   void set_unmonitored(bool unmonitored) { unmonitored_ = unmonitored; }
   // What it runs is a script's.
   void set_in_script(bool in_script) { in_script_ = in_script; }
+  // The lock that this script holds, or null.
+  void set_script_lock(ScriptLock* lock) { script_lock_ = lock; }
 
   // While it lives, all commands run at the time at which it began.
   class StoppedClock {
@@ -253,6 +256,7 @@ class Runner final : private ReplyPace {
   bool silent_ = false;
   bool unmonitored_ = false;
   bool in_script_ = false;
+  ScriptLock* script_lock_ = nullptr;
   const CommandRef* reading_ = nullptr;  // a read whose handler runs
   Duration worked_;                      // on the command that runs, before it last gave way
   Duration unpaused_;                    // since a transaction began, or last gave way

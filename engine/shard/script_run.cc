@@ -87,13 +87,25 @@ class BorrowedSession {
 
 class InScript {
  public:
-  explicit InScript(Runner& runner) : runner_(runner) { runner.set_in_script(true); }
-  ~InScript() { runner_.set_in_script(false); }
+  InScript(Runner& runner, ExecutorState& state, bool holds_lock)
+      : runner_(runner),
+        executor_(state.env.executor()),
+        lock_(holds_lock ? state.shards[0]->script_lock() : nullptr) {
+    runner.set_in_script(true);
+    runner.set_script_lock(lock_);
+  }
+  ~InScript() {
+    runner_.set_in_script(false);
+    runner_.set_script_lock(nullptr);
+    if (lock_ != nullptr) lock_->SetGrowth(executor_, 0);
+  }
   InScript(const InScript&) = delete;
   InScript& operator=(const InScript&) = delete;
 
  private:
   Runner& runner_;
+  env::Executor& executor_;
+  ScriptLock* const lock_;
 };
 
 }  // namespace
@@ -375,7 +387,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   // Takes the command's tokens, and makes the checks that need them. Without them it throws NeedsScriptLock, or refuses where that
   // would come too late. Parks.
   std::string RefusalByTokens(CommandRef& command);
-  bool FitsBudget();
+  bool FitsBudget(const CommandRef& command);
   std::string RefusalByMemory(const CommandSpec& spec);
   std::string RefusalByPausedSlot(const CommandRef& command) const;
   // Both return whether the tokens are held, after taking those that the run may take. They park, and may throw MetBusyScript.
@@ -509,7 +521,7 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
   if (call_.read_only_ && (spec.flags & (kWrite | kMayReplicate)) != 0) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
-  if (spec.Has(kDenyOom) && !session_.from_primary && !FitsBudget()) {
+  if (spec.Has(kDenyOom) && !session_.from_primary && !FitsBudget(command)) {
     return std::string(kNoRoomInProcess);
   }
   if (wrote || !spec.Has(kWrite)) return {};  // what has begun is done to its end
@@ -518,13 +530,15 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
 }
 
 // A script that has written is stopped half way only if it is itself large enough to endanger the process.
-bool ScriptRun::FitsBudget() {
+bool ScriptRun::FitsBudget(const CommandRef& command) {
   constexpr uint64_t kSmallScriptWrites = 1000;
   constexpr uint64_t kSmallScriptBytes = uint64_t{1} << 20;
   if (wrote && writes_ <= kSmallScriptWrites && written_bytes_ <= kSmallScriptBytes) return true;
-  if (!ScriptMayGrow(state_)) return false;
   // Its effects are kept until it ends, and then copied to the log and the backlog.
-  return !wrote || state_.effect_sink == nullptr || BudgetAllowsGrowth(state_, 3 * written_bytes_);
+  const uint64_t effect_bytes = state_.effect_sink == nullptr ? 0 : 3 * written_bytes_;
+  if (ScriptMayGrow(state_) && (effect_bytes == 0 || BudgetAllowsGrowth(state_, effect_bytes)))
+    return true;
+  return wrote && ProcessHasRoomFor(state_, effect_bytes + command.request_bytes);
 }
 
 std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
@@ -707,7 +721,7 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
   try {
     const Runner::StoppedClock stopped(runner);  // R4
     const BorrowedSession borrowed(session);
-    const InScript in_script(runner);
+    const InScript in_script(runner, state, group.tokens().may_grow());
     Prefetch(Part::kEntries, session, state);
     ScriptRun run(*this, group, session, state, runner, debug, alone);
     Interpreter& lua = state.scripts->interpreter();

@@ -286,6 +286,14 @@ bool ScriptMayGrow(ExecutorState& state) {
   return false;
 }
 
+bool ProcessHasRoomFor(ExecutorState& state, uint64_t bytes) {
+  const uint64_t high_bytes = config::ThresholdsOf(state.options()).high_bytes;
+  if (MeasureProcess(state) + bytes <= high_bytes) return true;
+  if (env::Allocator* const allocator = env::Allocator::Of(state.env))
+    allocator->ReleaseFreedPages();
+  return MeasureProcess(state) + bytes <= high_bytes;
+}
+
 uint64_t CopiedValueBytesMax(const ExecutorState& state) {
   return std::max(state.budget.budget_bytes, state.budget.allowance_bytes) / 16;
 }

@@ -80,6 +80,9 @@ bool BudgetAllowsExpansion(ExecutorState& state, bool from_primary);
 bool MayCacheScript(ExecutorState& state, std::string_view body);
 // For each write of a script, which maxmemory no longer stops once it has written.
 bool ScriptMayGrow(ExecutorState& state);
+// Measures whether the process stays clear of its limit with so much more. It is for work that has begun and cannot be undone, which may
+// exceed the budget.
+bool ProcessHasRoomFor(ExecutorState& state, uint64_t bytes);
 
 // Returns the size up to which a value may exist twice while a snapshot or a slot migration holds it.
 uint64_t CopiedValueBytesMax(const ExecutorState& state);

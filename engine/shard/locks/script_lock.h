@@ -10,6 +10,7 @@
 //       these gives its other tokens back. Every cycle of waits would include such a collector, so there is none.
 //   L3  A fiber that collects every token takes the lock too. So "every token" still means that no script runs.
 //   L4  While a script holds the lock, active expiry deletes only what had expired when the script began.
+//   L5  Nothing is evicted for what that script adds until it ends. The victims would be keys that it has not reached yet.
 
 #include <algorithm>
 #include <cstdint>
@@ -59,6 +60,15 @@ class ScriptLock {
     return std::min(now_ms, static_cast<int64_t>(LoadWord(executor, &expiry_limit_ms_)));
   }
 
+  // L5: what the script has added to the node's memory. Any executor.
+  uint64_t GrowthBytes(env::Executor& executor) { return shown_growth_bytes_.Load(executor); }
+  // These two require the lock.
+  uint64_t growth_bytes() const { return growth_bytes_; }
+  void SetGrowth(env::Executor& executor, uint64_t bytes) {
+    if (bytes != growth_bytes_) shown_growth_bytes_.Store(executor, bytes);
+    growth_bytes_ = bytes;
+  }
+
  private:
   static constexpr uint64_t kNoLimit = INT64_MAX;
 
@@ -69,6 +79,8 @@ class ScriptLock {
   TokenWaits shown_;              // the holder's copy of the next two
   SharedSum wait_count_{SharedSum::NeverZero()};
   SharedSum wait_nanos_{SharedSum::NeverZero()};
+  SharedSum shown_growth_bytes_{SharedSum::NeverZero()};
+  uint64_t growth_bytes_ = 0;  // the holder's copy
 };
 
 }  // namespace norn
