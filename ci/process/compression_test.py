@@ -84,8 +84,14 @@ class Compression(PeerCase):
             self.assertEqual(figure(server, "compressed_values") > 0, is_compressed, setting)
 
     def test_replies_are_those_of_a_plain_server_at_every_length(self):
-        # MEMORY USAGE includes a share of the table, so the tables must be equal.
-        server, plain = (self.filled({"value-compression": setting, "hash-seed": "1"}) for setting in ("yes", "no"))
+        def usage(wire, key):
+            """Without the key's share of the table, which depends on when that grew."""
+            for command in (["MULTI"], ["MEMORY", "USAGE", key], ["SET", key, ""], ["MEMORY", "USAGE", key], ["SET", key, values[key]]):
+                wire.run(*command)
+            whole, _, empty, _ = wire.run("EXEC")
+            return whole - empty
+
+        server, plain = (self.filled({"value-compression": setting}) for setting in ("yes", "no"))
         text = b"".join(records.draw(records.account, 100, seed=2))
         values = {f"text:{size}": text[:size] for size in (127, 128, 255, 256, 800, 16383, 16384, 16385, 40_000, 65535, 65536, 65537)}
         before = figure(server, "compressed_plain_bytes")
@@ -96,8 +102,7 @@ class Compression(PeerCase):
         script = "local a, b = redis.call('GET', KEYS[1]), redis.call('GET', KEYS[2]) redis.call('SET', KEYS[1], a) return {a, b}"
         with server.wire() as ours, plain.wire() as theirs:
             for key in values:
-                # One of the tables may still be growing in the background.
-                wait_for(lambda key=key: ours.run("MEMORY", "USAGE", key) == theirs.run("MEMORY", "USAGE", key), f"equal usage of {key}")
+                self.assertEqual(usage(ours, key), usage(theirs, key), key)
                 for command in (["GET", key], ["DUMP", key], ["OBJECT", "ENCODING", key], ["STRLEN", key],
                                 ["GETRANGE", key, -50, -1], ["EVAL", script, 2, key, "text:65536"], ["APPEND", key, "!"], ["GETDEL", key]):
                     self.assertEqual(ours.raw(*command), theirs.raw(*command), command)
