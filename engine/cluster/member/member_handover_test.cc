@@ -58,6 +58,18 @@ TEST(Handover, APauseEndsWhenItsReplicaRestarts) {
   EXPECT_EQ(CountDone<member_action::ResumeWrites>(room.PlaceOf(1)), 1u);
 }
 
+TEST(Handover, AManualFailoverEndsWhenItsReplicaFollowsAnotherPrimary) {
+  MemberRoom room(7);
+  room.Form(3);
+  room.Run(3000);
+  room.Of(7).Failover(ManualMode::kNormal, room.now());
+  room.Run(100);
+  ASSERT_TRUE(room.Of(7).election().manual_running());
+  room.Of(4).Failover(ManualMode::kTakeover, room.now());
+  ASSERT_TRUE(room.RunUntil(1000, [&] { return room.Of(7).view().self().primary == Node(4); }));
+  EXPECT_FALSE(room.Of(7).election().manual_running());
+}
+
 // Node 4 has taken over from node 1, which has no data of the new term; `sibling` has.
 void LoseTheNewPrimarysData(MemberRoom& room, std::optional<int> sibling) {
   room.Form(3);

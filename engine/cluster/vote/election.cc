@@ -355,6 +355,8 @@ void Election::OnOvertaken(uint64_t epoch) {
 }
 
 void Election::OnFollow() {
+  // The pause and the offset were those of the former primary. The new one may have later writes.
+  if (manual_.running()) manual_.Stop();
   sync_.OnFollow();
   candidate_.Stop();
   legacy_.Reset();
