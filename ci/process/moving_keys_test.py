@@ -94,6 +94,22 @@ class MovingKeys(ClusterCase):
 
     # ---- no stale copy answers ----
 
+    def test_a_write_at_the_target_survives_its_failover_and_a_source_with_older_data(self):
+        self.shards({"save": ""})
+        heir = self.replica_of(self.target)
+        self.half_move()
+        self.assertEqual(self.source.ask("SAVE"), "OK")
+        snapshot = Path(self.source.folder, "dump.rdb")
+        older = snapshot.read_bytes()
+        self.assertEqual(self.mover.run("MIGRATE", HOST, self.target.port, "", 0, 5000, "KEYS", KEY, OTHER), "OK")
+        self.assertEqual(self.run_as_client(KEY, "SET", KEY, "new"), "OK")
+        self.fail_over(heir)
+        self.source.kill()
+        snapshot.write_bytes(older)
+        self.nodes.append(self.again(self.source, self.flags))
+        self.assertEqual(self.run_as_client(OTHER, "INCR", OTHER), 2)
+        self.assertEqual(self.run_as_client(KEY, "GET", KEY), b"new")
+
     def test_a_key_whose_reply_was_lost_does_not_return(self):
         self.shards()
         link = self.relayed_half_move()

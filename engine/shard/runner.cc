@@ -6,11 +6,13 @@
 #include <vector>
 
 #include "absl/cleanup/cleanup.h"
+#include "engine/base/key_slot.h"
 #include "engine/base/plant.h"
 #include "engine/base/words.h"
 #include "engine/base/work.h"
 #include "engine/command/access.h"
 #include "engine/command/latency_bucket.h"
+#include "engine/command/migration_control.h"
 #include "engine/families/server/command_log.h"
 #include "engine/pubsub/tracking_word.h"
 #include "engine/shard/access_gate.h"
@@ -67,6 +69,25 @@ Duration LapOf(const CommandRef& command, TimeBase& time) {
 
 // A transaction, and a pipeline that evicts, give way after so long.
 constexpr Duration kTurn = Duration::Millis(1);
+
+// F4 of net/migration/key_discards.h, at a replica. The move itself restores and deletes keys.
+[[gnu::noinline]] void NoteReplicatedImports(const CommandRef& command, DbIndex db,
+                                             ExecutorState& state) {
+  const CommandSpec& spec = *command.spec;
+  if (!spec.Has(kWrite) || state.routes.is_primary || state.shards == nullptr) return;
+  if (spec.name.starts_with("restore") || spec.name == "del" || spec.name == "unlink") return;
+  for (const KeyPosition& position : FindKeysForAccess(spec, command.Words())) {
+    const std::string_view key = command.words[position.word];
+    const SlotId slot = KeySlot(key);
+    if (state.routes.importing.contains(slot)) state.node.migration().NoteWritten(slot, db, key);
+  }
+}
+
+void CountWrite(ExecutorState& state, std::span<const uint32_t> shards, ScriptLock* lock) {
+  for (const uint32_t shard : shards) {
+    lock == nullptr ? ReturnRoom(state, shard) : ReturnRoom(state, shard, *lock);
+  }
+}
 
 }  // namespace
 
@@ -134,10 +155,7 @@ constexpr Duration kTurn = Duration::Millis(1);
   }
   Account(command, session, took, reply_bytes, reply);
   if (__builtin_expect(state_.options().maxmemory != 0, 0) && command.spec->Has(kWrite)) {
-    for (const uint32_t shard : TouchedBy(command)) {
-      script_lock_ == nullptr ? ReturnRoom(state_, shard)
-                              : ReturnRoom(state_, shard, *script_lock_);
-    }
+    CountWrite(state_, TouchedBy(command), script_lock_);
   }
   if (!session.executing) ServeReady(HeldBy(command));
   if (__builtin_expect(session.executing, 0)) PauseTransaction(took);
@@ -264,6 +282,9 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
   }
   if (__builtin_expect(state_.monitored, 0)) TellMonitors(command, session, db);
   if (__builtin_expect(session.tracking != nullptr, 0)) RememberReads(command, session);
+  if (__builtin_expect(session.from_primary && !state_.routes.importing.empty(), 0)) {
+    NoteReplicatedImports(command, db, state_);
+  }
   // Else at the group's end.
   if (!session.executing) TellTrackers(HeldBy(command), TrackedId(session));
 }

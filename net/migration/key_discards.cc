@@ -78,7 +78,10 @@ bool KeyDiscards::AdmitKey(SlotId slot, ClientId client) {
 
 void KeyDiscards::NoteWritten(SlotId slot, DbIndex db, std::string_view key) {
   if (NORN_PLANTED("source-always-counts")) return;
-  auto& written = FencesBeside(slot)[slot].written[db.value];
+  const auto executor = static_cast<uint32_t>(context_.node.env().executor().Current());
+  SlotFence& fence = FencesBeside(slot)[slot];
+  auto& written =
+      (context_.node.state(executor).routes.is_primary ? fence.written : fence.inherited)[db.value];
   if (!written.contains(key)) written.emplace(key);
 }
 
@@ -87,17 +90,22 @@ void KeyDiscards::OnRoutes(const cluster::SlotRoutes& routes) {
   const bool inherits = !std::exchange(has_routes_, true) || !routes.is_primary;
   std::erase_if(may_lack_keys_, [&](SlotId slot) { return !routes.importing.contains(slot); });
   for (const auto& [slot, source] : routes.importing) {
-    if (routes.is_primary) imported_.insert(slot);
+    imported_.insert(slot);
     if (inherits) may_lack_keys_.insert(slot);
   }
+  const bool is_demoted = std::exchange(was_primary_, routes.is_primary) && !routes.is_primary;
   for (const SlotId slot : before) {
-    if (imported_.contains(slot)) continue;
-    SpawnFiber(context_.node.env().executor(), [this, slot] {
+    const bool is_open = imported_.contains(slot);
+    if (is_open && !is_demoted) continue;
+    SpawnFiber(context_.node.env().executor(), [this, slot, is_open] {
       ExecutorState& state = context_.node.state(0);
       TokenSet tokens(state.env.executor(), state.shards);
       tokens.Collect({state.key_map.ShardOfSlot(slot)});
       const auto fence = FencesBeside(slot).find(slot);
-      if (fence != FencesBeside(slot).end()) fence->second.written.clear();
+      if (fence == FencesBeside(slot).end()) return;
+      KeysByDatabase written = std::exchange(fence->second.written, {});
+      if (!is_open) return fence->second.inherited.clear();
+      for (auto& [db, names] : written) fence->second.inherited[db].merge(names);
     });
   }
 }
@@ -132,6 +140,21 @@ std::string_view KeyDiscards::RunUnderToken(const cluster::ClusterCall& call, Sl
   return {};
 }
 
+// F4
+bool KeyDiscards::HasNewerCopy(SlotId slot, DbIndex db, std::string_view name) {
+  const auto is_among = [&](const KeysByDatabase& keys) {
+    const auto names = keys.find(db.value);
+    return names != keys.end() && names->second.contains(name);
+  };
+  const SlotFence& fence = FencesBeside(slot)[slot];
+  if (is_among(fence.written)) return true;
+  if (!is_among(fence.inherited)) return false;
+  const ExecutorState& state = context_.node.state(0);
+  const Keyspace& keyspace = *state.keyspaces[state.key_map.ShardOfSlot(slot)];
+  const Db* const found = keyspace.FindDb(db);
+  return found != nullptr && found->FindAny(keyspace.MakeKey(name));
+}
+
 std::string_view KeyDiscards::Discard(const cluster::ClusterCall& call, SlotId slot,
                                       std::vector<std::string_view>* kept) {
   const std::optional<uint64_t> number = ParseUint64(call.words[kFenceArgs]);
@@ -140,11 +163,10 @@ std::string_view KeyDiscards::Discard(const cluster::ClusterCall& call, SlotId s
   if (!number || *number > UINT32_MAX || !std::ranges::all_of(names, is_of_slot))
     return kSyntaxError;
   const DbIndex db{static_cast<uint32_t>(*number)};
-  const auto& written = FencesBeside(slot)[slot].written;
-  const auto newer = WordIs(call.words[2], "reconcile") ? written.find(db.value) : written.end();
+  const bool reconciles = WordIs(call.words[2], "reconcile");
   std::vector<std::string_view> stale;
   for (const std::string_view name : names) {
-    (newer != written.end() && newer->second.contains(name) ? *kept : stale).push_back(name);
+    (reconciles && HasNewerCopy(slot, db, name) ? *kept : stale).push_back(name);
   }
   if (!stale.empty()) may_lack_keys_.insert(slot);
   if (const size_t dropped = context_.DropKeys(slot, db, stale); dropped > 0) {

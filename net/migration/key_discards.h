@@ -8,7 +8,9 @@
 //       keys after FENCE, so none of them has moved here.
 //   F3  Both are accepted only from the node that owns the slot in this node's view.
 //   F4  A key that a client has written here is newer than the source's copy (M5). RECONCILE is DISCARD, but keeps such keys and
-//       answers with their names. They are known only to this process, and while the slot is open. Only 0.4.0 sends DISCARD.
+//       answers with their names. They are known only in memory, and while the slot is open. Only 0.4.0 sends DISCARD.
+//       A replica notes the keys that its primary writes. After its promotion those count only if they exist: it cannot tell a client's
+//       deletion from a DISCARD, after which the source has the only copy.
 //   F5  A mover that talks to a replaced source may take the move for complete, though the successor has had keys dropped here. So after a
 //       DISCARD, and if the import began before this node was primary, SETSLOT NODE first asks the owner for the keys that it has left
 //       (SYNCSLOTS REMAINING), and is refused unless there are none. Nothing is dropped while that command runs.
@@ -63,13 +65,16 @@ class KeyDiscards {
   void OnRoutes(const cluster::SlotRoutes& routes);
 
  private:
+  using KeysByDatabase = std::map<uint32_t, std::set<std::string, std::less<>>>;
   struct SlotFence {
     ClientId client = {};
     bool may_discard = false;
-    std::map<uint32_t, std::set<std::string, std::less<>>> written = {};  // F4; by database
+    KeysByDatabase written = {};    // F4: as the primary
+    KeysByDatabase inherited = {};  // F4: before that
   };
 
   std::map<SlotId, SlotFence>& FencesBeside(SlotId slot);
+  bool HasNewerCopy(SlotId slot, DbIndex db, std::string_view name);
   // Both return the error, or an empty string on success.
   std::string_view RunUnderToken(const cluster::ClusterCall& call, SlotId slot,
                                  std::vector<std::string_view>* kept);
@@ -86,6 +91,7 @@ class KeyDiscards {
   TlsEndpoint& tls_;
   std::vector<std::map<SlotId, SlotFence>> fences_;  // by shard
   std::set<SlotId> imported_;                        // executor 0
+  bool was_primary_ = false;                         // executor 0
   // ---- F5; executor 0 ----
   std::set<SlotId> may_lack_keys_;
   std::multiset<SlotId> assigning_;
