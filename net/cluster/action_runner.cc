@@ -63,6 +63,10 @@ void ActionRunner::Pump() {
   }
   if (context_.member->next_at() <= context_.Now() + parts_.tick) parts_.timer.WakeAll();
   parts_.routes.PublishFence();
+  // A replaced primary must not answer reads until an earlier save ends.
+  if (saving_since_ && context_.state().routes.is_primary &&
+      !context_.member->view().self().is_primary())
+    parts_.routes.PublishRoutes();
   if (acting_) return;
   while (!actions_.empty() && DoNow(actions_.front())) actions_.pop_front();
   parts_.routes.PublishRoutes();
