@@ -130,6 +130,8 @@ void Observer::Look() {
 void Observer::Hear(NodeNumber node, std::string_view line) {
   if (line.starts_with("Starting a full synchronization")) ++full_copies_;
   if (line.starts_with("Node configuration loaded")) availability_.Returned(node);
+  // Its last messages may report a new suspicion, and it is gone before the next regular look.
+  if (line.ends_with("ready to exit, bye bye...")) suspicions_at_ns_ = 0;
   if (line.ends_with("(sync-unclean-recovery).")) {
     commands_.Sent(node, {"CLUSTER", "FAILOVER", "FORCE"});
     MayLackWrites(node);
