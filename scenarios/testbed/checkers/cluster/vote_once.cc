@@ -17,7 +17,7 @@ void VoteOnce::See(const Sighting& sighting) {
     Count(sighting.node, {shard, promise.ballot}, promise.candidate);
     const auto before = memory.promises.find(shard);
     if (before != memory.promises.end() && before->second == promise) continue;
-    memory.promised_ns[shard] = seen_.now_ns();
+    memory.promised_ns[{shard, promise.ballot}] = seen_.now_ns();
     const bool is_new = before == memory.promises.end() || before->second.ballot != promise.ballot;
     if (is_new && !sighting.first) memory.file_versions[shard] = sighting.view->file_version();
   }
@@ -36,12 +36,10 @@ void VoteOnce::Hear(NodeNumber node, std::string_view line) {
   const cluster::ClusterShardId& shard = seen_[*number].shard;
   // A node that loads has no view yet, so JudgeForgotten has not dropped its unsaved promise.
   Memory& memory = memory_.at(seen_[node].id);
-  const auto before = memory.promises.find(shard);
-  if (before != memory.promises.end() && before->second.ballot >= ballot &&
-      seen_.MayForget({.node = node, .first = true}, memory.promised_ns.at(shard))) {
-    votes_[{shard, before->second.ballot}][before->second.candidate].erase(seen_[node].id);
-    memory.promises.erase(before);
-  }
+  DropUnsaved({.node = node, .first = true}, memory, {shard, ballot});
+  std::erase_if(memory.promises, [&](const auto& promise) {
+    return !memory.promised_ns.contains({promise.first, promise.second.ballot});
+  });
   Count(node, {shard, ballot}, candidate);
 }
 
@@ -57,16 +55,25 @@ void VoteOnce::Count(NodeNumber node, const Ballot& ballot, const cluster::NodeI
   candidates[candidate].insert(voter);
 }
 
-void VoteOnce::JudgeForgotten(const Sighting& sighting, const Memory& memory) {
+void VoteOnce::DropUnsaved(const Sighting& sighting, Memory& memory, const Ballot& first) {
+  std::erase_if(memory.promised_ns, [&](const auto& promised) {
+    const Ballot& ballot = promised.first;
+    if (ballot.first != first.first || ballot < first ||
+        !seen_.MayForget(sighting, promised.second))
+      return false;
+    for (auto& [candidate, voters] : votes_[ballot]) voters.erase(seen_[sighting.node].id);
+    return true;
+  });
+}
+
+void VoteOnce::JudgeForgotten(const Sighting& sighting, Memory& memory) {
   const auto& promises = sighting.view->promises();
   for (const auto& [shard, before] : memory.promises) {
     const auto now = promises.find(shard);
     const uint64_t ballot = now == promises.end() ? 0 : now->second.ballot;
     if (ballot >= before.ballot) continue;
-    if (seen_.MayForget(sighting, memory.promised_ns.at(shard))) {
-      votes_[{shard, before.ballot}][before.candidate].erase(sighting.view->self().id);
-      continue;
-    }
+    DropUnsaved(sighting, memory, {shard, ballot + 1});
+    if (!memory.promised_ns.contains({shard, before.ballot})) continue;
     seen_.Fail(
         tally_, sighting.node,
         fmt::format("promised ballot {} of a shard, and now only {}", before.ballot, ballot));

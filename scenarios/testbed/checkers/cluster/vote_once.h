@@ -28,13 +28,15 @@ class VoteOnce {
  private:
   struct Memory {
     std::map<cluster::ClusterShardId, cluster::ShardPromise> promises;
-    std::map<cluster::ClusterShardId, int64_t> promised_ns;
+    std::map<Ballot, int64_t> promised_ns;
     // The versions of nodes.conf that hold the promises made since the last start.
     std::map<cluster::ClusterShardId, uint64_t> file_versions;
   };
 
   void Count(NodeNumber node, const Ballot& ballot, const cluster::NodeId& candidate);
-  void JudgeForgotten(const Sighting& sighting, const Memory& memory);
+  void JudgeForgotten(const Sighting& sighting, Memory& memory);
+  // Takes back the node's promises from `first` on that a crash may have caught unsaved. A slow save can hold several.
+  void DropUnsaved(const Sighting& sighting, Memory& memory, const Ballot& first);
 
   const SeenCluster& seen_;
   CheckTally& tally_;
