@@ -99,6 +99,8 @@ void LossLog::LogReplicas(Instant now) {
   const size_t current =
       std::min(replicas, stream().replicas().CountAcked(is_due ? writes_.front().end : 0));
   const size_t lacking = replicas - current;
+  if (lacking > lacking_) ++lags_;
+  lacking_ = lacking;
   if (lacking == logged_lacking_) return;
   if (lacking < logged_lacking_ && now < logged_at_ + kRecoveryLogDelay) return;
   // A replica that leaves an idle primary lacks nothing until the next write.

@@ -23,6 +23,8 @@ class LossLog {
   void OnFullSync(const TermHistory& theirs);
   // Ten times a second.
   void Tick(Instant now);
+  // How often a replica has begun to lack writes whose acknowledgement is overdue.
+  uint64_t lags() const { return lags_; }
 
  private:
   // The end of the last write that this node had acknowledged by that time.
@@ -38,10 +40,12 @@ class LossLog {
   void LogDemotion();
 
   const ClusterContext& context_;
-  std::string shard_;             // that this node leads, shortened; empty: none
-  uint64_t streams_ = 0;          // Replication::streams_followed while it leads
-  StreamOffset scanned_ = 0;      // the stream was searched for writes up to here
-  std::deque<Write> writes_;      // the recent ones and one more, oldest first
+  std::string shard_;         // that this node leads, shortened; empty: none
+  uint64_t streams_ = 0;      // Replication::streams_followed while it leads
+  StreamOffset scanned_ = 0;  // the stream was searched for writes up to here
+  std::deque<Write> writes_;  // the recent ones and one more, oldest first
+  size_t lacking_ = 0;        // replicas, at the last tick
+  uint64_t lags_ = 0;
   size_t logged_lacking_ = 0;     // replicas
   Instant logged_at_ = {};        // that count
   std::optional<Instant> heard_;  // of a replica: the last byte of its primary's stream

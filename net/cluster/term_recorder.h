@@ -26,6 +26,7 @@ class TermRecorder {
   // Ten times a second, once the data is loaded. Never parks.
   void Tick(Instant now);
   int64_t aside_files() const { return aside_.count(); }
+  uint64_t replica_lags() const { return losses_.lags(); }
 
  private:
   PrimaryStream& stream() const { return context_.replication.stream(); }
