@@ -7,10 +7,12 @@ import re
 import shutil
 import signal
 import subprocess
+import tempfile
 import time
 import unittest
 
 from cluster import ClusterCase, me, nodes_of
+from explain_test import NORN_SIM
 from harness import HOST, ROOT, wait_for
 
 MANUAL = os.path.join(ROOT, "server", "manual", "recovery.md")
@@ -25,6 +27,15 @@ def recipe(heading):
 
 def is_error(reply, code):
     return str(reply).startswith(code)
+
+
+class SilentPartition(unittest.TestCase):
+    def test_a_replica_with_an_overdue_acknowledgement_waits_for_its_killed_primary(self):
+        for seed in range(1, 9):
+            with self.subTest(seed), tempfile.NamedTemporaryFile("r") as log:
+                subprocess.run([NORN_SIM, "run", "scenarios/regress/silent_replica.script.toml", "--seed", str(seed), "--log", log.name],
+                               cwd=ROOT, check=True, capture_output=True, timeout=120)
+                self.assertEqual(re.findall("Failover election won|Confirmed as primary", log.read()), ["Confirmed as primary"])
 
 
 class Recovery(ClusterCase):
