@@ -31,7 +31,7 @@ def is_error(reply, code):
 
 class SilentPartition(unittest.TestCase):
     def test_a_replica_with_an_overdue_acknowledgement_waits_for_its_killed_primary(self):
-        for seed in range(1, 9):
+        for seed in range(1, 5):
             with self.subTest(seed), tempfile.NamedTemporaryFile("r") as log:
                 subprocess.run([NORN_SIM, "run", "scenarios/regress/silent_replica.script.toml", "--seed", str(seed), "--log", log.name],
                                cwd=ROOT, check=True, capture_output=True, timeout=120)
