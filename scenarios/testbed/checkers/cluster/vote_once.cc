@@ -71,6 +71,9 @@ void VoteOnce::JudgeForgotten(const Sighting& sighting, Memory& memory) {
   for (const auto& [shard, before] : memory.promises) {
     const auto now = promises.find(shard);
     const uint64_t ballot = now == promises.end() ? 0 : now->second.ballot;
+    // It can promise the same ballot anew before its start has ended.
+    if (now != promises.end() && ballot == before.ballot && now->second != before)
+      DropUnsaved(sighting, memory, {shard, ballot});
     if (ballot >= before.ballot) continue;
     DropUnsaved(sighting, memory, {shard, ballot + 1});
     if (!memory.promised_ns.contains({shard, before.ballot})) continue;
