@@ -13,7 +13,7 @@ namespace {
 
 constexpr const char* kCalm = R"(
 name = "calm"
-duration = "3s"
+duration = "12s"
 checks = ["one_claimant"]
 [node.options]
 appendonly = "yes"
