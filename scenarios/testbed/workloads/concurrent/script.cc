@@ -208,6 +208,7 @@ class StepsWorkload {
       since = site_.Now();
       repairer.Round();
       const bool joined = ContinueMembershipChanges(stage_);
+      if (site_.Now() < until && served && AwaitsForce()) continue;
       if (undone && joined && served && stage_.open_moves.empty() && ViewsDiffer().empty()) return;
       if (site_.Now() < until) continue;
       const auto tag = static_cast<size_t>(least - stage_.served_at.begin());
@@ -218,6 +219,15 @@ class StepsWorkload {
                   : !stage_.open_moves.empty() ? "move: it cannot be finished"
                                                : ViewsDiffer());
     }
+  }
+
+  // No client misses a shard whose tags have all moved away, but the final checks need it.
+  bool AwaitsForce() {
+    return stage_.outages.NeedsOperator() &&
+           std::ranges::any_of(site_.PresentNodes(), [this](size_t node) {
+             const NodeView* const view = site_.host(node).view();
+             return view != nullptr && view->self().owns_slots() && !view->self().history.has_data;
+           });
   }
 
   // The other nodes keep whatever they last heard of such a node.
