@@ -108,7 +108,10 @@ void Closing::FollowRedirects(env::Env& env) {
       for (; hops <= kHopsMax; ++hops) {
         Wire& wire = wires.try_emplace(at, at).first->second;
         if (!wire.Connect(env, kTimeout)) break;
-        const auto replies = wire.Call(env, {{"GET", NameIn(slot)}}, kTimeout);
+        auto replies = wire.Call(env, {{"GET", NameIn(slot)}}, kTimeout);
+        // A full sync has replaced the data that was read (C2 of commit_gate.h).
+        if (replies && ErrorOf(*replies).starts_with("UNCOMMITTED "))
+          replies = wire.Call(env, {{"GET", NameIn(slot)}}, kTimeout);
         if (!replies) break;
         const auto redirect = Redirect::Parse(ErrorOf(*replies));
         if (!redirect && !replies->front().IsError()) {
