@@ -137,6 +137,10 @@ void Observer::Hear(NodeNumber node, std::string_view line) {
     MayLackWrites(node);
     disruptions_.back().costs |= cost::kWarned;
   }
+  // A starting node can reply, which ends the allowance, before its view is first seen.
+  if (line.starts_with("Leading without a quorum") && seen_[node].view == nullptr &&
+      commands_.AllowsTakeover(node))
+    one_claimant_.TookOverWithoutVotes(node);
   copies_.Hear(node, line);
   vote_once_.Hear(node, line);
   constexpr std::string_view kMarks = "Marking node ";
