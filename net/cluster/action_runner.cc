@@ -63,7 +63,7 @@ void ActionRunner::Pump() {
   }
   if (context_.member->next_at() <= context_.Now() + parts_.tick) parts_.timer.WakeAll();
   parts_.routes.PublishFence();
-  // A replaced primary must not answer reads until an earlier save ends.
+  // A replaced primary redirects reads at once, even while an earlier save is under way.
   if (saving_since_ && context_.state().routes.is_primary &&
       !context_.member->view().self().is_primary())
     parts_.routes.PublishRoutes();
