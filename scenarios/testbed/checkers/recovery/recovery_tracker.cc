@@ -1,4 +1,5 @@
 #include "scenarios/testbed/checkers/recovery/recovery_tracker.h"
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -11,12 +12,11 @@ std::vector<RecoveryTracker::Win> RecoveryTracker::Look() {
     NodeState& state = nodes_[node];
     const ServerHost& host = seen.host(node);
     if (state.life != host.deaths())
-      state = {
-          .life = host.deaths(), .orders_since = host.now(), .recovering = true, .followed = ""};
+      state = {.life = host.deaths(), .died_at = host.now(), .recovering = true, .followed = ""};
     if (!seen.Runs(node)) continue;
     const bool was_primary = std::exchange(state.is_primary, seen[node].primary_with_slots);
     if (!state.is_primary) {
-      if (was_primary) state.orders_since = host.now();
+      if (was_primary) state.demoted_at = host.now();
       state.leads = false;
       state.followed = host.data().history;
       const std::optional<NodeNumber> primary = seen.ReplicatedPrimaryOf(node);
@@ -28,9 +28,7 @@ std::vector<RecoveryTracker::Win> RecoveryTracker::Look() {
     if (!state.leads && seen.HoldsLease(node)) {
       Win win{.node = node,
               .recovering = std::exchange(state.recovering, false),
-              .forced =
-                  observer_.allowances().ForNode(cost::kOverrules, node, host.now()) &&
-                  HappenedAt(observer_.disruptions(), node, cost::kOverrules, state.orders_since)};
+              .forced = WasForced(node)};
       const Win* const last = LastWinOfShard(node);
       win.unclean =
           win.recovering || win.forced || (last != nullptr && last->history != state.followed);
@@ -43,6 +41,18 @@ std::vector<RecoveryTracker::Win> RecoveryTracker::Look() {
       last->second.history = host.data().history;
   }
   return wins;
+}
+
+// The reply to an order may arrive after the process has died, so an order counts for the life in which it was sent.
+bool RecoveryTracker::WasForced(NodeNumber node) const {
+  const NodeState& state = nodes_[node];
+  const auto is_in_force = [&](const Disruption& order) {
+    return order.node == node && order.began >= state.died_at &&
+           order.Overlaps(cost::kOverrules, state.demoted_at);
+  };
+  return observer_.allowances().ForNode(cost::kOverrules, node,
+                                        observer_.seen().host(node).now()) &&
+         std::ranges::any_of(observer_.disruptions(), is_in_force);
 }
 
 const RecoveryTracker::Win* RecoveryTracker::LastWinOfShard(NodeNumber node) const {

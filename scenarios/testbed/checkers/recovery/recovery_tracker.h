@@ -37,13 +37,16 @@ class RecoveryTracker {
   struct NodeState {
     uint32_t life = 0;
     // An order to fail over ends with the process, or when the node is demoted again.
-    Instant orders_since = Instant::Past();
+    Instant died_at = {};
+    Instant demoted_at = Instant::Past();
     bool is_primary = false;
 
     bool recovering = false;
     bool leads = false;
     std::string followed;  // its last replication id as a replica
   };
+
+  bool WasForced(NodeNumber node) const;
 
   Observer& observer_;
   std::vector<NodeState> nodes_;
