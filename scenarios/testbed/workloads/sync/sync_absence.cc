@@ -63,7 +63,10 @@ void SyncMinimum(Site& site) {
     writes.push_back(Args("SET expires:{} v EX {}", i, 1 + i * (away_s - 2) / kKeys));
   }
   link.Pipeline(writes);
-  shard.Append(0);
+  // While a fault has killed the replica's link, the minimum refuses writes.
+  site.Await(CheckId::kOptionsHold, Duration::Seconds(20), [&] {
+    return shard.TryAppend(0, Duration::Seconds(20)) ? "" : "node0 takes no write";
+  });
   site.Kill(replica);
   shard.AwaitField(0, "sync_state", "too-few-replicas");
   for (int64_t i = 0; i < kKeys; ++i)
