@@ -36,6 +36,9 @@ const Sample kSamples[] = {
      Kind::kCannotElect, Reason::kNoData},
     {"Currently unable to failover: This replica does not reach a majority of the voters.",
      Kind::kCannotElect, Reason::kMinority},
+    // norn 0.6.
+    {"Currently unable to failover: Another member of the shard may have more data.",
+     Kind::kCannotElect, Reason::kAwaitsMember},
     // Redis 6.2 and 7.0.
     {"*** NODE A possibly failing", Kind::kSuspects},
     {"Marking node A as failing (quorum reached).", Kind::kDeclaresFailed},

@@ -33,6 +33,7 @@ enum class Reason : uint8_t {
   kMinority,
   kForbidden,
   kForeignData,
+  kAwaitsMember,
   kHopeless,
   kOvertaken,
   kSilent,
