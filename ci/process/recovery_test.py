@@ -7,7 +7,6 @@ import re
 import shutil
 import signal
 import subprocess
-import tempfile
 import time
 import unittest
 
@@ -31,11 +30,18 @@ def is_error(reply, code):
 
 class SilentPartition(unittest.TestCase):
     def test_a_replica_with_an_overdue_acknowledgement_waits_for_its_killed_primary(self):
-        for seed in range(1, 5):
-            with self.subTest(seed), tempfile.NamedTemporaryFile("r") as log:
-                subprocess.run([NORN_SIM, "run", "scenarios/regress/silent_replica.script.toml", "--seed", str(seed), "--log", log.name],
-                               cwd=ROOT, check=True, capture_output=True, timeout=120)
-                self.assertEqual(re.findall("Failover election won|Confirmed as primary", log.read()), ["Confirmed as primary"])
+        self.expect_short_outage_without_loss("scenarios/regress/silent_replica.script.toml")
+
+    def test_a_replica_whose_link_stays_open_waits_for_its_killed_primary(self):
+        self.expect_short_outage_without_loss("scenarios/regress/replica_cut_off_before_the_kill.script.toml")
+
+    def expect_short_outage_without_loss(self, scenario):
+        """The primary is down for 4 s of simulated time."""
+        output = subprocess.run([NORN_SIM, "run", scenario, "--seeds", "1..6"], cwd=ROOT, check=True, capture_output=True, text=True,
+                                timeout=120).stdout
+        results = re.findall(r"outage_s=([\d.]+) lost=(\d+)", output)
+        self.assertEqual([lost for _, lost in results], ["0"] * 6)
+        self.assertLess(max(float(outage) for outage, _ in results), 7)
 
 
 class Recovery(ClusterCase):

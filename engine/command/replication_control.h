@@ -27,7 +27,7 @@ struct ReplicationView {
   std::string info;                      // INFO's lines, without the title
   std::string upstream = {};  // "host port" of the outside server that this node's shard copies
   std::string origin = {};    // for replicas before 0.6.0: TermHistory::Origin and OriginStart
-  std::string terms = {};     // "<replication id> <TermHistory::text>"
+  std::string terms = {};     // "<replication id> <offset> <TermHistory::text>"
 };
 
 // Counters and memory of INFO.

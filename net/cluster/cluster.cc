@@ -287,7 +287,8 @@ cluster::DataFacts Cluster::Data() {
       .keeps_files = persistence.has_files(),
       .keeps_log = options().appendonly,
       .disk_stalled_for = disk_watch_.StallOfWrites(persistence, options(), Now()),
-      .replica_gaps = replica_gaps_ + terms_.replica_lags() + persistence.saves_cut()};
+      .replica_gaps = replica_gaps_ + terms_.replica_lags() + persistence.saves_cut(),
+      .resume_target = replication_.link().resume_target()};
 }
 
 void Cluster::StepSoon() {

@@ -1,9 +1,11 @@
 #include "net/replication/replica_link.h"
 
+#include <absl/strings/str_split.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "engine/base/cover.h"
 #include "engine/base/knob.h"
@@ -49,6 +51,7 @@ void ReplicaLink::Follow(std::string host, int64_t port, bool failover) {
   missed_policy_ = MissedWritePolicy();
   waits_for_order_ = false;
   failover_ = failover;
+  resume_target_ = 0;
   SpawnFiber(node_.env().executor(), [this, generation = generation_] { Run(generation); });
 }
 
@@ -189,6 +192,7 @@ void ReplicaLink::Serve(PrimaryConnection& link, Course* course) {
 bool ReplicaLink::Resume(const std::string& primary_id) {
   if (told_terms_ && told_id_ != primary_id) return false;
   if (told_terms_) stream_.SetTerms(*told_terms_);
+  resume_target_ = told_terms_ ? told_offset_ : 0;
   log().Notice("Successful partial resynchronization with primary.");
   if (applier_.in_transaction()) NORN_COVER("resume_in_transaction");
   const bool new_id = stream_.AdoptContinue(primary_id);
@@ -302,9 +306,13 @@ bool ReplicaLink::LearnTerms(PrimaryConnection& link) {
   const std::optional<std::string> line = link.reader().ReadLine();
   if (!line) return false;
   // Earlier releases and other servers refuse it.
-  if (!line->starts_with('+') || line->size() < kReplicationIdChars + 2) return true;
-  told_id_ = line->substr(1, kReplicationIdChars);
-  told_terms_ = TermHistory::Parse(std::string_view(*line).substr(kReplicationIdChars + 2));
+  if (!line->starts_with('+')) return true;
+  const std::vector<std::string> words = absl::StrSplit(line->substr(1), ' ');
+  const std::optional<int64_t> offset = words.size() == 3 ? ParseInt64(words[1]) : std::nullopt;
+  if (!offset) return true;
+  told_id_ = words[0];
+  told_offset_ = *offset;
+  told_terms_ = TermHistory::Parse(words[2]);
   return true;
 }
 
@@ -374,6 +382,7 @@ bool ReplicaLink::LoadFrom(PrimaryConnection& link, const std::string& primary_i
       return stream_.AdoptFullCopy(stream_.lineage().id(), stream_.offset(), selected);
     }
     stream_.AdoptFullCopy(primary_id, offset, selected);
+    resume_target_ = 0;
     sync_.OnOtherData();
   };
   if (NORN_PLANTED("emptied-early")) {

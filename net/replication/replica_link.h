@@ -59,6 +59,8 @@ class ReplicaLink {
   std::string_view expected_id() const { return expected_ ? std::string_view(expected_->id) : ""; }
   // The member of the last handshake keeps a term history.
   bool primary_has_terms() const { return told_terms_.has_value(); }
+  // Where that member's stream ended when this link last resumed. 0 after a full sync, and without a term history.
+  StreamOffset resume_target() const { return resume_target_; }
   // The next primary is a server outside the cluster.
   void ExpectNoMember() { expected_.reset(); }
   // `listener` gets each member's answer to REPLCONF UPSTREAM before any of its data is taken. It may park. False: the link ends.
@@ -162,6 +164,8 @@ class ReplicaLink {
   ResumeListener on_resume_;
   std::optional<TermHistory> told_terms_;  // in the last handshake
   std::string told_id_;                    // the replication id that they end with
+  StreamOffset told_offset_ = 0;           // the end of that stream
+  StreamOffset resume_target_ = 0;
   bool retries_soon_ = false;
   bool paused_ = false;
   uint64_t generation_ = 0;

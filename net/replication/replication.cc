@@ -546,7 +546,8 @@ ReplicationView Replication::ViewHere() {
   view.primary_port = primary_port_;
   if (keeper_ != nullptr) view.upstream = keeper_->UpstreamText();
   view.origin = fmt::format("{} {}", stream_.terms().Origin(), stream_.terms().OriginStart());
-  view.terms = fmt::format("{} {}", stream_.lineage().id(), stream_.terms().text());
+  view.terms =
+      fmt::format("{} {} {}", stream_.lineage().id(), stream_.offset(), stream_.terms().text());
   view.link_state = link_.status().RoleName();
   view.offset = view.following && !link_up_ ? -1 : stream_.offset();
   for (const auto& [id, replica] : stream_.replicas().all()) {

@@ -450,6 +450,8 @@ constexpr std::array kDataStateFlags = {&DataState::has_data,    &DataState::loa
                                         &DataState::keeps_files, &DataState::disk_stalled};
 constexpr unsigned kHasWonTerm = 1U << kDataStateFlags.size();
 constexpr unsigned kLinkBroken = kHasWonTerm << 1;
+// In a second byte, which follows only if it is not 0.
+constexpr uint8_t kKeepsLog = 1;
 
 // At the end of a message. Earlier releases send none.
 void WriteDataState(const DataState& data, Writer& out) {
@@ -460,6 +462,7 @@ void WriteDataState(const DataState& data, Writer& out) {
     bits |= data.*kDataStateFlags[i] ? 1U << i : 0;
   out.Byte(static_cast<uint8_t>(bits));
   if (data.won_term != 0) out.Number(data.won_term);
+  if (data.keeps_log) out.Byte(kKeepsLog);
 }
 
 DataState ReadDataState(Reader& in) {
@@ -469,6 +472,7 @@ DataState ReadDataState(Reader& in) {
     data.*kDataStateFlags[i] = (bits >> i & 1) != 0;
   data.link_broken = (bits & kLinkBroken) != 0;
   if ((bits & kHasWonTerm) != 0) data.won_term = in.Number();
+  data.keeps_log = !in.AtEnd() && (in.Byte() & kKeepsLog) != 0;
   return data;
 }
 

@@ -182,6 +182,22 @@ RC_GTEST_PROP(NornWordsProperty, NewsReadsBack, ()) {
   RC_ASSERT(!DecodeNornNews(said.substr(0, cut)).has_value());
 }
 
+RC_GTEST_PROP(NornWordsProperty, DataStatesReadBack, ()) {
+  const DataState data{.has_data = Any<bool>(),
+                       .loading = Any<bool>(),
+                       .eligible = Any<bool>(),
+                       .never_led = Any<bool>(),
+                       .keeps_files = Any<bool>(),
+                       .disk_stalled = Any<bool>(),
+                       .won_term = Any<bool>() ? Any<uint64_t>() : 0,
+                       .link_broken = Any<bool>(),
+                       .keeps_log = Any<bool>()};
+  const NornNews beat = LightBeat{.data = data};
+  RC_ASSERT(DecodeNornNews(EncodeNornNews(beat)) == beat);
+  const HeartbeatFacts facts{.data = data};
+  RC_ASSERT(DecodeHeartbeatFacts(EncodeHeartbeatFacts(facts)) == facts);
+}
+
 RC_GTEST_PROP(NornWordsProperty, FactsReadBack, ()) {
   const HeartbeatFacts facts{
       .history = SomeHistory(), .hears_quorum = Any<bool>(), .released = SomeStamp()};

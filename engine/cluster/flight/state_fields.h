@@ -305,11 +305,12 @@ struct StateFields {
   static void Of(Codec& codec, ShardRecovery& recovery) {
     auto& [context, stored, term, terms_begun, recovering_primary, caught_up, forced, overrides_age,
            synced_since, catch_up_to, failed_before_start, verdict, logged_at, quorum_since,
-           vacant_since, yields_since, furthest_since, stalled_at, reported_primary, reports] =
-        recovery;
+           vacant_since, yields_since, furthest_since, stalled_at, reported_primary, reports,
+           cut_off] = recovery;
     codec(stored, term, terms_begun, recovering_primary, caught_up, forced, overrides_age,
           synced_since, catch_up_to, failed_before_start, verdict, logged_at, quorum_since,
-          vacant_since, yields_since, furthest_since, stalled_at, reported_primary, reports);
+          vacant_since, yields_since, furthest_since, stalled_at, reported_primary, reports,
+          cut_off);
   }
   template <typename Codec>
   static void Of(Codec& codec, Member& member) {

@@ -74,6 +74,8 @@ struct DataFacts {
   Duration disk_stalled_for = {};
   // Grows when the files may get writes that a replica lacks: with the first write after it has disconnected, and with each snapshot.
   uint64_t replica_gaps = 0;
+  // Of a replica: where its primary's stream ended when it resumed. 0 after a full sync, and if the primary has not told it.
+  StreamOffset resume_target = 0;
 };
 
 // A row of CLUSTER LINKS.

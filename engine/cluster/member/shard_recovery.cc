@@ -24,6 +24,10 @@ constexpr Duration kListening = Duration::Seconds(1);
 constexpr Duration kDiskPatienceMin = Duration::Seconds(3);
 // A member that the voters would elect has won by then.
 constexpr Duration kUncleanRecoveryDelay = Duration::Seconds(2);
+// Likewise for a member that has just started, and may not lead yet.
+constexpr Duration kElectionMax = kUncleanRecoveryDelay + kListening;
+// From the verdict on a killed primary until its replica has read the end of the stream.
+constexpr Duration kLinkCloseMax = Duration::Millis(500);
 constexpr Duration kWaitLoggedEvery = Duration::Seconds(30);
 
 bool HasReported(const ClusterNode& node) { return node.offset_at != Instant::Past(); }
@@ -32,6 +36,11 @@ bool ReportsState(const ClusterNode& node) {
 }
 bool IsEligible(const ClusterNode& node) {
   return ReportsState(node) ? node.data.eligible : node.is_primary() || !node.told.no_failover;
+}
+
+// Heartbeats tell no data id, so the node may have lost the one that the set names.
+bool ListsNode(const SyncSet& set, const NodeId& id) {
+  return std::ranges::count(set.members, id, &SyncMember::node) > 0;
 }
 
 History ReportedPosition(const ClusterNode& node) {
@@ -85,6 +94,7 @@ void ShardRecovery::Step(Instant now) {
   if (std::exchange(reported_primary_, self.primary) != self.primary) {
     reports_.clear();
     vacant_since_ = yields_since_ = std::nullopt;
+    cut_off_.reset();
   }
   recovering_primary_ &= self.is_primary() && context_.view->HoldsKeys(self);
   forced_ &= self.is_primary() ? !term_ || self.data.disk_stalled || context_.election->needs_term()
@@ -119,14 +129,16 @@ void ShardRecovery::OnForced() {
   context_.election->SetHoldBack(HoldBack::kNo);
 }
 
-// A replica has caught up when it has what its primary first reported after the sync, or all of a paused primary.
+// A replica has caught up when it has what its primary first reported after the sync, or all of a paused primary. That report may
+// have been sent before the sync, so the offset of the handshake counts too.
 void ShardRecovery::NoteCaughtUp(Instant now) {
   const ClusterNode* const primary = context_.view->Find(context_.self().primary);
   TrackSince(primary != nullptr && context_.data.synced_since, synced_since_, now);
   if (primary == nullptr || !synced_since_) return catch_up_to_.reset();
   if (!catch_up_to_ && primary->offset_at >= *synced_since_ && context_.data.link_up)
     catch_up_to_ = primary->offset;
-  caught_up_ |= (catch_up_to_ && context_.data.offset >= *catch_up_to_) ||
+  caught_up_ |= (catch_up_to_ &&
+                 context_.data.offset >= std::max(*catch_up_to_, context_.data.resume_target)) ||
                 context_.election->HasCaughtUp(Position());
 }
 
@@ -185,9 +197,13 @@ ShardRecovery::Wait ShardRecovery::WaitFor(const ClusterNode& member, Instant no
   // Valkey's voters replace no primary that is up.
   const bool may_take_over =
       context_.view->voters().electorate().norn_rules || !context_.self().is_primary();
-  if (!may_take_over || !IsEligible(member)) return Wait::kNone;
+  // A replica may not have stored the set that added it. The voters have, and soon elect it unless it has lost its data id.
+  const bool is_in_set = ListsNode(context_.election->known_set(), member.id) &&
+                         !member.is_primary() && !member.told.no_failover;
+  if (!may_take_over || !(IsEligible(member) || is_in_set)) return Wait::kNone;
   TrackSince(true, yields_since_, now);
-  return TimeSince(yields_since_, now) <= patience ? Wait::kMemberAhead : Wait::kNone;
+  const Duration yield_max = IsEligible(member) ? patience : kElectionMax;
+  return TimeSince(yields_since_, now) <= yield_max ? Wait::kMemberAhead : Wait::kNone;
 }
 
 ShardRecovery::Verdict ShardRecovery::Compare(Instant now) {
@@ -241,8 +257,7 @@ ShardRecovery::Verdict ShardRecovery::JudgeDisk(Instant now) {
   const SyncSet& set = context_.election->known_set();
   for (const ClusterNode* replica : view.ReplicasOf(view.self().id)) {
     const bool has_writes =
-        set.live() ? std::ranges::count(set.members, replica->id, &SyncMember::node) > 0
-                   : replica->history >= *stalled_at_;
+        set.live() ? ListsNode(set, replica->id) : replica->history >= *stalled_at_;
     if (has_writes && Answers(*replica, now) && IsEligible(*replica) && replica->hears_quorum &&
         !replica->data.disk_stalled) {
       return {Wait::kDisk, replica->id};
@@ -259,6 +274,7 @@ ShardRecovery::Verdict ShardRecovery::JudgeReplica(const ClusterNode& primary, I
   const bool gives_way = (norn_rules && ShowsUnfit(primary)) ||
                          context_.view->claims().IsOutdated(primary, Position());
   TrackSince((failed || gives_way) && quorum_since_, vacant_since_, now);
+  NoteCutOff(primary, now);
   if ((!failed && !gives_way) || !Position().has_data) {
     yields_since_.reset();
     reports_.clear();
@@ -273,6 +289,7 @@ ShardRecovery::Verdict ShardRecovery::JudgeReplica(const ClusterNode& primary, I
   if (!caught_up_ && !gives_way && context_.data.link_up && synced_since_ &&
       TimeSince(synced_since_, now) < Listening())
     return {Wait::kSilentMember, primary.id};
+  if (cut_off_ && now < cut_off_->waits_until && !InSet()) return {Wait::kSilentMember, primary.id};
   // A member of the in-sync set has every acknowledged write, however long ago it heard its primary.
   if (InSet() || WasFreshAt(norn_rules && failed ? primary.failed_at : now, now))
     return caught_up_ ? Verdict() : Compare(now);
@@ -306,6 +323,28 @@ bool ShardRecovery::AwaitsPrimary(const ClusterNode& primary, Instant now) const
   const bool is_current = reaches_all && context_.data.keeps_log;
   return keeps_files &&
          !(is_current && TimeSince(vacant_since_, now) > context_.options.election.old_data_wait());
+}
+
+// Y7
+void ShardRecovery::NoteCutOff(const ClusterNode& primary, Instant now) {
+  const Duration timeout = context_.options.election.node_timeout;
+  const Instant heard_at = now - context_.detector->SilenceOf(primary.id, now);
+  const bool is_back = heard_at > primary.failed_at;
+  // Once it has loaded its files, the voters compare the positions (V4 of voter.h).
+  if (is_back && !primary.data.loading) return cut_off_.reset();
+  if (is_back && cut_off_ && !primary.data.disk_stalled) cut_off_->waits_until = heard_at + timeout;
+  if (!context_.data.link_up) {
+    // A later end is that of the partition, which may reset the link without the rest of the stream.
+    if (cut_off_ && now - cut_off_->silent_since <= kLinkCloseMax) cut_off_.reset();
+    return;
+  }
+  // Silence leads to no verdict that early: the voters' connections were refused.
+  const bool is_gone =
+      primary.health == Health::kFailed && !is_back && primary.failed_at - heard_at < timeout / 2;
+  if (!cut_off_ && is_gone && primary.data.keeps_log)
+    cut_off_ = {.waits_until = heard_at + timeout};
+  if (cut_off_)
+    cut_off_->silent_since = now - std::min(now - primary.failed_at, context_.data.data_age);
 }
 
 // Tells whether cluster-replica-validity-factor allowed the data's age at that time.
@@ -563,7 +602,8 @@ DataState ShardRecovery::State() const {
       .keeps_files = data.keeps_files,
       .disk_stalled = data.disk_stalled_for >=
                       (data.loading ? context_.options.election.old_data_wait() : kStallReported),
-      .won_term = is_primary && won > position.reign ? won : 0};
+      .won_term = is_primary && won > position.reign ? won : 0,
+      .keeps_log = data.keeps_log};
 }
 
 void ShardRecovery::NoteStored() {

@@ -14,6 +14,8 @@
 //   Y4  Data ages only while its primary could take writes, which ends when the voters last heard it.
 //   Y5  A primary whose disk has taken no write for two node timeouts gives way, while a member that has its writes could be elected.
 //   Y6  A term is unclean if its primary was forced, had not caught up since its start, or stood by Y4.
+//   Y7  The sockets of a killed primary close behind its last write. A replica whose link stays open is cut off, and may lack writes
+//       that no voter has heard of. If the primary has a log, that replica treats it as silent: it waits a node timeout for its return.
 //
 // CLUSTER FAILOVER FORCE ends every wait. The candidate keeps these rules itself, so they hold with any voters.
 //
@@ -117,9 +119,15 @@ class ShardRecovery {
     Instant heard_at = {};
     bool keeps_files = false;
   };
+  // Y7
+  struct CutOff {
+    Instant waits_until = {};
+    Instant silent_since = {};  // the verdict, or a later byte of the link
+  };
 
   void NoteStored();
   void NoteCaughtUp(Instant now);
+  void NoteCutOff(const ClusterNode& primary, Instant now);
   Verdict JudgePrimary(Instant now);
   Verdict JudgeDisk(Instant now);
   Verdict JudgeReplica(const ClusterNode& primary, Instant now);
@@ -157,6 +165,7 @@ class ShardRecovery {
   std::optional<History> stalled_at_;  // Y5
   NodeId reported_primary_;
   std::map<NodeId, Report> reports_;  // about it, by sender
+  std::optional<CutOff> cut_off_;
 };
 
 }  // namespace norn::cluster

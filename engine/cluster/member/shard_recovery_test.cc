@@ -62,6 +62,74 @@ TEST_F(RecoveryRules, AReplicaThatLacksWritesGivesItsPrimaryANodeTimeout) {
   EXPECT_TRUE(Leads(4, 1000));
 }
 
+// The fixture's replication link stays open until a test closes it.
+class KilledPrimaryWithLog : public RecoveryRules {
+ protected:
+  KilledPrimaryWithLog() {
+    for (int node = 1; node <= 6; ++node) {
+      MemberOptions& options = room_.PlaceOf(node).options;
+      options.topology.node_timeout = options.election.node_timeout = Duration::Seconds(5);
+      room_.Of(node).SetOptions(options, room_.now());
+    }
+    Data(1).keeps_log = true;
+    room_.Run(10'000);
+    room_.Stop(1);
+  }
+  void RunWithSilentLink(int64_t ms) {
+    for (; ms > 0; ms -= 100) {
+      room_.Run(100);
+      Data(4).data_age = Data(4).data_age + Duration::Millis(100);
+    }
+  }
+};
+
+TEST_F(KilledPrimaryWithLog, IsReplacedAtOnceWhenItsStreamHasEnded) {
+  Data(4).link_up = false;
+  EXPECT_TRUE(Leads(4, 800));
+}
+
+TEST_F(KilledPrimaryWithLog, GetsANodeTimeoutFromAReplicaWhoseLinkStaysOpen) {
+  RunWithSilentLink(4000);
+  EXPECT_EQ(WaitOf(4), "silent-member");
+  EXPECT_TRUE(Leads(4, 1500));
+}
+
+TEST_F(KilledPrimaryWithLog, IsReplacedAsSoonAsALaggingReplicaHasReadItsStream) {
+  EXPECT_FALSE(Leads(4, 1000));
+  Data(4).link_up = false;
+  EXPECT_TRUE(Leads(4, 300));
+}
+
+TEST_F(KilledPrimaryWithLog, KeepsItsWritesIfItReturnsAfterASilentLinkWasReset) {
+  RunWithSilentLink(1500);
+  Data(4).link_up = false;
+  StartAt(1, 200, /*loading=*/true);
+  EXPECT_FALSE(Leads(4, 30'000));
+  Data(1).loading = false;
+  EXPECT_TRUE(Leads(1, 3000));
+}
+
+TEST_F(KilledPrimaryWithLog, IsNoLongerMarkedAsFailedOnceItIsBackWithMoreData) {
+  RunWithSilentLink(1000);
+  StartAt(1, 200);
+  room_.Run(800);
+  for (int node = 2; node <= 6; ++node)
+    EXPECT_EQ(room_.Of(node).view().Find(room_.Of(1).view().self().id)->health, Health::kUp)
+        << node;
+}
+
+TEST_F(RecoveryRules, ARestartedReplicaHasNotCaughtUpBeforeTheOffsetOfItsHandshake) {
+  room_.Stop(4);
+  StartAt(4, 100);
+  Data(4).data_age = {};
+  Data(4).synced_since = Data(4).link_up = true;
+  Data(4).resume_target = 114;
+  room_.Run(3000);
+  room_.Stop(1);
+  ASSERT_TRUE(Leads(4, 3000));
+  EXPECT_TRUE(IsUnclean(4));
+}
+
 TEST_F(RecoveryRules, APrimaryWaitsForAReplicaThatLoadsAndThenYields) {
   StopShard();
   StartAt(4, 100, /*loading=*/true);

@@ -36,6 +36,7 @@ struct DataState {
   bool disk_stalled = false;  // it takes no writes, or the load makes no progress
   uint64_t won_term = 0;      // of a primary whose data is of an earlier term; otherwise 0
   bool link_broken = false;   // a replica that does not replicate (member/link_watch.h)
+  bool keeps_log = false;
 
   bool operator==(const DataState&) const = default;
 };

@@ -20,6 +20,7 @@ constexpr size_t kWordBits = 64;
 constexpr int64_t kUndoTimeouts = 2;
 // Norn replicas need a second to replace it, if they can at all.
 constexpr Duration kNornUndoMax = Duration::Seconds(5);
+constexpr Duration kFailedPingInterval = Duration::Millis(250);
 // Steps come every 100 ms; a gap well above that is a pause of this node.
 constexpr Duration kPauseMin = Duration::Millis(400);
 // The spread of suspicions of nodes that died together is one interval.
@@ -371,7 +372,10 @@ void FailureDetector::DeclareIfAgreed(const ClusterNode& node, Instant now,
 
 bool FailureDetector::CouldBeReplaced(const ClusterNode& node) const {
   for (const ClusterNode* replica : view_.ReplicasOf(node.id)) {
-    if (replica->health == Health::kUp && !replica->told.no_failover) return true;
+    // No voter elects a replica that has less than its restarted primary (V4 of voter.h).
+    const bool is_behind =
+        node.data.never_led && !node.data.loading && node.history > replica->history;
+    if (replica->health == Health::kUp && !replica->told.no_failover && !is_behind) return true;
   }
   return false;
 }
@@ -466,6 +470,9 @@ Instant FailureDetector::PingDueAt(const Facts& facts) const {
   if (facts.node->told.norn_level == 0 || view_.self().told.norn_level == 0) {
     return *facts.pong_at + interval;
   }
+  // Only an answer undoes a verdict, and the whole cluster may be down until then.
+  if (facts.node->health == Health::kFailed && view_.voters().electorate().norn_rules)
+    return *facts.pong_at + std::min(interval, kFailedPingInterval);
   const Instant heard = std::max(*facts.pong_at, facts.heard_at.value_or(*facts.pong_at));
   return std::min(heard + interval,
                   std::max(*facts.pong_at + timeout() / 2, *facts.pong_at + interval));

@@ -83,6 +83,7 @@ struct ModelProcess {
   std::optional<size_t> primary;
   ModelLink link;
   bool synced = false;
+  StreamOffset resume_target = 0;
   std::optional<Instant> current_at;  // for DataFacts::data_age
 
   std::map<size_t, ModelFeed> feeds;  // by replica

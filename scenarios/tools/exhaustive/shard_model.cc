@@ -371,7 +371,8 @@ cluster::DataFacts ShardModel::DataOf(size_t node) {
                            .keeps_files = config_.keeps_files(),
                            .keeps_log = config_.keeps_log(),
                            .disk_stalled_for = now() - self.log_hangs_since.value_or(now()),
-                           .replica_gaps = self.replica_gaps};
+                           .replica_gaps = self.replica_gaps,
+                           .resume_target = self.resume_target};
   if (self.primary || !self.current_at)
     facts.data_age = self.current_at ? now() - *self.current_at : cluster::kUnknownDataAge;
   if (config_.sync) {
@@ -446,6 +447,7 @@ void ShardModel::Follow(size_t node, const action::Follow& follow) {
   self.primary = NodeAt(follow.ip);
   self.link = {};
   self.synced = false;
+  self.resume_target = 0;
   CountProtocolStep(node, "@ follows n" + std::to_string(*self.primary));
 }
 
@@ -518,6 +520,7 @@ void ShardModel::RequestSync(size_t node, size_t source) {
     return;
   }
   self.stream.SetTerms(giver.stream.terms());
+  self.resume_target = giver.stream.offset();
   if (self.stream.AdoptContinue(giver.stream.lineage().id())) DropFeeds(node);
   CountProtocolStep(node, "@ resumes");
   BeginStream(node, source);
@@ -540,6 +543,7 @@ void ShardModel::LoadFullSync(size_t node, size_t source) {
   self.data = image.data;
   self.stream.AdoptFullCopy(image.point.id, image.point.offset, image.point.db);
   self.stream.SetTerms(*terms);
+  self.resume_target = 0;
   self.saved_at = config_.keeps_files() ? now() + kRewriteTime : Instant::Never();
   CountProtocolStep(node, "@ loaded a full sync");
   BeginStream(node, source);
@@ -548,7 +552,8 @@ void ShardModel::LoadFullSync(size_t node, size_t source) {
 void ShardModel::BeginStream(size_t node, size_t source) {
   ModelProcess& self = process(node);
   self.link.up = self.synced = true;
-  self.link.catch_up_to = process(source).reported;
+  self.link.catch_up_to =
+      std::max(process(source).reported, tree_.Prefix(process(source).data, self.resume_target));
   self.recovering &= self.data < self.link.catch_up_to;
   self.current_at = now();
   self.safe_offset = -1;

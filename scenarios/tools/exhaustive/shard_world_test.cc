@@ -120,6 +120,17 @@ TEST(ShardWorld, ARestartedReplicaDoesNotReplaceThePrimaryThatItHasJustResumedFr
             "serves");
 }
 
+TEST(ShardWorld, ARestartedPrimaryYieldsToAMemberThatHasNotStoredItsSet) {
+  ShardConfig config = kSyncEverySec;
+  config.seed = 107;
+  EXPECT_EQ(OutcomeOf(config, "kill1+3000 start1+300 stall1+300 kill1+0 stall0+100 stop0+100"),
+            "serves");
+}
+
+TEST(ShardWorld, AReportFromBeforeTheResumeDoesNotEndARecovery) {
+  EXPECT_EQ(OutcomeOf({.seed = 107}, "pause0+0 reboot1+3000 pause0+0"), "serves");
+}
+
 struct PlantedSequence {
   std::string_view plant;
   const ShardConfig& config;
