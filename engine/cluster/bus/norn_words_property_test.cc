@@ -192,9 +192,9 @@ RC_GTEST_PROP(NornWordsProperty, DataStatesReadBack, ()) {
                        .won_term = Any<bool>() ? Any<uint64_t>() : 0,
                        .link_broken = Any<bool>(),
                        .keeps_log = Any<bool>()};
-  const NornNews beat = LightBeat{.data = data};
+  const NornNews beat = LightBeat{.history = {}, .data = data};
   RC_ASSERT(DecodeNornNews(EncodeNornNews(beat)) == beat);
-  const HeartbeatFacts facts{.data = data};
+  const HeartbeatFacts facts{.history = {}, .released = {}, .data = data};
   RC_ASSERT(DecodeHeartbeatFacts(EncodeHeartbeatFacts(facts)) == facts);
 }
 

@@ -124,6 +124,24 @@ TEST(Restart, AReplicaThatIsBehindDoesNotReplaceAPrimaryThatIsBack) {
   ASSERT_TRUE(room.RunUntil(2000, failed));
   room.StartAgain(1);
   room.Run(200);
+  EXPECT_FALSE(failed());
+  room.PlaceOf(4).sync_held = false;
+  room.Run(5000);
+  EXPECT_TRUE(room.CanWrite(1));
+}
+
+TEST(Restart, AReplicaThatIsBehindDoesNotReplaceAPrimaryThatAnswersAndIsStillMarkedAsFailed) {
+  MemberRoom room(6);
+  room.Form(3);
+  room.PlaceOf(1).data.offset = 500;
+  room.PlaceOf(4).data.offset = 400;
+  room.Run(3000);
+  room.PlaceOf(4).sync_held = true;  // its ballot does not leave yet
+  room.PlaceOf(1).cut = true;
+  const auto failed = [&] { return room.Of(2).view().Find(Node(1))->health == Health::kFailed; };
+  ASSERT_TRUE(room.RunUntil(3000, failed));
+  room.PlaceOf(1).cut = false;
+  room.Run(500);
   ASSERT_TRUE(failed());
   room.PlaceOf(4).sync_held = false;
   room.Run(5000);
