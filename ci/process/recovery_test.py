@@ -7,6 +7,7 @@ import re
 import shutil
 import signal
 import subprocess
+import tempfile
 import time
 import unittest
 
@@ -42,6 +43,15 @@ class SilentPartition(unittest.TestCase):
         results = re.findall(r"outage_s=([\d.]+) lost=(\d+)", output)
         self.assertEqual([lost for _, lost in results], ["0"] * 6)
         self.assertLess(max(float(outage) for outage, _ in results), 7)
+
+
+class DoubleFailure(unittest.TestCase):
+    def test_a_successor_restarts_with_all_that_its_predecessor_had_saved(self):
+        with tempfile.NamedTemporaryFile("r") as log:
+            subprocess.run([NORN_SIM, "run", "scenarios/regress/successor_crashes_before_its_save_point.script.toml", "--log", log.name],
+                           cwd=ROOT, check=True, capture_output=True, timeout=120)
+            promoted_at, restarted_at = map(int, re.findall(r"node5 Term \d+ of shard \w+ begins at offset (\d+)", log.read()))
+        self.assertGreaterEqual(restarted_at, promoted_at)
 
 
 class Recovery(ClusterCase):

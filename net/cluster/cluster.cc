@@ -152,7 +152,13 @@ void Cluster::WireReplication() {
     ++replica_gaps_;
     StepSoon();
   };
-  replication_.SetStreamListeners({.on_promoted = [this] { terms_.Update(); }, .on_gap = on_gap});
+  const auto on_promoted = [this] {
+    terms_.Update();
+    // After a crash this node leads with its files, which must not be older than its predecessor's.
+    if (member_ != nullptr && member_->view().HoldsKeys(member_->view().self()))
+      node_.replication_host().persistence().RequestSave();
+  };
+  replication_.SetStreamListeners({.on_promoted = on_promoted, .on_gap = on_gap});
 }
 
 absl::Status Cluster::JoinBus() {

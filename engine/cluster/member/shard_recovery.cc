@@ -186,7 +186,10 @@ ShardRecovery::Wait ShardRecovery::WaitFor(const ClusterNode& member, Instant no
   const bool is_empty = !Position().has_data;
   if (!Answers(member, now)) {
     if (member.id == context_.self().primary) return Wait::kNone;  // Y3 has decided
-    const bool is_missed = !InSet() && (is_empty || HasReported(member)) &&
+    // This node has replaced that primary, and has crashed before its first snapshot since.
+    const bool is_predecessor =
+        member.is_primary() && !context_.data.keeps_log && context_.self().data.won_term != 0;
+    const bool is_missed = !InSet() && (is_empty || HasReported(member) || is_predecessor) &&
                            context_.detector->SilenceOf(member.id, now) <= patience;
     return is_missed || TimeSince(quorum_since_, now) < Listening() ? Wait::kSilentMember
                                                                     : Wait::kNone;

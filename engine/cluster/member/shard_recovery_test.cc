@@ -141,6 +141,18 @@ TEST_F(RecoveryRules, APrimaryWaitsForAReplicaThatLoadsAndThenYields) {
   EXPECT_TRUE(IsUnclean(4));
 }
 
+TEST_F(RecoveryRules, ASuccessorWhoseSnapshotPredatesItsTermWaitsForItsPredecessor) {
+  Data(4).files_are_current = false;
+  room_.Stop(1);
+  ASSERT_TRUE(Leads(4, 800));
+  room_.Stop(4);
+  StartAt(4, 50);
+  Data(4).position = {.shard = Shard(1), .offset = 50};
+  EXPECT_FALSE(Leads(4, 8000));
+  EXPECT_EQ(WaitOf(4), "silent-member");
+  EXPECT_TRUE(Leads(4, 4000));
+}
+
 TEST_F(RecoveryRules, ALoadWithoutProgressIsNotAwaited) {
   StopShard();
   StartAt(4, 100, /*loading=*/true);

@@ -257,7 +257,7 @@ void SnapshotSaver::BeginIfRequested() {
   const Instant now = context_.Now();
   if (now < next_save_retry_ || (urgent_save_ <= committed_save_ && now < next_soon_save_)) return;
   context_.logger().Notice(
-      "This node has received data, or its shard has lost a member. Saving...");
+      "This node has received data or was promoted, or its shard has lost a member. Saving...");
   saving_on_request_ = true;
   Begin();
 }
