@@ -39,6 +39,25 @@ def fall_behind(primary, replica):
             assert wire.run("SET", f"big:{number}", b"x" * (1 << 20)) == "OK"
 
 
+class FullSync(ReplicationCase):
+    def test_a_full_sync_that_cancels_the_final_save_does_not_cancel_the_stop(self):
+        old_keys = 1_000_000
+        primary, replica = self.serve(), self.start({"save": "3600 1"})
+        primary.ask("SET", "new", "1")
+        replica.ask("DEBUG", "POPULATE", old_keys)
+        primary.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(primary.process.send_signal, signal.SIGCONT)
+        replica.ask("REPLICAOF", "127.0.0.1", primary.port)
+        replica.process.send_signal(signal.SIGTERM)
+        wait_for(lambda: "Saving the final" in replica.log(), "the final save begins")
+        primary.process.send_signal(signal.SIGCONT)
+        self.assertEqual(replica.wait_exit(), 0)
+        # On a busy machine the save may end first.
+        keys = 1 if "Cancelling the save" in replica.log() else old_keys
+        again = self.start({"save": ""})
+        wait_for(lambda: again.ask("DBSIZE") == keys, "the snapshot has the last data")
+
+
 class Replicas(ReplicationCase):
     def end(self, server, how=signal.SIGTERM):
         """Asks for it by a signal, or by a command whose connection it returns."""

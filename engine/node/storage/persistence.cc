@@ -388,7 +388,14 @@ absl::Status Persistence::BeforeExit(const ShutdownRequest& request) {
     CancelWriting();  // and nothing can begin before Save does
   }
   context_.logger().Notice("Saving the final RDB snapshot before exiting.");
-  status.Update(Save());
+  const absl::Status saved = Save();
+  if (absl::IsCancelled(saved) && swapping_) {
+    // A full sync replaces the data, so the new data is what must be saved.
+    const Instant until = context_.Now() + Duration::Seconds(10);
+    while (swapping_ && !data_dropped_ && context_.Now() < until) context_.ParkBriefly();
+    if (!swapping_ || data_dropped_) return BeforeExit(request);
+  }
+  status.Update(saved);
   return status;
 }
 
