@@ -410,14 +410,19 @@ class RetentionRun {
     RemoveAll(expired);
   }
 
-  // Without its notes, an earlier history whose clock was ahead would seem to be the latest.
+  // Without its notes, an earlier history whose clock was ahead would seem to be the latest. That also holds if the clock was
+  // still ahead during this history, which then links the earlier one to those that follow.
   bool OrdersWrongClock(const ArchivedHistory& history) const {
     const Owner* const owner = owners_->Of(history.name.id);
     const auto end = owner == forgotten_ ? owner->histories.begin()
                                          : std::ranges::find(owner->histories, &history);
+    int64_t end_ms = history.end_unix_ms();
+    for (const ArchivedHistory* later : Histories(end, owner->histories.end())) {
+      if (later->Value(Note::Kind::kShard) == history.Value(Note::Kind::kShard))
+        end_ms = std::min(end_ms, later->end_unix_ms());
+    }
     return std::any_of(owner->histories.begin(), end, [&](const ArchivedHistory* earlier) {
-      return !earlier->runs.empty() &&
-             earlier->end_unix_ms() > history.end_unix_ms() + kClockAllowanceMs &&
+      return !earlier->runs.empty() && earlier->end_unix_ms() > end_ms + kClockAllowanceMs &&
              !owners_->Successors(earlier->name.id).empty() &&
              earlier->Value(Note::Kind::kShard) == history.Value(Note::Kind::kShard);
     });
