@@ -84,6 +84,7 @@ class MissedWrites(ReplicationCase):
     def stopped(self, replica):
         """INFO of a replica whose link waits for an order."""
         wait_for(lambda: "master_link_error" in replica.info("replication"), "the link says why it is down")
+        wait_for(lambda: replica.info("replication")["master_link_status"] == "down", "the link closes, a moment after its error")
         info = replica.info("replication")
         self.assertEqual((info["master_link_status"], info["slave_priority"]), ("down", "0"))
         return info
