@@ -29,9 +29,19 @@ def is_error(reply, code):
     return str(reply).startswith(code)
 
 
+def simulated_log(scenario, seed):
+    with tempfile.NamedTemporaryFile("r") as log:
+        subprocess.run([NORN_SIM, "run", scenario, "--seed", str(seed), "--log", log.name], cwd=ROOT, check=True, capture_output=True, timeout=120)
+        return log.read()
+
+
 class SilentPartition(unittest.TestCase):
     def test_a_replica_with_an_overdue_acknowledgement_waits_for_its_killed_primary(self):
-        self.expect_short_outage_without_loss("scenarios/regress/silent_replica.script.toml")
+        scenario = "scenarios/regress/silent_replica.script.toml"
+        self.expect_short_outage_without_loss(scenario)
+        for seed in range(1, 5):
+            with self.subTest(seed):
+                self.assertEqual(re.findall("Failover election won|Confirmed as primary", simulated_log(scenario, seed)), ["Confirmed as primary"])
 
     def test_a_replica_whose_link_stays_open_waits_for_its_killed_primary(self):
         self.expect_short_outage_without_loss("scenarios/regress/replica_cut_off_before_the_kill.script.toml")
@@ -47,10 +57,8 @@ class SilentPartition(unittest.TestCase):
 
 class DoubleFailure(unittest.TestCase):
     def test_a_successor_restarts_with_all_that_its_predecessor_had_saved(self):
-        with tempfile.NamedTemporaryFile("r") as log:
-            subprocess.run([NORN_SIM, "run", "scenarios/regress/successor_crashes_before_its_save_point.script.toml", "--log", log.name],
-                           cwd=ROOT, check=True, capture_output=True, timeout=120)
-            promoted_at, restarted_at = map(int, re.findall(r"node5 Term \d+ of shard \w+ begins at offset (\d+)", log.read()))
+        log = simulated_log("scenarios/regress/successor_crashes_before_its_save_point.script.toml", 1)
+        promoted_at, restarted_at = map(int, re.findall(r"node5 Term \d+ of shard \w+ begins at offset (\d+)", log))
         self.assertGreaterEqual(restarted_at, promoted_at)
 
 

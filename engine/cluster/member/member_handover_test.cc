@@ -112,13 +112,17 @@ TEST(Restart, AReplicaThatMayNotTakeOverDoesNotHideOneThatMay) {
   EXPECT_TRUE(room.RunUntil(5000, [&] { return room.CanWrite(7); }));
 }
 
-TEST(Restart, AReplicaThatIsBehindDoesNotReplaceAPrimaryThatIsBack) {
-  MemberRoom room(6);
+void FormWithSlowReplicaBehind(MemberRoom& room) {
   room.Form(3);
   room.PlaceOf(1).data.offset = 500;
   room.PlaceOf(4).data.offset = 400;
   room.Run(3000);
   room.PlaceOf(4).sync_held = true;  // its ballot does not leave yet
+}
+
+TEST(Restart, AReplicaThatIsBehindDoesNotReplaceAPrimaryThatIsBack) {
+  MemberRoom room(6);
+  FormWithSlowReplicaBehind(room);
   room.Stop(1);
   const auto failed = [&] { return room.Of(2).view().Find(Node(1))->health == Health::kFailed; };
   ASSERT_TRUE(room.RunUntil(2000, failed));
@@ -132,11 +136,7 @@ TEST(Restart, AReplicaThatIsBehindDoesNotReplaceAPrimaryThatIsBack) {
 
 TEST(Restart, AReplicaThatIsBehindDoesNotReplaceAPrimaryThatAnswersAndIsStillMarkedAsFailed) {
   MemberRoom room(6);
-  room.Form(3);
-  room.PlaceOf(1).data.offset = 500;
-  room.PlaceOf(4).data.offset = 400;
-  room.Run(3000);
-  room.PlaceOf(4).sync_held = true;  // its ballot does not leave yet
+  FormWithSlowReplicaBehind(room);
   room.PlaceOf(1).cut = true;
   const auto failed = [&] { return room.Of(2).view().Find(Node(1))->health == Health::kFailed; };
   ASSERT_TRUE(room.RunUntil(3000, failed));
