@@ -279,6 +279,8 @@ cluster::DataFacts Cluster::Data() {
   const bool turns = actions_.ChangesPrimary();
   bool rebuilds = node_.state(0).indexes->Rebuilding();
   if (NORN_PLANTED("search-early-failover")) rebuilds = false;
+  const bool exit_waits = member_ != nullptr && member_->view().self().is_primary() &&
+                          member_->stop().phase() == cluster::StopPhase::kEnding;
   return {
       .has_data = !node_.replication_host().data_dropped(),
       .offset = data.offset,
@@ -292,7 +294,7 @@ cluster::DataFacts Cluster::Data() {
       .position = cluster::ShardRecovery::PositionOf(replication_.stream().terms(), data.offset),
       .keeps_files = persistence.has_files(),
       .keeps_log = options().appendonly,
-      .disk_stalled_for = disk_watch_.StallOfWrites(persistence, options(), Now()),
+      .disk_stalled_for = disk_watch_.StallOfWrites(persistence, options(), exit_waits, Now()),
       .replica_gaps = replica_gaps_ + terms_.replica_lags() + persistence.saves_cut(),
       .resume_target = replication_.link().resume_target()};
 }

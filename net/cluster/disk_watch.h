@@ -18,13 +18,15 @@ class DiskWatch {
         std::exchange(loaded_bytes_, persistence.loaded_bytes()) == persistence.loaded_bytes(),
         now);
   }
-  Duration StallOfWrites(Persistence& persistence, const config::Options& options, Instant now) {
+  // `exit_waits`: this primary holds writes until its final sync and snapshot are done, whether they make progress or not.
+  Duration StallOfWrites(Persistence& persistence, const config::Options& options, bool exit_waits,
+                         Instant now) {
     const persist::AofLog& log = persistence.log();
     const bool hangs = !log.Answerable(awaited_);
     if (!hangs) awaited_ = log.appended();
     const bool save_fails =
         persistence.disk_broken() && options.stop_writes_on_bgsave_error && !options.save.empty();
-    return Stall(hangs || persistence.log_broken() || save_fails, now);
+    return Stall(hangs || persistence.log_broken() || save_fails || exit_waits, now);
   }
 
  private:

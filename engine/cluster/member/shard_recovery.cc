@@ -247,7 +247,8 @@ ShardRecovery::Verdict ShardRecovery::JudgeDisk(Instant now) {
   const Topology& view = *context_.view;
   stalled_at_ = view.self().data.disk_stalled ? std::optional(stalled_at_.value_or(Position()))
                                               : std::nullopt;
-  const Duration patience = std::max(context_.options.election.node_timeout * 2, kDiskPatienceMin);
+  // Valkey: such a disk blocks the main thread, so the primary is silent, and is replaced as soon.
+  const Duration patience = std::max(context_.options.election.node_timeout, kDiskPatienceMin);
   if (!stalled_at_ || context_.data.disk_stalled_for < patience || forced_ ||
       context_.election->paused())
     return {};

@@ -33,6 +33,13 @@ class RecoveryRules : public ::testing::Test {
     room_.StartAgain(node);
     room_.Tell(node, input::Step{.data = Data(node), .now = room_.now(), .wall = room_.wall()});
   }
+  void SetNodeTimeout(Duration timeout) {
+    for (int node = 1; node <= 6; ++node) {
+      MemberOptions& options = room_.PlaceOf(node).options;
+      options.topology.node_timeout = options.election.node_timeout = timeout;
+      room_.Of(node).SetOptions(options, room_.now());
+    }
+  }
   void StopShard() {
     for (const int node : {1, 4}) room_.Stop(node);
   }
@@ -66,11 +73,7 @@ TEST_F(RecoveryRules, AReplicaThatLacksWritesGivesItsPrimaryANodeTimeout) {
 class KilledPrimaryWithLog : public RecoveryRules {
  protected:
   KilledPrimaryWithLog() {
-    for (int node = 1; node <= 6; ++node) {
-      MemberOptions& options = room_.PlaceOf(node).options;
-      options.topology.node_timeout = options.election.node_timeout = Duration::Seconds(5);
-      room_.Of(node).SetOptions(options, room_.now());
-    }
+    SetNodeTimeout(Duration::Seconds(5));
     Data(1).keeps_log = true;
     room_.Run(10'000);
     room_.Stop(1);
@@ -217,6 +220,14 @@ TEST_F(RecoveryRules, APrimaryWithAStalledDiskGivesWayOnlyToAHealthyMember) {
   EXPECT_TRUE(room_.CanWrite(1));
   Data(4).disk_stalled_for = {};
   EXPECT_TRUE(Leads(4, 3000));
+}
+
+TEST_F(RecoveryRules, AStalledDiskIsGivenOneNodeTimeout) {
+  SetNodeTimeout(Duration::Seconds(5));
+  Data(1).disk_stalled_for = Duration::Millis(4900);
+  EXPECT_FALSE(Leads(4, 5000));
+  Data(1).disk_stalled_for = Duration::Seconds(5);
+  EXPECT_TRUE(Leads(4, 5000));
 }
 
 TEST_F(RecoveryRules, FilesWithoutAHistoryHaveThePositionThatTheyTell) {
