@@ -195,6 +195,7 @@ std::string Replication::TakeOver(const std::string& id) {
   if (id != stream_.lineage().id()) {
     return "-ERR PSYNC FAILOVER replid must match my replid.\r\n";
   }
+  if (finishing_) return "-ERR PSYNC FAILOVER refused: this replica is shutting down.\r\n";
   if (state().indexes->Rebuilding()) {
     state().log.Warning("Failover request refused: the search indexes are being rebuilt.");
     return "-ERR PSYNC FAILOVER refused: this replica is rebuilding its search indexes.\r\n";
@@ -211,6 +212,11 @@ std::string Replication::ReplicaOf(const std::string& host, int64_t port, std::s
   OnFiberAtZero(node_.env().executor(), [&] {
     if (host.empty() && node_.replication_host().data_dropped()) {
       reply = fmt::format("-{}", kDataDropped);
+      return;
+    }
+    // It would exit as the primary, with files that lack the last writes. Valkey: answers nothing during its final save.
+    if (host.empty() && finishing_ && !primary_host_.empty()) {
+      reply = "-ERR This replica is shutting down.";
       return;
     }
     if (keeper_ != nullptr) {
@@ -562,7 +568,7 @@ ReplicationView Replication::ViewHere() {
     const bool is_whole = link_.status().error.empty() && !node_.replication_host().data_dropped();
     view.info += fmt::format("slave_priority:{}\r\nslave_read_only:{}\r\nreplica_announced:{}\r\n",
                              // Who chooses the next primary by INFO must pass over this node.
-                             is_whole ? options.replica_priority : 0,
+                             is_whole && !finishing_ ? options.replica_priority : 0,
                              options.replica_read_only ? 1 : 0, options.replica_announced ? 1 : 0);
   }
   view.info += fmt::format("connected_slaves:{}\r\n", stream_.replicas().size());

@@ -164,6 +164,8 @@ void Failover(const ClusterCall& call) {
     call.reply.Simple(lossy ? "OK This node may lack acknowledged writes: those will be lost"
                             : "OK");
   };
+  if (call.member->stop().phase() == StopPhase::kEnding)
+    return call.reply.Error("ERR This node is shutting down");
   const bool waits = election.LacksData() || election.holds_back();
   if (waits && mode != ManualMode::kNormal) return start();
   if (mode == ManualMode::kTakeover && election.LacksQuorum(call.now)) return start();

@@ -101,7 +101,10 @@ void FailoverLog::Step(const SelfFacts& facts, Instant now) {
   obstacle_ = obstacle;
   logged_at_ = now;
   denials_ = 0;
-  context_.Note(Level::kWarning, fmt::format("Currently unable to failover: {}", NameOf(obstacle)));
+  const bool stops = context_.recovery.wait() == ShardRecovery::Wait::kShutdown;
+  context_.Note(Level::kWarning,
+                fmt::format("Currently unable to failover: {}",
+                            stops ? "This replica is shutting down." : NameOf(obstacle)));
 }
 
 void FailoverLog::OnDenial(const BallotDenial& denial, Instant now) {

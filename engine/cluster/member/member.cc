@@ -190,7 +190,7 @@ void Member::DescribeSelf(Instant now) {
 }
 
 void Member::StepRecovery(Instant now) {
-  context_.recovery.Step(now);
+  context_.recovery.Step(stop_.phase() == StopPhase::kEnding, now);
   if (context_.recovery.ForcesFailover(now)) {
     context_.Note(Log::Level::kWarning,
                   "No member of the in-sync set can prove that it has all writes. This node is the "

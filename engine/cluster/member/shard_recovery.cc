@@ -87,7 +87,7 @@ NodeFlags ShardRecovery::StoredFlags(const NodeLine& line) const {
                                     : line.flags & ~node_flag::kFailed);
 }
 
-void ShardRecovery::Step(Instant now) {
+void ShardRecovery::Step(bool ends, Instant now) {
   const ClusterNode& self = context_.self();
   const ClusterNode* const primary = context_.view->Find(self.primary);
   TrackSince(self.hears_quorum || context_.view->voters().IsDecisive(), quorum_since_, now);
@@ -110,6 +110,7 @@ void ShardRecovery::Step(Instant now) {
     verdict = recovering_primary_ ? JudgePrimary(now) : JudgeDisk(now);
   } else if (primary != nullptr) {
     verdict = JudgeReplica(*primary, now);
+    if (ends) verdict = {Wait::kShutdown, primary->id};  // Y8
   }
   Log(verdict, now);
   verdict_ = verdict;
@@ -403,8 +404,8 @@ bool ShardRecovery::IsFurthestOfLostSet(Instant now) const {
   const ClusterNode& self = context_.self();
   const Election& election = *context_.election;
   if (!context_.options.election.unclean_recovery || !election.known_set().live()) return false;
-  const bool is_vacant =
-      self.is_primary() ? election.unfit() : vacant_since_ && !context_.options.no_failover;
+  const bool may_stand = !context_.options.no_failover && wait() != Wait::kShutdown;
+  const bool is_vacant = self.is_primary() ? election.unfit() : vacant_since_ && may_stand;
   if (!is_vacant || !quorum_since_ || forced_ || self.data.eligible || self.data.loading)
     return false;
   const auto rank = [](const ClusterNode& node) {
@@ -427,19 +428,21 @@ bool ShardRecovery::ForcesFailover(Instant now) const {
 Obstacle ShardRecovery::obstacle() const {
   if (wait() == Wait::kNone) return Obstacle::kNone;
   if (wait() == Wait::kPrimary) return Obstacle::kRestarted;
+  if (wait() == Wait::kShutdown) return Obstacle::kForbidden;
   return wait() == Wait::kDataTooOld ? Obstacle::kDataTooOld : Obstacle::kOtherMember;
 }
 
 bool ShardRecovery::AnnouncesNoFailover() const {
   return !context_.self().is_primary() &&
-         (context_.data.loading || wait() == Wait::kPrimary || wait() == Wait::kDataTooOld);
+         (context_.data.loading || wait() == Wait::kPrimary || wait() == Wait::kDataTooOld ||
+          wait() == Wait::kShutdown);
 }
 
 std::string_view ShardRecovery::WaitName() const {
   constexpr auto kNames = std::to_array<std::string_view>(
       {"none", "own-load", "quorum", "silent-member", "loading-member", "member-ahead", "primary",
-       "data-too-old", "disk"});
-  static_assert(kNames.size() == static_cast<size_t>(Wait::kDisk) + 1);
+       "data-too-old", "disk", "shutdown"});
+  static_assert(kNames.size() == static_cast<size_t>(Wait::kShutdown) + 1);
   return kNames.at(static_cast<size_t>(wait()));
 }
 
@@ -454,7 +457,7 @@ void ShardRecovery::Log(const Verdict& verdict, Instant now) {
   const auto warn = [this](std::string line) {
     context_.Note(member_action::Log::Level::kWarning, std::move(line));
   };
-  if (!Position().has_data && verdict.wait != Wait::kNone) {
+  if (!Position().has_data && verdict.wait != Wait::kNone && verdict.wait != Wait::kShutdown) {
     return warn(fmt::format(
         "This primary started without its data and serves nothing: node {} {}.", id,
         verdict.wait == Wait::kMemberAhead
@@ -492,7 +495,8 @@ void ShardRecovery::Log(const Verdict& verdict, Instant now) {
           context_.data.disk_stalled_for.millis(), id));
     case Wait::kOwnLoad:
     case Wait::kQuorum:
-    case Wait::kDataTooOld:  // FailoverLog says it
+    case Wait::kDataTooOld:  // FailoverLog says these
+    case Wait::kShutdown:
       return;
   }
 }

@@ -7,15 +7,18 @@
 //   Y1  A recovering node stands when every member of its shard has reported a position, and none that is eligible is ahead. It yields
 //       for old_data_wait() at most, but without limit if it is empty.
 //   Y2  It waits for a member that loads, while the load makes progress. For a silent one it waits a second, or old_data_wait() if that
-//       member was last heard to be ahead or this node is empty. A member of the in-sync set has every acknowledged write, so it waits
-//       only that second.
+//       member was last heard to be ahead, if this node is empty, or if it has replaced that member and saved no snapshot since. A
+//       member of the in-sync set has every acknowledged write, so it waits only that second.
 //   Y3  Outside the set, a silent primary is awaited without limit: hosts return minutes apart after a power failure. The exceptions are
 //       cluster-replica-validity-factor 0, a primary without files, and a log that reaches all that the voters heard of the primary.
 //   Y4  Data ages only while its primary could take writes, which ends when the voters last heard it.
-//   Y5  A primary whose disk has taken no write for two node timeouts gives way, while a member that has its writes could be elected.
+//   Y5  A primary whose disk has taken no write for a node timeout gives way, while a member that has its writes could be elected.
+//       The final snapshot of a shutdown counts as such a time.
 //   Y6  A term is unclean if its primary was forced, had not caught up since its start, or stood by Y4.
 //   Y7  The sockets of a killed primary close behind its last write. A replica whose link stays open is cut off, and may lack writes
 //       that no voter has heard of. If the primary has a log, that replica treats it as silent: it waits a node timeout for its return.
+//   Y8  A replica that writes its final snapshot does not stand: it would exit as the primary, with files that lack the last writes. It
+//       stays eligible, so a restarted primary that has less data waits for its return.
 //
 // CLUSTER FAILOVER FORCE ends every wait. The candidate keeps these rules itself, so they hold with any voters.
 //
@@ -51,7 +54,8 @@ class ShardRecovery {
     kMemberAhead,
     kPrimary,
     kDataTooOld,
-    kDisk
+    kDisk,
+    kShutdown
   };
   // The term in which this node leads.
   struct Term {
@@ -91,8 +95,8 @@ class ShardRecovery {
 
   // Once, when the view and the election are made.
   void Start(const std::optional<NodesFile>& file, bool was_leading);
-  // Decides wait(), and holds a primary back. Call it just before each step of the election.
-  void Step(Instant now);
+  // Decides wait(), and holds a primary back. Call it just before each step of the election. `ends`: StopPhase::kEnding.
+  void Step(bool ends, Instant now);
   void OnForced();
   // Returns what a replica that does not stand needs for Y3 and Y4, if this node knows it.
   std::optional<LastReport> ReportFor(const ClusterNode& replica, Instant now) const;

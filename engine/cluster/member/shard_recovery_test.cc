@@ -230,6 +230,42 @@ TEST_F(RecoveryRules, AStalledDiskIsGivenOneNodeTimeout) {
   EXPECT_TRUE(Leads(4, 5000));
 }
 
+class ReplicaInItsFinalSave : public RecoveryRules {
+ protected:
+  ReplicaInItsFinalSave() {
+    EnterPhase(StopPhase::kEnding);
+    room_.Run(500);
+  }
+  void EnterPhase(StopPhase phase) {
+    room_.Tell(4, input::Stop{.phase = phase, .until = Instant::Past(), .now = room_.now()});
+  }
+};
+
+TEST_F(ReplicaInItsFinalSave, LeavesTheShardToThePrimaryThatReturns) {
+  room_.Stop(1);
+  EXPECT_FALSE(Leads(4, 20'000));
+  EXPECT_EQ(WaitOf(4), "shutdown");
+  StartAt(1, 100);
+  EXPECT_TRUE(Leads(1, 3000));
+}
+
+TEST_F(ReplicaInItsFinalSave, IsAwaitedByAPrimaryThatReturnsWithLessData) {
+  room_.Stop(1);
+  StartAt(1, 50);
+  EXPECT_FALSE(Leads(1, 3000));
+  room_.Stop(4);
+  EXPECT_FALSE(Leads(1, 3000));
+  StartAt(4, 100);
+  EXPECT_TRUE(Leads(4, 5000));
+}
+
+TEST_F(ReplicaInItsFinalSave, StandsOnceTheShutdownIsCalledOff) {
+  room_.Stop(1);
+  EXPECT_FALSE(Leads(4, 1000));
+  EnterPhase(StopPhase::kNone);
+  EXPECT_TRUE(Leads(4, 2000));
+}
+
 TEST_F(RecoveryRules, FilesWithoutAHistoryHaveThePositionThatTheyTell) {
   const NodesFile file = room_.Of(4).report().File();
   const auto position = [&file](const LoadedFiles& files) {

@@ -169,6 +169,8 @@ class OutageFinder {
         said.Text("aof_last_write_status") == "err") {
       Problem disk = problem("disk-stalled", "takes no writes, because its disk takes none",
                              "Free or repair the disk.");
+      if (said.Number("rdb_bgsave_in_progress") == 1)
+        disk.advice += " If the node is shutting down, wait for its final snapshot instead.";
       if (said.Text("rdb_last_bgsave_status") != "err" ||
           said.Text("aof_last_write_status") == "err")
         return disk;

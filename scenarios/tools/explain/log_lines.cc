@@ -88,6 +88,7 @@ constexpr Row kRows[] = {
     {"Currently unable to failover: This replica does not reach a majority", kNorn3, Kind::kCannotElect, Reason::kMinority},
     {"Currently unable to failover: cluster-replica-no-failover", kNorn3, Kind::kCannotElect, Reason::kForbidden},
     {"Currently unable to failover: Another member of the shard may have more data", kNorn6, Kind::kCannotElect, Reason::kAwaitsMember},
+    {"Currently unable to failover: This replica is shutting down", kNorn6, Kind::kCannotElect, Reason::kShutsDown},
     {"The dataset belongs to another shard: not eligible", kNorn, Kind::kCannotElect, Reason::kForeignData},
     {"Needed quorum: %. Number of votes received so far: %", "Redis 7.2, Valkey 7.2 and later", Kind::kCountsVotes},
     {"Failover election for epoch # cannot reach quorum", "Valkey after 9.1", Kind::kCannotElect, Reason::kHopeless},

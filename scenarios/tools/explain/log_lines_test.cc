@@ -39,6 +39,8 @@ const Sample kSamples[] = {
     // norn 0.6.
     {"Currently unable to failover: Another member of the shard may have more data.",
      Kind::kCannotElect, Reason::kAwaitsMember},
+    {"Currently unable to failover: This replica is shutting down.", Kind::kCannotElect,
+     Reason::kShutsDown},
     // Redis 6.2 and 7.0.
     {"*** NODE A possibly failing", Kind::kSuspects},
     {"Marking node A as failing (quorum reached).", Kind::kDeclaresFailed},

@@ -92,6 +92,8 @@ constexpr ReasonRow kReasons[] = {
      "The replica (norn) waits for its primary or another member that may have more data.",
      "Start the node that its log names in \"Waiting for node\", or let the wait run out.", "",
      true},
+    {Reason::kShutsDown, "shuts down", "The replica (norn) was writing its final snapshot.",
+     "Start it again, or the old primary.", "", true},
     {Reason::kHopeless, "hopeless",
      "So many voters denied the vote that a majority was out of reach.",
      "Nothing to do: the replica starts another election at once, with a new epoch.", ""},

@@ -34,6 +34,7 @@ enum class Reason : uint8_t {
   kForbidden,
   kForeignData,
   kAwaitsMember,
+  kShutsDown,
   kHopeless,
   kOvertaken,
   kSilent,

@@ -1,0 +1,68 @@
+"""A node that writes its final snapshot still answers, unlike Valkey. It must neither keep its shard down nor become its primary."""
+
+import contextlib
+import fcntl
+import os
+import signal
+import unittest
+
+from cluster import me
+from harness import HOST, wait_for
+from planned_stops_test import StopCase
+from replication import linked
+from wire import encode
+
+QUICK = {"cluster-node-timeout": "2000"}
+
+
+class FinalSave(StopCase):
+    @contextlib.contextmanager
+    def hanging_save(self, server, *args):
+        """Shuts the server down. A lease on its temporary file blocks the final snapshot until the end of the `with`."""
+        wait_for(lambda: server.info("persistence")["rdb_bgsave_in_progress"] == "0" and server.ask("SAVE") == "OK", "no save runs")
+        lease = os.open(f"{server.folder}/temp-{server.pid}.rdb", os.O_RDONLY | os.O_CREAT, 0o600)
+        try:
+            fcntl.fcntl(lease, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored, unlike SIGIO
+            fcntl.fcntl(lease, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+            with server.wire() as wire:
+                wire.send(encode(["SHUTDOWN", *args]))
+                wait_for(lambda: "Saving the final RDB snapshot" in server.log(), "the final save begins")
+                yield
+        finally:
+            os.close(lease)
+        self.assertEqual(server.wait_exit(), 0)
+
+    def test_a_primary_gives_way_to_its_replica(self):
+        primary, replica, _ = self.shard(QUICK, witness=True)
+        with self.hanging_save(primary, "NOW"):
+            wait_for(lambda: replica.ask("APPEND", "k", "") == 1, "the replica takes writes", 15)
+            wait_for(lambda: primary.info("cluster")["cluster_recovery_wait"] == "shutdown", "the old primary no longer stands")
+
+    def test_a_replica_does_not_replace_a_killed_primary(self):
+        primary, replica, _ = self.shard({**QUICK, "appendonly": "yes"}, witness=True)
+        wait_for(lambda: replica.info("persistence")["aof_rewrite_in_progress"] == "0", "the replica's log has the copy")
+        with self.hanging_save(replica):
+            self.assertEqual(primary.ask("SET", "late", "1"), "OK")
+            primary.kill()
+            wait_for(lambda: "unable to failover: This replica is shutting down" in replica.log(), "the replica says why it waits")
+            self.assertIn("shutting down", str(replica.ask("CLUSTER", "FAILOVER", "FORCE")))
+            self.assertFalse(me(replica).is_primary())
+        primary = self.again(primary, self.flags)
+        wait_for(lambda: primary.ask("APPEND", "late", "") == 1, "the primary serves alone, with all its writes")
+
+    def test_outside_a_cluster_a_replica_is_not_promoted(self):
+        os.mkdir(self.path("replica"))
+        primary = self.start()
+        replica = self.start({"replicaof": f"{HOST} {primary.port}", "save": "3600 1"}, folder=self.path("replica"))
+        wait_for(lambda: linked(replica), "the replica has synced")
+        self.assertEqual(replica.info("replication")["slave_priority"], "100")
+        with self.hanging_save(replica):
+            self.assertEqual(replica.info("replication")["slave_priority"], "0")
+            self.assertIn("shutting down", str(replica.ask("REPLICAOF", "NO", "ONE")))
+            self.assertEqual(primary.ask("FAILOVER"), "OK")
+            wait_for(lambda: "this replica is shutting down" in primary.log(), "the failover is refused")
+            wait_for(lambda: primary.ask("SET", "k", "1") == "OK", "the primary serves on")
+
+
+if __name__ == "__main__":
+    unittest.main()
