@@ -37,6 +37,8 @@ class FinalSave(StopCase):
         with self.hanging_save(primary, "NOW"):
             wait_for(lambda: replica.ask("APPEND", "k", "") == 1, "the replica takes writes", 15)
             wait_for(lambda: primary.info("cluster")["cluster_recovery_wait"] == "shutdown", "the old primary no longer stands")
+            self.assertEqual(replica.ask("SET", "late", "1"), "OK")
+            wait_for(lambda: primary.ask("DBSIZE") == 2, "it follows its successor, since the stop may yet be aborted")
 
     def test_a_replica_does_not_replace_a_killed_primary(self):
         primary, replica, _ = self.shard({**QUICK, "appendonly": "yes"}, witness=True)

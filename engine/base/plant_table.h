@@ -120,6 +120,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
      "a restarted member of the in-sync set leads without comparing its files"},
     {"nothing-aside", "a full sync erases the last copy of writes"},
     {"hung-disk-leads", "a primary whose disk hangs keeps its lease"},
+    {"final-save-leads", "a primary whose final snapshot hangs keeps its lease"},
     {"waiting-ages-data", "a time without a quorum counts as the age of a replica's data"},
     {"source-always-counts",
      "a source that went back in time has the target drop its clients' writes"},

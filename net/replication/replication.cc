@@ -637,8 +637,8 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
 
 void Replication::FinishFeeds() {
   finishing_ = true;
-  // Without replicas of its own, a replica acknowledges writes for as long as it can.
-  if (!stream_.replicas().empty()) link_.SetPaused(true);
+  // Without replicas of its own, a replica acknowledges writes for as long as it can. So does a primary that is demoted from here on.
+  if (!primary_host_.empty() && !stream_.replicas().empty()) link_.SetPaused(true);
   if (sync_.on() && primary_host_.empty()) {
     sync_.AwaitCommitted(Now() + kFarewell);
     node_.env().executor().Park(Now() + Duration::Millis(2));  // the held replies leave

@@ -111,6 +111,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"member-never-yields", "scenarios/regress/member-never-yields.script.toml", "best_recovers"},
     {"nothing-aside", "scenarios/regress/nothing-aside.script.toml", "last_copy_kept"},
     {"hung-disk-leads", "scenarios/regress/hung-disk-leads.script.toml", "shard_recovers"},
+    {"final-save-leads", "scenarios/regress/final-save-leads.script.toml", "shard_recovers"},
     {"waiting-ages-data", "scenarios/regress/waiting-ages-data.script.toml", "shard_recovers"},
     {"source-always-counts", "scenarios/regress/older-source-drops-writes.script.toml", "loss_model"},
     {"migrate-unheard", "scenarios/cluster/torn_moves.toml", "loss_model or one_order", 13},
