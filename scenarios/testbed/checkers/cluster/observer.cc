@@ -200,6 +200,11 @@ void Observer::See(const Sighting& sighting) {
   const cluster::ClusterNode& self = sighting.view->self();
   copies_.See(sighting.node, self.shard, self.is_primary(),
               self.is_primary() ? std::string_view() : self.primary.view());
+  // A replica that has just come from another shard cannot be elected here, and an election may end before the next poll.
+  if (polls_ && copies_.HasOthersData(sighting.node, self.shard)) {
+    data_.See(sighting.node, seen_.host(sighting.node).data(),
+              {.reign = self.history.reign, .able = false, .copies = true}, seen_.now_ns());
+  }
 }
 
 void Observer::SeePromotion(const Sighting& winner) {
