@@ -113,7 +113,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"archive-keeps-old-key", "objects that outlive the window keep a retired key"},
     {"archive-clock-sticks", "the archive's time does not follow a clock that steps back"},
     {"archive-time-late", "a restore to a time includes the rest of that time's segment"},
-    {"ended-log-leads", "a primary leads with a log that it had switched off"},
+    {"ended-log-leads", "a primary takes a log for complete that it had switched off"},
     {"files-of-won-term",
      "a restarted primary reports its last term with the offset of older files"},
     {"member-never-yields",

@@ -64,8 +64,7 @@ void NodeReplication::Attach(PrimaryStream& stream, std::function<void()> on_log
 absl::StatusOr<ResumePoint> NodeReplication::LoadedResumePoint() {
   const int64_t databases = states_[0]->options().databases;
   if (loaded_snapshot_) return ResumePointOfSnapshot(*loaded_snapshot_, databases);
-  if (log().loaded_end()) return ResumePointOfLog(*log().loaded_end(), databases);
-  return absl::FailedPreconditionError("the server has run without it since");
+  return ResumePointOfLog(log().loaded_end().value_or(persist::AofEnd()), databases);
 }
 
 void NodeReplication::RestoreHistory() {

@@ -79,7 +79,7 @@ absl::Status AofLog::Open(const AofLoadResult& loaded) {
   AofContent content = loaded.content;
   if (loaded.manifest.incrs.empty()) content.inherited = 0;
   encoder_.Continue(content);
-  if (!loaded.manifest.empty() && !loaded.manifest.ended) loaded_end_ = loaded.end;
+  if (!loaded.manifest.empty()) loaded_end_ = loaded.end;
   state_ = State::kOn;
   store_.RemoveTempIncr();
   CollectHistory();
