@@ -140,6 +140,21 @@ class Waiting(StopCase):
         for server in servers:
             self.terminate(server)
 
+    def test_a_restarted_replica_awaits_a_primary_that_has_switched_its_log_off(self):
+        primary, replica, _ = self.shard({"appendonly": "yes", "save": "", "cluster-node-timeout": "2000"}, witness=True)
+        wait_for(lambda: replica.info("persistence")["aof_rewrite_in_progress"] == "0", "the replica's log has the copy")
+        self.terminate(replica)
+        wait_for(lambda: primary.ask("SET", "late", "1") == "OK", "the primary takes writes alone")
+        self.assertEqual(primary.ask("CONFIG", "SET", "appendonly", "no"), "OK")
+        time.sleep(1.5)  # for a heartbeat to the witness
+        primary.kill()
+        replica = self.again(replica, self.flags)
+        wait_for(lambda: "Waiting for the last primary" in replica.log(), "the replica finds its primary failed")
+        time.sleep(2)
+        self.assertEqual(replica.info("cluster")["cluster_recovery_wait"], "primary")
+        primary = self.again(primary, self.flags)
+        wait_for(lambda: primary.ask("APPEND", "late", "") == 1, "the primary serves what its log has")
+
     def test_a_replica_that_is_known_to_be_dead_is_not_awaited(self):
         primary, replica, witness = self.shard({"cluster-node-timeout": "1000"}, witness=True)
         conf = pathlib.Path(primary.folder, "nodes.conf")

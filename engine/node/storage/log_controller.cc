@@ -143,6 +143,7 @@ void LogController::Switch(bool on) {
     if (NORN_PLANTED("log-without-base")) return;
     BeginRewrite();
   } else {
+    left_log_ |= log_->state() == persist::AofLog::State::kOn;
     MarkEnded();
     log_->TurnOff();
     hooks_.set_journaling(false);

@@ -39,6 +39,8 @@ class LogController : private JournalListener {
   bool started() const { return log_ != nullptr; }
   bool logs_writes() const { return started() && log_->state() != persist::AofLog::State::kOff; }
   bool broken() const { return logs_writes() && !log_->ok(); }
+  // A log that this process wrote was switched off. A start with appendonly yes still loads it.
+  bool left_log() const { return left_log_; }
   // The log is being switched on or off.
   bool switching() const { return switching_; }
   // Also before the cut, from which on the log itself knows of the rewrite.
@@ -95,6 +97,7 @@ class LogController : private JournalListener {
   std::string log_dir_;   // `dir` as the log took it
   std::string seen_dir_;  // by OnConfig
   bool switching_ = false;
+  bool left_log_ = false;
   bool awaits_journal_ = false;  // Switch, before the first rewrite
   bool rewriting_ = false;
   bool cancel_rewrite_ = false;

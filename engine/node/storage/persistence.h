@@ -84,8 +84,11 @@ class Persistence {
   // ---- data whose other durable copy is about to be given up ----
   // What the next start loads.
   bool keeps_files() const { return options().appendonly || !options().save.empty(); }
-  // That, or it has loaded or saved some all the same.
-  bool has_files() const { return keeps_files() || found_data_ || saver_.has_saved(); }
+  // That, or it has loaded or written some all the same.
+  bool has_files() const {
+    return keeps_files() || found_data_ || saver_.has_saved() || aof_.logs_writes() ||
+           aof_.left_log();
+  }
   bool restarts_from_snapshot() const { return !options().appendonly && !options().save.empty(); }
   // Has a snapshot of all that has run so far saved, if restarts_from_snapshot(). A pause follows each such save, so that many
   // requests share few saves. A save that fails is retried. Never parks.

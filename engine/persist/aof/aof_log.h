@@ -137,7 +137,7 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   // `source` is called before a write round and at the cut of a rewrite while needs_position(), and may call NotePosition. It
   // returns true if a position is about to follow. The round then waits briefly, so that a killed process leaves an exact one.
   void SetPositionSource(std::function<bool()> source) { position_source_ = std::move(source); }
-  // Of the log that Open went on with. nullopt: there was none, or the node had gone on without it (AofManifest::ended).
+  // Of the log that Open went on with. nullopt: there was none.
   const std::optional<AofEnd>& loaded_end() const { return loaded_end_; }
 
   // ---- progress ----
