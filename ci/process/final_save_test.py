@@ -7,12 +7,17 @@ import signal
 import unittest
 
 from cluster import me
-from harness import HOST, wait_for
-from planned_stops_test import StopCase
+from harness import HOST, NORN, wait_for
+from planned_stops_test import SYNC, StopCase
 from replication import linked
+from statuses import address, run_status
 from wire import encode
 
 QUICK = {"cluster-node-timeout": "2000"}
+
+
+def is_member(replica):
+    return replica.info("replication").get("sync_member") == "1"
 
 
 class FinalSave(StopCase):
@@ -49,8 +54,20 @@ class FinalSave(StopCase):
             wait_for(lambda: "unable to failover: This replica is shutting down" in replica.log(), "the replica says why it waits")
             self.assertIn("shutting down", str(replica.ask("CLUSTER", "FAILOVER", "FORCE")))
             self.assertFalse(me(replica).is_primary())
+            self.assertIn(f"{address(replica)} is shutting down", " ".join(run_status(address(replica)).stdout.split()))
         primary = self.again(primary, self.flags)
         wait_for(lambda: primary.ask("APPEND", "late", "") == 1, "the primary serves alone, with all its writes")
+
+    def test_a_replica_leaves_its_place_in_the_in_sync_set_to_another(self):
+        primary, *replicas = self.shard({**QUICK, **SYNC}, paths=(NORN,) * 3)
+        wait_for(lambda: all(server.info("cluster")["cluster_votes_needed"] == "2" for server in replicas), "all three vote")
+        wait_for(lambda: sum(map(is_member, replicas)) == 1, "one replica is in the set")
+        spare, member = sorted(replicas, key=is_member)
+        with self.hanging_save(member):
+            wait_for(lambda: is_member(spare) and not is_member(member), "the other replica has replaced it", 10)
+            self.assertEqual(primary.ask("SET", "late", "1"), "OK")
+            primary.kill()
+            wait_for(lambda: spare.ask("APPEND", "late", "") == 1, "it takes over with all writes", 15)
 
     def test_outside_a_cluster_a_replica_is_not_promoted(self):
         os.mkdir(self.path("replica"))

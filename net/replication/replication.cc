@@ -27,6 +27,9 @@ constexpr Duration kTick = Duration::Millis(100);
 // When the node ends, for what was not sent: how long at most, and how long while no replica takes any of it.
 constexpr Duration kFarewell = Duration::Seconds(1);
 constexpr Duration kFarewellStuck = Duration::Millis(250);
+// A replica cannot be elected during its final save, so another must take its place in the in-sync set. Not at once: when all
+// nodes stop together, the set is to stay as it is (P5 of planned_stop.h).
+constexpr Duration kLeavesSetAfter = Duration::Seconds(1);
 // So much fits into a replica's receive buffer. More may still be in this node's socket, where the kernel discards it if the
 // replica sends anything after the process has ended.
 constexpr StreamOffset kDeliveredBytesMax = StreamOffset{64} * 1024;
@@ -431,6 +434,7 @@ void Replication::Tick(Instant now) {
     finishing_ = false;
     link_.SetPaused(false);
   }
+  sync_.SetLeaving(finishing_ && now - finishing_since_ >= kLeavesSetAfter);
   node_.replication_host().RecordLogPosition();
   if (!state().options().appendonly) waits_.EndThoseForLog();
   link_.ReportRebuilt();
@@ -637,6 +641,7 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
 
 void Replication::FinishFeeds() {
   finishing_ = true;
+  finishing_since_ = Now();
   // Without replicas of its own, a replica acknowledges writes for as long as it can. So does a primary that is demoted from here on.
   if (!primary_host_.empty() && !stream_.replicas().empty()) link_.SetPaused(true);
   if (sync_.on() && primary_host_.empty()) {

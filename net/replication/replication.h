@@ -223,6 +223,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   StreamListeners listeners_;
   // A shutdown has begun to write the final files. Replicas can resume only at their offset, so the stream stands still.
   bool finishing_ = false;
+  Instant finishing_since_;
   WaitQueue role_turn_;
   ReplicaOrders orders_;
   StreamOffset acks_requested_at_ = -1;

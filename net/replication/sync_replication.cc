@@ -332,7 +332,8 @@ size_t SyncReplication::PullCommit(ClientId id, std::span<char> out) {
 void SyncReplication::Sign(Ack& ack, StreamOffset safe_offset) const {
   if (!on() || sealed_ || self_.empty()) return;
   ack.node = self_.str();
-  ack.data_id = node_.state(0).options().sync_eligible && !diverged_ ? data_id_.value() : 0;
+  const bool is_eligible = node_.state(0).options().sync_eligible && !diverged_ && !leaving_;
+  ack.data_id = is_eligible ? data_id_.value() : 0;
   ack.safe = safe_offset;
 }
 

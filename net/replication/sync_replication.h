@@ -61,6 +61,8 @@ class SyncReplication : private JournalListener {
   // Parks until all that is in the stream now is committed. False: not by the deadline, or it cannot be now. True at once where
   // nothing is promised.
   bool AwaitCommitted(Instant deadline);
+  // While true, this replica is treated as with sync-eligible no.
+  void SetLeaving(bool leaving) { leaving_ = leaving; }
   // At the end of the process: commits and acknowledges nothing more, and leaves the data id for the next start. Parks.
   void Seal();
 
@@ -127,6 +129,7 @@ class SyncReplication : private JournalListener {
   HeldEvents events_;
   bool enabled_ = false;
   bool sealed_ = false;
+  bool leaving_ = false;
   bool diverged_ = false;  // this replica has changed its data since its last full sync
   bool logged_diverged_ = false;
   uint64_t divergences_ = 0;  // of the stream, that are accounted for

@@ -302,6 +302,11 @@ class OutageFinder {
     };
     const std::string wait = report(*best).Text("cluster_recovery_wait");
     if (!Loaders(shard).empty()) return AwaitsLoad(shard, away);
+    if (wait == "shutdown") {
+      return {.code = "shutting-down",
+              .text = fmt::format("{}, and {} is shutting down.", away, name(*best)),
+              .advice = "Bring the primary back, or ask again when the replica has exited."};
+    }
     if (!node(*best).has_data) return forced("no-copy", "has no copy of its data", restore);
     if (wait == "primary")
       return forced("awaits-primary", "has restarted since, so that its files may be older",
