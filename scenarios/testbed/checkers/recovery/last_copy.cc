@@ -26,9 +26,7 @@ class LastCopyChecker final : public Checker {
     const SeenCluster& seen = context_.observer.seen();
     for (NodeNumber node = 0; node < seen.size(); ++node) {
       if (!seen.Runs(node)) continue;
-      Copy& copy = copies_[node];
-      if (std::exchange(copy.life, seen.host(node).deaths()) != seen.host(node).deaths())
-        copy.loaded = context_.observer.HeldWrites(node);
+      Copy& copy = CopyOf(node);
       if (copy.only_here.empty() || !seen.ReplicatedPrimaryOf(node)) continue;
       const bool kept = FilesAside(node) > copy.files_aside ||
                         std::ranges::includes(context_.observer.HeldWrites(node), copy.only_here);
@@ -49,9 +47,10 @@ class LastCopyChecker final : public Checker {
         line.starts_with("Full resync from primary") ||
         line.starts_with("The primary sends the snapshot over a separate connection");
     if (!syncs || node >= seen.size()) return;
+    // A node can sync before it serves, and the first poll would then take that data for loaded.
+    Copy& copy = CopyOf(node);
     const RecoveryTracker::Win* const win = tracker_.LastWinOfShard(node);
     if (win == nullptr || !win->unclean) return;
-    Copy& copy = copies_[node];
     copy.only_here = context_.observer.HeldWrites(node);
     std::erase_if(copy.only_here, [&](WriteId id) {
       return !MustKeep(copy, id) || MayBeAtAbsentTarget(win->node, id);
@@ -74,6 +73,14 @@ class LastCopyChecker final : public Checker {
     std::vector<WriteId> only_here;
     std::ptrdiff_t files_aside = 0;
   };
+
+  // The first call in each life of the node notes what it has loaded.
+  Copy& CopyOf(NodeNumber node) {
+    Copy& copy = copies_[node];
+    const uint32_t life = context_.observer.seen().host(node).deaths();
+    if (std::exchange(copy.life, life) != life) copy.loaded = context_.observer.HeldWrites(node);
+    return copy;
+  }
 
   bool MustKeep(const Copy& copy, WriteId id) const {
     const ClusterHistory& history = context_.observer.writes().history();
