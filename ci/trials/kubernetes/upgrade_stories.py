@@ -202,9 +202,10 @@ def forced_first_upgrades(site: Site, install: Install) -> Steps:
 def cluster_upgrades(site: Site, install: Install) -> Steps:
     """an elastic cluster: replaced objects, larger volumes, endpoint pods"""
     yield "helm install of the last release"
-    release = install("shop", ELASTIC, "--set=global.storageClass=ignored-so-far", chart=site.old_chart)
+    release = install("shop", ELASTIC, chart=site.old_chart)
     yield from steps.grow(release, 2)
-    yield from _from_last_release(release)
+    # A StatefulSet that exists keeps its storage class, so the pods that are added below still get volumes.
+    yield from steps.roll(release, "helm upgrade to this chart and image", lambda: release.upgrade({"global": {"storageClass": "absent"}}))
     assert "norn/names-pod-count" in release.stateful_set()["metadata"]["annotations"]
     revision = _revision(release)
     yield from steps.grow(release, 3)
