@@ -24,8 +24,8 @@ def _keep_pods(release: Release, values: Object, *flags: str) -> None:
     assert release.uids() == before, "it has ended pods"
 
 
-def _from_last_release(release: Release) -> Steps:
-    yield from steps.roll(release, "helm upgrade to this chart and image", lambda: release.upgrade({}))
+def _from_last_release(release: Release, values: Object | None = None) -> Steps:
+    yield from steps.roll(release, "helm upgrade to this chart and image", lambda: release.upgrade(values or {}))
 
 
 def _fewer_replicas(release: Release) -> Steps:
@@ -205,7 +205,7 @@ def cluster_upgrades(site: Site, install: Install) -> Steps:
     release = install("shop", ELASTIC, chart=site.old_chart)
     yield from steps.grow(release, 2)
     # A StatefulSet that exists keeps its storage class, so the pods that are added below still get volumes.
-    yield from steps.roll(release, "helm upgrade to this chart and image", lambda: release.upgrade({"global": {"storageClass": "absent"}}))
+    yield from _from_last_release(release, {"global": {"storageClass": "absent"}})
     assert "norn/names-pod-count" in release.stateful_set()["metadata"]["annotations"]
     revision = _revision(release)
     yield from steps.grow(release, 3)
