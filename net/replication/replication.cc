@@ -198,7 +198,7 @@ std::string Replication::TakeOver(const std::string& id) {
   if (id != stream_.lineage().id()) {
     return "-ERR PSYNC FAILOVER replid must match my replid.\r\n";
   }
-  if (finishing_) return "-ERR PSYNC FAILOVER refused: this replica is shutting down.\r\n";
+  if (finishing_since_) return "-ERR PSYNC FAILOVER refused: this replica is shutting down.\r\n";
   if (state().indexes->Rebuilding()) {
     state().log.Warning("Failover request refused: the search indexes are being rebuilt.");
     return "-ERR PSYNC FAILOVER refused: this replica is rebuilding its search indexes.\r\n";
@@ -218,7 +218,7 @@ std::string Replication::ReplicaOf(const std::string& host, int64_t port, std::s
       return;
     }
     // It would exit as the primary, with files that lack the last writes. Valkey: answers nothing during its final save.
-    if (host.empty() && finishing_ && !primary_host_.empty()) {
+    if (host.empty() && finishing_since_ && !primary_host_.empty()) {
       reply = "-ERR This replica is shutting down.";
       return;
     }
@@ -430,11 +430,11 @@ void Replication::Tick(Instant now) {
   feeds_.Tick(now);
   sync_.Tick(now);
   UpdateThrottle(now);
-  if (finishing_ && !node_.IsShuttingDown()) {
-    finishing_ = false;
+  if (finishing_since_ && !node_.IsShuttingDown()) {
+    finishing_since_.reset();
     link_.SetPaused(false);
   }
-  sync_.SetLeaving(finishing_ && now - finishing_since_ >= kLeavesSetAfter);
+  sync_.SetLeaving(finishing_since_ && now - *finishing_since_ >= kLeavesSetAfter);
   node_.replication_host().RecordLogPosition();
   if (!state().options().appendonly) waits_.EndThoseForLog();
   link_.ReportRebuilt();
@@ -451,7 +451,7 @@ void Replication::EverySecond(Instant now) {
   link_.Tick();
   feeds_.SendKeepAlives();
   const bool pinging = primary_host_.empty() && stream_.active() && !IsHeld(state()) &&
-                       !finishing_ && !failover_.active() && !stream_.replicas().empty();
+                       !finishing_since_ && !failover_.active() && !stream_.replicas().empty();
   if (pinging && seconds_ % options.repl_ping_replica_period == 0) stream_.AppendPing();
   const Duration ttl = Duration::Seconds(options.repl_backlog_ttl);
   // A backlog that was restored from a snapshot has been without replicas only since the start.
@@ -572,7 +572,7 @@ ReplicationView Replication::ViewHere() {
     const bool is_whole = link_.status().error.empty() && !node_.replication_host().data_dropped();
     view.info += fmt::format("slave_priority:{}\r\nslave_read_only:{}\r\nreplica_announced:{}\r\n",
                              // Who chooses the next primary by INFO must pass over this node.
-                             is_whole && !finishing_ ? options.replica_priority : 0,
+                             is_whole && !finishing_since_ ? options.replica_priority : 0,
                              options.replica_read_only ? 1 : 0, options.replica_announced ? 1 : 0);
   }
   view.info += fmt::format("connected_slaves:{}\r\n", stream_.replicas().size());
@@ -624,7 +624,7 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
   AckCounts counts;
   AtZero(executor, [&] {
     waits = waits_.Register(&waiter, host_.LogSyncedOffset());
-    if (waits && !IsHeld(state()) && !finishing_) RequestAcks();
+    if (waits && !IsHeld(state()) && !finishing_since_) RequestAcks();
     counts = waits_.Count(waiter.offset, wait.on_disk, host_.LogSyncedOffset());
   });
   if (!waits) return counts;
@@ -640,7 +640,6 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
 }
 
 void Replication::FinishFeeds() {
-  finishing_ = true;
   finishing_since_ = Now();
   // Without replicas of its own, a replica acknowledges writes for as long as it can. So does a primary that is demoted from here on.
   if (!primary_host_.empty() && !stream_.replicas().empty()) link_.SetPaused(true);

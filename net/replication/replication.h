@@ -221,9 +221,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   std::function<bool()> may_resume_;  // likewise
   std::function<void()> on_reset_stats_;
   StreamListeners listeners_;
-  // A shutdown has begun to write the final files. Replicas can resume only at their offset, so the stream stands still.
-  bool finishing_ = false;
-  Instant finishing_since_;
+  // When a shutdown began to write the final files. Replicas can resume only at their offset, so the stream stands still.
+  std::optional<Instant> finishing_since_;
   WaitQueue role_turn_;
   ReplicaOrders orders_;
   StreamOffset acks_requested_at_ = -1;

@@ -67,7 +67,7 @@ LayoutNode NodeOfView(const cluster::Member& member, const cluster::ClusterNode&
   node.disk_stalled = known.data.disk_stalled;
   node.link_broken = known.data.link_broken;
   const cluster::SyncSet& set = member.election().record().SetOf(known.shard);
-  node.in_sync_set = std::ranges::count(set.members, known.id, &cluster::SyncMember::node) > 0;
+  node.in_sync_set = set.HasNode(known.id);
   const bool reports = known.told.norn_level >= cluster::LevelOf(cluster::Feature::kRecovery);
   node.eligible &=
       reports ? known.data.eligible : node.has_data && (!set.live() || node.in_sync_set);

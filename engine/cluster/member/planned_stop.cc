@@ -18,10 +18,6 @@ constexpr Duration kNoticeRepeat = Duration::Millis(90);  // so, at each regular
 constexpr Duration kNoticeLasts = Duration::Seconds(3);
 constexpr Duration kStopAnswerPatience = Duration::Seconds(1);
 
-bool HasNode(const SyncSet& set, const NodeId& node) {
-  return std::ranges::find(set.members, node, &SyncMember::node) != set.members.end();
-}
-
 // A node that has just restarted speaks on its own link before this node has connected to it again.
 bool IsReturning(const FailureDetector& detector, const NodeId& node, Instant now) {
   const MaybeInstant missed_since = detector.PingSentAt(node);
@@ -70,7 +66,7 @@ bool PlannedStop::ChooseSuccessor(Instant now) {
   if (!MayHandOver(now)) return !std::exchange(successor_, NodeId()).empty();
   const Election& election = *context_.election;
   const auto rank = [&](const ClusterNode& node) {
-    return std::tuple(node.id == successor_, HasNode(election.known_set(), node.id), node.history);
+    return std::tuple(node.id == successor_, election.known_set().HasNode(node.id), node.history);
   };
   const ClusterNode* best = nullptr;
   for (const ClusterNode* replica : context_.view->ReplicasOf(context_.self().id)) {
@@ -209,7 +205,7 @@ bool PlannedStop::ShardNeeds(const ClusterNode& leaver, Instant now) const {
   if (!context_.view->HoldsKeys(self) || leaver.shard != self.shard) return false;
   if (election.unfit() || !QuorumIsAlive(now)) return false;
   if (now >= election.WritableUntil() || election.keeper().asks()) return true;
-  if (!HasNode(election.known_set(), leaver.id)) return false;
+  if (!election.known_set().HasNode(leaver.id)) return false;
   int64_t staying = 0;
   int64_t caught_up = 0;
   for (const ClusterNode* replica : context_.view->ReplicasOf(self.id)) {

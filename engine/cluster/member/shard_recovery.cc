@@ -38,11 +38,6 @@ bool IsEligible(const ClusterNode& node) {
   return ReportsState(node) ? node.data.eligible : node.is_primary() || !node.told.no_failover;
 }
 
-// Heartbeats tell no data id, so the node may have lost the one that the set names.
-bool ListsNode(const SyncSet& set, const NodeId& id) {
-  return std::ranges::count(set.members, id, &SyncMember::node) > 0;
-}
-
 History ReportedPosition(const ClusterNode& node) {
   History position = node.history;
   position.has_data |= node.data.has_data;
@@ -202,7 +197,7 @@ ShardRecovery::Wait ShardRecovery::WaitFor(const ClusterNode& member, Instant no
   const bool may_take_over =
       context_.view->voters().electorate().norn_rules || !context_.self().is_primary();
   // A replica may not have stored the set that added it. The voters have, and soon elect it unless it has lost its data id.
-  const bool is_in_set = ListsNode(context_.election->known_set(), member.id) &&
+  const bool is_in_set = context_.election->known_set().HasNode(member.id) &&
                          !member.is_primary() && !member.told.no_failover;
   if (!may_take_over || !(IsEligible(member) || is_in_set)) return Wait::kNone;
   TrackSince(true, yields_since_, now);
@@ -248,7 +243,7 @@ ShardRecovery::Verdict ShardRecovery::JudgeDisk(Instant now) {
   const Topology& view = *context_.view;
   stalled_at_ = view.self().data.disk_stalled ? std::optional(stalled_at_.value_or(Position()))
                                               : std::nullopt;
-  // Valkey: such a disk blocks the main thread, so the primary is silent, and is replaced as soon.
+  // Valkey: such a disk blocks the main thread, so the primary is silent, and is replaced after one node timeout.
   const Duration patience = std::max(context_.options.election.node_timeout, kDiskPatienceMin);
   if (!stalled_at_ || context_.data.disk_stalled_for < patience || forced_ ||
       context_.election->paused())
@@ -262,7 +257,7 @@ ShardRecovery::Verdict ShardRecovery::JudgeDisk(Instant now) {
   const SyncSet& set = context_.election->known_set();
   for (const ClusterNode* replica : view.ReplicasOf(view.self().id)) {
     const bool has_writes =
-        set.live() ? ListsNode(set, replica->id) : replica->history >= *stalled_at_;
+        set.live() ? set.HasNode(replica->id) : replica->history >= *stalled_at_;
     if (has_writes && Answers(*replica, now) && IsEligible(*replica) && replica->hears_quorum &&
         !replica->data.disk_stalled) {
       return {Wait::kDisk, replica->id};

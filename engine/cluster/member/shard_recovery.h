@@ -20,7 +20,7 @@
 //   Y8  A replica that writes its final snapshot does not stand: it would exit as the primary, with files that lack the last writes. It
 //       stays eligible, so a restarted primary that has less data waits for its return.
 //
-// CLUSTER FAILOVER FORCE ends every wait. The candidate keeps these rules itself, so they hold with any voters.
+// CLUSTER FAILOVER FORCE ends every wait but Y8's. The candidate keeps these rules itself, so they hold with any voters.
 //
 // Pure; executor 0.
 

@@ -32,6 +32,10 @@ struct SyncSet {
   bool Has(const SyncMember& member) const {
     return std::find(members.begin(), members.end(), member) != members.end();
   }
+  // Ignores the data id, which heartbeats do not carry. So the node may have lost the data that the set names.
+  bool HasNode(const NodeId& node) const {
+    return std::ranges::find(members, node, &SyncMember::node) != members.end();
+  }
   // Tells whether the set lets `member` become the primary.
   bool Admits(const SyncMember& member) const { return !live() || Has(member); }
 

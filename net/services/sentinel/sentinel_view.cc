@@ -105,11 +105,9 @@ std::vector<std::string> Successors(const cluster::Member& member) {
   const ClusterNode* const owner = member.view().OwnerOf(SlotId{0});
   if (owner == nullptr) return {};
   // A witness knows the set only as a voter.
-  const std::vector<cluster::SyncMember>& set =
-      member.election().record().SetOf(owner->shard).members;
+  const cluster::SyncSet& set = member.election().record().SetOf(owner->shard);
   const auto rank = [&](const ClusterNode& node) {
-    const bool in_set = std::ranges::find(set, node.id, &cluster::SyncMember::node) != set.end();
-    return std::pair(in_set, node.history);
+    return std::pair(set.HasNode(node.id), node.history);
   };
   std::vector<const ClusterNode*> replicas = member.view().ReplicasOf(owner->id);
   std::ranges::stable_sort(

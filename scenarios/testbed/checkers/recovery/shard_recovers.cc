@@ -76,8 +76,7 @@ class ShardRecoversChecker final : public Checker {
       const NodeView* const view = seen_.Runs(voter) ? seen_.view(voter) : nullptr;
       const cluster::SyncSet* const set =
           view == nullptr ? nullptr : view->SyncSetOf(seen_[node].shard);
-      return set != nullptr &&
-             std::ranges::count(set->members, seen_[node].id, &cluster::SyncMember::node) == 0;
+      return set != nullptr && !set->HasNode(seen_[node].id);
     };
     if (!omits_it(primary)) return false;
     std::set<cluster::NodeId> voters;
