@@ -1,5 +1,7 @@
 """The controller between real processes, with nodes that join by themselves (elastic-provider none): what the operator orders."""
 
+import re
+import threading
 import unittest
 
 from cluster import ClusterCase, me, slot_of
@@ -57,6 +59,38 @@ class Elastic(ClusterCase):
 
         wait_for(lambda: first.ask("CLUSTER", "ELASTIC", "UNDRAIN", "shop-0") == "OK", "all nodes take the order")
         await_status(first, state="steady", nodes_spare="1")
+
+    def test_a_drained_replica_leaves_after_another_has_its_place_in_the_in_sync_set(self):
+        nodes = [self.node(flags={**flags_of(number), "target-sync-replicas": "1"}) for number in range(4)]
+        first, leaver = nodes[:2]
+        self.assertEqual(first.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383), "OK")
+        self.assertEqual(leaver.ask("CLUSTER", "MEET", HOST, first.port), "OK")
+        wait_for(lambda: first.info("replication")["sync_replicas"] == "1", "the replica is in the set")
+        for node in nodes[2:]:
+            self.assertEqual(node.ask("CLUSTER", "MEET", HOST, first.port), "OK")
+        await_status(first, state="steady", nodes="4")
+        logged = len(first.log())
+        leaver_id = me(leaver).id
+
+        replies, done = set(), threading.Event()
+
+        def write():
+            with first.wire() as wire:
+                while not done.is_set():
+                    replies.update(map(str, pipeline(wire, *[("SET", "key", "x" * 1000)] * 50)))
+        writer = threading.Thread(target=write)
+        writer.start()
+        try:
+            wait_for(lambda: first.ask("CLUSTER", "ELASTIC", "DRAIN", "shop-1") == "OK", "all nodes take the order")
+            wait_for(lambda: "Left the shard" in leaver.log(), "the replica has left", 60)
+            wait_for(lambda: "Connection with replica" in first.log()[logged:], "the primary has noticed that")
+        finally:
+            done.set()
+            writer.join()
+        while_linked = first.log()[logged:].split("Connection with replica")[0]
+        sets = [members.split(",") for members in re.findall(r"In-sync set .* is agreed: (\S+)", while_linked)]
+        self.assertEqual([(len(members), leaver_id in members) for members in sets], [(2, False)])
+        self.assertEqual(replies, {"OK"})
 
     def test_a_replica_with_files_leaves_a_single_shard(self):
         first, replica = (self.node(flags={**flags_of(number), "cluster-single-shard": "yes"}) for number in range(2))

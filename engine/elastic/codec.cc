@@ -210,7 +210,7 @@ std::optional<Request> DecodeRequest(std::string_view bytes) {
   VarintDecoder in(bytes);
   if (in.Uint() != kPeerFormat) return std::nullopt;
   Request request;
-  request.kind = ReadChoice(in, Request::Kind::kHello);
+  request.kind = ReadChoice(in, Request::Kind::kRelease);
   request.weigh = ReadFlag(in);
   request.ticket = in.Uint();
   request.step = ReadStep(in);

@@ -19,6 +19,7 @@ struct Request {
     kDrain,    // to the controller, which changes the list one `name` at a time
     kUndrain,  // likewise
     kHello,    // is the sender a member? It still claims `slots` with `epoch`
+    kRelease,  // to the sender's primary: take the sender out of the in-sync set
   };
 
   Kind kind = Kind::kReport;

@@ -25,6 +25,10 @@ constexpr Duration kSyncRetry = Duration::Millis(10);
 constexpr Duration kLagMargin = Duration::Millis(200);
 // Longer than the removal of a silent replica takes.
 constexpr Duration kStallLogged = Duration::Seconds(1);
+// Release waits this long for a spare replica to come close, and holds commits for at most as long.
+constexpr Duration kReleaseWaitMax = Duration::Millis(200);
+constexpr Duration kReleaseLook = Duration::Millis(1);
+constexpr Duration kReleaseLasts = Duration::Seconds(5);
 
 }  // namespace
 
@@ -168,7 +172,7 @@ cluster::SyncFacts SyncReplication::Facts() const {
                            .offset = stream_.offset(),
                            .committed = gate_.committed(),
                            .acks = acks_};
-  std::erase_if(facts.acks, [](const cluster::SyncAck& ack) { return ack.member.data_id == 0; });
+  std::erase_if(facts.acks, [this](const cluster::SyncAck& ack) { return !MayJoin(ack); });
   return facts;
 }
 
@@ -229,7 +233,7 @@ void SyncReplication::Mark(std::span<const std::string_view> words, StreamOffset
 
 // S4 of sync_keeper.h
 void SyncReplication::Advance() {
-  if (stream_.following() || sealed_) return;
+  if (stream_.following() || sealed_ || holds_commits_) return;
   const StreamOffset own = data_id_.needs_log() ? own_synced_ : stream_.offset();
   if (own < stream_.offset()) written_.WakeAll();
   if (!gate_.Commit(rule_.CommitPoint(own, acks_))) return;
@@ -327,6 +331,54 @@ size_t SyncReplication::PullCommit(ClientId id, std::span<char> out) {
   return bytes;
 }
 
+// ---- a member that leaves by plan ----
+
+bool SyncReplication::MayJoin(const cluster::SyncAck& ack) const {
+  return ack.member.data_id != 0 && !released_until_.contains(ack.member.node);
+}
+
+bool SyncReplication::Counts(const cluster::NodeId& node) const {
+  return std::ranges::count(rule_.counted, node, &cluster::SyncMember::node) > 0;
+}
+
+// Tells whether enough other replicas have reached `offset` for the set to keep its size, or at least its minimum.
+bool SyncReplication::CanReplace(const cluster::NodeId& node, StreamOffset offset) const {
+  int64_t others = 0;
+  int64_t caught_up = 0;
+  for (const cluster::SyncAck& ack : acks_) {
+    if (ack.member.node == node || !MayJoin(ack)) continue;
+    ++others;
+    caught_up += ack.offset >= offset ? 1 : 0;
+  }
+  const int64_t minimum = node_.state(0).options().min_sync_replicas;
+  return caught_up >= std::max({std::min(others, std::ssize(rule_.counted)), minimum, int64_t{1}});
+}
+
+void SyncReplication::Release(cluster::NodeId node) {
+  const auto now = [this] { return node_.env().clock().Now(); };
+  const auto await = [&](Instant deadline, const auto& holds) {
+    while (!holds() && now() < deadline) node_.env().executor().Park(now() + kReleaseLook);
+    return holds();
+  };
+  const auto exclude = [&] {
+    released_until_[node] = now() + kReleaseLasts;
+    TellNews();
+  };
+  if (!Counts(node)) return exclude();
+  const StreamOffset begun_at = stream_.offset();
+  const bool is_close = await(now() + kReleaseWaitMax, [&] { return CanReplace(node, begun_at); });
+  if (!is_close || holds_commits_) return;
+  // S5 of sync_keeper.h admits a spare at once only if it has all that is committed, and under load it never has unless that stands still.
+  holds_commits_ = true;
+  const Instant deadline = now() + kReleaseWaitMax;
+  if (await(deadline, [&] { return CanReplace(node, stream_.offset()); })) {
+    exclude();
+    await(deadline, [&] { return !Counts(node); });
+  }
+  holds_commits_ = false;
+  Advance();
+}
+
 // ---- a replica ----
 
 void SyncReplication::Sign(Ack& ack, StreamOffset safe_offset) const {
@@ -385,6 +437,7 @@ void SyncReplication::OnOtherData() {
 void SyncReplication::Tick(Instant now) {
   CheckDivergence();
   if (!enabled_) return;
+  std::erase_if(released_until_, [now](const auto& entry) { return entry.second <= now; });
   if (!std::exchange(logged_diverged_, diverged_) && diverged_) {
     node_.state(0).log.Warning(
         "This replica has changes that are not from its primary. It stays out of the in-sync set "

@@ -22,6 +22,7 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -74,6 +75,9 @@ class SyncReplication : private JournalListener {
   // Writes a COMMIT into `out` if the replica is owed one and has read the whole stream. Returns its size.
   size_t PullCommit(ClientId id, std::span<char> out);
   void OnPromoted();
+  // Keeps a replica out of the in-sync set for a few seconds. A spare one takes its place in the same proposal, for which commits wait
+  // a moment. Does nothing if no spare catches up soon. Parks.
+  void Release(cluster::NodeId node);
 
   // ---- as a replica ----
 
@@ -113,6 +117,9 @@ class SyncReplication : private JournalListener {
   void AskCommit();
   void AnswerGetCommits();
   void Advance();
+  bool MayJoin(const cluster::SyncAck& ack) const;
+  bool Counts(const cluster::NodeId& node) const;
+  bool CanReplace(const cluster::NodeId& node, StreamOffset offset) const;
   void RunOwnSyncs();
   void RunCommitNews();
   Duration Lag() const;
@@ -139,7 +146,9 @@ class SyncReplication : private JournalListener {
   cluster::CommitRule rule_;
   std::vector<Feed> feeds_;
   std::vector<cluster::SyncAck> acks_;  // of feeds_, by index
-  StreamOffset own_synced_ = -1;        // D1 of data_id.h
+  std::map<cluster::NodeId, Instant> released_until_;
+  bool holds_commits_ = false;
+  StreamOffset own_synced_ = -1;  // D1 of data_id.h
   std::deque<LagSample> lag_;
   Instant ticked_at_;
   Stall logged_stall_ = Stall::kNone;

@@ -27,6 +27,9 @@ constexpr Duration kHelloMax = Duration::Millis(500);
 // Clients wait during a failover, so it begins only with a replica that has little lag.
 constexpr Duration kCatchUpMax = Duration::Millis(500);
 constexpr Duration kCatchUpLook = Duration::Millis(20);
+constexpr Duration kReleaseAskMax = Duration::Seconds(1);
+// The other replicas may never be eligible for the in-sync set, and a primary before 0.6.0 does not know the request.
+constexpr Duration kReleasePatience = Duration::Seconds(10);
 constexpr Duration kPromotionRest = Duration::Seconds(10);
 constexpr Duration kMoveRestMin = Duration::Seconds(1);
 constexpr Duration kMoveRestMax = Duration::Seconds(60);
@@ -330,12 +333,10 @@ std::string Agent::Follow(const Step& step) {
                    {"CLUSTER", "REPLICATE", step.primary});
 }
 
-std::string Agent::Leave(const Step& step) {
+std::string Agent::WhyNotSpared(const Step& step) const {
   const cluster::Topology& view = context_.view();
   const cluster::ClusterNode& self = view.self();
   if (self.is_primary() || self.primary.view() != step.primary) return "it follows another primary";
-  if (auto why = context_.cluster.migrations().imports().durability().WhyNotLeave(); !why.empty())
-    return why;
   if (context_.cluster.started_member()->election().manual_running()) return "it is taking over";
   const cluster::ClusterNode* const primary = view.Find(self.primary);
   if (view.PrimaryOfShard(self.shard) != nullptr || (primary != nullptr && primary->owns_slots())) {
@@ -347,6 +348,48 @@ std::string Agent::Leave(const Step& step) {
                      context_.cluster.started_member()->data().link_up;
     if (!led || others < context_.ReplicasWanted()) return "its shard cannot spare it";
   }
+  return {};
+}
+
+// A5
+std::string Agent::LeaveSyncSet(const std::string& primary) {
+  const cluster::Topology& view = context_.view();
+  if (!context_.replication.sync().on() || !view.HasSlots(view.self().shard) ||
+      view.ReplicasOf(view.self().primary).size() < 2) {
+    return {};
+  }
+  const Instant now = context_.Now();
+  if (now > std::exchange(last_release_at_, now) + kReleasePatience) first_release_at_ = now;
+  const auto response =
+      context_.Ask(primary, {.kind = planning::Request::Kind::kRelease}, now + kReleaseAskMax);
+  if (response.ok() && response->text.empty()) return {};
+  const std::string why =
+      response.ok() ? response->text : fmt::format("its primary {}", MessageOf(response.status()));
+  if (now < first_release_at_ + kReleasePatience) return why;
+  context_.log().Warning("Elastic: this node leaves its shard, although {}", why);
+  return {};
+}
+
+std::string Agent::Release(const std::string& replica) {
+  const cluster::ClusterNode* const node = context_.Find(replica);
+  if (node == nullptr || node->primary != context_.view().self().id)
+    return "it follows another primary";
+  if (!context_.replication.sync().on()) return {};
+  const cluster::NodeId id = node->id;
+  context_.replication.sync().Release(id);
+  const cluster::SyncKeeper& keeper = context_.cluster.started_member()->election().keeper();
+  const bool is_out = keeper.serves() && !keeper.asks() && !keeper.agreed().HasNode(id);
+  return is_out ? "" : "no other replica has taken its place in the in-sync set";
+}
+
+std::string Agent::Leave(const Step& step) {
+  // Each wait parks, so the conditions are checked again after it.
+  std::string why = WhyNotSpared(step);
+  if (why.empty()) why = context_.cluster.migrations().imports().durability().WhyNotLeave();
+  if (why.empty()) why = WhyNotSpared(step);
+  if (why.empty()) why = LeaveSyncSet(step.primary);
+  if (why.empty()) why = WhyNotSpared(step);
+  if (!why.empty()) return why;
   return OrderWith(context_.cluster, ClusterOrder::kReplicate,
                    {"CLUSTER", "REPLICATE", "NO", "ONE"});
 }

@@ -9,6 +9,8 @@
 //   A3  Each step checks its own conditions: only an empty node gets a role, and a replica leaves only a shard that can spare it.
 //   A4  A voter whose role a step ends becomes a witness if too few voters are left. It does so by itself, because the voter table drops
 //       it after a second, and the controller may be slow, paused or gone. A witness joins only a shard that votes.
+//   A5  A replica keeps its data until the voters have agreed on an in-sync set in which another has its place. Otherwise no replica
+//       could be elected if the primary failed just then.
 //
 // Executor 0.
 
@@ -36,6 +38,8 @@ class Agent {
   planning::Report MakeReport(bool weigh);
   // Returns why the step is refused; empty: it is under way.
   std::string Do(const std::string& from, uint64_t ticket, const planning::Step& step);
+  // A5, at the primary. Returns why the in-sync set still has that replica. Parks.
+  std::string Release(const std::string& replica);
 
   // An operator has changed this node's role or slots.
   void NoteManualOrder() { manual_at_ = context_.Now(); }
@@ -57,6 +61,8 @@ class Agent {
 
   // These return the reason for a refusal, or an empty string.
   std::string WhyNotEmpty() const;
+  std::string WhyNotSpared(const planning::Step& step) const;
+  std::string LeaveSyncSet(const std::string& primary);
   std::string Run(const planning::Step& step);
   std::string Follow(const planning::Step& step);
   std::string Leave(const planning::Step& step);
@@ -86,6 +92,9 @@ class Agent {
 
   std::optional<Instant> manual_at_;
   std::optional<Promotion> promotion_;
+  // Of the requests of LeaveSyncSet that follow each other.
+  Instant first_release_at_ = Instant::Past();
+  Instant last_release_at_ = Instant::Past();
   MigrationTotals moves_;  // as of the last check
   Duration rest_;          // backoff after the last failed move
   Instant rests_until_ = Instant::Past();

@@ -14,6 +14,7 @@
 #include "net/cluster/cluster_view.h"
 #include "net/cluster/node_names.h"
 #include "net/peer/peer_pool.h"
+#include "net/replication/replication.h"
 
 namespace norn::net::elastic {
 
@@ -43,6 +44,7 @@ struct Context {
 
   Node& node;
   ClusterView& cluster;
+  Replication& replication;
   PeerPool& pool;
   // Answers a request of that node. Parks.
   std::function<planning::Response(const std::string& from, const planning::Request&)> respond;

@@ -50,7 +50,7 @@ absl::Status CheckElasticOptions(const config::Options& options) {
 }
 
 Elastic::Elastic(const ServiceContext& service)
-    : context_{service.node, *service.cluster, *service.peers,
+    : context_{service.node, *service.cluster, service.replication, *service.peers,
                [this](const std::string& from, const planning::Request& request) {
                  return Respond(from, request);
                }},
@@ -257,6 +257,9 @@ planning::Response Elastic::Respond(const std::string& from, const planning::Req
     case Kind::kDrain:
     case Kind::kUndrain:
       why = ChangeDrained(request.name, request.kind == Kind::kDrain);
+      break;
+    case Kind::kRelease:
+      why = agent_.Release(from);
       break;
     case Kind::kHello:
       break;
