@@ -441,12 +441,14 @@ namespace {
 
 bool OnlyChannels(const SlotQuery& query) { return query.channels && !query.write; }
 
-// Tells whether the verdict would let the two copies of a key differ, or send a client to the one at the target.
+// Tells whether the verdict would let the two copies of a key differ, or send a client to the one at the target. A script may have
+// written that one as an undeclared key, so with synchronous replication the copy here is not read either.
 bool MeetsDoubt(const Surveyed& surveyed, SlotAnswer answer, ExecutorState& state) {
   const SlotQuery& query = surveyed.query;
   if (!state.routes.is_primary || !state.routes.migrating.contains(query.slot)) return false;
-  const bool changes = answer == SlotAnswer::kServe && (query.write || query.scripted);
-  if (query.migrate || query.keyless || !(changes || answer == SlotAnswer::kAsk)) return false;
+  const bool needs_latest = query.write || query.scripted || state.waits_for_commits();
+  const bool uses_copy = answer == SlotAnswer::kServe && needs_latest;
+  if (query.migrate || query.keyless || !(uses_copy || answer == SlotAnswer::kAsk)) return false;
   return std::ranges::any_of(surveyed.keys, [&](const PlacedKey& placed) {
     return state.node.migration().IsInDoubt(query.slot, placed.key);
   });

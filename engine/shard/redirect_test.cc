@@ -446,6 +446,15 @@ TEST_F(Redirect, AKeyInDoubtIsReadHereAndNeitherWrittenNorSoughtAtTheTarget) {
   EXPECT_EQ(Run("GET {m}b"), kAskM);
 }
 
+TEST_F(Redirect, SynchronousReplicationDoesNotReadAKeyInDoubt) {
+  Run("MSET {m}a 1 {m}b 1");
+  Migrate("{m}");
+  node_.migration_value.in_doubt = {"{m}a"};
+  state_.config.options.target_sync_replicas = 1;
+  EXPECT_THAT(Run("GET {m}a"), ::testing::StartsWith("-TRYAGAIN The target of the slot"));
+  EXPECT_EQ(Run("GET {m}b"), "$1");
+}
+
 TEST_F(Redirect, AKeyFromAConnectionThatWasGivenUpIsRefused) {
   Import("{o}");
   node_.migration_value.admits = false;

@@ -13,6 +13,7 @@
 //     SYNCSLOTS RECONCILE source slot db keys  --->   deletes them, and commits that
 //
 //   M1  A key in doubt is read here, and is not written: both copies stay equal. No client is sent to the target for it.
+//       Such a read can miss a write of M5, so synchronous replication refuses it.
 //   M2  Only a key that exists here is discarded there, and only by a primary that holds the lease and whose data is committed.
 //   M3  MIGRATE settles its slot before it sends a key.
 //   M4  A target that cannot take part (Valkey, an older norn, a user without permission) ends the doubt, with a warning.

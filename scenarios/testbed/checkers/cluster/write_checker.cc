@@ -272,9 +272,11 @@ bool WriteChecker::MayBeStale(WriteId id, const ListRead& read) const {
   if (settled_ || IsSynchronous(id)) return false;
   const Instant since = Instant{read.invoke_ns} - settings_.recovery;
   if (read.node == kUnknownNode) return AtMember(id, cost::kAway | cost::kOverrules, since);
-  return HeldAt(id, read.node) == Instant::Past() &&
-         (HappenedAt(disruptions_, read.node, cost::kAway | cost::kSlow, since) ||
-          AtMember(id, cost::kOverrules | cost::kNoWait, since));
+  if (HeldAt(id, read.node) != Instant::Past()) return false;
+  // M1 of net/migration/key_moves.h: the write went to the target's copy of a key in doubt.
+  if (history_.Write(id).undeclared && AtMember(id, cost::kAway, since)) return true;
+  return HappenedAt(disruptions_, read.node, cost::kAway | cost::kSlow, since) ||
+         AtMember(id, cost::kOverrules | cost::kNoWait, since);
 }
 
 // W4

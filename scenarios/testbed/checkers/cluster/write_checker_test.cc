@@ -305,6 +305,18 @@ TEST(WriteChecker, AReplacedPrimaryMayAnswerOldDataUntilAllAgree) {
   EXPECT_EQ(OneWrite(true).Did(1, cost::kAway, 28).Verdict(), "lost");
 }
 
+TEST(WriteChecker, TheSourceMayMissAnUndeclaredWriteJustAfterAFaultOfTheTarget) {
+  const auto verdict = [](bool undeclared, int64_t fault_in, bool synchronous = false) {
+    OneWrite one(synchronous);
+    one.history().Write(1).undeclared = undeclared;
+    return one.HasSlot(3, true, 9).AcknowledgedBy(3).Did(3, cost::kAway, fault_in).Verdict();
+  };
+  EXPECT_EQ(verdict(true, 28), "stale-read");
+  EXPECT_EQ(verdict(false, 28), "lost");
+  EXPECT_EQ(verdict(true, 12), "lost");
+  EXPECT_EQ(verdict(true, 28, /*synchronous=*/true), "lost");
+}
+
 TEST(WriteChecker, SynchronousReplicationLosesOnlyByAWarningOrAnOption) {
   EXPECT_EQ(OneWrite(true).Did(0, kWiped).Leads(1).Verdict(), "lost");
   EXPECT_EQ(OneWrite(true).Did(1, cost::kOverrules).Leads(1).Verdict(), "lost");

@@ -42,8 +42,9 @@ struct ListWrite {
   // The nodes that had it when WAIT said that all of the shard's had; 0: none said so.
   uint64_t holders = 0;
   int64_t held_ns = 0;
-  bool imported = false;  // the target of an open slot acknowledged it
-  bool deletes = false;   // of a key that is overwritten
+  bool imported = false;    // the target of an open slot acknowledged it
+  bool undeclared = false;  // a script wrote the key without declaring it
+  bool deletes = false;     // of a key that is overwritten
 };
 
 struct ListRead {

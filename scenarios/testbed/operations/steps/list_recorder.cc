@@ -28,6 +28,10 @@ void ListRecorder::End(size_t number, Fate fate, size_t node, Instant now, size_
   write.imported = view != nullptr && view->importing().contains(history_.keys[write.key].slot);
 }
 
+void ListRecorder::NoteUndeclared(size_t number) {
+  history_.Write(static_cast<WriteId>(number)).undeclared = true;
+}
+
 void ListRecorder::NoteOrder(size_t earlier, size_t later) {
   history_.pipelined.push_back({static_cast<WriteId>(earlier), static_cast<WriteId>(later)});
 }

@@ -29,6 +29,8 @@ class ListRecorder {
   void EndAtEndpoint(size_t number, Fate fate, Instant now) {
     End(number, fate, kUnknownNode, now);
   }
+  // A script makes the write without declaring its key.
+  void NoteUndeclared(size_t number);
   // Both are of one tag, and were sent in this order on one connection.
   void NoteOrder(size_t earlier, size_t later);
   // The node had these numbers when it was asked.

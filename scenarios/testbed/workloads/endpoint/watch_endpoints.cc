@@ -171,6 +171,7 @@ void WriteBesideAbsentKey(Stage& stage, PortClient& client, size_t tag) {
       {"EVAL", "return redis.call('RPUSH', ARGV[2], ARGV[1])", "1", absent, element, list}};
   const Commands transaction = {{"WATCH", absent}, {"MULTI"}, {"RPUSH", list, element}, {"EXEC"}};
   const Commands& commands = site.prng().OneIn(2) ? script : transaction;
+  if (&commands == &script) stage.lists.NoteUndeclared(number);
   const Answer answer = client.Ask(commands);
   stage.Tell(fmt::format("node{} to write {} after {}: {}", answer.node, number, commands[0][0],
                          answer.answered() ? FlatText(answer.replies.back()) : "no reply"));
