@@ -92,6 +92,21 @@ class Elastic(ClusterCase):
         self.assertEqual([(len(members), leaver_id in members) for members in sets], [(2, False)])
         self.assertEqual(replies, {"OK"})
 
+    def test_a_member_of_the_in_sync_set_waits_for_an_eligible_successor(self):
+        sync = {"target-sync-replicas": "1", "min-sync-replicas": "1"}
+        first, leaver, witness = (self.node(flags={**flags_of(number), **sync}) for number in range(3))
+        barred = self.node(flags={**flags_of(3), **sync, "sync-eligible": "no"})
+        self.assertEqual(first.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383), "OK")
+        for count, node in enumerate((leaver, witness, barred), 2):
+            self.assertEqual(node.ask("CLUSTER", "MEET", HOST, first.port), "OK")
+            await_status(first, nodes=str(count), replicas_missing="0", state="waiting" if node is leaver else "steady")
+        wait_for(lambda: first.ask("CLUSTER", "ELASTIC", "DRAIN", "shop-1") == "OK", "all nodes take the order")
+        wait_for(lambda: "sync-eligible" in status(first).get("reason", ""), "the status names the cause", 60)
+        self.assertEqual(first.ask("SET", "key", "value"), "OK")
+        self.assertEqual(barred.ask("CONFIG", "SET", "sync-eligible", "yes"), "OK")
+        await_status(first, state="steady", draining="")
+        self.assertIn(me(barred).id, first.info("replication")["sync_set"])
+
     def test_a_replica_with_files_leaves_a_single_shard(self):
         first, replica = (self.node(flags={**flags_of(number), "cluster-single-shard": "yes"}) for number in range(2))
         self.assertEqual(first.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383), "OK")

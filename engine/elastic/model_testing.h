@@ -30,6 +30,7 @@ class Model {
     bool outdated = false;
     bool silent = false;
     bool restarted = false;
+    bool may_lead = true;
     bool lacks_data = false;
     std::string write_refusal = {};
     std::optional<SlotId> open_slot = {};
@@ -234,6 +235,7 @@ class Model {
                   .restarted = node.restarted,
                   .manual = node.manual,
                   .in_step = InStep(node),
+                  .may_lead = node.may_lead,
                   .lacks_data = node.lacks_data,
                   .moving = IsMoving(node),
                   .open_slot = node.open_slot,

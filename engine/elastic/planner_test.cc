@@ -357,6 +357,29 @@ TEST_F(Planner, KeepsTheWitnessUntilASecondReplicaVotes) {
   }
 }
 
+TEST_F(Planner, PrefersReplicasThatMayLead) {
+  has_provider = false;
+  zones = 0;
+  Join(1).may_lead = false;
+  for (uint32_t number = 2; number < 4; ++number) Join(number);
+  RestWith(1, 1);
+  ASSERT_EQ(ReplicasOf(Numbered(0)).size(), 1u);
+  EXPECT_TRUE(ReplicasOf(Numbered(0)).at(0)->may_lead);
+}
+
+TEST_F(Planner, RemovesTheSurplusReplicaThatMayNotLead) {
+  has_provider = false;
+  zones = 0;
+  goals.replicas = 2;
+  Join(1).may_lead = false;
+  Join(2);
+  RestWith(1, 1);
+  ASSERT_EQ(ReplicasOf(Numbered(0)).size(), 2u);
+  goals.replicas = 1;
+  ASSERT_TRUE(Rest());
+  EXPECT_THAT(ReplicasOf(Numbered(0)), ElementsAre(&Numbered(2)));
+}
+
 TEST_F(Planner, AsksForAnotherNodeWhileADrainedOneHasTheThirdVote) {
   has_provider = false;
   for (uint32_t number = 1; number < 3; ++number) Join(number);

@@ -134,8 +134,8 @@ const NodeFacts* Roles::TakeSpare(const Domains& taken) {
     ++on_host[pool_[i]->host];
   }
   const auto best = std::ranges::min_element(pool_, {}, [&](const NodeFacts* node) {
-    return std::tuple(taken.HasHostOf(*node), taken.HasZoneOf(*node), -in_zone[node->zone],
-                      -on_host[node->host]);
+    return std::tuple(taken.HasHostOf(*node), taken.HasZoneOf(*node), !node->report->may_lead,
+                      -in_zone[node->zone], -on_host[node->host]);
   });
   const NodeFacts* const node = *best;
   pool_.erase(best);
@@ -453,7 +453,7 @@ void Roles::RemoveSurplus(const Shard& shard) {
   }
   const NodeFacts* const worst = *std::ranges::max_element(copies, {}, [&](const NodeFacts* node) {
     return std::tuple(SpreadOf(round_, Without(members, node)), round_.IsExcess(*node),
-                      is_sought(node), RankOf(*node));
+                      !node->report->may_lead, is_sought(node), RankOf(*node));
   });
   if (round_.IsExcess(*worst)) return leave(*worst, State::kShrinking, "it is to be released");
   leave(*worst, State::kBalancing, "the shard has enough replicas");

@@ -28,8 +28,6 @@ constexpr Duration kHelloMax = Duration::Millis(500);
 constexpr Duration kCatchUpMax = Duration::Millis(500);
 constexpr Duration kCatchUpLook = Duration::Millis(20);
 constexpr Duration kReleaseAskMax = Duration::Seconds(1);
-// The other replicas may never be eligible for the in-sync set, and a primary before 0.6.0 does not know the request.
-constexpr Duration kReleasePatience = Duration::Seconds(10);
 constexpr Duration kPromotionRest = Duration::Seconds(10);
 constexpr Duration kMoveRestMin = Duration::Seconds(1);
 constexpr Duration kMoveRestMax = Duration::Seconds(60);
@@ -252,8 +250,11 @@ planning::Report Agent::MakeReport(bool weigh) {
   report.offset = static_cast<uint64_t>(std::max<StreamOffset>(data.offset, 0));
   report.in_step = !self.is_primary() && data.link_up && !self.data.link_broken && data.has_data &&
                    !data.rebuilds_indexes;
+  // A spare node is in no shard yet, so its own options tell whether it will meet an in-sync set.
+  const bool meets_set = member->election().known_set().live() ||
+                         (WhyNotEmpty().empty() && options.target_sync_replicas != 0);
   report.may_lead = options.cluster_replica_no_failover != config::NoFailover::kYes &&
-                    (data.may_join_set || !member->election().known_set().live());
+                    (data.may_join_set || !meets_set);
   report.failing_over = member->election().manual_running();
   report.lacks_data = context_.view().HoldsKeys(self) &&
                       (member->election().holds_back() || member->election().LacksData());
@@ -354,20 +355,17 @@ std::string Agent::WhyNotSpared(const Step& step) const {
 // A5
 std::string Agent::LeaveSyncSet(const std::string& primary) {
   const cluster::Topology& view = context_.view();
-  if (!context_.replication.sync().on() || !view.HasSlots(view.self().shard) ||
-      view.ReplicasOf(view.self().primary).size() < 2) {
+  const cluster::ClusterNode* const node = context_.Find(primary);
+  // The request is as old as that feature.
+  if (!context_.replication.sync().on() || node == nullptr || !node->owns_slots() ||
+      node->told.norn_level < cluster::LevelOf(cluster::Feature::kRecovery) ||
+      view.ReplicasOf(node->id).size() < 2) {
     return {};
   }
-  const Instant now = context_.Now();
-  if (now > std::exchange(last_release_at_, now) + kReleasePatience) first_release_at_ = now;
-  const auto response =
-      context_.Ask(primary, {.kind = planning::Request::Kind::kRelease}, now + kReleaseAskMax);
-  if (response.ok() && response->text.empty()) return {};
-  const std::string why =
-      response.ok() ? response->text : fmt::format("its primary {}", MessageOf(response.status()));
-  if (now < first_release_at_ + kReleasePatience) return why;
-  context_.log().Warning("Elastic: this node leaves its shard, although {}", why);
-  return {};
+  const auto response = context_.Ask(primary, {.kind = planning::Request::Kind::kRelease},
+                                     context_.Now() + kReleaseAskMax);
+  if (!response.ok()) return fmt::format("its primary {}", MessageOf(response.status()));
+  return response->text;
 }
 
 std::string Agent::Release(const std::string& replica) {
@@ -379,7 +377,9 @@ std::string Agent::Release(const std::string& replica) {
   context_.replication.sync().Release(id);
   const cluster::SyncKeeper& keeper = context_.cluster.started_member()->election().keeper();
   const bool is_out = keeper.serves() && !keeper.asks() && !keeper.agreed().HasNode(id);
-  return is_out ? "" : "no other replica has taken its place in the in-sync set";
+  return is_out ? ""
+                : "no other replica has taken its place in the in-sync set: one must catch up, and "
+                  "have sync-eligible yes";
 }
 
 std::string Agent::Leave(const Step& step) {

@@ -92,9 +92,6 @@ class Agent {
 
   std::optional<Instant> manual_at_;
   std::optional<Promotion> promotion_;
-  // Of the requests of LeaveSyncSet that follow each other.
-  Instant first_release_at_ = Instant::Past();
-  Instant last_release_at_ = Instant::Past();
   MigrationTotals moves_;  // as of the last check
   Duration rest_;          // backoff after the last failed move
   Instant rests_until_ = Instant::Past();
