@@ -256,7 +256,9 @@ class MovingKeys(ClusterCase):
         with self.target.wire(0.3) as wire, self.assertRaises(OSError):
             wire.run("RESTORE-ASKING", "{m}copy", 0, self.source.ask("DUMP", OTHER))
         self.assertIn("IOERR", str(self.mover.run("MIGRATE", HOST, self.target.port, KEY, 0, 300)))
-        self.assertEqual(self.source.ask("GET", KEY), b"old")
+        self.assertIn(KEY.encode(), self.source.ask("CLUSTER", "GETKEYSINSLOT", SLOT, 10))
+        heir.process.send_signal(signal.SIGCONT)
+        wait_for(lambda: self.source.ask("GET", KEY) == b"old", "the source serves the key once the target has dropped its copy")
 
     def test_slots_that_move_to_a_primary_without_the_option_are_warned_of(self):
         for whole in (False, True):
