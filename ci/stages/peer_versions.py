@@ -14,4 +14,7 @@ PEERS = (("Valkey 9.1", "valkey-server=9.1.0", "valkey-server", "NORN_VALKEY_9")
 def environment(run: steps.Run) -> dict[str, str]:
     """The paths of those that can be had, by their variables. Each other one counts as a skip."""
     folders = {peer: run.programs(f"the tests beside {peer[0]}", [peer[1]]) for peer in PEERS}
-    return {variable: os.path.join(folder, program) for (_, _, program, variable), folder in folders.items() if folder}
+    paths = {variable: os.path.join(folder, program) for (_, _, program, variable), folder in folders.items() if folder}
+    if "NORN_VALKEY_9" in paths:  # for the tests that take any Valkey
+        paths["VALKEY_SERVER"] = os.environ.get("VALKEY_SERVER", paths["NORN_VALKEY_9"])
+    return paths
