@@ -96,6 +96,17 @@ Answer TagClient::Try(size_t tag, Commands commands) {
   return answer;
 }
 
+Answer TagClient::ReadAtPrimary(size_t tag, const Words& read) {
+  if (site_.is_cluster() && !site_.is_single_shard()) return Try(tag, {read});
+  // Where replicas answer reads, only a write tells a primary from them.
+  Answer answer = Try(tag, {{"MULTI"}, {"DEL", "none"}, read, {"EXEC"}});
+  if (!answer.ok()) return answer;
+  std::vector<Reply> results = std::move(answer.replies.back().elements);
+  answer.replies.clear();
+  if (results.size() == 2) answer.replies.push_back(std::move(results[1]));
+  return answer;
+}
+
 bool ListedNode::Owns(uint16_t slot) const {
   return std::ranges::any_of(slots, [slot](const std::string& range) {
     const size_t dash = range.find('-');

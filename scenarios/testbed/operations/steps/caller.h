@@ -48,6 +48,8 @@ class TagClient {
   TagClient(Site& site, Duration timeout);
 
   Answer Try(size_t tag, Commands commands);
+  // Try for one read. Only a primary answers it, also where replicas serve reads without READONLY.
+  Answer ReadAtPrimary(size_t tag, const Words& read);
 
  private:
   Site& site_;

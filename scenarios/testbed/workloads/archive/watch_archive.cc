@@ -84,7 +84,7 @@ class ArchiveWatcher {
   std::optional<ArchivedNumbers> ReadCluster() {
     ArchivedNumbers numbers;
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
-      const Answer answer = tag_client_.Try(tag, {{"SMEMBERS", SetOf(tag)}});
+      const Answer answer = tag_client_.ReadAtPrimary(tag, {"SMEMBERS", SetOf(tag)});
       if (!answer.ok()) return std::nullopt;
       for (const size_t number : NumbersOf(answer.replies.back())) numbers.insert(number);
     }

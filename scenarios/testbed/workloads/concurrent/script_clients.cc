@@ -50,16 +50,9 @@ void ScriptClients::Write(TagClient& tag_client, size_t tag) {
 
 bool ScriptClients::Audit(TagClient& tag_client, size_t tag) {
   const Instant asked = site_.Now();
-  Commands commands = {{"LRANGE", stage_.ListOf(tag), "0", "-1"}};
-  // Where replicas answer reads, only a write tells a primary from them.
-  const bool redirects = site_.is_cluster() && !site_.is_single_shard();
-  if (!redirects) commands = {{"MULTI"}, {"DEL", "none"}, commands[0], {"EXEC"}};
-  const Answer answer = tag_client.Try(tag, commands);
+  const Answer answer = tag_client.ReadAtPrimary(tag, {"LRANGE", stage_.ListOf(tag), "0", "-1"});
   if (!answer.ok()) return false;
-  const Reply& last = answer.replies.back();
-  if (!redirects && last.elements.size() != 2) return false;
-  const Reply& list = redirects ? last : last.elements[1];
-  stage_.lists.Read(tag, answer.node, NumbersOf(list), asked);
+  stage_.lists.Read(tag, answer.node, NumbersOf(answer.replies.back()), asked);
   return true;
 }
 

@@ -14,17 +14,24 @@ TaggedKeys::TaggedKeys(Stage& stage, const std::string& round, Words names)
   if (stage.site.is_cluster()) window_.emplace(stage, tag_);
 }
 
+void TaggedKeys::PrefixNames(Words& command) const {
+  for (std::string& arg : command) {
+    if (std::ranges::count(names_, arg) > 0) arg.insert(0, prefix_);
+  }
+}
+
 Answer TaggedKeys::Ask(TagClient& tag_client, Commands commands) const {
   constexpr int kAttemptsMax = 4;
-  for (Words& command : commands) {
-    for (std::string& arg : command) {
-      if (std::ranges::count(names_, arg) > 0) arg.insert(0, prefix_);
-    }
-  }
+  for (Words& command : commands) PrefixNames(command);
   for (int attempt = 1;; ++attempt) {
     Answer answer = tag_client.Try(tag_, commands);
     if (FateOf(answer) != ListRecorder::Fate::kRefused || attempt == kAttemptsMax) return answer;
   }
+}
+
+Answer TaggedKeys::ReadAtPrimary(TagClient& tag_client, Words read) const {
+  PrefixNames(read);
+  return tag_client.ReadAtPrimary(tag_, read);
 }
 
 void TaggedKeys::Delete(TagClient& tag_client) const {

@@ -15,12 +15,16 @@ class TaggedKeys {
 
   // Repeats the commands a few times while the last one is redirected or refused.
   Answer Ask(TagClient& tag_client, Commands commands) const;
+  // One attempt.
+  Answer ReadAtPrimary(TagClient& tag_client, Words read) const;
   // A key that cannot be reached stays.
   void Delete(TagClient& tag_client) const;
   // Tells whether an allowance excuses a lost write or a stale read since the round began.
   bool MayBeLost() const;
 
  private:
+  void PrefixNames(Words& command) const;
+
   Stage& stage_;
   const size_t tag_;
   const std::string prefix_;

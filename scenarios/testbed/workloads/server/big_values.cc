@@ -195,10 +195,12 @@ void BeginCopy(Site& site, Link& link) {
 }
 
 // Returns "" unless the key's owner has answered.
-std::string DigestAtOwner(const TaggedKeys& keys, TagClient& tag_client, const std::string& key) {
-  // DEBUG is never redirected, but EXISTS is.
+std::string DigestAtOwner(const Site& site, const TaggedKeys& keys, TagClient& tag_client,
+                          const std::string& key) {
+  // DEBUG is never redirected, but EXISTS is. The replicas of a single shard refuse only a write.
+  const Words at_owner = site.is_single_shard() ? Words{"DEL", "none"} : Words{"EXISTS", key};
   const Answer answer =
-      keys.Ask(tag_client, {{"MULTI"}, {"EXISTS", key}, {"DEBUG", "DIGEST-VALUE", key}, {"EXEC"}});
+      keys.Ask(tag_client, {{"MULTI"}, at_owner, {"DEBUG", "DIGEST-VALUE", key}, {"EXEC"}});
   return answer.ok() && ErrorOf(answer.replies).empty() ? FlatText(answer.replies.back()) : "";
 }
 
@@ -211,9 +213,9 @@ void BuildAndObserve(Stage& stage, const TaggedKeys& keys, TagClient& tag_client
   });
   value.Build();
   for (int i = 0; i < kChanges && answered && !stage.calm; ++i) {
-    const std::string before = DigestAtOwner(keys, tag_client, value.key());
+    const std::string before = DigestAtOwner(site, keys, tag_client, value.key());
     site.Sleep(Duration::Millis(site.prng().Between(10, 600)));
-    const std::string after = DigestAtOwner(keys, tag_client, value.key());
+    const std::string after = DigestAtOwner(site, keys, tag_client, value.key());
     if (!before.empty() && !after.empty() && !keys.MayBeLost()) {
       site.Judge(CheckId::kRepliesTrue,
                  before == after

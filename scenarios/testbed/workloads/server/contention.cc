@@ -130,7 +130,7 @@ class ContentionClients {
   // Returns false if no primary has answered before the end of the run.
   bool ReadRest(const TaggedKeys& keys, std::string_view queue) {
     for (;; site_.Sleep(Duration::Millis(100))) {
-      const Answer answer = keys.Ask(tag_clients_[0], {Args("LRANGE {} 0 -1", queue)});
+      const Answer answer = keys.ReadAtPrimary(tag_clients_[0], Args("LRANGE {} 0 -1", queue));
       if (answer.ok()) model_.RecordRest(answer.replies[0]);
       if (answer.ok() || stage_.ended) return answer.ok();
     }
