@@ -345,12 +345,12 @@ absl::Status SimDisk::Begin(Op op, std::string_view path, uint64_t bytes, uint64
       op == Op::kRead && std::ranges::any_of(delayed_suffixes_, [path](const std::string& suffix) {
         return path.ends_with(suffix);
       });
+  if (extra_latency_ > Duration{0}) ++counters_.slowed;
   executors_.SleepWorld(latency + extra_latency_ +
                         (delayed ? std::exchange(read_delay_, {}) : Duration()));
   if (hung_) ++counters_.slowed;
   while (hung_) executors_.SleepWorld(Duration::Millis(20));
   if (dying_ || die_after_) Die();
-  if (extra_latency_ > Duration{0}) ++counters_.slowed;
   ++counters_.operations;
   trace_.Add(TraceKind::kDiskOp, node_, static_cast<uint16_t>(executors_.Current()),
              static_cast<uint64_t>(op) << 56 | bytes, hash);

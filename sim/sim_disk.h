@@ -47,7 +47,7 @@ struct DiskCounters {
   uint64_t writes_torn = 0;        // by crashes: a part survived
   uint64_t writes_reordered = 0;   // by crashes: whole, after one that was lost
   uint64_t sectors_reordered = 0;  // likewise, of one file
-  uint64_t slowed = 0;             // operations that took longer, by SlowDown
+  uint64_t slowed = 0;             // operations that SlowDown delays, from when they begin
   uint64_t bits_flipped = 0;
   uint64_t crash_points = 0;  // reached
 };

@@ -414,6 +414,16 @@ TEST_F(SimDiskTest, ABurstOfSlownessPassesAndIsCounted) {
   EXPECT_EQ(disk().counters().slowed, 1u);
 }
 
+TEST_F(SimDiskTest, ASlowOperationIsCountedWhileItLasts) {
+  disk().SlowDown(Duration::Seconds(2));
+  uint64_t counted = 0;
+  OnA([&](env::Disk& disk) {
+    world_.After(Duration::Seconds(1), [&] { counted = this->disk().counters().slowed; });
+    EXPECT_TRUE(disk.Open("f", env::OpenMode::kCreate).ok());
+  });
+  EXPECT_EQ(counted, 1u);
+}
+
 TEST_F(SimDiskTest, DecayOfATailSparesTheRest) {
   OnA([](env::Disk& disk) {
     auto file = *disk.Open("f", env::OpenMode::kCreate);
