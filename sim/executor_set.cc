@@ -152,7 +152,7 @@ uint64_t ExecutorSet::CompareAndSwap(env::SharedWord* word, uint64_t expected, u
 
 bool ExecutorSet::Spin(Duration /*span*/) {
   constexpr uint64_t kSpinsPerPark = 6;
-  if (lanes_.size() == 1) return false;
+  if (lanes_.size() == 1 || !options_.spins) return false;
   MeetOthers();
   return !preempt_prng_.OneIn(kSpinsPerPark);
 }

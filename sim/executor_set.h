@@ -47,6 +47,8 @@ struct ExecutorOptions {
   uint64_t takings_per_preemption = 32;
   // Of so many meeting points at which another executor has work, one lets the others overtake. 0: none does.
   uint64_t meetings_per_overtaking = 0;
+  // Off: Spin gives up at once.
+  bool spins = true;
   // kPct: in every horizon of that many steps new priorities, and that many points at which the
   // executor about to run falls behind all others.
   uint64_t pct_horizon_steps = 20000;

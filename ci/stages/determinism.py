@@ -71,8 +71,9 @@ def _differences_when_loaded(text, seeds, jobs, out):
         copy = f"{LOADED}/{engines.split()[0]}.toml"
         with open(copy, "w", encoding="utf-8") as file:
             # A loaded engine gets no allocator (engine/env/allocator.h), so it never defragments.
-            # Nor are its executors metered (engine/env/metered_executor.h), so an idle one skips no rounds. With hz 1 there are none to skip.
-            options = f'[node.options]\nrelease = "{engines}"\nactivedefrag = "no"\nhz = 1\n'
+            # Nor are its executors metered (engine/env/metered_executor.h), so none spins, and an idle one skips no rounds. With hz 1
+            # there are none to skip.
+            options = f'spins = false\n[node.options]\nrelease = "{engines}"\nactivedefrag = "no"\nhz = 1\n'
             file.write(text.replace("[node.options]\n", options, 1))
         result = subprocess.run(["build/release/norn-sim", "run", copy, "--seeds", seeds, "--jobs", str(jobs)], capture_output=True,
                                 text=True, check=False, stdin=subprocess.DEVNULL, env={**os.environ, "NORN_RELEASES": LOADED})

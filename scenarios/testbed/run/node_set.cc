@@ -48,16 +48,17 @@ void NodeSet::Create(const Scenario& scenario, const Drawn& drawn, const ServerF
     old_bus_nodes_.insert(static_cast<NodeNumber>(prng.Below(nodes)));
   }
   for (size_t node = 0; node < nodes; ++node) {
-    hosts_.push_back(&owned_.emplace_back(world_, AddMachine(node, drawn), factory,
+    hosts_.push_back(&owned_.emplace_back(world_, AddMachine(node, scenario, drawn), factory,
                                           OptionsOf(node, scenario, drawn)));
   }
   if (scenario.drill.enabled() || scenario.cluster.seed_config) PrepareFiles(scenario, drawn);
 }
 
-sim::Node* NodeSet::AddMachine(size_t node, const Drawn& drawn) {
+sim::Node* NodeSet::AddMachine(size_t node, const Scenario& scenario, const Drawn& drawn) {
   sim::NodeOptions machine{.name = fmt::format("node{}", node)};
   machine.executors.executors = node == 0 ? drawn.threads : drawn.replica_threads[node - 1];
   machine.executors.policy = drawn.pct ? sim::SchedulePolicy::kPct : sim::SchedulePolicy::kRandom;
+  machine.executors.spins = scenario.node.spins;
   // Frequent overtaking finds races within two steps; rare overtaking keeps the usual schedules.
   constexpr std::array<uint64_t, 4> kMeetings = {4, 16, 64, 256};
   machine.executors.meetings_per_overtaking =

@@ -39,7 +39,7 @@ class NodeSet {
   };
 
   ServerOptions OptionsOf(size_t node, const Scenario& scenario, const Drawn& drawn) const;
-  sim::Node* AddMachine(size_t node, const Drawn& drawn);
+  sim::Node* AddMachine(size_t node, const Scenario& scenario, const Drawn& drawn);
   void PrepareFiles(const Scenario& scenario, const Drawn& drawn);
 
   sim::World& world_;

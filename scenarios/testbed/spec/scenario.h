@@ -36,6 +36,7 @@ struct OptionChoice {
 struct NodeSection {
   Range threads{1, 1};
   Range drift_ppm{0, 0};  // of the node's clocks
+  bool spins = true;
   std::vector<OptionChoice> options;
   Range replicas{0, 0};                       // more nodes, which replicate the first
   std::vector<OptionChoice> replica_options;  // theirs, after `options`

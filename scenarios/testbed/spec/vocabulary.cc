@@ -120,6 +120,10 @@ void AddNodeRows(std::vector<Row>& rows) {
   rows.push_back(RangeRow("node", "drift_ppm", Form::kNumberRange, {-10'000, 10'000},
                           "how many us a second the node's clocks gain",
                           [](Scenario& s) -> Range& { return s.node.drift_ppm; }));
+  rows.push_back(PlainRow("node", "spins", Form::kFlag,
+                          "a thread spins for a lock before it parks (default); a loaded engine "
+                          "never does",
+                          &Value::flag, [](Scenario& s) -> bool& { return s.node.spins; }));
   rows.push_back(PlainRow(
       "node", "options", Form::kOptions,
       "a table: option = value, or a list of which each seed takes one", &Value::options,
