@@ -250,11 +250,11 @@ planning::Report Agent::MakeReport(bool weigh) {
   report.offset = static_cast<uint64_t>(std::max<StreamOffset>(data.offset, 0));
   report.in_step = !self.is_primary() && data.link_up && !self.data.link_broken && data.has_data &&
                    !data.rebuilds_indexes;
-  // A spare node is in no shard yet, so its own options tell whether it will meet an in-sync set.
-  const bool meets_set = member->election().known_set().live() ||
-                         (WhyNotEmpty().empty() && options.target_sync_replicas != 0);
+  // A spare node is in no shard yet, so its own options tell whether it will replicate synchronously.
+  const bool is_synchronous = member->election().known_set().live() ||
+                              (WhyNotEmpty().empty() && options.target_sync_replicas != 0);
   report.may_lead = options.cluster_replica_no_failover != config::NoFailover::kYes &&
-                    (data.may_join_set || !meets_set);
+                    (data.may_join_set || !is_synchronous);
   report.failing_over = member->election().manual_running();
   report.lacks_data = context_.view().HoldsKeys(self) &&
                       (member->election().holds_back() || member->election().LacksData());
@@ -356,7 +356,7 @@ std::string Agent::WhyNotSpared(const Step& step) const {
 std::string Agent::LeaveSyncSet(const std::string& primary) {
   const cluster::Topology& view = context_.view();
   const cluster::ClusterNode* const node = context_.Find(primary);
-  // The request is as old as that feature.
+  // A primary before Feature::kRecovery does not know kRelease.
   if (!context_.replication.sync().on() || node == nullptr || !node->owns_slots() ||
       node->told.norn_level < cluster::LevelOf(cluster::Feature::kRecovery) ||
       view.ReplicasOf(node->id).size() < 2) {
