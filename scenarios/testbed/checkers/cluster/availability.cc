@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "scenarios/testbed/checkers/cluster/findable.h"
+
 namespace norn::scenarios {
 namespace {
 
@@ -156,7 +158,7 @@ bool Availability::ReachesQuorum(NodeNumber from, Voters voters) const {
     const std::optional<NodeNumber> number = seen_.NumberOf(id);
     if (!number || seen_[*number].born_ns > born_by_ns) continue;
     if (skips_failed && node.health == cluster::Health::kFailed) continue;
-    if (!Reaches(from, *number)) continue;
+    if (!Reaches(from, *number) || !CanFindEachOther(seen_, from, *number)) continue;
     if (voters == Voters::kAll || Admits(*number, from)) votes += view.VotesOf(node);
   }
   return IsQuorum(votes, from);

@@ -9,6 +9,7 @@
 #include <memory>
 #include <set>
 #include "scenarios/testbed/checkers/checker.h"
+#include "scenarios/testbed/checkers/cluster/findable.h"
 #include "scenarios/testbed/checkers/recovery/recovery_tracker.h"
 
 namespace norn::scenarios {
@@ -109,6 +110,7 @@ class ShardRecoversChecker final : public Checker {
     for (NodeNumber other = 0; other < seen_.size(); ++other) {
       if (!IsHealthy(other)) continue;
       if (!Reaches(node, other)) return false;
+      if (!CanFindEachOther(seen_, node, other)) continue;
       reached.insert(seen_[other].id);
       members += seen_[other].shard == seen_[node].shard ? 1 : 0;
     }
