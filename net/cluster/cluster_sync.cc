@@ -46,12 +46,14 @@ std::optional<cluster::SyncFacts> ClusterSync::Facts() {
   if (!context_.replication.sync().enabled()) return std::nullopt;
   cluster::SyncFacts facts = context_.replication.sync().Facts();
   // A primary that copies an outside server ends its set.
-  facts.leads |= context_.upstream.is_set() && context_.member->view().self().is_primary();
+  const bool is_primary = context_.member->view().self().is_primary();
+  facts.leads |= context_.upstream.is_set() && is_primary;
   facts.imports = !context_.member->view().self().owns_slots() && Imports();
   // A replica joins only when it knows of the open slots: elected without that, it would delete the imported keys.
   const bool open = !context_.member->slots().importing().empty() ||
                     !context_.member->slots().migrating().empty();
-  if (open && facts.leads) facts.committed = std::max(facts.committed, slot_orders_.KnownAt());
+  if (open && (facts.leads || is_primary))
+    facts.committed = std::max(facts.committed, slot_orders_.KnownAt());
   return facts;
 }
 

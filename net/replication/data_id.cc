@@ -20,7 +20,8 @@ namespace norn::net {
 namespace {
 
 constexpr Duration kDataIdLook = Duration::Millis(100);
-constexpr Duration kWritePatience = Duration::Seconds(1);  // D6
+constexpr Duration kSwitchLook = Duration::Micros(250);
+constexpr Duration kWritePatience = Duration::Seconds(1);  // D6, D7
 constexpr Duration kSealPatience = Duration::Seconds(2);
 
 std::string LogText(uint64_t id, std::span<const persist::AofMark, 2> marks) {
@@ -319,32 +320,46 @@ void DataId::Maintain() {
   if (!std::exchange(maintained_, true)) SpawnFiber(node_.env().executor(), [this] { Run(); });
 }
 
+void DataId::ExpectSwitch() {
+  switch_ends_ = node_.env().clock().Now() + kWritePatience;
+  changed_.WakeAll();
+}
+
+bool DataId::IsSwitching() const { return node_.env().clock().Now() < switch_ends_; }
+
 void DataId::Run() {
   LinePace pace;
-  for (; !sealed_; changed_.Wait(node_.env().clock().Now() + kDataIdLook)) {
-    // D1. A node that is to log always does not acknowledge from memory while its first log is being written, either.
-    wanted_ = WantedClaim();
-    const uint64_t id = wanted_ != Claim::kNone ? id_ : 0;
-    const auto is_current = [&] { return marked_id_ == id && claimed_ == wanted_; };
-    if (is_current()) continue;
-    VoidEndedId();
-    const bool syncs = wanted_ == Claim::kSynced;
-    const Instant deadline = syncs ? Instant::Never() : node_.env().clock().Now() + kWritePatience;
-    const bool safe = id != 0 && AwaitSafe(deadline);
-    const Turn turn(*this);
+  while (!sealed_) {
+    const bool is_on = options().target_sync_replicas != 0;
+    const absl::Status status = UpdateFile();
     if (sealed_) return;
-    absl::Status status;
-    if (NORN_PLANTED("sync-kept-id") && id != 0) status = Vouch(id, Marks{});
-    if (is_current()) continue;
-    if (safe && id == id_ && wanted_ == WantedClaim()) {  // D2
-      status = syncs ? Vouch(id, TakeMarks(wanted_)) : VouchForWritten(id);
-    } else if (!written_.empty()) {
-      status = Write("");
-    }
-    if (!status.ok() && pace.Due(MessageOf(status), node_.env().clock().Now())) {
+    if (is_on) switch_ends_ = Instant::Past();
+    const Instant now = node_.env().clock().Now();
+    if (!status.ok() && pace.Due(MessageOf(status), now)) {
       node_.state(0).log.Warning("Could not write {}: {}", state_file_.path(), MessageOf(status));
     }
+    changed_.Wait(now + (IsSwitching() ? kSwitchLook : kDataIdLook));
   }
+}
+
+absl::Status DataId::UpdateFile() {
+  // D1. A node that is to log always does not acknowledge from memory while its first log is being written, either.
+  wanted_ = WantedClaim();
+  const uint64_t id = wanted_ != Claim::kNone ? id_ : 0;
+  const auto is_current = [&] { return marked_id_ == id && claimed_ == wanted_; };
+  if (is_current()) return absl::OkStatus();
+  VoidEndedId();
+  const bool syncs = wanted_ == Claim::kSynced;
+  const Instant deadline = syncs ? Instant::Never() : node_.env().clock().Now() + kWritePatience;
+  const bool safe = id != 0 && AwaitSafe(deadline);
+  const Turn turn(*this);
+  if (sealed_) return absl::OkStatus();
+  if (NORN_PLANTED("sync-kept-id") && id != 0) Vouch(id, Marks{}).IgnoreError();
+  if (is_current()) return absl::OkStatus();
+  if (safe && id == id_ && wanted_ == WantedClaim()) {  // D2
+    return syncs ? Vouch(id, TakeMarks(wanted_)) : VouchForWritten(id);
+  }
+  return written_.empty() ? absl::OkStatus() : Write("");
 }
 
 // Replacing the file takes two syncs. Marks that no log reaches keep a kill in that time from bringing the old id back.

@@ -19,6 +19,8 @@
 //   D5  The kernel may drop bytes that it cannot write back, and a load then cuts the log before them. So for `written`, what the
 //       marks do not cover is synced before it is acknowledged.
 //   D6  `written` is withdrawn while the log fails or waits for its first rewrite, so that neither delays acknowledgements.
+//   D7  When CONFIG SET switches synchronous replication on, the first in-sync set waits for the file, for at most a second. That set
+//       may have this node alone, and a kill would leave it without a member.
 //
 // Executor 0.
 
@@ -48,6 +50,9 @@ class DataId {
   absl::Status Load(bool at_start);
   // From now on keeps the file as the options want it.
   void Maintain();
+  // D7. Call it just before the option is in force.
+  void ExpectSwitch();
+  bool IsSwitching() const;
 
   // 0: none.
   uint64_t value() const { return id_; }
@@ -89,6 +94,8 @@ class DataId {
   absl::Status VouchForWritten(uint64_t id);
   absl::Status Write(const std::string& text);
   void Run();
+  // Writes what the options and the id require now. Parks.
+  absl::Status UpdateFile();
   const config::Options& options() const { return node_.state(0).options(); }
   persist::AofLog& log() { return node_.replication_host().log(); }
 
@@ -105,10 +112,11 @@ class DataId {
   std::optional<persist::AofManifest> next_manifest_;  // of the latest rewrite that got so far
   persist::AofMarker marker_;
   persist::AofMarker next_marker_;
-  std::unique_ptr<env::File> file_;  // for D3; null until it is needed
-  Claim claimed_ = Claim::kNone;     // the strongest that the file may make
-  Claim wanted_ = Claim::kNone;      // that it is about to make
-  bool has_cache_ids_;               // false: the disk cannot tell them
+  std::unique_ptr<env::File> file_;        // for D3; null until it is needed
+  Claim claimed_ = Claim::kNone;           // the strongest that the file may make
+  Claim wanted_ = Claim::kNone;            // that it is about to make
+  bool has_cache_ids_;                     // false: the disk cannot tell them
+  Instant switch_ends_ = Instant::Past();  // D7
   bool maintained_ = false;
   bool writing_ = false;  // a Turn exists
   bool sealed_ = false;

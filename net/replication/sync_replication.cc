@@ -121,6 +121,7 @@ SyncReplication::SyncReplication(Node& node, PrimaryStream& stream,
       committed_(node.env().executor()) {}
 
 absl::Status SyncReplication::Enable(bool at_start) {
+  if (!at_start) data_id_.ExpectSwitch();
   if (enabled_) return absl::OkStatus();
   if (absl::Status loaded = data_id_.Load(at_start); !loaded.ok()) {
     return absl::UnavailableError(fmt::format(
@@ -167,8 +168,9 @@ void SyncReplication::TellNews() const {
 }
 
 cluster::SyncFacts SyncReplication::Facts() const {
+  // Without `leads` no first set is proposed (D7 of data_id.h).
   cluster::SyncFacts facts{.data_id = data_id_.value(),
-                           .leads = !stream_.following(),
+                           .leads = !stream_.following() && !data_id_.IsSwitching(),
                            .offset = stream_.offset(),
                            .committed = gate_.committed(),
                            .acks = acks_};
