@@ -343,6 +343,13 @@ TEST_F(KubernetesProviderTest, ZonesAreAskedForOftenOnlyWhilePodsCome) {
   EXPECT_THAT(after_a_second().zones, Contains(Pair(3, "a")));
 }
 
+TEST_F(KubernetesProviderTest, APodsNewZoneIsKnownWithinTwoSeconds) {
+  ASSERT_EQ(Read().value().zones.size(), 3u);
+  api_.zones[0] = "elsewhere";
+  world_.RunFor(Duration::Seconds(2));
+  EXPECT_THAT(Read().value().zones, Contains(Pair(0, "elsewhere")));
+}
+
 TEST_F(KubernetesProviderTest, WithoutTheRightToReadZonesItStillScales) {
   api_.grants_zones = false;
   EXPECT_THAT(Read().value().zones, IsEmpty());

@@ -14,8 +14,8 @@
 namespace norn::net::elastic {
 namespace {
 
-// A pod changes its zone only when it is recreated.
-constexpr Duration kZonesPeriod = Duration::Seconds(10);
+// A recreated pod may be in another zone. The planner acts on uneven zones after 5 s, so it must hear of that sooner.
+constexpr Duration kZonesPeriod = Duration::Millis(1500);
 constexpr Duration kZonesPeriodWhilePodsCome = Duration::Millis(500);
 constexpr Duration kZonesPeriodWithoutRight = Duration::Seconds(60);
 
