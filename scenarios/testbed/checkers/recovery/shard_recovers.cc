@@ -57,7 +57,7 @@ class ShardRecoversChecker final : public Checker {
     const RecoveryTracker::Win* const win = tracker_.LastWinOfShard(node);
     if (win == nullptr || !IsHealthy(win->node)) return;
     if (!seen_.HoldsLease(win->node)) {
-      if (current_.contains(node) && WasRemovedFromSet(node, win->node)) current_.erase(node);
+      if (current_.contains(node) && WasRemovedFromSet(node)) current_.erase(node);
       return;
     }
     const cluster::SyncSet* const set = seen_.view(win->node)->SyncSetOf(seen_[node].shard);
@@ -71,21 +71,25 @@ class ShardRecoversChecker final : public Checker {
     }
   }
 
-  // A winner can get that agreed before its first lease. Data ids are not compared: a node must not lose its id without cause.
-  bool WasRemovedFromSet(NodeNumber node, NodeNumber primary) const {
+  // A winner can get that agreed before its first lease, so it need not be the last primary that took writes. Data ids are not
+  // compared: a node must not lose its id without cause.
+  bool WasRemovedFromSet(NodeNumber node) const {
     const auto omits_it = [&](NodeNumber voter) {
       const NodeView* const view = seen_.Runs(voter) ? seen_.view(voter) : nullptr;
       const cluster::SyncSet* const set =
           view == nullptr ? nullptr : view->SyncSetOf(seen_[node].shard);
       return set != nullptr && !set->HasNode(seen_[node].id);
     };
-    if (!omits_it(primary)) return false;
     std::set<cluster::NodeId> voters;
+    const NodeView* of_primary = nullptr;
     for (NodeNumber voter = 0; voter < seen_.size(); ++voter) {
-      if (omits_it(voter)) voters.insert(seen_[voter].id);
+      if (!omits_it(voter)) continue;
+      voters.insert(seen_[voter].id);
+      if (seen_[voter].primary_with_slots && seen_[voter].shard == seen_[node].shard)
+        of_primary = seen_.view(voter);
     }
-    const NodeView& view = *seen_.view(primary);
-    return view.VotesOf(voters) >= view.electorate().quorum();
+    return of_primary != nullptr &&
+           of_primary->VotesOf(voters) >= of_primary->electorate().quorum();
   }
 
   bool IsHealthy(NodeNumber node) const {
