@@ -372,6 +372,7 @@ absl::Status SimDisk::Begin(Op op, std::string_view path, uint64_t bytes, uint64
 void SimDisk::CrashAtOperation(uint64_t operation, CrashSide side, std::function<void()> reached) {
   crash_at_ = operation;
   crash_side_ = side;
+  die_after_ = false;  // of an earlier crash point, whose operation failed or only read
   crash_reached_ = std::move(reached);
 }
 

@@ -149,6 +149,17 @@ TEST(SimDiskCrashPoint, AfterAnOperationItHadItsEffectAndDidNotReturn) {
   EXPECT_EQ(at_sync.crash_points, 1u);
 }
 
+TEST_F(SimDiskTest, ACrashPointCanBeCancelledAfterItsOperationFailed) {
+  disk().CrashAtOperation(1, CrashSide::kAfter, [] { ADD_FAILURE() << "the crash took place"; });
+  disk().FailNext(1);
+  OnA([&](env::Disk& disk) {
+    EXPECT_FALSE(disk.Open("f", env::OpenMode::kCreate).ok());
+    this->disk().CrashAtOperation(UINT64_MAX, CrashSide::kBefore, {});
+    EXPECT_TRUE(disk.Open("f", env::OpenMode::kCreate).ok());
+  });
+  EXPECT_EQ(disk().counters().crash_points, 0u);
+}
+
 TEST_F(SimDiskTest, OtherFibersDoNothingOnADiskThatDies) {
   int writes = 0;
   disk().CrashAtOperation(3, CrashSide::kBefore,
