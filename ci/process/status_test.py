@@ -68,6 +68,8 @@ class Status(StatusCase):
         servers[0].ask("SET", "b", "PRIVATE")
         servers[0].ask("EVAL", "redis.log(redis.LOG_WARNING, redis.call('GET', KEYS[1]))", "1", "b")
         self.assertIn("PRIVATE", servers[0].log())
+        # A kill resets a connection that has unread input. Then only a replica that has just heard the stream is known to have all of it.
+        self.assertEqual(servers[1].ask("SET", "c", "PRIVATE"), "OK")
         servers[1].kill()
         status = self.await_status(servers[0], lambda status: status["failovers"] and codes(status) == ["silent"])
         self.assertEqual(status["failovers"][0]["cause"], "process-ended")
