@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <string>
 #include <vector>
 
 #include "scenarios/testbed/checkers/cluster/cluster_testing.h"
@@ -47,6 +48,15 @@ TEST_F(SyncOutage, AMemberMustTakeOver) {
   Die(kPrimary);
   EXPECT_FALSE(IsOverdueAfter(kOutageMax));
   EXPECT_TRUE(IsOverdueAfter(Duration::Millis(200)));
+}
+
+TEST_F(SyncOutage, NodesThatHaveAllMovedNeedOneKnownAddress) {
+  const std::string address = View(2).self().endpoint.ip;
+  for (NodeNumber node = 0; node < kNodes; ++node) Change(node).endpoint.ip = "10.9.9.9";
+  Die(kPrimary);
+  EXPECT_FALSE(IsOverdueAfter(kLong));
+  Change(2).endpoint.ip = address;
+  EXPECT_TRUE(IsOverdueAfter(kLong));
 }
 
 TEST_F(SyncOutage, AMemberDoesNotWaitForLaterData) {

@@ -93,6 +93,7 @@ class PosedCluster : public testing::Test {
       hosts_.push_back(std::make_unique<ServerHost>(world_, world_.AddNode(node), factories_[i],
                                                     ServerOptions()));
       hosts.push_back(hosts_.back().get());
+      all_[id].endpoint.ip = hosts.back()->node()->ip();
       hosts.back()->Start();
     }
     observer_ = std::make_unique<Observer>(world_, hosts, std::vector<SlotId>{SlotId{0}},
