@@ -163,8 +163,11 @@ bool ActionRunner::DoNow(const cluster::MemberAction& next) {
 
 void ActionRunner::DoParking(const cluster::MemberAction& next) {
   const auto turn = [&] {
+    const auto* const drop = std::get_if<action::DropSlots>(&next);
+    const bool may_save =
+        drop != nullptr && !parts_.terms.TakenWithoutKeys(cluster::ToSet(drop->slots)).empty();
     const bool short_wait = std::holds_alternative<action::BecomePrimary>(next) ||
-                            (turns_.empty() && context_.loaded &&
+                            (turns_.empty() && context_.loaded && !may_save &&
                              context_.node.write_holds().AwaitEvents(context_.Now() + kShortEvent));
     if (turns_.empty() && short_wait && context_.loaded) return DoInTurn(next);
     turns_.push_back(next);
@@ -228,8 +231,9 @@ void ActionRunner::DoInTurn(const cluster::MemberAction& next) {
       Overloaded{[this](const action::Follow& follow) { Follow(follow); },
                  [this](const action::BecomePrimary&) { context_.upstream.Lead(); },
                  [this](const action::DropSlots& drop) {
-                   parts_.dropper.DropSlots(cluster::ToSet(drop.slots),
-                                            SlotDropper::Spare::kImports);
+                   const cluster::SlotSet slots = cluster::ToSet(drop.slots);
+                   if (parts_.terms.SetAsideIfTaken(slots))
+                     parts_.dropper.DropSlots(slots, SlotDropper::Spare::kImports);
                  },
                  [this](const action::DropAllKeys&) { parts_.dropper.DropAllKeys(); },
                  []<OneOf<action::Send, action::Close, action::Connect, action::Log,

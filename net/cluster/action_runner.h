@@ -20,6 +20,7 @@
 #include "net/cluster/route_publisher.h"
 #include "net/cluster/slot_dropper.h"
 #include "net/cluster/slot_orders_relay.h"
+#include "net/cluster/term_recorder.h"
 
 namespace norn::net {
 
@@ -33,6 +34,7 @@ class ActionRunner {
     RoutePublisher& routes;
     SlotDropper& dropper;
     SlotOrdersRelay& slot_orders;
+    TermRecorder& terms;
     WaitQueue& timer;  // woken when the member's next step is due within `tick`
     Duration tick;
     std::function<cluster::DataFacts()> data;

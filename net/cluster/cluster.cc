@@ -272,7 +272,8 @@ cluster::DataFacts Cluster::Data() {
   if (!loaded_)
     return {.loading = true,
             .keeps_files = true,
-            .disk_stalled_for = disk_watch_.StallOfLoad(persistence, Now())};
+            .disk_stalled_for = disk_watch_.StallOfLoad(persistence, Now()),
+            .files_are_leftover = !persistence.keeps_files()};
   terms_.Update();
   const Replication::DataPosition data = replication_.Position();
   // Until an order to follow is carried out, replication speaks of the primary before: its data is not the new shard's (copied_promotions).
@@ -296,7 +297,8 @@ cluster::DataFacts Cluster::Data() {
       .keeps_log = options().appendonly,
       .disk_stalled_for = disk_watch_.StallOfWrites(persistence, options(), exit_waits, Now()),
       .replica_gaps = replica_gaps_ + terms_.replica_lags() + persistence.saves_cut(),
-      .resume_target = replication_.link().resume_target()};
+      .resume_target = replication_.link().resume_target(),
+      .files_are_leftover = !persistence.keeps_files()};
 }
 
 void Cluster::StepSoon() {

@@ -184,6 +184,7 @@ class Cluster : public ClusterView,
                          .routes = routes_,
                          .dropper = dropper_,
                          .slot_orders = slot_orders_,
+                         .terms = terms_,
                          .timer = clock_,
                          .tick = kTick,
                          .data = [this] { return Data(); }}};

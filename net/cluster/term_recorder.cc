@@ -8,7 +8,11 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/cluster/names/epoch_numbers.h"
 #include "engine/fiber/spawn.h"
+#include "engine/node/node_slot_keys.h"
+#include "engine/shard/routing.h"
+#include "engine/shard/state/token_set.h"
 
 namespace norn::net {
 
@@ -39,6 +43,11 @@ const cluster::ClusterNode* TermRecorder::Source() const {
 
 void TermRecorder::Update() {
   if (!context_.loaded) return;
+  // The shard that was given this node's slots never had their keys. The node may rejoin before its full sync ends.
+  const std::string_view shard = stream().terms().shard();
+  follows_as_forgotten_ =
+      !shard.empty() && shard != context_.member->view().self().shard.view() &&
+      (follows_as_forgotten_ || !context_.member->forgotten().unaware_voter().empty());
   const cluster::ShardRecovery& recovery = context_.member->recovery();
   if (const auto& term = recovery.term(); term && !recovery.IsRecorded(stream().terms()))
     return BeginOwnTerm(*term);
@@ -114,13 +123,12 @@ absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
   const bool has_restarted = Source() != nullptr && Source()->told.norn_level == 0 &&
                              context_.replication.Position().synced &&
                              copy.replication_id != stream().lineage().id();
-  if (!has_restarted && !stream().terms().WouldLoseWrites(stream().offset(), theirs, their_offset))
+  if (!has_restarted && !follows_as_forgotten_ &&
+      !stream().terms().WouldLoseWrites(stream().offset(), theirs, their_offset))
     return absl::OkStatus();
   const cluster::DataPosition own =
       cluster::ShardRecovery::PositionOf(stream().terms(), stream().offset());
-  const uint64_t entry = own.known ? stream().terms().entries().back().id : 0;
-  const absl::StatusOr<std::string> path =
-      aside_.Keep(entry == 0 ? "" : fmt::format("-{:x}-{}", entry, own.offset));
+  const absl::StatusOr<std::string> path = SetAside();
   if (!path.ok()) {
     return absl::UnavailableError(fmt::format(
         "the shard started again without this node's keys, and they cannot be saved aside: {}",
@@ -137,6 +145,56 @@ absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
       own.known ? fmt::format("term {}, offset {}", own.term, own.offset) : "an unknown position",
       theirs.TermAt(their_offset), their_offset);
   return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> TermRecorder::SetAside() {
+  const TermHistory& terms = stream().terms();
+  const uint64_t entry = terms.entries().empty() ? 0 : terms.entries().back().id;
+  return aside_.Keep(
+      entry == 0 ? "" : fmt::format("-{:x}-{}", entry, terms.OffsetAt(stream().offset())));
+}
+
+cluster::SlotSet TermRecorder::TakenWithoutKeys(const cluster::SlotSet& slots) const {
+  const cluster::ClusterNode& self = context_.member->view().self();
+  cluster::SlotSet taken;
+  for (const auto& [id, owner] : context_.member->view().nodes()) {
+    const bool was_forced =
+        self.is_primary() && owner.term() >= self.config_epoch + cluster::kForcedSkip / 2;
+    if (was_forced || context_.member->forgotten().unaware().contains(id))
+      taken |= cluster::ToSet(owner.slots);
+  }
+  taken &= slots;
+  return taken;
+}
+
+bool TermRecorder::HasKeysIn(const cluster::SlotSet& slots) {
+  if (slots.empty() || context_.state().single_server) return false;
+  TokenSet tokens(context_.node.env().executor(), context_.state().shards);
+  tokens.Collect(EveryShard(context_.state().shard_count));
+  NodeSlotKeys keys(context_.node);
+  for (const SlotId slot : slots) {
+    if (keys.KeysInSlot(slot, std::nullopt) > 0) return true;
+  }
+  return false;
+}
+
+bool TermRecorder::SetAsideIfTaken(const cluster::SlotSet& slots) {
+  if (!HasKeysIn(TakenWithoutKeys(slots))) return true;
+  const absl::StatusOr<std::string> path = SetAside();
+  if (!path.ok()) {
+    context_.state().log.Warning(
+        "The cluster has given this node's slots to another shard. Their keys stay in memory, "
+        "since "
+        "they cannot be saved aside: {}",
+        MessageOf(path.status()));
+  } else if (!path->empty()) {
+    context_.state().log.Warning(
+        "The cluster has given this node's slots to another shard. Their keys are saved in {}, "
+        "which "
+        "norn never reads or deletes.",
+        *path);
+  }
+  return path.ok();
 }
 
 void TermRecorder::Tick(Instant now) {

@@ -1,6 +1,6 @@
 #pragma once
 // Keeps the term history with the data, as the member decides (engine/cluster/member/shard_recovery.h), and sets the data aside where
-// a full sync would erase the last copy of writes.
+// a full sync or the loss of slots would erase the last copy of writes.
 //
 // Executor 0.
 
@@ -23,6 +23,11 @@ class TermRecorder {
   void Update();
   // A primary gives no sync before its term is in the history.
   bool MayGiveSync() const;
+  // Returns those of `slots` that another shard has taken without their keys: its primary has forgotten this node, or was forced while
+  // it knew nothing of their move here. Never parks.
+  cluster::SlotSet TakenWithoutKeys(const cluster::SlotSet& slots) const;
+  // Sets the data aside if it has keys in such slots, before those are dropped. Returns false if that has failed. Parks.
+  bool SetAsideIfTaken(const cluster::SlotSet& slots);
   // Ten times a second, once the data is loaded. Never parks.
   void Tick(Instant now);
   int64_t aside_files() const { return aside_.count(); }
@@ -35,6 +40,9 @@ class TermRecorder {
   void BeginOwnTerm(const cluster::ShardRecovery::Term& term);
   TermHistory HistoryOfCopy(const persist::RdbInfo& copy) const;
   absl::Status BeforeSwap(const persist::RdbInfo& copy);
+  bool HasKeysIn(const cluster::SlotSet& slots);
+  // Returns the path; "" if there is nothing to keep.
+  absl::StatusOr<std::string> SetAside();
 
   const ClusterContext& context_;
   AsideFiles aside_{context_.node};
@@ -44,6 +52,8 @@ class TermRecorder {
   uint64_t saved_origin_ = 0;
   bool saves_origin_ = false;
   uint64_t source_term_ = 0;
+  // This node was forgotten when it began to follow another shard, and still has the data of its own.
+  bool follows_as_forgotten_ = false;
   std::optional<uint64_t>
       kept_at_stream_;  // Replication::streams_followed when the data was last set aside
 };

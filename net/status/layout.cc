@@ -62,7 +62,8 @@ LayoutNode NodeOfView(const cluster::Member& member, const cluster::ClusterNode&
   node.witness = known.told.witness;
   node.endpoint_only = known.told.endpoint_only;
   // Valkey's heartbeats do not tell.
-  node.has_data = known.told.norn_level == 0 || known.history.has_data || known.data.has_data;
+  node.has_data = known.told.norn_level == 0 || known.history.has_data || known.data.has_data ||
+                  (known.data.files() == cluster::KeptFiles::kLeftover && known.history.offset > 0);
   node.loading = known.data.loading;
   node.disk_stalled = known.data.disk_stalled;
   node.link_broken = known.data.link_broken;

@@ -451,7 +451,9 @@ constexpr std::array kDataStateFlags = {&DataState::has_data,    &DataState::loa
 constexpr unsigned kHasWonTerm = 1U << kDataStateFlags.size();
 constexpr unsigned kLinkBroken = kHasWonTerm << 1;
 // In a second byte, which follows only if it is not 0.
-constexpr uint8_t kKeepsLog = 1;
+constexpr unsigned kKeepsLog = 1;
+constexpr unsigned kFilesAreLeftover = 2;
+constexpr unsigned kHasBoot = 4;  // `boot` follows
 
 // At the end of a message. Earlier releases send none.
 void WriteDataState(const DataState& data, Writer& out) {
@@ -462,7 +464,11 @@ void WriteDataState(const DataState& data, Writer& out) {
     bits |= data.*kDataStateFlags[i] ? 1U << i : 0;
   out.Byte(static_cast<uint8_t>(bits));
   if (data.won_term != 0) out.Number(data.won_term);
-  if (data.keeps_log) out.Byte(kKeepsLog);
+  const unsigned more = (data.keeps_log ? kKeepsLog : 0) |
+                        (data.files_are_leftover ? kFilesAreLeftover : 0) |
+                        (data.boot != 0 ? kHasBoot : 0);
+  if (more != 0) out.Byte(static_cast<uint8_t>(more));
+  if (data.boot != 0) out.Number(data.boot);
 }
 
 DataState ReadDataState(Reader& in) {
@@ -472,7 +478,10 @@ DataState ReadDataState(Reader& in) {
     data.*kDataStateFlags[i] = (bits >> i & 1) != 0;
   data.link_broken = (bits & kLinkBroken) != 0;
   if ((bits & kHasWonTerm) != 0) data.won_term = in.Number();
-  data.keeps_log = !in.AtEnd() && (in.Byte() & kKeepsLog) != 0;
+  const unsigned more = in.AtEnd() ? 0U : in.Byte();
+  data.keeps_log = (more & kKeepsLog) != 0;
+  data.files_are_leftover = (more & kFilesAreLeftover) != 0;
+  if ((more & kHasBoot) != 0) data.boot = in.Number();
   return data;
 }
 

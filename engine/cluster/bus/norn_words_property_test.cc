@@ -191,7 +191,9 @@ RC_GTEST_PROP(NornWordsProperty, DataStatesReadBack, ()) {
                        .disk_stalled = Any<bool>(),
                        .won_term = Any<bool>() ? Any<uint64_t>() : 0,
                        .link_broken = Any<bool>(),
-                       .keeps_log = Any<bool>()};
+                       .keeps_log = Any<bool>(),
+                       .files_are_leftover = Any<bool>(),
+                       .boot = Any<uint64_t>()};
   const NornNews beat = LightBeat{.history = {}, .data = data};
   RC_ASSERT(DecodeNornNews(EncodeNornNews(beat)) == beat);
   const HeartbeatFacts facts{.history = {}, .released = {}, .data = data};

@@ -22,10 +22,12 @@ constexpr char kLevelPart = 'k';
 constexpr char kPromisePart = 'p';  // p<shard>:<ballot>:<candidate>
 constexpr char kGrantedPart = 'g';  // g<shard>:<reign>
 constexpr char kLeaderPart = 'l';   // l<shard>:<node>
+constexpr char kFilesPart = 'f';    // f<KeptFiles>:<node>
 constexpr char kSyncSetPart = 's';  // ReadSyncSet
 // The voter table; what is promised and accepted for the next one (rounds with their proposers), and the entries accepted.
 constexpr char kTablePart = 't';     // t<version>
 constexpr char kRecentPart = 'j';    // alone, or not at all
+constexpr char kStruckPart = 'x';    // alone, or not at all
 constexpr char kVotesPart = 'v';     // v<node>:<votes>
 constexpr char kPromisedPart = 'q';  // q<round>:<proposer>
 constexpr char kAcceptedPart = 'a';  // a<round>:<proposer>
@@ -60,6 +62,15 @@ bool ReadProposal(std::string_view text, ProposalNumber& number) {
   const std::optional<NodeId> proposer = NodeId::Parse(text.substr(colon + 1));
   if (round && proposer) number = {.round = *round, .proposer = *proposer};
   return round && proposer;
+}
+
+bool ReadMemberFiles(std::string_view text, NornMemory& memory) {
+  ProposalNumber read;
+  if (!ReadProposal(text, read)) return false;
+  // A later release's kind counts as files.
+  const uint64_t kind = std::min<uint64_t>(read.round, static_cast<uint8_t>(KeptFiles::kCurrent));
+  memory.member_files[read.proposer] = static_cast<KeptFiles>(kind);
+  return true;
 }
 
 // "<node>:<votes>"
@@ -113,6 +124,8 @@ std::optional<bool> ReadTablePart(char kind, std::string_view value, TableRecord
     }
     case kRecentPart:
       return voters.recent = true;
+    case kStruckPart:
+      return voters.struck = true;
     case kVotesPart:
       return ReadVotes(value, voters.table.entries);
     case kPromisedPart:
@@ -135,6 +148,7 @@ void WriteTable(const TableRecord& voters, std::string& text) {
   };
   if (voters.table.version != 0) fmt::format_to(out, ",{}{}", kTablePart, voters.table.version);
   if (voters.recent) fmt::format_to(out, ",{}", kRecentPart);
+  if (voters.struck) fmt::format_to(out, ",{}", kStruckPart);
   write(kVotesPart, voters.table.entries);
   for (const auto& [part, number] :
        {std::pair{kPromisedPart, voters.promised}, std::pair{kAcceptedPart, voters.accepted}}) {
@@ -152,6 +166,7 @@ bool ReadPart(std::string_view part, NornMemory& memory) {
   if (part[0] == kPromisePart) return ReadPromise(value, memory.record);
   if (part[0] == kSyncSetPart) return ReadSyncSet(value, memory.record);
   if (part[0] == kGrantedPart) return ReadGranted(value, memory.record);
+  if (part[0] == kFilesPart) return ReadMemberFiles(value, memory);
   if (part[0] == kNodePart) {
     const std::optional<NodeId> id = NodeId::Parse(value);
     if (id) memory.norn_nodes.insert(*id);
@@ -199,6 +214,10 @@ std::string NornMemoryText(const NornMemory& memory) {
     }
   }
   WriteTable(memory.record.voters, text);
+  for (const auto& [id, files] : memory.member_files) {
+    fmt::format_to(std::back_inserter(text), ",{}{}:{}", kFilesPart, static_cast<int>(files),
+                   id.view());
+  }
   for (const NodeId& id : memory.norn_nodes) {
     fmt::format_to(std::back_inserter(text), ",{}{}", kNodePart, id.view());
   }

@@ -5,6 +5,7 @@
 // A later version may add parts; readers take those that they know.
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -21,6 +22,8 @@ struct NornMemory {
   uint64_t config_epoch = 0;         // its own: a replica's line tells its primary's
   std::set<NodeId> norn_nodes = {};  // those that showed a level
   uint16_t norn_level = 1;           // the lowest of these; 0.1.0 does not write it
+  // What the other members of this node's shard last reported; since 0.7.0.
+  std::map<NodeId, KeptFiles> member_files = {};
   bool operator==(const NornMemory&) const = default;
 };
 // One word without blanks.

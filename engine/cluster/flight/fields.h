@@ -82,11 +82,11 @@ template <typename Codec>
 void Fields(Codec& codec, ClusterNode& node) {
   auto& [id, seat, place, health, votes, hears_quorum, history, data, offset, offset_at, told,
          shard, primary, config_epoch, slots_epoch, slots, slot_count, endpoint, has_spare_claim,
-         address_lost, failed_at] = node;
+         address_lost, failed_at, starts] = node;
   // `place` is found again (Topology::in_order).
   codec(id, seat, health, votes, hears_quorum, history, offset, offset_at, told, shard, primary,
         config_epoch, slots_epoch, slots, slot_count, endpoint, has_spare_claim, address_lost,
-        failed_at, data);
+        failed_at, data, starts);
 }
 
 // The language names no fields of a struct with a base: its size stands in for their number.

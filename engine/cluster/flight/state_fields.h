@@ -78,17 +78,22 @@ struct StateFields {
     codec(holder, stamp, at, over);
   }
   template <typename Codec>
+  static void Of(Codec& codec, Voter::TermNews& news) {
+    auto& [term, at] = news;
+    codec(term, at);
+  }
+  template <typename Codec>
   static void Of(Codec& codec, Voter& voter) {
     auto& [view, detector, options, record, started, born, table_since, yielded_ballot, given,
-           legacy_voted_at, voted_at, never_led_at] = voter;
+           legacy_voted_at, voted_at, never_led_at, term_news] = voter;
     codec(options, started, born, table_since, yielded_ballot, given, legacy_voted_at, voted_at,
-          never_led_at);
+          never_led_at, term_news);
   }
   template <typename Codec>
   static void Of(Codec& codec, VoterChange& change) {
     auto& [view, detector, record, look_at, wanted, wanted_since, asked_table_at, phase, round,
-           failures, began_at, repeat_at, best_accepted, proposed, heard, forgotten, struck] =
-        change;
+           failures, began_at, repeat_at, best_accepted, proposed, heard, forgotten] = change;
+    bool struck = false;  // only states before 0.7.0 use it
     codec(look_at, wanted, wanted_since, asked_table_at, phase, round, failures, began_at,
           repeat_at, best_accepted, proposed, heard, forgotten, struck);
   }
@@ -233,13 +238,19 @@ struct StateFields {
     codec(counts);
   }
   template <typename Codec>
+  static void Of(Codec& codec, ForgottenWatch& watch) {
+    auto& [unaware, unaware_voter, outvoted_since] = watch;
+    codec(unaware, unaware_voter, outvoted_since);
+  }
+  template <typename Codec>
   static void Of(Codec& codec, MemberContext& context) {
     auto& [options, boot, random, born, wall, last_step, data, view, detector, election, recovery,
-           link_watch, file, routes_version, own_ip, writes_held, stranger_refused_at, actions] =
-        context;
+           link_watch, file, routes_version, own_ip, writes_held, stranger_refused_at, forgotten,
+           actions] = context;
     OldLineage lineage;
     codec(*view, *detector, *election, options, boot, random, born, wall, last_step, data, lineage,
-          file, routes_version, own_ip, writes_held, stranger_refused_at, recovery, link_watch);
+          file, routes_version, own_ip, writes_held, stranger_refused_at, recovery, link_watch,
+          forgotten);
     if constexpr (Codec::kReads) actions.clear();
   }
   template <typename Codec>
@@ -270,8 +281,9 @@ struct StateFields {
   }
   template <typename Codec>
   static void Of(Codec& codec, Reactions& reactions) {
-    auto& [context, peers, speaker, news, open_slots, hurries, tell_when_held] = reactions;
-    codec(hurries, tell_when_held);
+    auto& [context, peers, speaker, news, open_slots, hurries, tell_when_held, is_ok_unlogged] =
+        reactions;
+    codec(hurries, tell_when_held, is_ok_unlogged);
   }
   template <typename Codec>
   static void Of(Codec& codec, OwnSlots& slots) {
@@ -306,11 +318,11 @@ struct StateFields {
     auto& [context, stored, term, terms_begun, recovering_primary, caught_up, forced, overrides_age,
            synced_since, catch_up_to, failed_before_start, verdict, logged_at, quorum_since,
            vacant_since, yields_since, furthest_since, stalled_at, reported_primary, reports,
-           cut_off] = recovery;
+           cut_off, member_files, stands_empty] = recovery;
     codec(stored, term, terms_begun, recovering_primary, caught_up, forced, overrides_age,
           synced_since, catch_up_to, failed_before_start, verdict, logged_at, quorum_since,
           vacant_since, yields_since, furthest_since, stalled_at, reported_primary, reports,
-          cut_off);
+          cut_off, member_files, stands_empty);
   }
   template <typename Codec>
   static void Of(Codec& codec, Member& member) {

@@ -80,6 +80,7 @@ PingExtensions Composer::ExtensionsFor(uint16_t norn_level) {
   if (norn_level > 0) {
     DataState data = context_.recovery.State();
     data.link_broken = context_.self().data.link_broken;
+    data.boot = context_.boot;
     extensions.norn = EncodeHeartbeatFacts({.history = context_.HistoryFor(norn_level),
                                             .hears_quorum = context_.self().hears_quorum,
                                             .released = context_.election->released(),
@@ -95,7 +96,7 @@ GossipEntry Composer::GossipOf(const ClusterNode& node) const {
   GossipEntry entry{.id = node.id, .address = AddressOf(node.endpoint), .flags = FlagsOf(node)};
   if (const Peer* peer = peers_.Find(node)) {
     // Evidence, to those who count it: not of whom this node hears itself, even before it may undo a verdict.
-    if (context_.detector->Hears(*peer->facts, context_.last_step)) {
+    if (context_.detector->Hears(*peer->facts, context_.last_step) && !node.loads_in_vain()) {
       entry.flags &= static_cast<NodeFlags>(~(node_flag::kPossiblyFailed | node_flag::kFailed));
     }
     entry.ping_sent_s = Seconds(peer->ping_sent_wall_ms);
@@ -144,6 +145,9 @@ void Composer::AddGossip(Heartbeat& beat, const NodeId& to, uint32_t& place) {
 Heartbeat Composer::Beat(Heartbeat::Kind kind, Peer* peer, const NodeId& to) {
   Heartbeat beat{.kind = kind};
   uint32_t of_stranger = 0;
+  // A forgotten node takes the forced table only if it knows most voters, which may all be new.
+  if (peer == nullptr && context_.election->record().voters.table.was_forced())
+    of_stranger = static_cast<uint32_t>(context_.random.Below(context_.view->nodes().size()));
   AddGossip(beat, to, peer != nullptr ? peer->gossip_place : of_stranger);
   const bool knows = peer != nullptr && ((peer->shown_flags & node_flag::kExtensions) != 0 ||
                                          context_.IsNorn(to) || NORN_PLANTED("B68"));

@@ -45,7 +45,16 @@ void HeartbeatReader::Read(const Arrival& arrival, const Heartbeat& beat) {
   if (link->outgoing && beat.kind != Heartbeat::Kind::kMeet) {
     if (!OnAnswerOnOwnLink(arrival, beat)) return;
   }
-  if (context_.view->Find(arrival.header.sender) == nullptr) return;
+  if (context_.view->Find(arrival.header.sender) == nullptr) {
+    const bool claims_shard = arrival.header.replica_of.empty() && !arrival.header.slots.empty() &&
+                              beat.extensions.shard_id == context_.self().shard;
+    if (claims_shard)
+      context_.election->OnStrangerClaimsShard(arrival.header.config_epoch, arrival.now);
+    return;
+  }
+  const bool has_shard = !beat.extensions.shard_id.empty();
+  if (arrival.header.norn_level > 0 && (has_shard || beat.kind == Heartbeat::Kind::kPong))
+    context_.forgotten.OnHeartbeat(arrival.header.sender, /*knows_this_node=*/has_shard);
   LearnAddress(arrival);
   LearnClaim(arrival, beat);
   if (!beat.gossip_refused) LearnGossip(arrival, beat);
@@ -61,7 +70,8 @@ void HeartbeatReader::OnAsked(const Arrival& arrival, bool meets) {
   if (was_reset && !meets && arrival.sender == nullptr) {
     return speaker_.AnswerFormerPeer(arrival.link, arrival.header);
   }
-  if (arrival.sender == nullptr || arrival.sender == &context_.self()) {
+  if (arrival.sender == nullptr) return speaker_.AnswerStranger(arrival.link, arrival.header);
+  if (arrival.sender == &context_.self()) {
     return speaker_.SendToStranger(arrival.link, Heartbeat::Kind::kPong, arrival.header.sender);
   }
   // Whoever meets a member that it ought to know has forgotten it: a light beat would be a stranger's.
@@ -209,6 +219,13 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
     claim.description.sentinel = facts->sentinel;
   } else if (norn_level == 0) {
     claim.history = {.has_data = true, .reign = 0, .offset = header.replication_offset};
+  } else if (norn_level >= LevelOf(Feature::kRecovery) && beat.kind == Heartbeat::Kind::kPong &&
+             beat.extensions.shard_id.empty() && header.replica_of.empty() &&
+             !header.slots.empty()) {
+    // 0.6.0 tells a stranger no facts. Its claim of slots stands for a term with data, or this node would replace that primary.
+    claim.history = {
+        .has_data = true, .reign = header.config_epoch, .offset = header.replication_offset};
+    claim.data = {.has_data = true, .keeps_files = true};
   }
   reactions_.Apply(context_.view->claims().ApplyClaim(claim, arrival.now), arrival.now);
   if (norn_level >= LevelOf(Feature::kLaterClaims)) {

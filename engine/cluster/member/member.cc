@@ -162,7 +162,8 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
                   .saving = context_.IsSaving(),
                   .save_took = context_.file.save_took,
                   .sync = data.sync.value_or(SyncFacts()),
-                  .rebuilds_indexes = data.rebuilds_indexes};
+                  .rebuilds_indexes = data.rebuilds_indexes,
+                  .stands_empty = context_.recovery.stands_empty()};
   facts.sync.ends = stop_.phase() == StopPhase::kEnding;
   failover_log_.Step(facts, now);
   reactions_.Apply(context_.election->Step(facts, now), now);
@@ -190,6 +191,7 @@ void Member::DescribeSelf(Instant now) {
 }
 
 void Member::StepRecovery(Instant now) {
+  context_.forgotten.Update(*context_.view, *context_.detector, now);
   context_.recovery.Step(stop_.phase() == StopPhase::kEnding, now);
   if (context_.recovery.ForcesFailover(now)) {
     context_.Note(Log::Level::kWarning,

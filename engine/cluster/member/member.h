@@ -119,6 +119,7 @@ class Member {
   bool AnswersOnLink(const NodeId& id) const { return context_.detector->AnswersOnLink(id); }
   const Election& election() const { return *context_.election; }
   const ShardRecovery& recovery() const { return context_.recovery; }
+  const ForgottenWatch& forgotten() const { return context_.forgotten; }
   const PlannedStop& stop() const { return stop_; }
   const DataFacts& data() const { return context_.data; }
   const MemberOptions& options() const { return context_.options; }

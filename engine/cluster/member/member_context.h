@@ -11,6 +11,7 @@
 
 #include "engine/base/prng.h"
 #include "engine/base/time.h"
+#include "engine/cluster/member/forgotten_watch.h"
 #include "engine/cluster/member/link_watch.h"
 #include "engine/cluster/member/member_actions.h"
 #include "engine/cluster/member/member_facts.h"
@@ -48,6 +49,7 @@ struct MemberContext {
   std::string own_ip = {};                        // as peers of a MEET reach it
   bool writes_held = false;                       // for a failover by hand
   Instant stranger_refused_at = Instant::Past();  // as logged
+  ForgottenWatch forgotten = {};
   std::vector<MemberAction> actions = {};
 
   template <typename Action>

@@ -76,6 +76,7 @@ struct DataFacts {
   uint64_t replica_gaps = 0;
   // Of a replica: where its primary's stream ended when it resumed. 0 after a full sync, and if the primary has not told it.
   StreamOffset resume_target = 0;
+  bool files_are_leftover = false;  // with keeps_files: the node has neither save points nor an AOF
 };
 
 // A row of CLUSTER LINKS.

@@ -20,12 +20,12 @@ namespace {
 // So many pings before one is sent, its memory is asked for.
 constexpr size_t kAhead = 4;
 
-bool HearsQuorum(const Topology& view) {
-  uint32_t votes = 0;
-  for (const auto& [id, node] : view.nodes()) {
-    if (node.health == Health::kUp) votes += view.voters().VotesOf(node);
-  }
-  return votes >= view.voters().electorate().quorum();
+// Tells whether the owner of some slots is up but serves nothing, since it lacks data or loads.
+bool HasUnfitOwner(const Topology& view) {
+  return view.voters().electorate().norn_rules &&
+         std::ranges::any_of(view.in_order(), [](const ClusterNode* node) {
+           return node->owns_slots() && node->health != Health::kFailed && ShowsUnfit(*node);
+         });
 }
 
 // Moves the last action, a log line, before the durable saves. It then tells the right time even if the disk hangs.
@@ -95,9 +95,12 @@ void Reactions::JudgeState(Instant now) {
                      now < context_.election->Fence().until;
   const bool holds_back = self.is_primary() && context_.election->holds_back();
   const ClusterState after = context_.view->health().UpdateState(now, leads, holds_back);
-  if (before == after) return;
-  ++context_.routes_version;
-  if (before.ok == after.ok) return;
+  if (before != after) ++context_.routes_version;
+  if (before.ok == after.ok && !is_ok_unlogged_) return;
+  // The log calls the cluster ok only once the owners of its slots can serve them.
+  const bool was_logged_ok = before.ok && !is_ok_unlogged_;
+  is_ok_unlogged_ = after.ok && HasUnfitOwner(*context_.view);
+  if (was_logged_ok == (after.ok && !is_ok_unlogged_)) return;
   context_.Note(Log::Level::kNotice,
                 fmt::format("Cluster state changed: {}", after.ok ? "ok" : "fail"));
 }
@@ -152,7 +155,7 @@ std::string Reactions::SilenceText(const NodeId& id, Instant now) const {
 
 void Reactions::Apply(const DetectorActions& detected, Instant now) {
   // Without a quorum no node is marked as failing, so no other line would tell of the outage.
-  const bool is_unconfirmed = !detected.suspected.empty() && !HearsQuorum(*context_.view);
+  const bool is_unconfirmed = !detected.suspected.empty() && !context_.view->voters().HasQuorumUp();
   for (const NodeId& id : detected.suspected) {
     context_.Note(is_unconfirmed ? Log::Level::kNotice : Log::Level::kVerbose,
                   fmt::format("NODE {} possibly failing.", id.view()));

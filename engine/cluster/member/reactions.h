@@ -56,7 +56,8 @@ class Reactions {
   SuspicionNews& news_;
   OpenSlots& open_slots_;
   bool hurries_ = false;
-  NodeId tell_when_held_;  // the replica that asked for writes to be held
+  NodeId tell_when_held_;        // the replica that asked for writes to be held
+  bool is_ok_unlogged_ = false;  // the cluster's state is ok, but an owner of slots is unfit
 };
 
 }  // namespace norn::cluster

@@ -83,7 +83,8 @@ NodesFile MemberReport::File() const {
   NornMemory memory{.record = context_.election->record(),
                     .data_reign = context_.recovery.stored().term,
                     .uncopied = context_.recovery.stored().shard != context_.self().shard,
-                    .config_epoch = context_.self().config_epoch};
+                    .config_epoch = context_.self().config_epoch,
+                    .member_files = context_.recovery.member_files()};
   memory.record.last_vote_epoch = 0;
   memory.norn_level = kNornLevel;
   for (const auto& [id, node] : context_.view->nodes()) {

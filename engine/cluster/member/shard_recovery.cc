@@ -9,6 +9,7 @@
 #include <tuple>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/member/member_context.h"
@@ -49,6 +50,12 @@ std::string PositionText(const History& position) {
                            : "no data";
 }
 
+std::string_view WhyPassedOver(const ClusterNode& member, bool answers) {
+  if (answers && !member.data.loading) return "has later writes, and does not take over";
+  return member.starts.fails_to_start() ? "has died while it started, and may have later writes"
+                                        : "is silent, and may have later writes";
+}
+
 // Keeps in `since` from when the condition has held.
 void TrackSince(bool condition, std::optional<Instant>& since, Instant now) {
   since = condition ? std::optional(since.value_or(now)) : std::nullopt;
@@ -66,6 +73,7 @@ void ShardRecovery::Start(const std::optional<NodesFile>& file, bool was_leading
   const NornMemory memory = ParseNornMemory(file->norn).value_or(NornMemory());
   if (memory.uncopied) stored_.shard = {};
   stored_.term = memory.data_reign;
+  member_files_ = memory.member_files;
   caught_up_ = context_.self().is_primary() && !IsOfEarlierLife(*file);
   for (const NodeLine& line : file->nodes) {
     if (line.replica_of == context_.self().id && (line.flags & node_flag::kFailed) != 0)
@@ -84,7 +92,6 @@ NodeFlags ShardRecovery::StoredFlags(const NodeLine& line) const {
 
 void ShardRecovery::Step(bool ends, Instant now) {
   const ClusterNode& self = context_.self();
-  const ClusterNode* const primary = context_.view->Find(self.primary);
   TrackSince(self.hears_quorum || context_.view->voters().IsDecisive(), quorum_since_, now);
   if (std::exchange(reported_primary_, self.primary) != self.primary) {
     reports_.clear();
@@ -94,19 +101,16 @@ void ShardRecovery::Step(bool ends, Instant now) {
   recovering_primary_ &= self.is_primary() && context_.view->HoldsKeys(self);
   forced_ &= self.is_primary() ? !term_ || self.data.disk_stalled || context_.election->needs_term()
                                : context_.election->manual_running();
-  overrides_age_ = false;
+  overrides_age_ = stands_empty_ = false;
   NoteStored();
+  NoteMemberFiles();
   NoteCaughtUp(now);
 
-  Verdict verdict;
-  if (context_.data.loading) {
-    verdict.wait = Wait::kOwnLoad;
-  } else if (self.is_primary()) {
-    verdict = recovering_primary_ ? JudgePrimary(now) : JudgeDisk(now);
-  } else if (primary != nullptr) {
-    verdict = JudgeReplica(*primary, now);
-    if (ends) verdict = {Wait::kShutdown, primary->id};  // Y8
-  }
+  const Verdict verdict = Judge(ends, now);
+  const ClusterNode* const awaited = context_.view->Find(verdict.member);
+  CHECK(verdict.wait != Wait::kLoadingMember || !awaited->starts.fails_to_start());  // Y2
+  CHECK(!stands_empty_ || State().files() != KeptFiles::kCurrent);                   // Y3
+  CHECK(!stands_empty_ || !context_.election->KeepsSet());                           // Y3
   Log(verdict, now);
   verdict_ = verdict;
   TrackSince(IsFurthestOfLostSet(now), furthest_since_, now);
@@ -115,6 +119,25 @@ void ShardRecovery::Step(bool ends, Instant now) {
       wait() == Wait::kMemberAhead || wait() == Wait::kDisk || !Position().has_data;
   const HoldBack hold = gives_way ? HoldBack::kLacksData : HoldBack::kAsks;
   context_.election->SetHoldBack(self.is_primary() && wait() != Wait::kNone ? hold : HoldBack::kNo);
+  CHECK(wait() != Wait::kForgotten || context_.election->WritableUntil() == Instant::Past());
+}
+
+ShardRecovery::Verdict ShardRecovery::Judge(bool ends, Instant now) {
+  const ClusterNode& self = context_.self();
+  if (context_.data.loading) return {.wait = Wait::kOwnLoad};
+  const NodeId& unaware_voter = context_.forgotten.unaware_voter();
+  if (context_.forgotten.IsForgotten(now)) return {Wait::kForgotten, unaware_voter};
+  if (self.is_primary()) {
+    // A forced table has left this primary out. Its own shard could still lend it the lease (L4 of lease.h).
+    const bool is_left_out = !unaware_voter.empty() && !context_.view->voters().IsVoter(self) &&
+                             context_.election->record().voters.table.was_forced();
+    if (is_left_out && self.owns_slots()) return {.wait = Wait::kQuorum};
+    return recovering_primary_ ? JudgePrimary(now) : JudgeDisk(now);
+  }
+  const ClusterNode* const primary = context_.view->Find(self.primary);
+  if (primary == nullptr) return {};
+  const Verdict verdict = JudgeReplica(*primary, now);
+  return ends ? Verdict{Wait::kShutdown, primary->id} : verdict;  // Y7
 }
 
 void ShardRecovery::OnForced() {
@@ -155,8 +178,68 @@ bool ShardRecovery::Answers(const ClusterNode& node, Instant now) const {
          context_.detector->Hears(node.id, now);
 }
 
+bool ShardRecovery::IsPresent(const ClusterNode& node, Instant now) const {
+  return Answers(node, now) && !node.loads_in_vain();
+}
+
+void ShardRecovery::NoteMemberFiles() {
+  const ClusterNode& self = context_.self();
+  std::map<NodeId, KeptFiles> files;
+  for (const ClusterNode* member : context_.view->MembersOf(self.shard)) {
+    if (member == &self) continue;
+    // An empty DataState is that of a node that has not reported, or of a release before 0.6.0.
+    const auto known = member_files_.find(member->id);
+    if (member->data != DataState()) {
+      files[member->id] = member->data.files();
+    } else if (known != member_files_.end() && (ReportsState(*member) || !HasReported(*member))) {
+      files.insert(*known);
+    }
+  }
+  if (files == member_files_) return;
+  member_files_ = std::move(files);
+  context_.Changed(false);
+}
+
+// Y3. A replica's leftover snapshot counts as empty. Where it is not known what a member has, the validity factor decides.
+bool ShardRecovery::MayHaveFiles(const ClusterNode& member) const {
+  const auto known = member_files_.find(member.id);
+  if (known != member_files_.end()) {
+    if (known->second == KeptFiles::kCurrent) return true;
+    if (known->second == KeptFiles::kNone || !member.is_primary()) return false;
+  }
+  return context_.options.election.validity_factor != 0;
+}
+
+// Y2. Tells whether the bounded wait for an absent member is over.
+bool ShardRecovery::IsGivenUp(const ClusterNode& member, Instant now) const {
+  if (IsPresent(member, now)) return false;
+  return member.starts.fails_to_start() ||
+         context_.detector->SilenceOf(member.id, now) > context_.options.election.old_data_wait();
+}
+
+// Y2. Tells whether a silent member may soon return with data.
+bool ShardRecovery::MayReturnWithData(const ClusterNode& member, Instant now) const {
+  const bool has_lost_data = context_.detector->Refuses(member.id) &&
+                             member_files_.contains(member.id) && !MayHaveFiles(member);
+  return !has_lost_data && !IsGivenUp(member, now);
+}
+
+// Y3. Tells whether this node is a restarted replica of a cache, whose snapshot counts as no data.
+bool ShardRecovery::HasOnlyLeftover() const {
+  const DataFacts& data = context_.data;
+  if (!data.keeps_files || !data.files_are_leftover || caught_up_ ||
+      data.data_age != kUnknownDataAge || context_.election->KeepsSet())
+    return false;
+  const ClusterNode* const primary = context_.view->Find(context_.self().primary);
+  return primary != nullptr && !IsGivenUp(*primary, context_.last_step);
+}
+
 bool ShardRecovery::IsAhead(const ClusterNode& member) const {
   const History own = Position();
+  // Among replicas that count as empty, the latest leftover snapshot leads.
+  if (!own.has_data && !context_.self().is_primary() && !member.is_primary() &&
+      member.data.files() == KeptFiles::kLeftover && member.history > own)
+    return true;
   // Whatever the position of this primary's files is, that replica has missed their last writes.
   const bool is_unknown = own.has_data && context_.data.position && !context_.data.position->known;
   if (is_unknown && failed_before_start_.contains(member.id)) return false;
@@ -186,12 +269,14 @@ ShardRecovery::Wait ShardRecovery::WaitFor(const ClusterNode& member, Instant no
     const bool is_predecessor =
         member.is_primary() && !context_.data.keeps_log && context_.self().data.won_term != 0;
     const bool is_missed = !InSet() && (is_empty || HasReported(member) || is_predecessor) &&
-                           context_.detector->SilenceOf(member.id, now) <= patience;
+                           MayReturnWithData(member, now);
     return is_missed || TimeSince(quorum_since_, now) < Listening() ? Wait::kSilentMember
                                                                     : Wait::kNone;
   }
-  if (member.data.loading)
-    return InSet() || member.data.disk_stalled ? Wait::kNone : Wait::kLoadingMember;
+  if (member.data.loading) {
+    const bool is_awaited = !InSet() && !member.data.disk_stalled && !member.loads_in_vain();
+    return is_awaited ? Wait::kLoadingMember : Wait::kNone;
+  }
   if (is_empty) return Wait::kMemberAhead;
   // Valkey's voters replace no primary that is up.
   const bool may_take_over =
@@ -211,12 +296,12 @@ ShardRecovery::Verdict ShardRecovery::Compare(Instant now) {
   bool any_answers = false;
   bool any_missed = false;  // voters wait for a later term that it may have (V6 of voter.h)
   for (const ClusterNode* member : Members()) {
-    any_missed |= !Answers(*member, now) && context_.detector->SilenceOf(member->id, now) <=
-                                                context_.options.election.old_data_wait();
+    any_missed |= !Answers(*member, now) && !IsGivenUp(*member, now);
     if (HasReported(*member) && !member->data.loading && !IsAhead(*member)) continue;
     const Wait wait = WaitFor(*member, now);
     any_loads |= wait == Wait::kLoadingMember;
-    any_answers |= Answers(*member, now);
+    // The restarts of a member that fails to start do not renew the time that it has to take over.
+    any_answers |= Answers(*member, now) || member->starts.fails_to_start();
     if (wait >= verdict.wait) verdict = {wait, member->id};
   }
   // The member that is ahead cannot be elected meanwhile.
@@ -277,10 +362,11 @@ ShardRecovery::Verdict ShardRecovery::JudgeReplica(const ClusterNode& primary, I
   NoteCutOff(primary, now);
   if ((!failed && !gives_way) || !Position().has_data) {
     yields_since_.reset();
-    reports_.clear();
+    if (!failed && !gives_way) reports_.clear();
     // Without a majority no primary is declared failed.
     const bool is_undecided = primary.health == Health::kSuspected && !quorum_since_;
-    return {.wait = is_undecided ? Wait::kQuorum : Wait::kNone};
+    if (is_undecided) return {.wait = Wait::kQuorum};
+    return failed || gives_way ? JudgeEmptyReplica(primary, now) : Verdict();
   }
   if (context_.data.data_age == kUnknownDataAge) {
     return AwaitsPrimary(primary, now) ? Verdict{Wait::kPrimary, primary.id} : Compare(now);
@@ -299,15 +385,40 @@ ShardRecovery::Verdict ShardRecovery::JudgeReplica(const ClusterNode& primary, I
 }
 
 // Y3
+ShardRecovery::Verdict ShardRecovery::JudgeEmptyReplica(const ClusterNode& primary, Instant now) {
+  if (IsPresent(primary, now) || !context_.view->HoldsKeys(primary)) return {};
+  if (HasOnlyLeftover()) return {Wait::kSilentMember, primary.id};
+  const auto is_away_with_files = [&](const ClusterNode* member) {
+    return !IsPresent(*member, now) && MayHaveFiles(*member);
+  };
+  // The primary may have saved a snapshot while this node was down.
+  const bool is_reported_with_files =
+      context_.options.election.validity_factor != 0 &&
+      std::ranges::any_of(reports_, [](const auto& entry) { return entry.second.keeps_files; });
+  const bool is_cache = State().files() != KeptFiles::kCurrent && !context_.election->KeepsSet() &&
+                        !is_reported_with_files &&
+                        std::ranges::none_of(Members(), is_away_with_files);
+  // A node that has dropped its data for a full sync cannot begin a term.
+  if (!is_cache || !context_.data.has_data) return {};
+  if (!IsGivenUp(primary, now)) return {Wait::kSilentMember, primary.id};
+  const Verdict verdict = Compare(now);
+  stands_empty_ = verdict.wait == Wait::kNone;
+  return verdict;
+}
+
+// Y3
 bool ShardRecovery::AwaitsPrimary(const ClusterNode& primary, Instant now) const {
   if (InSet() || context_.options.election.validity_factor == 0) return false;
-  if (primary.data.loading) return !Answers(primary, now) || primary.data.disk_stalled;
+  const bool loads = primary.data.loading;
+  if (loads && IsPresent(primary, now) && !primary.data.disk_stalled) return false;  // Y2 waits
   if (!context_.view->voters().electorate().norn_rules) return true;
-  if (Answers(primary, now) && (primary.data.never_led || primary.health != Health::kFailed))
+  if (!loads && Answers(primary, now) &&
+      (primary.data.never_led || primary.health != Health::kFailed))
     return false;
-  if (HasReported(primary) && IsAhead(primary)) return true;
-  if (ShowsUnfit(primary) || primary.data.never_led) return false;
+  if (HasReported(primary) && IsAhead(primary) && MayHaveFiles(primary)) return true;
+  if (!loads && (ShowsUnfit(primary) || primary.data.never_led)) return false;
 
+  const bool has_waited = TimeSince(vacant_since_, now) > context_.options.election.old_data_wait();
   std::set<NodeId> voters{context_.self().id};
   bool keeps_files = false;
   bool reaches_all = true;
@@ -318,15 +429,15 @@ bool ShardRecovery::AwaitsPrimary(const ClusterNode& primary, Instant now) const
   }
   if (reports_.empty() ||
       context_.view->voters().VotesOf(voters) < context_.view->voters().electorate().quorum())
-    return true;
+    return keeps_files || MayHaveFiles(primary) || !has_waited;
   // A report lacks the last moments. A log has followed the stream through them, and a snapshot has not.
   const bool is_current = reaches_all && context_.data.keeps_log;
-  return keeps_files &&
-         !(is_current && TimeSince(vacant_since_, now) > context_.options.election.old_data_wait());
+  return keeps_files && !(is_current && has_waited);
 }
 
-// Y7
+// Y2. The sockets of a killed primary close behind its last write, so a replica whose link stays open is cut off.
 void ShardRecovery::NoteCutOff(const ClusterNode& primary, Instant now) {
+  if (primary.starts.fails_to_start()) return cut_off_.reset();
   const Duration timeout = context_.options.election.node_timeout;
   const Instant heard_at = now - context_.detector->SilenceOf(primary.id, now);
   const bool is_back = heard_at > primary.failed_at;
@@ -369,21 +480,23 @@ bool ShardRecovery::WasFreshWhenLastHeard(const ClusterNode& primary, Instant no
   if (!view.voters().electorate().norn_rules || TimeSince(vacant_since_, now) < kListening ||
       !std::ranges::all_of(view.nodes(), would_report))
     return false;
-  if (HasReported(primary) && IsAhead(primary) && !WasFreshAt(primary.offset_at, now)) return false;
+  if (HasReported(primary) && IsAhead(primary) && !WasFreshAt(primary.history_at(), now))
+    return false;
   return std::ranges::all_of(reports_, [&](const auto& entry) {
     return entry.second.position <= Position() || WasFreshAt(entry.second.heard_at, now);
   });
 }
 
 std::optional<LastReport> ShardRecovery::ReportFor(const ClusterNode& replica, Instant now) const {
-  if (!replica.told.no_failover || !ReportsState(replica) || !replica.data.eligible)
-    return std::nullopt;
+  if (!ReportsState(replica)) return std::nullopt;
   const ClusterNode* const primary = context_.view->Find(replica.primary);
   if (primary == nullptr || !HasReported(*primary) || !primary->history.has_data)
     return std::nullopt;
+  const bool may_stand_empty = !replica.data.has_data && primary->health == Health::kFailed;
+  if (!may_stand_empty && !(replica.told.no_failover && replica.data.eligible)) return std::nullopt;
   return LastReport{.primary = primary->id,
                     .position = primary->history,
-                    .age = now - primary->offset_at,
+                    .age = now - primary->history_at(),
                     .keeps_files = primary->data.keeps_files || !ReportsState(*primary)};
 }
 
@@ -424,25 +537,28 @@ Obstacle ShardRecovery::obstacle() const {
   if (wait() == Wait::kNone) return Obstacle::kNone;
   if (wait() == Wait::kPrimary) return Obstacle::kRestarted;
   if (wait() == Wait::kShutdown) return Obstacle::kForbidden;
+  if (wait() == Wait::kForgotten) return Obstacle::kNoQuorum;
   return wait() == Wait::kDataTooOld ? Obstacle::kDataTooOld : Obstacle::kOtherMember;
 }
 
 bool ShardRecovery::AnnouncesNoFailover() const {
   return !context_.self().is_primary() &&
          (context_.data.loading || wait() == Wait::kPrimary || wait() == Wait::kDataTooOld ||
-          wait() == Wait::kShutdown);
+          wait() == Wait::kShutdown || wait() == Wait::kForgotten);
 }
 
 std::string_view ShardRecovery::WaitName() const {
   constexpr auto kNames = std::to_array<std::string_view>(
       {"none", "own-load", "quorum", "silent-member", "loading-member", "member-ahead", "primary",
-       "data-too-old", "disk", "shutdown"});
-  static_assert(kNames.size() == static_cast<size_t>(Wait::kShutdown) + 1);
+       "data-too-old", "disk", "shutdown", "forgotten"});
+  static_assert(kNames.size() == static_cast<size_t>(Wait::kForgotten) + 1);
   return kNames.at(static_cast<size_t>(wait()));
 }
 
 void ShardRecovery::Log(const Verdict& verdict, Instant now) {
   const ClusterNode* const member = context_.view->Find(verdict.member);
+  if (wait() == Wait::kForgotten && verdict.wait != Wait::kForgotten)
+    context_.Note(member_action::Log::Level::kNotice, "This node is no longer forgotten.");
   const bool is_due =
       verdict != verdict_ || (verdict.wait != Wait::kNone && now >= logged_at_ + kWaitLoggedEvery);
   if (member == nullptr || !is_due) return;
@@ -452,7 +568,8 @@ void ShardRecovery::Log(const Verdict& verdict, Instant now) {
   const auto warn = [this](std::string line) {
     context_.Note(member_action::Log::Level::kWarning, std::move(line));
   };
-  if (!Position().has_data && verdict.wait != Wait::kNone && verdict.wait != Wait::kShutdown) {
+  if (!Position().has_data && context_.self().is_primary() && verdict.wait != Wait::kNone &&
+      verdict.wait != Wait::kForgotten) {
     return warn(fmt::format(
         "This primary started without its data and serves nothing: node {} {}.", id,
         verdict.wait == Wait::kMemberAhead
@@ -465,10 +582,7 @@ void ShardRecovery::Log(const Verdict& verdict, Instant now) {
       return warn(
           fmt::format("Node {} {}: this node goes on without that node's data. A member with files "
                       "saves its keys aside before it copies.",
-                      id,
-                      Answers(*member, now) && !member->data.loading
-                          ? "has later writes, and does not take over"
-                          : "is silent, and may have later writes"));
+                      id, WhyPassedOver(*member, Answers(*member, now))));
     case Wait::kSilentMember:
     case Wait::kLoadingMember:
       return context_.Note(
@@ -488,6 +602,13 @@ void ShardRecovery::Log(const Verdict& verdict, Instant now) {
       return warn(fmt::format(
           "The disk has taken no write for {} ms: this primary gives way to replica {}.",
           context_.data.disk_stalled_for.millis(), id));
+    case Wait::kForgotten:
+      return warn(fmt::format(
+          "The cluster has forgotten this node (CLUSTER FORGET), so it takes no writes and has no "
+          "vote. To let it rejoin, send CLUSTER MEET with this node's address to {}:{} and to the "
+          "other nodes that are left. norn-server --status at this node prints the commands.",
+          member->endpoint.ip,
+          context_.options.tls ? member->endpoint.tls_port : member->endpoint.port));
     case Wait::kOwnLoad:
     case Wait::kQuorum:
     case Wait::kDataTooOld:  // FailoverLog says these
@@ -564,11 +685,9 @@ void ShardRecovery::NoteRole() {
       election.needs_term() || election.holds_back() || election.unfit() || !context_.data.position;
   if (!waits && (!term_ || term_->entry.term != won || term_->shard != self.shard)) {
     const uint64_t id = Prng(context_.boot + ++terms_begun_).Below(TermHistory::kIdMax) + 1;
-    term_ = {
-        .shard = self.shard,
-        .entry = {
-            .term = won, .id = id, .unclean = forced_ || !caught_up_ || overrides_age_}};  // Y6
-    recovering_primary_ = forced_ = overrides_age_ = false;
+    const bool unclean = forced_ || !caught_up_ || overrides_age_ || stands_empty_;  // Y6
+    term_ = {.shard = self.shard, .entry = {.term = won, .id = id, .unclean = unclean}};
+    recovering_primary_ = forced_ = overrides_age_ = stands_empty_ = false;
     caught_up_ = true;
   }
   // The caller appends the entry only after this input.
@@ -582,7 +701,8 @@ History ShardRecovery::Position() const {
   if (data.loading) return {};
   const ClusterNode& self = context_.self();
   const DataPosition& position = data.position ? *data.position : stored_;
-  return {.has_data = position.shard == self.shard && (data.has_data || self.is_primary()),
+  return {.has_data = position.shard == self.shard && (data.has_data || self.is_primary()) &&
+                      !HasOnlyLeftover(),
           .reign = position.term,
           .offset = position.offset};
 }
@@ -606,7 +726,8 @@ DataState ShardRecovery::State() const {
       .disk_stalled = data.disk_stalled_for >=
                       (data.loading ? context_.options.election.old_data_wait() : kStallReported),
       .won_term = is_primary && won > position.reign ? won : 0,
-      .keeps_log = data.keeps_log};
+      .keeps_log = data.keeps_log,
+      .files_are_leftover = data.keeps_files && data.files_are_leftover};
 }
 
 void ShardRecovery::NoteStored() {

@@ -6,21 +6,25 @@
 //
 //   Y1  A recovering node stands when every member of its shard has reported a position, and none that is eligible is ahead. It yields
 //       for old_data_wait() at most, but without limit if it is empty.
-//   Y2  It waits for a member that loads, while the load makes progress. For a silent one it waits a second, or old_data_wait() if that
-//       member was last heard to be ahead, if this node is empty, or if it has replaced that member and saved no snapshot since. A
-//       member of the in-sync set has every acknowledged write, so it waits only that second.
-//   Y3  Outside the set, a silent primary is awaited without limit: hosts return minutes apart after a power failure. The exceptions are
-//       cluster-replica-validity-factor 0, a primary without files, and a log that reaches all that the voters heard of the primary.
+//   Y2  A node waits only for a member that can bring data, and no restart of that member renews the wait. It waits for a member that
+//       loads, while the load makes progress. For a silent one it waits a second, or old_data_wait() if that member was last heard to
+//       be ahead, if this node is empty, or if it has replaced that member and saved no snapshot since. A killed primary with an AOF
+//       is silent for a node timeout if the replication link stays open: the replica is then cut off, and may lack writes that no
+//       voter has heard of. The wait is one second at most if the member fails to start (view/start_watch.h) or has died without
+//       files, or if this node is in the in-sync set, and so has every acknowledged write.
+//   Y3  Outside the set, a silent primary that has files is awaited without limit: hosts return minutes apart after a power failure.
+//       The exceptions are cluster-replica-validity-factor 0, and an AOF that reaches all that the voters heard of the primary. In a
+//       cache, where no absent member has files, even an empty replica stands after old_data_wait(). A restarted replica of a cache
+//       counts as empty unless its primary stays away that long, since its leftover snapshot may be of any age.
 //   Y4  Data ages only while its primary could take writes, which ends when the voters last heard it.
 //   Y5  A primary whose disk has taken no write for a node timeout gives way, while a member that has its writes could be elected.
 //       The final snapshot of a shutdown counts as such a time.
-//   Y6  A term is unclean if its primary was forced, had not caught up since its start, or stood by Y4.
-//   Y7  The sockets of a killed primary close behind its last write. A replica whose link stays open is cut off, and may lack writes
-//       that no voter has heard of. If the primary has a log, that replica treats it as silent: it waits a node timeout for its return.
-//   Y8  A replica that writes its final snapshot does not stand: it would exit as the primary, with files that lack the last writes. It
+//   Y6  A term is unclean if its primary was forced, had not caught up since its start, or stood by Y4 or without data.
+//   Y7  A replica that writes its final snapshot does not stand: it would exit as the primary, with files that lack the last writes. It
 //       stays eligible, so a restarted primary that has less data waits for its return.
 //
-// CLUSTER FAILOVER FORCE ends every wait but Y8's. The candidate keeps these rules itself, so they hold with any voters.
+// CLUSTER FAILOVER FORCE ends every wait but Y7's. A node that its cluster has forgotten neither leads nor stands (W10 of
+// voter_change.h). The candidate keeps these rules itself, so they hold with any voters. recovery.md has each wait as operators see it.
 //
 // Pure; executor 0.
 
@@ -55,7 +59,8 @@ class ShardRecovery {
     kPrimary,
     kDataTooOld,
     kDisk,
-    kShutdown
+    kShutdown,
+    kForgotten
   };
   // The term in which this node leads.
   struct Term {
@@ -87,6 +92,8 @@ class ShardRecovery {
   DataState State() const;
   // The shard and term of the files, which nodes.conf tells releases before 0.6.0.
   const DataPosition& stored() const { return stored_; }
+  // The files of the shard's other members, as they last reported them. nodes.conf keeps them for Y2 and Y3.
+  const std::map<NodeId, KeptFiles>& member_files() const { return member_files_; }
   // Returns the flags that nodes.conf keeps for this line. The next start reads `fail` of a replica as "has missed writes", so it does
   // not change while this primary recovers.
   NodeFlags StoredFlags(const NodeLine& line) const;
@@ -105,6 +112,8 @@ class ShardRecovery {
   Wait wait() const { return verdict_.wait; }
   std::string_view WaitName() const;
   Obstacle obstacle() const;
+  // Y3: this replica stands although it has no data.
+  bool stands_empty() const { return stands_empty_; }
   // Voters must not deny other replicas for this one's sake (V4 of voter.h).
   bool AnnouncesNoFailover() const;
   // sync-unclean-recovery: no member has kept its data id, and this one is the furthest. The caller forces a failover.
@@ -123,26 +132,34 @@ class ShardRecovery {
     Instant heard_at = {};
     bool keeps_files = false;
   };
-  // Y7
+  // Y2: the wait for a killed primary whose replication link stays open.
   struct CutOff {
     Instant waits_until = {};
     Instant silent_since = {};  // the verdict, or a later byte of the link
   };
 
   void NoteStored();
+  void NoteMemberFiles();
   void NoteCaughtUp(Instant now);
   void NoteCutOff(const ClusterNode& primary, Instant now);
+  Verdict Judge(bool ends, Instant now);
   Verdict JudgePrimary(Instant now);
   Verdict JudgeDisk(Instant now);
   Verdict JudgeReplica(const ClusterNode& primary, Instant now);
+  Verdict JudgeEmptyReplica(const ClusterNode& primary, Instant now);
   Verdict Compare(Instant now);
   Wait WaitFor(const ClusterNode& member, Instant now);
+  bool MayReturnWithData(const ClusterNode& member, Instant now) const;
+  bool IsGivenUp(const ClusterNode& member, Instant now) const;
+  bool MayHaveFiles(const ClusterNode& member) const;
+  bool HasOnlyLeftover() const;
   bool AwaitsPrimary(const ClusterNode& primary, Instant now) const;
   bool WasFreshAt(Instant at, Instant now) const;
   bool WasFreshWhenLastHeard(const ClusterNode& primary, Instant now) const;
   bool IsFurthestOfLostSet(Instant now) const;
   std::vector<const ClusterNode*> Members() const;
   bool Answers(const ClusterNode& node, Instant now) const;
+  bool IsPresent(const ClusterNode& node, Instant now) const;
   bool IsAhead(const ClusterNode& member) const;
   bool InSet() const;
   Duration Listening() const;
@@ -170,6 +187,8 @@ class ShardRecovery {
   NodeId reported_primary_;
   std::map<NodeId, Report> reports_;  // about it, by sender
   std::optional<CutOff> cut_off_;
+  std::map<NodeId, KeptFiles> member_files_;
+  bool stands_empty_ = false;
 };
 
 }  // namespace norn::cluster

@@ -180,6 +180,209 @@ TEST_F(RecoveryRules, AReplicaThatLacksWritesWaitsForAPrimaryThatLoads) {
   EXPECT_TRUE(Leads(1, 3000));
 }
 
+class NodeThatDiesInItsLoad : public RecoveryRules {
+ protected:
+  // The node is started again at once, so that no connection to it is refused twice.
+  bool LeadsDuringRestarts(int leader, int dying, StreamOffset offset, bool loading = true) {
+    for (int start = 0; start < 12; ++start) {
+      if (Leads(leader, 600)) return true;
+      room_.Stop(dying);
+      StartAt(dying, offset, loading);
+    }
+    return false;
+  }
+};
+
+TEST_F(NodeThatDiesInItsLoad, IsNotAwaitedAgainByItsPrimary) {
+  StopShard();
+  StartAt(4, 100, /*loading=*/true);
+  StartAt(1, 50);
+  EXPECT_FALSE(Leads(1, 5000));
+  EXPECT_TRUE(LeadsDuringRestarts(1, 4, 100));
+  EXPECT_TRUE(IsUnclean(1));
+}
+
+TEST_F(NodeThatDiesInItsLoad, IsReplacedByAReplicaThatLacksWrites) {
+  Data(1).offset = 200;
+  room_.Run(500);
+  room_.Stop(1);
+  StartAt(1, 200, /*loading=*/true);
+  EXPECT_FALSE(Leads(4, 5000));
+  EXPECT_TRUE(LeadsDuringRestarts(4, 1, 200));
+}
+
+TEST_F(NodeThatDiesInItsLoad, HasNotAgedItsReplicasDataWhileItLoaded) {
+  Data(1).offset = 200;
+  room_.Run(500);
+  room_.Stop(1);
+  StartAt(1, 200, /*loading=*/true);
+  for (int second = 0; second < 60; ++second) {
+    room_.Run(1000);
+    Data(4).data_age = Data(4).data_age + Duration::Seconds(1);
+  }
+  room_.Stop(1);
+  EXPECT_TRUE(Leads(4, 4000));
+}
+
+TEST_F(NodeThatDiesInItsLoad, IsStillAwaitedAsThePrimaryOfARestartedReplica) {
+  StopShard();
+  StartAt(1, 200, /*loading=*/true);
+  StartAt(4, 100);
+  for (int round = 0; round < 4; ++round) EXPECT_FALSE(LeadsDuringRestarts(4, 1, 200));
+  room_.Run(500);
+  EXPECT_EQ(WaitOf(4), "primary");
+}
+
+TEST_F(NodeThatDiesInItsLoad, LeadsWithItsLaterDataOnceALoadEnds) {
+  StopShard();
+  StartAt(4, 100, /*loading=*/true);
+  room_.Run(500);
+  room_.Stop(4);
+  StartAt(4, 100);
+  StartAt(1, 50);
+  EXPECT_TRUE(Leads(4, 3000));
+}
+
+TEST_F(NodeThatDiesInItsLoad, IsAlsoOneThatDiesRightAfterEachLoad) {
+  StopShard();
+  StartAt(4, 100);
+  StartAt(1, 50);
+  bool leads = false;
+  for (int round = 0; round < 4 && !leads; ++round)
+    leads = LeadsDuringRestarts(1, 4, 100, /*loading=*/false);
+  EXPECT_TRUE(leads);
+}
+
+// Neither 1 nor 4 has save points or an AOF. The long wait is 10 s.
+class CacheShard : public RecoveryRules {
+ protected:
+  CacheShard() {
+    for (const int node : {1, 4}) Data(node).keeps_files = false;
+    room_.Run(1000);
+  }
+  void StartWith(int node, const DataFacts& data) {
+    Data(node) = data;
+    room_.StartAgain(node);
+    room_.Tell(node, input::Step{.data = Data(node), .now = room_.now(), .wall = room_.wall()});
+  }
+  static DataFacts Empty() {
+    return {.has_data = true, .data_age = kUnknownDataAge, .position = DataPosition()};
+  }
+  static DataFacts Leftover() {
+    DataFacts data = Empty();
+    data.position = {.shard = Shard(1), .offset = 40};
+    data.keeps_files = data.files_are_leftover = true;
+    return data;
+  }
+  // Makes the replica's nodes.conf one that 0.6.0 could have written.
+  void ForgetMemberFiles() {
+    NodesFile file = *ParseNodesFile(room_.PlaceOf(4).file, false);
+    NornMemory memory = ParseNornMemory(file.norn).value_or(NornMemory());
+    ASSERT_EQ(memory.member_files.size(), 1U);
+    memory.member_files.clear();
+    file.norn = NornMemoryText(memory);
+    room_.PlaceOf(4).file = NodesFileText(file);
+  }
+  void SetValidityFactor(int64_t factor) {
+    MemberOptions& options = room_.PlaceOf(4).options;
+    options.election.validity_factor = factor;
+    room_.Of(4).SetOptions(options, room_.now());
+  }
+};
+
+TEST_F(CacheShard, ElectsAnEmptyReplicaAfterTheLongWait) {
+  StopShard();
+  StartWith(4, Empty());
+  EXPECT_FALSE(Leads(4, 9000));
+  EXPECT_EQ(WaitOf(4), "silent-member");
+  ASSERT_TRUE(Leads(4, 3000));
+  EXPECT_TRUE(IsUnclean(4));
+}
+
+TEST_F(CacheShard, TakesAnUnknownPrimaryForOneWithFilesUnlessTheValidityFactorIsZero) {
+  StopShard();
+  ForgetMemberFiles();
+  StartWith(4, Empty());
+  EXPECT_FALSE(Leads(4, 30'000));
+  SetValidityFactor(0);
+  EXPECT_TRUE(Leads(4, 2000));
+}
+
+TEST_F(CacheShard, WaitsForAPrimaryThatIsKnownToHaveFiles) {
+  Data(1).keeps_files = true;
+  room_.Run(1000);
+  StopShard();
+  StartWith(4, Empty());
+  SetValidityFactor(0);
+  EXPECT_FALSE(Leads(4, 30'000));
+}
+
+TEST_F(CacheShard, WaitsForAPrimaryWhoseFilesOnlyTheVotersKnowOf) {
+  room_.Stop(4);
+  Data(1).keeps_files = true;
+  room_.Run(1000);
+  room_.Stop(1);
+  StartWith(4, Empty());
+  EXPECT_FALSE(Leads(4, 30'000));
+  EXPECT_TRUE(room_.Of(4).recovery().stands_empty());
+}
+
+TEST_F(CacheShard, WaitsForAPrimaryThatHasSavedASnapshotSinceTheReplicaStopped) {
+  room_.Stop(4);
+  Data(1).keeps_files = Data(1).files_are_leftover = true;
+  room_.Run(1000);
+  room_.Stop(1);
+  StartWith(4, Empty());
+  EXPECT_FALSE(Leads(4, 30'000));
+}
+
+TEST_F(CacheShard, ServesALeftoverSnapshotAfterTheLongWaitIfTheValidityFactorIsZero) {
+  Data(1).keeps_files = true;
+  room_.Run(1000);
+  StopShard();
+  StartWith(4, Leftover());
+  EXPECT_FALSE(Leads(4, 30'000));
+  EXPECT_EQ(WaitOf(4), "primary");
+  SetValidityFactor(0);
+  EXPECT_TRUE(Leads(4, 2000));
+}
+
+TEST_F(CacheShard, DoesNotElectAnEmptyReplicaThatKeepsFiles) {
+  StopShard();
+  DataFacts wiped = Empty();
+  wiped.keeps_files = true;
+  StartWith(4, wiped);
+  EXPECT_FALSE(Leads(4, 30'000));
+}
+
+TEST_F(CacheShard, DoesNotWaitForADeadReplica) {
+  StopShard();
+  StartWith(1, Empty());
+  EXPECT_TRUE(Leads(1, 4000));
+}
+
+TEST_F(CacheShard, KeepsItsEmptyPrimaryBesideALeftoverSnapshot) {
+  StopShard();
+  StartWith(4, Leftover());
+  EXPECT_FALSE(Leads(4, 5000));
+  StartWith(1, Empty());
+  EXPECT_TRUE(Leads(1, 4000));
+}
+
+TEST_F(CacheShard, ElectsALeftoverSnapshotByForce) {
+  StopShard();
+  StartWith(4, Leftover());
+  room_.Run(2000);
+  room_.Of(4).Failover(ManualMode::kForce, room_.now());
+  EXPECT_TRUE(Leads(4, 2000));
+}
+
+TEST_F(CacheShard, GivesWayToAReplicaThatStayedUp) {
+  room_.Stop(1);
+  StartWith(1, Empty());
+  EXPECT_TRUE(Leads(4, 3000));
+}
+
 TEST_F(RecoveryRules, OnlyALogThatReachesTheLastReportEndsTheWaitForAPrimary) {
   StopShard();
   StartAt(4, 100);

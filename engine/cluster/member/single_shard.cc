@@ -14,10 +14,11 @@ constexpr Duration kNotMetLogPause = Duration::Seconds(10);
 bool NamesMember(const Topology& view, const BusHeader& header, const BusBody& body) {
   if (!header.replica_of.empty() && view.Find(header.replica_of) != nullptr) return true;
   const auto* beat = std::get_if<Heartbeat>(&body);
-  // Only a heartbeat makes members.
-  return beat == nullptr || std::ranges::any_of(beat->gossip, [&](const GossipEntry& entry) {
-           return view.Find(entry.id) != nullptr;
-         });
+  if (beat == nullptr) return true;  // only a heartbeat makes members
+  // A forgotten primary may name no member but the receiver, and must hear of its successor.
+  if (view.HasSlots(beat->extensions.shard_id)) return true;
+  return std::ranges::any_of(
+      beat->gossip, [&](const GossipEntry& entry) { return view.Find(entry.id) != nullptr; });
 }
 
 }  // namespace

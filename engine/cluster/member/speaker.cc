@@ -1,11 +1,14 @@
 #include "engine/cluster/member/speaker.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/cluster/bus/bus_codec.h"
 #include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/names/features.h"
 
 namespace norn::cluster {
 namespace {
@@ -60,6 +63,18 @@ void Speaker::AnswerNorn(LinkId link, const NodeId& to, std::string payload) {
 
 void Speaker::SendToStranger(LinkId link, Heartbeat::Kind kind, const NodeId& to) {
   SendOn(link, {.header = composer_.Header(to), .body = composer_.Beat(kind, nullptr, to)});
+}
+
+// The stranger may be a forgotten node. Without the facts it would take this node for one that has no data, and replace it.
+void Speaker::AnswerStranger(LinkId link, const BusHeader& asker) {
+  Heartbeat beat = composer_.Beat(Heartbeat::Kind::kPong, nullptr, asker.sender);
+  const bool is_norn = asker.norn_level > 0 && !context_.options.old_bus;
+  if (is_norn) beat.extensions.norn = composer_.ExtensionsFor(asker.norn_level).norn;
+  CHECK(beat.extensions.shard_id.empty());  // ForgottenWatch recognises the answer by that
+  SendOn(link, {.header = composer_.Header(asker.sender), .body = std::move(beat)});
+  if (!is_norn || asker.norn_level < LevelOf(Feature::kVoterTables)) return;
+  if (const std::optional<TableNews> news = context_.election->NewsForStranger())
+    AnswerNorn(link, asker.sender, EncodeElectionMessage(*news));
 }
 
 void Speaker::AnswerFormerPeer(LinkId link, const BusHeader& asker) {

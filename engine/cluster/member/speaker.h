@@ -44,6 +44,8 @@ class Speaker {
   void AnswerNorn(LinkId link, const NodeId& to, std::string payload);
   // To somebody who is no member.
   void SendToStranger(LinkId link, Heartbeat::Kind kind, const NodeId& to);
+  // The pong to a node that is no member, and the voter table if that was forced (W10 of voter_change.h).
+  void AnswerStranger(LinkId link, const BusHeader& asker);
   // The pong of a node that was reset to one that still lists it. It names the new shard, so that the old one stops counting on it.
   void AnswerFormerPeer(LinkId link, const BusHeader& asker);
   // News, because what people do next relies on them: they name members to a newcomer, or send clients to an address just announced.

@@ -23,6 +23,10 @@ namespace norn::cluster {
 inline constexpr uint64_t kEpochsInTurn = 16;
 inline constexpr uint64_t kBallotsInTurn = 8;
 
+// An operator's decision without a majority skips this many epochs, or versions of the voter table. The lost nodes may return and form a
+// majority of their own, but they do not count that far (W10 of voter_change.h).
+inline constexpr uint64_t kForcedSkip = 1'000'000;
+
 constexpr bool IsBallotNumber(uint64_t epoch) { return epoch % kEpochsInTurn < kBallotsInTurn; }
 
 // The ballot number above `known` that has `skipped` others between.

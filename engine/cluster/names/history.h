@@ -26,6 +26,13 @@ struct History {
   constexpr auto operator<=>(const History&) const = default;
 };
 
+// The files from which a node would restart. nodes.conf stores these numbers.
+enum class KeptFiles : uint8_t {
+  kNone = 0,
+  kLeftover = 1,  // the node has neither save points nor an AOF, but has loaded or saved a snapshot
+  kCurrent = 2,
+};
+
 // What else a node reports about its data, from Feature::kRecovery on (member/shard_recovery.h).
 struct DataState {
   bool has_data = false;  // also while a primary gives way, and its History shows none
@@ -37,7 +44,13 @@ struct DataState {
   uint64_t won_term = 0;      // of a primary whose data is of an earlier term; otherwise 0
   bool link_broken = false;   // a replica that does not replicate (member/link_watch.h)
   bool keeps_log = false;
+  bool files_are_leftover = false;  // with keeps_files: KeptFiles::kLeftover
+  uint64_t boot = 0;  // identifies the process; told only in full heartbeats, since 0.7.0
 
+  KeptFiles files() const {
+    if (!keeps_files) return KeptFiles::kNone;
+    return files_are_leftover ? KeptFiles::kLeftover : KeptFiles::kCurrent;
+  }
   bool operator==(const DataState&) const = default;
 };
 

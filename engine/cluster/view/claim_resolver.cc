@@ -13,6 +13,18 @@
 #include "engine/cluster/view/topology.h"
 
 namespace norn::cluster {
+namespace {
+
+void ApplyReport(ClusterNode& node, const History& history, const DataState& data,
+                 bool hears_quorum, Instant now) {
+  node.starts.OnReport(node.data, data, now);
+  node.offset_at = now;
+  if (!data.loading) node.history = history;
+  node.data = data;
+  node.hears_quorum = hears_quorum;
+}
+
+}  // namespace
 
 TopologyEffects ClaimResolver::ApplyClaim(const Claim& claim, Instant now) {
   TopologyEffects effects;
@@ -126,10 +138,7 @@ void ClaimResolver::ApplyFacts(ClusterNode& sender, const Claim& claim, Instant 
     effects.changed = true;
   }
   sender.offset = claim.offset;
-  sender.offset_at = now;
-  if (!claim.data.loading) sender.history = claim.history;
-  sender.data = claim.data;
-  sender.hears_quorum = claim.hears_quorum;
+  ApplyReport(sender, claim.history, claim.data, claim.hears_quorum, now);
 }
 
 bool ClaimResolver::BelieveReplica(const NodeId& id) {
@@ -346,7 +355,8 @@ void ClaimResolver::ResolveCollision(const ClusterNode& sender, uint64_t epoch,
   // first, if the sender tells what it has (B03).
   bool moves = view_.self_->id < sender.id;
   const bool data_decides = view_.SameShard(sender, *view_.self_) && sender.told.norn_level > 0;
-  if (data_decides && (sender.data.loading || view_.self_->data.loading)) return;
+  const bool sender_loads = sender.data.loading && !sender.loads_in_vain();
+  if (data_decides && (sender_loads || view_.self_->data.loading)) return;
   if (data_decides && sender.history != view_.self_->history && !NORN_PLANTED("B03")) {
     NORN_COVER("collision_by_data");
     moves = view_.self_->history > sender.history;
@@ -377,10 +387,7 @@ void ClaimResolver::ApplyNews(const ClusterNode& sender, const History& history,
                               const DataState& data, bool hears_quorum, Instant now) {
   ClusterNode& node = const_cast<ClusterNode&>(sender);  // one of nodes_, without looking it up
   node.offset = history.offset;
-  node.offset_at = now;
-  if (!data.loading) node.history = history;
-  node.data = data;
-  node.hears_quorum = hears_quorum;
+  ApplyReport(node, history, data, hears_quorum, now);
 }
 
 TopologyEffects ClaimResolver::ApplyUpdate(const NodeId& owner, uint64_t config_epoch,

@@ -11,6 +11,7 @@
 #include "engine/cluster/names/history.h"
 #include "engine/cluster/names/node_id.h"
 #include "engine/cluster/names/slot_set.h"
+#include "engine/cluster/view/start_watch.h"
 
 namespace norn::cluster {
 
@@ -73,11 +74,16 @@ struct ClusterNode {
   bool has_spare_claim = false;  // MIGRATE_TO: it had replicas, so it may be given spare ones
   bool address_lost = false;     // NOADDR: its address now answers with another id
   Instant failed_at = {};        // since when kFailed
+  StartWatch starts = {};
 
   bool is_primary() const { return primary.empty(); }
   bool owns_slots() const { return slot_count > 0; }
   // By which two primaries of a shard are ordered (T6 of topology.h).
   uint64_t term() const { return std::max(history.reign, data.won_term); }
+  // When the node last reported `history`.
+  Instant history_at() const { return starts.position_at.value_or(offset_at); }
+  // The node loads, but has died in an earlier load. Every rule treats it as a node that is down.
+  bool loads_in_vain() const { return data.loading && starts.fails_to_start(); }
 };
 
 // What a PING, PONG or MEET says of its sender.

@@ -169,7 +169,9 @@ DetectorActions FailureDetector::OnPong(Facts& facts, Instant now) {
   facts.pong_at = now;
   VisitAt(facts, PingDueAt(facts), now);
   const ClusterNode& node = *facts.node;
-  if (node.health == Health::kSuspected) {
+  if (node.loads_in_vain() && view_.HoldsKeys(node) && CouldBeReplaced(node)) {
+    Suspect(node, now, actions);
+  } else if (node.health == Health::kSuspected) {
     view_.SetHealth(node.id, Health::kUp, now);
     actions.cleared.push_back(node.id);
   } else if (node.health == Health::kFailed) {
@@ -182,9 +184,10 @@ DetectorActions FailureDetector::OnRefused(const NodeId& id, Instant now, Durati
   DetectorActions actions;
   Facts* facts = Find(id, now);
   if (facts == nullptr || facts->link_up || view_.Find(id)->told.norn_level == 0) return actions;
-  if (!facts->heard_at) return actions;  // it may never have been at this address
-  if (!facts->refused_since) facts->refused_since = now - took;
   facts->refused_at = now - took;
+  if (!facts->heard_at) return actions;  // it may never have been at this address
+  if (facts->refused_at >= *facts->heard_at) view_.NoteProcessEnded(id);
+  if (!facts->refused_since) facts->refused_since = now - took;
   if (now - *facts->refused_since < kRefusalConfirm) return actions;
   NORN_COVER("detector_refused");
   facts->gone = true;
@@ -195,6 +198,12 @@ DetectorActions FailureDetector::OnRefused(const NodeId& id, Instant now, Durati
 bool FailureDetector::IsGone(const NodeId& id) const {
   const Facts* facts = Known(id);
   return facts != nullptr && facts->gone;
+}
+
+bool FailureDetector::Refuses(const NodeId& id) const {
+  const Facts* facts = Known(id);
+  return facts != nullptr && !facts->link_up &&
+         facts->refused_at > facts->heard_at.value_or(facts->known_since);
 }
 
 bool FailureDetector::AnswersOnLink(const NodeId& id) const {

@@ -26,7 +26,8 @@
 //              Any node may find that out, replicas too (B12). A new suspicion is told to norn peers at once, others hear it by
 //              gossip, where suspicions go first (B21).
 //   Undo       A suspect that answers is up. A failed one that answers is up if it does not own slots; an owner after two
-//              timeouts (nobody replaced it), or, under norn rules, after 5 s or when no replica is left that could.
+//              timeouts (nobody replaced it), or, under norn rules, after 5 s or when no replica is left that could. A primary that
+//              has died in a load stays a suspect while it loads again, for the sake of a replica that does not hear it.
 //
 //   F1  kFailed is set by a quorum of suspicions inside the window, or by a FAIL of a known node (fail_by_quorum).
 //   F2  Reports are counted only from nodes that vote when the count is taken; this node's own counts if it votes.
@@ -136,6 +137,8 @@ class FailureDetector {
   uint32_t ReportsAbout(const NodeId& id, Instant now);
   // The process is known to be gone, by this node's own attempts: its promises bind nobody any more.
   bool IsGone(const NodeId& id) const;
+  // The node's address has refused a connection since the node was last heard. That proves less than IsGone, as the node may have moved.
+  bool Refuses(const NodeId& id) const;
   // This node's link to it is up, and it was heard since that link was made.
   bool AnswersOnLink(const NodeId& id) const;
   // From when on attempts to reach its process were refused, and the last of them; Instant::Past(): it is not gone.

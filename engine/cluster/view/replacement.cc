@@ -22,7 +22,8 @@ std::vector<const ClusterNode*> ReplicasLeft(const Topology& view, const GoneNod
 // N3
 bool IsBestReplica(const Topology& view, const GoneNodes& gone) {
   const auto rank = [](const ClusterNode* node) {
-    return std::tuple(node->health == Health::kUp, node->history, node->id);
+    return std::tuple(node->health == Health::kUp && !node->starts.fails_to_start(), node->history,
+                      node->id);
   };
   const std::vector<const ClusterNode*> replicas = ReplicasLeft(view, gone, view.self().primary);
   return std::ranges::all_of(

@@ -393,4 +393,10 @@ void Topology::SetHealth(const NodeId& id, Health health, Instant now) {
   node->health = health;
 }
 
+void Topology::NoteProcessEnded(const NodeId& id) {
+  ClusterNode* const node = Mutable(id);
+  CHECK(node != nullptr);
+  node->starts.OnProcessEnded(node->data);
+}
+
 }  // namespace norn::cluster

@@ -196,6 +196,8 @@ class Topology {
 
   // Entering kFailed sets failed_at.
   void SetHealth(const NodeId& id, Health health, Instant now);
+  // The process that this node has last heard from is gone. Requires: a known node.
+  void NoteProcessEnded(const NodeId& id);
 
  private:
   friend struct StateFields;

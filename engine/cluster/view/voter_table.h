@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "engine/base/time.h"
+#include "engine/cluster/names/epoch_numbers.h"
 #include "engine/cluster/names/node_id.h"
 
 namespace norn::cluster {
@@ -30,6 +31,8 @@ struct VoterTable {
   std::vector<Entry> entries;  // by node
 
   uint32_t total() const;
+  // This table or an earlier one was made without a majority (W10 of voter_change.h).
+  bool was_forced() const { return version >= kForcedSkip; }
   // 0: not a voter.
   uint32_t VotesOf(const NodeId& node) const;
   // Without agreement, so only after a TAKEOVER (W10 of voter_change.h).

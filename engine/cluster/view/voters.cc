@@ -49,6 +49,14 @@ uint32_t Voters::VotesOf(const std::set<NodeId>& nodes) const {
   return votes;
 }
 
+bool Voters::HasQuorumUp() const {
+  uint32_t votes = 0;
+  for (const auto& [id, node] : view_.nodes()) {
+    if (node.health == Health::kUp) votes += VotesOf(node);
+  }
+  return votes >= electorate().quorum();
+}
+
 bool Voters::IsDecisive() const { return electorate().IsDecisive(VotesOf(view_.self())); }
 
 bool Voters::Knows(const VoterTable& table) const {

@@ -9,6 +9,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
+#include "engine/cluster/names/epoch_numbers.h"
 
 namespace norn::cluster {
 
@@ -76,7 +77,7 @@ bool Election::GivesWay(const ClusterNode& primary) const {
 
 Obstacle Election::ObstacleOf(const SelfFacts& facts) {
   if (facts.no_failover) return Obstacle::kForbidden;
-  if (!facts.history.has_data) return Obstacle::kNoData;
+  if (!facts.history.has_data && !facts.stands_empty) return Obstacle::kNoData;
   return facts.hears_quorum ? facts.obstacle : Obstacle::kNoQuorum;
 }
 
@@ -130,7 +131,7 @@ void Election::NoteOutdated(const SelfFacts& facts, Instant now) {
 ElectionActions Election::StepNorn(const SelfFacts& facts, Instant now) {
   const Candidate::Mission mission = Mission(facts, now);
 
-  candidate_.ShowSet(sync_.data_id(), known_set(), sync_.accepts_loss());
+  candidate_.ShowSet(sync_.data_id(), known_set(), sync_.accepts_loss() || facts.stands_empty);
   ElectionActions actions =
       candidate_.Step(mission, facts, manual_.released(), PromisedHere(), now);
   return actions;
@@ -237,7 +238,7 @@ bool Election::WantsLease(Instant now) const {
 
 ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant now) {
   const uint64_t version = record_.voters.table.version;
-  const Instant held_until = lease_.HeldUntil();
+  const Instant held_until = LeaseThatOutlastsTable();
   // S7 of sync_keeper.h
   ElectionActions learned;
   const auto learn = [&](const TermFacts& facts) {
@@ -257,14 +258,22 @@ ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant
     actions = change_.OnNews(*news, now);
   }
   if (!learned.empty()) actions.insert(actions.begin(), Persist{});
-  if (record_.voters.table.version == version) return actions;
+  if (record_.voters.table.version != version) OnNewTable(held_until, actions, now);
+  return actions;
+}
+
+// W6. A lease that only a TAKEOVER gives would otherwise pass for one that a quorum has confirmed.
+Instant Election::LeaseThatOutlastsTable() const {
+  return lease_.overruled() ? lease_.VotedUntil() : lease_.HeldUntil();
+}
+
+void Election::OnNewTable(Instant held_until, ElectionActions& actions, Instant now) {
   voter_.OnNewTable(now);
   lease_.OnNewTable(held_until);
   sync_.OnNewTable();
   candidate_.Stop();  // a ballot is counted by one table
   // Voters answered no request while the table changed (W2), and clients wait.
   if (NeedsLease() && WantsLease(now) && !lease_.IsHeld(now)) AskForLease(actions, now);
-  return actions;
 }
 
 ElectionActions Election::OnSlotsGiven(Instant now) {
@@ -452,23 +461,48 @@ ElectionActions Election::TakeOver(Instant now) {
   CHECK(view_.Find(view_.self().primary) != nullptr || LacksQuorum(now));
   ElectionActions actions;
   sync_.OnManualFailover(ManualMode::kTakeover);
-  Win(std::max(view_.GreatestEpoch(), PromisedHere()) + 1, actions, now);
+  const bool is_minority =
+      view_.voters().UsesTables() && !(view_.self().hears_quorum && view_.voters().HasQuorumUp());
+  const uint64_t skipped = is_minority ? kForcedSkip : 0;  // W10
+  Win(std::max(view_.GreatestEpoch(), PromisedHere()) + 1 + skipped, actions, now);
   lease_.SetOverruled(true);
   return DeliverOwn(std::move(actions), now);
 }
 
 void Election::StepOrders(bool hears_quorum, ElectionActions& actions, Instant now) {
   const bool overruled = lease_.overruled();
-  if (now < lease_.VotedUntil()) lease_.SetOverruled(false);
+  // A node with half of the votes grants itself the lease (L6 of lease.h), which confirms nothing.
+  if (now < lease_.VotedUntil() && (hears_quorum || !view_.voters().IsDecisive()))
+    lease_.SetOverruled(false);
   if (change_.DropTableIfAlone(now)) actions.push_back(Persist{});
-  if (!overruled || hears_quorum || view_.voters().electorate().table == 0) return;
-  if (change_.UnlistedVotes() == 0) return;
-  change_.StrikeUnlisted(now);
+  if (overruled && !hears_quorum && view_.voters().electorate().table != 0 &&
+      change_.UnlistedVotes() > 0) {
+    change_.StrikeUnlisted(now);
+    actions.push_back(Persist{});
+    actions.push_back(election_action::Tell{
+        .warning = true,
+        .line = "After a TAKEOVER, forgotten nodes lose their votes without the agreement of a "
+                "majority. Should they still run, a shard may have two primaries."});
+  }
+  if (!record_.voters.struck) return;
+  const Instant held_until = LeaseThatOutlastsTable();
+  if (!change_.AdoptStruckTable(now)) return;
   actions.push_back(Persist{});
-  actions.push_back(election_action::Tell{
-      .warning = true,
-      .line = "After a TAKEOVER, forgotten nodes lose their votes without the agreement of a "
-              "majority. Should they still run, a shard may have two primaries."});
+  OnNewTable(held_until, actions, now);
+  actions.push_back(SendAll{change_.News()});
+}
+
+std::optional<TableNews> Election::NewsForStranger() const {
+  if (!record_.voters.table.was_forced()) return std::nullopt;
+  return change_.News();
+}
+
+void Election::OnStrangerClaimsShard(uint64_t config_epoch, Instant now) {
+  const ClusterNode& self = view_.self();
+  if (!record_.voters.table.was_forced() || config_epoch < self.config_epoch) return;
+  if (now >= lease_.VotedUntil() || !self.is_primary()) return;
+  view_.ObserveEpoch(config_epoch);
+  needs_term_ = true;
 }
 
 void Election::Succeed(const Election& before) {

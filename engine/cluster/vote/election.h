@@ -103,6 +103,10 @@ class Election {
   bool LacksQuorum(Instant now) const;
   // Requires: this node follows a known primary, or LacksQuorum.
   ElectionActions TakeOver(Instant now);
+  // Returns the voter table if forgotten nodes may not know that it was forced (W10).
+  std::optional<TableNews> NewsForStranger() const;
+  // A node that is not listed here claims to lead this node's shard. A forced primary wins a later term, which that node follows (W10).
+  void OnStrangerClaimsShard(uint64_t config_epoch, Instant now);
   // Takes what must outlast a change of the node timeout.
   void Succeed(const Election& before);
 
@@ -163,6 +167,8 @@ class Election {
   ElectionActions DeliverOwn(ElectionActions actions, Instant now);
   ElectionActions Answer(const ElectionMessage& message, Instant now);
   ElectionActions AnswerOfTables(const ElectionMessage& message, Instant now);
+  Instant LeaseThatOutlastsTable() const;
+  void OnNewTable(Instant held_until, ElectionActions& actions, Instant now);
   // SyncMembership::Leads, or a primary that another member of its shard could replace.
   bool NeedsLease() const;
   bool MayBeReplaced(const ClusterNode& primary) const;

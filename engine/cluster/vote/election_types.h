@@ -41,7 +41,8 @@ struct BallotRequest {
   // Manual, from a primary that paused: it uses no grant up to this one any more. {0, 0}: none.
   LeaseStamp released;
   uint64_t table = 0;  // Electorate::table: by which votes are counted
-  // For V7 of voter.h: the candidate's data id and latest in-sync set, and whether an operator overrides the rule.
+  // For V7 of voter.h: the candidate's data id and latest in-sync set, and whether an operator overrides the rule. Without `manual`
+  // and without data, `accepts_loss` says that the candidate has waited for the absent members of a cache (V4).
   uint64_t data_id = 0;
   SyncSet set = {};
   bool accepts_loss = false;
@@ -196,6 +197,7 @@ struct TableRecord {
   ProposalNumber accepted;  // round 0: nothing
   std::vector<VoterTable::Entry> successor;
   bool recent = false;  // leases by the table before may not be over yet
+  bool struck = false;  // W10: `table` lacks forgotten nodes, and does not have its own version yet
   bool operator==(const TableRecord&) const = default;
 };
 
@@ -314,6 +316,7 @@ struct SelfFacts {
   Duration save_took = {};  // the last one of what must be durable before it is said
   SyncFacts sync = {};
   bool rebuilds_indexes = false;  // a manual failover without FORCE waits for that
+  bool stands_empty = false;      // a replica of a cache, by Y3 of member/shard_recovery.h
 };
 
 }  // namespace norn::cluster

@@ -42,7 +42,7 @@ void Mark(DenialReason reason) {
     case DenialReason::kOldData:
       NORN_COVER("vote_old_data");
       return;
-    // No marks: who keeps the rules does not ask without data (Election::Mission), and who changes its shard tells everybody over
+    // No marks: a candidate rarely asks without data (Election::Mission), and who changes its shard tells everybody over
     // the links that its requests take later (Topology::FollowPrimary).
     case DenialReason::kNotACandidate:
     case DenialReason::kNoData:
@@ -65,20 +65,33 @@ bool HasWon(const Topology& view, const ShardPromise& promise) {
 
 // V4. A primary that is back stays marked as failed for two node timeouts at most.
 bool MayReturn(const ClusterNode& primary, Duration node_timeout, Instant now) {
-  if (now - primary.offset_at > node_timeout) return false;
+  if (primary.starts.fails_to_start() || now - primary.offset_at > node_timeout) return false;
   if (primary.data.loading) return !primary.data.disk_stalled;
   return primary.health == Health::kFailed && now - primary.failed_at <= node_timeout * 2 &&
          (primary.data.keeps_files || primary.offset_at > primary.failed_at);
 }
 
-// The last leader and all other members of the shard answer, and none has data of that term: waiting brings none back.
+// V4. Tells whether the election of this empty candidate could erase data: a member answers with some, or is away with its files.
+bool MayEraseData(const Topology& view, const FailureDetector& detector,
+                  const BallotRequest& request, Instant now) {
+  return std::ranges::any_of(view.MembersOf(request.shard), [&](const ClusterNode* member) {
+    if (member->id == request.candidate) return false;
+    const bool is_heard =
+        member == &view.self() || (detector.Hears(member->id, now) && !detector.IsGone(member->id));
+    if (!is_heard || member->loads_in_vain()) return member->data.files() == KeptFiles::kCurrent;
+    return member->history.has_data || member->data.has_data || member->data.loading;
+  });
+}
+
+// The last leader and all other members of the shard answer or have died in their loads, and none has data of that term: waiting brings
+// none back.
 bool IsTermLost(const Topology& view, const FailureDetector& detector, const BallotRequest& request,
                 const NodeId& leader, uint64_t term, Instant now) {
   const ClusterNode* const last = view.Find(leader);
   if (last == nullptr || last->shard != request.shard) return false;
   if (!ShowsUnfit(*last) && !last->data.never_led) return false;
   return std::ranges::all_of(view.MembersOf(request.shard), [&](const ClusterNode* member) {
-    if (member->id == request.candidate) return true;
+    if (member->id == request.candidate || member->loads_in_vain()) return true;
     const bool answers = member == &view.self() ||
                          (detector.AnswersOnLink(member->id) && detector.Hears(member->id, now));
     const bool has_data = member->history.has_data || member->data.has_data;
@@ -102,6 +115,20 @@ Voter::Voter(const Topology& view, const FailureDetector& detector, const Electi
     uint64_t& latest = record_.reigns[shard];
     if (promise.ballot > latest) record_.leaders[shard] = promise.candidate;
     latest = std::max(latest, promise.ballot);  // V6: it won, and may have been granted a lease
+  }
+}
+
+// V6. The restarts of any voter can change the table again and again. Only the first new table after a leader's failure can tell that
+// the leader wrote later than this node knows.
+void Voter::OnNewTable(Instant now) {
+  table_since_ = now;
+  for (const auto& [shard, term] : record_.reigns) {
+    const ClusterNode* const leader = view_.Find(LastLeader(shard));
+    const auto [news, is_first] = term_news_.try_emplace(shard);
+    const bool has_stayed_failed = !is_first && news->second.term == term && leader != nullptr &&
+                                   leader->health == Health::kFailed &&
+                                   leader->failed_at < news->second.at;
+    if (!has_stayed_failed) news->second = {.term = term, .at = now};
   }
 }
 
@@ -298,8 +325,9 @@ bool Voter::KnowsBetter(const BallotRequest& request, Instant now) const {
     if (node->id == request.candidate || node->is_primary()) continue;
     const bool able = node->health == Health::kUp && node->hears_quorum &&
                       !node->told.no_failover && !node->data.loading;
+    const bool is_ahead = node->history.has_data && node->history > request.history;
     const bool same_term = node->history.reign == request.history.reign;
-    if (able && node->history > request.history && !(leads && same_term)) return true;
+    if (able && is_ahead && !(leads && same_term)) return true;
     if (able && early && node->offset_at < primary->failed_at) return true;
   }
   return false;
@@ -313,8 +341,10 @@ bool Voter::MayBeOutlived(const BallotRequest& request, Instant now) const {
   if (IsTermLost(view_, detector_, request, leader, latest->second, now)) return false;
   const auto given = given_.find(request.shard);
   // By the table before others may have heard of it later.
-  const Instant heard_of =
-      std::max(given == given_.end() ? started_ : given->second.at, table_since_);
+  const auto news = term_news_.find(request.shard);
+  const bool has_news = news != term_news_.end() && news->second.term == latest->second;
+  const Instant heard_of = std::max(given == given_.end() ? started_ : given->second.at,
+                                    has_news ? news->second.at : table_since_);
   return now - heard_of <= options_.old_data_wait();
 }
 
@@ -343,9 +373,12 @@ std::optional<DenialReason> Voter::WhyNot(const BallotRequest& request, Instant 
   if (IsBound(request.shard, request.candidate, now) && !WasReleased(request)) {
     return DenialReason::kLeaseHeld;  // V2
   }
-  if (!request.manual && !request.history.has_data) return DenialReason::kNoData;  // V4
   const SyncSet& stored = record_.SetOf(request.shard);
   const SyncSet& set = request.set.IsAfter(stored) ? request.set : stored;
+  if (!request.manual && !request.history.has_data &&
+      (!request.accepts_loss || set.live() || MayEraseData(view_, detector_, request, now))) {
+    return DenialReason::kNoData;  // V4
+  }
   if (set.live()) {  // V7
     if (request.accepts_loss || set.Has({request.candidate, request.data_id})) return std::nullopt;
     return DenialReason::kNotInSync;
@@ -382,6 +415,7 @@ ElectionActions Voter::OnBallotRequest(const BallotRequest& request, Instant now
                           .seen = promise == record_.promises.end() ? 0 : promise->second.ballot}});
     return actions;
   }
+  CHECK(request.history.has_data || request.manual || request.accepts_loss);  // V4
   const bool stands = request.candidate == view_.self().id;
   if (stands && IsYielded(request)) yielded_ballot_ = request.ballot;
   const ShardPromise promise{request.ballot, request.candidate};

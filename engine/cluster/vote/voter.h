@@ -7,10 +7,11 @@
 //   V2  while a grant that it gave may still let somebody write, no vote and no grant for another in that shard (lease.h). A holder
 //       that has itself granted a later term writes no more: nobody leads without a grant of its own voter, and V3 denies it one.
 //   V3  no grant to a reign below the promised ballot: a primary that has stood must win.
-//   V4  a vote goes only to a history that no reachable, able replica of the shard is known to exceed, and never to a node
-//       without data unless a person insists (copied_promotions). The shard's primary, if it is up, is exceeded by later terms only:
-//       its replicas copy from it whatever they have of its own. One that has failed may return with its files: it counts like a
-//       replica for a node timeout after its last report, which is how long Valkey gives it, and while it loads.
+//   V4  a vote goes only to a history that no reachable, able replica of the shard is known to exceed. The shard's primary, if it is
+//       up, is exceeded by later terms only: its replicas copy from it whatever they have of its own. One that has failed may return
+//       with its files: it counts like a replica for a node timeout after its last report, which is how long Valkey gives it, and
+//       while it loads. A primary that fails to start does not count (Y2 of member/shard_recovery.h). A node without data gets a vote
+//       only if a person insists (copied_promotions), or if it stands by Y3 and no member is known here to have data or files.
 //   V5  no vote for a configuration older than what is known here (the requester is told, B11).
 //   V6  no vote for data of an earlier reign than the latest that this node granted a lease to, until that reign was not heard of
 //       for old_data_wait(), unless a person insists. The latest is durable before the first grant leaves (election.h):
@@ -61,7 +62,7 @@ class Voter {
   // That node has said, later than `at`, that its process has never requested a lease: no grant from before lets it write.
   void OnNeverLed(const NodeId& id, Instant at) { never_led_at_[id] = at; }
   // This node took a voter table over (W5 of voter_change.h).
-  void OnNewTable(Instant now) { table_since_ = now; }
+  void OnNewTable(Instant now);
   // It is this node, which started too short a while ago to lead: others may write because they found no process here (L4 of
   // lease.h). Not where the primary itself gave up the lease that it held.
   bool IsYoung(const NodeId& leader, Instant now) const;
@@ -77,6 +78,12 @@ class Voter {
     LeaseStamp stamp;
     Instant at;
     bool over = false;  // this node has voted for another since, or the holder was deposed
+  };
+
+  // When a new voter table last may have told of a shard's term.
+  struct TermNews {
+    uint64_t term = 0;
+    Instant at;
   };
 
   std::optional<DenialReason> WhyNot(const BallotRequest& request, Instant now) const;
@@ -105,6 +112,7 @@ class Voter {
   std::map<NodeId, Instant> legacy_voted_at_;         // by failed primary
   std::map<ClusterShardId, Instant> voted_at_;
   std::map<NodeId, Instant> never_led_at_;
+  std::map<ClusterShardId, TermNews> term_news_;
 };
 
 }  // namespace norn::cluster

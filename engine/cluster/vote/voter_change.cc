@@ -153,7 +153,6 @@ ElectionActions VoterChange::Take(VoterTable table, Instant now) {
   std::erase_if(forgotten_, [&](const NodeId& id) {
     return record_.voters.table.VotesOf(id) > 0 && table.VotesOf(id) == 0;
   });
-  struck_ = false;
   record_.voters = TableRecord{
       .table = std::move(table), .promised = {}, .accepted = {}, .successor = {}, .recent = true};
   view_.voters().Invalidate();
@@ -212,7 +211,21 @@ void VoterChange::StrikeUnlisted(Instant now) {
   }
   if (table.entries.empty()) table.entries = FittingVoters(view_, now);
   view_.voters().Invalidate();
-  struck_ = true;
+  record_.voters.struck = true;
+}
+
+bool VoterChange::AdoptStruckTable(Instant now) {
+  if (!record_.voters.struck) return false;
+  const VoterTable& table = record_.voters.table;
+  uint32_t heard_votes = 0;
+  for (const VoterTable::Entry& entry : table.entries) {
+    if (entry.node == view_.self().id || detector_.Hears(entry.node, now))
+      heard_votes += entry.votes;
+  }
+  if (heard_votes <= table.total() / 2 && !view_.voters().IsDecisive()) return false;
+  Take({.version = table.version + kForcedSkip, .entries = table.entries}, now);
+  CHECK(record_.voters.table.was_forced() && !record_.voters.struck);  // W10
+  return true;
 }
 
 bool VoterChange::DropTableIfAlone(Instant now) {
@@ -296,7 +309,7 @@ Duration VoterChange::Patience() const {
 }
 
 ElectionActions VoterChange::Step(bool able, Instant now) {
-  const bool may_propose = view_.voters().IsVoter(view_.self()) || struck_ || proposes();
+  const bool may_propose = view_.voters().IsVoter(view_.self()) || proposes();
   if (!view_.voters().UsesTables() || !able || !may_propose) {
     if (phase_ != Phase::kIdle) Stop(now);
     return {};
@@ -316,7 +329,7 @@ ElectionActions VoterChange::Step(bool able, Instant now) {
   look_at_ = now + (view_.nodes().size() > kMany ? kLookOfMany : kLook);
   std::vector<VoterTable::Entry> wanted = FittingVoters(view_, now);
   const bool alone = voters.table.version == 0 && view_.nodes().size() == 1;
-  const bool fits = wanted == voters.table.entries && !struck_;
+  const bool fits = wanted == voters.table.entries;
   if (!unfinished && (alone || wanted.empty() || fits || LeavesItToOthers(now))) {
     wanted_since_.reset();
     return {};

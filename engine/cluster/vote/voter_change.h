@@ -25,7 +25,10 @@
 //   W9  CLUSTER FORGET unlists a node at once, but its votes count until a table without it is agreed on. A voter without slots
 //       is asked to help with that first, as the others may be no majority without it.
 //   W10 Only after a TAKEOVER that no quorum has confirmed does a node strike the votes of forgotten nodes from its own table. It
-//       then proposes the next table to those that are left. That overrules W1: the operator vouches that the forgotten are lost.
+//       tells that table to the others once they are a majority of it. That overrules W1, and the forgotten nodes may return as a majority of
+//       the old table. So the forced term and the forced table skip kForcedSkip numbers, which makes them later than any that those
+//       nodes agree on, and every ping of a stranger is answered with the table. A forgotten node that reaches a survivor thus has
+//       no vote and no voter that knows it: it elects no node, and follows the forced primary.
 //
 //   Random faults almost never need W2 and W5. fencing_rules_test.cc has the faults that do.
 //
@@ -92,6 +95,9 @@ class VoterChange {
   uint32_t UnlistedVotes() const;
   // W10. Requires: UnlistedVotes() > 0.
   void StrikeUnlisted(Instant now);
+  // W10: gives a struck table its version, once this node hears a majority of it. Returns true if it did.
+  bool AdoptStruckTable(Instant now);
+  TableNews News() const;
   // Drops the table of a cluster that this node has left. Returns true if it had one.
   bool DropTableIfAlone(Instant now);
 
@@ -112,7 +118,6 @@ class VoterChange {
   void Stop(Instant now);
   void Fail(Instant now);
   TableAnswer AnswerTo(const ProposalNumber& about, uint64_t version) const;
-  TableNews News() const;
   void Learn(const TermFacts& facts);
   ElectionActions Take(VoterTable table, Instant now);
 
@@ -134,7 +139,6 @@ class VoterChange {
   std::vector<VoterTable::Entry> proposed_;
   std::set<NodeId> heard_;
   std::set<NodeId> forgotten_;  // lately, and no table has dropped them since
-  bool struck_ = false;         // W10: the others do not know this node's table
 };
 
 }  // namespace norn::cluster

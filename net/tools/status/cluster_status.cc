@@ -46,8 +46,9 @@ const NodeReport* BestView(const std::deque<NodeReport>& reports) {
     uint64_t epochs = 0;
     for (const LayoutNode& node : view.nodes)
       epochs += node.line.config_epoch * node.line.slots.count();
-    return std::tuple(report.lists_all && HasAnswered(report), epochs, hears_most, report.has_votes,
-                      view.electorate.table, view.HasMajority(), linked, -up);
+    return std::tuple(report.lists_all && HasAnswered(report), !report.is_forgotten(), epochs,
+                      hears_most, report.has_votes, view.electorate.table, view.HasMajority(),
+                      linked, -up);
   };
   const NodeReport& best = *std::ranges::max_element(reports, {}, rank);
   return best.lists_all && HasAnswered(best) ? &best : nullptr;
@@ -301,6 +302,7 @@ ClusterStatus StatusOf(const Target& target, const std::deque<NodeReport>& repor
   status.losses = SingleLosses(status.layout);
   status.failovers = MergedFailovers(reports);
   FindOutages(status);
+  FindForgotten(reports, status);
   FindWarnings(status);
   std::ranges::stable_sort(status.problems, {}, &Problem::severity);
   const Problem::Severity worst =

@@ -91,6 +91,21 @@ TEST_F(StatusOfReports, AShardThatServesAfterATakeoverStillNeedsForget) {
   EXPECT_THAT(Of(reports).problems.at(0).advice, HasSubstr("CLUSTER FORGET"));
 }
 
+TEST_F(StatusOfReports, AForgottenNodeShowsTheSurvivorsViewAndHowToRejoin) {
+  Create(1);
+  layout_.nodes[1].line.bus_port = 16379;
+  std::deque<NodeReport> reports = Reports();
+  reports[0].view.nodes.pop_back();
+  reports[1].view.nodes[1].line.flags |= cluster::node_flag::kMyself;
+  reports[1].fields["cluster_recovery_wait"] = "forgotten";
+  std::swap(reports[0], reports[1]);
+  const ClusterStatus status = Of(reports);
+  EXPECT_EQ(status.nodes.size(), 1U);
+  EXPECT_EQ(status.problems.at(0).code, "forgotten");
+  EXPECT_THAT(status.problems.at(0).commands,
+              ::testing::ElementsAre("redis-cli -h 10.0.0.0 -p 6379 CLUSTER MEET 10.0.0.1 6379 16379"));
+}
+
 TEST_F(StatusOfReports, AWipedPrimaryNeedsItsOldDirectory) {
   Create(3);
   layout_.nodes[4].up = false;

@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -55,6 +56,29 @@ class OutageFinder {
     }
     if (!status_.unassigned.empty()) status_.problems.push_back(Unassigned());
     if (!unexplained.empty()) status_.problems.push_back(Unexplained(unexplained));
+  }
+
+  // Within a minute of the FORGET, a survivor admits the node only by a MEET that the survivor has been sent itself.
+  void AddForgotten(const NodeReport& forgotten) {
+    const LayoutNode* const self = forgotten.view.Self();
+    if (self == nullptr) return;
+    const std::string& address = forgotten.at.address;
+    Problem problem{
+        .severity = Problem::Severity::kDegraded,
+        .code = "forgotten",
+        .text = fmt::format("The cluster has forgotten {}, which takes no writes and has no vote.",
+                            address),
+        .advice = "If it was replaced, stop it. To let it rejoin:",
+        .risk =
+            "nothing that the cluster has. A node with files saves writes that only it has aside"};
+    const std::string meet =
+        fmt::format("CLUSTER MEET {} {} {}",
+                    ShellWord(self->host.empty() ? HostOfAddress(address) : self->host),
+                    status_.tls ? self->line.tls_port : self->line.tcp_port, self->line.bus_port);
+    for (const size_t survivor : NodesUp()) {
+      if (!report(survivor).is_forgotten()) problem.commands.push_back(Command(survivor, meet));
+    }
+    status_.problems.push_back(std::move(problem));
   }
 
  private:
@@ -307,7 +331,9 @@ class OutageFinder {
               .text = fmt::format("{}, and {} is shutting down.", away, name(*best)),
               .advice = "Bring the primary back, or ask again when the replica has exited."};
     }
-    if (!node(*best).has_data) return forced("no-copy", "has no copy of its data", restore);
+    if (!node(*best).has_data)
+      return forced("no-copy", "has no copy of its data",
+                    wait.ends_with("-member") ? kEndsByItself : restore);
     if (wait == "primary")
       return forced("awaits-primary", "has restarted since, so that its files may be older",
                     restore);
@@ -365,9 +391,8 @@ class OutageFinder {
     if (!AreGone(lost)) return problem;
     if (!lost.empty())
       problem.advice =
-          "If you have sent CLUSTER FAILOVER TAKEOVER, keep those nodes down: they have their "
-          "votes until every other node gets CLUSTER FORGET of them. Otherwise start them, or "
-          "repair the network to them.";
+          "Start those nodes, or repair the network to them. Even after CLUSTER FAILOVER TAKEOVER "
+          "they have their votes, until every other node gets CLUSTER FORGET of them.";
     if (!all_serve) AdviseTakeover(lost, problem);
     return problem;
   }
@@ -397,15 +422,16 @@ class OutageFinder {
           " No data is left: if they are lost for good, create a new cluster from a backup.";
       return;
     }
-    problem.advice += " If they are lost for good, make sure that they stay down, and then:";
+    problem.advice += " If they are lost, make sure that no client reaches them, and then:";
     for (const size_t leader : leaders)
       problem.commands.push_back(Command(leader, "CLUSTER FAILOVER TAKEOVER"));
     // A replica cannot forget its primary before it follows the new one.
     problem.commands.emplace_back("sleep 1");
     AddForgetting(lost, NodesUp(), problem.commands);
     problem.risk =
-        "the writes that only the lost nodes have. If one still runs, its shard has two primaries, "
-        "and the writes of one are lost";
+        "the writes that only the lost nodes have. While those nodes run and reach none of these, "
+        "a "
+        "shard can have two primaries, and the writes of the old one are lost";
     if (emptied.empty()) return;
     problem.risk =
         fmt::format("all keys of {}, and {}. Ask again afterwards, for the slots without an owner",
@@ -464,5 +490,13 @@ class OutageFinder {
 }  // namespace
 
 void FindOutages(ClusterStatus& status) { OutageFinder(status).Run(); }
+
+void FindForgotten(const std::deque<NodeReport>& reports, ClusterStatus& status) {
+  std::set<std::string> seen;  // a node can be asked twice, under two addresses
+  for (const NodeReport& report : reports) {
+    if (report.is_forgotten() && !report.is_endpoint && seen.insert(report.Text("run_id")).second)
+      OutageFinder(status).AddForgotten(report);
+  }
+}
 
 }  // namespace norn::net::status

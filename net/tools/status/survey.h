@@ -32,6 +32,7 @@ struct NodeReport {
   // Both are empty or 0 for a field that the node lacks.
   std::string Text(std::string_view field) const;
   int64_t Number(std::string_view field) const;
+  bool is_forgotten() const { return Text("cluster_recovery_wait") == "forgotten"; }
 
   NodeAddress at;
   Outcome outcome = Outcome::kNoConnection;
