@@ -109,13 +109,14 @@ def tested_script_folders() -> list[str]:
 
 
 def stage_checks(run):
-    """layers, sizes, tests that assert, READMEs; --gate: format, linters and types, workflows, and the tests of the scripts"""
+    """layers, sizes, tests that assert, READMEs; --gate: format, linters and types, workflows, the site, and the tests of the scripts"""
     def checks(*names):
         return [functools.partial(run.step, f"check {name}", [sys.executable, f"ci/checks/check_{name}.py"]) for name in names]
     if run.tier == Tier.QUICK:
         run.together(checks(*QUICK_CHECKS))
         return
     run.together([*checks(*QUICK_CHECKS, "format", "workflows"),
+                  functools.partial(run.step, "the manual's site", ["ci/site"]),
                   *(functools.partial(run.step, f"the tests of {folder}",
                                       [sys.executable, "-m", "unittest", "discover", "-s", folder, "-p", "*_test.py"], parse=steps.unittest_counts)
                     for folder in tested_script_folders()),
