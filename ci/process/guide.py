@@ -52,6 +52,7 @@ class Ports:
         self._real |= {port: self._first + 100 + port % 100 for port in range(6379, 6400)}
         self._real |= {port: self._first + 100 + number for number, port in enumerate(others)}
         self._real = {port + BUS_OFFSET: real + BUS_OFFSET for port, real in self._real.items()} | self._real
+        del self._real[16383], self._real[16384]  # in a page, these are the last slot and the number of slots
         self._printed = {real: port for port, real in self._real.items()}
 
     def _claim_range(self) -> int:

@@ -50,6 +50,9 @@ class Runner(guide.GuideCase):
             self.assertEqual(wire.run("GET", "greeting"), b"hello")
         reader.finish()
 
+    def test_slot_numbers_are_no_bus_ports(self):
+        self.assertEqual(self.play(self.page("    echo $((16383 + 16384))\n")), "32767\n")
+
     def test_blocks_share_one_shell(self):
         self.assertEqual(self.play(self.page("    mkdir a; cd a; x=1\n\nThen:\n\n    echo $x ${PWD##*/}\n")), "1 a\n")
 
