@@ -86,7 +86,7 @@ class Simulated(unittest.TestCase):
                                       "2 S Discarding 1536 bytes of the replication stream that the new primary lacks")), NOT_KNOWN)
 
     def test_drawn_runs(self) -> None:
-        """What a seed does changes with the engine, so this bounds rates. failover.md has those of 300 runs."""
+        """What a seed does changes with the engine, so this bounds rates. accuracy.md has those of 300 runs."""
         require_application("the drawn runs")
         said = sim("explain-check", "scenarios/tools/explain/check/drawn_faults.toml", "--seeds", "1..20")
         lost, not_known, none, wrong = map(int, re.findall(r"^norn +(\d+) +(\d+) +(\d+) +(\d+)$", said, re.M)[0])

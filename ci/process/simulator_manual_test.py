@@ -1,5 +1,5 @@
 """The commands of norn-sim's two manuals work as they stand there: scenarios/README.md for those who change the engine, and
-scenarios/tools/explain/failover.md for those who investigate a failover. Only counts of seeds and times are smaller."""
+server/manual/explain.md with its reference for those who investigate a failover. Only counts of seeds and times are smaller."""
 
 import glob
 import os
@@ -17,9 +17,9 @@ import pages  # noqa: E402  a story that fails
 
 NORN_SIM = os.environ.get("NORN_SIM", os.path.join(ROOT, "build", "release", "norn-sim"))
 ENGINEERS = os.path.join(ROOT, "scenarios", "README.md")
-INVESTIGATORS = os.path.join(ROOT, "scenarios", "tools", "explain", "failover.md")
+GUIDE = os.path.join(ROOT, "server", "manual", "explain.md")
+REFERENCE = os.path.join(ROOT, "server", "manual", "explain-reference.md")
 LOGS = os.path.join(ROOT, "scenarios", "tools", "explain", "testdata", "failover")
-RECORDED = "/var/lib/norn/*"  # incident_test.py has recordings, and runs these
 HAPPENED = r"7101 failed, and \S*7106 took over"  # "db:7106" where a host has several nodes
 
 # What the tools of a container platform or of systemd print: each line of a node with something before it.
@@ -90,7 +90,8 @@ class Manual(unittest.TestCase):
             file.write("#!/bin/sh\n" + "".join(f"echo '{os.path.basename(path)[:-4]} | CHANGED | rc=0 >>'\ncat '{path}'\n"
                                                for path in sorted(glob.glob(LOGS + "/*.log"))))
         os.chmod(file.name, 0o755)
-        found = [command for command in commands(INVESTIGATORS) if " explain " in command and RECORDED not in command]
+        with open(GUIDE, encoding="utf-8") as file:
+            found = re.findall(r"```sh\n(.*?)```", file.read(), re.S)[0].splitlines() + commands(REFERENCE)
         self.assertEqual(len(found), 7)
         for command in found:
             with self.subTest(command):
@@ -101,7 +102,7 @@ class Manual(unittest.TestCase):
     def test_reasons_are_in_the_guide_by_name(self) -> None:
         with open(os.path.join(ROOT, "scenarios", "tools", "explain", "reasons.cc"), encoding="utf-8") as file:
             names = re.findall(r'\{Reason::k\w+, "([^"]+)"', file.read())
-        with open(INVESTIGATORS, encoding="utf-8") as file:
+        with open(REFERENCE, encoding="utf-8") as file:
             rows = re.findall(r"^\| ([a-z ]+) \| ", file.read(), re.M)
         self.assertGreater(len(names), 15)
         self.assertEqual(sorted(set(names) - set(rows)), [])

@@ -1,27 +1,16 @@
 #!/usr/bin/env python3
-"""norn-sim as a newcomer meets it: the lines of server/manual/testbed.md, and files that one verb writes and another reads."""
+"""norn-sim as a newcomer meets it: its help, its bounds, and files that one verb writes and another reads."""
 
 import json
 import os
 import re
-import shlex
 import subprocess
 import tempfile
 import unittest
-from xml.etree import ElementTree
 
-from harness import ROOT
-from serve_test import NORN_SIM, PLUGIN, PYTHON
+from serve_test import NORN_SIM
 
-# A node timeout of 5 s counts from the last message of the lost node, which came a moment before the fault.
-NODE_TIMEOUT_OUTAGE = r"(4\.[5-9]|5\.\d)\d*"
-PAGE = os.path.join(ROOT, "server", "manual", "testbed.md")
 LIMIT_S = 600
-# The page's lines with one seed and two faults; ci/package asks about the upgrade.
-SHELL = f"""set -euo pipefail
-norn-sim() {{ if [[ $1 == whatif ]]; then set -- "$@" --seeds 1..1 --faults zone,partition --no-advice; fi; {shlex.quote(NORN_SIM)} "$@"; }}
-pytest() {{ PYTHONPATH={shlex.quote(PLUGIN)} {PYTHON} -m pytest -p pytest_norn "$@"; }}
-"""
 SMALL = ("--set", "cluster-node-timeout=500", "--set", "repl-diskless-sync-delay=0", "--seeds", "1..2", "--jobs", "2")
 
 
@@ -48,24 +37,14 @@ class Testbed(unittest.TestCase):
         with open(os.path.join(self.folder, name), encoding="utf-8") as file:
             return file.read()
 
-    def test_the_lines_of_the_manual(self):
-        with open(PAGE, encoding="utf-8") as file:
-            text = re.sub(r"^```.*?^```", "", file.read(), flags=re.M | re.S)
-        lines = "\n".join(re.findall(r"^    (.*)$", text, re.M)).replace("-p 7000 ", "-p $NORN_PORT ")
-        self.write("page.sh", SHELL + lines + "\n")
-        said = self.sim("serve", "--port", "0", "--stepped", "--run", "bash page.sh").stdout
-        self.assertRegex(said, rf"lost zone +{NODE_TIMEOUT_OUTAGE} s \(1\)")
-        self.assertRegex(said, rf"Valkey columns are a model[^$]*lost zone +[6-9]\.\d+ s / .* {NODE_TIMEOUT_OUTAGE} s / ")
-        self.assertIn('simulated-server = "valkey"', self.read("both/valkey/zone-1.toml"))
-        self.assertEqual(json.loads(self.read("last.json"))["nodes"], 6)
-        self.assertEqual(len(ElementTree.fromstring(self.read("out.xml")).findall(".//testcase")), 2)
-        self.assertIsNotNone(ElementTree.fromstring(self.read("run.xml")).find(".//property[@name='worst_outage_s']"))
-        self.assertRegex(said, rf"seed=3 .* outage_s={NODE_TIMEOUT_OUTAGE} lost=\d+ result=pass")
-        self.assertIn("1 passed", said)
-        self.assertIn('"acknowledged":1,"unknown":0', said)
-        self.assertIn("took over", said)
-        self.assertNotIn("look at night.json", said)
-        self.assertTrue(json.loads(self.read("night.json")))
+    def test_the_layout_of_a_running_cluster_is_played_and_its_run_explained(self):
+        self.sim("serve", "--port", "0", "--stepped", "--run", "redis-cli -p $NORN_PORT CLUSTER NODES > cluster-nodes.txt")
+        study = self.sim("whatif", *SMALL, "--nodes", "cluster-nodes.txt", "--faults", "host", "--no-advice", "--json", "--report", "out")
+        self.assertEqual(json.loads(study.stdout)["nodes"], 6)
+        worst = json.loads(study.stdout)["faults"][0]["outage"]["worst"]["seed"]
+        self.sim("run", f"out/host-{worst}.toml", "--log", "night.log")
+        self.assertIn("took over", self.sim("explain", "night.log").stdout)
+        self.assertEqual(json.loads(self.sim("explain", "night.log", "--json", "--exit-code").stdout)["state"], "served")
 
     def test_run_gives_the_figures_of_whatif_for_its_files(self):
         study = json.loads(self.sim("whatif", *SMALL, "--faults", "partition,restart", "--report", "out", "--json").stdout)
