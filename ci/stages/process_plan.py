@@ -8,7 +8,7 @@ def _files(names: str) -> tuple[str, ...]:
 
 
 # The quick tier. These need no root, and no package beyond the section [test], on Debian 12 and 13.
-SAMPLE = _files("backup endpoint_commands field_expiry killed lifecycle manual mixed_load options python_client references resume roles scan "
+SAMPLE = _files("backup endpoint_commands field_expiry guide killed lifecycle mixed_load options python_client references resume roles scan "
                 "search_text stored_formats timeseries tracking")
 
 # No other file runs beside these.

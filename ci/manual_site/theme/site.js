@@ -31,6 +31,12 @@ async function load() {
   return { index, sections: new Map(sections.map((section) => [section.location, section])) };
 }
 
+// Resolves to null if the index cannot be fetched.
+function loadOnce() {
+  loading = loading || load().catch(() => null);
+  return loading;
+}
+
 // Returns the sections that contain the exact phrase, then those that contain some of its words, each group by relevance.
 function search({ index, sections }, phrase) {
   const ranked = index.query((terms) => terms.term(lunr.tokenizer(phrase))).map((hit) => sections.get(hit.ref));
@@ -53,8 +59,7 @@ function excerpt(text, phrase) {
 }
 
 async function showResults() {
-  loading = loading || load();
-  const manual = await loading.catch(() => null);
+  const manual = await loadOnce();
   const phrase = query.value.trim().toLowerCase().replace(/\s+/g, " ");
   results.hidden = !phrase;
   if (!phrase) return;
@@ -65,6 +70,7 @@ async function showResults() {
   window.scrollTo(0, 0);
 }
 
+query.addEventListener("focus", loadOnce);
 query.addEventListener("input", showResults);
 // A link into the current page loads nothing, so the results must give way to the page.
 document.addEventListener("click", (event) => {
