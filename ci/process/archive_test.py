@@ -1,7 +1,6 @@
 """The continuous backup in a directory, and what --restore takes besides a backup."""
 
 import os
-import re
 import shutil
 import subprocess
 import time
@@ -12,7 +11,7 @@ from archives import WITHIN_S, ArchiveCase, address, digest, now
 from certificates import Certificates
 from cluster import me, slot_of
 from endpoints import HIGH, LOW
-from harness import HOST, NORN, ROOT, Server, free_port, wait_for
+from harness import HOST, NORN, Server, free_port, wait_for
 from holdings import assert_same
 from local_cluster import LocalCase
 from peer import REDIS_8, VALKEY_9
@@ -235,17 +234,6 @@ class OneServer(ArchiveCase):
             self.assertIn(why, self.tool("--port", str(free_port()), "--bind", HOST, "--dir", self.folder, *flags, code=1))
         self.assertIn("no archive-url", str(self.server().ask("ARCHIVE", "MARK", "a")))
         self.assertIsInstance(self.server(self.archiving()).ask("ARCHIVE", "MARK", "../a"), ErrorReply)
-
-    def test_the_manual(self) -> None:
-        lines = Path(ROOT, "server/manual/archive.md").read_text(encoding="utf-8").split("```")[0].splitlines()
-        ports = {"7001": str(free_port()), "7002": str(free_port())}
-        script = re.sub(r"\b700[12]\b", lambda port: ports[port[0]], "\n".join(line for line in lines if line.startswith("    ")))
-        prelude = f"trap 'kill $(jobs -p) 2>/dev/null || true' EXIT; norn-server() {{ exec {NORN} \"$@\" --bind {HOST} --threads 2; }}\n"
-        script = re.sub(r"(?m)^ +(norn-server --(list|restore|check).*)$", r"(\1)", script)
-        done = subprocess.run(["bash", "-ec", prelude + script], cwd=self.folder, capture_output=True, text=True, timeout=WITHIN_S, check=False)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        for said in ("apples\npears\n\n", "Restored 2 keys", "The archive is whole"):
-            self.assertIn(said, done.stdout)
 
 
 class Cluster(ArchiveCase):

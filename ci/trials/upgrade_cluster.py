@@ -25,7 +25,6 @@ from peer import PeerCase  # noqa: E402
 from peer_servers import version  # noqa: E402
 
 TITLE = "## Upgrade without downtime"
-START = "norn-server --port $port --dir /tmp/cluster/$port"
 LONGEST_MS = 500
 
 
@@ -43,12 +42,12 @@ class Upgrade(PeerCase):
         """Nothing by itself: measure() is called."""
 
     def change(self, servers: list[Server], program: str) -> None:
-        """The lines of the manual, with this cluster's ports and folders."""
-        ports = " ".join(str(server.port) for server in servers[3:] + servers[:3])
+        """Runs the manual's loop. The variables and the function that the page defines earlier are set for this cluster."""
+        primaries, replicas = (" ".join(str(server.port) for server in group) for group in (servers[:3], servers[3:]))
         folders = " ".join(f"[{server.port}]={server.folder}" for server in servers)
-        lines = manual_lines().replace("7004 7005 7006 7001 7002 7003", ports)
-        assert START in lines, "the lines of the manual start nodes in another way"
-        lines = lines.replace(START, f"{program} --bind {HOST} --port $port --dir ${{folder[$port]}}")
+        start = f"{program} --bind {HOST} --port $1 --dir ${{folder[$1]}} --cluster-enabled yes --cluster-node-timeout 2000"
+        lines = f"primaries='{primaries}'; replicas='{replicas}'; start_node() {{ {start} & }}\n{manual_lines()}"
+        assert all(name in manual_lines() for name in ("$replicas $primaries", "start_node $port")), "the manual's loop uses other names"
         with open(self.path("lines"), "w+", encoding="utf-8") as output:  # no pipe: the servers would keep it open
             done = subprocess.run(["bash", "-c", f"set -eu; declare -A folder=({folders})\n{lines}"], stdout=output, stderr=output,
                                   stdin=subprocess.DEVNULL, timeout=120, check=False)
