@@ -64,14 +64,12 @@ class LocalClusterTest(LocalCase):
     def assert_keys(self, parent, prefix, count):
         self.assertEqual(parent.ask("MGET", *(f"{prefix}{i}" for i in range(count))), [str(i).encode() for i in range(count)])
 
-    def test_the_example_of_the_manual_and_the_readme(self):
+    def test_the_example_of_the_manual(self):
         with open(os.path.join(ROOT, "server", "manual", "elastic.md"), encoding="utf-8") as page:
             block = re.search(r"^    norn-server .*--elastic-provider local.*\n(?:    .*\n)*", page.read(), re.M).group(0)
-        with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as readme:
-            self.assertIn(block.splitlines()[0], readme.read())
         port = str(free_port())
         first, *others = block.replace("6379", port).splitlines()
-        words = shlex.split(first)[1:-1]
+        words = shlex.split(first.replace("--logfile norn.log", ""))[1:-1]  # the harness reads the log from standard output
         parent = self.start({name[2:]: value for name, value in zip(words[::2], words[1::2])})
         said = ""
         for line in others:

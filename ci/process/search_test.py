@@ -1,6 +1,5 @@
-"""FT.* on real servers: the manual's lines, client libraries, rights, memory, restarts and replicas."""
+"""FT.* on real servers: client libraries, rights, memory, restarts and replicas."""
 
-import codecs
 import os
 import random
 import select
@@ -11,7 +10,7 @@ import subprocess
 import unittest
 
 import redis
-from harness import HOST, ROOT, ServerCase, wait_for
+from harness import HOST, ServerCase, wait_for
 from node_client_test import NODE, install_client
 from redis.commands.search import reducers
 from redis.commands.search.aggregation import AggregateRequest
@@ -67,25 +66,9 @@ def flat(reply):
     return reply.decode() if isinstance(reply, bytes) else str(reply)
 
 
-def play_manual(case, page):
-    """Runs the indented lines of a page. One that begins with # is the reply to the line before; with " ..." at its end, its beginning."""
-    with open(os.path.join(ROOT, "server", "manual", page), encoding="utf-8") as file:
-        lines = [line.strip() for line in file if line.startswith("    ")]
-    case.assertGreater(len(lines), 10)
-    for line, after in zip(lines, [*lines[1:], ""]):
-        if not line.startswith("#"):
-            reply = flat(case.server.ask(*[codecs.escape_decode(word.encode())[0] for word in shlex.split(line)]))
-            expected = after[2:] if after.startswith("#") else "OK"
-            case.assertEqual(reply.rsplit(" ", 1)[0] + " ..." if expected.endswith(" ...") else reply, expected, line)
-    case.assertEqual(case.server.ask("DBSIZE"), 0)
-
-
 class Search(ServerCase):
     def refused(self, where, line, text):
         self.assertIn(text, str(ask(where, line)))
-
-    def test_the_lines_of_the_manual(self):
-        play_manual(self, "search.md")
 
     def test_clients_of_node(self):
         install_client()

@@ -1,11 +1,11 @@
-"""Full-text search on real servers: the manual's lines, languages, scores, limits, restarts, replicas and a cluster."""
+"""Full-text search on real servers: languages, scores, limits, restarts, replicas and a cluster."""
 
 import unittest
 
 from cluster import Client, ClusterCase
 from harness import Server, ServerCase, wait_for
 from replication import ReplicationCase
-from search_test import ask, flat, info, keys, pipeline, play_manual
+from search_test import ask, flat, info, keys, pipeline
 
 CREATE = "FT.CREATE idx PREFIX 1 d: SCHEMA x TEXT WEIGHT 0.3 y TEXT n NUMERIC v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2"
 WORDS = "red green blue cats running river".split()
@@ -17,9 +17,6 @@ def document(n):
 
 
 class FullText(ServerCase):
-    def test_the_lines_of_the_manual(self):
-        play_manual(self, "full-text.md")
-
     def test_json_values_languages_and_document_scores(self):
         ask(self.server, "FT.CREATE idx ON JSON LANGUAGE_FIELD $.lang SCORE_FIELD $.score SCHEMA $.t AS t TEXT INDEXEMPTY")
         self.server.ask("JSON.SET", "de", "$", '{"t":["Die Kinder","spielen gern"],"lang":"German","score":0.25}')

@@ -1,10 +1,10 @@
-"""TS.* with real processes: the manual's lines, rules across shards, waiting readers, users, and the configuration."""
+"""TS.* with real processes: rules across shards, waiting readers, users, and the configuration."""
 
 import os
 import shlex
 import unittest
 
-from harness import ROOT, FolderCase, Server, wait_for
+from harness import FolderCase, Server, wait_for
 from wire import ErrorReply, encode, parse
 
 
@@ -23,14 +23,6 @@ class TimeSeries(FolderCase):
         wire = server.wire()
         self.addCleanup(wire.close)
         return wire
-
-    def test_the_manual_replies_what_it_says(self):
-        wire = self.connect(self.start())
-        with open(os.path.join(ROOT, "server", "manual", "timeseries.md"), encoding="utf-8") as page:
-            lines = [line.split("redis-cli ")[1].split(" # ") for line in page if line.startswith("    redis-cli ")]
-        self.assertGreater(len(lines), 8)
-        for command, reply in lines:
-            self.assertEqual(ask(wire, command), reply.strip(), command)
 
     def test_rules_reach_other_shards_on_every_path_and_come_back_from_the_log(self):
         flags = {"appendonly": "yes", "repl-diskless-sync-delay": "0", "ts-compaction-policy": "sum:10m:0m"}

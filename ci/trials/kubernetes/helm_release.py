@@ -32,7 +32,7 @@ class Site:
 def line_of_manual(release: str, chart: str) -> list[str]:
     """Returns the arguments of `helm install` for that release, without the registry."""
     page = tree.read(tree.ROOT, "server/manual/kubernetes.md").replace("\\\n", " ")
-    (line,) = re.findall(rf"^    helm (install {release} .*)", page, re.M)
+    (line,) = re.findall(rf"^helm (install {release} .*)", page, re.M)
     return [chart if word == "server/package/helm" else word for word in shlex.split(line.replace("$REGISTRY/", ""))]
 
 
