@@ -15,13 +15,23 @@ ROOT_HOLDS = {"CMakeLists.txt", "CMakePresets.json", "README.md", "LICENSE", "en
               "server", "ci"}
 README_LINES = 60
 DATA = {"testdata", "corpus"}  # folders of samples for the tests beside them, with those in them
+MANUAL = "server/manual"  # its README is the index for users: it lists every page, and CONTRIBUTING.md says what belongs there
 MEMBERSHIP = re.compile(r"^A (file|folder) belongs here if\b")
+
+
+def _index_problem(root, index):
+    listed = re.findall(r"^- \[[^]]+\]\(([^)]+)\)", tree.read(root, index), re.M)
+    pages = [os.path.relpath(path, MANUAL) for path in tree.files(root, (".md",)) if path.startswith(MANUAL + "/") and path != index]
+    missing = sorted(set(pages) - set(listed))
+    return f"{index}: does not list {', '.join(missing)}" if missing else None
 
 
 def _readme_problem(root, folder):
     path = os.path.join(folder, "README.md")
     if not os.path.isfile(os.path.join(root, path)):
         return f"{folder}: has no README.md"
+    if folder == MANUAL:
+        return _index_problem(root, path)
     lines = tree.read(root, path).splitlines()
     if len(lines) > README_LINES:
         return f"{path}: {len(lines)} lines, the limit is {README_LINES}"

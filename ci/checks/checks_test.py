@@ -466,6 +466,14 @@ class House(PlantedTree):
         self.plant("server/README.md", "# server\n\nA file belongs here if it is real.\n" + "x\n" * 60)
         self.assert_found(check_house.check, "net: has no README", "sim/README.md: does not open", "63 lines")
 
+    def test_the_index_of_the_manual_lists_every_page(self):
+        self.plant("server/README.md", "A file belongs here if it is real.\n")
+        self.plant("server/manual/README.md", "# The manual\n\nNew here?\n\n- [Install](install.md)\n")
+        self.plant("server/manual/install.md", "# Install\n")
+        self.assert_clean(check_house.check)
+        self.plant("server/manual/undo.md", "# Undo\n")
+        self.assert_found(check_house.check, "server/manual/README.md: does not list undo.md")
+
     def test_a_stranger_in_the_root_is_found(self):
         self.plant("notes.txt", "x\n")
         self.plant("utils/README.md", "A file belongs here if it fits nowhere.\n")
