@@ -29,7 +29,7 @@ def read(*path: str) -> str:
 
 def without_figures(page: str) -> str:
     """Lets any text stand for the times, counts and hashes in a page's samples, which depend on the run or the build."""
-    return SAMPLE.sub(lambda sample: re.sub(r"\b[0-9a-f]*\d[0-9a-f]*\b(?:[.:]\d+)*", "...", sample.group()), page)
+    return SAMPLE.sub(lambda sample: re.sub(r"\b[0-9a-f]*\d[0-9a-f]*\b(?:[.:_]\d+)*", "...", sample.group()), page)
 
 
 def use_of_readme(command: str) -> str:
