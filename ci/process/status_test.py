@@ -11,16 +11,11 @@ from browser import Browser
 from certificates import Certificates
 from cluster import REDIS, free_node_port
 from harness import HOST, NORN, ROOT, free_port, wait_for
+from references_test import undocumented_members
 from statuses import StatusCase, address, codes, run_status
 
 NORN_SIM = os.environ.get("NORN_SIM", os.path.join(ROOT, "build", "release", "norn-sim"))
 SCREENSHOTS = os.path.join(ROOT, "build", "ci", "status")
-
-
-def members_of(value):
-    if isinstance(value, dict):
-        return set(value) | members_of(list(value.values()))
-    return set().union(*map(members_of, value)) if isinstance(value, list) else set()
 
 
 class Status(StatusCase):
@@ -50,8 +45,7 @@ class Status(StatusCase):
         self.assertEqual([(one["to"], one["cause"]) for one in status["failovers"]], [(address(primary), "silent"), (address(replica), "planned")])
         self.assertGreater(status["failovers"][0]["duration_ms"], 700)
         self.assertEqual([(node["role"], node["state"]) for node in status["nodes"]], [("primary", "up"), ("replica", "silent"), ("witness", "up")])
-        schema = pathlib.Path(ROOT, "server", "manual", "status.md").read_text(encoding="utf-8").split("## JSON")[1]
-        self.assertEqual([name for name in members_of(status) if f"`{name}`" not in schema], [])
+        self.assertEqual(undocumented_members("norn-server --status", status), [])
         self.assertIn("Sentinel", self.status(f"{HOST}:{self.sentinel_port(witness)}")["summary"])
 
     def test_nodes_of_redis_appear(self):

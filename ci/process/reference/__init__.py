@@ -1,0 +1,1 @@
+"""The parts of references.py, which generates the manual's reference pages."""
