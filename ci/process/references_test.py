@@ -49,12 +49,16 @@ def links_of(page, text):
     return [(os.path.normpath(os.path.join(os.path.dirname(page), file)) if file else page, fragment) for file, _, fragment in targets]
 
 
-def pages_named_in(text):
-    """Returns the path and the fragment of each page that a text for users names. A name without a directory is a page of the manual."""
+def pages_named_in(source, text):
+    """Returns the path and the fragment of each page that a text names. A bare name is a file beside `source`, or else in the manual."""
     named = []
     for match in re.finditer(r'(?:"(?P<before>[^"\n]+)" in )?(?P<file>[\w./-]*\w\.md)\b(?:#(?P<fragment>[\w-]+)|, "(?P<after>[^"\n]+)")?', text):
         directory, name = os.path.split(match["file"])
-        path = f"{MANUAL}/{name}" if not directory or os.path.basename(directory) == "manual" else match["file"]
+        path, beside = match["file"], os.path.join(os.path.dirname(source), name)
+        if not directory and has_target(beside, ""):
+            path = beside
+        elif os.path.basename(directory) in ("", "manual"):
+            path = f"{MANUAL}/{name}"
         named.append((path, match["fragment"] or anchor(match["before"] or match["after"] or "")))
     return named
 
@@ -163,7 +167,7 @@ class Links(unittest.TestCase):
         self.assertEqual([f"{page}: {path}#{fragment}" for page, path, fragment in links if not has_target(path, fragment)], [])
 
     def test_every_page_that_the_product_names_exists(self):
-        named = [(source, *page) for source, text in texts_for_users() for page in pages_named_in(text)]
+        named = [(source, *page) for source, text in texts_for_users() for page in pages_named_in(source, text)]
         self.assertIn(("engine/families/reach.cc", f"{MANUAL}/backup.md", ""), named)
         self.assertIn(("server/package/norn-sim.1", f"{MANUAL}/tutorial-testbed.md", ""), named)
         self.assertEqual([f"{source}: {path}#{fragment}" for source, path, fragment in named if not has_target(path, fragment)], [])
@@ -177,9 +181,10 @@ class Links(unittest.TestCase):
     def test_the_ways_to_name_a_heading_are_recognized(self):
         limits = f"{MANUAL}/limits.md"
         text = 'Read "Time series" in limits.md (limits.md, "Gone"), or /usr/share/doc/norn/manual/limits.md#search.'
-        self.assertEqual(pages_named_in(text), [(limits, "time-series"), (limits, "gone"), (limits, "search")])
+        named = pages_named_in("server/package/changelog", text)
+        self.assertEqual(named, [(limits, "time-series"), (limits, "gone"), (limits, "search")])
         self.assertEqual(links_of(limits, "[a](#gone) `[b](code.md)` [`c`](../../LICENSE)"), [(limits, "gone"), ("LICENSE", "")])
-        self.assertEqual([has_target(*target) for target in pages_named_in(text)], [True, False, True])
+        self.assertEqual([has_target(*target) for target in named], [True, False, True])
 
     def test_the_path_of_a_query_names_files_and_functions_that_exist(self):
         text = read(SEARCH_PATH)
