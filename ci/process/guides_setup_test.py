@@ -24,7 +24,9 @@ class Guides(GuideCase):
         self.assertEqual(server.ask("GET", "greeting"), b"hello")
 
     def test_a_shard_with_a_password_and_tls(self):
-        self.assertIn('"paid"', self.play("shard.md", exits={"--status": 1}))
+        # The runner refuses the machine's directories, so the files get the paths that the page's `sed` would give them.
+        directories = dict.fromkeys(("/etc/norn", "/var/lib/norn", "/var/log/norn"), "$PWD/$ip")
+        self.assertIn('"paid"', self.play("shard.md", replace=directories))
 
     def test_synchronous_replication_goes_on_and_off(self):
         reader = self.guide("durability.md")

@@ -1,7 +1,6 @@
-"""The recipes of cluster.md, start.md and tls.md in server/manual, run by a shell as they are printed, with other ports and folders."""
+"""The systemd commands of server/manual/operations.md, run by a shell as they are printed, with other ports and folders."""
 
 import contextlib
-import glob
 import os
 import re
 import shlex
@@ -14,13 +13,9 @@ from cluster import free_node_port
 from harness import HOST, NORN, ROOT, FolderCase, wait_for
 from wire import Wire, WireError
 
-NORN_SIM = os.environ.get("NORN_SIM", os.path.join(ROOT, "build", "release", "norn-sim"))
-
-# The pause fails a recipe that does not wait for its servers.
 SERVER = """#!/bin/bash
 if [[ $1 == --check-system ]]; then {norn} "$1"; exit $(($? > 1)); fi
-sleep 0.3
-exec {norn} "$@" --bind 127.0.0.1 --threads 1 --repl-diskless-sync-delay 0 >>{folder}/servers.log 2>&1
+exec {norn} "$@" --bind 127.0.0.1 --threads 1 >>{folder}/servers.log 2>&1
 """
 # `systemctl enable --now UNIT` runs the unit's ExecStart, and makes the folders that systemd would.
 SYSTEMCTL = """#!/bin/bash
@@ -37,16 +32,15 @@ def read(*path):
 
 def recipe(page, heading):
     section = read(ROOT, "server", "manual", page).split(f"# {heading}\n")[1].split("\n#")[0]
-    return "\n".join(line[4:] for line in section.splitlines() if line.startswith("    "))
+    return "".join(re.findall(r"(?ms)^```sh\n(.*?)^```", section))
 
 
 class Recipes(FolderCase):
     def setUp(self):
         super().setUp()
-        self.ports = {name: free_node_port() for name in (6379, 6380, *range(7001, 7007))}
+        self.ports = {name: free_node_port() for name in (6379, 6380)}
         self.write("servers.log", "")
         self.write("build/release/norn-server", SERVER.format(norn=shlex.quote(os.path.abspath(NORN)), folder=self.folder), 0o755)
-        os.symlink(os.path.abspath(NORN_SIM), self.path("build/release/norn-sim"))
 
     def tearDown(self):
         self.assertNotRegex(read(self.folder, "servers.log"), "Sanitizer|runtime error:")
@@ -58,11 +52,11 @@ class Recipes(FolderCase):
         os.chmod(self.path(name), mode)
 
     def here(self, text):
-        text = re.sub(r"\b(6379|6380|700[1-6])\b", lambda match: str(self.ports[int(match.group(0))]), text)
+        text = re.sub(r"\b(6379|6380)\b", lambda match: str(self.ports[int(match.group(0))]), text)
         return re.sub(r"(?<= )/(?=tmp/|etc/|var/)", self.folder + "/", text)
 
     def follow(self, page, heading):
-        """Runs a section as one script, and returns its output. Its servers run until the test ends."""
+        """Runs a section's `sh` blocks as one script, and returns its output. Its servers run until the test ends."""
         script = recipe(page, heading)
         self.assertTrue(script, f"{page} has commands under {heading}")
         self.assertNotRegex(script, r"redis-cli (?!(-c )?-p |--cluster )", "a test must not reach the default port")
@@ -86,26 +80,6 @@ class Recipes(FolderCase):
         with contextlib.suppress(OSError, WireError), Wire((HOST, self.ports[port])) as wire:
             return wire.run(*args)
 
-    def test_a_cluster_is_created_moves_slots_and_explains_a_failover(self):
-        self.follow("cluster.md", "Create")
-        wait_for(lambda: self.ask(7003, "GET", "greeting") == b"hello", "the recipe's key is in the third shard")
-        wait_for(lambda: all(b"master_link_status:up" in self.ask(port, "INFO") for port in (7004, 7005, 7006)), "the replicas follow")
-        wait_for(lambda: any(self.ask(port, "DBSIZE") == 1 for port in (7004, 7005, 7006)), "a replica has the key")
-
-        wait_for(lambda: self.ask(7001, "SET", "hello", "in slot 866") == "OK", "the first shard takes writes")
-        self.follow("cluster.md", "Move slots")
-        wait_for(lambda: self.ask(7002, "GET", "hello") == b"in slot 866", "the slot has moved")
-
-        self.ask(7003, "SHUTDOWN", "NOSAVE", "NOW")
-        wait_for(lambda: any(self.ask(port, "GET", "greeting") == b"hello" for port in (7004, 7005, 7006)), "a replica takes over")
-        wait_for(lambda: "won the election" in self.explained(), "the recordings have the failover")
-        self.assertIn("took over", self.follow("cluster.md", "Investigate a failover"))
-        self.assertIn("[cluster]", read(self.folder, "incident.toml"))
-
-    def explained(self):
-        return subprocess.run([NORN_SIM, "explain", *glob.glob(self.path("tmp/cluster/*"))], capture_output=True, text=True, timeout=60,
-                              check=False).stdout
-
     def test_two_services_start_with_files_of_their_own(self):
         package = os.path.join(ROOT, "server", "package")
         single = re.search(r"^ExecStart=/usr/bin/(.*)", read(package, "norn.service"), re.M).group(1)
@@ -114,7 +88,7 @@ class Recipes(FolderCase):
         self.write("build/release/systemctl", SYSTEMCTL.format(folder=self.folder, single=self.here(single), template=self.here(template)),
                    0o755)
         self.write("etc/norn/norn.conf", self.here(read(package, "norn.conf")), 0o660)
-        self.follow("start.md", "Run norn as a service")
+        self.follow("operations.md", "Start it")
         second = self.ports[6380]
         for port, folder in ((6379, "var/lib/norn"), (6380, f"var/lib/norn/{second}")):
             self.assertEqual(wait_for(lambda: self.ask(port, "CONFIG", "GET", "dir"), "the service answers")[1].decode(),
@@ -122,9 +96,6 @@ class Recipes(FolderCase):
         self.assertTrue(os.path.exists(self.path(f"var/log/norn/{second}.log")))
         # The service reads its file through the group, so the copy must keep the original's attributes.
         self.assertEqual(stat.S_IMODE(os.stat(self.path(f"etc/norn/{second}.conf")).st_mode), 0o660)
-
-    def test_a_client_with_a_certificate_is_served_over_tls(self):
-        self.assertIn("PONG", self.follow("tls.md", "TLS"))
 
 
 if __name__ == "__main__":

@@ -1,11 +1,12 @@
-"""cluster-secret and cluster-seeds between real processes: the steps of server/manual/secret.md, strangers, and founding."""
+"""cluster-secret and cluster-seeds between real processes: the steps of server/manual/security.md, strangers, and founding."""
 
 import hashlib
 import hmac
 import os
-import shlex
+import re
 import shutil
 import socket
+import subprocess
 import unittest
 
 from cluster import ClusterCase, Writer, cluster_info, free_node_port, nodes_of
@@ -15,8 +16,8 @@ SECRET = "a-secret-of-this-test"
 
 
 def manual_steps():
-    with open(os.path.join(ROOT, "server", "manual", "secret.md"), encoding="utf-8") as file:
-        return [shlex.split(line) for line in file if line.startswith("    CONFIG SET")]
+    with open(os.path.join(ROOT, "server", "manual", "security.md"), encoding="utf-8") as file:
+        return [line.strip() for line in file if re.match(r"(cat .* && )?redis-cli CONFIG SET cluster-secret", line)]
 
 
 def id_of(server):
@@ -44,15 +45,32 @@ class Secret(ClusterCase):
         return servers
 
     def test_the_manuals_steps_cost_no_write(self):
+        for name, secret in (("secret", SECRET), ("old-secret", SECRET), ("new-secret", SECRET + "-2")):
+            with open(self.path(name), "w", encoding="utf-8") as file:
+                file.write(secret + "\n")
+
+        def run(server, line):
+            line = line.replace("/etc/norn", self.folder).replace("redis-cli", f"redis-cli -h {HOST} -p {server.port}")
+            return subprocess.run(["bash", "-c", line], cwd=self.folder, capture_output=True, text=True, timeout=60, check=True).stdout.strip()
+        self.check_steps(manual_steps(), run)
+
+    def test_the_same_steps_without_a_file_cost_no_write(self):
+        steps = [("cluster-secret-required", "no", "cluster-secret", SECRET), ("cluster-secret-required", "yes"),
+                 ("cluster-secret", SECRET + "-2", "cluster-secret-previous", SECRET), ("cluster-secret-previous", ""),
+                 ("cluster-secret-required", "no"), ("cluster-secret", "")]
+        self.check_steps(steps, lambda server, options: server.ask("CONFIG", "SET", *options))
+
+    def check_steps(self, steps, run):
+        """Introduces, changes and removes a secret under load. `run(server, step)` returns the server's reply."""
         servers = self.form({"cluster-node-timeout": "3000"})
         writer = Writer(servers, keys=4)
         writer.start()
         self.addCleanup(writer.halt.set)
         wait_for(lambda: len(writer.acknowledged) == 4, "the first writes")
         states = []
-        for step in manual_steps():
+        for step in steps:
             for server in servers:
-                self.assertEqual(server.ask(*step), "OK", step)
+                self.assertEqual(run(server, step), "OK", step)
             wait_for(lambda: all(s.info("cluster").get("cluster_links_to_renew", "0") == "0" for s in servers) and linked(servers), step)
             states.append(servers[0].info("cluster").get("cluster_secret"))
         writer.stop()

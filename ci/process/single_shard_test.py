@@ -112,13 +112,14 @@ class DataPort(SingleShardCase):
 class Manual(SingleShardCase):
     def test_a_running_server_moves_over_without_a_lost_write(self):
         with open(os.path.join(ROOT, "server", "manual", "sentinel.md"), encoding="utf-8") as file:
-            ask, copy, hand_over = [block.splitlines() for block in re.findall(r"(?m)(?:^    .*\n)+", file.read())]
+            page = re.sub(r"\b10\.0\.0\.\d\b", HOST, file.read().replace("10.0.0.2 -p 7001", "10.0.0.2 -p 7002"))
+        ask, copy, hand_over = [block.splitlines() for block in re.findall(r"(?ms)^```sh\n(.*?)^```", page)]
         os.makedirs(self.path("old"))
         old = self.start({"repl-diskless-sync-delay": "0"}, folder=self.path("old"), path=OLD_SERVER)
         old.ask("SET", "early", "1")
         first, second, witness = self.shard({"cluster-node-timeout": "2000", "target-sync-replicas": "1"})
         witness.ask("CONFIG", "SET", "cluster-node-timeout", "2000")
-        ports = {7001: first.port, 7002: second.port, 26003: self.sentinel_port(witness), 6379: old.port}
+        ports = {7001: first.port, 7002: second.port, 26379: self.sentinel_port(witness), 6379: old.port}
         self.follow_lines(ask + copy, ports)
         self.await_named(old, first, second, witness)
         counter = Counter([self.sentinel_port(server) for server in (witness, first, second)])

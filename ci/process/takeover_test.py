@@ -10,19 +10,22 @@ import time
 import unittest
 
 import holdings
+from guide_page import blocks
 from harness import HOST, NORN, ROOT, free_port, wait_for
 from peer import PeerCase
 from wire import ErrorReply, Wire, WireError
 
 MANUAL = os.path.join(ROOT, "server", "manual", "replace_redis.md")
+SWITCH = 'switch && echo switched || echo "not switched"'
 
 
 def manual_lines():
-    """The indented lines of two sections: [the steps], [the way with a way back]."""
+    """The lines of two ways: [the numbered steps], [the way with a way back]."""
     with open(MANUAL, encoding="utf-8") as handle:
         page = handle.read()
-    sections = [page.split(f"\n## {title}\n", 1)[1].split("\n## ", 1)[0] for title in ("Steps", "With a way back")]
-    return [[line.strip() for line in section.splitlines() if line.startswith("       ")] for section in sections]
+    steps = [line for block in blocks(page) if block.heading[0].isdigit() for line in block.commands.splitlines()]
+    way_back = page.split("\n## With a way back\n", 1)[1].split("```sh\n", 1)[1].split("```", 1)[0]
+    return steps[:steps.index(SWITCH) + 1], way_back.splitlines()
 
 
 class Counter(threading.Thread):
@@ -65,9 +68,8 @@ class Takeover(PeerCase):
 
     def run_lines(self, lines, new_port, **environment):
         """Runs them in one shell, which ends when the server that they start does."""
-        text = "\n".join(["set -eu", *lines, "echo all lines ran", "wait"])
+        text = "\n".join(["set -eu", "conf=redis.conf", *lines, "echo all lines ran", "wait"])
         text = text.replace("6379", str(self.old.port)).replace("6380", str(new_port)).replace("norn-server", NORN)
-        text = text.replace("/etc/redis", self.folder)
         self.output = open(self.path("shell"), "w+b")
         self.addCleanup(self.output.close)
         shell = subprocess.Popen(["bash", "-c", text], cwd=self.folder, stdin=subprocess.DEVNULL, stdout=self.output,
