@@ -1,6 +1,7 @@
 """Plays a page of the manual as its reader would: pastes the indented blocks in order into one bash, in an empty directory.
 
 A block fails if a command exits with an error, if redis-cli prints an error that the sample lacks, or if the output lacks the sample.
+Of a shell function or a pipeline, only the last exit code counts.
 The page fails if it leaves a process running. The programs are those of the build, and the page's ports are replaced by free ones.
 """
 

@@ -13,16 +13,17 @@ import unittest
 
 from cluster import ClusterCase, me, nodes_of
 from explain_test import NORN_SIM
+from guide_page import blocks
 from harness import HOST, ROOT, wait_for
 
 MANUAL = os.path.join(ROOT, "server", "manual", "recovery.md")
 QUICK = {"cluster-node-timeout": "1000"}
 
 
-def recipe(heading):
+def recipe(*headings):
+    """Returns the page's commands under these headings, line by line."""
     with open(MANUAL, encoding="utf-8") as file:
-        section = file.read().split(f"## {heading}\n")[1].split("\n## ")[0]
-    return [line.strip() for line in section.splitlines() if line.startswith("    ")]
+        return [line for block in blocks(file.read()) if block.heading in headings for line in block.commands.splitlines()]
 
 
 def is_error(reply, code):
@@ -109,7 +110,7 @@ class Recovery(ClusterCase):
         replica.ask("CLUSTER", "FAILOVER", "FORCE")
         time.sleep(1)
         self.assertFalse(me(replica).is_primary())
-        self.follow_lines(recipe("A majority is lost for good"), {7002: replica.port})
+        self.follow_lines(recipe("1. Make a survivor the primary", "2. Forget the lost nodes"), {7002: replica.port})
         wait_for(lambda: replica.ask("APPEND", "k", "!") == 5, "it takes writes")
         self.assertIn("without the agreement of a majority", replica.log())
 

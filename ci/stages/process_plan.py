@@ -19,7 +19,8 @@ EXCLUSIVE = (
 
 # These start first, longest first, so that none runs on alone at the end. process_tests.py prints the time of each file.
 LONGEST = _files("recovery planned_stops saved_copies replication archive sync_replication furthest_copy memory_budget moving_keys slot_ownership "
-                 "archive_owners archive_damage valkey_suite tls resume persistence open_slots shutdown start tools")
+                 "archive_owners archive_damage valkey_suite guides_operate guides_setup guides_simulator tutorials tls resume persistence "
+                 "open_slots shutdown start tools")
 
 
 def schedule(files: Collection[str]) -> tuple[list[str], list[str]]:
