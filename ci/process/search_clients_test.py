@@ -53,8 +53,7 @@ def table_of(path, pattern):
 class InexactArguments(FolderCase):
     def test_each_is_in_the_manual_and_logged_once(self):
         rows = table_of("engine/command/inexact_arguments.h", r'\{Inexact::k\w+, "(.*)", "(.*)"\},$')
-        table, = table_of("server/manual/differences.md", r"^\| argument \| what norn does \|\n.*\n((?:\|.*\n)+)")
-        self.assertEqual(re.findall(r"^\| (.*) \| (.*) \|$", table, re.MULTILINE), rows)
+        self.assertEqual(table_of("server/manual/inexact.md", r"^\| (.*) \| (.*) \|$")[1:], rows)
         self.assertEqual(len(INEXACT), len(rows))
         server = self.start()
         ask(server, f"FT.CREATE idx SCHEMA x TEXT t TAG v VECTOR HNSW 6 {VECTOR}")
