@@ -8,7 +8,7 @@ def _files(names: str) -> tuple[str, ...]:
 
 
 # The quick tier. These need no root, and no package beyond the section [test], on Debian 12 and 13.
-SAMPLE = _files("backup endpoint_commands field_expiry killed lifecycle manual mixed_load options python_client references resume roles scan "
+SAMPLE = _files("backup endpoint_commands field_expiry guide killed lifecycle mixed_load options python_client references resume roles scan "
                 "search_text stored_formats timeseries tracking")
 
 # No other file runs beside these.
@@ -19,7 +19,8 @@ EXCLUSIVE = (
 
 # These start first, longest first, so that none runs on alone at the end. process_tests.py prints the time of each file.
 LONGEST = _files("recovery planned_stops saved_copies replication archive sync_replication furthest_copy memory_budget moving_keys slot_ownership "
-                 "archive_owners archive_damage valkey_suite tls resume persistence open_slots shutdown start tools")
+                 "archive_owners archive_damage valkey_suite guides_operate guides_setup guides_simulator tutorials tls resume persistence "
+                 "open_slots shutdown start tools")
 
 
 def schedule(files: Collection[str]) -> tuple[list[str], list[str]]:
