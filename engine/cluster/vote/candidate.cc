@@ -3,6 +3,7 @@
 #include "engine/cluster/vote/candidate.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
@@ -21,6 +22,8 @@ namespace {
 constexpr Duration kRankDelay = Duration::Millis(100);
 // One with siblings lets their news arrive.
 constexpr Duration kNewsDelay = Duration::Millis(10);
+// The same after a lost ballot. It outlasts the better one's backoff, and the time for which a voter awaits the winner of its last vote.
+constexpr Duration kRetryRankDelay = Duration::Millis(200);
 constexpr Duration kRepeat = Duration::Millis(50);
 constexpr Duration kAttemptMin = Duration::Millis(400);
 constexpr int kDoublingsMax = 5;
@@ -32,6 +35,31 @@ constexpr int64_t kBackoffMaxMs = 150;
 constexpr int64_t kPatientBackoffMs = 500;
 // After a ballot that failed because this replica is outside the in-sync set; doubles with each.
 constexpr Duration kOutsiderBackoff = Duration::Seconds(1);
+
+// Returns the other replicas of this node's primary that are up.
+std::vector<const ClusterNode*> LiveSiblings(const Topology& view) {
+  std::vector<const ClusterNode*> siblings;
+  for (const ClusterNode* sibling : view.ReplicasOf(view.self().primary)) {
+    if (sibling->id != view.self().id && sibling->health == Health::kUp)
+      siblings.push_back(sibling);
+  }
+  return siblings;
+}
+
+// Returns how many siblings should stand before this replica, by their latest reports.
+int64_t RankAmongSiblings(const Topology& view, const History& own) {
+  if (NORN_PLANTED("any-replica")) return 0;
+  return std::ranges::count_if(LiveSiblings(view), [&](const ClusterNode* sibling) {
+    if (sibling->told.no_failover) return false;
+    return sibling->history == own ? sibling->id < view.self().id : sibling->history > own;
+  });
+}
+
+// The primary of another shard stays failed for two node timeouts, though it may be back and vote.
+bool MayAnswerBallot(const Topology& view, const ClusterNode& voter) {
+  return voter.health != Health::kFailed ||
+         (voter.owns_slots() && voter.shard != view.self().shard);
+}
 
 }  // namespace
 
@@ -55,18 +83,9 @@ Duration Candidate::Delay(Mission mission, const History& own, ElectionActions& 
     NORN_COVER("candidate_renews");
     return Duration::Millis(random_.Between(kBackoffMinMs, kBackoffMaxMs));
   }
-  int64_t rank = 0;
-  bool siblings = false;
-  for (const ClusterNode* sibling : view_.ReplicasOf(view_.self().primary)) {
-    if (sibling->id == view_.self().id || sibling->health != Health::kUp) continue;
-    siblings = true;
-    if (sibling->told.no_failover) continue;
-    const bool before =
-        sibling->history == own ? sibling->id < view_.self().id : sibling->history > own;
-    rank += before ? 1 : 0;
-  }
   if (NORN_PLANTED("any-replica")) return Duration{};
-  if (!siblings) return Duration{};
+  if (LiveSiblings(view_).empty()) return Duration{};
+  const int64_t rank = RankAmongSiblings(view_, own);
   if (rank > 0) NORN_COVER("candidate_ranked");
   actions.push_back(TellOffset{});
   return kNewsDelay + kRankDelay * rank;
@@ -116,11 +135,8 @@ ElectionActions Candidate::Begin(Mission mission, const SelfFacts& facts, LeaseS
 void Candidate::Ask(ElectionActions& actions, Instant now) {
   for (const auto& [id, node] : view_.nodes()) {
     const bool asked = view_.voters().IsVoter(node) || &node == &view_.self();
-    if (!asked || votes_.contains(id)) continue;
-    // The primary of another shard stays failed for two node timeouts, though it may be back and vote.
-    const bool may_be_back = node.owns_slots() && node.shard != view_.self().shard;
-    if (node.health == Health::kFailed && !may_be_back) continue;
-    actions.push_back(Send{id, request_});
+    if (asked && !votes_.contains(id) && MayAnswerBallot(view_, node))
+      actions.push_back(Send{id, request_});
   }
   repeat_at_ = now + kRepeat;
 }
@@ -148,8 +164,14 @@ ElectionActions Candidate::Step(Mission mission, const SelfFacts& facts, LeaseSt
     Stop();
     mission_ = mission;
     phase_ = Phase::kWaiting;
+    asked_at_ = now;
     start_at_ = now + Delay(mission, facts.history, actions);
   }
+  // Under load the reports from before the failure are stale, and each replica takes itself for the best. So it ranks again.
+  const int64_t rank =
+      mission == Mission::kReplaceFailed ? RankAmongSiblings(view_, facts.history) : 0;
+  if (phase_ == Phase::kWaiting && now >= start_at_ && rank > 0)
+    start_at_ = std::max(start_at_, asked_at_ + kNewsDelay + kRankDelay * rank);
   if (phase_ == Phase::kWaiting && now >= start_at_) {
     const ElectionActions begun = Begin(mission, facts, released, seen, now);
     actions.insert(actions.end(), begun.begin(), begun.end());
@@ -164,15 +186,14 @@ ElectionActions Candidate::Step(Mission mission, const SelfFacts& facts, LeaseSt
     if (released != request_.released && !facts.saving) repeat_at_ = now;
   }
   const Duration usual = std::max(kAttemptMin, options_.node_timeout / 8);
-  const Duration attempt = std::max(usual, facts.save_took * kSavesOfBallot) *
-                           (1 << std::min(timed_out_, kDoublingsMax));
-  if (Hopeless() || now - asked_at_ > attempt) {
-    if (Hopeless()) {
-      NORN_COVER("candidate_hopeless");
-    } else {
-      NORN_COVER("candidate_timed_out");
-      ++timed_out_;
-    }
+  const Duration saves = facts.save_took * kSavesOfBallot;
+  const Duration attempt = std::max(usual, saves) * (1 << std::min(timed_out_, kDoublingsMax));
+  if (Hopeless()) {
+    NORN_COVER("candidate_hopeless");
+    Retry(now + std::max(kRetryRankDelay, saves) * rank);
+  } else if (now - asked_at_ > attempt) {
+    NORN_COVER("candidate_timed_out");
+    ++timed_out_;
     Retry(now);
   } else if (now >= repeat_at_ && facts.saving) {
     repeat_at_ = now + kRepeat;  // what was asked has not left yet (A1 of member.h)
@@ -206,6 +227,12 @@ void Candidate::OnDenial(const BallotDenial& denial, Instant now) {
   if (denial.reason == DenialReason::kOldBallot || denial.reason == DenialReason::kStaleConfig ||
       outsider) {
     refused_.insert(denial.voter);
+  }
+  // The votes are split, and a voter that has failed will not break the tie.
+  if (denial.reason == DenialReason::kOldBallot) {
+    for (const auto& [id, node] : view_.nodes()) {
+      if (!votes_.contains(id) && !MayAnswerBallot(view_, node)) refused_.insert(id);
+    }
   }
   // No primary is there to add it to the set. Only other voters could answer differently, so it asks ever more seldom.
   if (outsider && mission_ == Mission::kReplaceFailed && Hopeless()) {

@@ -352,6 +352,76 @@ TEST_F(Ballots, AreNotWonAfterAGreaterOneWasPromised) {  // C3
   EXPECT_FALSE(wins(1));
 }
 
+// Node 1 has failed, and nodes 4 and 5 are its replicas.
+class TwoReplicas : public LegacyElection {
+ protected:
+  static constexpr History kOwn = {.has_data = true, .reign = 0, .offset = 50};
+
+  TwoReplicas() { view_.SetHealth(Node(1), Health::kFailed, At(1000)); }
+
+  void SiblingReports(StreamOffset offset) {
+    const_cast<ClusterNode*>(view_.Find(Node(5)))->history = {.has_data = true, .offset = offset};
+  }
+  void StepAt(int64_t ms) {
+    candidate_.Step(Candidate::Mission::kReplaceFailed, {.history = kOwn}, {}, 0, At(ms));
+  }
+  // Returns when the next ballot begins, or -1.
+  int64_t NextBallotAt(int64_t from_ms) {
+    const uint64_t last = candidate_.ballot();
+    for (int64_t ms = from_ms; ms < from_ms + 10'000; ++ms) {
+      StepAt(ms);
+      if (candidate_.ballot() != last) return ms;
+    }
+    return -1;
+  }
+  void Deny(DenialReason reason, int64_t ms) {
+    candidate_.OnDenial({.voter = Node(2),
+                         .candidate = Node(4),
+                         .shard = Shard(1),
+                         .ballot = candidate_.ballot(),
+                         .reason = reason,
+                         .seen = candidate_.ballot()},
+                        At(ms));
+  }
+
+  Candidate candidate_{view_, {.node_timeout = kTimeout}, Prng(1)};
+};
+
+TEST_F(TwoReplicas, TheBestStandsOnceTheReportsHaveArrived) {
+  SiblingReports(40);
+  EXPECT_EQ(NextBallotAt(1000), 1010);
+}
+
+TEST_F(TwoReplicas, AReportDuringTheWaitChangesTheRank) {
+  SiblingReports(40);
+  StepAt(1000);
+  SiblingReports(60);
+  EXPECT_EQ(NextBallotAt(1001), 1110);
+}
+
+TEST_F(TwoReplicas, AfterATieTheBestDoesNotAwaitTheFailedVoter) {
+  SiblingReports(40);
+  const int64_t tied_ms = NextBallotAt(1000);
+  Deny(DenialReason::kOldBallot, tied_ms);
+  EXPECT_THAT(NextBallotAt(tied_ms) - tied_ms,
+              ::testing::AllOf(::testing::Ge(10), ::testing::Le(150)));
+}
+
+// The better sibling may be of 0.6.0, and then waits an eighth of the node timeout.
+TEST_F(TwoReplicas, AfterATieTheOtherStandsLaterThanTheBestButSoon) {
+  SiblingReports(60);
+  const int64_t tied_ms = NextBallotAt(1000);
+  Deny(DenialReason::kOldBallot, tied_ms);
+  EXPECT_THAT(NextBallotAt(tied_ms) - tied_ms,
+              ::testing::AllOf(::testing::Gt(200), ::testing::Le(350)));
+}
+
+TEST_F(TwoReplicas, ADenialThatPassesKeepsTheBallot) {
+  const int64_t asked_ms = NextBallotAt(1000);
+  Deny(DenialReason::kLeaseHeld, asked_ms);
+  EXPECT_GT(NextBallotAt(asked_ms) - asked_ms, (kTimeout / 8).millis());
+}
+
 TEST_F(LegacyElection, WaitsByRankThenAsksAndWins) {
   EXPECT_TRUE(Step(0).empty());
   view_.SetHealth(Node(1), Health::kFailed, At(1000));
