@@ -48,7 +48,13 @@ bool Lease::IsDue(Instant now) const {
                        : SparesVoters() ? kAsksPerLeaseOfMany
                                         : kAsksPerLeaseAgain;
   if (waited >= options_.lease() / asks) return true;
-  if (IsHeld(now)) return false;
+  // A voter that has come back has lost its grant (L3). Until it gives another, the lease may not survive the next failure.
+  const auto lacks_grant = [this](const auto& node) {
+    return view_.voters().IsVoter(node.second) && !granted_.contains(node.first) &&
+           detector_.AnswersOnLink(node.first);
+  };
+  if (IsHeld(now))
+    return !many && waited >= kAsksAgainMax && std::ranges::any_of(view_.nodes(), lacks_grant);
   if (overruled_ && now < awaited_until_ && waited >= kAsksAgainAfterTakeover) return true;
   return waited >= std::min(options_.lease() / kAsksPerLeaseWithout, kAsksAgainMax) ||
          view_.voters().electorate().size != electorate_asked_;

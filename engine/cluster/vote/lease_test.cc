@@ -43,6 +43,20 @@ TEST_F(LeaseTest, AQuorumOfGrantsCountsFromWhenTheyWereAskedFor) {  // L1
   EXPECT_EQ(lease_.HeldUntil(), At(10) + options_.lease());
 }
 
+TEST_F(LeaseTest, AVoterThatHasComeBackIsAskedWithinASecond) {
+  Lease lease(view_, detector_, {.node_timeout = Duration::Seconds(15)}, 7);
+  const LeaseRequest request = lease.Ask(1, At(0));
+  for (const int voter : {1, 2, 3})
+    lease.OnGrant(
+        {.voter = Node(voter), .shard = Shard(1), .stamp = request.stamp, .granted = true});
+  lease.OnLinkDown(Node(3));
+  EXPECT_FALSE(lease.IsDue(At(1000)));
+  detector_.OnLinkUp(Node(3), At(500));
+  detector_.OnData(Node(3), At(500));
+  EXPECT_FALSE(lease.IsDue(At(999)));
+  EXPECT_TRUE(lease.IsDue(At(1000)));
+}
+
 TEST_F(LeaseTest, TheFirstOneIsAwaited) {
   EXPECT_EQ(lease_.AwaitedUntil(), Instant::Past());
   Ask(10);
