@@ -9,6 +9,7 @@
 #include "engine/fiber/gather.h"
 #include "engine/shard/state/script_home.h"
 #include "engine/shared_config/settings_script.h"
+#include "net/peer/rpc.h"
 #include "net/services/shared_config/shared_config_hook.h"
 #include "net/wire/zero.h"
 
@@ -177,9 +178,20 @@ void SharedConfig::QueueScript(std::string_view body) {
   }
 }
 
+// Clients wait for this, so it does not wait for a node whose process has ended. That node gets the recent scripts when it is back.
 void SharedConfig::SendQueuedScripts() {
   DropFlushedScripts();
-  SendScripts(exchange_.NodesUp(), std::exchange(queued_scripts_, {}));
+  if (queued_scripts_.empty()) return;
+  const shared_config::Request request{.step = shared_config::Request::Step::kCache,
+                                       .version = recent_floor_,
+                                       .scripts = std::exchange(queued_scripts_, {})};
+  const std::vector<std::string> nodes = exchange_.NodesUp();
+  const Instant deadline = Now() + kScriptSendWait;
+  AskAll(node_.env().executor(), nodes.size(), [&](size_t i) {
+    // The first attempt may take a pooled connection that has broken.
+    if (absl::IsUnavailable(exchange_.Ask(nodes[i], request, deadline).status()))
+      exchange_.Ask(nodes[i], request, deadline).IgnoreError();
+  });
 }
 
 void SharedConfig::SendScripts(const std::vector<std::string>& nodes,
