@@ -19,6 +19,12 @@
 #if __has_include("engine/cluster/flight/recorded_member.h")
 #include "engine/cluster/flight/recorded_member.h"
 #endif
+// Releases from 0.6.0 on have this file, and can be inspected.
+#if __has_include("engine/cluster/member/shard_recovery.h")
+#define NORN_INSPECTION
+#include "engine/env/abi/inspection.h"
+#include "net/module/peek.h"
+#endif
 
 namespace norn::net {
 namespace {
@@ -245,6 +251,12 @@ class LoadedNode {
 
   const abi::View* View() { return view_.Fill(*MemberOf()); }
 
+  // These require that Start has been called.
+  NodeHost& host() { return *host_; }
+  const cluster::Member* MemberOf() {
+    return host_->cluster() == nullptr ? nullptr : PointerTo(host_->cluster()->member());
+  }
+
  private:
   // 0.1.0 ends whatever comes.
   template <typename Host>
@@ -261,10 +273,6 @@ class LoadedNode {
   static bool NeedsTerm(const Election& election) {
     if constexpr (requires { election.needs_term(); }) return election.needs_term();
     return false;
-  }
-
-  const cluster::Member* MemberOf() {
-    return host_->cluster() == nullptr ? nullptr : PointerTo(host_->cluster()->member());
   }
 
   abi::CalledEnv env_;
@@ -296,6 +304,33 @@ abi::Engine MakeEngine() {
   return engine;
 }
 
+#ifdef NORN_INSPECTION
+abi::Inspection MakeInspection() {
+  abi::Inspection inspection = {};
+  inspection.has_key = [](void* node, int64_t db, abi::Text key) -> uint8_t {
+    return PeekEntry(NodeOf(node).host(), db, abi::ViewOf(key)) ? 1 : 0;
+  };
+  inspection.elements = [](void* node, abi::Text key, abi::TextSink sink) {
+    PeekElements(PeekEntry(NodeOf(node).host(), 0, abi::ViewOf(key)),
+                 [sink](std::string_view element) { sink.put(sink.to, TextOf(element)); });
+  };
+  inspection.sync_facts = [](void* node, abi::SyncFacts* facts) {
+    const cluster::Member& member = *NodeOf(node).MemberOf();
+    *facts = {.data_id = NodeOf(node).host().replication().sync().data_id().value(),
+              .min_replicas = member.options().election.sync.minimum,
+              .lacks_replicas = member.Fence().StopsCommits()};
+  };
+  inspection.sync_members = [](void* node, abi::SyncMemberSink sink) {
+    for (const auto& [shard, set] : NodeOf(node).MemberOf()->election().record().sets) {
+      for (const cluster::SyncMember& member : set.members)
+        sink.put(sink.to,
+                 {NameOf(shard), set.term, set.version, NameOf(member.node), member.data_id});
+    }
+  };
+  return inspection;
+}
+#endif
+
 }  // namespace
 }  // namespace norn::net
 
@@ -304,3 +339,11 @@ extern "C" __attribute__((visibility("default"))) const norn::abi::Engine* norn_
   static const norn::abi::Engine engine = norn::net::MakeEngine();
   return abi_version == norn::abi::kAbiVersion ? &engine : nullptr;
 }
+
+#ifdef NORN_INSPECTION
+extern "C" __attribute__((visibility("default"))) const norn::abi::Inspection* norn_inspection(
+    uint32_t version) {
+  static const norn::abi::Inspection inspection = norn::net::MakeInspection();
+  return version == norn::abi::kInspectionVersion ? &inspection : nullptr;
+}
+#endif

@@ -16,7 +16,7 @@
 namespace norn::scenarios {
 namespace {
 
-absl::StatusOr<const abi::Engine*> Open(const std::string& path, const std::string& release) {
+absl::StatusOr<LoadedEngine> Open(const std::string& path, const std::string& release) {
   std::error_code error;
   if (!std::filesystem::exists(path, error)) {
     return absl::NotFoundError(fmt::format(
@@ -29,7 +29,12 @@ absl::StatusOr<const abi::Engine*> Open(const std::string& path, const std::stri
     return absl::FailedPreconditionError(fmt::format("release {}: {}", release, ::dlerror()));
   const auto engine_of = reinterpret_cast<abi::EngineOf>(::dlsym(object, abi::kEngineOf));
   const abi::Engine* const engine = engine_of == nullptr ? nullptr : engine_of(abi::kAbiVersion);
-  if (engine != nullptr) return engine;
+  const auto inspection_of =
+      reinterpret_cast<abi::InspectionOf>(::dlsym(object, abi::kInspectionOf));
+  if (engine != nullptr) {
+    return LoadedEngine{
+        engine, inspection_of == nullptr ? nullptr : inspection_of(abi::kInspectionVersion)};
+  }
   return absl::FailedPreconditionError(fmt::format(
       "release {}: {} does not speak version {} of the interface; `ci/releases` builds it anew",
       release, path, abi::kAbiVersion));
@@ -47,8 +52,8 @@ std::string Folder() {
              : program.parent_path().parent_path() / "releases";
 }
 
-absl::StatusOr<const abi::Engine*> Load(const std::string& release) {
-  static std::map<std::string, const abi::Engine*> engines;
+absl::StatusOr<LoadedEngine> Load(const std::string& release) {
+  static std::map<std::string, LoadedEngine> engines;
   if (const auto known = engines.find(release); known != engines.end()) return known->second;
   if (release.find('/') != std::string::npos) {
     return absl::InvalidArgumentError(

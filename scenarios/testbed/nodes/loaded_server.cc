@@ -23,8 +23,11 @@ abi::TextSink SinkTo(std::string& text) {
 
 }  // namespace
 
-LoadedServer::LoadedServer(const abi::Engine& engine, env::Env& env, ServerOptions options)
-    : engine_(engine), options_(std::move(options)), world_(abi::CallsOf(env)) {}
+LoadedServer::LoadedServer(LoadedEngine engine, env::Env& env, ServerOptions options)
+    : engine_(*engine.calls),
+      inspection_(engine.inspection),
+      options_(std::move(options)),
+      world_(abi::CallsOf(env)) {}
 
 LoadedServer::~LoadedServer() {
   if (node_ != nullptr) engine_.free(node_);
@@ -42,7 +45,7 @@ absl::Status LoadedServer::Start() {
   if (code != 0) return StatusOf(code, why);
   abi::Glance glance;
   engine_.glance(node_, &glance);
-  if (glance.file_version != 0) view_.emplace(engine_, node_);
+  if (glance.file_version != 0) view_.emplace(LoadedEngine{&engine_, inspection_}, node_);
   return absl::OkStatus();
 }
 
@@ -65,7 +68,22 @@ DataPlace LoadedServer::data() {
   if (!view_) return {};
   view_->Expire();
   const abi::Glance& glance = view_->Glanced();
-  return {{glance.history.data, glance.history.size}, glance.offset};
+  return {{glance.history.data, glance.history.size}, glance.offset, view_->Synchronous().data_id};
+}
+
+std::optional<KeyState> LoadedServer::Peek(int64_t db, std::string_view key) {
+  if (inspection_ == nullptr || inspection_->has_key(node_, db, TextOf(key)) != 0)
+    return std::nullopt;
+  return KeyState{};
+}
+
+std::vector<std::string> LoadedServer::PeekList(std::string_view key) {
+  std::vector<std::string> elements;
+  const auto append = [](void* to, abi::Text element) {
+    static_cast<std::vector<std::string>*>(to)->emplace_back(element.data, element.size);
+  };
+  if (inspection_ != nullptr) inspection_->elements(node_, TextOf(key), {&elements, append});
+  return elements;
 }
 
 }  // namespace norn::scenarios

@@ -3,8 +3,11 @@
 
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
 
-#include "engine/env/abi/abi.h"
+#include "scenarios/testbed/nodes/loaded_engine.h"
 #include "scenarios/testbed/nodes/loaded_view.h"
 #include "scenarios/testbed/nodes/server.h"
 
@@ -12,8 +15,7 @@ namespace norn::scenarios {
 
 class LoadedServer final : public Server {
  public:
-  // `engine` outlives it.
-  LoadedServer(const abi::Engine& engine, env::Env& env, ServerOptions options);
+  LoadedServer(LoadedEngine engine, env::Env& env, ServerOptions options);
   ~LoadedServer() override;
 
   absl::Status Start() override;
@@ -22,9 +24,13 @@ class LoadedServer final : public Server {
   std::string_view release() const override { return {engine_.release.data, engine_.release.size}; }
   const NodeView* view() override;
   DataPlace data() override;
+  // Tells only that a key is absent, because releases need not agree on the digest of a value.
+  std::optional<KeyState> Peek(int64_t db, std::string_view key) override;
+  std::vector<std::string> PeekList(std::string_view key) override;
 
  private:
   const abi::Engine& engine_;
+  const abi::Inspection* const inspection_;
   const ServerOptions options_;
   const abi::World world_;
   void* node_ = nullptr;

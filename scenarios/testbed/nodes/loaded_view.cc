@@ -39,6 +39,18 @@ const abi::Glance& LoadedView::Glanced() const {
   return glance_;
 }
 
+abi::SyncFacts LoadedView::Synchronous() const {
+  abi::SyncFacts facts = {};
+  if (inspection_ != nullptr) inspection_->sync_facts(node_, &facts);
+  return facts;
+}
+
+const cluster::SyncSet* LoadedView::SyncSetOf(const cluster::ClusterShardId& shard) const {
+  const auto& sets = Read().sets;
+  const auto found = sets.find(shard);
+  return found != sets.end() && found->second.live() ? &found->second : nullptr;
+}
+
 const cluster::ClusterNode* LoadedView::OwnerOf(SlotId slot) const {
   for (const auto& [id, node] : nodes()) {
     for (const cluster::SlotRange& range : node.slots) {
@@ -61,6 +73,7 @@ const LoadedView::Copy& LoadedView::Read() const {
                       .table = view.voter_table,
                       .most = view.votes_most};
   ReadNodes(view);
+  ReadSyncSets();
   copy_.promises.clear();
   for (uint64_t i = 0; i < view.promise_count; ++i) {
     const abi::Promise& promise = view.promises[i];
@@ -82,6 +95,19 @@ const LoadedView::Copy& LoadedView::Read() const {
     copy_.linked_to.push_back(IdOf<cluster::NodeId>(view.linked_to[i]));
   }
   return copy_;
+}
+
+// In place, so that a caller may keep one set while it asks for another.
+void LoadedView::ReadSyncSets() const {
+  if (inspection_ == nullptr) return;
+  for (auto& [shard, set] : copy_.sets) set.members.clear();
+  const auto add = [](void* to, abi::SyncMemberRow row) {
+    cluster::SyncSet& set = static_cast<Copy*>(to)->sets[IdOf<cluster::ClusterShardId>(row.shard)];
+    set.term = row.term;
+    set.version = row.version;
+    set.members.push_back({IdOf<cluster::NodeId>(row.node), row.data_id});
+  };
+  inspection_->sync_members(node_, {&copy_, add});
 }
 
 // In place: who still holds a node sees it change, as with the simulator's own engine.

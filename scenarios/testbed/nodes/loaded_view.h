@@ -4,7 +4,7 @@
 #include <map>
 #include <vector>
 
-#include "engine/env/abi/abi.h"
+#include "scenarios/testbed/nodes/loaded_engine.h"
 #include "scenarios/testbed/nodes/node_view.h"
 
 namespace norn::scenarios {
@@ -12,7 +12,8 @@ namespace norn::scenarios {
 class LoadedView final : public NodeView {
  public:
   // `node`: of that engine, started, in a cluster.
-  LoadedView(const abi::Engine& engine, void* node) : engine_(engine), node_(node) {}
+  LoadedView(LoadedEngine engine, void* node)
+      : engine_(*engine.calls), inspection_(engine.inspection), node_(node) {}
 
   // A step may have passed since the last question.
   void Expire() { glanced_ = read_ = false; }
@@ -45,8 +46,14 @@ class LoadedView final : public NodeView {
   bool needs_term() const override { return Glanced().needs_term != 0; }
   Instant writable_until() const override { return {Glanced().writable_until_ns}; }
 
+  const cluster::SyncSet* SyncSetOf(const cluster::ClusterShardId& shard) const override;
+  int64_t min_sync_replicas() const override { return Synchronous().min_replicas; }
+  bool lacks_replicas() const override { return Synchronous().lacks_replicas != 0; }
+
   // Where its data stands.
   const abi::Glance& Glanced() const;
+  // All zero if the engine cannot be inspected.
+  abi::SyncFacts Synchronous() const;
 
  private:
   // abi::View in the types of this release.
@@ -64,12 +71,15 @@ class LoadedView final : public NodeView {
     std::map<SlotId, cluster::NodeId> importing;
     cluster::SlotSet held;
     std::vector<cluster::NodeId> linked_to;
+    std::map<cluster::ClusterShardId, cluster::SyncSet> sets;
   };
 
   const Copy& Read() const;
   void ReadNodes(const abi::View& view) const;
+  void ReadSyncSets() const;
 
   const abi::Engine& engine_;
+  const abi::Inspection* const inspection_;
   void* const node_;
   mutable bool glanced_ = false;
   mutable bool read_ = false;

@@ -19,6 +19,7 @@
 #include "engine/tls/materials.h"
 #include "engine/types/dataset_digest.h"
 #include "engine/types/value_types.h"
+#include "net/module/peek.h"
 #include "net/module/simulated_options.h"
 #include "net/node_host.h"
 #include "scenarios/testbed/nodes/index_audit.h"
@@ -117,7 +118,7 @@ class NornServer : public Server {
   }
 
   std::optional<KeyState> Peek(int64_t db, std::string_view name) override {
-    const EntryRef entry = FindEntry(db, name);
+    const EntryRef entry = net::PeekEntry(*host_, db, name);
     if (!entry || entry->ExpiredAt(env_.clock().Wall().us / 1000)) return KeyState{};
     if (IsTooLargeToPeek(*entry)) return std::nullopt;
     return KeyState{.digest = PeekDigest(*entry), .deadline_ms = entry->deadline_ms()};
@@ -125,14 +126,8 @@ class NornServer : public Server {
 
   std::vector<std::string> PeekList(std::string_view name) override {
     std::vector<std::string> elements;
-    const EntryRef entry = FindEntry(0, name);
-    if (!entry || (entry->type() != ValueType::kList && entry->type() != ValueType::kString)) {
-      return elements;
-    }
-    // Each command is RPUSH or SET, the key, and some elements.
-    EmitRebuild(*entry, [&elements](std::span<const std::string_view> words) {
-      elements.insert(elements.end(), words.begin() + 2, words.end());
-    });
+    net::PeekElements(net::PeekEntry(*host_, 0, name),
+                      [&elements](std::string_view element) { elements.emplace_back(element); });
     return elements;
   }
 
@@ -178,14 +173,6 @@ class NornServer : public Server {
   }
 
  private:
-  EntryRef FindEntry(int64_t db, std::string_view name) {
-    const KeyspaceView keys = host_->node().state(0).view();
-    const Key key = keys.MakeKey(name);
-    const Db* const found =
-        std::as_const(keys.ShardFor(key)).FindDb(DbIndex{static_cast<uint32_t>(db)});
-    return found == nullptr ? EntryRef() : found->FindAny(key);
-  }
-
   // A replica that is about to end, or is not eligible, signs no acknowledgement.
   StreamOffset Acknowledged(net::Replication& replication) {
     const StreamOffset safe = replication.link().safe_offset();

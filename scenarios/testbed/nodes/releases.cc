@@ -10,7 +10,7 @@
 namespace norn::scenarios {
 namespace {
 
-absl::StatusOr<const abi::Engine*> Find(const std::string& release, const EngineLoader& load) {
+absl::StatusOr<LoadedEngine> Find(const std::string& release, const EngineLoader& load) {
   if (load) return load(release);
   return absl::NotFoundError("no other release can be loaded here");
 }
@@ -45,7 +45,7 @@ ServerFactory ReleasesFactory(ServerFactory own, EngineLoader load) {
     if (name == kThisRelease) return own(env, others);
     const auto engine = Find(name, load);
     if (!engine.ok()) return std::make_unique<Unstartable>(engine.status());
-    return std::make_unique<LoadedServer>(**engine, env, others);
+    return std::make_unique<LoadedServer>(*engine, env, others);
   };
 }
 

@@ -7,13 +7,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "engine/env/abi/abi.h"
+#include "scenarios/testbed/nodes/loaded_engine.h"
 #include "scenarios/testbed/nodes/server.h"
 
 namespace norn::scenarios {
 
 // Finds the engine of a release, and keeps it. NotFound: what to do to have it.
-using EngineLoader = std::function<absl::StatusOr<const abi::Engine*>(const std::string& release)>;
+using EngineLoader = std::function<absl::StatusOr<LoadedEngine>(const std::string& release)>;
 
 // Runs `own` for this release. Without a loader there is no other.
 ServerFactory ReleasesFactory(ServerFactory own, EngineLoader load);

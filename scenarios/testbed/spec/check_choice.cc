@@ -4,6 +4,7 @@
 #include <array>
 #include <string_view>
 #include <utility>
+#include "scenarios/testbed/spec/release_names.h"
 #include "scenarios/testbed/spec/workload_row.h"
 
 namespace norn::scenarios {
@@ -72,6 +73,13 @@ bool IsImplied(CheckId check, const Scenario& scenario) {
           scenario.Checks("same_history_same_data"));
 }
 
+// The term history, and with it the invariants of recovery, came with 0.6.0.
+bool LacksTermHistory(const Scenario& scenario) {
+  return std::ranges::any_of(ReleasesOf(scenario), [](const std::string& release) {
+    return IsReleaseBefore(release, "0.6.0");
+  });
+}
+
 // A set comes before its parts.
 constexpr auto kScopeNames = std::to_array<std::pair<Scope, std::string_view>>({
     {scope::kAll, "all scenarios"},
@@ -108,7 +116,8 @@ std::string ScopeText(Scope kinds) {
 }
 
 bool Applies(const CheckRow& row, const Scenario& scenario) {
-  return row.AppliesTo(ScopeOf(scenario)) && !(row.needs_this_release && scenario.HasReleases());
+  return row.AppliesTo(ScopeOf(scenario)) &&
+         !(row.needs_this_release && LacksTermHistory(scenario));
 }
 
 const FaultRow* FirstFaultOutside(FaultSet set, const Scenario& scenario) {

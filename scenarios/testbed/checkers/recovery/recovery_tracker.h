@@ -26,7 +26,7 @@ class RecoveryTracker {
   explicit RecoveryTracker(Observer& observer)
       : observer_(observer), nodes_(observer.seen().size()) {}
 
-  // Returns the wins since the last call.
+  // Returns the wins since the last call. There are none once a node has run a loaded engine that does not show its data.
   std::vector<Win> Look();
 
   bool IsRecovering(NodeNumber node) const { return nodes_[node].recovering; }
@@ -49,6 +49,7 @@ class RecoveryTracker {
   bool WasForced(NodeNumber node) const;
 
   Observer& observer_;
+  bool is_blind_ = false;
   std::vector<NodeState> nodes_;
   std::map<cluster::ClusterShardId, Win> last_wins_;
 };
