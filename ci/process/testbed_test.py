@@ -146,6 +146,19 @@ class Testbed(unittest.TestCase):
                    '[drill]\nkind = "script"\nsteps = ["1s cut 0 1 2s", "1s send 1 CLUSTER FAILOVER TAKEOVER"]\n')
         self.assertRegex(self.sim("run", "split.toml", "--max-lost", "0", code=1).stderr, r"\d\d+ acknowledged writes were lost")
 
+    def test_max_lost_counts_the_workload_of_a_scenario_with_steps(self) -> None:
+        steps = ('name = "steps"\nduration = "1s"\nchecks = "all"\n[clients]\ncount = 4\n[workload]\nwrite = 1\n[cluster]\nshards = 1\nreplicas = 2\n'
+                 'node_timeout = "500ms"\n[node.options]\nrepl-diskless-sync-delay = 0\n[drill]\nsteps = ["500ms {} 0 2s"]\n')
+        self.write("killed.toml", steps.format("kill"))
+        self.assertIn("lost=0", self.sim("run", "killed.toml", "--max-lost", "0").stdout)
+        self.write("isolated.toml", steps.format("isolate"))
+        self.assertRegex(self.sim("run", "isolated.toml", "--max-lost", "0", code=1).stderr, r"\d\d+ acknowledged writes were lost")
+
+    def test_explore_without_an_older_engine_says_that_it_checked_no_upgrade(self) -> None:
+        said = self.sim("explore", "--seeds", "32..33", "--jobs", "1").stdout
+        self.assertIn("1 seeds left out", said)
+        self.assertIn("no upgrade was checked", said)
+
     def test_the_shard_that_replaces_sentinel_fails_over_and_passes_all_checks(self) -> None:
         self.write("sentinel.conf", "sentinel monitor shop 192.0.2.1 6379 2\n")
         said = self.sim("whatif", "--config", "sentinel.conf", *SMALL, "--endpoints", "2", "--set", "target-sync-replicas=1", "--faults",

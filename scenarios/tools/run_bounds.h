@@ -48,7 +48,7 @@ class RunBounds {
   // Returns why the scenario cannot be held to the bounds, or "".
   std::string Refusal(const Scenario& scenario) const {
     if (!lost_) return "";
-    const bool is_cluster = ScopeOf(scenario) == scope::kCluster;
+    const bool is_cluster = (ScopeOf(scenario) & scope::kAnyCluster) != 0;
     for (const FamilyRow& row : kFamilyRows) {
       if (scenario.weights[static_cast<size_t>(row.family)] == 0 ||
           !HasUncountedWrites(row.family, is_cluster))

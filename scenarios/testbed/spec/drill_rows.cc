@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "scenarios/testbed/spec/check_choice.h"
+#include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/testbed/spec/workload_row.h"
 
@@ -105,11 +106,12 @@ std::string DrillContradiction(const Scenario& scenario) {
     return "checks: is missing, so nothing would judge the script; \"all\" takes every check";
   }
   if (std::string mixed = MixContradiction(scenario); !mixed.empty()) return mixed;
+  if (std::string exact = ExactRunContradiction(scenario); !exact.empty()) return exact;
   if (scenario.upgrade.enabled()) return "upgrade: is not for a drill";
   for (const CheckRow& check : kChecks) {
     if (!scenario.Checks(std::string(check.name)) || Applies(check, scenario)) continue;
     if (check.AppliesTo(ScopeOf(scenario)))
-      return fmt::format("checks: {} is not for earlier releases", check.name);
+      return fmt::format("checks: {} is not for releases before 0.6.0", check.name);
     return fmt::format("checks: {} does not judge the drill {}", check.name, row->name);
   }
   return "";

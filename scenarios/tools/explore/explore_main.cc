@@ -22,6 +22,7 @@
 #include "engine/base/check.h"
 #include "scenarios/testbed/nodes/load_engine.h"
 #include "scenarios/testbed/run/runner.h"
+#include "scenarios/testbed/spec/release_names.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/tools/exhaustive/fault_sequence.h"
@@ -74,6 +75,7 @@ class Explorer {
       fmt::print("{} seeds left out, which mix this release with {}: ci/releases builds it\n",
                  left_out_, kLastRelease);
     }
+    if (!mixed_releases_) fmt::print("no upgrade was checked: no scenario mixed two releases\n");
     if (with_later_option_ > 0) {
       fmt::print("{} scenarios left out, which set an option that the release lacks\n",
                  with_later_option_);
@@ -265,6 +267,7 @@ class Explorer {
 
   bool Take(Scenario story, const StoryOutcome& outcome) {
     ++stories_;
+    mixed_releases_ |= ReleasesOf(story).size() > 1;
     for (const auto& [name, count] : outcome.counts.excuses) ++excuses_[name];
     for (const auto& [verb, count] : outcome.counts.steps) steps_[verb] += count;
     for (const auto& [verb, count] : outcome.counts.idle_steps) idle_steps_[verb] += count;
@@ -317,6 +320,7 @@ class Explorer {
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   const bool can_mix_ =
       CheckNodeOption(std::string(kReleaseOption), std::string(kLastRelease)).ok();
+  bool mixed_releases_ = false;
   double told_s_ = 0;
   uint64_t stories_ = 0;
   uint64_t left_out_ = 0;

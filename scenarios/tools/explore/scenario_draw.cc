@@ -20,8 +20,10 @@
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/tools/explore/compression_draw.h"
+#include "scenarios/tools/explore/exact_draw.h"
 #include "scenarios/tools/explore/fault_patterns.h"
 #include "scenarios/tools/explore/plan_draw.h"
+#include "scenarios/tools/explore/release_faults.h"
 #include "scenarios/tools/explore/settings.h"
 
 namespace norn::scenarios {
@@ -32,6 +34,8 @@ bool HasServices(std::string_view release) {
   const bool is_one_version = release.find_first_not_of("0123456789.") == std::string_view::npos;
   return is_one_version && release != "0.1.0" && release != "0.2.0" && release != "0.3.0";
 }
+
+std::string MixedReleases() { return fmt::format("{} {}", kLastRelease, kThisRelease); }
 
 struct ActWeight {
   Act act;
@@ -51,22 +55,11 @@ static_assert(kActWeights.size() == static_cast<size_t>(Act::kFault),
 
 constexpr std::array kLinkActs = {Act::kIsolate, Act::kCut, Act::kBlock, Act::kLag, Act::kSplit};
 
-// An earlier release keeps its faults, which would hide new ones. So scenarios with mixed releases have only what may happen during an
-// upgrade: nodes that keep their files, no change of options, and no orders but failovers.
+// The other seeds draw any faults.
+constexpr uint64_t kExactOneIn = 3;
+// Of all seeds, and of those of exact runs. release_faults.h says what mixed releases are spared.
 constexpr uint64_t kMixedOneIn = 32;
-constexpr auto kMixedActWeights = std::to_array<ActWeight>({
-    {Act::kKill, 10},
-    {Act::kTerm, 20},
-    {Act::kPause, 4},
-    {Act::kIsolate, 6},
-    {Act::kCut, 4},
-    {Act::kBlock, 2},
-    {Act::kSend, 10},
-    {Act::kSlowDisk, 3},
-    {Act::kLag, 3},
-    {Act::kSplit, 3},
-});
-constexpr std::string_view kMixedOrder = "CLUSTER FAILOVER";
+constexpr uint64_t kMixedExactOneIn = 8;
 
 // Scenarios in which no client of an endpoint may see an error.
 constexpr auto kPlannedActWeights = std::to_array<ActWeight>({
@@ -137,12 +130,13 @@ class ScenarioDrawer {
       : prng_(seed ^ 0x6578706c6f7265ULL),
         mixed_(MixesReleases(seed, release)),
         fleet_((release.empty() || HasServices(release)) && seed % kFleetOneIn == kFleetRest),
-        release_(mixed_ ? fmt::format("{} {}", kLastRelease, kThisRelease) : std::string(release)) {
+        release_(mixed_ ? MixedReleases() : std::string(release)) {
     scenario_.name = fmt::format("explored_{}", seed);
     scenario_.description = "drawn by norn-sim explore";
     scenario_.seed = static_cast<int64_t>(seed);
     scenario_.judges_all = true;
     profile_ = fleet_ ? Profile::kRich : ProfileOf(seed);
+    if (mixed_ && seed / kMixedOneIn % 2 == 1) profile_ = Profile::kPatterns;
     // The rows describe this release.
     if (profile_ > Profile::kPatterns && !own_engine_) profile_ = Profile::kPatterns;
     for (const config::Row& row : config::OptionTable()) {
@@ -313,8 +307,7 @@ class ScenarioDrawer {
       SetOption(std::string(option.name), Pick(workloads::ValuesOf(option)));
     }
     SetOption("repl-diskless-sync-delay", "0");
-    const uint64_t files =
-        mixed_ ? 2 + prng_.Below(3) : Pick(std::array<uint64_t, 6>{0, 1, 1, 2, 3, 4});
+    const uint64_t files = Pick(std::array<uint64_t, 6>{0, 1, 1, 2, 3, 4});
     // Save points that are reached leave a node with an older snapshot, as in real life.
     SetOption("save", files != 1 ? "" : Pick(std::array{"3600 1", "1 1", "1 1", "1 1"}));
     SetOption("appendonly", files >= 2 ? "yes" : "no");
@@ -425,10 +418,6 @@ class ScenarioDrawer {
 
   Kind DrawKind() {
     if (fleet_) return DrawFleetKind();
-    if (mixed_) {
-      const Act act = PickWeighted<ActWeight>(kMixedActWeights).act;
-      return {.act = act, .form = act == Act::kSend ? kMixedOrder : ""};
-    }
     const bool cluster = layout_.shards > 0;
     for (;;) {
       Kind kind{.act = planned_ ? PickWeighted<ActWeight>(kPlannedActWeights).act
@@ -642,14 +631,21 @@ class ScenarioDrawer {
 }  // namespace
 
 Scenario DrawScenario(uint64_t seed, std::string_view release) {
-  Scenario scenario = ScenarioDrawer(seed, release).Draw();
+  if (DrawsExactRun(seed, release))
+    return WithoutKnownFaults(DrawExactRun(seed, MixesReleases(seed) ? MixedReleases() : ""));
+  Scenario scenario = WithoutKnownFaults(ScenarioDrawer(seed, release).Draw());
   // Fault patterns are about elections, and their clients write lists.
   if (ProfileOf(seed) != Profile::kPatterns) DrawCompression(&scenario);
   return scenario;
 }
 
+bool DrawsExactRun(uint64_t seed, std::string_view release) {
+  return release.empty() && seed % kExactOneIn == 0;
+}
+
 bool MixesReleases(uint64_t seed, std::string_view release) {
-  return release.empty() && seed % kMixedOneIn == 0;
+  const uint64_t one_in = DrawsExactRun(seed) ? kExactOneIn * kMixedExactOneIn : kMixedOneIn;
+  return release.empty() && seed % one_in == 0;
 }
 
 }  // namespace norn::scenarios

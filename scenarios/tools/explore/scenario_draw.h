@@ -18,6 +18,8 @@ inline constexpr int64_t kExploredEventsMax = 20'000'000;
 
 // `release`: the value of the nodes' option of that name; "": as the seed draws it.
 Scenario DrawScenario(uint64_t seed, std::string_view release = "");
+// Tells whether the seed draws an exact run (exact_draw.h). Those hold this release to its manual, so a named release gets none.
+bool DrawsExactRun(uint64_t seed, std::string_view release = "");
 // Whether the seed draws a cluster in which each start takes this release or the last one.
 bool MixesReleases(uint64_t seed, std::string_view release = "");
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/testbed/spec/workload_row.h"
@@ -58,11 +59,13 @@ TEST(DrawScenario, CutsMegabytesIntoPiecesOfAKilobyteAtLeast) {
 
 TEST(DrawScenario, DrawsEveryWorkloadThatHasAWeight) {
   std::set<const WorkloadRow*> drawn;
-  for (uint64_t seed = 1; seed <= 8000; ++seed) {
-    for (const WorkloadRow* const row : WorkloadsOf(DrawScenario(seed))) drawn.insert(row);
-  }
-  for (const WorkloadRow& row : WorkloadTable())
+  uint64_t seed = 1;
+  for (const WorkloadRow& row : WorkloadTable()) {
+    for (; row.weight > 0 && !drawn.contains(&row) && seed <= 40'000; ++seed) {
+      for (const WorkloadRow* const one : WorkloadsOf(DrawScenario(seed))) drawn.insert(one);
+    }
     EXPECT_TRUE(row.weight == 0 || drawn.contains(&row)) << row.name;
+  }
 }
 
 TEST(DrawScenario, DrawsCompressionAtTheStartAndAtRunTime) {
@@ -77,12 +80,47 @@ TEST(DrawScenario, DrawsCompressionAtTheStartAndAtRunTime) {
 
 TEST(DrawScenario, DrawsNothingNewForEarlierReleases) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
-    const std::string old = ScenarioText(DrawScenario(seed, MixesReleases(seed) ? "" : "0.3.0"));
+    const std::string old = ScenarioText(DrawScenario(seed, "0.3.0"));
     for (const char* word : {"endpoint-port", "cluster-secret", "cluster-single-shard", "rekey",
                              "value-compression", "debug-compress-all"}) {
       EXPECT_EQ(old.find(word), std::string::npos) << old;
     }
   }
+}
+
+TEST(DrawScenario, AThirdOfTheSeedsAreExactRunsWithTheDefaultNodeTimeout) {
+  int exact = 0;
+  std::set<Act> acts;
+  for (uint64_t seed = 1; seed <= 600; ++seed) {
+    const Scenario scenario = DrawScenario(seed);
+    EXPECT_FALSE(IsExactRun(DrawScenario(seed, "0.6.0")));
+    if (!IsExactRun(scenario)) continue;
+    ++exact;
+    EXPECT_EQ(scenario.cluster.node_timeout_ns.low, Duration::Seconds(15).ns);
+    EXPECT_FALSE(scenario.drill.steps.empty());
+    for (const std::string& line : scenario.drill.steps) acts.insert(ParseStep(line)->act);
+  }
+  EXPECT_EQ(exact, 200);
+  EXPECT_EQ(acts,
+            (std::set{Act::kKill, Act::kPower, Act::kTerm, Act::kSend, Act::kMove, Act::kSwitch}));
+}
+
+TEST(DrawScenario, MixedReleasesGetTheChecksOfRecoveryAndAllFaultsButTheKnownOnes) {
+  std::set<Act> acts;
+  for (uint64_t seed = 8; seed <= 8000; seed += 8) {
+    if (!MixesReleases(seed)) continue;
+    const Scenario scenario = DrawScenario(seed);
+    for (const char* check : {"position_true", "best_recovers", "last_copy_kept", "shard_recovers"})
+      EXPECT_TRUE(scenario.Checks(check)) << seed << " " << check;
+    for (const std::string& line : scenario.drill.steps) {
+      acts.insert(ParseStep(line)->act);
+      EXPECT_EQ(line.find("FORGET"), std::string::npos) << seed;
+    }
+  }
+  for (const Act act : {Act::kPower, Act::kWipe, Act::kRestore, Act::kMove, Act::kSlowStart})
+    EXPECT_TRUE(acts.contains(act)) << kActRows[static_cast<size_t>(act)].name;
+  EXPECT_FALSE(acts.contains(Act::kForget));
+  EXPECT_FALSE(DrawScenario(1, "0.5.0 this").Checks("position_true"));
 }
 
 TEST(DrawScenario, MixesReleasesInSomeClustersUnlessOneIsNamed) {
@@ -97,7 +135,7 @@ TEST(DrawScenario, MixesReleasesInSomeClustersUnlessOneIsNamed) {
     EXPECT_EQ(release_of(DrawScenario(seed, "0.2.0")), "0.2.0");
     mixed += MixesReleases(seed) && scenario.cluster.shards.low > 0 ? 1 : 0;
   }
-  EXPECT_EQ(mixed, 5);
+  EXPECT_EQ(mixed, 10);
 }
 
 }  // namespace

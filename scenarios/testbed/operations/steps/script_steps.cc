@@ -15,6 +15,7 @@
 #include "scenarios/testbed/operations/steps/protocol_steps.h"
 #include "scenarios/testbed/operations/steps/slot_mover.h"
 #include "scenarios/testbed/operations/steps/step_targets.h"
+#include "scenarios/testbed/spec/exact_run.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -241,7 +242,10 @@ bool ScriptSteps::EndProcess(const ScriptStep& step) {
     });
     return ended->value_or(false);
   }
-  site_.Outside([&] { host.Crash(CrashOfStep(step)); });
+  // A crash resets connections at random, which voids the guarantee for a killed process. Bury resets only those with unread input, as
+  // Linux does.
+  const bool closes = step.act == Act::kKill && IsExactRun(site_.scenario());
+  site_.Outside([&] { closes ? host.Bury() : host.Crash(CrashOfStep(step)); });
   return true;
 }
 

@@ -16,7 +16,9 @@
 #include "scenarios/testbed/operations/steps/repairer.h"
 #include "scenarios/testbed/operations/steps/script_steps.h"
 #include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/spec/workload_row.h"
+#include "scenarios/testbed/workloads/concurrent/exact_steps.h"
 #include "scenarios/testbed/workloads/concurrent/initial_data.h"
 #include "scenarios/testbed/workloads/concurrent/script_clients.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
@@ -65,14 +67,15 @@ class StepsWorkload {
  private:
   void PlaySteps() {
     const size_t workers = static_cast<size_t>(site_.scenario().clients.count.Draw(site_.prng()));
-    const size_t nodes = site_.nodes();
+    // Probes tell which losses have an excuse, and an exact run accepts none.
+    const size_t probes = IsExactRun(site_.scenario()) ? 0 : site_.nodes();
     if (WriteInitialData(stage_)) {
       site_.Await(CheckId::kCopiesEqual, kHealWithin, [this] { return Disagreement(); });
       SaveInitialData(stage_);
     }
     std::ranges::fill(stage_.served_at, site_.Now());
     const std::vector<std::string>& watchers = site_.scenario().drill.watchers;
-    const size_t first_watcher = 2 + kScriptTags + nodes + workers;
+    const size_t first_watcher = 2 + kScriptTags + probes + workers;
     site_.Together(first_watcher + watchers.size(), [&](size_t i) {
       const bool restores = i >= first_watcher && watchers[i - first_watcher] == "restore";
       if (i > 1 && !restores && HasWatcher(site_, "restore")) AwaitRestoredKeys(stage_);
@@ -81,8 +84,8 @@ class StepsWorkload {
       if (i == 0) return Direct();
       if (i == 1) return WatchOutages();
       if (i < 2 + kScriptTags) return clients_.KeepWriting(i - 2);
-      if (i < 2 + kScriptTags + nodes) return clients_.Probe(i - 2 - kScriptTags);
-      clients_.Work(i - 2 - kScriptTags - nodes);
+      if (i < 2 + kScriptTags + probes) return clients_.Probe(i - 2 - kScriptTags);
+      clients_.Work(i - 2 - kScriptTags - probes);
     });
     if (!stage_.CannotHeal()) Conclude();
     ScriptCounts::ByName& excuses = site_.script_counts().excuses;
@@ -122,25 +125,41 @@ class StepsWorkload {
 
   // ---- during ----
 
-  void Direct() {
+  bool Perform(const ScriptStep& step, const std::optional<faults::PlannedFault>& fault) {
+    const std::string verb(kActRows[static_cast<size_t>(step.act)].name);
+    ++site_.script_counts().steps[verb];
+    ++stage_.steps_begun;
+    if (!step.at_protocol_step) stage_.only_planned &= IsPlanned(step);
+    const bool has_effect = steps_.Perform(step, fault);
+    if (!has_effect) ++site_.script_counts().idle_steps[verb];
+    return has_effect;
+  }
+
+  void PlayStepsAtTheirTimes() {
     const Instant began = site_.Now();
     const std::vector<DrawnStep> steps = AllSteps(site_);
-    const Duration duration = Duration::Nanos(site_.scenario().duration_ns);
     for (const DrawnStep& drawn : steps) stage_.steps_due.insert(began + drawn.step.at);
     site_.Together(steps.size() + 1, [&](size_t i) {
-      if (i == steps.size()) {
-        site_.Sleep(duration);
-        stage_.calm = true;
-        return;
-      }
-      const ScriptStep& step = steps[i].step;
-      site_.Sleep(step.at - (site_.Now() - began));
-      const std::string verb(kActRows[static_cast<size_t>(step.act)].name);
-      ++site_.script_counts().steps[verb];
-      ++stage_.steps_begun;
-      if (!step.at_protocol_step) stage_.only_planned &= IsPlanned(step);
-      if (!steps_.Perform(step, steps[i].fault)) ++site_.script_counts().idle_steps[verb];
+      if (i == steps.size()) return AwaitCalm(began);
+      site_.Sleep(steps[i].step.at - (site_.Now() - began));
+      Perform(steps[i].step, steps[i].fault);
     });
+  }
+
+  void AwaitCalm(Instant began) {
+    site_.Sleep(Duration::Nanos(site_.scenario().duration_ns) - (site_.Now() - began));
+    stage_.calm = true;
+  }
+
+  void Direct() {
+    if (IsExactRun(site_.scenario())) {
+      const Instant began = site_.Now();
+      PlayExactSteps(stage_,
+                     [this](const ScriptStep& step) { return Perform(step, std::nullopt); });
+      AwaitCalm(began);
+    } else {
+      PlayStepsAtTheirTimes();
+    }
     if (!stage_.CannotHeal()) {
       if (stage_.fleet != nullptr) stage_.fleet->EndTrouble();
       Heal();

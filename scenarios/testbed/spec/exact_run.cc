@@ -1,0 +1,80 @@
+#include "scenarios/testbed/spec/exact_run.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "engine/base/words.h"
+#include "scenarios/testbed/spec/check_choice.h"
+#include "scenarios/testbed/spec/steps.h"
+
+namespace norn::scenarios {
+namespace {
+
+bool IsAlwaysSynchronous(const Scenario& scenario) {
+  const std::vector<OptionChoice>& options = scenario.node.options;
+  const auto target = std::ranges::find(options, "target-sync-replicas", &OptionChoice::name);
+  return target != options.end() && std::ranges::count(target->values, "0") == 0;
+}
+
+bool IsGuaranteedCommand(const std::vector<std::string>& command) {
+  if (command.size() < 2 || !WordIs(command[0], "cluster")) return false;
+  return command.size() == 2 ? WordIs(command[1], "failover") : WordIs(command[1], "migrateslots");
+}
+
+bool IsGuaranteedStep(const ScriptStep& step, const Scenario& scenario) {
+  if (step.moments > 0 || step.lasts == kForever) return false;
+  switch (step.act) {
+    case Act::kKill:
+    case Act::kTerm:
+    case Act::kMove:
+    case Act::kSwitch:
+      return true;
+    case Act::kPower:
+      return IsAlwaysSynchronous(scenario);
+    case Act::kSend:
+      return IsGuaranteedCommand(step.words);
+    default:
+      return false;
+  }
+}
+
+bool HasPeriodicOrders(const ClusterSection& cluster) {
+  return cluster.failover_every_ns.high > 0 || cluster.membership_every_ns.high > 0 ||
+         cluster.move_every_ns.high > 0 || cluster.bump_every_ns.high > 0 || cluster.moves_slots();
+}
+
+}  // namespace
+
+bool IsExactRun(const Scenario& scenario) {
+  return std::ranges::count(scenario.drill.watchers, kExactWatcher) > 0;
+}
+
+std::string ExactRunContradiction(const Scenario& scenario) {
+  if (!IsExactRun(scenario)) return "";
+  const ClusterSection& cluster = scenario.cluster;
+  const int64_t replicas_min = cluster.shards.low == 1 || scenario.drill.witness ? 2 : 1;
+  if (cluster.shards.low < 1 || cluster.replicas.low < replicas_min || scenario.fleet.enabled()) {
+    return fmt::format(
+        "drill.watchers: {} needs a cluster of at least three nodes, with a replica in each "
+        "shard and without a fleet",
+        kExactWatcher);
+  }
+  if (FirstFaultOutside(kNoFaults, scenario) != nullptr || HasPeriodicOrders(cluster)) {
+    return fmt::format("drill.watchers: {} takes faults and orders only from drill.steps",
+                       kExactWatcher);
+  }
+  for (const std::string& line : scenario.drill.steps) {
+    const absl::StatusOr<ScriptStep> step = ParseStep(line);
+    if (!step.ok() || IsGuaranteedStep(*step, scenario)) continue;
+    return fmt::format(
+        "drill.steps: no guarantee covers \"{}\". The watcher {} takes kill, term, move, switch, "
+        "CLUSTER FAILOVER, CLUSTER MIGRATESLOTS and, with target-sync-replicas, power; each at a "
+        "plain time, and not forever",
+        line, kExactWatcher);
+  }
+  return "";
+}
+
+}  // namespace norn::scenarios

@@ -1,0 +1,19 @@
+#pragma once
+// An exact run is a scenario with steps and the watcher `guarantees`. It has only steps whose cost the manual states, and its checks
+// accept no excuse (workloads/concurrent/exact_steps.h).
+
+#include <string>
+#include <string_view>
+
+#include "scenarios/testbed/spec/scenario.h"
+
+namespace norn::scenarios {
+
+inline constexpr std::string_view kExactWatcher = "guarantees";
+
+bool IsExactRun(const Scenario& scenario);
+
+// Returns the part of an exact run that no guarantee covers, or "". This also keeps `minimise` from removing what a guarantee requires.
+std::string ExactRunContradiction(const Scenario& scenario);
+
+}  // namespace norn::scenarios

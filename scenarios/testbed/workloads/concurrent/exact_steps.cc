@@ -1,0 +1,228 @@
+#include "scenarios/testbed/workloads/concurrent/exact_steps.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "scenarios/testbed/operations/node_roles.h"
+#include "scenarios/testbed/operations/steps/drawn_steps.h"
+#include "scenarios/testbed/operations/steps/true_state.h"
+#include "scenarios/testbed/workloads/concurrent/exact_writer.h"
+#include "scenarios/testbed/workloads/concurrent/list_writes.h"
+
+namespace norn::scenarios::workloads {
+namespace {
+
+constexpr size_t kExactWriters = 12;
+// The writers connect and find their primaries in this time before a step.
+constexpr Duration kWritersLead = Duration::Millis(30);
+constexpr Duration kWriteRace = Duration::Micros(20);
+// A start, repl-diskless-sync-delay, a full sync, and a change of the voters.
+constexpr Duration kInStepWithin = Duration::Seconds(30);
+
+// The longest that a write may wait.
+constexpr Duration kPlannedDelayMax = Duration::Millis(100);
+constexpr Duration kFailoverDelayMax = Duration::Seconds(1);
+// A node takes no writes as the primary of a failed shard for this long after its start. So a crash must not follow a restart sooner.
+constexpr Duration kStartDelay = Duration::Seconds(2);
+// A killed primary that is back within this time may not have been replaced. It then leads again, after kStartDelay.
+constexpr Duration kReplacedAfter = Duration::Millis(500);
+constexpr Duration kResumeDelayMax = kStartDelay + Duration::Millis(400);
+
+bool IsCrash(const ScriptStep& step) { return step.act == Act::kKill || step.act == Act::kPower; }
+
+class ExactSteps {
+ public:
+  ExactSteps(Stage& stage, const std::function<bool(const ScriptStep&)>& perform)
+      : stage_(stage), site_(stage.site), perform_(perform), caller_(site_, kOrderTimeout) {}
+
+  void Play() {
+    const Instant began = site_.Now();
+    std::vector<DrawnStep> steps = AllSteps(site_);
+    std::ranges::stable_sort(steps, {}, [](const DrawnStep& drawn) { return drawn.step.at; });
+    for (DrawnStep& drawn : steps) {
+      site_.Sleep(drawn.step.at - (site_.Now() - began));
+      if (IsCrash(drawn.step)) site_.Sleep(restarted_at_ + kStartDelay - site_.Now());
+      AwaitInStep();
+      drawn.step.node = NodeInRoleOf(drawn.step.node % site_.nodes());
+      PlayStep(drawn.step);
+    }
+  }
+
+ private:
+  void PlayStep(const ScriptStep& step) {
+    StepBounds bounds = BoundsOf(step);
+    site_.Together(kExactWriters + 1, [&](size_t i) {
+      if (i < kExactWriters) return WriteDuringStep(stage_, bounds, i);
+      site_.Sleep(bounds.strikes_at - site_.Now());
+      if (IsCrash(step)) AwaitWriteAt(step.node);
+      const std::vector<size_t> slots_before = SlotCounts();
+      if (!perform_(step))
+        site_.Abort(CheckId::kErrorsJustified, "ineffective: " + bounds.name + " did nothing");
+      if (bounds.stopped_node) restarted_at_ = site_.Now();
+      site_.Await(CheckId::kSlotsServed, kInStepWithin, [&] {
+        const bool done = bounds.stopped_node || SlotCounts() != slots_before;
+        return done ? "" : "unfinished: " + bounds.name + " has moved no slot";
+      });
+      AwaitInStep();
+      bounds.is_over = true;
+    });
+    for (size_t tag = 0; tag < kScriptTags; ++tag) CheckNothingLost(tag, bounds.name);
+  }
+
+  // Returns a moment after the node has run a write, while the reply, the stream and the AOF race with each other.
+  void AwaitWriteAt(size_t node) {
+    const ServerHost& host = site_.host(node);
+    const int64_t offset = host.data().offset;
+    site_.AwaitStep(site_.Now() + kWritersLead, [&] { return host.data().offset != offset; });
+    site_.Sleep(Duration::Nanos(site_.prng().Between(0, kWriteRace.ns)));
+  }
+
+  StepBounds BoundsOf(const ScriptStep& step) const {
+    const bool crashes = IsCrash(step);
+    const bool is_primary = RunningView(site_, step.node)->self().owns_slots();
+    StepBounds bounds{.name = fmt::format("\"{}\"", StepText(step)),
+                      .strikes_at = site_.Now() + kWritersLead,
+                      .delay_max = kPlannedDelayMax,
+                      .may_refuse = crashes && is_primary};
+    if (crashes || step.act == Act::kTerm) bounds.stopped_node = step.node;
+    // With synchronous replication, replies wait until a dead replica has left the in-sync set.
+    if (crashes && (is_primary || stage_.promised)) bounds.delay_max = kFailoverDelayMax;
+    if (step.act == Act::kKill && is_primary && step.lasts < kReplacedAfter)
+      bounds.delay_max = step.lasts + kResumeDelayMax;
+    // A silent host is noticed only by timeouts: that of a client, and for a primary that of the cluster.
+    if (step.act == Act::kPower) {
+      bounds.delay_max = bounds.delay_max + kExactReplyTimeout +
+                         (is_primary ? site_.settings().node_timeout : Duration());
+    }
+    return bounds;
+  }
+
+  // ---- the true state ----
+
+  // Returns the node that now has the role with which that node began. Requires: the cluster is in step.
+  size_t NodeInRoleOf(size_t first) const {
+    if (!IsDataHost(site_.host(first))) return first;
+    const ClusterLayout& layout = site_.settings().layout;
+    const size_t shard = layout.ShardOf(static_cast<NodeNumber>(first));
+    std::vector<size_t> members;
+    for (NodeNumber node = 0; node < layout.nodes(); ++node) {
+      if (IsDataHost(site_.host(node)) && layout.ShardOf(node) == shard) members.push_back(node);
+    }
+    const auto place = static_cast<size_t>(std::ranges::find(members, first) - members.begin());
+    std::ranges::stable_partition(
+        members, [this](size_t node) { return RunningView(site_, node)->self().is_primary(); });
+    return members[place];
+  }
+
+  std::vector<size_t> SlotCounts() const {
+    std::vector<size_t> counts(site_.nodes());
+    for (size_t node = 0; node < counts.size(); ++node) {
+      if (const NodeView* const view = RunningView(site_, node))
+        counts[node] = view->self().slot_count;
+    }
+    return counts;
+  }
+
+  void AwaitInStep() {
+    site_.Await(CheckId::kCopiesEqual, kInStepWithin, [this] {
+      for (const auto obstacle_of : {&ExactSteps::ObstacleInView, &ExactSteps::ObstacleInData,
+                                     &ExactSteps::ObstacleInSyncSet}) {
+        for (size_t node = 0; node < site_.nodes(); ++node) {
+          const std::string_view obstacle = (this->*obstacle_of)(node);
+          if (!obstacle.empty()) return fmt::format("unsettled: node{} {}", node, obstacle);
+        }
+      }
+      return std::string();
+    });
+  }
+
+  // These three return why the node is not in step, or "".
+  std::string_view ObstacleInView(size_t node) {
+    const NodeView* const view = RunningView(site_, node);
+    if (view == nullptr || !view->ok() || view->nodes().size() != site_.nodes())
+      return "is not up in the whole cluster";
+    if (view->paused() || !view->held().empty() || !view->migrating().empty() ||
+        !view->importing().empty())
+      return "hands slots over";
+    const cluster::Electorate& electorate = view->electorate();
+    for (const auto& [id, known] : view->nodes()) {
+      if (known.health != cluster::Health::kUp) return "takes a node for failed";
+      if (electorate.size - view->VotesOf(known) < electorate.quorum())
+        return "has no quorum that survives a failure";
+    }
+    return "";
+  }
+
+  std::string_view ObstacleInData(size_t node) {
+    const ServerHost& host = site_.host(node);
+    if (!IsDataHost(host)) return "";
+    const cluster::ClusterNode& self = RunningView(site_, node)->self();
+    if (self.is_primary()) return self.owns_slots() && host.TakesWrites() ? "" : "takes no writes";
+    const std::optional<size_t> primary = RunningNodeWithId(site_, self.primary);
+    const bool caught_up = primary && host.HasCopyFrom({&site_.host(*primary)}) &&
+                           host.data().offset == site_.host(*primary).data().offset;
+    return caught_up ? "" : "lacks writes of its primary";
+  }
+
+  // An operator asks the same (durability.md). A replica that has just loaded its files may have all writes, but no link yet.
+  std::string_view ObstacleInSyncSet(size_t node) {
+    if (!IsDataHost(site_.host(node))) return "";
+    const std::string info = caller_.Ask(node, "INFO replication").text();
+    if (InfoField(info, "role") != "master")
+      return InfoField(info, "master_link_status") == "up" ? "" : "has no link to its primary";
+    const bool is_protected =
+        InfoField(info, "sync_state") == "ok" && InfoField(info, "sync_replicas") != "0";
+    return !stage_.promised || is_protected ? "" : "has no replica in its in-sync set";
+  }
+
+  // ---- losses ----
+
+  void CheckNothingLost(size_t tag, const std::string& step_name) {
+    const Instant asked = site_.Now();
+    const std::optional<NodeNumber> owner = stage_.observer.OwnerOf(SlotId{stage_.SlotOf(tag)});
+    const Answer answer =
+        caller_.Ask(owner.value_or(0), Commands{{"LRANGE", stage_.ListOf(tag), "0", "-1"}});
+    if (!answer.ok()) {
+      site_.Abort(CheckId::kSlotsServed,
+                  fmt::format("unread: after {} node{} does not serve tag {}: {}", step_name,
+                              answer.node, tag, answer.answered() ? answer.error() : "no reply"));
+    }
+    const std::vector<size_t> list = NumbersOf(answer.replies.back());
+    std::vector<size_t> sorted = list;
+    std::ranges::sort(sorted);
+    std::vector<WriteId> lost;
+    const ClusterHistory& history = stage_.record.history;
+    for (WriteId id = 1; id <= history.writes.size(); ++id) {
+      const auto& write = history.Write(id);
+      if (write.key == tag && write.outcome == Outcome::kAcked && write.complete_ns < asked.ns &&
+          !std::ranges::binary_search(sorted, id))
+        lost.push_back(id);
+    }
+    site_.Judge(CheckId::kLossModel,
+                lost.empty()
+                    ? ""
+                    : fmt::format("lost: {} has lost {} acknowledged writes of tag {}; the "
+                                  "first was acknowledged at {:.6f} s",
+                                  step_name, lost.size(), tag,
+                                  Duration::Nanos(history.Write(lost[0]).complete_ns).seconds()));
+    stage_.lists.Read(tag, answer.node, list, asked);
+  }
+
+  Stage& stage_;
+  Site& site_;
+  const std::function<bool(const ScriptStep&)>& perform_;
+  Caller caller_;
+  Instant restarted_at_ = site_.Now();  // of the last node that has started
+};
+
+}  // namespace
+
+void PlayExactSteps(Stage& stage, const std::function<bool(const ScriptStep&)>& perform) {
+  ExactSteps(stage, perform).Play();
+}
+
+}  // namespace norn::scenarios::workloads

@@ -1,0 +1,147 @@
+#include "scenarios/testbed/workloads/concurrent/exact_writer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "scenarios/testbed/operations/node_roles.h"
+#include "scenarios/testbed/spec/release_names.h"
+#include "scenarios/testbed/workloads/concurrent/list_writes.h"
+
+namespace norn::scenarios::workloads {
+namespace {
+
+// A pause is at most this part of the time to or from the step. So a step that takes long costs few more writes than a short one.
+constexpr int64_t kPauseDivisor = 3;
+// The pause before another attempt is this part of the time that the write has waited, which limits the error of the measured delay.
+constexpr int64_t kRetryDivisor = 16;
+constexpr Duration kRetryPauseMax = Duration::Millis(100);
+
+class ExactWriter {
+ public:
+  ExactWriter(Stage& stage, const StepBounds& bounds, size_t number)
+      : stage_(stage),
+        site_(stage.site),
+        bounds_(bounds),
+        tag_(number / 2 % kScriptTags),
+        endpoint_port_(number % 2 == 1 ? site_.Option("endpoint-port", "") : ""),
+        node_(site_.prng().Below(site_.nodes())),
+        router_(Settings(), site_.world(), Prng(0)) {}
+
+  void Run() {
+    router_.Prefer(Slot(), NextAddress());
+    while (!bounds_.is_over) {
+      WriteUntilAcknowledged();
+      const int64_t distance_ns = std::abs((site_.Now() - bounds_.strikes_at).ns);
+      site_.Sleep(Duration::Nanos(site_.prng().Between(0, distance_ns / kPauseDivisor)));
+    }
+  }
+
+ private:
+  bool UsesEndpoint() const { return !endpoint_port_.empty(); }
+  SlotId Slot() const { return SlotId{stage_.SlotOf(tag_)}; }
+
+  RouterSettings Settings() {
+    RouterSettings settings = site_.RouterSettingsWith(kExactReplyTimeout);
+    settings.draw_node = [this] { return NextAddress(); };
+    return settings;
+  }
+
+  // Takes the nodes in turn. As behind a load balancer, a stopped node gets no new clients until it leads again.
+  std::string NextAddress() {
+    const auto is_offered = [this](const ServerHost& host) {
+      return (UsesEndpoint() || IsDataHost(host)) &&
+             (node_ != bounds_.stopped_node || host.TakesWrites());
+    };
+    node_ = (node_ + 1) % site_.nodes();
+    while (!is_offered(site_.host(node_))) node_ = (node_ + 1) % site_.nodes();
+    if (!UsesEndpoint()) return site_.AddressOf(node_);
+    return fmt::format("{}:{}", site_.host(node_).node()->ip(), endpoint_port_);
+  }
+
+  void WriteUntilAcknowledged() {
+    bool is_first = true;
+    for (const Instant since = site_.Now();;) {
+      const Answer answer = Attempt(std::exchange(is_first, false) ? DrawFirst() : PlainWrite());
+      const Duration waited = site_.Now() - since;
+      const bool acknowledged = FateOf(answer) == ListRecorder::Fate::kAcknowledged;
+      site_.Judge(CheckId::kBoundedOutage,
+                  waited <= bounds_.delay_max
+                      ? ""
+                      : fmt::format("delayed: {} may delay a write by {} ms, but after {} ms {}",
+                                    bounds_.name, bounds_.delay_max.millis(), waited.millis(),
+                                    Describe(answer)));
+      site_.Judge(CheckId::kErrorsJustified,
+                  acknowledged || IsAllowed(answer)
+                      ? ""
+                      : fmt::format("refused: during {} {}", bounds_.name, Describe(answer)));
+      if (acknowledged) return;
+      site_.Sleep(std::min(waited / kRetryDivisor, kRetryPauseMax));
+    }
+  }
+
+  ListWrite DrawFirst() {
+    return UsesEndpoint() && delays_scripts_ ? PlainWrite() : DrawListWrite(stage_, tag_);
+  }
+
+  // Further attempts search for the primary, so they reach replicas too. A synchronous replica would hold its refusal of a
+  // transaction or a script like a read, until the data that it has is committed or replaced.
+  ListWrite PlainWrite() {
+    const size_t number = stage_.lists.Begin(tag_, site_.Now());
+    return {{{"RPUSH", stage_.ListOf(tag_), std::to_string(number)}}, {number}};
+  }
+
+  Answer Attempt(const ListWrite& write) {
+    RouterAttempt attempt = router_.Try(site_.env(), Slot(), {}, write.commands);
+    Answer answer{.node = NodeAtAddress(site_, attempt.node).value_or(0),
+                  .sent = attempt.sent,
+                  .replies = std::move(attempt.replies)};
+    if (answer.answered()) site_.CountCommand();
+    for (const size_t number : write.numbers) {
+      stage_.lists.End(number, FateOf(answer), UsesEndpoint() ? kUnknownNode : answer.node,
+                       site_.Now());
+    }
+    return answer;
+  }
+
+  // Tells whether a client may get this in place of an acknowledgement.
+  bool IsAllowed(const Answer& answer) const {
+    const std::string_view code = ErrorCode(answer.error());
+    if (code == "MOVED" || code == "ASK") return !UsesEndpoint();
+    if (bounds_.may_refuse) return true;
+    const bool is_plain = site_.is_single_shard() && !UsesEndpoint();
+    if (answer.answered()) return is_plain && code == "READONLY";
+    return answer.node == bounds_.stopped_node ||
+           (is_plain && !site_.host(answer.node).TakesWrites());
+  }
+
+  std::string Describe(const Answer& answer) const {
+    const std::string node =
+        fmt::format("{}node{}", UsesEndpoint() ? "the endpoint of " : "", answer.node);
+    if (!answer.answered()) return fmt::format("{} does not answer a write to tag {}", node, tag_);
+    return fmt::format("{} answers a write to tag {} with {}", node, tag_,
+                       answer.error().empty() ? "success" : answer.error());
+  }
+
+  Stage& stage_;
+  Site& site_;
+  const StepBounds& bounds_;
+  const size_t tag_;
+  const std::string endpoint_port_;  // "": the writer follows redirects
+  // Before 0.7.0 an endpoint holds the first EVAL of a script until a node that has ended is declared failed.
+  const bool delays_scripts_ =
+      std::ranges::any_of(ReleasesOf(site_.scenario()),
+                          [](const std::string& name) { return IsReleaseBefore(name, "0.7.0"); });
+  size_t node_;  // the last that NextAddress returned
+  Router router_;
+};
+
+}  // namespace
+
+void WriteDuringStep(Stage& stage, const StepBounds& bounds, size_t number) {
+  ExactWriter(stage, bounds, number).Run();
+}
+
+}  // namespace norn::scenarios::workloads

@@ -1,0 +1,140 @@
+#include "scenarios/tools/explore/exact_draw.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <vector>
+
+#include "engine/base/prng.h"
+#include "scenarios/testbed/nodes/server.h"
+#include "scenarios/testbed/operations/steps/orders.h"
+#include "scenarios/testbed/operations/steps/stage.h"
+#include "scenarios/testbed/spec/drill_rows.h"
+#include "scenarios/testbed/spec/exact_run.h"
+#include "scenarios/testbed/spec/steps.h"
+#include "scenarios/tools/explore/scenario_draw.h"
+#include "scenarios/tools/explore/settings.h"
+
+namespace norn::scenarios {
+namespace {
+
+// The settings of settings.h. Simulated nodes have no save points unless they are told, so these repeat the default.
+constexpr std::string_view kExactDefaults =
+    "duration=1s clients.count=0 node.threads=1|1..3 cluster.node_timeout=15s "
+    "save=3600~1~300~100~60~10000 endpoint-port=|6380";
+constexpr std::string_view kExactDeployments =
+    "cluster.shards=1 cluster.replicas=2 drill.witness=true cluster-single-shard=yes "
+    "sentinel-port=26379 ; "
+    "cluster.shards=1 cluster.replicas=2 cluster-single-shard=|yes ; "
+    "cluster.shards=3 cluster.replicas=1";
+// Those of guarantees.md.
+constexpr std::string_view kExactDurability =
+    "appendonly=||yes ; appendonly=||yes ; target-sync-replicas=1 appendonly=|yes ; "
+    "target-sync-replicas=1 appendonly=yes appendfsync=always";
+
+// The steps of one guarantee, as forms of orders.h. P is a primary, R a replica or the witness, N any node, and T a hash tag.
+// DOWN is the time until a node starts again.
+struct Guarantee {
+  int weight;
+  std::string_view steps;
+  int64_t shards_min = 1;
+  std::string_view needed_option = {};
+  int64_t count_max = 3;
+};
+
+constexpr Guarantee kRestartGuarantee = {5, "term P|N DOWN"};
+constexpr auto kGuarantees = std::to_array<Guarantee>({
+    {12, "kill P DOWN"},
+    {2, "kill R DOWN"},
+    {.weight = 2,
+     .steps = "power P|P|R DOWN",
+     .needed_option = "target-sync-replicas",
+     .count_max = 1},
+    kRestartGuarantee,
+    {3, "send ?R CLUSTER FAILOVER"},
+    {.weight = 2, .steps = "switch N", .needed_option = "sentinel-port"},
+    {4, "send ?P CLUSTER MIGRATESLOTS SLOTSRANGE $slot $slot NODE $id", 2},
+    {3, "move ?P T 1ms|20ms", 2},
+});
+
+class ExactDrawer {
+ public:
+  ExactDrawer(uint64_t seed, std::string_view release) : prng_(seed ^ 0x6578616374ULL) {
+    scenario_.name = fmt::format("explored_{}", seed);
+    scenario_.description = "drawn by norn-sim explore";
+    scenario_.seed = static_cast<int64_t>(seed);
+    scenario_.judges_all = true;
+    scenario_.drill.events_max = kExploredEventsMax;
+    scenario_.drill.watchers = {std::string(kExactWatcher)};
+    if (!release.empty())
+      SetOption(std::string(kReleaseOption), std::string(release), &scenario_.node.options);
+  }
+
+  Scenario Draw() {
+    for (const std::string_view settings : {kExactDefaults, kExactDeployments, kExactDurability})
+      ApplySettings(settings, prng_, &scenario_);
+    // With mixed releases each start takes one of them, so restarts are upgrades and downgrades.
+    const Guarantee* guarantee = scenario_.HasReleases() ? &kRestartGuarantee : DrawGuarantee();
+    Duration at;
+    for (int64_t count = std::min(prng_.Between(2, 3), guarantee->count_max); count > 0; --count) {
+      at = at + Duration::Millis(prng_.Between(0, 2000));
+      scenario_.drill.steps.push_back(DrawStep(*guarantee, at));
+      // What one kind of step leaves behind may break the next kind.
+      if (prng_.OneIn(3)) guarantee = DrawGuarantee();
+    }
+    CompleteScript(&scenario_);
+    return scenario_;
+  }
+
+ private:
+  const Guarantee* DrawGuarantee() {
+    const Guarantee* drawn = nullptr;
+    int64_t total = 0;
+    for (const Guarantee& guarantee : kGuarantees) {
+      const bool has_option = guarantee.needed_option.empty() ||
+                              std::ranges::count(scenario_.node.options, guarantee.needed_option,
+                                                 &OptionChoice::name) > 0;
+      if (!has_option || scenario_.cluster.shards.low < guarantee.shards_min) continue;
+      total += guarantee.weight;
+      if (prng_.Between(1, total) <= guarantee.weight) drawn = &guarantee;
+    }
+    return drawn;
+  }
+
+  std::string DrawStep(const Guarantee& guarantee, Duration at) {
+    const int64_t shards = scenario_.cluster.shards.low;
+    const int64_t nodes = shards * (1 + scenario_.cluster.replicas.low);
+    std::string line = fmt::format("{}ms", at.millis());
+    for (std::string word :
+         workloads::DrawForm(guarantee.steps, prng_, static_cast<size_t>(nodes))) {
+      line += word.starts_with('?') ? " ?" : " ";
+      if (word.starts_with('?')) word.erase(0, 1);
+      if (word == "P") word = std::to_string(prng_.Between(0, shards - 1));
+      if (word == "R") word = std::to_string(prng_.Between(shards, nodes - 1));
+      if (word == "N") word = std::to_string(prng_.Between(0, nodes - 1));
+      if (word == "T") word = std::to_string(prng_.Below(workloads::kScriptTags));
+      if (word == "DOWN") word = fmt::format("{}ms", DrawDownTime(guarantee).millis());
+      line += word;
+    }
+    return StepText(ParseStep(line).value());
+  }
+
+  // A supervisor restarts a process before it is replaced, during that, or afterwards. A host is away for longer.
+  Duration DrawDownTime(const Guarantee& guarantee) {
+    if (guarantee.steps.starts_with("power")) return Duration::Millis(prng_.Between(1000, 20'000));
+    return Duration::Millis(prng_.OneIn(3) ? prng_.Between(1, 500) : prng_.Between(1000, 2000));
+  }
+
+  Prng prng_;
+  Scenario scenario_;
+};
+
+}  // namespace
+
+Scenario DrawExactRun(uint64_t seed, std::string_view release) {
+  return ExactDrawer(seed, release).Draw();
+}
+
+}  // namespace norn::scenarios
