@@ -12,9 +12,10 @@ from typing import Callable, NamedTuple
 NODE_TIMEOUT_S = 2
 DEFAULT_NODE_TIMEOUT_S = 15  # for quick_restart, whose restart must beat the timeout also on a busy machine
 PERSISTENCE = {"snapshots": {"save": "3600 1 300 100 60 10000", "appendonly": "no"},
-               "log": {"save": "", "appendonly": "yes", "appendfsync": "everysec"}}
+               "log": {"save": "", "appendonly": "yes", "appendfsync": "everysec"},
+               "none": {"save": "", "appendonly": "no"}}
 PRIMARY, REPLICA, REPLICA2 = MEMBERS = ("primary", "replica", "replica2")
-OTHERS = ("other1", "other2", "other3", "other4")
+OTHERS = ("other1", "other2", "other3", "other4")  # the primary and the replica of the second shard, and of the third
 ALL = (PRIMARY, REPLICA, *OTHERS)
 
 
@@ -122,10 +123,42 @@ def start_all(draw: Draw) -> list[Step]:
     return [*(step("start", node, wait_s=draw.short_s()) for node in first), step("start", last, wait_s=draw.long_s()), step("start", late)]
 
 
+def dying_replica(draw: Draw) -> list[Step]:
+    """all nodes restart, and the replica then dies in every load; it is started again at once, or at times after seconds"""
+    return [WRITE, step("stop", REPLICA), step("stop", PRIMARY, *OTHERS), step("crash_loop" if draw.odd else "slow_crash_loop", REPLICA),
+            step("start", *draw.shuffled(PRIMARY, *OTHERS))]
+
+
+def dying_primary(draw: Draw) -> list[Step]:
+    """as stale-replica, but the primary then dies in every load; it is started again at once, or at times after seconds"""
+    return [step("isolate", REPLICA), step("drop_link", REPLICA), WRITE, step("save", PRIMARY), step("kill", PRIMARY),
+            step("crash_loop" if draw.odd else "slow_crash_loop", PRIMARY), RECONNECT]
+
+
+def forgotten_return(draw: Draw) -> list[Step]:
+    """all primaries are killed, the replicas get TAKEOVER and FORGET, and the primaries restart in any order, together or apart"""
+    lost, left = (PRIMARY, *OTHERS[0::2]), (REPLICA, *OTHERS[1::2])
+    back = draw.shuffled(REPLICA, *lost[1:])  # the `write` has renamed the shard's nodes
+    return [step("pause", *lost), step("kill", *lost, wait_s=draw.long_s()), step("take_over", *left), step("forget", *lost), WRITE,
+            *(step("start", node, wait_s=0 if draw.odd else draw.uniform(0, NODE_TIMEOUT_S)) for node in back), step("watch_writers")]
+
+
+def cache_restart(draw: Draw) -> list[Step]:
+    """without files: all nodes get SIGTERM, the primary first, and the replica stays down; or all are killed, and the primary does"""
+    if draw.odd:
+        return [step("stop", PRIMARY), step("stop", REPLICA, *OTHERS), step("expect_empty"), step("start", *draw.shuffled(PRIMARY, *OTHERS))]
+    return [step("pause", *ALL), step("kill", *ALL), step("expect_empty"), step("start", *draw.shuffled(REPLICA, *OTHERS))]
+
+
 KINDS: dict[str, Callable[[Draw], list[Step]]] = {
     faults.__name__.replace("_", "-"): faults
     for faults in (kill, kill_busy, pause, partition, stale_replica, quick_restart, quorum_loss, planned_stop, double_failover,
-                   old_primary_first, kill_all, stop_all)}
+                   old_primary_first, kill_all, stop_all, dying_replica, dying_primary, forgotten_return, cache_restart)}
+
+
+def fits(persistence: str, kind: str) -> bool:
+    """One kind is about a cache, and all others are about what the files keep."""
+    return (persistence == "none") == (KINDS[kind] is cache_restart)
 
 
 class Trial(NamedTuple):
@@ -140,7 +173,7 @@ class Trial(NamedTuple):
     def parse(name: str) -> "Trial":
         """The inverse of str(). Raises ValueError."""
         persistence, kind, seed = name.split("/")
-        if persistence not in PERSISTENCE or kind not in KINDS:
+        if persistence not in PERSISTENCE or kind not in KINDS or not fits(persistence, kind):
             raise ValueError(name)
         return Trial(persistence, kind, int(seed))
 

@@ -1,9 +1,9 @@
 """Plays the same seeded faults on real norn and real Valkey 9.1, and compares what they lose.
 
 Each run has a new cluster of three shards in namespaces of its own. Both servers have the same configuration: asynchronous replication,
-with snapshots or with the append-only log. norn is worse in a run if it loses older writes than Valkey, loses writes where Valkey loses
+with snapshots, the append-only log or no files. norn is worse in a run if it loses older writes than Valkey, loses writes where Valkey loses
 none, or stays down where Valkey recovers with its data. That trial is then repeated. Its kind of fault fails if at least {worse} of norn's
-{runs} runs are worse than all {runs} of Valkey.
+{runs} runs are worse than all {runs} of Valkey, or if only norn ends a run with two primaries.
 
 Exit 0: no kind fails. 1: a kind fails. 2: a run could not be completed, or an argument is wrong.
 """
@@ -20,7 +20,7 @@ import time
 from concurrent.futures import CancelledError, ThreadPoolExecutor
 from typing import Callable, Sequence
 
-from control_plan import KINDS, PERSISTENCE, Trial
+from control_plan import KINDS, PERSISTENCE, Trial, fits
 from control_table import Row, table
 from control_verdict import RUNS, WORSE_RUNS_MIN, Outcome, Pair, fails, is_worse, needs_repeat, worse_runs
 from durability_hosts import UNSHARE
@@ -105,7 +105,7 @@ def report(rows: Sequence[Row], command: str) -> int:
     failed = [trial for trial, runs in trials.items() if fails(runs)]
     errors = [trial for trial, runs in trials.items() if not runs]
     for trial in failed:
-        print(f"WORSE in {worse_runs(trials[trial])} of {RUNS} runs: {command} --trial {trial}")
+        print(f"WORSE in {worse_runs(trials[trial])} of {len(trials[trial])} runs: {command} --trial {trial}")
     for trial in errors:
         print(f"ERROR: {command} --trial {trial}")
     print(f"durability: norn is worse than Valkey in {len(failed)} of {len(rows)} rows; {len(errors)} trials had errors")
@@ -130,6 +130,8 @@ def parse_arguments() -> argparse.Namespace:
     args = parser.parse_args()
     if min(args.seeds, args.jobs) < 1:
         parser.error("--seeds and --jobs must be at least 1")
+    if args.persistence and not any(fits(args.persistence, kind) for kind in args.kind or KINDS):
+        parser.error("--persistence none is for the kind cache-restart, which takes no other")
     try:
         args.trial = args.trial and Trial.parse(args.trial)
     except ValueError:
@@ -144,7 +146,8 @@ def select_trials(args: argparse.Namespace) -> list[list[Trial]]:
     if args.trial:
         return [[args.trial]]
     return [[Trial(persistence, kind, args.seed + number) for number in range(args.seeds)]
-            for persistence in PERSISTENCE if args.persistence in (None, persistence) for kind in KINDS if kind in (args.kind or KINDS)]
+            for persistence in PERSISTENCE if args.persistence in (None, persistence)
+            for kind in KINDS if kind in (args.kind or KINDS) and fits(persistence, kind)]
 
 
 def main() -> int:

@@ -12,8 +12,9 @@ import sys
 import time
 from typing import Callable
 
-from control_plan import MEMBERS, OTHERS, REPLICA2, Step, Trial
+from control_plan import MEMBERS, NODE_TIMEOUT_S, OTHERS, REPLICA2, Step, Trial
 from control_verdict import Outcome, count_losses
+from crash_loop import CrashLoop
 from durability_hosts import PORT, Host, make_bridge
 from failover_run import WRITE_EVERY_S, Cluster, Layout, Writer
 from harness import STOP_S
@@ -23,7 +24,12 @@ RECOVERY_S = 40  # several times the longest bounded wait or election retry of e
 BATCH_WRITES = 10
 AGING_WRITES = round(1.2 / WRITE_EVERY_S)  # these follow a batch, and take longer than the period of `appendfsync everysec`
 BUSY_WRITES = 200
+WATCH_S = 14  # longer than the longest bounded wait and an election
 WARM_UP_S = 2  # lets a new cluster exchange heartbeats in its final roles
+
+
+class TwoWriters(Exception):
+    """Two nodes of the shard acknowledge writes."""
 
 
 class ShardDown(Exception):
@@ -55,6 +61,9 @@ class Player:
         self._writers = [Writer(node, self._key) for node in self._shard]
         self._batches: list[set[bytes]] = []
         self._busy_writes: set[bytes] = set()
+        self._expected_lost: set[bytes] = set()
+        self._ids = {node: node.ask("CLUSTER", "MYID").decode() for node in cluster.nodes}
+        self._crash_loops: list[CrashLoop] = []
 
     def play(self, plan: list[Step]) -> Outcome:
         for writer in self._writers:
@@ -68,7 +77,11 @@ class Player:
             return self._read_outcome()
         except ShardDown:
             return Outcome(down=True)
+        except TwoWriters:
+            return Outcome(two_writers=True)
         finally:
+            for loop in self._crash_loops:
+                loop.end()
             for node in self._running:
                 if node.process.poll() is not None:
                     raise SystemExit(f"{node.name} exited unexpectedly with status {node.process.returncode}")
@@ -137,6 +150,42 @@ class Player:
             node.start_if_down()
             self._running.add(node)
 
+    def crash_loop(self, node: Host) -> None:
+        """The node is never silent for a node timeout. This and slow_crash_loop last until the outcome is read."""
+        self._start_loop(CrashLoop(node, [0]))
+
+    def slow_crash_loop(self, node: Host) -> None:
+        self._start_loop(CrashLoop(node, [0, 2 * NODE_TIMEOUT_S]))
+
+    def take_over(self, *nodes: Host) -> None:
+        for node in nodes:
+            if not eventually(lambda: node.ask("CLUSTER", "FAILOVER", "TAKEOVER").startswith("OK")):  # noqa: B023
+                raise SystemExit(f"{node.name} refuses TAKEOVER")
+
+    def forget(self, *nodes: Host) -> None:
+        """Has all running nodes forget these."""
+        def forgotten() -> bool:
+            known = [(node, self._ids[lost]) for node in self._running for lost in nodes
+                     if any(line.startswith(self._ids[lost]) for line in node.ask("CLUSTER", "NODES").decode().splitlines())]
+            for node, name in known:
+                node.ask("CLUSTER", "FORGET", name)
+            return not known
+        if not eventually(forgotten):
+            raise SystemExit("a node refuses FORGET")
+
+    def watch_writers(self) -> None:
+        """Raises TwoWriters if two nodes acknowledge writes in the last second of WATCH_S."""
+        time.sleep(WATCH_S - 1)
+        before = [len(writer.acknowledged) for writer in self._writers]
+        time.sleep(1)
+        if sum(len(writer.acknowledged) > count for writer, count in zip(self._writers, before)) > 1:
+            raise TwoWriters
+
+    def expect_empty(self) -> None:
+        """No node has the writes so far, so they do not count as lost."""
+        self._expected_lost = self._acknowledged()
+        self._batches.clear()
+
     def pause(self, *nodes: Host) -> None:
         for node in nodes:
             node.set_paused(True)
@@ -157,11 +206,15 @@ class Player:
         for node in self._shard:
             node.cut_from([])
 
+    def _start_loop(self, loop: CrashLoop) -> None:
+        self._crash_loops.append(loop)
+        loop.start()
+
     def _acknowledged(self) -> set[bytes]:
         return self._busy_writes.union(*(list(writer.acknowledged) for writer in self._writers))
 
     def _read_outcome(self) -> Outcome:
-        acknowledged = self._acknowledged()
+        acknowledged = self._acknowledged() - self._expected_lost
         kept: set[bytes] = set()
 
         def read() -> bool:

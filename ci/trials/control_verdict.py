@@ -17,8 +17,11 @@ class Outcome(NamedTuple):
     lost: int = 0  # acknowledged writes
     oldest_lost_batch: Optional[int] = None  # from 1
     down: bool = False  # the shard did not recover, so its losses are unknown
+    two_writers: bool = False  # the shard has ended with two primaries; likewise
 
     def __str__(self) -> str:
+        if self.two_writers:
+            return "has two primaries"
         if self.down:
             return "stays down"
         return f"lost {self.lost}" + (f" back to batch {self.oldest_lost_batch}" if self.oldest_lost_batch else "")
@@ -34,6 +37,8 @@ def count_losses(acknowledged: set[bytes], batches: Sequence[set[bytes]], kept: 
 
 
 def is_worse(norn: Outcome, valkey: Outcome) -> bool:
+    if norn.two_writers or valkey.two_writers:
+        return not valkey.two_writers
     if valkey.down:
         return False
     if norn.down:
@@ -48,11 +53,18 @@ def worse_runs(runs: Sequence[Pair]) -> int:
     return sum(all(is_worse(run.norn, other.valkey) for other in runs) for run in runs)
 
 
+def has_second_primary(runs: Sequence[Pair]) -> bool:
+    """Whether only norn has ended a run with two primaries. That is wrong however rarely it occurs."""
+    return any(run.norn.two_writers and not run.valkey.two_writers for run in runs)
+
+
 def fails(runs: Sequence[Pair]) -> bool:
-    return worse_runs(runs) >= WORSE_RUNS_MIN
+    return worse_runs(runs) >= WORSE_RUNS_MIN or has_second_primary(runs)
 
 
 def needs_repeat(runs: Sequence[Pair]) -> bool:
     """Whether norn was worse in a trial, and the remaining runs can still make it fail."""
     remaining, worse = RUNS - len(runs), worse_runs(runs)
+    if has_second_primary(runs):
+        return False
     return remaining > 0 and worse > 0 and worse + remaining >= WORSE_RUNS_MIN

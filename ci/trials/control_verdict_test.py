@@ -66,5 +66,10 @@ class VerdictTest(unittest.TestCase):
     def test_a_failed_row_repeats_no_further_trial(self):
         self.check([WORSE] * 7, 1, "in 1 of 1 rows", seeds=2)
 
+    def test_two_primaries_fail_at_once_unless_valkey_has_them_too(self):
+        two = Outcome(two_writers=True)
+        self.check([Pair(two, DOWN)], 1, "1 of 1 runs")
+        self.check([Pair(two, two)], 0, "| ok ")
+
     def test_an_error_does_not_pass(self):
         self.check([RunError("no cluster")], 2, "| ERROR ")
