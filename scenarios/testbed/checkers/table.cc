@@ -149,8 +149,8 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      "no unclean election erases the last durable copy of a write", MakeLastCopyChecker, kAllFaults,
      true},
     {CheckId::kShardRecovers, "shard_recovers", scope::kClusterSteps,
-     "a shard with a quorum and a current member whose disk works serves", MakeShardRecoversChecker,
-     kAllFaults, true},
+     "a shard with a quorum and an eligible member whose disk works serves",
+     MakeShardRecoversChecker, kAllFaults, true},
 }};
 
 }  // namespace norn::scenarios

@@ -57,12 +57,22 @@ std::string FaultKindNames() {
   return names;
 }
 
-// Returns what the word of a step of a fleet should be, or "".
-std::string_view ExpectedWord(Act act, const std::string& word) {
+// Returns what a word after the step's length should be, or "". `index` counts these words.
+std::string_view ExpectedWord(Act act, size_t index, const std::string& word) {
+  // A node rightly waits for a load until it has seen that fail. The bounds of the checks have room for one load of this length.
+  constexpr Duration kLoadMax = Duration::Seconds(3);
   constexpr uint64_t kFillBytesMax = uint64_t{4} << 30;
   constexpr uint64_t kWorkPercentMax = 100'000;
   const std::string_view form = kActRows[static_cast<size_t>(act)].form;
   switch (act) {
+    case Act::kCrashLoop: {
+      Duration length;
+      const bool parses = ParseDuration(word, &length.ns);
+      if (index > 0) return parses && length <= kStepLastsMax ? "" : "length of at most 60s";
+      return parses && length >= Duration::Millis(10) && length <= kLoadMax
+                 ? ""
+                 : "length from 10ms to 3s";
+    }
     case Act::kFill:
       return ParseMemory(word).value_or(UINT64_MAX) <= kFillBytesMax ? "" : "size of up to 4gb";
     case Act::kWork:
@@ -118,7 +128,7 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
   if (!ReadStepTime(words[0], &step) || step.at > kStepAtMax) {
     return wrong_word(0, "time such as 1500ms, 2s+3, 2s@3 or 2s#3, up to 600s and 999 moments");
   }
-  step.live = !IsOfFleet(step.act) && words[2].starts_with('?');
+  step.live = row->numbered && !IsOfFleet(step.act) && words[2].starts_with('?');
   if (step.live) words[2].erase(0, 1);
   for (size_t at = 2; at < numbers_end; ++at) {
     if (ReadStepNumber(words[at], at == 2 ? &step.node : &step.other)) continue;
@@ -128,7 +138,7 @@ absl::StatusOr<ScriptStep> ParseStep(std::string_view line) {
     return wrong_word(fixed - 1, "length such as 200ms, of at most 60s");
   }
   for (size_t at = fixed; at < words.size(); ++at) {
-    const std::string_view expected = ExpectedWord(step.act, words[at]);
+    const std::string_view expected = ExpectedWord(step.act, at - fixed, words[at]);
     if (!expected.empty()) return wrong_word(at, expected);
   }
   step.words.assign(words.begin() + static_cast<std::ptrdiff_t>(fixed), words.end());

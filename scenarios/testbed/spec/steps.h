@@ -48,6 +48,8 @@ enum class Act : uint8_t {
   kHangDisk,
   kSlowStart,
   kRestoreVolume,
+  kCrashLoop,
+  kForceRecovery,
   // The rest need a fleet.
   kFill,
   kWork,
@@ -110,6 +112,8 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"hang-disk", false, true, 0, 0, "hang-disk NODE LASTS"},
     {"slow-start", false, true, 0, 0, "slow-start NODE LASTS"},
     {"restore-volume", false, true, 0, 0, "restore-volume NODE AGE"},
+    {"crash-loop", false, true, 2, 2, "crash-loop NODE LASTS|forever LOAD PAUSE"},
+    {"force-recovery", false, true, 0, 0, "force-recovery PAUSE", false},
     {"fill", false, true, 1, 1, "fill LASTS BYTES", false},
     {"work", false, true, 1, 1, "work LASTS PERCENT", false},
     {"heat", false, true, 1, 1, "heat TAG LASTS PERCENT"},
@@ -126,7 +130,7 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
 // The length `forever`: the node is not started again.
 inline constexpr Duration kForever = Duration::Seconds(86'400);
 inline bool MayLastForever(Act act) {
-  return act == Act::kKill || act == Act::kPower || act == Act::kTerm;
+  return act == Act::kKill || act == Act::kPower || act == Act::kTerm || act == Act::kCrashLoop;
 }
 
 // A node is in the zone of its number modulo this.

@@ -75,6 +75,20 @@ TEST(ScriptSteps, LastForeverOnlyIfTheyEndAProcess) {
               ::testing::HasSubstr("forever is no length"));
 }
 
+TEST(ScriptSteps, OfRecoveryHaveTheirLengthsChecked) {
+  for (const char* const line : {"1s crash-loop 2 forever 3s 0s", "1s crash-loop ?0 20s 10ms 5s",
+                                 "4s force-recovery 20ms"}) {
+    const absl::StatusOr<ScriptStep> step = ParseStep(line);
+    ASSERT_TRUE(step.ok()) << step.status();
+    EXPECT_EQ(StepText(*step), line);
+  }
+  for (const char* const line :
+       {"1s crash-loop 2 forever", "1s crash-loop 2 9s 4s 0s", "1s crash-loop 2 9s 0s 0s",
+        "1s crash-loop 2 9s 1s soon", "4s force-recovery ?1s", "4s force-recovery forever"}) {
+    EXPECT_FALSE(ParseStep(line).ok()) << line;
+  }
+}
+
 TEST(ScriptSteps, NameAnyKindOfFault) {
   for (const faults::FaultRow& row : faults::kFaultRows) {
     const std::string line = "1s+2 fault " + std::string(row.name) + " 3 400ms";

@@ -50,11 +50,13 @@ enum class Fault : uint8_t {
   kUnstall,
   kPause,
   kSave,
+  kCrashLoop,
+  kSlowLoop,
 };
 inline constexpr auto kFaultNames = std::to_array<std::string_view>(
     {"kill", "power", "reboot", "stop", "start", "isolate", "heal", "failover", "wipe", "restore",
-     "slowload", "lose", "stall", "unstall", "pause", "save"});
-static_assert(kFaultNames.size() == static_cast<size_t>(Fault::kSave) + 1);
+     "slowload", "lose", "stall", "unstall", "pause", "save", "crashloop", "slowloop"});
+static_assert(kFaultNames.size() == static_cast<size_t>(Fault::kSlowLoop) + 1);
 inline constexpr Fault kFirstRareFault = Fault::kWipe;
 
 // A fault, and the wait until the next: "kill0+700" in milliseconds, or "kill0@3" in protocol steps.

@@ -94,15 +94,25 @@ struct ModelProcess {
   std::optional<Instant> reports_hold_by;
 };
 
+// A supervisor starts a node again and again, and the node dies in each load.
+struct ModelCrashLoop {
+  Duration load = {};   // from a start until the death
+  Duration pause = {};  // from there until the next start
+  Instant starts_at = {};
+};
+
 struct ModelNode {
   std::optional<ModelProcess> process;
   DataFiles written;  // survive the process
   DataFiles durable;  // survive a power failure
   DataFiles backup;
   bool restored = false;  // its data id is the backup's, and promises writes that its files lack
-  bool lost = false;
+  bool lost = false;      // it never serves again, and the shard must do without it
+  std::optional<ModelCrashLoop> loop;  // of a lost node
+  // It has loaded or saved a file since its last start, so the others may think that it keeps files.
+  bool has_files = false;
   Instant joined_at = {};    // the bus
-  Instant heard_until = {};  // its last process, once that has ended
+  Instant heard_until = {};  // its last process, once that has ended; a crash loop does not count
   Instant isolated_at = {};
   Instant repaired_at = {};  // the end of its last isolation, stall or pause
 };

@@ -11,6 +11,8 @@ namespace {
 
 // An attempt to connect that began during the fault has timed out, and the next has succeeded.
 constexpr Duration kReconnectedWithin = Duration::Millis(1500);
+// A node that has just joined the bus has been heard by then, and an election that began before has ended.
+constexpr Duration kAnswerHeardWithin = Duration::Millis(500);
 constexpr StreamOffset kUnreportedBytesMax = 15 * kWriteBytes;  // three seconds
 
 }  // namespace
@@ -62,12 +64,13 @@ void ShardChecker::CheckWinner(size_t node) {
     const ModelNode& other = hosts_[i];
     if (i == node || !hosts_.IsDataNode(i) || !Works(i) || !hosts_.Reaches(node, i)) continue;
     if (config_.sync && !IsInSet(i)) continue;
+    if (HasLeftoverSnapshot(i) && process(i).primary == node) continue;
     const Instant answers_since =
         std::max({other.joined_at, other.repaired_at, winner.repaired_at});
     if (bus_.now() - answers_since < kReconnectedWithin) continue;
     const Duration yielded = bus_.now() - std::max(answers_since, winner.joined_at);
-    if (hosts_.IsLoaded(i) && yielded > bus_.member(node).options().election.old_data_wait())
-      continue;
+    const bool has_yielded = yielded > bus_.member(node).options().election.old_data_wait();
+    if (hosts_.IsLoaded(i) && has_yielded && !IsEmpty(node)) continue;
     const WriteId theirs = hosts_.IsLoaded(i) ? process(i).data : other.written.image->data;
     if (std::pair(tree_[theirs].term, tree_[theirs].offset) >
         std::pair(process(node).Position().term, tree_[data].offset)) {
@@ -81,7 +84,16 @@ void ShardChecker::CheckWinner(size_t node) {
 // Y3 of shard_recovery.h. The voters may not have heard of the primary's last moments.
 void ShardChecker::CheckReplacement(size_t node, size_t primary) {
   const std::optional<DataImage>& files = hosts_[primary].written.image;
-  if (config_.sync || process(node).current_at || bus_.IsUp(primary) || !files) return;
+  if (HasLeftoverSnapshot(node) && hosts_.IsLoaded(primary) && Works(primary) &&
+      process(primary).recovering && !process(primary).primary && hosts_.Reaches(node, primary) &&
+      bus_.now() - hosts_[primary].joined_at >= kAnswerHeardWithin &&
+      bus_.now() - std::max(hosts_[primary].repaired_at, hosts_[node].repaired_at) >=
+          kReconnectedWithin) {
+    return Fail(
+        "best_recovers", node,
+        fmt::format("replaces its restarted primary n{} with a leftover snapshot", primary));
+  }
+  if (config_.sync || process(node).current_at || IsUp(primary) || !files) return;
   for (size_t i = 0; i < bus_.size() && config_.keeps_log(); ++i) {
     // A log need only reach what the voters heard, and this one was cut off.
     if (i != node && i != primary && hosts_[i].repaired_at > tree_[process(node).data].at) return;
@@ -154,8 +166,24 @@ bool ShardChecker::IsInSet(size_t node) const {
   return agreed_set_.Has(self);
 }
 
+// A restarted replica without save points or a log has loaded a snapshot, and has not synced since.
+bool ShardChecker::HasLeftoverSnapshot(size_t node) const {
+  if (config_.sync || config_.keeps_files() || !hosts_[node].written.image) return false;
+  return hosts_[node].process && process(node).primary && !process(node).current_at;
+}
+
+// No absent member has files, and those that are up are empty or have a leftover snapshot.
+bool ShardChecker::IsCacheWithoutData() const {
+  for (size_t i = 0; i < bus_.size(); ++i) {
+    if (!hosts_.IsDataNode(i)) continue;
+    if (IsUp(i) ? !IsEmpty(i) && !HasLeftoverSnapshot(i) : hosts_[i].has_files) return false;
+  }
+  return !config_.keeps_files();
+}
+
 bool ShardChecker::MayLead(size_t node) const {
   if (config_.sync) return IsInSet(node);
+  if (IsCacheWithoutData()) return true;
   const ModelProcess& self = process(node);
   if (!self.primary || Works(*self.primary))
     return Works(tree_.terms().back().primary) || !self.primary;

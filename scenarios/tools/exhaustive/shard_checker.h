@@ -56,7 +56,12 @@ class ShardChecker {
 
  private:
   const ModelProcess& process(size_t node) const { return *hosts_[node].process; }
-  bool Works(size_t node) const { return bus_.IsUp(node) && !bus_.IsDiskStalled(node); }
+  // A node in a crash loop counts as down.
+  bool IsUp(size_t node) const { return bus_.IsUp(node) && !hosts_[node].lost; }
+  bool Works(size_t node) const { return IsUp(node) && !bus_.IsDiskStalled(node); }
+  bool IsEmpty(size_t node) const { return process(node).Position().shard != hosts_.shard(); }
+  bool HasLeftoverSnapshot(size_t node) const;
+  bool IsCacheWithoutData() const;
   bool IsInSet(size_t node) const;
   bool MayLead(size_t node) const;
 

@@ -18,6 +18,10 @@ namespace {
 
 constexpr Duration kQuickLoad = Duration::Millis(50);
 constexpr Duration kSlowLoadTime = Duration::Seconds(14);  // longer than any bounded wait
+// A quick crash loop is never silent for a node timeout, and a slow one is in each round.
+constexpr Duration kShortFatalLoad = Duration::Millis(500);
+constexpr Duration kLongFatalLoad = Duration::Seconds(3);
+constexpr Duration kSupervisorPause = Duration::Seconds(3);
 constexpr Duration kJoinsWhileLoading = Duration::Millis(100);
 constexpr Duration kEmptyPrimaryAway = Duration::Seconds(2);
 constexpr Duration kPauseTime = Duration::Seconds(3);
@@ -54,7 +58,7 @@ ShardModel::ShardModel(const ShardConfig& config, LogSink log)
   }
   Advance(Duration::Seconds(3));
   for (size_t i = 0; i < size(); ++i) {
-    if (CanHappen(Fault::kSave, i)) Inject(Fault::kSave, i);
+    if (config_.keeps_files() && CanHappen(Fault::kSave, i)) Inject(Fault::kSave, i);
     hosts_[i].backup = hosts_[i].durable;
   }
   // The voter table settles. The first fault finds one write that is not replicated, and three that everysec has not synced.
@@ -80,6 +84,7 @@ void ShardModel::Tick() {
   checker_.OnTick();
   for (size_t i = 0; i < size(); ++i) {
     if (IsPaused(i)) continue;
+    if (hosts_[i].loop) AdvanceCrashLoop(i);
     if (hosts_[i].process) AdvancePhase(i);
     if (!hosts_.IsLoaded(i) || !process(i).primary) continue;
     Replicate(i, *process(i).primary);
@@ -166,7 +171,10 @@ bool ShardModel::CanHappen(Fault fault, size_t node) const {
     case Fault::kPause:
       return running && !process(node).primary;
     case Fault::kSave:
-      return running && config_.storage == Storage::kSnapshot && !IsDiskStalled(node);
+      return running && !config_.keeps_log() && !IsDiskStalled(node);
+    case Fault::kCrashLoop:
+    case Fault::kSlowLoop:
+      return hosts_[node].written.image.has_value() && !hosts_.IsAnyLost();
   }
   return false;
 }
@@ -222,7 +230,12 @@ void ShardModel::Inject(Fault fault, size_t node) {
     case Fault::kSave:
       WriteImage(node);
       host.durable = host.written;
+      host.has_files = true;
       return;
+    case Fault::kCrashLoop:
+      return BeginCrashLoop(node, kShortFatalLoad, Duration());
+    case Fault::kSlowLoop:
+      return BeginCrashLoop(node, kLongFatalLoad, kSupervisorPause);
   }
 }
 
@@ -243,6 +256,23 @@ void ShardModel::StartProcess(size_t node, Duration load_time) {
   self.first_file = SavedFile(node);
   self.phase_ends_at = now() + load_time;
   Log(node, "starts");
+}
+
+void ShardModel::BeginCrashLoop(size_t node, Duration load, Duration pause) {
+  ModelNode& host = hosts_[node];
+  if (host.process) EndProcess(node, /*loses_power=*/false);
+  host.lost = true;
+  host.loop = {.load = load, .pause = pause, .starts_at = now()};
+}
+
+void ShardModel::AdvanceCrashLoop(size_t node) {
+  ModelNode& host = hosts_[node];
+  if (host.process && now() >= host.process->phase_ends_at) {
+    Log(node, "dies in its load");
+    EndProcess(node, /*loses_power=*/false);
+    host.loop->starts_at = now() + host.loop->pause;
+  }
+  if (!host.process && now() >= host.loop->starts_at) StartProcess(node, host.loop->load);
 }
 
 void ShardModel::AdvancePhase(size_t node) {
@@ -276,6 +306,7 @@ void ShardModel::Load(size_t node) {
   for (size_t i = 0; file && i < size(); ++i) {
     if (file->Myself().replica_of == IdOf(i)) self.primary = i;
   }
+  hosts_[node].has_files = files.image.has_value();
   LoadedFiles loaded;
   if (const std::optional<DataImage>& image = files.image) {
     self.data = image->data;
@@ -340,7 +371,7 @@ void ShardModel::EndProcess(size_t node, bool loses_power) {
   loses_power ? Silence(node) : Kill(node);
   SetDiskStalled(node, false);
   host.process.reset();
-  host.heard_until = now();
+  if (!host.loop) host.heard_until = now();
   if (loses_power) host.written = host.durable;
 }
 
@@ -368,7 +399,7 @@ cluster::DataFacts ShardModel::DataOf(size_t node) {
                            .link_up = self.link.up && !changes_primary,
                            .files_are_current = !self.saved_at,
                            .position = process(node).Position(),
-                           .keeps_files = config_.keeps_files(),
+                           .keeps_files = HasFiles(node),
                            .keeps_log = config_.keeps_log(),
                            .disk_stalled_for = now() - self.log_hangs_since.value_or(now()),
                            .replica_gaps = self.replica_gaps,
@@ -532,7 +563,7 @@ void ShardModel::LoadFullSync(size_t node, size_t source) {
   const DataImage image = *std::exchange(self.link.full_sync, std::nullopt);
   const std::optional<TermHistory> terms = TermHistory::Parse(image.terms);
   CHECK(terms.has_value());
-  if (config_.keeps_files()) {
+  if (HasFiles(node)) {
     if (self.stream.terms().WouldLoseWrites(self.stream.offset(), *terms, image.point.offset)) {
       checker_.OnSavedAside(self.data);
       Log(node, "saves its data aside");

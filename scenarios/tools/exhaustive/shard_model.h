@@ -49,6 +49,8 @@ class ShardModel final : private MemberBus {
 
   ModelProcess& process(size_t node) { return *hosts_[node].process; }
   const ModelProcess& process(size_t node) const { return *hosts_[node].process; }
+  // As Persistence::has_files.
+  bool HasFiles(size_t node) const { return config_.keeps_files() || hosts_[node].has_files; }
   bool IsDue(Duration period) const { return now().ns % period.ns == 0; }
 
   // ---- time and processes ----
@@ -56,6 +58,8 @@ class ShardModel final : private MemberBus {
   void CountProtocolStep(size_t node, std::string_view what);
   void OnDurableSave(size_t node) override;
   void StartProcess(size_t node, Duration load_time);
+  void BeginCrashLoop(size_t node, Duration load, Duration pause);
+  void AdvanceCrashLoop(size_t node);
   void AdvancePhase(size_t node);
   void Load(size_t node);
   void JoinBus(size_t node);

@@ -1,5 +1,7 @@
 #include "scenarios/tools/exhaustive/shard_world.h"
 
+#include <algorithm>
+
 namespace norn::scenarios::exhaustive {
 namespace {
 
@@ -59,7 +61,10 @@ bool ShardWorld::AwaitService() {
   // A lease may outlast the node that has granted it.
   Duration stable_for = kTick * 4;
   for (size_t i = 0; i < model_.size(); ++i) {
-    if (model_.host(i).lost || model_.IsDiskStalled(i)) stable_for = kNodeTimeout;
+    const ModelNode& host = model_.host(i);
+    if (host.lost || model_.IsDiskStalled(i)) stable_for = std::max(stable_for, kNodeTimeout);
+    // The shard must stay up through a start and a death of that node.
+    if (host.loop) stable_for = std::max(stable_for, host.loop->load + host.loop->pause);
   }
   Instant ready_at = model_.now();
   Instant diverged_at = model_.now();
@@ -76,7 +81,8 @@ bool ShardWorld::AwaitService() {
     const Duration waited = model_.now() - ready_at;
     if (waited >= (config().sync ? kWatchedWithSet : kWatchedWhileDown) && !checker.MustServe())
       return false;
-    if (waited >= kServesWithin) checker.FailRecovery();
+    if (diverged_at - ready_at >= kServesWithin || waited >= kServesWithin + stable_for)
+      checker.FailRecovery();
   }
   return false;
 }

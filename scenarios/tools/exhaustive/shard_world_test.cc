@@ -13,6 +13,7 @@ namespace {
 const ShardConfig kAsyncLog;
 const ShardConfig kSyncLog{.sync = true};
 const ShardConfig kAsyncSnapshot{.storage = Storage::kSnapshot};
+const ShardConfig kAsyncCache{.storage = Storage::kNone};
 const ShardConfig kSyncEverySec{.storage = Storage::kEverySec, .sync = true};
 
 // Returns "serves", "waits", "impossible", or the check that fails.
@@ -129,6 +130,29 @@ TEST(ShardWorld, ARestartedPrimaryYieldsToAMemberThatHasNotStoredItsSet) {
 
 TEST(ShardWorld, AReportFromBeforeTheResumeDoesNotEndARecovery) {
   EXPECT_EQ(OutcomeOf({.seed = 107}, "pause0+0 reboot1+3000 pause0+0"), "serves");
+}
+
+TEST(ShardWorld, AReplicaThatDiesInEveryLoadDoesNotStopItsRestartedPrimary) {
+  for (const char* steps : {"crashloop1+0 reboot0+0", "reboot0+0 slowloop1+0"})
+    EXPECT_EQ(OutcomeOf(kAsyncSnapshot, steps), "serves") << steps;
+}
+
+TEST(ShardWorld, AReplicaThatLagsReplacesAPrimaryThatDiesInEveryLoad) {
+  EXPECT_EQ(OutcomeOf(kAsyncLog, "isolate1+3000 crashloop0+0"), "serves");
+}
+
+TEST(ShardWorld, ARestartedReplicaStillWaitsForAPrimaryWithFilesThatDiesInEveryLoad) {
+  EXPECT_EQ(OutcomeOf(kAsyncLog, "kill1+12000 crashloop0+0"), "waits");
+}
+
+TEST(ShardWorld, OnlyAnAsynchronousCacheElectsAnEmptyReplica) {
+  EXPECT_EQ(OutcomeOf(kAsyncCache, "kill1+0 kill0+0 lose0+0"), "serves");
+  EXPECT_EQ(OutcomeOf({.storage = Storage::kNone, .sync = true}, "kill1+0 kill0+0 lose0+0"),
+            "waits");
+}
+
+TEST(ShardWorld, ALeftoverSnapshotDoesNotOutrankTheRestartedPrimary) {
+  EXPECT_EQ(OutcomeOf(kAsyncCache, "save1+700 kill1+0 kill0+0 kill2+0"), "serves");
 }
 
 struct PlantedSequence {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <numeric>
+#include <span>
 #include <string>
 #include <string_view>
 #include "absl/strings/str_split.h"
@@ -16,11 +17,13 @@ namespace {
 
 // Each step begins with its time, counted from the step before:
 //   NOW; SOON, within 0.1 s; LATER, during a failover or after it; AFTER a failover; STEP, at a protocol step, whose node is 0;
-//   MARK, at the first rare branch after a failover; END, just before the pattern's first step ends.
+//   MARK, at the first rare branch after a failover; END, just before the pattern's first step ends; BACK, when nodes
+//   that were REMOVED before the last step have returned.
 // Nodes: P, the primary; R and Q, its replicas; V, another voter; each of SHARD, OTHERS (outside it) or ALL, with lengths of their own.
-//   EACH repeats a command with the id of each other node.
+//   EACH repeats a command with the id of each other node. KEPT is one or two nodes of each shard, of which K is in the first, and
+//   LOST is all others.
 // Lengths: BRIEF and SHORT, unnoticed; NOTICED, around the node timeout; REPLACED, beyond a failover; REMOVED from the voters; LONG, beyond
-//   every wait; LONGER, twice that.
+//   every wait; LONGER, twice that. LOAD and PAUSE are those of a crash loop.
 struct FaultPattern {
   int weight;
   std::string_view steps;
@@ -80,7 +83,59 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     {4, "NOW hang-disk P LONG", 1, true},
     {3, "NOW kill OTHERS LONG, NOW kill P LONGER", 1, true},
 });
+
+constexpr auto kCrashLoopPatterns = std::to_array<FaultPattern>({
+    {1, "NOW send ALL SAVE, LATER crash-loop P|P|R|V forever|LONG LOAD PAUSE"},
+    // The primary restarts, and has or has not seen its replica die in a load.
+    {5, "NOW send SHARD SAVE, LATER crash-loop R forever LOAD PAUSE, NOW|LATER|AFTER kill|kill|power|term P BRIEF|BRIEF|NOTICED"},
+    {3, "NOW send ALL SAVE, LATER crash-loop R forever LOAD PAUSE, NOW kill|power|term ALL BRIEF|NOTICED"},
+    {2, "NOW send SHARD SAVE, LATER crash-loop R forever LOAD PAUSE, NOW|LATER wipe P BRIEF"},
+    // The replicas lag, and their links are closed or stay open.
+    {6, "NOW cut P SHARD SHORT|NOTICED, NOW send SHARD CLIENT KILL TYPE master, NOW send SHARD SAVE, END crash-loop P forever LOAD PAUSE"},
+    {3, "NOW send SHARD SAVE, LATER cut P SHARD REPLACED|LONG, SOON crash-loop P forever LOAD PAUSE"},
+    // The candidate has restarted, and a third member dies in its loads.
+    {4, "NOW send SHARD SAVE, LATER crash-loop Q forever LOAD PAUSE, NOW|LATER kill R BRIEF, NOW|LATER kill|power|wipe P BRIEF|REPLACED", 2},
+});
+
+constexpr auto kForcedRecoveryPatterns = std::to_array<FaultPattern>({
+    {6, "NOW kill|power LOST REMOVED, AFTER force-recovery BRIEF|SHORT"},
+    {2, "NOW kill|power LOST REMOVED|LONG, AFTER force-recovery BRIEF|SHORT"},
+    // The lost nodes have writes that the survivors lack.
+    {4, "NOW cut P SHARD SHORT|NOTICED, SOON send ALL SAVE, END power LOST REMOVED, AFTER force-recovery BRIEF"},
+    // At first no lost node reaches a survivor, or only some do.
+    {4, "NOW cut LOST KEPT LONG, NOW kill|power LOST REMOVED, AFTER force-recovery BRIEF"},
+    {2, "NOW cut P|V KEPT LONG, NOW kill|power LOST REMOVED, AFTER force-recovery BRIEF"},
+    // A node of either side restarts later.
+    {2, "NOW kill|power LOST REMOVED, AFTER force-recovery BRIEF, AFTER|BACK kill|term K BRIEF"},
+    {2, "NOW kill|power LOST REMOVED, AFTER force-recovery BRIEF, BACK kill|power|term LOST BRIEF|NOTICED"},
+});
+
+constexpr auto kCachePatterns = std::to_array<FaultPattern>({
+    {4, "NOW kill|power P forever, NOW kill|power|wipe SHARD BRIEF"},
+    {3, "NOW kill|power P LONGER, NOW kill|power ALL BRIEF|NOTICED"},
+    {3, "NOW term P REPLACED, LATER kill|term R LONGER, NOW kill|term Q LONGER"},
+    {2, "NOW isolate|pause P LONG, NOW kill|wipe R BRIEF, NOW kill|wipe Q BRIEF"},
+    // A member with data is slow to answer.
+    {3, "NOW isolate|pause Q NOTICED|REPLACED|LONG, NOW kill P forever|BRIEF, NOW kill|wipe R BRIEF", 2},
+    // A member has a leftover snapshot.
+    {3, "NOW send P|R|SHARD SAVE, LATER kill|power P LONGER, NOW kill|power SHARD|ALL BRIEF"},
+    {5, "NOW send R SAVE, LATER kill|power SHARD|ALL BRIEF|NOTICED"},
+});
 // clang-format on
+
+std::span<const FaultPattern> PatternsOf(PatternGroup group) {
+  switch (group) {
+    case PatternGroup::kCrashLoop:
+      return kCrashLoopPatterns;
+    case PatternGroup::kForcedRecovery:
+      return kForcedRecoveryPatterns;
+    case PatternGroup::kCache:
+      return kCachePatterns;
+    case PatternGroup::kFailover:
+      break;
+  }
+  return kFaultPatterns;
+}
 
 class PatternDrawer {
  public:
@@ -93,12 +148,13 @@ class PatternDrawer {
     CHECK(shard_.size() > 1);
     if (prng.OneIn(2)) std::swap(shard_[1], shard_.back());
     if (others_.empty()) others_ = {shard_.back()};
+    if (context.group == PatternGroup::kForcedRecovery) DrawSurvivors();
   }
 
   std::vector<ScriptStep> Draw() {
     std::string_view drawn;
     int64_t total = 0;
-    for (const FaultPattern& pattern : kFaultPatterns) {
+    for (const FaultPattern& pattern : PatternsOf(context_.group)) {
       if (pattern.replicas_min >= shard_.size() ||
           (pattern.shards != 0 && pattern.shards != context_.layout.shards) ||
           (pattern.needs_this_release && !context_.is_this_release))
@@ -112,7 +168,13 @@ class PatternDrawer {
       const Words head = workloads::DrawForm(form, prng_, 1);
       if (head[0] == "END") at_ = steps.front().at + steps.front().lasts - Duration::Millis(1);
       const std::string time = DrawTime(head[0]);
-      const bool of_link = std::ranges::find(kActRows, head[1], &ActRow::name)->other;
+      const ActRow& row = *std::ranges::find(kActRows, head[1], &ActRow::name);
+      if (!row.numbered) {
+        Add(ParseStep(fmt::format("{} {} {}", time, head[1], DrawArgument(head[2]))).value(),
+            &steps);
+        continue;
+      }
+      const bool of_link = row.other;
       for (const size_t node : NodesOf(head[2])) {
         for (const size_t other : of_link ? NodesOf(head[3]) : std::vector{SIZE_MAX}) {
           std::string line =
@@ -128,6 +190,19 @@ class PatternDrawer {
   }
 
  private:
+  // Mostly a replica is left of a shard.
+  void DrawSurvivors() {
+    kept_ = {prng_.OneIn(5) ? shard_[0] : shard_[1]};
+    if (shard_.size() > 4 && prng_.OneIn(2)) kept_.push_back(shard_[2]);
+    for (size_t shard = 1; shard < context_.layout.shards; ++shard) {
+      std::vector<size_t> members = others_;
+      std::erase_if(members, [&](size_t node) {
+        return context_.layout.ShardOf(static_cast<NodeNumber>(node)) != shard;
+      });
+      kept_.push_back(prng_.OneIn(4) ? members.front() : members.back());
+    }
+  }
+
   void Add(ScriptStep step, std::vector<ScriptStep>* steps) const {
     if (step.words.empty() || step.words.back() != "EACH") return steps->push_back(step);
     for (size_t node = 0; node < context_.layout.nodes(); ++node) {
@@ -145,6 +220,7 @@ class PatternDrawer {
     if (word == "SOON") at_ = at_ + Between(Duration::Micros(10), Duration::Millis(100));
     if (word == "LATER") at_ = at_ + Between(timeout / 4, timeout * 2);
     if (word == "AFTER" || word == "MARK") at_ = at_ + Between(timeout * 2, timeout * 3);
+    if (word == "BACK") at_ = at_ + Between(timeout * 7, timeout * 12);
     if (word == "MARK") return FormatDuration(at_.ns) + "@1";
     return FormatDuration(at_.ns) +
            (word == "STEP" ? fmt::format("#{}", prng_.Between(1, 50)) : "");
@@ -154,9 +230,14 @@ class PatternDrawer {
     if (word == "SHARD") return shard_;
     if (word == "OTHERS") return others_;
     if (word == "V") return {others_[prng_.Below(others_.size())]};
-    if (word != "ALL") return {word == "R" ? shard_[1] : word == "Q" ? shard_.back() : 0};
+    if (word == "KEPT") return kept_;
+    if (word == "K") return {kept_.front()};
+    if (word != "ALL" && word != "LOST")
+      return {word == "R" ? shard_[1] : word == "Q" ? shard_.back() : 0};
     std::vector<size_t> all(context_.layout.nodes());
     std::iota(all.begin(), all.end(), 0);
+    if (word == "LOST")
+      std::erase_if(all, [this](size_t node) { return std::ranges::count(kept_, node) > 0; });
     return all;
   }
 
@@ -174,6 +255,11 @@ class PatternDrawer {
     if (word == "REPLACED") return length(timeout * 3, timeout * 6);
     if (word == "LONG") return length(longest + timeout * 2, longest + Duration::Seconds(5));
     if (word == "LONGER") return length(longest * 2 + Duration::Seconds(9), longest * 3);
+    // A node joins the bus 100 ms into its load.
+    if (word == "LOAD")
+      return length(Duration::Millis(250),
+                    prng_.OneIn(3) ? Duration::Millis(400) : Duration::Seconds(3));
+    if (word == "PAUSE") return length({}, prng_.OneIn(2) ? timeout / 4 : Duration::Seconds(5));
     return word;
   }
 
@@ -182,9 +268,23 @@ class PatternDrawer {
   Duration at_;
   std::vector<size_t> shard_;  // the primary first
   std::vector<size_t> others_;
+  std::vector<size_t> kept_;  // the survivors of a forced recovery
 };
 
 }  // namespace
+
+PatternGroup PatternGroupOf(uint64_t seed) {
+  switch (seed % 32) {
+    case 14:
+      return PatternGroup::kCrashLoop;
+    case 22:
+      return PatternGroup::kCache;
+    case 30:
+      return PatternGroup::kForcedRecovery;
+    default:
+      return PatternGroup::kFailover;
+  }
+}
 
 std::vector<ScriptStep> DrawFaultPattern(const PatternContext& context, Duration start,
                                          Prng& prng) {

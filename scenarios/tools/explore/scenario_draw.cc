@@ -145,6 +145,7 @@ class ScenarioDrawer {
     profile_ = fleet_ ? Profile::kRich : ProfileOf(seed);
     // The rows describe this release.
     if (profile_ > Profile::kPatterns && !own_engine_) profile_ = Profile::kPatterns;
+    if (profile_ == Profile::kPatterns && own_engine_) group_ = PatternGroupOf(seed);
     for (const config::Row& row : config::OptionTable()) {
       if (!workloads::ValuesOf(row).empty() && !IsOfCompression(row.name)) options_.push_back(&row);
     }
@@ -175,7 +176,8 @@ class ScenarioDrawer {
       scenario_.network.latency_ns = One(Span(Duration::Micros(300), Duration::Millis(8)).ns);
     if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
     DrawSteps();
-    if (!mixed_) DrawConcurrentWorkloads();
+    // The watchers take no account of a second majority.
+    if (!mixed_ && group_ != PatternGroup::kForcedRecovery) DrawConcurrentWorkloads();
     CompleteScript(&scenario_);
     return std::move(scenario_);
   }
@@ -305,6 +307,16 @@ class ScenarioDrawer {
     }
   }
 
+  // Sets the options that the group of patterns needs. Takes the kind of files that was drawn (0: none), and returns the one to use.
+  uint64_t FitOptionsToGroup(uint64_t files) {
+    if (group_ == PatternGroup::kFailover) return files;
+    if (layout_.shards == 1 && prng_.OneIn(2)) SetOption("cluster-single-shard", "yes");
+    if (group_ == PatternGroup::kCrashLoop) return std::max<uint64_t>(files, 1);
+    if (group_ != PatternGroup::kCache) return files;
+    if (prng_.OneIn(3)) SetOption("cluster-replica-validity-factor", "0");
+    return prng_.OneIn(8) ? files : 0;
+  }
+
   void DrawOptions() {
     for (int64_t count = mixed_ ? 0 : prng_.Between(0, 8); count > 0; --count) {
       const config::Row& option = *Pick(options_);
@@ -313,13 +325,15 @@ class ScenarioDrawer {
       SetOption(std::string(option.name), Pick(workloads::ValuesOf(option)));
     }
     SetOption("repl-diskless-sync-delay", "0");
-    const uint64_t files =
-        mixed_ ? 2 + prng_.Below(3) : Pick(std::array<uint64_t, 6>{0, 1, 1, 2, 3, 4});
+    const uint64_t files = FitOptionsToGroup(
+        mixed_ ? 2 + prng_.Below(3) : Pick(std::array<uint64_t, 6>{0, 1, 1, 2, 3, 4}));
     // Save points that are reached leave a node with an older snapshot, as in real life.
     SetOption("save", files != 1 ? "" : Pick(std::array{"3600 1", "1 1", "1 1", "1 1"}));
     SetOption("appendonly", files >= 2 ? "yes" : "no");
     if (files >= 3) SetOption("appendfsync", "always");
-    if (layout_.replicas == 0 || prng_.OneIn(2)) return;
+    if (layout_.replicas == 0 || group_ == PatternGroup::kCache || prng_.OneIn(2)) return;
+    // The members of an in-sync set wait for no load.
+    if (group_ == PatternGroup::kCrashLoop && prng_.OneIn(2)) return;
     promised_ = true;
     SetOption("target-sync-replicas", prng_.OneIn(3) ? "-1" : "1");
     if (prng_.OneIn(4)) SetOption("min-sync-replicas", "1");
@@ -593,19 +607,22 @@ class ScenarioDrawer {
 
   // One pattern or two that overlap, and now and then a step of any kind in between.
   std::vector<ScriptStep> DrawPatterns() {
-    const PatternContext context{
-        .layout = layout_,
-        .has_witness = scenario_.drill.witness,
-        .node_timeout = Duration::Nanos(scenario_.cluster.node_timeout_ns.low),
-        .is_this_release = own_engine_};
+    PatternContext context{.group = group_,
+                           .layout = layout_,
+                           .has_witness = scenario_.drill.witness,
+                           .node_timeout = Duration::Nanos(scenario_.cluster.node_timeout_ns.low),
+                           .is_this_release = own_engine_};
     std::vector<ScriptStep> steps =
         DrawFaultPattern(context, Span(Duration::Millis(200), Duration::Millis(1500)), prng_);
-    if (prng_.OneIn(3)) {
+    // The survivors of a forced recovery have other roles than the patterns expect.
+    const bool adds_steps = group_ != PatternGroup::kForcedRecovery;
+    context.group = PatternGroup::kFailover;
+    if (adds_steps && prng_.OneIn(3)) {
       const Duration start = steps.back().at + Span(Duration::Millis(10), context.node_timeout * 4);
       std::ranges::copy(DrawFaultPattern(context, start, prng_), std::back_inserter(steps));
     }
     scenario_.duration_ns = (steps.back().at + context.node_timeout * 3).ns;
-    if (prng_.OneIn(3)) steps.push_back(DrawStep(DrawKind(), DrawTimeNear(steps)));
+    if (adds_steps && prng_.OneIn(3)) steps.push_back(DrawStep(DrawKind(), DrawTimeNear(steps)));
     return steps;
   }
 
@@ -628,6 +645,7 @@ class ScenarioDrawer {
   const bool has_services_ = own_engine_ || HasServices(release_);
   Scenario scenario_;
   Profile profile_ = Profile::kRich;
+  PatternGroup group_ = PatternGroup::kFailover;
   ClusterLayout layout_;
   size_t nodes_ = 1;
   bool promised_ = false;

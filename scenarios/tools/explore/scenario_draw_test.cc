@@ -78,8 +78,9 @@ TEST(DrawScenario, DrawsCompressionAtTheStartAndAtRunTime) {
 TEST(DrawScenario, DrawsNothingNewForEarlierReleases) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     const std::string old = ScenarioText(DrawScenario(seed, MixesReleases(seed) ? "" : "0.3.0"));
-    for (const char* word : {"endpoint-port", "cluster-secret", "cluster-single-shard", "rekey",
-                             "value-compression", "debug-compress-all"}) {
+    for (const char* word :
+         {"endpoint-port", "cluster-secret", "cluster-single-shard", "rekey", "value-compression",
+          "debug-compress-all", "crash-loop", "force-recovery"}) {
       EXPECT_EQ(old.find(word), std::string::npos) << old;
     }
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "scenarios/testbed/checkers/cluster/cache_shard.h"
 #include "scenarios/testbed/checkers/cluster/findable.h"
 
 namespace norn::scenarios {
@@ -329,10 +330,18 @@ bool Availability::HearsOtherShards(NodeNumber node) const {
 bool Availability::IsEligible(NodeNumber node) const {
   const NodeView& view = *seen_.view(node);
   const cluster::ClusterNode& self = view.self();
-  if (!self.history.has_data || !ReachesQuorum(node, Voters::kThatAdmitIt)) return false;
+  if (!ReachesQuorum(node, Voters::kThatAdmitIt)) return false;
+  // A controller adds replicas at any time, and a new one may not have heard the other members.
+  if (!self.history.has_data)
+    return !watch_.bounds().keeps_quorum && MustLeadEmpty(seen_, disruptions_, node);
   if (self.is_primary()) return true;
   const std::optional<NodeNumber> primary = seen_.LastNumberOf(self.primary);
-  if (self.told.no_failover || !primary || records_[*primary].led_at == Instant::Past())
+  if (!primary || records_[*primary].led_at == Instant::Past()) return false;
+  // A replica that declines may have counted its wait for a primary that only loads as the age of its data. That is no excuse.
+  const bool only_loads =
+      HappenedAt(disruptions_, *primary, cost::kLoadDeath, Instant{seen_.now_ns()});
+  if (only_loads ? seen_.host(node).Option("cluster-replica-no-failover") == "yes"
+                 : self.told.no_failover)
     return false;
   // Outside an in-sync set, a replica whose data is too old is not elected (cluster-replica-validity-factor).
   const Instant left = seen_[*primary].id == self.primary ? records_[*primary].led_at

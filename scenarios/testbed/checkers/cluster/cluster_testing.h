@@ -104,6 +104,7 @@ class PosedCluster : public testing::Test {
     for (const auto& host : hosts_) world_.Stop(host->node());
   }
 
+  ServerHost& Host(NodeNumber node) { return *hosts_[node]; }
   PosedView& View(NodeNumber node) { return *views_[node]; }
   // The observer sees the change at its next look.
   cluster::ClusterNode& Change(NodeNumber node) {

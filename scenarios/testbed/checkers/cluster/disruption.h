@@ -39,6 +39,7 @@ inline constexpr Costs kDeath = 1U << 20;      // what the node had run and not 
 inline constexpr Costs kCorrupt = 1U << 21;    // values may change in the node's files
 inline constexpr Costs kOldDataId = 1U << 22;  // the node vouches for files that were put back
 inline constexpr Costs kOldLife = 1U << 23;    // it gets back files from before its last restart
+inline constexpr Costs kLoadDeath = 1U << 24;  // it has died in a load, so no node need wait for it
 
 // The others can do without the node, and the true state shows that it is gone.
 inline constexpr Costs kAbsence = kOutage | kAway | kFault;

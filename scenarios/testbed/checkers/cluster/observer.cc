@@ -111,9 +111,10 @@ void Observer::Look() {
     ++changes_;
     commands_.SettleSlots();
     rivals_ = FindRivals(seen_, commands_.AssignedSlots());
-    ties_go_to_data_.See(rivals_);
+    ties_go_to_data_.See(returned_.ForTies(rivals_));
   }
-  one_writer_.Judge(rivals_);
+  returned_.Look();
+  if (!rivals_.empty()) one_writer_.Judge(returned_.ForOneWriter(rivals_));
   if (takeovers_) takeovers_->Look();
   if (writes_) writes_->CheckNewReads();
   const int64_t now_ns = seen_.now_ns();
@@ -186,7 +187,9 @@ void Observer::See(const Sighting& sighting) {
   vote_once_.See(sighting);
   for (const cluster::NodeId& id : commands_.NodesToMeet(sighting.node)) MayMeet(sighting.node, id);
   forgotten_stays_.See(sighting);
-  if (sighting.new_claim && commands_.AllowsTakeover(sighting.node))
+  // A forgotten node that is apart cannot know the epochs of the survivors.
+  if (sighting.new_claim &&
+      (commands_.AllowsTakeover(sighting.node) || returned_.IsApart(sighting.node)))
     one_claimant_.TookOverWithoutVotes(sighting.node);
   one_claimant_.See(sighting, commands_.AssignedSlots());
   if (takeovers_) takeovers_->See(sighting);

@@ -20,6 +20,7 @@
 #include "scenarios/testbed/checkers/cluster/operator_commands.h"
 #include "scenarios/testbed/checkers/cluster/outage_checker.h"
 #include "scenarios/testbed/checkers/cluster/promotions.h"
+#include "scenarios/testbed/checkers/cluster/returned_nodes.h"
 #include "scenarios/testbed/checkers/cluster/rivals.h"
 #include "scenarios/testbed/checkers/cluster/seen_cluster.h"
 #include "scenarios/testbed/checkers/cluster/takeover_tracker.h"
@@ -63,6 +64,8 @@ class Observer {
   void GiveUp(NodeNumber node) { seen_.GiveUp(node); }
   // Takes the commands of an operator, and their replies.
   OperatorCommands& commands() { return commands_; }
+  // Takes the lost nodes and the survivors of a forced recovery.
+  ReturnedNodes& returned_nodes() { return returned_; }
   // A takeover without votes was asked of it.
   void MayTakeOver(NodeNumber node);
   // A takeover that need not wait for the primary's last writes was asked of it.
@@ -124,6 +127,7 @@ class Observer {
   Reigns reigns_;
   LossBook losses_{seen_};
   OperatorCommands commands_{seen_};
+  ReturnedNodes returned_{seen_};
   CopyBook copies_;
   DataBook data_;
   Rivals rivals_;

@@ -23,6 +23,7 @@ std::optional<Sighting> SeenCluster::Refresh(NodeNumber node) {
   if (seen.view != view) {
     life.was_replica = false;
     seen.born_ns = now_ns();
+    seen.born_offset = hosts_[node]->data().offset;
     seen.cluster_name = hosts_[node]->Option("cluster-name");
   }
   if (life.file_version != view->file_version() && view->file_version() > view->saved_version()) {

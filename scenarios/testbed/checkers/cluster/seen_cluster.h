@@ -30,6 +30,7 @@ struct SeenNode {
   uint64_t config_epoch = 0;
   bool gone = false;                // it never comes back
   int64_t born_ns = INT64_MIN / 2;  // this life, as a member
+  int64_t born_offset = 0;          // of its data at that time
   int64_t died_ns = 0;              // the life before
 };
 

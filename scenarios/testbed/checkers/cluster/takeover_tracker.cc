@@ -6,6 +6,7 @@
 
 #include <utility>
 #include "engine/base/number.h"
+#include "scenarios/testbed/checkers/cluster/cache_shard.h"
 
 namespace norn::scenarios {
 namespace {
@@ -56,8 +57,10 @@ void TakeoverTracker::NoteSlots(NodeNumber node, const NodeView& view) {
 
 void TakeoverTracker::Open(NodeNumber node, bool restarted) {
   NodeRecord& record = records_[node];
-  Takeover takeover{
-      .node = node, .began = Now(), .was_empty = !restarted && record.is_empty_replica};
+  Takeover takeover{.node = node,
+                    .began = Now(),
+                    .in_cache = IsInCache(seen_, disruptions_, node),
+                    .was_empty = !restarted && record.is_empty_replica};
   NoteHeld(node);
   for (NodeNumber other = 0; other < records_.size(); ++other) {
     const bool member = other != node && records_[other].shard == seen_[node].shard;
@@ -115,6 +118,11 @@ void TakeoverTracker::Continue(NodeNumber node) {
     if (!seen_.HoldsLease(node)) return;
     if (!std::exchange(record.elected, true)) {
       takeover.counts = true;
+      for (const NodeNumber member : takeover.members) {
+        if (!takeover.is_restart() || !HasLeftoverSnapshot(seen_, disruptions_, member)) continue;
+        takeover.outranked.push_back(member);
+        std::erase(takeover.candidates, member);
+      }
       takeover.legacy_rules = !seen_.view(node)->electorate().norn_rules;
       std::erase_if(takeover.candidates,
                     [&](NodeNumber member) { return !IsCandidate(member, takeover); });

@@ -21,13 +21,19 @@ std::string SourceName(NodeNumber node) {
   return node == kUnknownNode ? "an endpoint" : fmt::format("node{}", node);
 }
 
-// Tells whether the new primary has waited its full time for a member that was away.
+// Tells whether the new primary has waited its full time for a member that was away, or need not have.
 bool WaitedInVain(const Disruptions& disruptions, const Takeover& takeover, NodeNumber member) {
+  // A restarted primary waits after its takeover has begun, and an empty replica before.
+  const Instant waits_from =
+      takeover.was_empty && takeover.in_cache ? takeover.began - kSilentMemberWait : takeover.began;
   return std::ranges::any_of(disruptions, [&](const Disruption& away) {
     if (away.node != member || !away.Has(cost::kAway)) return false;
+    const bool may_lead_empty = !takeover.was_empty || takeover.in_cache;
+    if (may_lead_empty && away.Overlaps(cost::kLoadDeath, takeover.began, takeover.ended))
+      return true;
     const Instant until = std::min(away.ended, takeover.ended);
     return until != Instant::Never() &&
-           until >= std::max(away.began, takeover.began) + kSilentMemberWait;
+           until >= std::max(away.began, waits_from) + kSilentMemberWait;
   });
 }
 
@@ -261,7 +267,8 @@ Instant WriteChecker::DueAtReplica(const Takeover& takeover, WriteId id) const {
 
 bool WriteChecker::AnotherKeeps(const Takeover& takeover, WriteId id) const {
   return std::ranges::any_of(takeover.members, [&](NodeNumber member) {
-    return Keeps(member, id) && !WaitedInVain(disruptions_, takeover, member);
+    return Keeps(member, id) && std::ranges::count(takeover.outranked, member) == 0 &&
+           !WaitedInVain(disruptions_, takeover, member);
   });
 }
 

@@ -115,6 +115,33 @@ TEST(WriteChecker, ARestoredDataIdLosesOnlyWhatNoMemberCanShow) {
   EXPECT_EQ(verdict(kKilledWithoutLog, 9), "lost");
 }
 
+TEST(WriteChecker, AnEmptyPrimaryNeedNotWaitForAMemberThatDiesInItsLoad) {
+  const auto verdict = [](Costs at_replica) {
+    return OneWrite().Held(1).Did(1, at_replica, 12, 60).Did(0, kWiped).Leads(0).Verdict();
+  };
+  EXPECT_EQ(verdict(kKilledWithLog), "lost");
+  EXPECT_EQ(verdict(kKilledWithLog | cost::kLoadDeath), "no-copy");
+}
+
+TEST(WriteChecker, OnlyInACacheMayAnEmptyReplicaLeadAfterTheLongWait) {
+  const auto verdict = [](bool in_cache, int64_t second) {
+    OneWrite one;
+    one.Did(0, cost::kAbsence, 12, 60)
+        .checker()
+        .Add({.node = 1,
+              .began = AtSecond(second),
+              .ended = AtSecond(second),
+              .former_primaries = {0},
+              .members = {0, 2},
+              .in_cache = in_cache,
+              .was_empty = true});
+    return one.Verdict();
+  };
+  EXPECT_EQ(verdict(true, 22), "no-copy");
+  EXPECT_EQ(verdict(true, 21), "lost");
+  EXPECT_EQ(verdict(false, 22), "lost");
+}
+
 TEST(WriteChecker, OnlyValkeysVotersLetARestartLoseAReplicatedWrite) {
   for (const bool legacy_rules : {false, true}) {
     OneWrite one;

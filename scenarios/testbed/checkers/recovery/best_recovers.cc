@@ -1,13 +1,16 @@
 // `best_recovers`: no recovering node leads while an eligible member that answers is ahead, unless it was forced or has yielded in
-// vain. A member is ahead if it holds all acknowledged writes of the winner, and more.
+// vain. A member is ahead if it holds all acknowledged writes of the winner, and more. An empty node yields without limit. A
+// replica with a leftover snapshot (cache_shard.h) is not ahead of its restarted primary, and does not replace one that answers.
 
 #include <fmt/format.h>
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 #include "scenarios/testbed/checkers/checker.h"
+#include "scenarios/testbed/checkers/cluster/cache_shard.h"
 #include "scenarios/testbed/checkers/recovery/recovery_tracker.h"
 
 namespace norn::scenarios {
@@ -30,19 +33,45 @@ class BestRecoversChecker final : public Checker {
             ComesFirst(member, win.node))
           Compare(member, win.node);
       }
+      if (win.recovering && !win.forced) CheckLeftover(win.node);
     }
-    data_terms_.resize(seen.size());
-    for (NodeNumber node = 0; node < seen.size(); ++node) {
-      const NodeView* const view = seen.view(node);
-      if (view == nullptr) {
-        data_terms_[node] = 0;
-      } else if (view->needs_term() || !view->self().is_primary()) {
-        data_terms_[node] = view->self().history.reign;
-      }
-    }
+    for (NodeNumber node = 0; node < seen.size(); ++node) NoteCandidate(node);
   }
 
  private:
+  // What a node had before it won.
+  struct Candidate {
+    uint64_t term = 0;  // of its data
+    bool is_empty = false;
+    bool is_restarted_primary = false;
+    std::optional<NodeNumber> outranked_by = {};  // its restarted primary
+  };
+
+  void NoteCandidate(NodeNumber node) {
+    const SeenCluster& seen = context_.observer.seen();
+    const NodeView* const view = seen.view(node);
+    Candidate& candidate = candidates_[node];
+    if (view == nullptr) candidate = {};
+    if (view == nullptr || (view->self().is_primary() && !view->needs_term())) return;
+    const cluster::ClusterNode& self = view->self();
+    candidate = {.term = self.history.reign,
+                 .is_empty = !self.history.has_data,
+                 .is_restarted_primary = self.is_primary() && tracker_.IsRecovering(node)};
+    if (!HasLeftoverSnapshot(seen, context_.observer.disruptions(), node)) return;
+    const std::optional<NodeNumber> primary = seen.NumberOf(self.primary);
+    if (primary && candidates_[*primary].is_restarted_primary && Answers(*primary, node))
+      candidate.outranked_by = primary;
+  }
+
+  void CheckLeftover(NodeNumber winner) const {
+    const std::optional<NodeNumber> primary = candidates_[winner].outranked_by;
+    if (!primary) return;
+    context_.Examine(CheckId::kBestRecovers,
+                     fmt::format("node{} keeps no files, and replaces its restarted primary node{} "
+                                 "with a leftover snapshot",
+                                 winner, *primary));
+  }
+
   // After CLUSTER FORGET or a change of address, a node cannot ask a member until it has heard where that is.
   void NoteAddresses() {
     const SeenCluster& seen = context_.observer.seen();
@@ -58,7 +87,8 @@ class BestRecoversChecker final : public Checker {
     }
   }
 
-  bool ComesFirst(NodeNumber member, NodeNumber winner) const {
+  // Tells whether `winner` has been able to hear `member` for long enough.
+  bool Answers(NodeNumber member, NodeNumber winner) const {
     const SeenCluster& seen = context_.observer.seen();
     const Instant now = context_.world.now();
     if (!seen.Reaches(member, winner, kAnswersWithin / 10) ||
@@ -67,14 +97,23 @@ class BestRecoversChecker final : public Checker {
     if (HappenedAt(context_.observer.disruptions(), member, cost::kOutage, now - kAnswersWithin))
       return false;
     const auto unknown = unknown_at_.find({winner, member});
-    if (unknown != unknown_at_.end() && unknown->second > now - kAnswersWithin) return false;
-    // What only an earlier term has was lost at the failover that ended it, which loss_model judges. position_true checks the terms.
-    if (winner < data_terms_.size() &&
-        seen.view(member)->self().history.reign < data_terms_[winner])
+    return unknown == unknown_at_.end() || unknown->second <= now - kAnswersWithin;
+  }
+
+  bool ComesFirst(NodeNumber member, NodeNumber winner) const {
+    const SeenCluster& seen = context_.observer.seen();
+    const Instant now = context_.world.now();
+    const Candidate& candidate = candidates_[winner];
+    if (!Answers(member, winner)) return false;
+    if (candidate.is_restarted_primary &&
+        HasLeftoverSnapshot(seen, context_.observer.disruptions(), member))
       return false;
+    // What only an earlier term has was lost at the failover that ended it, which loss_model judges. position_true checks the terms.
+    if (seen.view(member)->self().history.reign < candidate.term) return false;
     const cluster::SyncSet* const set = seen.view(member)->SyncSetOf(seen[member].shard);
     if (set != nullptr && !set->Has({seen[member].id, seen.host(member).data().id})) return false;
-    return Instant{std::max(seen[member].born_ns, seen[winner].born_ns)} > now - kYieldMax;
+    return candidate.is_empty ||
+           Instant{std::max(seen[member].born_ns, seen[winner].born_ns)} > now - kYieldMax;
   }
 
   void Compare(NodeNumber member, NodeNumber winner) const {
@@ -102,8 +141,8 @@ class BestRecoversChecker final : public Checker {
 
   RecoveryTracker tracker_{context_.observer};
   std::map<std::pair<NodeNumber, NodeNumber>, Instant>
-      unknown_at_;                    // by node and member: the last time
-  std::vector<uint64_t> data_terms_;  // by node: the term of its data before it won
+      unknown_at_;  // by node and member: the last time
+  std::vector<Candidate> candidates_ = std::vector<Candidate>(context_.observer.seen().size());
 };
 
 }  // namespace

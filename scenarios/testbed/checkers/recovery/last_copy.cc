@@ -1,16 +1,19 @@
 // `last_copy_kept`: no unclean election erases the last durable copy of an acknowledged write. A node that has such writes when a
-// full sync begins has set files aside by the time when the writes are gone.
+// full sync begins has set files aside by the time when the writes are gone. A lost node that returns after a forced recovery and
+// syncs from a survivor must do so for all its writes, if it keeps files, and whatever the other lost nodes have on their disks.
 
 #include <fmt/format.h>
 #include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 #include "scenarios/testbed/checkers/checker.h"
+#include "scenarios/testbed/checkers/cluster/cache_shard.h"
 #include "scenarios/testbed/checkers/recovery/recovery_tracker.h"
 
 namespace norn::scenarios {
@@ -27,6 +30,7 @@ class LastCopyChecker final : public Checker {
     for (NodeNumber node = 0; node < seen.size(); ++node) {
       if (!seen.Runs(node)) continue;
       Copy& copy = CopyOf(node);
+      if (IsOverruled(node) && seen.ReplicatedPrimaryOf(node)) rejoined_.insert(node);
       if (copy.only_here.empty() || !seen.ReplicatedPrimaryOf(node)) continue;
       const bool kept = FilesAside(node) > copy.files_aside ||
                         std::ranges::includes(context_.observer.HeldWrites(node), copy.only_here);
@@ -50,15 +54,18 @@ class LastCopyChecker final : public Checker {
     // A node can sync before it serves, and the first poll would then take that data for loaded.
     Copy& copy = CopyOf(node);
     const RecoveryTracker::Win* const win = tracker_.LastWinOfShard(node);
-    if (win == nullptr || !win->unclean) return;
+    const bool overruled = IsOverruled(node);
+    if (win == nullptr || !(win->unclean || overruled)) return;
+    const bool keeps_all = context_.has_log || (overruled && KeepsFiles(seen.host(node)));
     copy.only_here = context_.observer.HeldWrites(node);
     std::erase_if(copy.only_here, [&](WriteId id) {
-      return !MustKeep(copy, id) || MayBeAtAbsentTarget(win->node, id);
+      const bool is_durable = keeps_all || std::ranges::binary_search(copy.loaded, id);
+      return !is_durable || MayBeDeleted(id) || MayBeAtAbsentTarget(win->node, id);
     });
     for (NodeNumber other = 0; other < seen.size(); ++other) {
       if (other == node) continue;
       // The files of a member that is down may have them too.
-      if (seen.view(other) == nullptr && seen[other].shard == seen[node].shard)
+      if (!overruled && seen.view(other) == nullptr && seen[other].shard == seen[node].shard)
         copy.only_here.clear();
       const std::vector<WriteId> held = context_.observer.HeldWrites(other);
       std::erase_if(copy.only_here,
@@ -82,13 +89,22 @@ class LastCopyChecker final : public Checker {
     return copy;
   }
 
-  bool MustKeep(const Copy& copy, WriteId id) const {
+  // Tells whether the node was lost in a forced recovery, and follows a survivor for the first time since.
+  bool IsOverruled(NodeNumber node) const {
+    const SeenCluster& seen = context_.observer.seen();
+    const ReturnedNodes& returned = context_.observer.returned_nodes();
+    if (!returned.WasLost(node) || seen.view(node) == nullptr || rejoined_.contains(node))
+      return false;
+    const std::optional<NodeNumber> primary = seen.NumberOf(seen.view(node)->self().primary);
+    return primary && returned.IsSurvivor(*primary);
+  }
+
+  bool MayBeDeleted(WriteId id) const {
     const ClusterHistory& history = context_.observer.writes().history();
     const ListWrite& write = history.Write(id);
-    return (context_.has_log || std::ranges::binary_search(copy.loaded, id)) &&
-           !context_.observer.allowances().ForSlot(cost::kKeys | cost::kRuin | cost::kFiles,
-                                                   history.keys[write.key].slot,
-                                                   Instant{write.invoke_ns});
+    return context_.observer.allowances().ForSlot(cost::kKeys | cost::kRuin | cost::kFiles,
+                                                  history.keys[write.key].slot,
+                                                  Instant{write.invoke_ns});
   }
 
   // The files of an open slot's target cannot be looked at while it is down.
@@ -114,6 +130,7 @@ class LastCopyChecker final : public Checker {
 
   RecoveryTracker tracker_{context_.observer};
   std::map<NodeNumber, Copy> copies_;
+  std::set<NodeNumber> rejoined_;  // lost nodes that have had a survivor's data since
 };
 
 }  // namespace

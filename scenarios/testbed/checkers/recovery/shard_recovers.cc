@@ -1,7 +1,8 @@
 // `shard_recovers`: with a quorum and an eligible member whose disk works, each shard serves within a bound.
 //
 // bounded_outage excuses a hung disk, and a shard whose members have all lost their data ids. This check decides from its own history
-// which members are current: those that were in step with the last primary, and whose process or log has kept all since.
+// which members are current: those that were in step with the last primary, and whose process or log has kept all since. Where no member
+// has data, an empty one may have to lead (cache_shard.h), and the bound grows by the long wait.
 
 #include <fmt/format.h>
 #include <algorithm>
@@ -9,6 +10,7 @@
 #include <memory>
 #include <set>
 #include "scenarios/testbed/checkers/checker.h"
+#include "scenarios/testbed/checkers/cluster/cache_shard.h"
 #include "scenarios/testbed/checkers/cluster/findable.h"
 #include "scenarios/testbed/checkers/recovery/recovery_tracker.h"
 
@@ -28,8 +30,13 @@ class ShardRecoversChecker final : public Checker {
     const ClusterHistory& history = context_.observer.writes().history();
     for (NodeNumber node = 0; node < seen_.size(); ++node) NoteCurrent(node);
     if (!AllShardsAreAble()) able_since_ = now;
+    for (NodeNumber node = 0; node < seen_.size(); ++node) {
+      if (LeadsEmpty(node)) empty_at_ = now;
+    }
     // An operator steps in before bounded_outage's longest wait is over.
-    const Duration bound = context_.observer.outages().bounds().recovery + Duration::Seconds(6);
+    const ServiceBounds& bounds = context_.observer.outages().bounds();
+    const Duration bound = bounds.recovery + Duration::Seconds(6) +
+                           Duration{empty_at_ > able_since_ ? bounds.old_data_ns : 0};
     if (now - able_since_ < bound) return;
     std::map<KeyNumber, bool> served;
     for (const ListWrite& write : history.writes) {
@@ -41,7 +48,7 @@ class ShardRecoversChecker final : public Checker {
                        is_served
                            ? ""
                            : fmt::format("slot {} has taken no write for {} s, although each shard "
-                                         "has a quorum and a current member whose disk works",
+                                         "has a quorum and an eligible member whose disk works",
                                          history.keys[key].slot.value, bound.seconds()));
     }
     able_since_ = now;
@@ -100,15 +107,24 @@ class ShardRecoversChecker final : public Checker {
     return IsHealthy(one) && IsHealthy(other) && seen_.Passes(one, other, Duration::Millis(100));
   }
 
-  bool CanLead(NodeNumber node) const {
+  bool LeadsEmpty(NodeNumber node) const {
+    return !context_.scenario.fleet.enabled() &&
+           MustLeadEmpty(seen_, context_.observer.disruptions(), node);
+  }
+
+  bool IsCurrent(NodeNumber node) const {
     const auto current = current_.find(node);
-    if (current == current_.end() || !IsHealthy(node)) return false;
+    if (current == current_.end()) return false;
     const RecoveryTracker::Win* const win = tracker_.LastWinOfShard(node);
     if (win == nullptr || HappenedAt(context_.observer.disruptions(), node,
                                      cost::kCopy | cost::kOlderCopy, current->second))
       return false;
     // A restarted replica awaits the last primary.
-    if (tracker_.IsRecovering(node) && !seen_.Runs(win->node)) return false;
+    return !tracker_.IsRecovering(node) || seen_.Runs(win->node);
+  }
+
+  bool CanLead(NodeNumber node) const {
+    if (!IsHealthy(node) || !(IsCurrent(node) || LeadsEmpty(node))) return false;
     std::set<cluster::NodeId> reached;
     int64_t members = 0;
     for (NodeNumber other = 0; other < seen_.size(); ++other) {
@@ -147,6 +163,7 @@ class ShardRecoversChecker final : public Checker {
   RecoveryTracker tracker_{context_.observer};
   std::map<NodeNumber, Instant> current_;  // when each was last in step
   Instant able_since_{0};
+  Instant empty_at_{0};  // the last time at which an empty node had to lead
   Instant due_at_{0};
 };
 

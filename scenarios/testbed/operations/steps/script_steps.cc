@@ -9,7 +9,9 @@
 #include "engine/base/cover.h"
 #include "engine/base/words.h"
 #include "scenarios/testbed/checkers/error_judge.h"
+#include "scenarios/testbed/operations/steps/crash_loop.h"
 #include "scenarios/testbed/operations/steps/fleet.h"
+#include "scenarios/testbed/operations/steps/forced_recovery.h"
 #include "scenarios/testbed/operations/steps/membership_steps.h"
 #include "scenarios/testbed/operations/steps/orders.h"
 #include "scenarios/testbed/operations/steps/protocol_steps.h"
@@ -57,6 +59,19 @@ bool IsLastEndpoint(const Stage& stage, size_t node) {
 }  // namespace
 
 bool ScriptSteps::Perform(ScriptStep step, const std::optional<faults::PlannedFault>& planned) {
+  const size_t finite = step.lasts == kForever ? 0 : 1;
+  finite_steps_ += finite;
+  const bool had_effect = AimAndPerform(std::move(step), planned);
+  finite_steps_ -= finite;
+  return had_effect;
+}
+
+void ScriptSteps::CheckAtEnd() const {
+  if (check_recovery_) check_recovery_();
+}
+
+bool ScriptSteps::AimAndPerform(ScriptStep step,
+                                const std::optional<faults::PlannedFault>& planned) {
   if (IsOfFleet(step.act)) return stage_.fleet->Perform(step);
   step.node %= site_.nodes();
   const bool may_be_absent = step.act == Act::kSplit || step.act == Act::kJoin;
@@ -86,7 +101,13 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
     case Act::kPower:
     case Act::kTerm:
     case Act::kShutdown:
+    case Act::kCrashLoop:
       return Stop(step);
+    case Act::kForceRecovery: {
+      const std::function<void()> check = ForceRecovery(stage_, step.lasts);
+      if (check) check_recovery_ = check;
+      return check != nullptr;
+    }
     case Act::kWipe:
       return Replace(step, {});
     case Act::kHangDisk:
@@ -202,7 +223,7 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
   }
   // A shard whose members have all lost their data ids waits for an operator. A node stores its id only with target-sync-replicas,
   // which a restart ends if only a step has set it.
-  const bool cached = step.act == Act::kKill && has_log &&
+  const bool cached = (step.act == Act::kKill || step.act == Act::kCrashLoop) && has_log &&
                       site_.host(step.node).VouchesForWritten() &&
                       !stage_.allowances.ForNode(cost::kFiles, step.node, site_.Now());
   const bool keeps_id = (cached || (!loses && (in_order || synced))) && stage_.promised;
@@ -280,8 +301,7 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
   terminating_.erase(step.node);
   if (ended) {
     disruption.costs |= CostOfStop(step);
-    if (step.lasts != kForever) site_.Sleep(step.lasts);
-    if (step.lasts == kForever && StaysDown(disruption)) return true;
+    if (!AwaitRestart(step, disruption)) return true;
     if (while_down) while_down();
     if (site_.is_present(step.node)) {
       site_.Outside([&host] { host.Start(); });
@@ -297,8 +317,29 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
   return ended;
 }
 
+// Waits until the stopped node is to start again. False: it stays down.
+bool ScriptSteps::AwaitRestart(const ScriptStep& step, Disruption& disruption) {
+  const bool loops = step.act == Act::kCrashLoop;
+  bool stays_down = false;
+  const auto wait = [&] {
+    if (step.lasts != kForever) return site_.Sleep(step.lasts);
+    if (loops) AwaitOtherSteps();
+    stays_down = ServesWithout(step.node);
+  };
+  loops ? DieInEachLoad(stage_, step, disruption, wait) : wait();
+  if (stays_down) KeepDown(disruption);
+  return !stays_down;
+}
+
+void ScriptSteps::AwaitOtherSteps() {
+  while (!stage_.calm || finite_steps_ > 0 ||
+         stage_.steps_due.lower_bound(site_.Now()) != stage_.steps_due.end()) {
+    site_.Sleep(kServiceLook);
+  }
+}
+
 // Waits until all tags take writes without the node. False: the cluster cannot do without it, so an operator starts it again.
-bool ScriptSteps::StaysDown(Disruption& disruption) {
+bool ScriptSteps::ServesWithout(size_t node) {
   // By then the others have noticed the failure.
   const Instant noticed = site_.Now() + site_.settings().node_timeout * 2;
   const auto is_served = [&] {
@@ -310,20 +351,21 @@ bool ScriptSteps::StaysDown(Disruption& disruption) {
   }
   // A provider destroys the disk, and no later step can bring it back.
   const bool fleet_needs_it = stage_.fleet != nullptr && stage_.stopped.size() > 1;
-  if (!is_served() || fleet_needs_it || IsLastEndpoint(stage_, disruption.node)) {
-    stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", disruption.node));
-    return false;
-  }
+  if (!is_served() || fleet_needs_it || IsLastEndpoint(stage_, node))
+    return stage_.Idle(fmt::format("node{} starts again, because the cluster needs it", node));
+  return true;
+}
+
+void ScriptSteps::KeepDown(Disruption& disruption) {
   disruption.costs |= cost::kCopy;
   if (stage_.fleet == nullptr) {
     site_.SetPresent(disruption.node, false);
     endless_.push_back(&disruption);
-    return true;
+    return;
   }
   stage_.fleet->ReplaceMachine(disruption.node);
   stage_.stopped.erase(disruption.node);
   disruption.ended = site_.Now();
-  return true;
 }
 
 void ScriptSteps::RestartNeededNodes() {

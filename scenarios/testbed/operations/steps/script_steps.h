@@ -39,6 +39,8 @@ class ScriptSteps {
   bool UndoOptions();
   // Starts the nodes that were stopped `forever`, if the cluster cannot recover without them.
   void RestartNeededNodes();
+  // Checks what the steps have promised for the time when the cluster has healed.
+  void CheckAtEnd() const;
   faults::Wires& wires() { return wires_; }
   // Of a step that ends the node's process, if it began now.
   Costs CostOfStop(const ScriptStep& step) const;
@@ -46,12 +48,16 @@ class ScriptSteps {
  private:
   using NodeOption = std::pair<size_t, std::string>;
 
+  bool AimAndPerform(ScriptStep step, const std::optional<faults::PlannedFault>& planned);
   std::optional<size_t> AwaitMoments(const ScriptStep& step);
   bool Dispatch(const ScriptStep& step);
   Disruption* InterruptStop(const ScriptStep& step);
   bool Stop(const ScriptStep& step, const std::function<void()>& while_down = nullptr,
             Costs more = cost::kNothing);
-  bool StaysDown(Disruption& disruption);
+  bool AwaitRestart(const ScriptStep& step, Disruption& disruption);
+  void AwaitOtherSteps();
+  bool ServesWithout(size_t node);
+  void KeepDown(Disruption& disruption);
   bool Replace(const ScriptStep& step, const DataFiles& files);
   bool Restore(ScriptStep step);
   bool HangDisk(const ScriptStep& step);
@@ -77,6 +83,8 @@ class ScriptSteps {
   std::deque<InjectedFault> injected_;
   std::map<size_t, Disruption*> terminating_;  // by node: it has got SIGTERM, and has not ended
   std::vector<Disruption*> endless_;           // of the nodes that stay down
+  size_t finite_steps_ = 0;                    // steps in progress that do not last forever
+  std::function<void()> check_recovery_;       // of the step `force-recovery`
 };
 
 }  // namespace norn::scenarios::workloads
