@@ -59,6 +59,8 @@ bool ReturnedNodes::HasOwnMajority(NodeNumber node) const {
   for (const auto& [other, state] : forgotten_) {
     if (state.apart) apart.insert(seen_[other].id);
   }
+  // The first news may be the survivors' voter table, in which the lost nodes have no votes. An earlier lease then still runs.
+  if (view->VotesOf(view->self()) == 0) return apart.size() == lost_.size();
   return view->VotesOf(apart) >= view->electorate().quorum();
 }
 

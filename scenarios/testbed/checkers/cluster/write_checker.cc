@@ -329,6 +329,13 @@ std::string_view WriteChecker::WhyLost(WriteId id) const {
     const auto unseen = [&](const Takeover& takeover) { return WasRolledBackUnseen(takeover, id); };
     return std::ranges::any_of(takeovers_, unseen) ? "restored-id" : "";
   }
+  // The order of a forced recovery lasts while lost nodes are apart, and overrules what they acknowledge (forced_recovery.h).
+  const auto is_forced_recovery = [&](const Disruption& order) {
+    return order.costs == (cost::kOverrules | cost::kWarned) && order.node != write.node &&
+           order.Overlaps(cost::kOverrules, sent, sent) &&
+           members_.Was(static_cast<NodeNumber>(order.node), SlotOf(id), sent);
+  };
+  if (std::ranges::any_of(disruptions_, is_forced_recovery)) return "forced";
   // A read does not wait for the log.
   if (write.outcome != Outcome::kAcked &&
       HappenedAt(disruptions_, StateOf(id).shown_by, cost::kDeath, sent,

@@ -142,6 +142,16 @@ TEST(WriteChecker, OnlyInACacheMayAnEmptyReplicaLeadAfterTheLongWait) {
   EXPECT_EQ(verdict(false, 22), "lost");
 }
 
+TEST(WriteChecker, AForcedRecoveryOverrulesOnlyWhatOtherNodesAcknowledgeWhileItLasts) {
+  const auto verdict = [](size_t forced, int64_t seconds) {
+    return OneWrite().Did(forced, cost::kOverrules | cost::kWarned, 5, seconds).Verdict();
+  };
+  EXPECT_EQ(verdict(1, 6), "forced");
+  EXPECT_EQ(verdict(1, 4), "lost");
+  EXPECT_EQ(verdict(0, 6), "lost");
+  EXPECT_EQ(verdict(3, 6), "lost");
+}
+
 TEST(WriteChecker, OnlyValkeysVotersLetARestartLoseAReplicatedWrite) {
   for (const bool legacy_rules : {false, true}) {
     OneWrite one;
