@@ -386,7 +386,8 @@ std::vector<cluster::SyncAck> ShardModel::AcksAt(size_t node) const {
 }
 
 cluster::DataFacts ShardModel::DataOf(size_t node) {
-  if (!hosts_.IsLoaded(node)) return {.loading = true, .keeps_files = true};
+  if (!hosts_.IsLoaded(node))
+    return {.loading = true, .keeps_files = true, .files_are_leftover = !config_.keeps_files()};
   RecordTerm(node);
   ModelProcess& self = process(node);
   self.reported = self.data;
@@ -403,7 +404,8 @@ cluster::DataFacts ShardModel::DataOf(size_t node) {
                            .keeps_log = config_.keeps_log(),
                            .disk_stalled_for = now() - self.log_hangs_since.value_or(now()),
                            .replica_gaps = self.replica_gaps,
-                           .resume_target = self.resume_target};
+                           .resume_target = self.resume_target,
+                           .files_are_leftover = !config_.keeps_files()};
   if (self.primary || !self.current_at)
     facts.data_age = self.current_at ? now() - *self.current_at : cluster::kUnknownDataAge;
   if (config_.sync) {
