@@ -102,8 +102,9 @@ TEST_F(StatusOfReports, AForgottenNodeShowsTheSurvivorsViewAndHowToRejoin) {
   const ClusterStatus status = Of(reports);
   EXPECT_EQ(status.nodes.size(), 1U);
   EXPECT_EQ(status.problems.at(0).code, "forgotten");
-  EXPECT_THAT(status.problems.at(0).commands,
-              ::testing::ElementsAre("redis-cli -h 10.0.0.0 -p 6379 CLUSTER MEET 10.0.0.1 6379 16379"));
+  EXPECT_THAT(
+      status.problems.at(0).commands,
+      ::testing::ElementsAre("redis-cli -h 10.0.0.0 -p 6379 CLUSTER MEET 10.0.0.1 6379 16379"));
 }
 
 TEST_F(StatusOfReports, AWipedPrimaryNeedsItsOldDirectory) {

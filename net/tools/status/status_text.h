@@ -44,7 +44,7 @@ std::string ClockText(int64_t unix_ms);
 
 // About one screen, without control characters but the ends of lines.
 std::string StatusText(const ClusterStatus& status);
-// server/manual/status.md has the schema (status_json.cc).
+// server/manual/tools.md has the schema (status_json.cc).
 std::string StatusJson(const ClusterStatus& status);
 
 }  // namespace norn::net::status

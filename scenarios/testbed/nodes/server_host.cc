@@ -126,7 +126,7 @@ bool ServerHost::EndedUntold() const {
 
 bool ServerHost::VouchesForWritten() {
   constexpr std::string_view kPath = "nodes.conf.data-id";
-  // An earlier release takes a new id when it finds this line (upgrade.md).
+  // An earlier release takes a new id when it finds this line (formats.md).
   const std::string next_release = Option(kReleaseOption);
   if (!next_release.empty() && next_release != kThisRelease) return false;
   return !MayRefuse() && disk().Exists(kPath) && disk().Contents(kPath).starts_with("written");

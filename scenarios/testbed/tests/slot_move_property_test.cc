@@ -7,7 +7,7 @@
 //       of a move when the target begins to serve the slot.
 //   V4  A counter never goes back, and a deleted key never returns.
 //   V5  After healing, all nodes name one owner, none has a mark or a migration, and only the owner's shard has the keys. The operator
-//       does no more for that than server/manual/cluster.md says.
+//       does no more for that than net/migration/slot_moves.md says.
 
 #include <gtest/gtest.h>
 

@@ -42,7 +42,7 @@ enum class Reason : uint8_t {
 
 struct ReasonRow {
   Reason reason;
-  std::string_view name;     // as in failover.md
+  std::string_view name;     // as in explain-reference.md
   std::string_view meaning;  // a sentence
   std::string_view
       remedy;  // another: what to look at. Commands that change something are in advice.h, with their condition

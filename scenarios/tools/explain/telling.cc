@@ -267,7 +267,7 @@ std::string TakeSummary(const Episodes& episodes, std::vector<std::vector<Piece>
   return text + (more.empty() ? "" : more + ".\n");
 }
 
-// ---- JSON: failover.md describes the fields; they are only ever added to ----
+// ---- JSON: tools.md describes the fields; they are only ever added to ----
 
 // By Episode::State, Failover::Outcome, and Claim from kNoData on.
 constexpr std::array kJsonStates = {"down", "data_lost", "not_known", "at_risk", "served", "past"};

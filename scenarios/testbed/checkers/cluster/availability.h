@@ -1,7 +1,7 @@
 #pragma once
 // Which slots are served, and whether the cluster could serve the others: what bounded_outage excuses. OutageChecker measures the times.
 //
-// With synchronous replication an outage has two more excuses, both from server/manual/durability.md: no member of the in-sync set
+// With synchronous replication an outage has two more excuses, both from net/replication/synchronous.md: no member of the in-sync set
 // can be elected, or the primary reaches fewer replicas than min-sync-replicas.
 
 #include <cstdint>

@@ -369,7 +369,7 @@ std::string_view WriteChecker::WhyLostAt(const Takeover& takeover, WriteId id) c
   if (!PrimaryFailed(takeover, id, forced)) return "";
   if (takeover.is_restart() && settings_.restarts_keep) return "";
   // The source of an open slot never had what the target acknowledged. But its own copy counts once the target has restarted or failed
-  // over (cluster.md).
+  // over (net/migration/slot_moves.md).
   const bool target_changed = std::ranges::any_of(takeovers_, [&](const Takeover& other) {
     return other.ended >= SentAt(id) && other.began <= takeover.ended &&
            std::ranges::count(other.former_primaries, write.node) > 0;

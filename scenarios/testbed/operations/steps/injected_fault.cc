@@ -357,7 +357,7 @@ void InjectedFault::Recover(size_t node) {
     });
   }
   if (row_.scope != FaultScope::kDisk) return;
-  // start.md: after a failed snapshot a node refuses writes until one succeeds.
+  // operations.md: after a failed snapshot a node refuses writes until one succeeds.
   Caller caller(site_, kOrderTimeout);
   if (caller.Info(node, "persistence", "rdb_last_bgsave_status") == "err") {
     caller.Ask(node, "BGSAVE SCHEDULE");

@@ -159,7 +159,7 @@ class KeyspaceClient {
     return stage_.HappenedAt(node, cost::kNoWait | cost::kOverrules, Instant{0});
   }
 
-  // A forced failover can lose the SETSLOT like any other write. The node then cannot delete a key that has moved (cluster.md).
+  // A forced failover can lose the SETSLOT like any other write. The node then cannot delete a key that has moved (net/migration/slot_moves.md).
   bool WasForcedWithoutOpenSlot(size_t node, SlotId slot) const {
     const NodeView* const view = site_.host(node).view();
     if (view == nullptr || view->migrating().contains(slot) || view->importing().contains(slot) ||

@@ -12,7 +12,7 @@ namespace {
 
 constexpr Duration kStatusPause = Duration::Millis(250);
 constexpr Duration kStatusTimeout = Duration::Millis(400);
-// durability.md: writes that cannot commit are refused within a second, and the state says so.
+// net/replication/synchronous.md: writes that cannot commit are refused within a second, and the state says so.
 constexpr Duration kContradictionMax = Duration::Seconds(2);
 
 class StatusWatch {

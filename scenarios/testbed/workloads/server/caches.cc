@@ -171,7 +171,7 @@ class CachesDrill {
 
 constexpr Duration kCacheTimeout = Duration::Seconds(2);
 constexpr Duration kCachePingPause = Duration::Millis(100);
-// endpoint.md: across a partition or a failover, a cache is dropped within 4 s.
+// endpoint-commands.md: across a partition or a failover, a cache is dropped within 4 s.
 constexpr Duration kCacheDroppedWithin = Duration::Seconds(5);
 constexpr int64_t kCacheHoldMsMax = 500;
 

@@ -274,7 +274,7 @@ class SubscriptionChecker {
     return true;
   }
 
-  // secret.md: a change of the secret closes the bus links, on which the messages of PUBLISH travel.
+  // net/peer/secret.md: a change of the secret closes the bus links, on which the messages of PUBLISH travel.
   bool MayMeetClosedLink(const Topic& topic) {
     const bool has_secret = !site_.Option("cluster-secret", "").empty() && stage_.fleet == nullptr;
     if (has_secret && stage_.secret.empty()) rekeyed_at_ = site_.Now();
