@@ -9,6 +9,7 @@ import time
 import unittest
 
 from cluster import me, nodes_of
+from guide import GuideCase
 from harness import wait_for
 from statuses import StatusCase, codes
 from wire import WireError
@@ -105,6 +106,11 @@ class ForgottenNodes(ReturningCase):
                 old, new = self.lose_a_shard({"cluster-allow-replica-migration": migration})
                 self.assertEqual(self.value_aside(old, "b"), str(old.port).encode())
                 self.assertEqual((takes_writes(old, "b"), takes_writes(new, "b")), (False, True))
+
+
+class Guide(GuideCase):
+    def test_recovery(self):
+        self.play("recovery.md")
 
 
 class Caches(ReturningCase):

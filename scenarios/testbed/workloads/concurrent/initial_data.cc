@@ -18,7 +18,7 @@ namespace {
 constexpr size_t kInitialKeysOfTag = 8;
 constexpr std::string_view kInitialLibrary =
     "#!lua name=initial\nredis.register_function('initial', function() return 1 end)";
-// operations.md: after a move key by key, a save may be deferred for a second.
+// net/migration/slot_moves.md: after a move key by key, a save may be deferred for a second.
 constexpr Duration kSavesEndWithin = Duration::Millis(1500);
 
 // A restore needs an empty cluster.
