@@ -93,6 +93,8 @@ void ShardChecker::CheckReplacement(size_t node, size_t primary) {
         "best_recovers", node,
         fmt::format("replaces its restarted primary n{} with a leftover snapshot", primary));
   }
+  // A cache's primary may have saved a snapshot of which no other node has heard.
+  if (!config_.keeps_files()) return;
   if (config_.sync || process(node).current_at || IsUp(primary) || !files) return;
   for (size_t i = 0; i < bus_.size() && config_.keeps_log(); ++i) {
     // A log need only reach what the voters heard, and this one was cut off.
