@@ -46,7 +46,7 @@ class ServerHost {
   void ExpectEnd(bool expected) { told_ = expected ? Told::kToEnd : Told::kNothing; }
   // Requires: serving().
   bool keeps_all_at_end() const { return server_->keeps_all_at_end(); }
-  // The process ended by itself or could not start: what is left of it goes.
+  // Removes what is left of a process that has ended or could not start.
   void Bury();
 
   // Start of this life returned Ok, and it has not ended.

@@ -40,6 +40,7 @@ inline constexpr Costs kCorrupt = 1U << 21;    // values may change in the node'
 inline constexpr Costs kOldDataId = 1U << 22;  // the node vouches for files that were put back
 inline constexpr Costs kOldLife = 1U << 23;    // it gets back files from before its last restart
 inline constexpr Costs kLoadDeath = 1U << 24;  // it has died in a load, so no node need wait for it
+inline constexpr Costs kApart = 1U << 25;      // the writes of a forgotten node that is cut off
 
 // The others can do without the node, and the true state shows that it is gone.
 inline constexpr Costs kAbsence = kOutage | kAway | kFault;
