@@ -60,7 +60,7 @@ class ForgottenNodes(ReturningCase):
 
     def test_they_follow_the_survivor_also_through_its_restart_and_rejoin_as_the_status_says(self):
         primary, replica, witness = self.shard(SYNC)
-        self.force(replica, [primary, witness])
+        self.force(replica, [witness, primary])
         primary, witness = self.restart(primary), self.restart(witness)
         self.expect_one_writer(replica, [primary, witness])
         replica.kill()
@@ -73,6 +73,7 @@ class ForgottenNodes(ReturningCase):
         subprocess.run(["bash", "-e", "-c", "\n".join(commands)], capture_output=True, timeout=60, check=True)
         self.await_status(primary, lambda status: status["verdict"] == "healthy" and status["votes"]["total"] == 3)
         self.assertTrue(me(replica).is_primary())
+        self.assertEqual([len(nodes_of(server)) for server in (primary, witness)], [3, 3])
 
     def test_a_majority_that_reached_no_survivor_gives_way_and_saves_its_writes_aside(self):
         primary, replica, witness = self.shard(AOF)

@@ -103,6 +103,16 @@ TEST_F(ForgottenNodes, RejoinByAMeetAtTheSurvivor) {
   EXPECT_TRUE(ALostNodeWrites(15'000));
 }
 
+TEST_F(ForgottenNodes, KnowEachOtherSoonIfTheyRejoinSecondsApart) {
+  ForceRecovery();
+  StartLostNodes();
+  for (const int lost : kLost) {
+    room_.Run(3000);
+    room_.Meet(2, lost);
+  }
+  EXPECT_TRUE(room_.RunUntil(5000, [this] { return room_.AreOne(); }));
+}
+
 TEST_F(ForgottenNodes, LeadAgainByATakeoverIfTheSurvivorIsLostToo) {
   ForceRecovery();
   StartLostNodes();
@@ -116,13 +126,13 @@ TEST_F(ForgottenNodes, LeadAgainByATakeoverIfTheSurvivorIsLostToo) {
 }
 
 TEST(ForgottenWatch, AStruckTableIsForcedOnceTheOtherSurvivorReturns) {
-  MemberRoom room(5);
+  MemberRoom room(7);
   room.Form(1);
   room.Run(3000);
-  for (const int down : {1, 3, 4, 5}) room.Stop(down);
+  for (const int down : {1, 3, 4, 5, 6, 7}) room.Stop(down);
   room.Run(2000);
   room.Of(2).Failover(ManualMode::kTakeover, room.now());
-  for (const int lost : {1, 4, 5}) room.Of(2).Forget(Node(lost), room.now());
+  for (const int lost : {1, 5, 6, 7}) room.Of(2).Forget(Node(lost), room.now());
   room.Run(1000);
   EXPECT_FALSE(room.Of(2).election().record().voters.table.was_forced());
   room.Stop(2);

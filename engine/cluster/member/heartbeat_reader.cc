@@ -36,6 +36,24 @@ bool IsFailing(NodeFlags flags) {
   return (flags & (node_flag::kPossiblyFailed | node_flag::kFailed)) != 0;
 }
 
+// A replica that has crashed before it stored the in-sync set that added it waits for its primary, although the voters would elect it.
+// Returns the message that tells it the set, if this node has one with that replica. News without a table change no table.
+std::optional<TableNews> SetNewsFor(const MemberContext& context, const ClusterNode& replica) {
+  const bool waits = replica.told.no_failover && replica.data.has_data && !replica.data.eligible;
+  const SyncSet& set = context.election->record().SetOf(replica.shard);
+  if (!waits || !set.HasNode(replica.id)) return std::nullopt;
+  TableNews news{.voter = context.self().id, .table = {}, .facts = {}};
+  news.facts.sets[replica.shard] = set;
+  return news;
+}
+
+// Forgotten nodes rejoin one by one (W10 of voter_change.h), so the first of them hears that the others are forgotten. Tells whether
+// this node is such a one, and hears that node.
+bool RejoinsWith(const MemberContext& context, const NodeId& id, Instant now) {
+  return context.election->record().voters.table.was_forced() &&
+         !context.view->voters().IsVoter(context.self()) && context.detector->Hears(id, now);
+}
+
 }  // namespace
 
 void HeartbeatReader::Read(const Arrival& arrival, const Heartbeat& beat) {
@@ -236,6 +254,8 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
   if (const std::optional<LastReport> report = context_.recovery.ReportFor(known, arrival.now)) {
     speaker_.AnswerNorn(arrival.link, header.sender, EncodeNornNews(*report));
   }
+  if (const std::optional<TableNews> news = SetNewsFor(context_, known))
+    speaker_.AnswerNorn(arrival.link, header.sender, EncodeElectionMessage(*news));
   const bool paused = (header.message_flags & message_flag::kPaused) != 0;
   if (paused && context_.self().primary == header.sender && context_.election->manual_running()) {
     context_.election->OnPrimaryPaused(header.replication_offset,
@@ -279,6 +299,11 @@ void HeartbeatReader::AddByGossip(const GossipEntry& entry, Instant now) {
   if ((entry.flags & kUnusable) != 0 || entry.address.ip.empty()) return;
   const ClusterNode node{.id = entry.id,
                          .endpoint = EndpointFrom(entry.address, {}, context_.options.tls)};
+  // A node that has rejoined after a forced recovery has a vote again. If its FORGET still holds, its sender repeats that.
+  const VoterTable& table = context_.election->record().voters.table;
+  if (table.was_forced() && table.VotesOf(entry.id) > 0 && !IsFailing(entry.flags) &&
+      !forgetting_.ToTell(now).contains(entry.id))
+    context_.view->Pardon(entry.id);
   if (!context_.view->Add(node, now)) return;
   context_.Note(Log::Level::kVerbose, fmt::format("Discovered node {}.", entry.id.view()));
   context_.Changed(false);
@@ -290,7 +315,8 @@ void HeartbeatReader::LearnForgotten(const Heartbeat& beat, Instant now) {
     // An owner of slots goes only by an order to this node itself: its replica still has to replace it, and whoever spread the word
     // may not have known what it owns. Valkey: goes.
     if (node == nullptr || node->owns_slots()) continue;
-    if (forgetting_.IsPardoned(forgotten, now)) continue;
+    if (forgetting_.IsPardoned(forgotten, now) || RejoinsWith(context_, forgotten.id, now))
+      continue;
     if (!context_.self().owns_slots() || node->shard != context_.self().shard) {
       forgetting_.Remove(forgotten.id, now);
       continue;

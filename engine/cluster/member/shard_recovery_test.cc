@@ -323,6 +323,7 @@ TEST_F(CacheShard, WaitsForAPrimaryWhoseFilesOnlyTheVotersKnowOf) {
   room_.Run(1000);
   room_.Stop(1);
   StartWith(4, Empty());
+  SetValidityFactor(0);
   EXPECT_FALSE(Leads(4, 30'000));
   EXPECT_TRUE(room_.Of(4).recovery().stands_empty());
 }
