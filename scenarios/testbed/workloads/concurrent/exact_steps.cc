@@ -26,7 +26,8 @@ constexpr Duration kInStepWithin = Duration::Seconds(30);
 // The longest that a write may wait.
 constexpr Duration kPlannedDelayMax = Duration::Millis(100);
 constexpr Duration kFailoverDelayMax = Duration::Seconds(1);
-// A node takes no writes as the primary of a failed shard for this long after its start. So a crash must not follow a restart sooner.
+// A node takes no writes as the primary of a failed shard for this long after its start. No step follows a restart
+// sooner, as in the procedure of upgrade.md.
 constexpr Duration kStartDelay = Duration::Seconds(2);
 // A killed primary that is back within this time may not have been replaced. It then leads again, after kStartDelay.
 constexpr Duration kReplacedAfter = Duration::Millis(500);
@@ -45,7 +46,7 @@ class ExactSteps {
     std::ranges::stable_sort(steps, {}, [](const DrawnStep& drawn) { return drawn.step.at; });
     for (DrawnStep& drawn : steps) {
       site_.Sleep(drawn.step.at - (site_.Now() - began));
-      if (IsCrash(drawn.step)) site_.Sleep(restarted_at_ + kStartDelay - site_.Now());
+      site_.Sleep(restarted_at_ + kStartDelay - site_.Now());
       AwaitInStep();
       drawn.step.node = NodeInRoleOf(drawn.step.node % site_.nodes());
       PlayStep(drawn.step);
