@@ -114,8 +114,9 @@ class ExactSteps {
       if (IsDataHost(site_.host(node)) && layout.ShardOf(node) == shard) members.push_back(node);
     }
     const auto place = static_cast<size_t>(std::ranges::find(members, first) - members.begin());
-    std::ranges::stable_partition(
-        members, [this](size_t node) { return RunningView(site_, node)->self().is_primary(); });
+    std::stable_partition(members.begin(), members.end(), [this](size_t node) {
+      return RunningView(site_, node)->self().is_primary();
+    });
     return members[place];
   }
 
