@@ -337,11 +337,12 @@ bool Availability::IsEligible(NodeNumber node) const {
   if (self.is_primary()) return true;
   const std::optional<NodeNumber> primary = seen_.LastNumberOf(self.primary);
   if (!primary || records_[*primary].led_at == Instant::Past()) return false;
-  // A replica that declines may have counted its wait for a primary that only loads as the age of its data. That is no excuse.
-  const bool only_loads =
+  // A replica also announces `nofailover` if it thinks its data too old, which a primary that dies in every load must not cause. So
+  // beside such a primary only the option makes a replica ineligible.
+  const bool dies_in_loads =
       HappenedAt(disruptions_, *primary, cost::kLoadDeath, Instant{seen_.now_ns()});
-  if (only_loads ? seen_.host(node).Option("cluster-replica-no-failover") == "yes"
-                 : self.told.no_failover)
+  if (dies_in_loads ? seen_.host(node).Option("cluster-replica-no-failover") == "yes"
+                    : self.told.no_failover)
     return false;
   // Outside an in-sync set, a replica whose data is too old is not elected (cluster-replica-validity-factor).
   const Instant left = seen_[*primary].id == self.primary ? records_[*primary].led_at

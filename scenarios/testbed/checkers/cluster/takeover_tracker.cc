@@ -115,6 +115,13 @@ void TakeoverTracker::Continue(NodeNumber node) {
     // A member may have crashed before it saved its promotion. This node then answers reads, also before it has its lease.
     takeover.counts |= std::ranges::none_of(
         takeover.members, [this](NodeNumber member) { return records_[member].leads; });
+    // A crash loop gets its cost at the first death, so only a look before the election tells whether the node had to wait.
+    const bool may_skip_waits = !record.elected && (!takeover.was_empty || takeover.in_cache);
+    for (const NodeNumber member : takeover.members) {
+      if (may_skip_waits && std::ranges::count(takeover.outranked, member) == 0 &&
+          HappenedAt(disruptions_, member, cost::kLoadDeath, Now()))
+        takeover.outranked.push_back(member);
+    }
     if (!seen_.HoldsLease(node)) return;
     if (!std::exchange(record.elected, true)) {
       takeover.counts = true;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace norn::scenarios {
@@ -21,21 +22,59 @@ std::string SourceName(NodeNumber node) {
   return node == kUnknownNode ? "an endpoint" : fmt::format("node{}", node);
 }
 
-// Tells whether the new primary has waited its full time for a member that was away, or need not have.
+// Tells whether `member` was away for the whole time that the new primary has to wait for a silent member.
 bool WaitedInVain(const Disruptions& disruptions, const Takeover& takeover, NodeNumber member) {
-  // A restarted primary waits after its takeover has begun, and an empty replica before.
+  // A restarted primary waits during its takeover. An empty replica of a cache has waited already when its takeover begins.
   const Instant waits_from =
       takeover.was_empty && takeover.in_cache ? takeover.began - kSilentMemberWait : takeover.began;
   return std::ranges::any_of(disruptions, [&](const Disruption& away) {
     if (away.node != member || !away.Has(cost::kAway)) return false;
-    const bool may_lead_empty = !takeover.was_empty || takeover.in_cache;
-    if (may_lead_empty && away.Overlaps(cost::kLoadDeath, takeover.began, takeover.ended))
-      return true;
     const Instant until = std::min(away.ended, takeover.ended);
     return until != Instant::Never() &&
            until >= std::max(away.began, waits_from) + kSilentMemberWait;
   });
 }
+
+// The lost nodes of a forced recovery, while they may have a primary of their own (returned_nodes.h).
+class ApartNodes {
+ public:
+  ApartNodes(const Disruptions& disruptions, const std::deque<Takeover>& takeovers,
+             const SlotMembers& members)
+      : disruptions_(disruptions), takeovers_(takeovers), members_(members) {}
+
+  bool Has(NodeNumber node, Instant at) const {
+    return HappenedAt(disruptions_, node, cost::kApart, at, at);
+  }
+
+  bool HasAny(Instant at) const {
+    return std::ranges::any_of(disruptions_, [at](const Disruption& apart) {
+      return apart.Overlaps(cost::kApart, at, at);
+    });
+  }
+
+  // Tells whether a node that was apart may have answered a request. An endpoint hides the node, so any node counts that had begun to
+  // lead the slot's shard while it was apart, and was still apart.
+  bool MayHaveAnswered(NodeNumber node, SlotId slot, Instant sent, Instant answered) const {
+    if (node != kUnknownNode) return Has(node, sent);
+    return std::ranges::any_of(disruptions_, [&](const Disruption& apart) {
+      const auto has_led = [&](const Takeover& takeover) {
+        return takeover.node == apart.node && takeover.counts && takeover.began >= apart.began &&
+               takeover.began <= answered && members_.Was(takeover.node, slot, takeover.began);
+      };
+      return apart.Overlaps(cost::kApart, sent, answered) &&
+             std::ranges::any_of(takeovers_, has_led);
+    });
+  }
+
+  bool MayHaveAnswered(const ListRead& read, SlotId slot) const {
+    return MayHaveAnswered(read.node, slot, Instant{read.invoke_ns}, Instant{read.complete_ns});
+  }
+
+ private:
+  const Disruptions& disruptions_;
+  const std::deque<Takeover>& takeovers_;
+  const SlotMembers& members_;
+};
 
 }  // namespace
 
@@ -169,6 +208,7 @@ std::string WriteChecker::CheckPresence(const ListRead& read, WriteId id) {
     }
     if (state.lost_at >= asked || !IsSynchronous(id)) return "";
     if (Allows(cost::kWarned | cost::kRuin, id)) return "";
+    if (ApartNodes(disruptions_, takeovers_, members_).MayHaveAnswered(read, SlotOf(id))) return "";
     return fmt::format("revived: {} shows write {}, which a read showed as deleted",
                        SourceName(read.node), id);
   }
@@ -274,9 +314,11 @@ bool WriteChecker::AnotherKeeps(const Takeover& takeover, WriteId id) const {
 
 // ---- reasons ----
 
-// Without synchronous replication a primary answers reads until it learns that it was replaced.
+// Without synchronous replication a primary answers reads until it learns that it was replaced. Nodes that are apart do so in any case.
 bool WriteChecker::MayBeStale(WriteId id, const ListRead& read) const {
-  if (settled_ || IsSynchronous(id)) return false;
+  if (settled_) return false;
+  if (ApartNodes(disruptions_, takeovers_, members_).MayHaveAnswered(read, SlotOf(id))) return true;
+  if (IsSynchronous(id)) return false;
   const Instant since = Instant{read.invoke_ns} - settings_.recovery;
   if (read.node == kUnknownNode) return AtMember(id, cost::kAway | cost::kOverrules, since);
   if (HeldAt(id, read.node) != Instant::Past()) return false;
@@ -316,8 +358,25 @@ std::string_view WriteChecker::WhyLost(WriteId id) const {
   if (Allows(cost::kRuin, id)) return "ruin";
   if (AtMember(id, cost::kKeys, sent)) return "deleted";
   if (MustSurvive(id)) return "";
+  // A forced recovery overrules what the lost nodes confirm while they are apart. A write that another node has had is not one of those.
+  const ApartNodes apart(disruptions_, takeovers_, members_);
+  const auto had_it_outside = [&](NodeNumber node) {
+    return HeldAt(id, node) != Instant::Past() && !apart.Has(node, sent);
+  };
+  if (apart.MayHaveAnswered(write.node, SlotOf(id), sent, KnownAt(id)) &&
+      std::ranges::none_of(
+          std::views::iota(NodeNumber{0}, static_cast<NodeNumber>(settings_.nodes)),
+          had_it_outside)) {
+    return "forced";
+  }
   if (IsSynchronous(id)) {
-    if (AtMember(id, cost::kWarned, sent - settings_.recovery)) return "forced";
+    // The former primary takes writes until it hears of the order, unless it is a lost node.
+    const auto warned = [&](const Disruption& order) {
+      const Instant since = apart.HasAny(order.began) ? sent : sent - settings_.recovery;
+      return order.Overlaps(cost::kWarned, since) &&
+             members_.Was(static_cast<NodeNumber>(order.node), SlotOf(id), sent);
+    };
+    if (std::ranges::any_of(disruptions_, warned)) return "forced";
     // A node that took over behind a partition overrules the other side when that ends, however late.
     const auto overrules = [&](const Takeover& takeover) {
       return takeover.began <= sent && sent <= takeover.ended && takeover.node != write.node &&
@@ -329,13 +388,6 @@ std::string_view WriteChecker::WhyLost(WriteId id) const {
     const auto unseen = [&](const Takeover& takeover) { return WasRolledBackUnseen(takeover, id); };
     return std::ranges::any_of(takeovers_, unseen) ? "restored-id" : "";
   }
-  // The order of a forced recovery lasts while lost nodes are apart, and overrules what they acknowledge (forced_recovery.h).
-  const auto is_forced_recovery = [&](const Disruption& order) {
-    return order.costs == (cost::kOverrules | cost::kWarned) && order.node != write.node &&
-           order.Overlaps(cost::kOverrules, sent, sent) &&
-           members_.Was(static_cast<NodeNumber>(order.node), SlotOf(id), sent);
-  };
-  if (std::ranges::any_of(disruptions_, is_forced_recovery)) return "forced";
   // A read does not wait for the log.
   if (write.outcome != Outcome::kAcked &&
       HappenedAt(disruptions_, StateOf(id).shown_by, cost::kDeath, sent,
@@ -346,7 +398,8 @@ std::string_view WriteChecker::WhyLost(WriteId id) const {
     // A restarted primary that is forced to keep its files serves reads before it has a lease.
     const bool counts = takeover.counts || HappenedAt(disruptions_, takeover.node, cost::kOverrules,
                                                       takeover.began, takeover.ended);
-    if (!counts || takeover.ended < sent) continue;
+    // A node that leads while it is apart takes nothing from the survivors.
+    if (!counts || takeover.ended < sent || apart.Has(takeover.node, takeover.began)) continue;
     const std::string_view reason = WhyLostAt(takeover, id);
     if (!reason.empty()) return reason;
   }

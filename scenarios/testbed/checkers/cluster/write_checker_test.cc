@@ -115,12 +115,19 @@ TEST(WriteChecker, ARestoredDataIdLosesOnlyWhatNoMemberCanShow) {
   EXPECT_EQ(verdict(kKilledWithoutLog, 9), "lost");
 }
 
-TEST(WriteChecker, AnEmptyPrimaryNeedNotWaitForAMemberThatDiesInItsLoad) {
-  const auto verdict = [](Costs at_replica) {
-    return OneWrite().Held(1).Did(1, at_replica, 12, 60).Did(0, kWiped).Leads(0).Verdict();
+TEST(WriteChecker, AnEmptyPrimaryWaitsForAMemberUntilItsFirstDeathInALoad) {
+  const auto verdict = [](std::vector<NodeNumber> died_before_election) {
+    OneWrite one;
+    one.Held(1).Did(1, kKilledWithLog | cost::kLoadDeath, 12, 60).Did(0, kWiped);
+    one.checker().Add({.began = AtSecond(15),
+                       .ended = AtSecond(15),
+                       .former_primaries = {0},
+                       .members = {1, 2},
+                       .outranked = std::move(died_before_election)});
+    return one.Verdict();
   };
-  EXPECT_EQ(verdict(kKilledWithLog), "lost");
-  EXPECT_EQ(verdict(kKilledWithLog | cost::kLoadDeath), "no-copy");
+  EXPECT_EQ(verdict({}), "lost");
+  EXPECT_EQ(verdict({1}), "no-copy");
 }
 
 TEST(WriteChecker, OnlyInACacheMayAnEmptyReplicaLeadAfterTheLongWait) {
@@ -142,14 +149,61 @@ TEST(WriteChecker, OnlyInACacheMayAnEmptyReplicaLeadAfterTheLongWait) {
   EXPECT_EQ(verdict(false, 22), "lost");
 }
 
-TEST(WriteChecker, AForcedRecoveryOverrulesOnlyWhatOtherNodesAcknowledgeWhileItLasts) {
-  const auto verdict = [](size_t forced, int64_t seconds) {
-    return OneWrite().Did(forced, cost::kOverrules | cost::kWarned, 5, seconds).Verdict();
-  };
-  EXPECT_EQ(verdict(1, 6), "forced");
-  EXPECT_EQ(verdict(1, 4), "lost");
-  EXPECT_EQ(verdict(0, 6), "lost");
-  EXPECT_EQ(verdict(3, 6), "lost");
+// Node 1 is forced to lead in second 8, and node 0 is apart from then on.
+OneWrite& ForceRecovery(OneWrite& one, int64_t apart_seconds) {
+  return one.Did(0, cost::kApart, 8, apart_seconds).Did(1, cost::kOverrules | cost::kWarned, 8, 0);
+}
+
+TEST(WriteChecker, AForcedRecoveryOverrulesOnlyWhatALostNodeAcknowledgesWhileItIsApart) {
+  for (const bool synchronous : {false, true}) {
+    const auto verdict = [synchronous](NodeNumber acknowledged_by, int64_t apart_seconds) {
+      OneWrite one(synchronous);
+      return ForceRecovery(one, apart_seconds).AcknowledgedBy(acknowledged_by).Verdict();
+    };
+    EXPECT_EQ(verdict(0, 9), "forced");
+    EXPECT_EQ(verdict(0, 1), "lost");
+    EXPECT_EQ(verdict(1, 9), "lost");
+    EXPECT_EQ(verdict(2, 9), "lost");
+    EXPECT_EQ(verdict(kUnknownNode, 9), "lost");
+  }
+}
+
+TEST(WriteChecker, AnEndpointsWriteIsOverruledOnlyIfALostNodeLedAndNoSurvivorHadIt) {
+  for (const bool synchronous : {false, true}) {
+    const auto verdict = [synchronous](int64_t leads_in, NodeNumber held_by) {
+      OneWrite one(synchronous);
+      ForceRecovery(one, 9).AcknowledgedBy(kUnknownNode);
+      return one.Leads(0, {}, leads_in).Held(held_by).Verdict();
+    };
+    EXPECT_EQ(verdict(9, 0), "forced");
+    EXPECT_EQ(verdict(9, 1), "lost");
+    EXPECT_EQ(verdict(11, 0), "lost");
+    EXPECT_EQ(verdict(7, 0), "lost");
+  }
+}
+
+TEST(WriteChecker, ALostNodeThatLeadsApartExcusesNoLossOfTheSurvivors) {
+  OneWrite one;
+  ForceRecovery(one, 9).AcknowledgedBy(1).Did(0, kKilledWithoutLog, 5, 9).Leads(0);
+  EXPECT_EQ(one.Verdict(), "lost");
+}
+
+TEST(WriteChecker, ALostNodeMayAnswerOldDataOnlyWhileItIsApart) {
+  for (const bool synchronous : {false, true}) {
+    OneWrite one(synchronous);
+    ForceRecovery(one, 12).AcknowledgedBy(1);
+    EXPECT_EQ(one.Read({}, 19, 0), "");
+    EXPECT_THAT(one.Read({}, 19, 2), StartsWith("lost"));
+    EXPECT_THAT(one.Read({}, 21, 0), StartsWith("lost"));
+  }
+}
+
+TEST(WriteChecker, OnlyALostNodeThatIsApartMayStillShowAnOverruledWrite) {
+  OneWrite one(/*synchronous=*/true);
+  one.Did(0, cost::kApart, 8, 12);
+  EXPECT_EQ(one.Read({}, 18, 1), "");
+  EXPECT_EQ(one.Read({1}, 19, 0), "");
+  EXPECT_THAT(one.Read({1}, 19, 1), StartsWith("revived"));
 }
 
 TEST(WriteChecker, OnlyValkeysVotersLetARestartLoseAReplicatedWrite) {

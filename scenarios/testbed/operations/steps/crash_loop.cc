@@ -26,6 +26,7 @@ class CrashLoop {
     size_t deaths = 0;
     for (Wait(DrawPause()); !ended_ && site_.is_present(node_); Wait(DrawPause())) {
       if (!DieInLoad()) break;
+      // The disruption began before the first death, so checkers must ask for this cost only at the present time.
       disruption.costs |= cost::kLoadDeath;
       ++deaths;
     }

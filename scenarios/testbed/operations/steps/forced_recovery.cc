@@ -33,11 +33,13 @@ class ForcedRecovery {
   bool Play(Duration pause) {
     if (const std::string why = Plan(); !why.empty()) return stage_.Idle(why);
     returned_.BeginRecovery(lost_, survivors_);
+    NoteApartNodes();
     for (Forced& forced : forced_) TakeOver(forced);
     site_.Sleep(pause);
     ForgetLostNodes();
     returned_.EndRecovery();
     WatchReturn();
+    for (const auto& [node, disruption] : apart_) disruption->ended = site_.Now();
     return true;
   }
 
@@ -91,7 +93,8 @@ class ForcedRecovery {
     };
     if (lost_.empty() || std::ranges::any_of(survivors_, has_quorum)) return "no majority is lost";
     if (returned_.HasBegun()) return "a recovery has been forced already";
-    return ChoosePrimaries() ? "" : "a shard has no survivor";
+    if (!ChoosePrimaries()) return "a shard has no survivor";
+    return forced_.empty() ? "no shard has slots" : "";
   }
 
   // The primary if it is left, else a member of the latest in-sync set, else the replica with the greatest offset.
@@ -123,12 +126,28 @@ class ForcedRecovery {
     return answer;
   }
 
-  // The order overrules what the lost nodes acknowledge, so it lasts for as long as one of them is apart.
+  // Keeps a disruption open for each lost node while it is apart.
+  void NoteApartNodes() {
+    for (const NodeNumber node : lost_) {
+      const bool is_apart = site_.is_present(node) && returned_.IsApart(node);
+      if (is_apart == apart_.contains(node)) continue;
+      if (is_apart) {
+        apart_[node] = &stage_.Begin(node, cost::kApart);
+        own_.insert(apart_[node]);
+      } else {
+        apart_[node]->ended = site_.Now();
+        apart_.erase(node);
+      }
+    }
+  }
+
   void TakeOver(Forced& forced) {
     forced.order = &stage_.Begin(forced.node, cost::kOverrules | cost::kWarned);
     forced.held = stage_.observer.HeldWrites(forced.node);
     own_.insert(forced.order);
-    Send(forced.node, {"CLUSTER", "FAILOVER", "TAKEOVER"});
+    const Answer answer = Send(forced.node, {"CLUSTER", "FAILOVER", "TAKEOVER"});
+    // An order without a reply may run when the node goes on.
+    forced.order->ended = site_.Now() + (answer.answered() ? Duration() : stage_.recovery);
     if (site_.Option("min-sync-replicas", "0") != "0")
       Send(forced.node, {"CONFIG", "SET", "min-sync-replicas", "0"});
   }
@@ -154,17 +173,14 @@ class ForcedRecovery {
   void WatchReturn() {
     const Instant began = site_.Now();
     for (Forced& forced : forced_) forced.write_due_at = began + stage_.recovery + kWaitOfSeveral;
-    const auto is_apart = [this](NodeNumber node) {
-      return site_.is_present(node) && returned_.IsApart(node);
-    };
     Caller caller(site_, kForcedWriteTimeout);
     Instant apart_at = began;
     while (site_.Now() < std::min(apart_at + kWaitOfSeveral, began + kReturnAwaitedMax)) {
-      if (std::ranges::any_of(lost_, is_apart)) apart_at = site_.Now();
-      for (Forced& forced : forced_) forced.order->ended = apart_at + kForcedWriteTimeout;
       for (NodeNumber node = 0; node < site_.settings().layout.nodes(); ++node) {
+        NoteApartNodes();
         for (size_t tag = 0; tag < kScriptTags; ++tag) WriteIfOwner(caller, node, tag);
       }
+      if (!apart_.empty()) apart_at = site_.Now();
       if (!IsDisturbed()) CheckService();
       site_.Sleep(kForcedWritePause);
     }
@@ -221,8 +237,9 @@ class ForcedRecovery {
   ReturnedNodes& returned_;
   std::set<NodeNumber> lost_;
   std::set<NodeNumber> survivors_;
-  std::vector<Forced> forced_;       // one for each shard
-  std::set<const Disruption*> own_;  // of this step's commands
+  std::vector<Forced> forced_;               // one for each shard
+  std::set<const Disruption*> own_;          // the disruptions that this step has begun
+  std::map<NodeNumber, Disruption*> apart_;  // the open disruption of each lost node that is apart
 };
 
 }  // namespace
