@@ -3,6 +3,7 @@
 #include <dlfcn.h>
 #include <fmt/format.h>
 
+#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <map>
@@ -12,6 +13,7 @@
 #include "scenarios/testbed/nodes/norn_server.h"
 #include "scenarios/testbed/nodes/releases.h"
 #include "scenarios/testbed/nodes/server_model.h"
+#include "scenarios/testbed/spec/release_names.h"
 
 namespace norn::scenarios {
 namespace {
@@ -60,7 +62,17 @@ absl::StatusOr<LoadedEngine> Load(const std::string& release) {
         fmt::format("{:?} is no release; 0.1.0 and \"{}\" are", release, kThisRelease));
   }
   const auto engine = Open(fmt::format("{}/{}/norn-engine.so", Folder(), release), release);
-  if (engine.ok()) engines.emplace(release, *engine);
+  if (!engine.ok()) return engine;
+  engines.emplace(release, *engine);
+  // The invariants of recovery do not apply to releases before 0.6.0.
+  if (engine->inspection == nullptr && !IsReleaseBefore(release, "0.6.0")) {
+    fmt::print(
+        stderr,
+        "warning: the engine of release {} lacks the inspection interface, so best_recovers, "
+        "last_copy_kept and shard_recovers stop checking once a node runs it; `ci/releases` "
+        "builds it anew\n",
+        release);
+  }
   return engine;
 }
 
