@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <iterator>
+#include "absl/strings/str_split.h"
 #include "engine/base/number.h"
 #include "engine/config/table.h"
 #include "scenarios/testbed/nodes/layout.h"
@@ -18,6 +19,7 @@
 #include "scenarios/testbed/operations/steps/stage.h"
 #include "scenarios/testbed/run/fault_costs.h"
 #include "scenarios/testbed/spec/drill_rows.h"
+#include "scenarios/testbed/spec/release_names.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/tools/explore/compression_draw.h"
 #include "scenarios/tools/explore/exact_draw.h"
@@ -33,6 +35,13 @@ namespace {
 bool HasServices(std::string_view release) {
   const bool is_one_version = release.find_first_not_of("0123456789.") == std::string_view::npos;
   return is_one_version && release != "0.1.0" && release != "0.2.0" && release != "0.3.0";
+}
+
+// Tells whether one of the releases, which blanks separate, is older than the term history and the invariants of recovery.
+bool LacksTermHistory(const std::string& releases) {
+  const std::vector<std::string> names = absl::StrSplit(releases, ' ', absl::SkipEmpty());
+  return std::ranges::any_of(
+      names, [](const std::string& name) { return IsReleaseBefore(name, "0.6.0"); });
 }
 
 std::string MixedReleases() { return fmt::format("{} {}", kLastRelease, kThisRelease); }
@@ -55,11 +64,12 @@ static_assert(kActWeights.size() == static_cast<size_t>(Act::kFault),
 
 constexpr std::array kLinkActs = {Act::kIsolate, Act::kCut, Act::kBlock, Act::kLag, Act::kSplit};
 
-// The other seeds draw any faults.
+// One seed in this many draws an exact run (exact.md).
 constexpr uint64_t kExactOneIn = 3;
-// Of all seeds, and of those of exact runs. release_faults.h says what mixed releases are spared.
-constexpr uint64_t kMixedOneIn = 32;
+// One exact run in this many mixes this release with the last one, without the steps of release_faults.h.
 constexpr uint64_t kMixedExactOneIn = 8;
+// One in this many of the other seeds mixes the two releases.
+constexpr uint64_t kMixedOneIn = 32;
 
 // Scenarios in which no client of an endpoint may see an error.
 constexpr auto kPlannedActWeights = std::to_array<ActWeight>({
@@ -586,7 +596,7 @@ class ScenarioDrawer {
         at = at + Span(Duration::Micros(5), Duration::Seconds(1));
       }
     }
-    if (has_services_ && !planned_) {
+    if ((has_services_ || has_term_history_) && !planned_) {
       if (prng_.OneIn(3)) DrawInjectedFaults(steps);
       const bool may_fail_over = layout_.replicas > 0 && layout_.nodes() >= 3;
       if (may_fail_over && prng_.OneIn(fleet_ ? 8 : 2)) DrawLongFault(steps);
@@ -600,7 +610,7 @@ class ScenarioDrawer {
                            .layout = layout_,
                            .has_witness = scenario_.drill.witness,
                            .node_timeout = Duration::Nanos(scenario_.cluster.node_timeout_ns.low),
-                           .is_this_release = own_engine_};
+                           .is_this_release = has_term_history_};
     std::vector<ScriptStep> steps =
         DrawFaultPattern(context, Span(Duration::Millis(200), Duration::Millis(1500)), prng_);
     // The survivors of a forced recovery have other roles than the patterns expect.
@@ -617,9 +627,9 @@ class ScenarioDrawer {
 
   void DrawSteps() {
     std::vector<ScriptStep> steps = profile_ == Profile::kPatterns ? DrawPatterns() : DrawBursts();
-    // Earlier releases count a time without a quorum as the age of a replica's data.
+    // Releases before 0.6.0 count a time without a quorum as the age of a replica's data.
     const auto is_long = [](const ScriptStep& step) { return step.lasts > Duration::Seconds(10); };
-    if (!own_engine_ && std::ranges::count_if(steps, is_long) > 1)
+    if (!has_term_history_ && std::ranges::count_if(steps, is_long) > 1)
       SetOption("cluster-replica-validity-factor", "0");
     std::ranges::stable_sort(steps, {}, &ScriptStep::at);
     for (const ScriptStep& step : steps) scenario_.drill.steps.push_back(StepText(step));
@@ -632,6 +642,7 @@ class ScenarioDrawer {
   const bool own_engine_ =
       release_.empty();  // a loaded one shows no marks, and gets no certificates
   const bool has_services_ = own_engine_ || HasServices(release_);
+  const bool has_term_history_ = !LacksTermHistory(release_);
   Scenario scenario_;
   Profile profile_ = Profile::kRich;
   PatternGroup group_ = PatternGroup::kFailover;

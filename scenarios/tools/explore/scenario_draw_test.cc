@@ -108,6 +108,7 @@ TEST(DrawScenario, AThirdOfTheSeedsAreExactRunsWithTheDefaultNodeTimeout) {
 
 TEST(DrawScenario, MixedReleasesGetTheChecksOfRecoveryAndAllFaultsButTheKnownOnes) {
   std::set<Act> acts;
+  bool has_endless_fault = false;
   for (uint64_t seed = 8; seed <= 8000; seed += 8) {
     if (!MixesReleases(seed)) continue;
     const Scenario scenario = DrawScenario(seed);
@@ -115,11 +116,14 @@ TEST(DrawScenario, MixedReleasesGetTheChecksOfRecoveryAndAllFaultsButTheKnownOne
       EXPECT_TRUE(scenario.Checks(check)) << seed << " " << check;
     for (const std::string& line : scenario.drill.steps) {
       acts.insert(ParseStep(line)->act);
+      has_endless_fault |= ParseStep(line)->lasts == kForever;
       EXPECT_EQ(line.find("FORGET"), std::string::npos) << seed;
     }
   }
-  for (const Act act : {Act::kPower, Act::kWipe, Act::kRestore, Act::kMove, Act::kSlowStart})
+  for (const Act act : {Act::kPower, Act::kWipe, Act::kRestore, Act::kMove, Act::kSlowStart,
+                        Act::kRestoreVolume, Act::kHangDisk, Act::kFault})
     EXPECT_TRUE(acts.contains(act)) << kActRows[static_cast<size_t>(act)].name;
+  EXPECT_TRUE(has_endless_fault);
   EXPECT_FALSE(acts.contains(Act::kForget));
   EXPECT_FALSE(DrawScenario(1, "0.5.0 this").Checks("position_true"));
 }
