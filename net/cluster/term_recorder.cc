@@ -15,6 +15,20 @@
 #include "engine/shard/state/token_set.h"
 
 namespace norn::net {
+namespace {
+
+// Tells whether a voter or an owner of slots answers this node as a stranger. It reads the heartbeats, not the result of the member's
+// last step: a full sync may end before the next step.
+bool IsStrangerToCluster(const cluster::Member& member) {
+  const cluster::Topology& view = member.view();
+  return std::ranges::any_of(member.forgotten().unaware(), [&view](const cluster::NodeId& id) {
+    const cluster::ClusterNode* const node = view.Find(id);
+    return node != nullptr &&
+           (view.voters().VotesOf(*node) > 0 || !cluster::ToSet(node->slots).empty());
+  });
+}
+
+}  // namespace
 
 absl::Status TermRecorder::Load(std::optional<cluster::NodesFile> file) {
   const auto text = origin_file_.Read();
@@ -45,9 +59,8 @@ void TermRecorder::Update() {
   if (!context_.loaded) return;
   // The shard that was given this node's slots never had their keys. The node may rejoin before its full sync ends.
   const std::string_view shard = stream().terms().shard();
-  follows_as_forgotten_ =
-      !shard.empty() && shard != context_.member->view().self().shard.view() &&
-      (follows_as_forgotten_ || !context_.member->forgotten().unaware_voter().empty());
+  follows_as_forgotten_ = !shard.empty() && shard != context_.member->view().self().shard.view() &&
+                          (follows_as_forgotten_ || IsStrangerToCluster(*context_.member));
   const cluster::ShardRecovery& recovery = context_.member->recovery();
   if (const auto& term = recovery.term(); term && !recovery.IsRecorded(stream().terms()))
     return BeginOwnTerm(*term);
