@@ -14,8 +14,11 @@ namespace norn::net {
 
 void AckSender::SetConnection(PrimaryConnection* connection) {
   connection_ = connection;
+  if (connection == nullptr) return;
+  // The stream is counted before the link shows as up. What was noted of the stream before must not be taken for this one.
+  ++streams_;
   // An acknowledgement may be sent before BeginStream, and the earlier offsets may be of another history.
-  if (connection != nullptr) ResetOffsets();
+  ResetOffsets();
 }
 
 void AckSender::ResetOffsets() {
@@ -25,7 +28,6 @@ void AckSender::ResetOffsets() {
 }
 
 void AckSender::BeginStream() {
-  ++streams_;
   ResetOffsets();
   load_ = ApplyLoad(Now());
   SendAck();

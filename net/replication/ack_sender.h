@@ -24,9 +24,9 @@ class AckSender {
             const std::optional<ExpectedNode>& expected)
       : node_(node), host_(host), stream_(stream), sync_(sync), expected_(expected) {}
 
-  // Names the connection that carries the stream; null: none does. It gets no offset of an earlier stream.
+  // Names the connection that carries a new stream, and counts that stream; null: none does. It gets no offset of an earlier stream.
   void SetConnection(PrimaryConnection* connection);
-  // Counts a new stream, and acknowledges the present offset. Requires a connection.
+  // Acknowledges the offset at which the stream begins. Requires a connection.
   void BeginStream();
   // Acknowledges the present offset as soon as the log has it. Requires a connection.
   void Acknowledge();
