@@ -61,13 +61,21 @@ enum CommandFlag : uint64_t {
   kTouchesArbitraryKeys = 1u << 22,
 
   // norn's own: what the dispatcher has to know of a command, so that no code asks for its name.
-  kInSteps = 1ull << 32,     // a read that may go on in a further step (NextStep)
-  kNotQueued = 1ull << 33,   // runs at once while a transaction is open
-  kOpensMulti = 1ull << 34,  // MULTI
-  kRunsMulti = 1ull << 35,   // EXEC
-  kDropsMulti = 1ull << 36,  // DISCARD
-  kWatches = 1ull << 37,     // WATCH
-  kEverywhere = 1ull << 38,  // taken from clients that listen to channels in RESP2, too
+  kOnlyDeletes = 1u << 23,      // frees memory, so a shortage of memory hardly delays it
+  kRenamesKey = 1u << 24,       // of kFollowsLinks: moves a value, and never creates a link
+  kRetriedAfterOom = 1u << 25,  // runs again if other requests held the memory that it lacked
+  kImportsSlots = 1u << 26,     // carries the data of a slot migration
+  kHealthCheck = 1u << 27,      // fails while the node cannot write to its disk
+  kGetsString = 1u << 28,       // replies the string of one key, so a hot copy can answer it
+  kGetsStrings = 1u << 29,      // as kGetsString, for several keys
+  kBlockIsOptional = 1u << 30,  // of kBlocking: blocks only if BLOCK precedes STREAMS
+  kInSteps = 1ull << 32,        // a read that may go on in a further step (NextStep)
+  kNotQueued = 1ull << 33,      // runs at once while a transaction is open
+  kOpensMulti = 1ull << 34,     // MULTI
+  kRunsMulti = 1ull << 35,      // EXEC
+  kDropsMulti = 1ull << 36,     // DISCARD
+  kWatches = 1ull << 37,        // WATCH
+  kEverywhere = 1ull << 38,     // taken from clients that listen to channels in RESP2, too
   kTakesTokens =
       1ull << 39,            // may wait for every token: a transaction gives its own back meanwhile
   kSelectsDb = 1ull << 40,   // what follows on the connection runs in another database
@@ -110,6 +118,21 @@ enum class Placement : uint8_t {
   kAllShards,  // every shard (FLUSHALL, KEYS, DBSIZE, RANDOMKEY, SWAPDB ...)
   kScript,  // the shards of its keys, or all (EVAL, FCALL ...); engine/shard/script_run.h runs it, no handler
   kDispatcher,  // the dispatcher itself (MULTI, EXEC, DISCARD, WATCH, UNWATCH); no handler
+};
+
+// The partitions that a command of Placement::kAllShards needs outside of a transaction or script.
+enum class FewPartitions : uint8_t {
+  kAll,
+  // These three are answered from the node's summary.
+  kKeyCount,
+  kRandomKey,
+  kFigures,
+  kAnyOne,
+  kOfEndedChannels,       // the channels that the command unsubscribes from
+  kOfEndedShardChannels,  // the same for shard channels
+  kOfCountedChannels,     // the channels from word 2 on
+  kOfSlot,                // the slot in word 2
+  kOfTracking,            // all if the client tracks prefixes, else any one
 };
 
 // Where the keys stand among the words (the fields of COMMAND INFO's key specifications).
@@ -168,6 +191,7 @@ struct CommandSpec {
   bool (*is_secret)(std::span<const std::string_view> words, size_t at) = nullptr;
   // For a command whose words decide what kShowsData says.
   bool (*shows_data)(std::span<const std::string_view> words) = nullptr;
+  FewPartitions few_partitions = FewPartitions::kAll;
 
   // ---- filled in when the table is built (at compile time) ----
   std::string_view full_name = {};  // "client|kill"; `name` is then "kill"

@@ -27,7 +27,7 @@ namespace {
 
 // XREAD and XREADGROUP wait only when they are told to.
 bool MayWaitForKeys(const CommandRef& command) {
-  if (command.spec->group != "stream") return true;
+  if (!command.spec->Has(kBlockIsOptional)) return true;
   for (const std::string_view word : command.Words().subspan(1)) {
     if (WordIs(word, "streams")) return false;
     if (WordIs(word, "block")) return true;
@@ -243,7 +243,7 @@ bool CommandGate::AwaitMemory(const CommandRef& command, size_t commands_behind,
                               const Session& session, const ReplySink& sink) {
   const bool is_queued = session.transaction.open && !command.spec->Has(kNotQueued);
   if (session.from_primary || is_queued) return true;
-  if (command.spec->full_name == "cluster|syncslots") PaceImport(state_, command);
+  if (command.spec->Has(kImportsSlots)) PaceImport(state_, command);
   if (IsCheaperToRun(command, session, commands_behind) && !HasRoomForWaiter(state_)) return true;
   AwaitWriteRoom(state_, *command.spec, FlagsWithScripts(command, session, state_),
                  commands_behind + command.word_count, [&sink] { return sink.Gone(); });

@@ -1,7 +1,6 @@
 #include "engine/shard/copy_reader.h"
 
 #include <algorithm>
-#include "engine/command/table.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/shard_prefetch.h"
 
@@ -22,11 +21,7 @@ size_t CopiedBytesMax(const ExecutorState& state) {
 }  // namespace
 
 CopyReader::CopyReader(ExecutorState& state, Runner& runner)
-    : state_(state),
-      runner_(runner),
-      copies_(*state.copies),
-      get_(FindCommand("get")),
-      mget_(FindCommand("mget")) {}
+    : state_(state), runner_(runner), copies_(*state.copies) {}
 
 bool CopyReader::OnlyReplies(const Session& session) const {
   return session.tracking == nullptr && !state_.monitored;
@@ -37,7 +32,7 @@ bool CopyReader::IsContended(uint32_t shard) const {
 }
 
 void CopyReader::NoteContended(const CommandRef& command) {
-  if (state_.single() || (command.spec != get_ && command.spec != mget_)) return;
+  if (state_.single() || (command.spec->flags & (kGetsString | kGetsStrings)) == 0) return;
   copies_.NoteContended(command.shard, runner_.instant());
 }
 
@@ -111,7 +106,7 @@ bool CopyReader::AreSimple(std::span<const Read> reads, DbIndex db) {
 }
 
 bool CopyReader::ServeMget(const CommandRef& command, Session& session, ReplyWriter& reply) {
-  if (command.spec != mget_ || command.word_count > 1 + kMgetKeysMax || state_.single())
+  if (!command.spec->Has(kGetsStrings) || command.word_count > 1 + kMgetKeysMax || state_.single())
     return false;
   if (!OnlyReplies(session) ||
       (state_.options().notify_keyspace_events & config::kNotifyKeyMiss) != 0)

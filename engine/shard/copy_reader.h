@@ -22,20 +22,20 @@ class CopyReader {
     return copies_.IsActive(runner_.instant()) && OnlyReplies(session);
   }
   bool MayServeGet(const CommandRef& command) const {
-    return command.spec == get_ && copies_.MayHave(command.first_key_hash);
+    return command.spec->Has(kGetsString) && copies_.MayHave(command.first_key_hash);
   }
   // Returns false, without a reply, if the command needs its token.
   bool ServeGet(const CommandRef& command, Session& session, ReplyWriter& reply);
   // Follows a command of one shard, under its token.
   void NoteRead(const CommandRef& command, const Session& session) {
-    if (command.spec == get_) NoteRead(KeyOf(command), command.shard, session.db);
+    if (command.spec->Has(kGetsString)) NoteRead(KeyOf(command), command.shard, session.db);
   }
 
   // Another fiber holds the token of this command of one shard.
   void NoteContended(const CommandRef& command);
   // Tells whether a command of one shard should leave its wave for ServeMget.
   bool WantsMget(const CommandRef& command) const {
-    return command.spec == mget_ && IsContended(command.shard);
+    return command.spec->Has(kGetsStrings) && IsContended(command.shard);
   }
   // Serves a short MGET, and takes only the tokens of keys without a copy. Returns false, without a reply, for any other command, or
   // if it would have to wait. Requires no token.
@@ -63,8 +63,6 @@ class CopyReader {
   ExecutorState& state_;
   Runner& runner_;
   HotCopies& copies_;
-  const CommandSpec* const get_;
-  const CommandSpec* const mget_;
 };
 
 }  // namespace norn

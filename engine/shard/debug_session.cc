@@ -1,6 +1,7 @@
 #include "engine/shard/debug_session.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/command/table.h"
 #include "engine/session/client_registry.h"
@@ -68,8 +69,9 @@ std::string DebugSession::OnCommand(const CommandRef& command) {
 
 void DebugSession::Swap() {
   for (auto& [place, value] : others_) {
-    std::optional<Value> here = Read(place);
-    Put(place, value);
+    const DbIndex db = place.first;
+    std::optional<SavedKey> here = Read(place);
+    PutKeyBack(place.second, value, [&](auto args) { return Do(db, std::move(args)); });
     value = std::move(here);
   }
 }
@@ -93,21 +95,8 @@ std::optional<std::string> DebugSession::Do(DbIndex db, std::vector<std::string_
   return std::string(said.substr(line_end + 2, said.size() - line_end - 4));
 }
 
-std::optional<DebugSession::Value> DebugSession::Read(const Place& place) {
-  std::optional<std::string> payload = Do(place.first, {"dump", place.second});
-  if (!payload) return std::nullopt;
-  std::string at = Do(place.first, {"pexpiretime", place.second}).value_or("-1");
-  if (at.starts_with('-')) at = "0";
-  return Value{.payload = *std::move(payload), .expires_at_ms = std::move(at)};
-}
-
-void DebugSession::Put(const Place& place, const std::optional<Value>& value) {
-  if (value) {
-    Do(place.first,
-       {"restore", place.second, value->expires_at_ms, value->payload, "replace", "absttl"});
-  } else {
-    Do(place.first, {"del", place.second});
-  }
+std::optional<SavedKey> DebugSession::Read(const Place& place) {
+  return SaveKey(place.second, [&](auto args) { return Do(place.first, std::move(args)); });
 }
 
 }  // namespace norn

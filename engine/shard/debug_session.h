@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/families/scripting/saved_key.h"
 #include "engine/script/host.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/command_ref.h"
@@ -39,18 +40,12 @@ class DebugSession final : public DebugConsole {
   std::string OnCommand(const CommandRef& command);
 
  private:
-  // As DUMP and RESTORE have it; nullopt: no such key.
-  struct Value {
-    std::string payload;
-    std::string expires_at_ms;  // "0": never
-  };
   using Place = std::pair<DbIndex, std::string>;
 
   void Show(const std::vector<std::string>& lines);
   // Runs a command of its own; the text of its reply, nullopt for null.
   std::optional<std::string> Do(DbIndex db, std::vector<std::string_view> words);
-  std::optional<Value> Read(const Place& place);
-  void Put(const Place& place, const std::optional<Value>& value);
+  std::optional<SavedKey> Read(const Place& place);
   // Swaps the values of the script and those of others.
   void Swap();
 
@@ -60,7 +55,7 @@ class DebugSession final : public DebugConsole {
   Runner& runner_;
   ReplyWriter& reply_;
   const bool apart_;
-  std::map<Place, std::optional<Value>>
+  std::map<Place, std::optional<SavedKey>>
       others_;  // of the keys that it may have written; while it stands, its own
 };
 

@@ -10,25 +10,6 @@
 namespace norn {
 namespace {
 
-struct FewShardsRow {
-  std::string_view command;
-  FewShards shards;
-};
-
-constexpr FewShardsRow kFewShardsRows[] = {
-    {"dbsize", FewShards::kKeyCount},
-    {"randomkey", FewShards::kRandomKey},
-    {"info", FewShards::kFigures},
-    {"unsubscribe", FewShards::kOfEndedChannels},
-    {"sunsubscribe", FewShards::kOfEndedShardChannels},
-    {"pubsub|numpat", FewShards::kAnyOne},
-    {"pubsub|numsub", FewShards::kOfCountedChannels},
-    {"pubsub|shardnumsub", FewShards::kOfCountedChannels},
-    {"client|tracking", FewShards::kOfTracking},
-    {"cluster|countkeysinslot", FewShards::kOfSlot},
-    {"cluster|getkeysinslot", FewShards::kOfSlot},
-};
-
 // Without arguments the command ends all of the client's subscriptions of that kind. Others can only end some while it waits.
 void AddEndedChannels(const CommandRef& command, ChannelKind kind, const Session& session,
                       const KeyspaceView& view, ShardSet* shards) {
@@ -48,29 +29,24 @@ bool TrackingNeedsEveryShard(const CommandRef& command, const Session& session) 
 
 }  // namespace
 
-std::optional<FewShards> FindFewShards(const CommandSpec& spec) {
-  const auto* const row = std::ranges::find(kFewShardsRows, spec.full_name, &FewShardsRow::command);
-  if (row == std::end(kFewShardsRows)) return std::nullopt;
-  return row->shards;
-}
-
-std::vector<uint32_t> FewShardsOf(const CommandRef& command, FewShards which,
-                                  const Session& session, const KeyspaceView& view) {
+std::vector<uint32_t> FewShardsOf(const CommandRef& command, const Session& session,
+                                  const KeyspaceView& view) {
+  const FewPartitions which = command.spec->few_partitions;
   ShardSet shards(view.shard_count());
-  if (which == FewShards::kOfEndedChannels) {
+  if (which == FewPartitions::kOfEndedChannels) {
     AddEndedChannels(command, ChannelKind::kChannel, session, view, &shards);
-  } else if (which == FewShards::kOfEndedShardChannels) {
+  } else if (which == FewPartitions::kOfEndedShardChannels) {
     AddEndedChannels(command, ChannelKind::kShardChannel, session, view, &shards);
-  } else if (which == FewShards::kOfCountedChannels) {
+  } else if (which == FewPartitions::kOfCountedChannels) {
     for (const std::string_view name : command.Words().subspan(2)) {
       shards.Add(view.ShardOf(view.MakeKey(name)));
     }
-  } else if (which == FewShards::kOfSlot) {
+  } else if (which == FewPartitions::kOfSlot) {
     const int64_t slot = ParseInt64(command.words[2]).value_or(-1);
     if (slot >= 0 && slot < kSlotCount) {
       shards.Add(view.map().ShardOfSlot(SlotId{static_cast<uint16_t>(slot)}));
     }
-  } else if (which == FewShards::kOfTracking && TrackingNeedsEveryShard(command, session)) {
+  } else if (which == FewPartitions::kOfTracking && TrackingNeedsEveryShard(command, session)) {
     shards.AddAll();
   }
   if (shards.empty()) shards.Add(0);

@@ -143,7 +143,7 @@ std::string ConditionText(const CommandSpec& spec, const Session& session,
 std::string HealthText(const CommandSpec& spec, const Session& session,
                        const ExecutorState& state) {
   const bool broken = state.condition.disk_broken || state.condition.log_broken;
-  if (!broken || state.cluster_mode || session.from_primary || spec.full_name != "ping") return {};
+  if (!broken || state.cluster_mode || session.from_primary || !spec.Has(kHealthCheck)) return {};
   return WriteText(
       {.disk_broken = state.condition.disk_broken, .log_broken = state.condition.log_broken});
 }

@@ -75,7 +75,7 @@ constexpr Duration kTurn = Duration::Millis(1);
                                              ExecutorState& state) {
   const CommandSpec& spec = *command.spec;
   if (!spec.Has(kWrite) || state.routes.is_primary || state.shards == nullptr) return;
-  if (spec.name.starts_with("restore") || spec.name == "del" || spec.name == "unlink") return;
+  if (spec.Has(kTakesPayload) || spec.Has(kOnlyDeletes)) return;
   for (const KeyPosition& position : FindKeysForAccess(spec, command.Words())) {
     const std::string_view key = command.words[position.word];
     const SlotId slot = KeySlot(key);
@@ -544,7 +544,7 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
         cost->input_bytes += command.request_bytes;
         if (!session.from_primary) cost->output_bytes += reply_bytes;  // a primary gets no reply
       }
-      if (command.spec->Has(kPubSub) && command.spec->name == "spublish") {
+      if (command.spec->placement == Placement::kChannel && command.spec->key_spec_count > 0) {
         // Each message is as long as the request.
         cost->output_bytes += command.request_bytes *
                               state_.node.pubsub().Audience(/*sharded=*/true, command.words[1]);

@@ -124,8 +124,7 @@ void SoloRunner::RunLongRead(CommandRef command, Session& session, ReplyWriter& 
 
 void SoloRunner::RunWithOwnTokens(const CommandRef& command, Session& session, ReplyWriter& reply) {
   constexpr int kAttemptsMax = 4;
-  const std::string_view name = command.spec->full_name;
-  const bool may_repeat = name == "ft.search" || name == "ft.aggregate" || name == "ft.hybrid";
+  const bool may_repeat = command.spec->Has(kRetriedAfterOom);
   const size_t begin = reply.out().size();
   MemoryTurn turn;
   for (int attempt = 1;; ++attempt) {
@@ -181,11 +180,11 @@ void SoloRunner::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
 
 bool SoloRunner::RunOnFewShards(CommandRef command, Session& session, ReplyWriter& reply) {
   if (state_.summary == nullptr) return false;
-  const std::optional<FewShards> which = FindFewShards(*command.spec);
-  if (!which) return false;
-  const bool counts_keys = *which == FewShards::kKeyCount || *which == FewShards::kRandomKey;
-  if (!counts_keys && *which != FewShards::kFigures) {
-    const std::vector<uint32_t> shards = FewShardsOf(command, *which, session, state_.view());
+  const FewPartitions which = command.spec->few_partitions;
+  if (which == FewPartitions::kAll) return false;
+  const bool counts_keys = which == FewPartitions::kKeyCount || which == FewPartitions::kRandomKey;
+  if (!counts_keys && which != FewPartitions::kFigures) {
+    const std::vector<uint32_t> shards = FewShardsOf(command, session, state_.view());
     RunOnShards(command, shards, nullptr, session, reply);
     return true;
   }
@@ -194,7 +193,7 @@ bool SoloRunner::RunOnFewShards(CommandRef command, Session& session, ReplyWrite
   NextStep next;
   next.key_count = state_.summary->KeyCount(session.db);
   next.shard = ShardSummary::kGuardShard;
-  if (*which == FewShards::kRandomKey && next.key_count > 0) {
+  if (which == FewPartitions::kRandomKey && next.key_count > 0) {
     next.shard = state_.summary->RandomShard(session.db, state_.keyspaces[next.shard]->prng());
     tokens.Release();
     if (!gate_.TakeTokens(command, {next.shard}, tokens, session, reply)) return true;

@@ -120,10 +120,17 @@ bool ConditionsHold(const CommandRef& command, std::span<const ExecCondition> co
   return true;
 }
 
+// Returns the row of any command with this flag, for ConditionText.
+CommandSpec SpecWith(CommandFlag flag) {
+  CommandSpec spec{};
+  spec.flags = flag;
+  return spec;
+}
+
 // Conditions are reads: they are refused where GET would be, and by rights that changed while EXEC waited for its tokens.
 std::string RefusalOfConditions(const CommandRef& command, const Session& session,
                                 ExecutorState& state) {
-  std::string text = ConditionText(*FindCommand("get"), session, state.condition);
+  std::string text = ConditionText(SpecWith(kReadonly), session, state.condition);
   if (!text.empty() || command.rights == session.rights || session.unrestricted) return text;
   return LateAccessText(command, session, state);
 }
@@ -226,7 +233,7 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
                      ExecutorState& state, Runner& runner, ReplyWriter& reply) {
   const auto may_restore = [](const QueuedWords& queued) {
     const CommandSpec& spec = *queued.Ref().spec;
-    return spec.placement == Placement::kScript || spec.name.starts_with("restore");
+    return spec.placement == Placement::kScript || spec.Has(kTakesPayload);
   };
   ShardSet wanted(state.shard_count);
   wanted.Add(ShardsOfWatches(session, state));
@@ -245,7 +252,7 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
       // It cannot begin again for lack of memory, so under a tight budget the script lock makes such transactions take turns.
       const bool takes_turns = state.budget.tight && !session.from_primary;
       if (takes_turns || !QueuedScriptKeepsToKeys(ref, state)) tokens.AllowGrowth(runner.wall());
-    } else if (MayFollowLinks(*ref.spec, state.key_map) && ref.spec->name.starts_with("rename")) {
+    } else if (MayFollowLinks(*ref.spec, state.key_map) && ref.spec->Has(kRenamesKey)) {
       wanted.Add(OwnShardsOf(ref, state.view()));
       renames = true;
     } else {
@@ -339,7 +346,7 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   std::string refusal = ConditionText(*command.spec, session, state.condition);
   if (refusal.empty() && state.condition.replica &&
       (FlagsWithScripts(command, session, state) & kWrite) != 0) {
-    refusal = ConditionText(*FindCommand("set"), session, state.condition);
+    refusal = ConditionText(SpecWith(kWrite), session, state.condition);
   }
   if (refusal.empty() && !conditions->empty())
     refusal = RefusalOfConditions(command, session, state);

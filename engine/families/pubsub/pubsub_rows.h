@@ -19,18 +19,18 @@ inline constexpr CommandSpec kPubSubRows[] = {
     {"spublish", 3, kPubSub | kLoading | kStale | kFast | kMayReplicate, "", "idx:1>range:0:1:0(NOT_KEY)", Placement::kChannel, handlers::SPublish, "pubsub", "7.0.0", "O(N), N the subscribers of the shard channel", "Posts a message to a shard channel.", "shardchannel:string message:string"},
     {"ssubscribe", -2, kPubSub | kNoScript | kLoading | kStale, "", "idx:1>range:-1:1:0(NOT_KEY)", Placement::kChannels, handlers::SSubscribe, "pubsub", "7.0.0", "O(N), N the shard channels", "Subscribes to shard channels.", "shardchannel:string..."},
     {"subscribe", -2, kPubSub | kNoScript | kLoading | kStale | kSentinel, "", "", Placement::kChannels, handlers::Subscribe, "pubsub", "2.0.0", "O(N), N the channels", "Subscribes to channels.", "channel:string..."},
-    {"sunsubscribe", -1, kPubSub | kNoScript | kLoading | kStale, "", "idx:1>range:-1:1:0(NOT_KEY)", Placement::kAllShards, handlers::SUnsubscribe, "pubsub", "7.0.0", "O(N), N the shard channels", "Unsubscribes from shard channels.", "[shardchannel:string]..."},
-    {"unsubscribe", -1, kPubSub | kNoScript | kLoading | kStale | kSentinel, "", "", Placement::kAllShards, handlers::Unsubscribe, "pubsub", "2.0.0", "O(N), N the channels", "Unsubscribes from channels.", "[channel:string]..."},
+    {"sunsubscribe", -1, kPubSub | kNoScript | kLoading | kStale, "", "idx:1>range:-1:1:0(NOT_KEY)", Placement::kAllShards, handlers::SUnsubscribe, "pubsub", "7.0.0", "O(N), N the shard channels", "Unsubscribes from shard channels.", "[shardchannel:string]...", {}, {}, {}, nullptr, nullptr, nullptr, nullptr, FewPartitions::kOfEndedShardChannels},
+    {"unsubscribe", -1, kPubSub | kNoScript | kLoading | kStale | kSentinel, "", "", Placement::kAllShards, handlers::Unsubscribe, "pubsub", "2.0.0", "O(N), N the channels", "Unsubscribes from channels.", "[channel:string]...", {}, {}, {}, nullptr, nullptr, nullptr, nullptr, FewPartitions::kOfEndedChannels},
 };
 
 // The subcommands of one container stand together.
 inline constexpr CommandSpec kPubSubSubcommandRows[] = {
     {"pubsub|channels", -2, kPubSub | kLoading | kStale, "", "", Placement::kAllShards, handlers::PubSubChannels, "pubsub", "2.8.0", "O(N), N the channels that anybody listens to", "Lists the channels with subscribers.", "[pattern:pattern]"},
     {"pubsub|help", 2, kLoading | kStale, "", "", Placement::kHome, handlers::PubSubHelp, "pubsub", "6.2.0", "O(1)", "Lists the subcommands of PUBSUB.", ""},
-    {"pubsub|numpat", 2, kPubSub | kLoading | kStale, "", "", Placement::kAllShards, handlers::PubSubNumPat, "pubsub", "2.8.0", "O(1)", "Returns the number of patterns with subscribers.", ""},
-    {"pubsub|numsub", -2, kPubSub | kLoading | kStale, "", "", Placement::kAllShards, handlers::PubSubNumSub, "pubsub", "2.8.0", "O(N), N the channels asked for", "Returns the number of subscribers of channels.", "[channel:string]..."},
+    {"pubsub|numpat", 2, kPubSub | kLoading | kStale, "", "", Placement::kAllShards, handlers::PubSubNumPat, "pubsub", "2.8.0", "O(1)", "Returns the number of patterns with subscribers.", "", {}, {}, {}, nullptr, nullptr, nullptr, nullptr, FewPartitions::kAnyOne},
+    {"pubsub|numsub", -2, kPubSub | kLoading | kStale, "", "", Placement::kAllShards, handlers::PubSubNumSub, "pubsub", "2.8.0", "O(N), N the channels asked for", "Returns the number of subscribers of channels.", "[channel:string]...", {}, {}, {}, nullptr, nullptr, nullptr, nullptr, FewPartitions::kOfCountedChannels},
     {"pubsub|shardchannels", -2, kPubSub | kLoading | kStale, "", "", Placement::kAllShards, handlers::PubSubShardChannels, "pubsub", "7.0.0", "O(N), N the shard channels that anybody listens to", "Lists the shard channels with subscribers.", "[pattern:pattern]"},
-    {"pubsub|shardnumsub", -2, kPubSub | kLoading | kStale, "", "", Placement::kAllShards, handlers::PubSubShardNumSub, "pubsub", "7.0.0", "O(N), N the shard channels asked for", "Returns the number of subscribers of shard channels.", "[shardchannel:string]..."},
+    {"pubsub|shardnumsub", -2, kPubSub | kLoading | kStale, "", "", Placement::kAllShards, handlers::PubSubShardNumSub, "pubsub", "7.0.0", "O(N), N the shard channels asked for", "Returns the number of subscribers of shard channels.", "[shardchannel:string]...", {}, {}, {}, nullptr, nullptr, nullptr, nullptr, FewPartitions::kOfCountedChannels},
 };
 // clang-format on
 

@@ -104,10 +104,7 @@ void DelayDeletion(ExecutorState& state) {
 
 }  // namespace
 
-bool OnlyDeletes(const CommandSpec& spec) {
-  return spec.full_name == "del" || spec.full_name == "unlink" || spec.Has(kWholeDbs) ||
-         spec.full_name == "ft.dropindex";
-}
+bool OnlyDeletes(const CommandSpec& spec) { return spec.Has(kOnlyDeletes) || spec.Has(kWholeDbs); }
 
 void CountMemoryWait(ExecutorState& state, Instant began) {
   ++state.stats.memory_budget_waits;

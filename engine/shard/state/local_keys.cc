@@ -58,7 +58,7 @@ void NoteReplicaWrite(ExecutorState& state, const CommandSpec& spec,
                       std::span<const uint32_t> held) {
   const auto has_none = [&](uint32_t shard) { return state.shards[shard]->local_keys().empty(); };
   if (session.from_primary && std::ranges::all_of(held, has_none)) return;
-  if (spec.full_name == "swapdb") {
+  if (spec.Has(kSwapsDbs)) {
     for (const uint32_t shard : held) state.shards[shard]->local_keys().Clear();
     return;
   }
