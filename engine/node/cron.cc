@@ -210,7 +210,6 @@ bool Cron::VisitShard(KeptShard& kept, Upkeep& upkeep, size_t* tracked_excess) {
 void Cron::KeepShard(uint32_t shard, Upkeep& upkeep, bool expires, size_t* tracked_excess) {
   Keyspace& keyspace = *state_.keyspaces[shard];
   Runner runner(state_);
-  runner.RestartClock();
   upkeep.Begin(shard, runner, expires);
   const size_t tracked = keyspace.tracking().keys();
   if (*tracked_excess > 0 && tracked > 0) {

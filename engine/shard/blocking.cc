@@ -135,12 +135,11 @@ void BlockedCommand::ServeKey(Serving& serving, uint32_t shard, const DbKey& key
 
 bool BlockedCommand::Serve(ExecutorState& here) {
   Runner runner(here);
-  runner.RestartClock();
-  runner.set_unmonitored(true);
-  if (shards_.size() > 1) runner.HoldShards(shards_);
   ReplyWriter reply(reply_, session_.resp);
   KeyWait again;
-  runner.Run(command_, session_, reply, &again);
+  RunOptions options{.key_wait = &again, .skip_monitor = true};
+  if (shards_.size() > 1) options.locked = shards_;
+  runner.Run(command_, options, session_, reply);
   retry_ms_ = again.retry_ms;
   if (again.asked) return false;
   if (here.budget.tight) here.budget.gathered_push_bytes += reply_.size();

@@ -1,7 +1,5 @@
 #include "engine/shard/command_gate.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -12,7 +10,6 @@
 #include "engine/shard/access_gate.h"
 #include "engine/shard/budget/admission.h"
 #include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/collect_or_refuse.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/held_replies.h"
 #include "engine/shard/held_writes.h"
@@ -20,7 +17,6 @@
 #include "engine/shard/routing.h"
 #include "engine/shard/script_run.h"
 #include "engine/shard/shard_prefetch.h"
-#include "engine/shard/transaction.h"
 
 namespace norn {
 namespace {
@@ -143,8 +139,6 @@ void CommandGate::Prepare(const RawCommand& raw, const Session& session, Prepare
   if ((spec->flags & (kBlocking | kInSteps | kTakesPayload | kPubSub)) != 0 &&
       (MayPark(out->ref) || (spec->Has(kPubSub) && state_.budget.tight)))  // PacePublisher
     out->single_shard = false;
-  if (out->single_shard && copies_.WantsMget(out->ref) && !own_keys_only_)
-    out->single_shard = false;
 }
 
 bool CommandGate::RouteInStableSlot(const Session& session, CommandRef& command) const {
@@ -223,49 +217,78 @@ std::string CommandGate::EarlyFenceText(const CommandRef& command, const Session
   return FenceText(write, session, state_, state_.env.clock().Now());
 }
 
-void CommandGate::Refuse(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
-  const CommandSpec* spec = prepared.ref.spec;
-  BreakTransaction(session);
-  if (spec != nullptr && spec->Has(kRunsMulti)) {
-    AbandonTransaction(session, state_);
-    if (!prepared.redirected) {
-      std::string_view reason = prepared.refusal.text;
-      if (reason.starts_with("ERR ")) reason.remove_prefix(4);
-      prepared.refusal.text = fmt::format("{}{}", kExecAbortedBecause, reason);
-    }
-  }
-  runner_.Refuse(spec, prepared.refusal, reply);
-}
-
 // ---- waiting ----
 
-bool CommandGate::AwaitMemory(const CommandRef& command, size_t commands_behind,
-                              const Session& session, const ReplySink& sink) {
-  const bool is_queued = session.transaction.open && !command.spec->Has(kNotQueued);
-  if (session.from_primary || is_queued) return true;
+Admission CommandGate::Admit(PreparedCommand& prepared, size_t commands_behind, Session& session,
+                             const ReplySink& sink) {
+  const CommandRef& command = prepared.ref;
+  if (session.from_primary) return Admission::kRun;
+  if (!AwaitMemory(command, commands_behind, session, sink)) return Admission::kClosed;
+  if (!AwaitPause(command, session)) return Admission::kClosed;
+  if (IsQueued(*command.spec, session)) return Admission::kRun;
+  return AwaitSlot(prepared, session);
+}
+
+Admission CommandGate::Lock(PreparedCommand& prepared, const std::vector<uint32_t>& shards,
+                            TokenSet& tokens, Session& session) {
+  const CommandRef& command = prepared.ref;
+  const bool is_client = !session.from_primary;
+  PrefetchShards(shards, state_);
+  if (command.spec->placement == Placement::kKeys) tokens.KeepCopies();
+  for (;;) {
+    const std::string_view busy = AwaitLocks(tokens, shards, /*refusable=*/is_client, session);
+    if (!busy.empty()) {
+      prepared.refusal = Refusal(std::string(busy));
+      return Admission::kRefused;
+    }
+    PrefetchTables(shards, state_, session.db);
+    if (AwaitHeldValue(command, session, shards, tokens, state_)) {
+      if (is_client && session.close_after_reply) return Admission::kClosed;
+      continue;
+    }
+    // A pause or a handover waits only for the commands that held their locks when it began.
+    const bool is_paused = is_client && IsPaused(command, session);
+    if (!is_paused && !IsHeld(command, session)) return Admission::kRun;
+    tokens.Release();
+    if (is_paused) {
+      if (!AwaitPause(command, session)) return Admission::kClosed;
+    } else if (const Admission slot = AwaitSlot(prepared, session); slot != Admission::kRun) {
+      return slot;
+    }
+  }
+}
+
+std::string_view AwaitLocks(TokenSet& tokens, const std::vector<uint32_t>& shards, bool refusable,
+                            Session& /*session*/) {
+  const BusyWith busy = tokens.TryCollect(shards, refusable);
+  return busy == BusyWith::kNothing ? std::string_view() : BusyText(busy);
+}
+
+bool CommandGate::AwaitMemory(const CommandRef& command, size_t commands_behind, Session& session,
+                              const ReplySink& sink) {
+  if (!state_.budget.writes_wait || IsQueued(*command.spec, session)) return true;
   if (command.spec->Has(kImportsSlots)) PaceImport(state_, command);
   if (IsCheaperToRun(command, session, commands_behind) && !HasRoomForWaiter(state_)) return true;
   AwaitWriteRoom(state_, *command.spec, FlagsWithScripts(command, session, state_),
                  commands_behind + command.word_count, [&sink] { return sink.Gone(); });
-  runner_.RestartClock();
   return !sink.Gone();
 }
 
-uint64_t CommandGate::FlagsOf(const CommandRef& command, const Session& session) const {
+bool CommandGate::IsPaused(const CommandRef& command, const Session& session) const {
+  const PauseMode mode = state_.PauseInForce().mode;
+  if (mode == PauseMode::kNone) return false;
   // A failover takes the lease away, which reads need too under synchronous replication.
-  if (state_.fence.reads && FailsOver(state_) && NeedsLease(command)) return kMayReplicate;
-  return FlagsWithScripts(command, session, state_);
+  if (state_.fence.reads && FailsOver(state_) && NeedsLease(command)) return true;
+  return HeldByPause(FlagsWithScripts(command, session, state_), mode);
 }
 
 bool CommandGate::AwaitPause(const CommandRef& command, Session& session) {
-  if (session.from_primary) return true;
-  for (Pause pause = state_.PauseInForce(); pause.mode != PauseMode::kNone;
-       pause = state_.PauseInForce()) {
-    if (!HeldByPause(FlagsOf(command, session), pause.mode)) return true;
+  // The deadline is read first: the pause may end at any moment.
+  for (Instant until = state_.PauseInForce().until; IsPaused(command, session);
+       until = state_.PauseInForce().until) {
     session.paused = true;
-    const bool stays = WaitWatched(session, state_.paused_fibers, pause.until);
+    const bool stays = WaitWatched(session, state_.paused_fibers, until);
     session.paused = false;
-    runner_.RestartClock();
     if (!stays) return false;
   }
   return true;
@@ -278,9 +301,9 @@ bool CommandGate::IsHeld(const CommandRef& command, const Session& session) cons
   return !state_.routes.held.empty() && state_.routes.held.Contains(SlotId{command.slot});
 }
 
-bool CommandGate::AwaitSlot(PreparedCommand& prepared, Session& session) {
+Admission CommandGate::AwaitSlot(PreparedCommand& prepared, Session& session) {
   const Instant began = state_.env.clock().Now();
-  while (!prepared.refused && IsHeld(prepared.ref, session)) {
+  while (IsHeld(prepared.ref, session)) {
     Instant until =
         AwaitsLease(prepared.ref, state_) ? state_.fence.awaited_until : Instant::Never();
     std::string reason = state_.single_server ? ReasonToWait(prepared.ref, session, state_) : "";
@@ -290,49 +313,14 @@ bool CommandGate::AwaitSlot(PreparedCommand& prepared, Session& session) {
         session.close_after_reply = MayBeReplaced(state_);
         prepared.refused = true;
         prepared.refusal = Refusal(std::move(reason));
-        return !session.close_after_reply;
+        return session.close_after_reply ? Admission::kClosed : Admission::kRefused;
       }
     }
-    if (!WaitWatched(session, state_.held_fibers, until)) return false;
+    if (!WaitWatched(session, state_.held_fibers, until)) return Admission::kClosed;
     Ask(session, &prepared);
+    if (prepared.refused) return Admission::kRefused;
   }
-  runner_.RestartClock();
-  return true;
-}
-
-bool CommandGate::TakeTokens(CommandRef& command, const std::vector<uint32_t>& shards,
-                             TokenSet& tokens, Session& session, ReplyWriter& reply) {
-  PrefetchShards(shards, state_);
-  if (command.spec->placement == Placement::kKeys) tokens.KeepCopies();
-  while (true) {
-    if (session.from_primary) {
-      tokens.Collect(shards);
-      if (AwaitHeldValue(command, session, shards, tokens, state_)) continue;
-      return true;
-    }
-    if (!CollectOrRefuse(tokens, shards, runner_, command.spec, reply)) return false;
-    PrefetchTables(shards, state_, session.db);
-    if (AwaitHeldValue(command, session, shards, tokens, state_)) {
-      if (session.close_after_reply) return false;
-      continue;
-    }
-    // A pause that began while the tokens were collected waits for those who hold them, not for us. Likewise its slot.
-    const PauseMode pause = state_.PauseInForce().mode;
-    if (pause != PauseMode::kNone && HeldByPause(FlagsOf(command, session), pause)) {
-      tokens.Release();
-      if (!AwaitPause(command, session)) return false;
-      continue;
-    }
-    if (!IsHeld(command, session)) return true;
-    tokens.Release();
-    PreparedCommand again{.ref = command, .refusal = {}};
-    if (!AwaitSlot(again, session)) return false;
-    if (again.refused) {
-      Refuse(again, session, reply);
-      return false;
-    }
-    command = again.ref;
-  }
+  return Admission::kRun;
 }
 
 }  // namespace norn

@@ -3,16 +3,26 @@
 #include <algorithm>
 
 #include "engine/base/plant.h"
+#include "engine/pubsub/tracking_word.h"
 #include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/script_run.h"
 
 namespace norn {
 
+CommandGroup::CommandGroup(ExecutorState& state, Runner& runner, TokenSet& tokens,
+                           std::vector<uint32_t>& shards, Session& session)
+    : state_(state),
+      runner_(runner),
+      tokens_(tokens),
+      shards_(shards),
+      session_(session),
+      client_(TrackedId(session)) {}
+
 void CommandGroup::Begin() {
-  runner_.HoldShards(shards_);
-  runner_.BeginTurn();
-  runner_.CollectEffects(&effects_);
+  options().locked = shards_;
+  options().effects = &effects_;
+  runner_.BeginGroup();
   effects_.BeginGroup();
 }
 
@@ -32,6 +42,12 @@ bool CommandGroup::MakeRoom(bool for_any_shard) {
   return *has_room_;
 }
 
+void CommandGroup::PassOnDeletions() {
+  runner_.RecordDeletions(shards_);
+  runner_.Settle();
+  runner_.TellTrackers(shards_, ClientId{});
+}
+
 BusyWith CommandGroup::Grow(std::span<const uint32_t> wanted, bool refusable,
                             absl::FunctionRef<void()> while_waiting) {
   if (NORN_PLANTED("script-lets-go")) Aside([] {});
@@ -44,22 +60,39 @@ BusyWith CommandGroup::Grow(std::span<const uint32_t> wanted, bool refusable,
     if (busy != BusyWith::kNothing) break;
     shards_.insert(at, shard);
   }
-  runner_.HoldShards(shards_);
+  options().locked = shards_;
   runner_.RestartClock();
   return busy;
 }
 
-void CommandGroup::Run(CommandRef command, Session& session, ReplyWriter& reply) {
-  if (command.spec->placement == Placement::kScript) return RunScript(command, session, reply);
-  RouteToOneShard(command, state_.view());
-  if (!command.spec->Has(kTakesTokens)) return runner_.Run(command, session, reply);
-  Aside([&] { runner_.Run(command, session, reply); });
+void CommandGroup::Aside(absl::FunctionRef<void()> wait) {
+  const bool to_log = to_log_;
+  const bool to_replicas = to_replicas_;
+  End();
+  tokens_.Release();
+  wait();
+  CollectAgain();
+  runner_.RestartClock();
+  Begin();
+  SetPropagation(to_log, to_replicas);
 }
 
-void CommandGroup::RunScript(const CommandRef& command, Session& session, ReplyWriter& reply) {
-  if (state_.monitored) runner_.TellMonitors(command, session, session.db);
-  std::optional<ScriptCall> call = ScriptCall::Resolve(command, session, state_, runner_, reply);
-  if (!call || call->Run(*this, session, state_, runner_, reply)) return;
+void CommandGroup::AfterYield(bool advances_time) {
+  runner_.RestartClock();
+  if (advances_time) runner_.told_ = runner_.time_.wall();
+}
+
+void CommandGroup::Run(CommandRef command, ReplyWriter& reply) {
+  if (command.spec->placement == Placement::kScript) return RunScript(command, reply);
+  RouteToOneShard(command, state_.view());
+  if (!command.spec->Has(kTakesTokens)) return runner_.Run(command, session_, reply);
+  Aside([&] { runner_.Run(command, session_, reply); });
+}
+
+void CommandGroup::RunScript(const CommandRef& command, ReplyWriter& reply) {
+  if (state_.monitored) runner_.TellMonitors(command, session_, session_.db);
+  std::optional<ScriptCall> call = ScriptCall::Resolve(command, session_, state_, runner_, reply);
+  if (!call || call->Run(*this, session_, state_, runner_, reply)) return;
   runner_.Fail(*command.spec, kStrayedText, reply);
 }
 
@@ -68,7 +101,7 @@ void CommandGroup::SetPropagation(bool to_log, bool to_replicas) {
   TakeAside();
   to_log_ = to_log;
   to_replicas_ = to_replicas;
-  runner_.CollectEffects(to_log && to_replicas ? &effects_ : &aside_);
+  options().effects = to_log && to_replicas ? &effects_ : &aside_;
 }
 
 void CommandGroup::TakeAside() {
@@ -94,13 +127,11 @@ void CommandGroup::End() {
   state_.PassEventStop();
   SetPropagation(true, true);
   effects_.EndGroup();
-  runner_.CollectEffects(nullptr);
-  runner_.HoldShards({});
+  options().effects = nullptr;
+  options().locked = {};
   wrote_ |= !effects_.empty();
   if (!effects_.empty()) state_.effects.TakeFrom(effects_);
-  runner_.TellTrackers(shards_, client_);
-  runner_.ServeReady(shards_);
-  runner_.Settle();
+  runner_.EndGroup(shards_, client_);
 }
 
 }  // namespace norn

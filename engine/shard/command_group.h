@@ -1,14 +1,15 @@
 #pragma once
-// Commands that run one after another under tokens that are already held, so that nothing comes between them, and that are
-// propagated as one transaction. EXEC is one, a script another.
+// CommandGroup: commands that run one after another under locks that are already held, and that are propagated as one transaction.
+// EXEC is one kind of group, and a script is the other.
 //
-//   collect tokens, Begin, Run ..., End, release them
+//   take the locks; in Runner::Perform: Begin, Run ..., End; release the locks
 
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "engine/shard/command_ref.h"
 #include "engine/shard/runner.h"
 #include "engine/shard/state/executor_state.h"
@@ -18,67 +19,56 @@ namespace norn {
 
 class CommandGroup {
  public:
-  // `shards` are those whose tokens `tokens` holds between Begin and End, ascending. Grow adds to them.
-  // `client`: whose commands they are. All else outlives it.
+  // `shards` lists the partitions that `tokens` holds, ascending; Grow adds to both. All arguments outlive the group.
   CommandGroup(ExecutorState& state, Runner& runner, TokenSet& tokens,
-               std::vector<uint32_t>& shards, ClientId client)
-      : state_(state), runner_(runner), tokens_(tokens), shards_(shards), client_(client) {}
+               std::vector<uint32_t>& shards, Session& session);
 
   void Begin();
-
-  // For scripts: evicts if the node is over maxmemory, and returns whether the data may grow. Only the first call under a token does so,
-  // and later ones repeat its answer: no key may vanish between two commands. So call it before a key is read; that may be before Begin.
-  bool MakeRoom(bool for_any_shard = false);
-
-  // Valid until the next Grow.
-  std::span<const uint32_t> shards() const { return shards_; }
-  TokenSet& tokens() { return tokens_; }
-  // Takes the tokens of `wanted` (ascending) that are not held yet, as TokenSet::Grow does. Parks. Requires tokens().may_grow().
-  [[nodiscard]] BusyWith Grow(std::span<const uint32_t> wanted, bool refusable,
-                              absl::FunctionRef<void()> while_waiting);
-
-  // Writes exactly one reply. Parks only for a command that takes tokens itself (kTakesTokens): the group's are given back
-  // meanwhile, and what it has done so far is propagated.
-  // Valkey: no client gets in between; here others may, once, where a transaction changes the role of its own server.
-  void Run(CommandRef command, Session& session, ReplyWriter& reply);
-
-  // Gives the tokens back while `wait` runs, which may park: others get in between. What was done so far is propagated.
-  template <typename Wait>
-  void Aside(Wait wait) {
-    const bool to_log = to_log_;
-    const bool to_replicas = to_replicas_;
-    End();
-    tokens_.Release();
-    wait();
-    CollectAgain();
-    runner_.RestartClock();
-    Begin();
-    SetPropagation(to_log, to_replicas);
-  }
-
-  // Whether what follows goes to the append-only log and to the replicas; at first both.
-  void SetPropagation(bool to_log, bool to_replicas);
-
-  // Serves those who waited for what the group made ready, and tells those who cached what it changed. Parks for ever where the
-  // node's end was forced.
+  // Runs one command, which replies exactly once. A command with kTakesTokens runs as in Aside.
+  // Valkey: no client gets in between; here others may, once, if a transaction changes the role of its own server.
+  void Run(CommandRef command, ReplyWriter& reply);
+  // Propagates the effects, serves blocked commands and invalidates clients' caches. Parks forever if the node is being stopped by force.
   void End();
-  // Whether anything of it is to be propagated. After End.
+  // After End: tells whether the group had any effect to propagate.
   bool wrote() const { return wrote_; }
 
+  // The options of the commands that follow. Scripts and the debugger change those that concern them.
+  RunOptions& options() { return runner_.options_; }
+  // Chooses whether the commands that follow go to the AOF and to the replicas. At first they go to both.
+  void SetPropagation(bool to_log, bool to_replicas);
+
+  // Evicts if the node is above maxmemory, and returns whether the data may grow. Later calls only repeat the first answer, because no
+  // key may vanish between two commands. So call it before a key is read, which may be before Begin.
+  bool MakeRoom(bool for_any_shard = false);
+  // Propagates the deletions of keys that expired or were evicted before Begin, which may never be called.
+  void PassOnDeletions();
+
+  // The span is valid until the next Grow.
+  std::span<const uint32_t> shards() const { return shards_; }
+  TokenSet& tokens() { return tokens_; }
+  // Adds the locks of `wanted` (ascending) that are not held yet, as TokenSet::Grow does. Parks. Requires tokens().may_grow().
+  [[nodiscard]] BusyWith Grow(std::span<const uint32_t> wanted, bool refusable,
+                              absl::FunctionRef<void()> while_waiting);
+  // Propagates the effects so far, and releases the locks while `wait` runs. Other clients get in between. Parks.
+  void Aside(absl::FunctionRef<void()> wait);
+  // Reads the clock after a script has yielded. Keys still do not expire; the reply of TIME advances only if `advances_time`.
+  void AfterYield(bool advances_time);
+
  private:
-  void RunScript(const CommandRef& command, Session& session, ReplyWriter& reply);
+  void RunScript(const CommandRef& command, ReplyWriter& reply);
+  // Moves the effects that go only to the AOF or only to the replicas into effects_.
+  void TakeAside();
+  // Takes the locks again, but not while writes are held: a failover waits only for the groups that hold locks.
+  void CollectAgain();
+
   ExecutorState& state_;
   Runner& runner_;
   TokenSet& tokens_;
   std::vector<uint32_t>& shards_;
-  const ClientId client_;
-  // Ends what SetPropagation began.
-  void TakeAside();
-  // Not while writes are held back: FAILOVER and its kin wait for what runs, and this does not run now.
-  void CollectAgain();
-
+  Session& session_;
+  const ClientId client_;  // as client-side caching knows it; 0 for a primary or a file
   EffectLog effects_;
-  EffectLog aside_;  // what goes not to all
+  EffectLog aside_;  // the effects since SetPropagation has left out an audience
   std::optional<bool> has_room_;
   bool wrote_ = false;
   bool to_log_ = true;

@@ -62,13 +62,17 @@ class ReplySink {
   virtual void WakeSuspended() {}
 };
 
-// Tells whether the command with these args may be suspended in `sink`. Flags that last for one command rule that out: the service
-// resets them when it returns, but they must hold until the command ends.
+// Tells whether the client has set a flag that lasts for its next command: CLIENT REPLY, ASKING or CLIENT CACHING.
+inline bool HasFlagsForOneCommand(const Session& session) {
+  return session.asking || (session.tracking != nullptr && session.tracking->caching) ||
+         session.reply_mode != ReplyMode::kOn;
+}
+
+// Tells whether the command with these args may be suspended in `sink`. A service resets the flags for one command when it returns, but
+// they must hold until the command ends.
 inline bool CanSuspend(const std::string_view* args, const Session& session,
                        const ReplySink& sink) {
-  const bool has_flags = session.reply_mode != ReplyMode::kOn || session.asking ||
-                         (session.tracking != nullptr && session.tracking->caching);
-  return !has_flags && sink.MaySuspend(args);
+  return !HasFlagsForOneCommand(session) && sink.MaySuspend(args);
 }
 
 // A command as parsed.

@@ -47,8 +47,6 @@ bool CopyReader::IsStillAllowed(const CommandRef& command, const Session& sessio
 }
 
 bool CopyReader::ServeGet(const CommandRef& command, Session& session, ReplyWriter& reply) {
-  // Without the key's token, a later write to it could otherwise reach the journal before this wave's earlier writes.
-  runner_.Settle();
   const std::optional<std::string_view> value =
       copies_.Find(KeyOf(command), session.db, runner_.wall().unix_ms());
   if (!value || !IsStillAllowed(command, session)) return false;
@@ -121,7 +119,13 @@ bool CopyReader::ServeMget(const CommandRef& command, Session& session, ReplyWri
   }
   TokenSet tokens(state_.env.executor(), state_.shards);
   if (!TakeTokens(reads, tokens)) return false;
-  runner_.RestartClock();
+  bool served = false;
+  runner_.Perform([&] { served = ReplyToMget(command, reads, has_copies, session, reply); });
+  return served;
+}
+
+bool CopyReader::ReplyToMget(const CommandRef& command, std::span<const Read> reads,
+                             bool has_copies, Session& session, ReplyWriter& reply) {
   // The copies are checked again under the tokens, so that all values are of one moment.
   if (!IsStillAllowed(command, session) || !AreSimple(reads, session.db)) return false;
   const Moment moment = runner_.MomentOf(command, session);

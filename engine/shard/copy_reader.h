@@ -59,6 +59,9 @@ class CopyReader {
   bool TakeTokens(std::span<const Read> reads, TokenSet& tokens);
   // Tells whether all copies are valid, and no other key has expired or is long. Requires the tokens of those.
   bool AreSimple(std::span<const Read> reads, DbIndex db);
+  // The part of ServeMget that runs under the locks.
+  bool ReplyToMget(const CommandRef& command, std::span<const Read> reads, bool has_copies,
+                   Session& session, ReplyWriter& reply);
 
   ExecutorState& state_;
   Runner& runner_;

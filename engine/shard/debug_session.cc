@@ -19,7 +19,7 @@ DebugSession::DebugSession(CommandGroup& group, Session& session, ExecutorState&
       apart_(session.script_debug == ScriptDebug::kApart) {
   if (!apart_) return;
   group.SetPropagation(false, false);
-  runner.set_silent(true);
+  group.options().silent = true;
 }
 
 void DebugSession::Show(const std::vector<std::string>& lines) {
@@ -40,9 +40,9 @@ std::vector<std::string> DebugSession::Ask(const std::vector<std::string>& lines
     return words;
   }
   Swap();
-  runner_.set_silent(false);
+  group_.options().silent = false;
   group_.Aside(converse);
-  runner_.set_silent(true);
+  group_.options().silent = true;
   Swap();
   return words;
 }

@@ -28,7 +28,7 @@ class DebugSession final : public DebugConsole {
  public:
   DebugSession(CommandGroup& group, Session& session, ExecutorState& state, Runner& runner,
                ReplyWriter& reply);
-  ~DebugSession() override { runner_.set_silent(false); }
+  ~DebugSession() override { group_.options().silent = false; }
   DebugSession(const DebugSession&) = delete;
   DebugSession& operator=(const DebugSession&) = delete;
 

@@ -28,10 +28,7 @@ constexpr size_t kScarceReplyBytes = size_t{16} * 1024;
 // As long as it lives the runner gives way while it makes long replies.
 class PacedReplies {
  public:
-  PacedReplies(ByteBuffer& replies, Runner& runner) : replies_(replies) {
-    runner.set_pace(Runner::Pace::kParks);
-    replies.set_pace(runner.pace());
-  }
+  PacedReplies(ByteBuffer& replies, ReplyPace* pace) : replies_(replies) { replies.set_pace(pace); }
   PacedReplies(const PacedReplies&) = delete;
   PacedReplies& operator=(const PacedReplies&) = delete;
   ~PacedReplies() { replies_.set_pace(nullptr); }
@@ -63,13 +60,12 @@ bool MaySendMessages(const CommandSpec& spec) {
 
 }  // namespace
 
-Dispatcher::Dispatcher(ExecutorState& state) : state_(state), runner_(state) {}
+Dispatcher::Dispatcher(ExecutorState& state) : state_(state) {}
 
 void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
                      ReplySink& sink) {
-  UseSink(sink);
+  const PacedReplies paced(reply.out(), BeginPipeline(sink));
   clock_is_fresh_ = false;
-  const PacedReplies paced(reply.out(), runner_);
   size_t at = 0;
   while (at < commands.size() && !session.close_after_reply) {
     const size_t begin = at;
@@ -110,7 +106,7 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
     ++at;
     if (ShouldDrain(reply.out(), state_.budget) && !sink.Drain()) return;
   }
-  runner_.AwaitIndexes();
+  AwaitIndexes(session);
 }
 
 size_t Dispatcher::RunSome(std::span<const RawCommand> commands, Session& session,
@@ -124,32 +120,35 @@ size_t Dispatcher::RunSome(std::span<const RawCommand> commands, Session& sessio
 
 void Dispatcher::Resume(SuspendedCommand& command, Session& session, ReplyWriter& reply,
                         ReplySink& sink) {
-  UseSink(sink);
+  ReplyPace* const pace = BeginPipeline(sink);
   solo_.BeginReply(reply.out());
   if (auto* const wait = dynamic_cast<SuspendedAckWait*>(&command))
     return FinishAckWait(*wait, *session.last_command, state_, runner_, reply);
   auto& blocked = static_cast<BlockedCommand&>(command);
-  const PacedReplies paced(reply.out(), runner_);
+  const PacedReplies paced(reply.out(), pace);
   solo_.AwaitBlocked(blocked, session, reply);
   if (HoldsReplies()) NoteSingle({.ref = blocked.command(), .refusal = {}}, session, reply);
-  runner_.AwaitIndexes();
+  AwaitIndexes(session);
 }
 
-void Dispatcher::UseSink(ReplySink& sink) {
+ReplyPace* Dispatcher::BeginPipeline(ReplySink& sink) {
   sink_ = &sink;
-  runner_.set_sink(&sink);
   solo_.set_sink(&sink);
   held_ = sink.held_replies();
+  return runner_.BeginPipeline(sink);
+}
+
+void Dispatcher::AwaitIndexes(Session& /*session*/) {
+  if (__builtin_expect(runner_.TakeIndexWork(), 0)) state_.indexes->CatchUp();
 }
 
 bool Dispatcher::MayJoinWave(const PreparedCommand& prepared, const Session& session) const {
-  return prepared.single_shard && !gate_.IsHeld(prepared.ref, session) &&
-         !session.transaction.open && !session.asking &&
-         !(session.tracking != nullptr && session.tracking->caching) &&
-         session.reply_mode == ReplyMode::kOn &&
-         !(BringsKeyUnderLag(*prepared.ref.spec, state_) && held_ == nullptr) &&
-         (session.from_primary ||
-          (state_.PauseInForce().mode == PauseMode::kNone && !state_.budget.writes_wait));
+  const CommandRef& command = prepared.ref;
+  if (!prepared.single_shard || gate_.MayWait(command, session)) return false;
+  if (session.transaction.open || HasFlagsForOneCommand(session)) return false;
+  if (__builtin_expect((command.spec->flags & (kAsking | kGetsStrings)) == 0, 1)) return true;
+  if (BringsKeyUnderLag(*command.spec, state_) && held_ == nullptr) return false;
+  return gate_.own_keys_only() || !copies_.WantsMget(command);
 }
 
 [[gnu::flatten]] size_t Dispatcher::CollectWave(std::span<const RawCommand> commands, size_t begin,
@@ -183,7 +182,7 @@ size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
   }
   if (state_.budget.tight && reply.out().empty()) reply.out().Release();  // many may yield here
   state_.env.executor().Yield();
-  HasPauses(*command.spec) ? solo_.RunLongRead(command, session, reply)
+  HasPauses(*command.spec) ? solo_.RunLongRead(command, {}, session, reply)
                            : solo_.RunAgain(command, session, reply);
   if (NORN_PLANTED("wave-rest")) return wave_.size();
   return ran + 1;
@@ -193,7 +192,7 @@ void Dispatcher::RunSingle(PreparedCommand& prepared, Session& session, ReplyWri
   if (session.reply_mode == ReplyMode::kSkipNext) session.reply_mode = ReplyMode::kSkipThis;
   solo_.BeginReply(reply.out());
   ++session.commands_processed;
-  RunSingleNow(prepared, session, reply);
+  AdmitAndRun(prepared, session, reply);
   if (state_.budget.tight && !prepared.refused && !session.from_primary &&
       MaySendMessages(*prepared.ref.spec)) {
     PacePublisher(state_);
@@ -214,29 +213,31 @@ void Dispatcher::RunSingle(PreparedCommand& prepared, Session& session, ReplyWri
   }
 }
 
-void Dispatcher::RunSingleNow(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
-  const CommandRef& command = prepared.ref;
-  if (!std::exchange(clock_is_fresh_, false)) runner_.RestartClock();
-  if (prepared.refused) return RefuseSingle(prepared, session, reply);
-  const CommandSpec& spec = *command.spec;
-  session.last_command = &spec;
-  session.wrote |= Reaches(spec) || spec.placement == Placement::kDispatcher;
-  if (state_.budget.writes_wait && !gate_.AwaitMemory(command, behind_.size(), session, *sink_))
-    return;
-  if (!gate_.AwaitPause(command, session)) return;
-  if (session.transaction.open && !spec.Has(kNotQueued)) {
-    const bool goes_home =
-        spec.place != nullptr && spec.PlacementOf(command.Words()) == Placement::kHome;
-    if (goes_home) {  // it would wait for tokens that EXEC holds
-      BreakTransaction(session);
-      return runner_.Refuse(&spec, NotInTransaction(spec), reply);
+void Dispatcher::AdmitAndRun(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
+  bool clock_is_fresh = std::exchange(clock_is_fresh_, false);
+  Admission admission = Admission::kRefused;
+  if (!prepared.refused) {
+    const CommandSpec& spec = *prepared.ref.spec;
+    session.last_command = &spec;
+    session.wrote |= Reaches(spec) || spec.placement == Placement::kDispatcher;
+    admission = Admission::kRun;
+    if (gate_.MayWait(prepared.ref, session)) {
+      admission = gate_.Admit(prepared, behind_.size(), session, *sink_);
+      clock_is_fresh = false;
     }
+  }
+  const auto run = [&] {
+    if (admission == Admission::kRun) RunAdmitted(prepared.ref, session, reply);
+    if (admission == Admission::kRefused) RefuseSingle(prepared, session, reply);
+  };
+  clock_is_fresh ? run() : runner_.Perform(run);
+}
+
+void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyWriter& reply) {
+  const CommandSpec& spec = *command.spec;
+  if (IsQueued(spec, session)) {
     if (MayQueue(command, session, reply)) QueueCommand(command, session, reply);
     return;
-  }
-  if (gate_.IsHeld(command, session)) {
-    if (!gate_.AwaitSlot(prepared, session)) return;
-    if (prepared.refused) return RefuseSingle(prepared, session, reply);
   }
   if (spec.placement == Placement::kDispatcher) {
     if (spec.Has(kSetsDurability)) return RunClientDurability(command, reply);
@@ -271,31 +272,35 @@ void Dispatcher::RunSingleNow(PreparedCommand& prepared, Session& session, Reply
 void Dispatcher::RefuseSingle(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
   const bool is_browser =
       prepared.ref.spec == nullptr && IsHttp(prepared.ref.words[0]) && session.handle != nullptr;
-  if (!is_browser) return gate_.Refuse(prepared, session, reply);
+  if (!is_browser) return RefuseCommand(prepared, session, state_, runner_, reply);
   BreakTransaction(session);
   session.close_after_reply = true;
   sink_->OnHttp();
 }
 
 bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWriter& reply) {
+  const CommandSpec& spec = *command.spec;
   const bool asks_slot = HasOpenSlot(command, state_);
-  const bool asks_memory = command.spec->Has(kDenyOom) && !HasRoomToSpare(state_);
-  if (!asks_slot && !asks_memory) return true;
-  const std::vector<uint32_t> shards = ShardsOf(command, state_.view());
-  TokenSet tokens(state_.env.executor(), state_.shards);
-  tokens.Collect(shards);
-  runner_.RestartClock();
   Refusal refusal;
-  if (asks_slot) {
-    refusal = RedirectOfQueued(command, session, state_, runner_.MomentOf(command, session),
-                               runner_.instant());
+  if (spec.place != nullptr && spec.PlacementOf(command.Words()) == Placement::kHome) {
+    refusal.text = NotInTransaction(spec);  // it would wait for locks that EXEC holds
+  } else if (const bool asks_memory = spec.Has(kDenyOom) && !HasRoomToSpare(state_);
+             asks_slot || asks_memory) {
+    const std::vector<uint32_t> shards = ShardsOf(command, state_.view());
+    TokenSet tokens(state_.env.executor(), state_.shards);
+    AwaitLocks(tokens, shards, /*refusable=*/false, session);
+    runner_.Perform([&] {
+      if (asks_slot) {
+        refusal = RedirectOfQueued(command, session, state_, runner_.MomentOf(command, session),
+                                   runner_.instant());
+      }
+      if (refusal.empty() && !runner_.FitsMemory(spec, shards))
+        refusal.text = OutOfMemoryText(state_);
+    });
   }
-  if (refusal.empty() && !runner_.FitsMemory(*command.spec, shards))
-    refusal.text = OutOfMemoryText(state_);
-  runner_.Settle();
   if (refusal.empty()) return true;
   BreakTransaction(session);
-  runner_.Refuse(command.spec, refusal, reply);
+  runner_.Refuse(&spec, refusal, reply);
   return false;
 }
 

@@ -1,12 +1,12 @@
 #pragma once
-// Takes a pipeline of one client through its shards, replies in order.
+// Dispatcher: runs one client's pipeline, and replies in order.
 //
-// A pipeline is cut into waves (wave.h), which run where it arrived. Any other command ends the wave and runs by itself
-// (solo_runner.h). Each command passes command_gate.h first.
+// Each command passes the CommandGate first. Consecutive commands that need one partition each and cannot park form a wave (wave.h). Any
+// other command ends the wave and runs alone (solo_runner.h).
 //
-//   W1  Commands run in their order, and reply in it, one reply each. So do their effects come to replicas and to the log.
+//   W1  Commands run in order and reply in order, once each. Their effects reach the replicas and the AOF in that order.
 //   W2  Nothing else runs for this session meanwhile.
-//   W3  What the gates said of a command holds until the fiber parks. After that they are asked again.
+//   W3  The gate's decision about a command holds until the fiber parks. After that, the gate checks the command again.
 
 #include <cstdint>
 #include <optional>
@@ -23,10 +23,10 @@
 
 namespace norn {
 
-// Belongs to a connection (or is lent to it from a pool); keeps its vectors between pipelines.
+// A connection borrows a dispatcher from its thread's pool for each batch of requests.
 class Dispatcher final : public CommandService {
  public:
-  // `state` outlives it; it is the current executor's.
+  // `state` is the current thread's, and outlives the dispatcher.
   explicit Dispatcher(ExecutorState& state);
 
   void Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
@@ -34,64 +34,77 @@ class Dispatcher final : public CommandService {
   void Resume(SuspendedCommand& command, Session& session, ReplyWriter& reply,
               ReplySink& sink) override;
 
+  // The command at which RunSome stops.
   enum class Until : uint8_t {
-    kTakenBack,  // ReplySink::TakesBack
-    // That, or one that is not a plain command on keys that this node of a cluster serves. It has left no trace, unless its user may not
-    // run it.
+    kTakenBack,  // one that the sink takes back (ReplySink::TakesBack)
+    // Also one that is not a plain command on keys that this node of a cluster serves. It leaves no trace, unless its user may not run it.
     kNotOwnKeys,
   };
-  // As Run, but stops at such a command. Returns its index, or else commands.size().
+  // As Run, but stops at such a command. Returns its index, or commands.size() if there is none.
   size_t RunSome(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
                  ReplySink& sink, Until until);
 
-  // Commands so far that ended in an error; those who waited for keys and were served are not counted.
+  // Returns how many commands have ended in an error. Blocked commands that another client served are not counted.
   uint64_t errors() const { return runner_.errors(); }
 
  private:
-  void UseSink(ReplySink& sink);
+  // Returns the pace for the client's reply buffer.
+  ReplyPace* BeginPipeline(ReplySink& sink);
+  // Waits until the search indexes have applied the pipeline's writes, if there were any.
+  void AwaitIndexes(Session& session);
+
+  // ---- waves ----
   bool MayJoinWave(const PreparedCommand& prepared, const Session& session) const;
-  // Prepares commands from `begin` on into the wave; returns the index behind it. `next_` then holds the command that ended
-  // it, prepared, unless all were taken.
+  // Prepares commands from `begin` on into wave_, and returns the index behind the last. If a command has ended the wave, next_ has it.
   size_t CollectWave(std::span<const RawCommand> commands, size_t begin, Session& session);
-  // Returns how many of its commands have run, at least one; the rest is to be asked for again (W3).
+  // Returns how many commands of wave_ have run. The others must be prepared again (W3).
   size_t RunWave(Session& session, ReplyWriter& reply);
-  // The same, without one that was taken back.
+  // As RunWave, but does not count a command that the sink took back.
   size_t RunAnsweredWave(Session& session, ReplyWriter& reply) {
     const size_t ran = RunWave(session, reply);
     return ran - (runner_.taken_back() ? 1 : 0);
   }
+
+  // ---- a command that runs alone ----
+  // Runs the command, and applies and resets the session's flags that last for one command.
   void RunSingle(PreparedCommand& prepared, Session& session, ReplyWriter& reply);
-  // Brings held_ up to date, and returns whether it is set.
+  void AdmitAndRun(PreparedCommand& prepared, Session& session, ReplyWriter& reply);
+  // Chooses how the command runs, by its row.
+  void RunAdmitted(const CommandRef& command, Session& session, ReplyWriter& reply);
+  void RefuseSingle(PreparedCommand& prepared, Session& session, ReplyWriter& reply);
+  // Tells whether the open transaction may queue the command. If not, replies the error and breaks the transaction.
+  bool MayQueue(const CommandRef& command, Session& session, ReplyWriter& reply);
+
+  // ---- synchronous replication ----
+  // Brings held_ up to date, and tells whether replies wait for a commit.
   bool HoldsReplies();
-  // RunWave for replies that wait for no commit when it begins.
+  // Runs a wave whose replies wait for no commit when it begins.
   size_t RunFreeWave(Session& session, ReplyWriter& reply);
-  // As RunWave and after RunSingle, these two note what the replies depend on. They require held_.
+  // Runs a wave, and notes in held_ what its replies depend on.
   size_t RunHeldWave(Session& session, ReplyWriter& reply);
+  // Notes in held_ what the reply of the command that just ran alone depends on.
   void NoteSingle(const PreparedCommand& prepared, const Session& session, ReplyWriter& reply);
   void RunClientDurability(const CommandRef& command, ReplyWriter& reply);
-  // Returns false if the client is gone. Parks.
+  // Applies durability_change_. Returns false if the client has left. Parks.
   bool ChangeDurability();
-  void RefuseSingle(PreparedCommand& prepared, Session& session, ReplyWriter& reply);
-  // False, with the error written and the transaction broken, when the keys of an open slot are elsewhere, or memory is full.
-  bool MayQueue(const CommandRef& command, Session& session, ReplyWriter& reply);
-  void RunSingleNow(PreparedCommand& prepared, Session& session, ReplyWriter& reply);
 
   ExecutorState& state_;
-  Runner runner_;
+  WaveTokens wave_locks_{state_};
+  Runner runner_{state_, wave_locks_};
   std::vector<CommandRef> wave_;
   CopyReader copies_{state_, runner_};
-  Wave wave_runner_{state_, runner_, copies_};
-  CommandGate gate_{state_, runner_, copies_};
+  Wave wave_runner_{state_, runner_, copies_, wave_locks_};
+  CommandGate gate_{state_};
   SoloRunner solo_{state_, runner_, gate_};
-  ReplySink* sink_ = nullptr;           // of the pipeline that runs
-  HeldReplies* held_ = nullptr;         // likewise
-  std::span<const RawCommand> behind_;  // the single command that runs, in its pipeline
+  ReplySink* sink_ = nullptr;           // of the running pipeline
+  HeldReplies* held_ = nullptr;         // null: its replies wait for no commit
+  std::span<const RawCommand> behind_;  // the commands behind the one that runs alone
   PreparedCommand next_;
   bool has_next_ = false;
-  size_t stopped_at_ = 0;  // in RunSome
-  bool clock_is_fresh_ =
-      false;  // the last command ended with a reading of it, and nothing has parked since
-  std::optional<Durability> durability_change_;  // by the single command that just ran
+  size_t stopped_at_ = 0;  // the result of RunSome
+  // The last command ended by reading the clock, and the fiber has not parked since.
+  bool clock_is_fresh_ = false;
+  std::optional<Durability> durability_change_;  // requested by the command that just ran
 };
 
 }  // namespace norn

@@ -26,19 +26,18 @@ LongRead::LongRead(ExecutorState& state, Runner& runner, TokenSet& tokens,
       // What a client caches must still be so when it is noted that it does.
       keeps_tokens_(keeps_tokens ||
                     (many_keys_ && session.tracking != nullptr && command.spec->first_key > 0)),
-      moment_(runner.MomentOf(command, session)),
-      paused_at_bytes_(reply.out().size()) {
-  runner_.set_read_pause(this);
-}
+      paused_at_bytes_(reply.out().size()) {}
 
 LongRead::~LongRead() {
-  runner_.set_read_pause(nullptr);
   for (size_t i = 0; i < writes_.size(); ++i) {
     state_.keyspaces[shards_[i]]->open_reads().Close(writes_[i]);
   }
 }
 
-KeyByKey* LongRead::by_key() { return many_keys_ && !keeps_tokens_ ? this : nullptr; }
+KeyByKey* LongRead::OnStart() {
+  moment_ = runner_.MomentOf(command_, session_);
+  return many_keys_ && !keeps_tokens_ ? this : nullptr;
+}
 
 void LongRead::OnStep() {
   if (session_.handle != nullptr) session_.handle->OnReplyGrowth();
@@ -81,7 +80,7 @@ void LongRead::HoldOnly(uint32_t shard, bool yields) {
   Exchange({shard}, yields);
   only_ = {shard};
   held_ = &only_;
-  runner_.HoldShards(only_);
+  runner_.NoteRelocked(only_);
   // The node has another role, or is paused: it may no longer delete what has expired.
   const Moment now = runner_.MomentOf(command_, session_);
   if (now.expires != moment_.expires || now.deletes_expired != moment_.deletes_expired)
@@ -92,7 +91,7 @@ void LongRead::HoldAll() {
   if (held_ == &shards_) return;
   Exchange(shards_, /*yields=*/false);
   held_ = &shards_;
-  runner_.HoldShards(shards_);
+  runner_.NoteRelocked(shards_);
 }
 
 void LongRead::StartAgain() {

@@ -29,9 +29,6 @@
 
 namespace norn {
 
-// Thrown out of a handler: what it has replied is outdated, and it has to start again. The tokens are held.
-struct ReadIsOutdated {};
-
 class LongRead final : public ReadPause, private KeyByKey {
  public:
   static constexpr int kStartsMax = 3;
@@ -52,8 +49,8 @@ class LongRead final : public ReadPause, private KeyByKey {
   }
   bool lacks_turn() const { return lacks_turn_; }
 
+  KeyByKey* OnStart() override;
   void OnStep() override;
-  KeyByKey* by_key() override;
 
  private:
   // What is written to keys of one shard while others have their turn.
@@ -99,7 +96,7 @@ class LongRead final : public ReadPause, private KeyByKey {
   ReplyWriter& reply_;
   const bool many_keys_;
   const bool keeps_tokens_;
-  const Moment moment_;  // at the start
+  Moment moment_;  // at the start
   const std::vector<uint32_t>* held_ = &shards_;
   std::vector<uint32_t> only_;
   size_t paused_at_bytes_;

@@ -26,6 +26,7 @@
 #include "engine/shard/routing.h"
 #include "engine/shard/state/script_home.h"
 #include "engine/shard/subscriptions.h"
+#include "engine/shard/wave_tokens.h"
 
 namespace norn {
 namespace {
@@ -92,8 +93,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> shards, ScriptLo
 }  // namespace
 
 // Flattened: its steps are a few instructions each in the usual case, less than their calls. What is seldom needed says `noinline`.
-[[gnu::flatten]] void Runner::Run(const CommandRef& command, Session& session, ReplyWriter& reply,
-                                  KeyWait* wait, NextStep* next) {
+[[gnu::flatten]] void Runner::Run(const CommandRef& command, Session& session, ReplyWriter& reply) {
   const bool asked_again =
       (command.rights != session.rights && !session.unrestricted) ||
       !ServesAtAGlance(command, state_, instant()) ||
@@ -133,9 +133,10 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> shards, ScriptLo
       .scripts = state_.scripts.get(),
       .effect = effect,
       .events = state_.options().notify_keyspace_events != 0 ? &state_.key_events : nullptr,
-      .wait = wait,
-      .next = next,
-      .by_key = __builtin_expect(read_pause_ != nullptr, 0) ? read_pause_->by_key() : nullptr,
+      .wait = options_.key_wait,
+      .next = options_.next_step,
+      .by_key = __builtin_expect(options_.read_pause != nullptr, 0) ? options_.read_pause->OnStart()
+                                                                    : nullptr,
       .first_key_hash = command.first_key_hash,
       .first_key_slot = command.first_key_slot,
       .has_first_key_hash = command.has_first_key_hash,
@@ -146,32 +147,64 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> shards, ScriptLo
   if (listened) Record(command, db, effect, changes_before);
   TellOthers(command, session, db);
   Duration took = LapOf(command, time_) + std::exchange(worked_, Duration());
-  if (__builtin_expect(wait != nullptr, 0) && wait->asked) return;  // counted when it ends
+  // A command that blocks is counted when it ends.
+  if (__builtin_expect(options_.key_wait != nullptr, 0) && options_.key_wait->asked) return;
   size_t reply_bytes = std::max(reply.out().whole_bytes(), reply_before) - reply_before;
-  if (__builtin_expect(next != nullptr, 0)) {
+  if (NextStep* const next = options_.next_step; __builtin_expect(next != nullptr, 0)) {
     took = next->took = next->took + took;
     reply_bytes = next->reply_bytes += reply_bytes;
     if (next->asked) return;
   }
   Account(command, session, took, reply_bytes, reply);
   if (__builtin_expect(state_.options().maxmemory != 0, 0) && command.spec->Has(kWrite)) {
-    CountWrite(state_, TouchedBy(command), script_lock_);
+    CountWrite(state_, TouchedBy(command), options_.script_lock);
   }
   if (!session.executing) ServeReady(HeldBy(command));
-  if (__builtin_expect(session.executing, 0)) PauseTransaction(took);
+  if (__builtin_expect(session.executing, 0)) PauseTransaction(took, session);
   if (__builtin_expect(TimeOfWork(evicted_units_) >= kTurn, 0) && !session.executing)
     PauseAfterEviction();
+}
+
+void Runner::Run(const CommandRef& command, const RunOptions& options, Session& session,
+                 ReplyWriter& reply) {
+  CHECK(options_.effects == nullptr);  // no group runs
+  options_ = options;
+  const absl::Cleanup reset = [this] { options_ = {}; };
+  Run(command, session, reply);
+}
+
+// Settle is not left to a destructor: a crashing node unwinds its fibers, and must pass nothing on.
+bool Runner::RunLocked(const CommandRef& command, const RunOptions& options, Session& session,
+                       ReplyWriter& reply) {
+  if (options.locked.size() > 1) ++state_.stats.multi_shard_commands;
+  const size_t begin = reply.out().size();
+  bool finished = true;
+  RestartClock();
+  try {
+    Run(command, options, session, reply);
+  } catch (const ReadIsOutdated&) {
+    reply.out().Truncate(begin);
+    finished = false;
+  }
+  Settle();
+  return finished;
+}
+
+void Runner::EndGroup(std::span<const uint32_t> shards, ClientId cause) {
+  TellTrackers(shards, cause);
+  ServeReady(shards);
+  Settle();
 }
 
 // Each command of a pipeline may evict up to its own limit.
 [[gnu::noinline]] void Runner::PauseAfterEviction() {
   evicted_units_ = 0;
-  if (pace_ == Pace::kParks) GiveWay();
+  if (yields()) GiveWay();
 }
 
 // Between two of its commands.
-[[gnu::noinline]] void Runner::PauseTransaction(Duration took) {
-  if (pace_ != Pace::kParks) return;
+[[gnu::noinline]] void Runner::PauseTransaction(Duration took, Session& /*session*/) {
+  if (!yields()) return;
   unpaused_ = unpaused_ + took;
   if (unpaused_ < kTurn) return;
   GiveWay();
@@ -215,10 +248,10 @@ void Runner::Handle(CommandContext& context, const CommandRef& command) {
 void Runner::OnStep() {
   if (state_.budget.tight)
     RefreshBudget(state_);  // near the limit, that returns the outgrown buffers
-  if (reading_ == nullptr || pace_ == Pace::kNone) return;
+  if (reading_ == nullptr || !yields()) return;
   if (HasPauses(*reading_->spec)) {
-    if (read_pause_ != nullptr) return read_pause_->OnStep();
-    if (long_reads_apart_) throw ReadIsLong();
+    if (options_.read_pause != nullptr) return options_.read_pause->OnStep();
+    if (!wave_locks_->Held().empty()) throw ReadIsLong();
   }
   // Other replies would grow beside this one, which cannot wait.
   if (state_.budget.free_bytes < state_.budget.budget_bytes / 16) return;
@@ -228,8 +261,8 @@ void Runner::OnStep() {
 // Nothing that a read has seen can change: its tokens are held.
 void Runner::GiveWay() {
   Aside([this] {
-    if (spares_ != nullptr && reading_ != nullptr) spares_->KeepOnly(reading_->shard);
-    ServeVisits(reading_ != nullptr ? HeldBy(*reading_) : held_);
+    if (wave_locks_ != nullptr && reading_ != nullptr) wave_locks_->KeepOnly(reading_->shard);
+    ServeVisits(reading_ != nullptr ? HeldBy(*reading_) : options_.locked);
     state_.env.executor().Yield();
   });
 }
@@ -249,8 +282,8 @@ void Runner::ServeReady(std::span<const uint32_t> shards) {
 
 [[gnu::noinline]] void Runner::ServeWaitersOf(std::span<const uint32_t> shards) {
   std::vector<uint32_t> held(shards.begin(), shards.end());
-  if (spares_ != nullptr) {
-    for (const uint32_t shard : spares_->Held()) {
+  if (wave_locks_ != nullptr) {
+    for (const uint32_t shard : wave_locks_->Held()) {
       const auto at = std::ranges::lower_bound(held, shard);
       if (at == held.end() || *at != shard) held.insert(at, shard);
     }
@@ -267,13 +300,18 @@ void Runner::ServeReady(std::span<const uint32_t> shards) {
     refusal.text = LateAccessText(command, session, state_);
   }
   if (refusal.empty() && command.has_slot()) {
-    refusal = RedirectUnderTokens(command, session, state_, MomentOf(command, session), instant());
+    refusal = SlotRefusal(command, session, MomentOf(command, session));
   }
   const NodeCondition& condition = ConditionFor(session);
   if (refusal.empty() && !condition.usual() && command.spec->Has(kWrite)) {
     refusal.text = ConditionText(*command.spec, session, condition);
   }
   return refusal;
+}
+
+Refusal Runner::SlotRefusal(const CommandRef& command, const Session& session,
+                            const Moment& moment) {
+  return RedirectUnderTokens(command, session, state_, moment, instant());
 }
 
 void Runner::TellOthers(const CommandRef& command, const Session& session, DbIndex db) {
@@ -311,7 +349,7 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
   // Scripts are told of by those who know when they begin.
   const bool skips =
       command.spec->Has(kSkipMonitor) && command.spec->placement != Placement::kScript;
-  if (silent_ || unmonitored_ || skips || command.spec->Has(kAdmin)) return;
+  if (options_.silent || options_.skip_monitor || skips || command.spec->Has(kAdmin)) return;
   std::string_view sender = session.peer_address;
   std::string primary;
   if (session.from_primary) {
@@ -320,8 +358,8 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
     const config::ReplicaOf& followed = state_.options().replicaof;
     sender = primary = fmt::format("{}:{}", followed.host, followed.port);
   }
-  state_.node.monitors().Tell(
-      MonitorLine(*command.spec, command.Words(), time_.wall(), db, in_script_ ? "lua" : sender));
+  state_.node.monitors().Tell(MonitorLine(*command.spec, command.Words(), time_.wall(), db,
+                                          options_.in_script ? "lua" : sender));
 }
 
 [[gnu::noinline]] void Runner::PassOnChanges(std::span<const uint32_t> shards, ClientId cause) {
@@ -353,7 +391,7 @@ Moment Runner::MomentOf(const CommandRef& command, const Session& session) const
 }
 
 uint64_t Runner::Changes(const CommandRef& command) const {
-  if (held_.empty()) return state_.keyspaces[command.shard]->stats().changes;
+  if (options_.locked.empty()) return state_.keyspaces[command.shard]->stats().changes;
   uint64_t changes = 0;
   for (const uint32_t shard : TouchedBy(command))
     changes += state_.keyspaces[shard]->stats().changes;
@@ -363,7 +401,7 @@ uint64_t Runner::Changes(const CommandRef& command) const {
 void Runner::RecordDeletions(std::span<const uint32_t> shards) {
   for (const uint32_t shard : shards) {
     EffectLog& deletions = state_.keyspaces[shard]->deletions();
-    if (!deletions.empty()) effects_->TakeFrom(deletions);
+    if (!deletions.empty()) effects().TakeFrom(deletions);
   }
   if (__builtin_expect(state_.options().notify_keyspace_events != 0, 0)) TellEvents(shards);
 }
@@ -380,7 +418,7 @@ void Runner::PassOnDeletions(uint32_t shard) {
   const uint32_t wanted = state_.options().notify_keyspace_events;
   PubSub& pubsub = state_.node.pubsub();
   const bool moves = state_.key_events.TakeMove();
-  if (silent_) {
+  if (options_.silent) {
     for (const uint32_t shard : shards) state_.keyspaces[shard]->events().Take();
     state_.key_events.Take();
     return;
@@ -398,8 +436,8 @@ void Runner::PassOnDeletions(uint32_t shard) {
 }
 
 std::span<const uint32_t> Runner::HeldBy(const CommandRef& command) const {
-  if (!held_.empty() || command.spec->PlacementOf(command.Words()) == Placement::kHome) {
-    return held_;
+  if (!options_.locked.empty() || command.spec->PlacementOf(command.Words()) == Placement::kHome) {
+    return options_.locked;
   }
   if (__builtin_expect(TakesOwnTokens(*command.spec, state_.slot_rules), 0)) return {};
   if (__builtin_expect(command.spec->Has(kAsksCluster), 0) && state_.slot_rules) return {};
@@ -412,7 +450,7 @@ std::span<const uint32_t> Runner::TouchedBy(const CommandRef& command) const {
 
 // A command touches no more shards in a group than it would hold by itself. Requires RouteToOneShard.
 [[gnu::noinline]] void Runner::FindTouched(const CommandRef& command) {
-  if (held_.empty() || state_.single()) return;
+  if (options_.locked.empty() || state_.single()) return;
   const CommandSpec& spec = *command.spec;
   const bool keeps_to_keys =
       spec.placement == Placement::kKeys && !MayFollowLinks(spec, state_.key_map);
@@ -424,7 +462,8 @@ std::span<const uint32_t> Runner::TouchedBy(const CommandRef& command) const {
     touched_.emplace(&command.shard, 1);
   } else if (keeps_to_keys) {
     touched_shards_ = OwnShardsOf(command, state_.view());
-    const bool is_fewer = !touched_shards_.empty() && touched_shards_.size() < held_.size();
+    const bool is_fewer =
+        !touched_shards_.empty() && touched_shards_.size() < options_.locked.size();
     if (is_fewer) touched_ = touched_shards_;
   }
   // Messages may show the group to others before it has changed any key. From here on DBSIZE waits for its end.
@@ -435,13 +474,13 @@ std::span<const uint32_t> Runner::TouchedBy(const CommandRef& command) const {
 // What the command found expired or evicted comes first: it was gone before the command did anything.
 [[gnu::noinline]] void Runner::Record(const CommandRef& command, DbIndex db, const Effect& effect,
                                       uint64_t changes_before) {
-  const absl::Cleanup count_output = [&, before = effects_->bytes()] {
+  EffectLog& effects = this->effects();
+  const absl::Cleanup count_output = [&, before = effects.bytes()] {
     if (__builtin_expect(state_.slot_counters == nullptr, 1)) return;
-    const size_t told = effects_->bytes() - before;
+    const size_t told = effects.bytes() - before;
     if (SlotCost* cost = CostOf(command)) cost->output_bytes += told * state_.condition.replicas;
   };
   RecordDeletions(TouchedBy(command));
-  EffectLog& effects = *effects_;
   if (!state_.effect_scratch.empty()) {
     const bool own_group = !effects.group_open();
     if (own_group) effects.BeginGroup();
@@ -538,7 +577,7 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
     if (SlotCost* cost = CostOf(command)) {
       ++cost->commands;
       // A script's time and bytes are counted at its end, and so is the time of a client's transaction.
-      if (!in_script_) {
+      if (!options_.in_script) {
         const bool is_timed_by_exec = session.executing && !session.from_primary;
         if (!is_timed_by_exec) cost->cpu_nanos += static_cast<uint64_t>(took.ns);
         cost->input_bytes += command.request_bytes;
@@ -554,7 +593,7 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
   if (__builtin_expect(state_.hot_keys != nullptr, 0) && !session.from_primary) {
     state_.hot_keys->OnCommand(*command.spec, command.Words(), session.db, instant());
   }
-  if (__builtin_expect(in_script_, 0)) {
+  if (__builtin_expect(options_.in_script, 0)) {
     ++session.commands_in_scripts;
   } else if (Reaches(*command.spec)) {
     state_.write_time = state_.write_time + took;

@@ -1,8 +1,17 @@
 #pragma once
-// Runs one command whose tokens are held: the memory gate, the handler, and what is counted about it. The innermost step of
-// every path (wave, transaction, script).
+// Runner: runs one command whose locks are held. It checks memory, calls the handler, records the effects, notifies other clients and
+// counts the call. Every path ends here: a wave, a single command, a transaction, a script and the replication stream.
+//
+//   U1  The runner reads the clock about once per command, so it must read the clock again after its fiber has parked.
+//   U2  Recorded effects go to the journal before a lock is released, a reply leaves or the fiber parks.
+//
+// RunLocked and Perform keep both rules for their callers. The runner's friends, which run many commands under one set of locks, keep
+// the rules themselves.
 
+#include <cstdint>
 #include <optional>
+#include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,70 +25,96 @@
 namespace norn {
 
 class ReplySink;
+class WaveTokens;
 
-// Tokens that are held for commands that come next.
-class TokenSpares {
- public:
-  virtual ~TokenSpares() = default;
-  virtual void KeepOnly(uint32_t shard) = 0;
-  virtual std::span<const uint32_t> Held() const = 0;
-};
-
-// Thrown out of a handler, and of Run: its reply gets long, and it should run by itself.
+// Thrown out of Run in a wave: the reply of a read is getting long, so the read must start again outside the wave.
 struct ReadIsLong {};
+// Thrown by a ReadPause, with the locks held: the reply so far is outdated, so the read must start again.
+struct ReadIsOutdated {};
 
-// A read that gives its keys back now and then, if its reply gets long.
+// Tells whether the command is a read that releases its locks now and then if its reply gets long (long_read.h).
 inline bool HasPauses(const CommandSpec& spec) {
   return spec.Has(kPausesInKey) || spec.Has(kPausesBetweenKeys);
 }
 
-// What such a read does each time when its reply has grown (ReplyPace).
+// The hooks by which such a read releases its locks.
 class ReadPause {
  public:
-  // May park, or throw, which ends the handler and Run without a reply.
+  // Called before the handler. Returns the handler's CommandContext::by_key.
+  virtual KeyByKey* OnStart() = 0;
+  // Called whenever the reply has grown by ReplyPace::kStepBytes. May park, or throw ReadIsOutdated.
   virtual void OnStep() = 0;
-  // For the handler.
-  virtual KeyByKey* by_key() { return nullptr; }
 
  protected:
   ~ReadPause() = default;
 };
 
+// How to run a command. Everything that the fields point to must outlive the run.
+struct RunOptions {
+  // The partitions whose locks are held, ascending. Empty: only CommandRef::shard, if the command needs a partition.
+  std::span<const uint32_t> locked = {};
+  KeyWait* key_wait = nullptr;      // where the handler may ask to block; null: it must reply
+  NextStep* next_step = nullptr;    // where the handler may ask to run again; null: it must finish
+  ReadPause* read_pause = nullptr;  // null: a long read keeps its locks
+  EffectLog* effects = nullptr;     // where effects are recorded; null: in the thread's log
+  ScriptLock* script_lock = nullptr;  // set if the calling script holds it
+  bool in_script = false;
+  bool skip_monitor = false;  // MONITOR has shown the command already
+  bool silent = false;        // neither MONITOR nor keyspace notifications show the command
+};
+
 class Runner final : private ReplyPace {
  public:
-  // What it does while a read makes a long reply, or a transaction takes long.
-  enum class Pace : uint8_t {
-    kNone,   // nothing: others wait
-    kParks,  // now and then others have their turn at the executor, but not at the keys
-  };
+  // Makes a runner that never yields, and reads the clock. `state` is the current thread's.
+  explicit Runner(ExecutorState& state) : state_(state), time_(state.env.clock()) {
+    RestartClock();
+  }
+  // Makes the runner of a dispatcher. It yields during long replies, long transactions and long evictions.
+  Runner(ExecutorState& state, WaveTokens& wave_locks)
+      : state_(state), time_(state.env.clock()), wave_locks_(&wave_locks) {}
 
-  // `state` of the executor that runs it.
-  explicit Runner(ExecutorState& state)
-      : state_(state), effects_(&state.effects), time_(state.env.clock()) {}
+  // Prepares a dispatcher's runner for a client's pipeline. Returns the pace for the client's reply buffer.
+  ReplyPace* BeginPipeline(ReplySink& sink) {
+    sink_ = &sink;
+    taken_back_ = false;
+    return this;
+  }
 
-  // Before a batch of Run calls, and after every park between them.
-  void RestartClock() { time_.Restart(); }
+  // ---- running ----
+  // Reads the clock, runs the command, and sends its effects to the journal. The caller holds the locks, and may release them
+  // afterwards. Returns false, without a reply, if options.read_pause has found the read outdated.
+  bool RunLocked(const CommandRef& command, const RunOptions& options, Session& session,
+                 ReplyWriter& reply);
+  // Reads the clock, calls `work`, and sends the effects of `work` to the journal. For any use of the runner other than RunLocked.
+  template <typename Work>
+  void Perform(Work work) {
+    RestartClock();
+    work();
+    Settle();
+  }
+  // Runs the command and serves the blocked commands that it made ready. The handler replies once, unless it asks to block or to run
+  // again. Parks only where the handler may. Requires a fresh clock (U1), and leaves U2 to the caller.
+  void Run(const CommandRef& command, Session& session, ReplyWriter& reply);
+  void Run(const CommandRef& command, const RunOptions& options, Session& session,
+           ReplyWriter& reply);
 
-  // Writes exactly one reply (what the handler writes), or none where the handler asks `wait` for a wait, or a part where it asks
-  // for the `next` step; null: it may not. Then serves who waited for what the command made ready. Parks only where the handler
-  // may. A reply that its buffer does not take (ByteLimit) is cut off.
-  void Run(const CommandRef& command, Session& session, ReplyWriter& reply, KeyWait* wait = nullptr,
-           NextStep* next = nullptr);
+  // Starts a transaction or script. Its commands are checked against the node's condition of this moment, so that none is refused halfway.
+  void BeginGroup() {
+    unpaused_ = {};
+    began_in_ = state_.condition;
+  }
+  const NodeCondition& began_in() const { return began_in_; }
+  // Ends it: invalidates clients' caches, serves blocked commands, and sends the effects to the journal. `cause` is the group's client.
+  void EndGroup(std::span<const uint32_t> shards, ClientId cause);
 
-  // To be told to the buffer of the replies, too: ByteBuffer::set_pace(runner.pace()).
-  void set_pace(Pace pace) { pace_ = pace; }
-  ReplyPace* pace() { return this; }
-  // Null: such reads keep their tokens, as others do.
-  void set_read_pause(ReadPause* pause) { read_pause_ = pause; }
-  // While it is set, they throw ReadIsLong instead.
-  void set_long_reads_apart(bool apart) { long_reads_apart_ = apart; }
-  // Others have their turn at the executor, and may look at the keys, but not change them.
+  // ---- in the middle of a command ----
+  // Yields the thread with the locks held. Other fibers may look at the keys meanwhile, but not change them.
   void GiveWay();
-  // For those who wait to look at `shards`, which are held, while nothing is half done to them.
+  // Lets the fibers that wait to look at these locked partitions do so. Requires that no change is half done.
   void ServeVisits(std::span<const uint32_t> shards);
-  // Runs `wait`, which may park, in the middle of a command.
-  template <typename Wait>
-  void Aside(Wait wait) {
+  // Calls `wait`, which may park, and does not count its time as the command's.
+  template <typename Call>
+  void Aside(Call wait) {
     Settle();
     gave_way_ = true;
     worked_ = worked_ + time_.Lap();
@@ -87,38 +122,15 @@ class Runner final : private ReplyPace {
     RestartClock();
     unpaused_ = {};
   }
-  // Before a command gives way, and so keeps its shard for longer, `spares` gives back the tokens that it does not need. Null: it
-  // has no others.
-  void set_spares(TokenSpares* spares) { spares_ = spares; }
-  // Whether it gave way since this was asked last: what was asked before may be different now.
-  bool TakeGaveWay() { return std::exchange(gave_way_, false); }
+  // Tells the runner that a long read now holds the locks of other partitions.
+  void NoteRelocked(std::span<const uint32_t> shards) { options_.locked = shards; }
 
-  // The shards whose tokens are held, when it is not just the one that each command names; empty again: just that one.
-  // `shards` must outlive its use.
-  void HoldShards(std::span<const uint32_t> shards) { held_ = shards; }
-
-  // A transaction or script begins: it gives way when it has taken long itself, and what its commands are refused for is what the
-  // node was in then. Half of it is not to be refused.
-  void BeginTurn() {
-    unpaused_ = {};
-    began_in_ = state_.condition;
-  }
-  const NodeCondition& began_in() const { return began_in_; }
-
-  // What runs until CollectEffects(nullptr) is recorded in `group`, not with what others record here: for a transaction, whose
-  // commands may park in between.
-  void CollectEffects(EffectLog* group) { effects_ = group != nullptr ? group : &state_.effects; }
-
-  // Hands what was recorded to whoever repeats it. Required before a token goes, a reply leaves or the fiber parks.
-  void Settle() {
-    if (__builtin_expect(!state_.effects.empty(), 0)) state_.effect_sink->Accept(state_.effects);
-  }
-  // Deletions of keys found to be expired outside of Run: for those who repeat them, and for those who hear of them.
+  // ---- changes made outside of Run; each requires the locks ----
+  // Records the deletions of expired and evicted keys as effects, and publishes their notifications.
   void RecordDeletions(std::span<const uint32_t> shards);
-  // Those of a shard whose token goes now, whatever is being recorded.
+  // Sends those of one partition straight to the journal, because its lock is about to be released.
   void PassOnDeletions(uint32_t shard);
-  // What clients cached of `shards` and has changed, to these clients and to search indexes. `cause`: the client that
-  // changed it.
+  // Reports changed keys to the clients that cache them and to the search indexes. `cause` is the client that changed them.
   void TellTrackers(std::span<const uint32_t> shards, ClientId cause) {
     bool any = false;
     for (const uint32_t shard : shards) any |= state_.keyspaces[shard]->tracking().has_changes();
@@ -127,48 +139,45 @@ class Runner final : private ReplyPace {
     if (__builtin_expect(state_.indexes->active(), 0))
       published_ |= state_.indexes->Publish(shards);
   }
-  // Lets search indexes take what this runner's commands wrote. Requires no token. Parks only if there is any.
-  void AwaitIndexes() {
-    if (__builtin_expect(std::exchange(published_, false), 0)) state_.indexes->CatchUp();
-  }
-  // For clients in MONITOR mode. Run does it by itself.
+  // Tells whether changes were queued for search indexes since the last call. The caller then owes an IndexService::CatchUp.
+  bool TakeIndexWork() { return std::exchange(published_, false); }
+  // Shows a command that does not go through Run to the clients in MONITOR mode.
   void TellMonitors(const CommandRef& command, const Session& session, DbIndex db);
-  // Serves who waits for keys of `shards` that became ready (blocking.h). For EXEC, after its last command.
-  void ServeReady(std::span<const uint32_t> shards);
 
-  // Whether `spec` may run on `shards` as far as maxmemory goes; evicts what can be. Requires their tokens.
+  // ---- checks; each requires the locks ----
+  // Evicts as needed, and tells whether maxmemory lets a command with this row run.
   bool FitsMemory(const CommandSpec& spec, std::span<const uint32_t> shards);
-
-  // The same for a script that may need more of it.
+  // Evicts as needed, and tells whether the partitions are within maxmemory.
   bool HasRoom(std::span<const uint32_t> shards, bool grows = true);
+  // Returns the redirect or error by which the cluster refuses the command now; empty: it may run.
+  Refusal SlotRefusal(const CommandRef& command, const Session& session, const Moment& moment);
 
-  // Refuses without running: the error, and its counters.
+  // ---- errors and counters ----
+  // Replies the error, and counts the command as rejected. `spec` may be null. The sink may take the command back instead.
   void Refuse(const CommandSpec* spec, std::string_view text, ReplyWriter& reply);
-  // The same, and tells the sink of a redirect.
   void Refuse(const CommandSpec* spec, const Refusal& refusal, ReplyWriter& reply);
-  // Null: redirects are only replies.
-  void set_sink(ReplySink* sink) {
-    sink_ = sink;
-    taken_back_ = false;
-  }
-  // Offers a refusal to the sink (ReplySink::TakesBack). Refuse does that by itself.
+  // Offers a refused command to the sink (ReplySink::TakesBack), and returns whether the sink took it.
   bool GivesBack(std::string_view error, std::span<const std::string_view> again = {});
-  // Since set_sink.
+  // Tells whether the sink has taken a command of this pipeline back.
   bool taken_back() const { return taken_back_; }
-
-  // A command that the dispatcher itself ran and that failed: the error, counted as a failed call.
+  // Replies the error, and counts a failed call. For commands without a handler.
   void Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& reply);
+  // Counts a script whose reply starts at byte `reply_before`. `error_was_counted`: a command of the script has counted its error.
+  void FinishScript(const CommandRef& command, Session& session, Instant began, size_t reply_before,
+                    ReplyWriter& reply, bool error_was_counted);
+  // Counts a read that was answered without Run. Its reply starts at `reply_before` of whole_bytes().
+  void FinishRead(const CommandRef& command, Session& session, size_t reply_before,
+                  ReplyWriter& reply);
+  // Returns how many errors this runner has replied.
+  uint64_t errors() const { return errors_; }
 
-  // While it is silent, nobody hears of what it runs: no subscriber to events, and no client in MONITOR mode.
-  void set_silent(bool silent) { silent_ = silent; }
-  // The same for clients in MONITOR mode only: they have heard of the command.
-  void set_unmonitored(bool unmonitored) { unmonitored_ = unmonitored; }
-  // What it runs is a script's.
-  void set_in_script(bool in_script) { in_script_ = in_script; }
-  // The lock that this script holds, or null.
-  void set_script_lock(ScriptLock* lock) { script_lock_ = lock; }
+  // ---- time ----
+  // Returns the time and the rules of expiry under which the command looks up keys.
+  Moment MomentOf(const CommandRef& command, const Session& session) const;
+  WallTime wall() const { return stopped_ ? *stopped_ : time_.wall(); }
+  Instant instant() const { return time_.instant(); }
 
-  // While it lives, all commands run at the time at which it began.
+  // Keeps wall() constant while it lives, so that no key expires between two commands.
   class StoppedClock {
    public:
     explicit StoppedClock(Runner& runner) : runner_(runner), before_(runner.stopped_) {
@@ -182,88 +191,78 @@ class Runner final : private ReplyPace {
     Runner& runner_;
     const std::optional<WallTime> before_;
   };
-  // Deadlines stand still as before, but TIME tells the present.
-  void TellPresent() {
-    RestartClock();
-    told_ = time_.wall();
-  }
-  // Counts a script that began at `began`; its reply stands behind `reply_before`. `error_was_counted`: as that of a command in it.
-  void FinishScript(const CommandRef& command, Session& session, Instant began, size_t reply_before,
-                    ReplyWriter& reply, bool error_was_counted);
-
-  // Counts a read that was answered without Run. Its reply stands behind `reply_before` of whole_bytes().
-  void FinishRead(const CommandRef& command, Session& session, size_t reply_before,
-                  ReplyWriter& reply);
-
-  // Commands and refusals of this runner that ended in an error.
-  uint64_t errors() const { return errors_; }
-
-  // What a command may know of now.
-  Moment MomentOf(const CommandRef& command, const Session& session) const;
-  WallTime wall() const { return stopped_ ? *stopped_ : time_.wall(); }
-  Instant instant() const { return time_.instant(); }
 
  private:
+  friend class BlockedCommand;
+  friend class CommandGroup;
+  friend class Upkeep;
+  friend class Wave;
+
+  void RestartClock() { time_.Restart(); }  // U1
+  // Sends the recorded effects to the journal (U2).
+  void Settle() {
+    if (__builtin_expect(!state_.effects.empty(), 0)) state_.effect_sink->Accept(state_.effects);
+  }
+  // Tells whether the fiber has yielded since the last call, so that the gate must check the next commands again.
+  bool TakeGaveWay() { return std::exchange(gave_way_, false); }
+  // Serves the blocked commands whose keys in these partitions became ready.
+  void ServeReady(std::span<const uint32_t> shards);
+
+  bool yields() const { return wave_locks_ != nullptr; }
+  EffectLog& effects() { return options_.effects != nullptr ? *options_.effects : state_.effects; }
   const NodeCondition& ConditionFor(const Session& session) const {
     return __builtin_expect(session.executing, 0) ? began_in_ : state_.condition;
   }
+  // Repeats the checks of the gate whose answers may have changed: rights, slot and the node's condition.
   Refusal LateRefusal(const CommandRef& command, const Session& session);
-  // Clients that listen to events, commands or changes of what they cached.
-  void TellOthers(const CommandRef& command, const Session& session, DbIndex db);
-  void RememberReads(const CommandRef& command, const Session& session);
-  void PassOnChanges(std::span<const uint32_t> shards, ClientId cause);
+  // Returns false, with the error replied, if memory is full and nothing can be evicted.
+  bool HasMemory(const CommandRef& command, ReplyWriter& reply);
   void Handle(CommandContext& context, const CommandRef& command);
-  void ServeWaitersOf(std::span<const uint32_t> shards);
-  void PauseTransaction(Duration took);
-  void PauseAfterEviction();
   void OnStep() override;
-  // The shards whose tokens it runs under.
+  void PauseTransaction(Duration took, Session& session);
+  void PauseAfterEviction();
+  // Returns the partitions whose locks the command runs under.
   std::span<const uint32_t> HeldBy(const CommandRef& command) const;
-  // Those of them that the running command can touch: in a transaction or script, its own.
+  // Returns those of them that the command can touch. They are fewer only in a transaction or script.
   std::span<const uint32_t> TouchedBy(const CommandRef& command) const;
   void FindTouched(const CommandRef& command);
-  // What happened to keys of `shards`, to subscribers.
-  void TellEvents(std::span<const uint32_t> shards);
-  // Of its keys; null: it has none. Requires state_.slot_counters.
-  SlotCost* CostOf(const CommandRef& command);
+
   uint64_t Changes(const CommandRef& command) const;
   void Record(const CommandRef& command, DbIndex db, const Effect& effect, uint64_t changes_before);
-  // False, with the error written, when memory is full and nothing can be evicted.
-  bool HasMemory(const CommandRef& command, ReplyWriter& reply);
+  // Notifies subscribers of keyspace events, monitors, and clients that cache keys.
+  void TellOthers(const CommandRef& command, const Session& session, DbIndex db);
+  void TellEvents(std::span<const uint32_t> shards);
+  void RememberReads(const CommandRef& command, const Session& session);
+  void PassOnChanges(std::span<const uint32_t> shards, ClientId cause);
+  void ServeWaitersOf(std::span<const uint32_t> shards);
+
+  // Returns the counters of the command's slot, or null if it has no slot. Requires state_.slot_counters.
+  SlotCost* CostOf(const CommandRef& command);
   Duration TimeToBill(const CommandRef& command, Session& session, Duration took) const;
   void Account(const CommandRef& command, Session& session, Duration took, size_t reply_bytes,
                const ReplyWriter& reply, bool counts_error = true);
-  // A script may make up codes without end.
+  // `of_script`: the error code may be made up, so the number of codes is bounded.
   void CountErrors(const ReplyWriter& reply, bool of_script = false);
   void Log(CommandLogKind kind, const CommandRef& command, const Session& session, int64_t value);
 
   ExecutorState& state_;
-  EffectLog* effects_;
-  std::span<const uint32_t> held_;
-  std::optional<std::span<const uint32_t>>
-      touched_;                           // by FindTouched, during Run; else all that are held
-  std::vector<uint32_t> touched_shards_;  // backs it for a command with several keys
+  RunOptions options_;  // of the command or group that runs; the defaults in between
+  std::optional<std::span<const uint32_t>> touched_;  // nullopt: all that are held
+  std::vector<uint32_t> touched_shards_;  // backs touched_ for a command with several keys
   uint64_t errors_ = 0;
   TimeBase time_;
-  Pace pace_ = Pace::kNone;
-  TokenSpares* spares_ = nullptr;
-  ReplySink* sink_ = nullptr;
-  ReadPause* read_pause_ = nullptr;
-  bool long_reads_apart_ = false;
+  WaveTokens* const wave_locks_ = nullptr;
+  ReplySink* sink_ = nullptr;  // null: redirects are only replies
   bool gave_way_ = false;
   bool taken_back_ = false;
   bool published_ = false;
-  bool silent_ = false;
-  bool unmonitored_ = false;
-  bool in_script_ = false;
-  ScriptLock* script_lock_ = nullptr;
-  const CommandRef* reading_ = nullptr;  // a read whose handler runs
-  Duration worked_;                      // on the command that runs, before it last gave way
-  Duration unpaused_;                    // since a transaction began, or last gave way
-  uint64_t evicted_units_ = 0;           // work of eviction since it last gave way for that
+  const CommandRef* reading_ = nullptr;  // the read whose handler runs
+  Duration worked_;                      // by the running command, before it last yielded
+  Duration unpaused_;                    // since a transaction began or last yielded
+  uint64_t evicted_units_ = 0;           // the work of eviction since the last yield for it
   NodeCondition began_in_;
   std::optional<WallTime> stopped_;
-  WallTime told_;  // by TIME, while the clock is stopped
+  WallTime told_;  // the reply of TIME while the clock is stopped
 };
 
 }  // namespace norn

@@ -87,25 +87,22 @@ class BorrowedSession {
 
 class InScript {
  public:
-  InScript(Runner& runner, ExecutorState& state, bool holds_lock)
-      : runner_(runner),
-        executor_(state.env.executor()),
-        lock_(holds_lock ? state.shards[0]->script_lock() : nullptr) {
-    runner.set_in_script(true);
-    runner.set_script_lock(lock_);
+  InScript(CommandGroup& group, ExecutorState& state)
+      : options_(group.options()), executor_(state.env.executor()) {
+    options_.in_script = true;
+    if (group.tokens().may_grow()) options_.script_lock = state.shards[0]->script_lock();
   }
   ~InScript() {
-    runner_.set_in_script(false);
-    runner_.set_script_lock(nullptr);
-    if (lock_ != nullptr) lock_->SetGrowth(executor_, 0);
+    options_.in_script = false;
+    if (ScriptLock* lock = std::exchange(options_.script_lock, nullptr))
+      lock->SetGrowth(executor_, 0);
   }
   InScript(const InScript&) = delete;
   InScript& operator=(const InScript&) = delete;
 
  private:
-  Runner& runner_;
+  RunOptions& options_;
   env::Executor& executor_;
-  ScriptLock* const lock_;
 };
 
 }  // namespace
@@ -652,7 +649,7 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
   if (state_.budget.tight) AwaitMemoryTurn();
   state_.PassEventStop();
   // Valkey: TIME stands still in a script until it is busy.
-  busy_ ? runner_.TellPresent() : runner_.RestartClock();
+  group_.AfterYield(/*advances_time=*/busy_);
   paused_at_ = runner_.instant();
   return killed ? Verdict::kKill : Verdict::kContinue;
 }
@@ -721,7 +718,7 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
   try {
     const Runner::StoppedClock stopped(runner);  // R4
     const BorrowedSession borrowed(session);
-    const InScript in_script(runner, state, group.tokens().may_grow());
+    const InScript in_script(group, state);
     Prefetch(Part::kEntries, session, state);
     ScriptRun run(*this, group, session, state, runner, debug, alone);
     Interpreter& lua = state.scripts->interpreter();

@@ -11,11 +11,9 @@
 #include "engine/command/blocking.h"
 #include "engine/command/errors.h"
 #include "engine/families/keys/scan_commands.h"
-#include "engine/pubsub/tracking_word.h"
 #include "engine/shard/billing.h"
 #include "engine/shard/blocking.h"
 #include "engine/shard/budget/admission.h"
-#include "engine/shard/collect_or_refuse.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/debug_session.h"
 #include "engine/shard/few_shards.h"
@@ -38,10 +36,19 @@ constexpr Knob kBlockedFibers("blocked-fibers", 8);
 
 }  // namespace
 
+bool SoloRunner::Lock(CommandRef& command, const std::vector<uint32_t>& shards, TokenSet& tokens,
+                      Session& session, ReplyWriter& reply) {
+  PreparedCommand prepared{.ref = command};
+  const Admission admission = gate_.Lock(prepared, shards, tokens, session);
+  if (admission == Admission::kRefused) RefuseCommand(prepared, session, state_, runner_, reply);
+  command = prepared.ref;
+  return admission == Admission::kRun;
+}
+
 void SoloRunner::RunWithTokens(CommandRef command, Session& session, ReplyWriter& reply) {
   const bool whole = command.spec->placement == Placement::kAllShards;
   if (whole && RunOnFewShards(command, session, reply)) return;
-  if (HasPauses(*command.spec)) return RunLongRead(command, session, reply);
+  if (HasPauses(*command.spec)) return RunLongRead(command, {}, session, reply);
   const std::vector<uint32_t> shards = OwnShardsOf(command, state_.view());
   if (command.spec->Has(kWholeDbs)) {
     NextStep flush;
@@ -60,40 +67,29 @@ void SoloRunner::RunWithTokens(CommandRef command, Session& session, ReplyWriter
 void SoloRunner::RunOnShards(CommandRef command, const std::vector<uint32_t>& shards,
                              NextStep* next, Session& session, ReplyWriter& reply) {
   TokenSet tokens(state_.env.executor(), state_.shards);
-  if (!gate_.TakeTokens(command, shards, tokens, session, reply)) return;
-  if (shards.size() > 1) ++state_.stats.multi_shard_commands;
+  if (!Lock(command, shards, tokens, session, reply)) return;
   KeyWait wait;
-  const bool may_wait = command.spec->Has(kBlocking) && !session.from_primary;
-  runner_.RestartClock();
-  runner_.HoldShards(shards);
-  runner_.Run(command, session, reply, may_wait ? &wait : nullptr, next);
-  runner_.HoldShards({});
-  runner_.Settle();
+  RunOptions options{.locked = shards, .next_step = next};
+  if (command.spec->Has(kBlocking) && !session.from_primary) options.key_wait = &wait;
+  runner_.RunLocked(command, options, session, reply);
   if (wait.asked) AwaitKeys(command, std::move(wait), tokens, session, reply);
 }
 
 void SoloRunner::RunAgain(CommandRef command, Session& session, ReplyWriter& reply) {
   const std::vector<uint32_t> shards = ShardsOf(command, state_.view());
   TokenSet tokens(state_.env.executor(), state_.shards);
-  if (!gate_.TakeTokens(command, shards, tokens, session, reply)) return;
-  if (shards.size() > 1) ++state_.stats.multi_shard_commands;
-  runner_.RestartClock();
-  runner_.HoldShards(shards);
-  runner_.set_unmonitored(true);
-  runner_.Run(command, session, reply);
-  runner_.set_unmonitored(false);
-  runner_.HoldShards({});
-  runner_.Settle();
+  if (!Lock(command, shards, tokens, session, reply)) return;
+  runner_.RunLocked(command, {.locked = shards, .skip_monitor = true}, session, reply);
 }
 
-void SoloRunner::RunLongRead(CommandRef command, Session& session, ReplyWriter& reply) {
+void SoloRunner::RunLongRead(CommandRef command, RunOptions options, Session& session,
+                             ReplyWriter& reply) {
   const std::vector<uint32_t> shards = ShardsOf(command, state_.view());
-  const size_t begin = reply.out().size();
+  options.locked = shards;
   MemoryTurn turn;
   bool lacks_turn = false;
   bool has_waited = false;
-  int start = 1;
-  for (bool done = false; !done;) {
+  for (int start = 1;;) {
     if (lacks_turn) {
       if (reply.out().empty()) reply.out().Release();
       session.handle->OnReplyGrowth();
@@ -101,23 +97,14 @@ void SoloRunner::RunLongRead(CommandRef command, Session& session, ReplyWriter& 
       has_waited = true;
     }
     TokenSet tokens(state_.env.executor(), state_.shards);
-    if (!gate_.TakeTokens(command, shards, tokens, session, reply)) break;
-    if (shards.size() > 1) ++state_.stats.multi_shard_commands;
-    runner_.RestartClock();
-    runner_.HoldShards(shards);
+    if (!Lock(command, shards, tokens, session, reply)) break;
     LongRead read(state_, runner_, tokens, shards, command, session, reply,
                   start == LongRead::kStartsMax);
     read.set_turn(&turn, /*may_wait=*/!has_waited);
-    try {
-      runner_.Run(command, session, reply);
-      done = true;
-    } catch (const ReadIsOutdated&) {
-      reply.out().Truncate(begin);
-      lacks_turn = read.lacks_turn();
-      if (!lacks_turn) ++start;
-    }
-    runner_.HoldShards({});
-    runner_.Settle();
+    options.read_pause = &read;
+    if (runner_.RunLocked(command, options, session, reply)) break;
+    lacks_turn = read.lacks_turn();
+    if (!lacks_turn) ++start;
   }
   turn.Release(state_);
 }
@@ -130,11 +117,10 @@ void SoloRunner::RunWithOwnTokens(const CommandRef& command, Session& session, R
   for (int attempt = 1;; ++attempt) {
     if (may_repeat && (attempt > 1 || RequestsTakeTurns(state_))) {
       turn.AwaitForRequest(state_, [this] { return sink_->Gone(); });
-      runner_.RestartClock();
     }
     const uint64_t contended = state_.budget.contended_requests;
     NextStep without_tokens;
-    runner_.Run(command, session, reply, nullptr, &without_tokens);
+    runner_.RunLocked(command, {.next_step = &without_tokens}, session, reply);
     turn.Release(state_);
     if (!may_repeat || attempt == kAttemptsMax || contended == state_.budget.contended_requests)
       return;
@@ -159,13 +145,12 @@ void SoloRunner::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
     command.shard = next.shard;
     const size_t step_begin = reply.out().size();
     TokenSet tokens(state_.env.executor(), state_.shards);
-    const auto drop_reply = [&] {
+    const std::string_view busy = AwaitLocks(tokens, {next.shard}, /*refusable=*/true, session);
+    if (!busy.empty()) {
       if (!reply.out().exceeded()) reply.out().Truncate(reply_begin_);
-    };
-    if (!CollectOrRefuse(tokens, {next.shard}, runner_, command.spec, reply, drop_reply)) return;
-    runner_.RestartClock();
-    runner_.Run(command, session, reply, nullptr, &next);
-    runner_.Settle();
+      return runner_.Refuse(command.spec, busy, reply);
+    }
+    runner_.RunLocked(command, {.next_step = &next}, session, reply);
     if (runner_.taken_back()) return reply.out().Truncate(next.begun ? reply_begin_ : step_begin);
     if (next.begun && reply.errors() > 0 && !reply.out().exceeded()) {
       // The slot has gone, or the type has changed: the error alone is the reply.
@@ -196,18 +181,14 @@ bool SoloRunner::RunOnFewShards(CommandRef command, Session& session, ReplyWrite
   if (which == FewPartitions::kRandomKey && next.key_count > 0) {
     next.shard = state_.summary->RandomShard(session.db, state_.keyspaces[next.shard]->prng());
     tokens.Release();
-    if (!gate_.TakeTokens(command, {next.shard}, tokens, session, reply)) return true;
+    if (!Lock(command, {next.shard}, tokens, session, reply)) return true;
   }
   command.shard = next.shard;
-  runner_.RestartClock();
-  runner_.Run(command, session, reply, nullptr, &next);
-  runner_.Settle();
+  runner_.RunLocked(command, {.next_step = &next}, session, reply);
   tokens.Release();
   if (!next.asked) return true;
   // RANDOMKEY found no live key in its shard.
-  runner_.set_unmonitored(true);
-  RunLongRead(command, session, reply);
-  runner_.set_unmonitored(false);
+  RunLongRead(command, {.skip_monitor = true}, session, reply);
   return true;
 }
 
@@ -217,22 +198,20 @@ bool SoloRunner::RefreshSummary(CommandRef& command, bool key_counts_only, Token
   const auto scope =
       key_counts_only ? ShardSummary::Scope::kKeyCounts : ShardSummary::Scope::kAllFigures;
   const std::vector<uint32_t> guard = {ShardSummary::kGuardShard};
-  if (!gate_.TakeTokens(command, guard, tokens, session, reply)) return false;
+  if (!Lock(command, guard, tokens, session, reply)) return false;
   // As every command, it evicts first.
-  runner_.RestartClock();
-  runner_.FitsMemory(*command.spec, guard);
-  runner_.Settle();
+  runner_.Perform([&] { runner_.FitsMemory(*command.spec, guard); });
   if (summary.TryRefresh(state_, scope)) return true;
   // Where keys come and go all the time, only every token gives one moment.
   std::vector<uint32_t> shards = summary.Outdated(scope);
   if (shards.size() > state_.shard_count / 4) shards = EveryShard(state_.shard_count);
   for (;; shards = EveryShard(state_.shard_count)) {
     tokens.Release();
-    if (!gate_.TakeTokens(command, shards, tokens, session, reply)) return false;
+    if (!Lock(command, shards, tokens, session, reply)) return false;
     if (summary.Refresh(state_, scope, shards)) break;
   }
   tokens.Release();
-  return gate_.TakeTokens(command, guard, tokens, session, reply);
+  return Lock(command, guard, tokens, session, reply);
 }
 
 // A key that exists during the whole scan is in a shard that the summary counts or has flagged.
@@ -273,21 +252,23 @@ void SoloRunner::RunScript(CommandRef command, std::span<const RawCommand> behin
     std::vector<uint32_t> shards = debugs ? EveryShard(state_.shard_count) : call->Shards(state_);
     TokenSet tokens(state_.env.executor(), state_.shards);
     if (call->NeedsLock(state_)) tokens.AllowGrowth(runner_.wall());
-    if (!gate_.TakeTokens(command, shards, tokens, session, reply)) return;
+    if (!Lock(command, shards, tokens, session, reply)) return;
     if (shards.size() > 1) ++state_.stats.multi_shard_commands;
-    runner_.RestartClock();
-    const Refusal redirect = RedirectUnderTokens(
-        command, session, state_, runner_.MomentOf(command, session), runner_.instant());
+    CommandGroup group(state_, runner_, tokens, shards, session);
+    Refusal redirect;
+    runner_.Perform([&] {
+      redirect = runner_.SlotRefusal(command, session, runner_.MomentOf(command, session));
+      if (!redirect.empty()) return;
+      call->Prefetch(ScriptCall::Part::kPlaces, session, state_);
+      if (!behind.empty() && shards.size() == state_.shard_count) {
+        ScriptCall::PrefetchNext({behind[0].words, behind[0].word_count}, session, state_);
+      }
+      group.Begin();
+      done = debugs ? DebugScript(*call, group, session, reply)
+                    : call->Run(group, session, state_, runner_, reply);
+      group.End();
+    });
     if (!redirect.empty()) return runner_.Refuse(command.spec, redirect, reply);
-    call->Prefetch(ScriptCall::Part::kPlaces, session, state_);
-    if (!behind.empty() && shards.size() == state_.shard_count) {
-      ScriptCall::PrefetchNext({behind[0].words, behind[0].word_count}, session, state_);
-    }
-    CommandGroup group(state_, runner_, tokens, shards, TrackedId(session));
-    group.Begin();
-    done = debugs ? DebugScript(*call, group, session, reply)
-                  : call->Run(group, session, state_, runner_, reply);
-    group.End();
     wrote = group.wrote();
     if (!call->AwaitCopy(session, tokens, state_)) return;
   }
@@ -333,13 +314,17 @@ void SoloRunner::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& to
 }
 
 void SoloRunner::AwaitBlocked(BlockedCommand& blocked, Session& session, ReplyWriter& reply) {
-  const CommandRef& command = blocked.command();
   reply_begin_ = reply.out().size();
   // Await also leaves the queues of the keys, so it runs for a client that has left, too.
   if (session.handle != nullptr) session.handle->BeginWait();
   blocked.Await();
   if (session.handle != nullptr) session.handle->EndWait();
-  runner_.RestartClock();
+  runner_.Perform([&] { ReplyToBlocked(blocked, session, reply); });
+}
+
+void SoloRunner::ReplyToBlocked(const BlockedCommand& blocked, Session& session,
+                                ReplyWriter& reply) {
+  const CommandRef& command = blocked.command();
   session.wrote |= Reaches(*command.spec);
   if (GivesBackBlocked(blocked)) return;
   if (blocked.served()) return reply.Raw(blocked.reply());

@@ -46,7 +46,7 @@ class SoloRunner {
   // Runs a command for the last time, with all shards that it may need. MONITOR has shown it already, and it may not wait.
   void RunAgain(CommandRef command, Session& session, ReplyWriter& reply);
   // Runs a read that gives its tokens back now and then (long_read.h). Requires HasPauses.
-  void RunLongRead(CommandRef command, Session& session, ReplyWriter& reply);
+  void RunLongRead(CommandRef command, RunOptions options, Session& session, ReplyWriter& reply);
   // Runs a command that takes its tokens itself. A search that lacked memory because of others runs again, in turn.
   void RunWithOwnTokens(const CommandRef& command, Session& session, ReplyWriter& reply);
   // A read that may go on in further steps, each under the token of one shard.
@@ -58,6 +58,9 @@ class SoloRunner {
   void AwaitBlocked(BlockedCommand& blocked, Session& session, ReplyWriter& reply);
 
  private:
+  // Calls CommandGate::Lock, and replies a refusal. Returns whether the command may run.
+  bool Lock(CommandRef& command, const std::vector<uint32_t>& shards, TokenSet& tokens,
+            Session& session, ReplyWriter& reply);
   // Takes the tokens, and waits for keys if the command asks to.
   void RunOnShards(CommandRef command, const std::vector<uint32_t>& shards, NextStep* next,
                    Session& session, ReplyWriter& reply);
@@ -72,6 +75,7 @@ class SoloRunner {
   // Parks until the wait that it asked for has ended, and replies; or suspends the command. Requires the tokens, and gives them back.
   void AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& tokens, Session& session,
                  ReplyWriter& reply);
+  void ReplyToBlocked(const BlockedCommand& blocked, Session& session, ReplyWriter& reply);
   // Returns true if the sink takes the command back in place of the way in which its wait has ended.
   bool GivesBackBlocked(const BlockedCommand& blocked);
 

@@ -13,11 +13,9 @@
 #include "engine/command/latency_bucket.h"
 #include "engine/command/table.h"
 #include "engine/families/linked_keys.h"
-#include "engine/pubsub/tracking_word.h"
 #include "engine/session/watched_wait.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/collect_or_refuse.h"
 #include "engine/shard/command_group.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/held_writes.h"
@@ -170,7 +168,7 @@ void RunQueue(std::vector<QueuedWords>& queue, CommandGroup& group, Session& ses
     }
     if (reply.out().exceeded() && command.spec->Has(kReadonly)) continue;  // nobody will read it
     reply.set_resp(session.resp);
-    group.Run(command, session, reply);
+    group.Run(command, reply);
   }
 }
 
@@ -199,11 +197,11 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& shar
                     ReplyWriter& reply) {
   while (true) {
     // To forget what is watched takes the tokens, too.
-    if (session.from_primary || !session.watched.empty()) {
-      tokens.Collect(shards);
-    } else if (!CollectOrRefuse(
-                   tokens, shards, runner, command.spec, reply, [&] { CloseTransaction(session); },
-                   kExecAbortedBecause)) {
+    const bool refusable = !session.from_primary && session.watched.empty();
+    if (const std::string_view busy = AwaitLocks(tokens, shards, refusable, session);
+        !busy.empty()) {
+      CloseTransaction(session);
+      runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, busy), reply);
       return false;
     }
     if (AwaitHeldValue(command, session, shards, tokens, state)) {
@@ -314,52 +312,37 @@ void CountExec(const CommandRef& command, Duration took, ExecutorState& state) {
   cost.input_bytes += kMulti.size() + command.request_bytes;
 }
 
-// For keys that have expired or were evicted before the queue runs, which it may never do. Requires the tokens.
-void PassOnDeletions(std::span<const uint32_t> shards, Runner& runner) {
-  runner.RecordDeletions(shards);
-  runner.Settle();
-  runner.TellTrackers(shards, ClientId{});
+// Returns the error by which the node's condition, or the user's rights, refuse the transaction as a whole; empty: it may run.
+std::string RefusalOfExec(const CommandRef& command, const Session& session, ExecutorState& state) {
+  std::string text = ConditionText(*command.spec, session, state.condition);
+  if (text.empty() && state.condition.replica &&
+      (FlagsWithScripts(command, session, state) & kWrite) != 0) {
+    text = ConditionText(SpecWith(kWrite), session, state.condition);
+  }
+  const bool has_conditions = command.word_count > 1;
+  return text.empty() && has_conditions ? RefusalOfConditions(command, session, state) : text;
 }
 
-void Exec(const CommandRef& command, Session& session, ExecutorState& state, Runner& runner,
-          ReplyWriter& reply) {
-  const auto conditions = ParseExecConditions(command.Words());
-  if (!conditions) return RefuseMalformedExec(command, session, state, runner, reply);
-  Transaction& transaction = session.transaction;
-  if (!transaction.open) return runner.Fail(*command.spec, "ERR EXEC without MULTI", reply);
+// Checks the watches and conditions, and runs the queue. Requires the locks of `group`, and a fresh clock.
+void ExecLocked(const CommandRef& command, std::span<const ExecCondition> conditions,
+                std::vector<QueuedWords>& queue, CommandGroup& group, Session& session,
+                ExecutorState& state, Runner& runner, ReplyWriter& reply) {
   const size_t reply_begin = reply.out().size();
-  std::vector<QueuedWords> queue;
-  queue.reserve(transaction.queue.size());
-  for (const QueuedCommand& queued : transaction.queue) queue.emplace_back(queued);
-  std::vector<uint32_t> shards;
-  TokenSet tokens(state.env.executor(), state.shards);
-  if (!CollectForQueue(command, queue, &shards, tokens, session, state, runner, reply)) return;
-  if (shards.size() > 1) ++state.stats.multi_shard_commands;
-  PrefetchQueue(queue, shards, session.db, state);
-  runner.RestartClock();
   const Instant began = runner.instant();
-  const Runner::StoppedClock stopped(runner);  // no key expires between two of its commands
-  Refusal redirect = RedirectUnderTokens(command, session, state, runner.MomentOf(command, session),
-                                         runner.instant());
+  const Runner::StoppedClock stopped(runner);
+  Refusal redirect = runner.SlotRefusal(command, session, runner.MomentOf(command, session));
   if (redirect.empty())
     redirect.text = RedirectToPrimaryText(*command.spec, session, state.condition);
-  std::string refusal = ConditionText(*command.spec, session, state.condition);
-  if (refusal.empty() && state.condition.replica &&
-      (FlagsWithScripts(command, session, state) & kWrite) != 0) {
-    refusal = ConditionText(SpecWith(kWrite), session, state.condition);
-  }
-  if (refusal.empty() && !conditions->empty())
-    refusal = RefusalOfConditions(command, session, state);
+  std::string refusal = RefusalOfExec(command, session, state);
   const Moment now{.now_ms = runner.wall().unix_ms()};
   bool hold = WatchesHold(session, state, now);
-  const bool broken = transaction.broken;
-  CommandGroup group(state, runner, tokens, shards, TrackedId(session));
+  const bool broken = session.transaction.broken;
   if (hold && !broken && redirect.empty() && refusal.empty()) {
     if (!FitsMemory(queue, group, session, state, runner)) refusal = OutOfMemoryText(state);
     hold = WatchesHold(session, state, now);  // making room may have evicted a watched key
-    if (!hold || !refusal.empty()) PassOnDeletions(shards, runner);
+    if (!hold || !refusal.empty()) group.PassOnDeletions();
   }
-  const std::vector<QueuedCommand> words_owner = std::move(transaction.queue);
+  const std::vector<QueuedCommand> words_owner = std::move(session.transaction.queue);
   Unwatch(session, state);
   CloseTransaction(session);
   if (!redirect.empty()) return runner.Refuse(command.spec, redirect, reply);
@@ -367,12 +350,12 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
     return runner.Fail(*command.spec, "EXECABORT Transaction discarded because of previous errors.",
                        reply);
   }
-  // After making room, which may have evicted their keys.
-  if (hold && refusal.empty() && !conditions->empty()) {
+  // The conditions come after making room, which may have evicted their keys.
+  if (hold && refusal.empty() && !conditions.empty()) {
     const Moment moment = runner.MomentOf(command, session);
     hold =
-        ConditionsHold(command, *conditions, session, state, moment, &refusal) || !refusal.empty();
-    PassOnDeletions(shards, runner);
+        ConditionsHold(command, conditions, session, state, moment, &refusal) || !refusal.empty();
+    group.PassOnDeletions();
   }
   if (hold && !refusal.empty()) {
     return runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, refusal), reply);
@@ -383,12 +366,31 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
     RunQueue(queue, group, session, reply);
     session.executing = false;
     group.End();
-    tokens.Release();
+    group.tokens().Release();
     if (group.wrote() && !session.from_primary) AnswerIfKept(reply_begin, session, state, reply);
   } else {
     reply.NullArray();
   }
   CountExec(command, runner.instant() - began, state);
+}
+
+void Exec(const CommandRef& command, Session& session, ExecutorState& state, Runner& runner,
+          ReplyWriter& reply) {
+  const auto conditions = ParseExecConditions(command.Words());
+  if (!conditions) return RefuseMalformedExec(command, session, state, runner, reply);
+  const Transaction& transaction = session.transaction;
+  if (!transaction.open) return runner.Fail(*command.spec, "ERR EXEC without MULTI", reply);
+  std::vector<QueuedWords> queue;
+  queue.reserve(transaction.queue.size());
+  for (const QueuedCommand& queued : transaction.queue) queue.emplace_back(queued);
+  std::vector<uint32_t> shards;
+  TokenSet tokens(state.env.executor(), state.shards);
+  if (!CollectForQueue(command, queue, &shards, tokens, session, state, runner, reply)) return;
+  if (shards.size() > 1) ++state.stats.multi_shard_commands;
+  PrefetchQueue(queue, shards, session.db, state);
+  CommandGroup group(state, runner, tokens, shards, session);
+  runner.Perform(
+      [&] { ExecLocked(command, *conditions, queue, group, session, state, runner, reply); });
 }
 
 // False: the error is written.
@@ -397,25 +399,25 @@ bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Ru
   const std::vector<uint32_t> shards = ShardsOf(command, state.view());
   TokenSet tokens(state.env.executor(), state.shards);
   // Valkey: watches beside a busy script. Here the script holds the table of watchers too.
-  if (!CollectOrRefuse(tokens, shards, runner, command.spec, reply)) return false;
-  runner.RestartClock();
-  const bool paused = state.PauseInForce().mode != PauseMode::kNone;
-  const Moment moment{
-      .now_ms = runner.wall().unix_ms(),
-      .deletes_expired = !state.condition.replica && !state.options().import_mode && !paused};
-  const Refusal redirect = RedirectUnderTokens(command, session, state, moment, runner.instant());
-  if (!redirect.empty()) {
-    runner.Refuse(command.spec, redirect, reply);
-    return false;
+  Refusal refusal(std::string(AwaitLocks(tokens, shards, /*refusable=*/true, session)));
+  if (refusal.empty()) {
+    runner.Perform([&] {
+      const bool paused = state.PauseInForce().mode != PauseMode::kNone;
+      const Moment moment{
+          .now_ms = runner.wall().unix_ms(),
+          .deletes_expired = !state.condition.replica && !state.options().import_mode && !paused};
+      refusal = runner.SlotRefusal(command, session, moment);
+      if (!refusal.empty()) return;
+      for (const std::string_view word : command.Words().subspan(1)) {
+        const Key key = state.view().MakeKey(word);
+        if (IsWatched(session, key)) continue;
+        AddWatched(session, key, state.view().DbFor(key, session.db).Watch(key, moment));
+      }
+      runner.RecordDeletions(shards);
+    });
   }
-  for (const std::string_view word : command.Words().subspan(1)) {
-    const Key key = state.view().MakeKey(word);
-    if (IsWatched(session, key)) continue;
-    AddWatched(session, key, state.view().DbFor(key, session.db).Watch(key, moment));
-  }
-  runner.RecordDeletions(shards);
-  runner.Settle();
-  return true;
+  if (!refusal.empty()) runner.Refuse(command.spec, refusal, reply);
+  return refusal.empty();
 }
 
 }  // namespace
@@ -440,6 +442,21 @@ void BreakTransaction(Session& session) {
   transaction.broken = true;
   transaction.queue.clear();
   transaction.queued_bytes = 0;
+}
+
+void RefuseCommand(PreparedCommand& prepared, Session& session, ExecutorState& state,
+                   Runner& runner, ReplyWriter& reply) {
+  const CommandSpec* spec = prepared.ref.spec;
+  BreakTransaction(session);
+  if (spec != nullptr && spec->Has(kRunsMulti)) {
+    AbandonTransaction(session, state);
+    if (!prepared.redirected) {
+      std::string_view reason = prepared.refusal.text;
+      if (reason.starts_with("ERR ")) reason.remove_prefix(4);
+      prepared.refusal.text = fmt::format("{}{}", kExecAbortedBecause, reason);
+    }
+  }
+  runner.Refuse(spec, prepared.refusal, reply);
 }
 
 void AnswerIfKept(size_t reply_begin, Session& session, ExecutorState& state, ReplyWriter& reply) {

@@ -1,11 +1,12 @@
 #pragma once
-// MULTI, EXEC, DISCARD, WATCH, UNWATCH over shards: a transaction collects the tokens of every shard that a queued
-// command or a watched key needs, and runs under all of them, so nothing can come between.
+// MULTI, EXEC, DISCARD, WATCH and UNWATCH. EXEC takes the locks of every partition that a queued command or a watched key needs, and runs
+// the whole queue under them, so no other client gets in between.
 //
-// All calls run on the connection's fiber; those that need tokens park.
+// Every function runs on the connection's fiber, and requires that no lock is held.
 
-#include <vector>
+#include <cstddef>
 
+#include "engine/shard/command_gate.h"
 #include "engine/shard/command_ref.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/runner.h"
@@ -13,21 +14,25 @@
 
 namespace norn {
 
-// Keeps a copy of the command for EXEC; the reply is QUEUED. A broken transaction keeps nothing.
+// Copies the command into the transaction's queue, unless the transaction is broken, and replies QUEUED.
 void QueueCommand(const CommandRef& command, Session& session, ReplyWriter& reply);
 
-// A command was refused while the transaction was open: EXEC will abort.
+// Makes the open transaction, if there is one, fail at EXEC.
 void BreakTransaction(Session& session);
 
-// MULTI ... UNWATCH themselves, chosen by the flags of `command`. Parks.
+// Ends the transaction and all watches, as DISCARD, RESET and a closing connection do. Parks if keys are watched.
+void AbandonTransaction(Session& session, ExecutorState& state);
+
+// Replies the gate's refusal. A refused EXEC abandons the open transaction, and any other refused command breaks it. May park.
+void RefuseCommand(PreparedCommand& prepared, Session& session, ExecutorState& state,
+                   Runner& runner, ReplyWriter& reply);
+
+// Runs one of the five commands, which its flags tell apart. Requires a fresh clock in `runner`. Parks.
 void RunTransactionCommand(const CommandRef& command, Session& session, ExecutorState& state,
                            Runner& runner, ReplyWriter& reply);
 
-// Before the reply behind `reply_begin` leaves, which says that a transaction or script has written: waits until this node may write
-// (AwaitLeaveToWrite). Where its writes are lost the client is told nothing, and its connection ends. Parks; holds no token.
+// Follows a transaction or script that has written, and waits until this node has its lease (AwaitLeaveToWrite). If the writes are lost
+// instead, drops the reply, which starts at `reply_begin`, and closes the connection. Parks.
 void AnswerIfKept(size_t reply_begin, Session& session, ExecutorState& state, ReplyWriter& reply);
-
-// Ends transaction and watches, as DISCARD, RESET and a closing connection do. Parks when keys are watched.
-void AbandonTransaction(Session& session, ExecutorState& state);
 
 }  // namespace norn

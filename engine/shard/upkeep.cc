@@ -139,7 +139,6 @@ void Upkeep::CatchUp() {
       if (!token.TryTake(job.shard)) continue;
       all_held = false;
       Runner runner(state_);
-      runner.RestartClock();
       Slice(job, runner);
       runner.TellTrackers({&job.shard, 1}, ClientId{});
       if (state_.options().maxmemory != 0) ReturnRoom(state_, job.shard);

@@ -1,6 +1,5 @@
 #include "engine/shard/wave.h"
 
-#include <absl/cleanup/cleanup.h>
 #include <algorithm>
 #include "engine/base/plant.h"
 #include "engine/shard/held_writes.h"
@@ -44,7 +43,7 @@ size_t Wave::TakeTokens(std::span<CommandRef> commands, bool uses_copies) {
   if (ChangesHeldValue(command, session.db, state_)) return Need::kWait;
   if (__builtin_expect(MayFollowLinks(*command.spec, state_.key_map), 0)) {
     NextStep with_every_shard;
-    runner_.Run(command, session, reply, nullptr, &with_every_shard);
+    runner_.Run(command, {.next_step = &with_every_shard}, session, reply);
     return with_every_shard.asked ? Need::kRerun : Need::kNothing;
   }
   const size_t begin = reply.out().size();
@@ -57,11 +56,17 @@ size_t Wave::TakeTokens(std::span<CommandRef> commands, bool uses_copies) {
   }
 }
 
+bool Wave::ServeFromCopy(const CommandRef& command, Session& session, ReplyWriter& reply) {
+  // Without the key's lock, a later write to the key could otherwise reach the journal before this wave's earlier writes.
+  runner_.Settle();
+  if (!copies_.ServeGet(command, session, reply)) return false;
+  NoteCommand(*command.spec, session);
+  return true;
+}
+
 Wave::End Wave::Run(std::span<CommandRef> commands, Session& session, ReplyWriter& reply) {
   runner_.RestartClock();
   runner_.TakeGaveWay();
-  runner_.set_long_reads_apart(true);
-  const absl::Cleanup together_again = [this] { runner_.set_long_reads_apart(false); };
   bool uses_copies = copies_.IsUsable(session);
   // Later groups are prefetched while the one before them runs.
   if (!uses_copies && !state_.single() && commands.size() > 1) {
@@ -81,9 +86,7 @@ Wave::End Wave::Run(std::span<CommandRef> commands, Session& session, ReplyWrite
         end.next = RunOne(command, session, reply);
         if (end.next != Need::kNothing) break;
         if (uses_copies) copies_.NoteRead(command, session);
-      } else if (copies_.ServeGet(command, session, reply)) {
-        NoteCommand(*command.spec, session);
-      } else {
+      } else if (!ServeFromCopy(command, session, reply)) {
         uses_copies =
             !copies_.MayServeGet(command);  // if the copy is still there, the gates have objected
         break;

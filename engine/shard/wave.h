@@ -30,10 +30,9 @@ class Wave {
     Need next = Need::kNothing;
   };
 
-  Wave(ExecutorState& state, Runner& runner, CopyReader& copies)
-      : state_(state), runner_(runner), copies_(copies), tokens_(state) {
-    runner.set_spares(&tokens_);
-  }
+  // `tokens` are those that `runner` was made with.
+  Wave(ExecutorState& state, Runner& runner, CopyReader& copies, WaveTokens& tokens)
+      : state_(state), runner_(runner), copies_(copies), tokens_(tokens) {}
 
   // Holds no token when it returns. Parks only where a command gives way, and then ends.
   End Run(std::span<CommandRef> commands, Session& session, ReplyWriter& reply);
@@ -42,11 +41,13 @@ class Wave {
   // Returns how many of `commands` have their tokens or a copy now. 0: another fiber holds the first one's token.
   size_t TakeTokens(std::span<CommandRef> commands, bool uses_copies);
   Need RunOne(const CommandRef& command, Session& session, ReplyWriter& reply);
+  // Returns false, without a reply, if the command needs its lock after all.
+  bool ServeFromCopy(const CommandRef& command, Session& session, ReplyWriter& reply);
 
   ExecutorState& state_;
   Runner& runner_;
   CopyReader& copies_;
-  WaveTokens tokens_;
+  WaveTokens& tokens_;
 };
 
 }  // namespace norn

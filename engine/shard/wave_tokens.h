@@ -13,12 +13,11 @@
 #include <algorithm>
 #include "engine/base/check.h"
 #include "engine/shard/locks/contention.h"
-#include "engine/shard/runner.h"
 #include "engine/shard/state/executor_state.h"
 
 namespace norn {
 
-class WaveTokens final : public TokenSpares {
+class WaveTokens {
  public:
   static constexpr size_t kMax = 16;
   static constexpr size_t kContendedMax = 4;
@@ -49,7 +48,8 @@ class WaveTokens final : public TokenSpares {
     while (count_ > 0) state_.shards[held_[--count_]]->token().Release(executor_);
   }
 
-  void KeepOnly(uint32_t shard) override {
+  // Releases the other locks, before a long read yields.
+  void KeepOnly(uint32_t shard) {
     size_t kept = 0;
     for (size_t i = 0; i < count_; ++i) {
       if (held_[i] == shard) {
@@ -61,7 +61,7 @@ class WaveTokens final : public TokenSpares {
     count_ = kept;
   }
 
-  std::span<const uint32_t> Held() const override { return {held_.data(), count_}; }
+  std::span<const uint32_t> Held() const { return {held_.data(), count_}; }
 
  private:
   static uint64_t BitOf(uint32_t shard) { return uint64_t{1} << shard % 64; }

@@ -130,12 +130,10 @@ void Pipeline::RunAdmitted() {
                      .word_count = raw.word_count,
                      .request_bytes = raw.request_bytes};
   command.rights = session_->rights;
-  runner_.RestartClock();
-  if (spec_->Has(kOpensMulti)) {
+  runner_.Perform([&] {
+    if (!spec_->Has(kOpensMulti)) return runner_.Run(command, *session_, own_reply_);
     RunTransactionCommand(command, *session_, state_, runner_, own_reply_);
-  } else {
-    runner_.Run(command, *session_, own_reply_);
-  }
+  });
   CountCommand();
   EmitOwnReply();
 }

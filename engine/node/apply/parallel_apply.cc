@@ -123,9 +123,7 @@ class ApplyJob : public std::enable_shared_from_this<ApplyJob> {
     session.executing = true;  // P2
     session.executor = state.index;
     Runner runner(state);
-    runner.RestartClock();
-    runner.BeginTurn();
-    runner.CollectEffects(&part.effects);
+    runner.BeginGroup();
     ByteBuffer replies;
     ReplyWriter reply(replies, Resp::k2);
     std::vector<uint32_t> shards;
@@ -134,11 +132,10 @@ class ApplyJob : public std::enable_shared_from_this<ApplyJob> {
       const ApplyPlan::Step& step = steps_[part.steps[i]];
       shards.clear();
       if (!step.has_one_shard) shards = ShardsOf(step.command, state.view());
-      runner.HoldShards(shards);
       session.db = step.db;
       CommandRef command = step.command;
       if (i + 1 < part.steps.size()) command.NoteNext(steps_[part.steps[i + 1]].command);
-      runner.Run(command, session, reply);
+      runner.Run(command, {.locked = shards, .effects = &part.effects}, session, reply);
       if (reply.errors() > 0 && part.failed == nullptr) {
         std::string_view text = replies.view();
         part.failed = &step;
@@ -204,12 +201,9 @@ ParallelResult ApplyInParallel(ExecutorState* const* states, const ApplyPlan& pl
   for (const CommandSpec* const marker : plan.markers()) ++state.stats.commands[marker->id].calls;
   state.stats.commands_processed += plan.markers().size();
   Runner runner(state);
-  runner.RestartClock();
-  runner.TellTrackers(shards, ClientId{});  // P2
-  runner.ServeReady(shards);
-  runner.Settle();
+  runner.EndGroup(shards, ClientId{});  // P2
   tokens.Release();
-  runner.AwaitIndexes();
+  if (runner.TakeIndexWork()) state.indexes->CatchUp();
   return result;
 }
 

@@ -294,9 +294,9 @@ absl::Status StagedDataset::DefineIndex(std::string_view record) {
 void StagedDataset::RunScript(const CommandRef& command, ReplyWriter& reply) {
   TokenSet none(state_->env.executor(), nullptr);
   std::vector<uint32_t> shards = EveryShard(state_->shard_count);
-  CommandGroup group(*state_, *runner_, none, shards, session_.id);
+  CommandGroup group(*state_, *runner_, none, shards, session_);
   group.Begin();
-  group.Run(command, session_, reply);
+  group.Run(command, reply);
   group.End();
 }
 
@@ -362,7 +362,7 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   if (applied_++ % kAppliedAtOnce.value() == 0 || state_->env.clock().Now() >= turn_ends_) {
     state_->env.executor().Yield();
     turn_ends_ = state_->env.clock().Now() + kLoadTurnMax;
-    runner_->RestartClock();
+    runner_.emplace(*state_);  // reads the clock
   }
   replies_.Clear();
   ReplyWriter reply(replies_, Resp::k2);

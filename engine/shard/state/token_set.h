@@ -47,9 +47,9 @@ class TokenSet {
 
   // Parks until every token of `wanted` (ascending, distinct) is held. Requires: holds none.
   void Collect(const std::vector<uint32_t>& wanted) { Take(wanted, /*refusable=*/false); }
-  // The same for a client's command, which need not wait for a holder that is busy: with what, and then none is held.
-  [[nodiscard]] BusyWith TryCollect(const std::vector<uint32_t>& wanted) {
-    return Take(wanted, /*refusable=*/true);
+  // As Collect. But if `refusable` and a busy script has one of the locks, takes none and returns what that script is.
+  [[nodiscard]] BusyWith TryCollect(const std::vector<uint32_t>& wanted, bool refusable = true) {
+    return Take(wanted, refusable);
   }
   // Takes this one as well if it is free. Never parks.
   [[nodiscard]] bool TryTake(uint32_t wanted);

@@ -41,7 +41,6 @@ class SharedConfigHook final : public endpoint::Hook {
                              .word_count = static_cast<uint32_t>(args.size()),
                              .rights = rights};
     Runner runner(request.hub().state());
-    runner.RestartClock();
     runner.Run(command, request.session(), request.reply());
   }
 };
