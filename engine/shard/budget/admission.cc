@@ -15,26 +15,30 @@ namespace norn {
 namespace {
 
 constexpr Duration kMemoryPoll = Duration::Millis(1);
-// For the waiters behind the first, which only look whether their clients are gone.
+// The polling interval of the waiters behind the first, which only check whether to give up.
 constexpr Duration kQueuedPoll = Duration::Millis(100);
 constexpr Duration kWriteWaitMax = Duration::Seconds(5);
 constexpr Duration kDeletionWaitMax = Duration::Millis(100);
 constexpr Duration kTurnLease = Duration::Millis(200);
-// A slow sender keeps its reservation, but not the turn.
+// The lease for reading input is short: a slow sender keeps its reserved memory, but loses the
+// turn.
 constexpr Duration kInputLease = Duration::Millis(50);
-// A script or a search does not renew it.
+// The lease for a script or a search is long, because they do not renew it while they run.
 constexpr Duration kRequestLease = Duration::Seconds(1);
-// The first waiter gets the turn after so long even if it does not fit. Stalled holders are then disconnected.
+// After this time, the first waiter gets the turn even if its memory does not fit. Stalled clients
+// that hold memory are then disconnected.
 constexpr Duration kTurnPatience = Duration::Seconds(1);
 constexpr Duration kTurnPatienceUnderPressure = Duration::Seconds(5);
-// Waiters that began together lose patience together. Where the process cannot take that, they wait up to so long.
+// Waiters that began together time out together. If the process has no room for all of them
+// (IsInDanger), they wait up to this long instead.
 constexpr Duration kWaitMaxInDanger = Duration::Seconds(30);
-// More deletions at once are a job's, not an operator's.
+// A batch of deletions of this size or more is taken to come from a bulk job, not from an operator.
 constexpr size_t kOperatorBatchMax = 100;
-// All executors together have undelivered messages of an eighth of the budget.
+// Bounds the undelivered messages of all executors together to an eighth of the budget.
 constexpr uint64_t kStepsAheadOfDelivery = 8;
 
-// Parks until the caller is first in `queue` and `may_go` agrees, which is told how long it has been first.
+// Parks until the caller is first in `queue` and `may_go` returns true, or until `gives_up` returns
+// true. `may_go` receives the time for which the caller has been first.
 void WaitInQueue(ExecutorState& state, MemoryQueue& queue, absl::FunctionRef<bool(Duration)> may_go,
                  IsGone gives_up) {
   env::Executor& executor = state.env.executor();
@@ -59,7 +63,8 @@ void WaitInQueue(ExecutorState& state, MemoryQueue& queue, absl::FunctionRef<boo
   if (has_parked) CountMemoryWait(state, began);
 }
 
-// It lasts only while memory is being freed (B3).
+// Returns true if the process is past the midpoint of high_bytes and max_bytes, and memory is still
+// being freed (B3).
 bool IsInDanger(ExecutorState& state) {
   if (!state.budget.awaits_relief) return false;
   const config::ProcessThresholds at =
@@ -73,12 +78,15 @@ bool IsOutOfPatience(ExecutorState& state, Duration waited) {
   return waited >= kWaitMaxInDanger || !IsInDanger(state);
 }
 
-// Otherwise stalled clients are disconnected (net/client/budget_enforcer.cc).
+// Returns true if a long reply may grow. While there is no room, net/client/budget_enforcer.cc
+// disconnects stalled clients.
 bool HasRoomForReply(const BudgetView& view) {
   return view.free_bytes >= view.budget_bytes / 16 || view.client_bytes <= view.allowance_bytes / 2;
 }
 
-// Admitted requests may all arrive at once, and each is copied into a value and an effect. One that is far shorter does not wait for them.
+// Returns true if there is room for the copies of the requests that were already admitted. They may
+// all arrive at once, and each is copied into a value and an effect. A request that is far shorter
+// than they are does not wait for them.
 bool HasRoomForCopies(ExecutorState& state, MemoryTurn::Input input) {
   constexpr uint64_t kCopies = 3;
   constexpr uint64_t kFarShorterPart = 32;
@@ -91,7 +99,8 @@ bool RequestsHoldMuch(ExecutorState& state) {
   return state.memory->requests().Load(state.env.executor()) > state.budget.allowance_bytes / 4;
 }
 
-// During a snapshot even a deletion takes memory, so many of them are slowed as a last resort.
+// Delays a deletion briefly. During a snapshot even a deletion takes memory, so a series of
+// deletions is slowed as a last resort.
 void DelayDeletion(ExecutorState& state) {
   const Instant deadline = state.env.clock().Now() + kDeletionWaitMax;
   while (state.budget.snapshot_is_behind && state.budget.pressure != MemoryPressure::kNone) {
@@ -125,7 +134,7 @@ void AwaitWriteRoom(ExecutorState& state, const CommandSpec& spec, uint64_t flag
   const bool reads = (flags & kReadonly) != 0;
   const auto may_run = [&](Duration /*waited*/) {
     if (writes) return !view.drain_is_behind && !(grows && view.awaits_relief);
-    // Unsent replies fill the process.
+    // A read waits only while unsent replies fill the process.
     return !reads || !view.awaits_relief || view.client_bytes <= view.allowance_bytes;
   };
   if (may_run({})) return;
@@ -146,7 +155,7 @@ void PacePublisher(ExecutorState& state) {
   ChannelRegistry& registry = state.node.pubsub().registry(state.index);
   const uint64_t bytes = registry.published_bytes();
   if (bytes - state.budget.delivered_at < state.budget.step_bytes * kStepsAheadOfDelivery) return;
-  // These posts arrive behind the messages.
+  // These posts queue behind the messages, so the messages are delivered when the call returns.
   OnEveryExecutor(executor, static_cast<uint32_t>(executor.Count()), [](uint32_t) {});
   RefreshBudget(state);
   state.budget.delivered_at = std::max(state.budget.delivered_at, bytes);
@@ -162,7 +171,8 @@ void PaceAccepts(ExecutorState& state) {
   do {
     state.env.executor().Park(state.env.clock().Now() + kAcceptPause * executors);
     RefreshBudget(state);
-    // During a snapshot, eviction frees less than new connections take.
+    // The wait continues while IsInDanger, because during a snapshot, eviction frees less than new
+    // connections take.
   } while (IsInDanger(state) && state.env.clock().Now() < deadline);
 }
 
@@ -196,7 +206,8 @@ void MemoryTurn::Release(ExecutorState& state) {
   env::Executor& executor = state.env.executor();
   executor.CompareAndSwap(&state.memory->buffers().turn, std::exchange(lease_, 0),
                           BufferAccount::kTurnIsFree);
-  // No waiter is woken: this executor's would always come before those of the others.
+  // Release wakes no waiter, or this executor's waiters would always get the turn before the
+  // waiters of other executors. The first waiter of each queue polls instead.
 }
 
 bool MemoryTurn::TryForReply(ExecutorState& state) {
@@ -224,7 +235,8 @@ void MemoryTurn::AwaitForInput(ExecutorState& state, Input input, IsGone is_gone
   const auto may_go = [&](Duration waited) {
     if (needs_no_turn()) return true;
     const uint64_t others = SaturatingSub(view.client_bytes, input.own_bytes);
-    // What others have reserved may not have arrived yet, so the measurement alone does not tell.
+    // Input that other clients have reserved may not have arrived yet, so the measured free memory
+    // alone does not show whether this input fits.
     const bool is_covered = others <= std::max(view.allowance_bytes, view.budget_bytes / 2);
     const bool fits = others <= view.allowance_bytes / 2 ||
                       (is_covered && input.more_bytes < view.free_bytes + view.budget_bytes / 8);
@@ -238,7 +250,8 @@ void MemoryTurn::AwaitForInput(ExecutorState& state, Input input, IsGone is_gone
 
 void MemoryTurn::AwaitForRequest(ExecutorState& state, IsGone is_gone) {
   NORN_COVER("budget_admits_in_turn");
-  // One deadline for the whole queue: a request that runs for minutes must not delay each waiter again.
+  // The deadline counts from the start of the wait, not from reaching the front of the queue.
+  // Otherwise a request that runs for minutes would delay each waiter in turn.
   const Instant deadline = state.env.clock().Now() + kTurnPatience;
   const auto may_go = [&](Duration /*waited*/) {
     const bool is_due = !RequestsHoldMuch(state) || state.env.clock().Now() >= deadline;

@@ -1,13 +1,15 @@
 #pragma once
-// Makes producers wait while memory is short (B1 of memory_budget.h).
+// Admission control: makes clients wait while memory is short (B1 of memory_budget.h).
 //
-// Writes wait before they run. Long requests, long replies and requests that build much run side by side while they hold little
-// together, and otherwise one at a time: each needs the node's MemoryTurn.
+// Writes wait before they run. Long requests, long replies and requests that allocate much run
+// concurrently while together they hold little memory. Otherwise they run one at a time: each needs
+// the node's MemoryTurn ("the turn").
 //
-//   A1  A waiter holds no token, so whatever frees memory can run.
-//   A2  Every wait ends: a write has a deadline, and the turn is a lease that lapses unless its holder makes progress.
+//   A1  A waiter holds no partition lock, so the work that frees memory can run.
+//   A2  Every wait ends: a write has a deadline, and the turn is a lease that expires unless its
+//       holder makes progress.
 //
-// Everything here runs on the executor of `state`.
+// All functions here run on the executor of `state`.
 
 #include <cstddef>
 #include <cstdint>
@@ -20,60 +22,68 @@ namespace norn {
 
 struct CommandSpec;
 
-// Tells whether the waiter's client is gone, which ends its wait.
+// A callback that returns true if the waiting client has disconnected, which ends the wait.
 using IsGone = absl::FunctionRef<bool()>;
 
-// The resident stack and work area of a client whose command is parked.
+// The resident memory of a client whose command is parked: its stack and its work area.
 inline constexpr uint64_t kWaiterBytes = uint64_t{32} * 1024;
 
-// Tells whether it is one of the commands with which an operator frees memory.
+// Returns true for the commands with which an operator frees memory, such as DEL and FLUSHALL.
 bool OnlyDeletes(const CommandSpec& spec);
 
-// Counts a wait that is over, for INFO.
+// Adds a finished wait for memory, which started at `began`, to the statistics of INFO.
 void CountMemoryWait(ExecutorState& state, Instant began);
 
-// Parks while a client's command with these flags must wait. `batch_size`: its args and the commands behind it.
+// Parks while a client's command with the command flags `flags` must wait for memory. `batch_size`
+// is the number of the command's arguments plus the number of pipelined commands behind it.
 void AwaitWriteRoom(ExecutorState& state, const CommandSpec& spec, uint64_t flags,
                     size_t batch_size, IsGone is_gone);
 
-// Follows a command that may have published. A message is multiplied only when the executors of its subscribers deliver it, so this
-// parks if they are far behind. Requires a budget.
+// Parks if the executors are far behind in delivering this executor's published messages. A message
+// is copied for each subscriber only on delivery, so its memory is not counted before. Call this
+// after a command that may have published. Requires that the node has a budget.
 void PacePublisher(ExecutorState& state);
 
-// After a connection was accepted: parks for a moment while the process is short of memory.
+// Parks briefly if the process is short of memory. Call this after accepting a connection.
 void PaceAccepts(ExecutorState& state);
 
-// Tells whether clients may hold so much more without the turn.
+// Returns true if client buffers may grow by `more_bytes` without the turn.
 bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes);
-// Tells whether a script or a search must have the turn before it begins.
+// Returns true if a script or a search must take the turn before it begins.
 bool RequestsTakeTurns(ExecutorState& state);
 
-// The right to go on growing while memory is short. One that is not released lapses.
+// A lease on the node-wide right to keep allocating while memory is short. The lease expires if its
+// holder neither renews nor releases it.
 class MemoryTurn {
  public:
   bool held() const { return lease_ != 0; }
 
-  // Takes or renews the turn, if the process has room for a reply. Never parks.
+  // Takes or renews the turn for a long reply, and returns whether it did. A new turn requires that
+  // the process has room and that no other reply of this executor waits. Never parks.
   bool TryForReply(ExecutorState& state);
-  // Parks until it has the turn.
+  // Parks until the caller has the turn for a long reply, or its client has disconnected.
   void AwaitForReply(ExecutorState& state, IsGone is_gone);
-  // Parks until a client that counts for `own_bytes` may read `more_bytes`, with the turn or without.
+  // AwaitForInput parks until a client that already holds `own_bytes` may read `more_bytes` of
+  // further input. It takes the turn only if the input needs it.
   struct Input {
     uint64_t own_bytes = 0;
     uint64_t more_bytes = 0;
   };
   void AwaitForInput(ExecutorState& state, Input input, IsGone is_gone);
-  // Parks until it has the turn, and other requests have given their memory back.
+  // Parks until the caller has the turn and other requests have released most of their memory. The
+  // wait for their memory has a time limit.
   void AwaitForRequest(ExecutorState& state, IsGone is_gone);
 
-  // Never parks.
+  // Releases the turn if the caller holds it. Never parks.
   void Release(ExecutorState& state);
 
  private:
-  // Also renews it.
+  // Takes the turn, or renews it, for the duration `lease`. Returns false if another caller has it.
   bool TryTake(ExecutorState& state, Duration lease);
 
-  uint64_t lease_ = 0;  // what BufferAccount::turn holds unless the lease has lapsed
+  // The value that this object stored in BufferAccount::turn, or 0. Another caller may have
+  // replaced the value there once the lease has expired.
+  uint64_t lease_ = 0;
 };
 
 }  // namespace norn

@@ -15,11 +15,12 @@ namespace {
 
 constexpr std::string_view kOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
 
-// All executors together leave at most one such part of the budget unreported.
+// All executors together leave at most 1/kStepsInBudget of the budget unreported.
 constexpr uint64_t kStepsInBudget = 64;
-// An executor may be so many steps of input ahead of the journal.
+// An executor's input may run this many times step_bytes ahead of the journal.
 constexpr uint64_t kStepsAheadOfJournal = 8;
-// The input, the arguments and the value; with a journal also the effect, and the log's buffer or the backlog.
+// The number of copies of a request that exist at once: the input, the arguments and the value.
+// With a journal there are also the effect, and the AOF buffer or the backlog.
 constexpr uint64_t kCopiesOfRequest = 3;
 constexpr uint64_t kCopiesOfJournaledRequest = 5;
 
@@ -46,14 +47,15 @@ void ReportClients(ExecutorState& state) {
   state.memory->buffers().sum(BufferKind::kClients).Add(state.env.executor(), change);
 }
 
-// Replaces the executor's reservation, and returns the sum of all.
+// Sets this executor's reservation to `bytes`, and returns the sum of all executors' reservations.
 uint64_t SetReservation(ExecutorState& state, uint64_t bytes) {
   const auto change = static_cast<int64_t>(bytes - state.budget.reserved_bytes);
   state.budget.reserved_bytes = bytes;
   return state.memory->buffers().reserved.Add(state.env.executor(), change);
 }
 
-// Eviction may be behind. A cache then takes a result as it would take a request of that size.
+// Returns true if a cache may store a result of `bytes` now and evict for it later. Eviction may
+// lag behind, and the cache would also accept a request of that size.
 bool MayEvictFor(ExecutorState& state, uint64_t bytes) {
   const config::Options& options = state.options();
   if (options.maxmemory_policy == config::MaxmemoryPolicy::kNoEviction || state.condition.replica)
@@ -72,7 +74,8 @@ void RefreshPressure(ExecutorState& state) {
     env::Allocator* const allocator = env::Allocator::Of(state.env);
     const bool is_due = (bytes > thresholds.max_bytes && view.pressure != MemoryPressure::kMax) ||
                         state.env.clock().Now() >= view.next_purge;
-    if (allocator != nullptr && is_due) {  // it keeps freed pages for a second
+    // The allocator keeps freed pages for a second, unless it is told to release them.
+    if (allocator != nullptr && is_due) {
       allocator->ReleaseFreedPages();
       view.next_purge = state.env.clock().Now() + kPurgePeriod;
       bytes = MeasureProcess(state);
@@ -84,7 +87,8 @@ void RefreshPressure(ExecutorState& state) {
   view.exhausted = bytes > thresholds.load_bytes;
 }
 
-// B3. `left_bytes`: of the budget, for buffers whose holder can be disconnected.
+// Decides which commands must wait (B3). `left_bytes` is the memory that remains for buffers whose
+// holder can be disconnected.
 void RefreshWaits(ExecutorState& state, uint64_t left_bytes) {
   BudgetView& view = state.budget;
   const uint64_t flags = state.memory->buffers().flags.Load(state.env.executor());
@@ -161,13 +165,14 @@ void RefreshBudget(ExecutorState& state) {
   view.step_bytes = std::max<uint64_t>(budget / kStepsInBudget / executor.Count(), 1);
   view.allowance_bytes = std::max(left, budget / 4);  // B2
   view.held_bytes = RevocableBytes(state);
-  // The rest is for other clients, and for data that takes back what maxmemory lends.
+  // One client's replies may use only part of what is left. The rest is for other clients, and for
+  // data that grows into the unused part of maxmemory.
   view.reply_bytes_max = std::max(left / 4 * 3 - lent / 4, budget / 4);
   view.tight = config::HasTightBudget(options);
   view.client_bytes = BufferBytes(state, BufferKind::kClients);
   view.spare_bytes = account.spare_bytes.Load(executor);
   const bool is_measured = view.spare_bytes != 0 || BufferBytes(state, BufferKind::kOverhead) != 0;
-  // One reply may fill the process to between high_bytes and max_bytes.
+  // With a tight budget, one reply may fill the process to between high_bytes and max_bytes.
   if (view.tight && is_measured) {
     const uint64_t reserve = std::max(view.spare_bytes, budget / 4) - budget / 8;
     view.reply_bytes_max =
@@ -211,7 +216,9 @@ uint64_t BufferBytes(ExecutorState& state) {
   return RevocableBytes(state) + DiskBytes(state) + FixedBytes(state);
 }
 
-// The executors share the texts. Each compiles what it runs; the rest of its interpreter's heap is garbage, or counts for a request.
+// The executors share the scripts' source texts, so only executor 0 counts them. Each executor
+// compiles the scripts that it runs. The rest of an interpreter's heap is garbage, or is counted as
+// the memory of a request.
 uint64_t ScriptCacheBytes(const ExecutorState& state) {
   constexpr uint64_t kEntryBytes = 160;
   constexpr uint64_t kCompiledPerTextByte = 3;
@@ -226,7 +233,7 @@ uint64_t RequestInputBytesMax(const ExecutorState& state) {
   const bool journals = state.effect_sink != nullptr;
   const BudgetView& view = state.budget;
   if (!view.on()) return UINT64_MAX;
-  // Long requests take turns, and one may use the room between high_bytes and max_bytes.
+  // Long requests run one at a time, so one may also use the room between high_bytes and max_bytes.
   const uint64_t room = view.allowance_bytes + std::max(view.spare_bytes, view.budget_bytes / 4);
   return room / (journals ? kCopiesOfJournaledRequest : kCopiesOfRequest);
 }
@@ -247,11 +254,13 @@ bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes) {
   if (bytes <= kSmallRequestBytes.value()) return fits_alone;
   if (!fits_alone && MayEvictFor(state, bytes)) return true;
   if (fits_alone) {
-    // The task runs once the command has ended or parks. By then a key or a reply counts for the result, or the command asks again.
+    // This task clears the reservation once the command has ended or parked. By then the result is
+    // counted as a key or a reply, or else the command asks again.
     if (view.reserved_bytes == 0) {
       PostCall(executor, state.index, [&state] { SetReservation(state, 0); });
     }
-    // The room is read again: another command may have stored its result and released its reservation since.
+    // Read the room again: another command may have stored its result and released its reservation
+    // since the first reading.
     const uint64_t reserved = SetReservation(state, bytes);
     if (reserved <= room()) return true;
   }
@@ -266,7 +275,8 @@ bool BudgetAllowsExpansion(ExecutorState& state, bool from_primary) {
   env::Executor& executor = state.env.executor();
   if (MeasureProcess(state) > config::ThresholdsOf(options, executor.Count()).high_bytes)
     return false;
-  // BudgetAllowsGrowth would stop a script at a quarter. A replica gets more than its primary, or it might compress at every change.
+  // The limit is below the quarter of the budget at which BudgetAllowsGrowth would stop a script. A
+  // replica gets a higher limit than its primary, or it might compress the string at every change.
   const uint64_t excess_bytes_max = budget / (from_primary ? 4 : 16);
   return state.memory->NodeBytes(executor) + state.budget.fixed_excess_bytes <=
          config::DataCapacity(options) + excess_bytes_max;
@@ -282,7 +292,7 @@ bool ScriptMayGrow(ExecutorState& state) {
   constexpr uint64_t kWritesPerCheck = 16;  // B4
   if (!state.budget.on() || ++state.budget.script_writes % kWritesPerCheck != 0) return true;
   if (BudgetAllowsGrowth(state, 1)) return true;
-  --state.budget.script_writes;  // the next write is checked too
+  --state.budget.script_writes;  // so that the next write is checked too
   return false;
 }
 
@@ -303,7 +313,7 @@ void PaceWrites(ExecutorState& state) {
   const uint64_t input_bytes = state.stats.net_input_bytes;
   if (!view.on() || (input_bytes - view.journaled_at) / kStepsAheadOfJournal < view.step_bytes)
     return;
-  // This post arrives behind the effects of the writes.
+  // This post queues behind the effects of the writes, so the recount includes them.
   OnExecutor(state.env.executor(), 0, [&account = state.memory->buffers()] {
     if (account.recount) account.recount();
   });

@@ -1,19 +1,28 @@
 #pragma once
-// The memory budget: one limit for all that a node holds beside its data (engine/config/budget_plan.h has the sizes).
+// The memory budget: one limit for all memory that a node holds besides its data. The sizes are
+// computed in engine/config/budget_plan.h.
 //
-//   allowance = budget + (maxmemory - data) - backlog - log - saved snapshot - full sync - requests - overhead
+//   allowance = budget + (maxmemory - data)
+//               - backlog - AOF buffer - saved snapshot - full sync - requests - overhead
 //
-// Clients, replicas, slot migrations and sent snapshots share the allowance. So an empty node lends them the unused part of maxmemory.
+// The buffers of clients, replicas, slot migrations and snapshots being sent share the allowance.
+// So a node with little data lets them use the unused part of maxmemory.
 //
-// The sums say who holds memory. Whether the process is in danger is measured (MeasureProcess).
+// Shared counters (BufferAccount) show which buffers hold memory. Whether the process is close to
+// its limit is decided by measurement instead (MeasureProcess).
 //
-//   B1  Relief has one order: free pages are returned, producers wait (admission.h), a cache evicts (net/client/memory_watcher.h), and
-//       only then a command is refused or a holder disconnected (net/client/budget_enforcer.h).
-//   B2  The allowance is at least a quarter of the budget, so that a large backlog or too much data does not shut out every client.
-//   B3  Writes wait for the disk, and for a reader or for relief only while that makes progress.
-//   B4  A command touches no shared word for the budget until its executor has read, or its clients have grown by, step_bytes.
+//   B1  A node that is short of memory reacts in a fixed order: it returns free pages, makes
+//       clients wait (admission.h), evicts if it is a cache (net/client/memory_watcher.h), and only
+//       then refuses a command or disconnects a buffer's holder (net/client/budget_enforcer.h).
+//   B2  The allowance is at least a quarter of the budget, so that a large backlog or too much data
+//       does not shut out every client.
+//   B3  Writes wait for a slow disk. They wait for a reader (reader_progress.h) only while the
+//       reader makes progress, and for free memory only while memory is being freed.
+//   B4  A command accesses no shared word for the budget until its executor has read step_bytes of
+//       input, or the executor's client buffers have grown by step_bytes.
 //
-// Everything here runs on the executor of `state`, needs no token, and does not park unless it says so.
+// All functions here run on the executor of `state`, need no partition lock, and do not park unless
+// their comment says so.
 
 #include <algorithm>
 #include <cstddef>
@@ -29,65 +38,76 @@ inline uint64_t SaturatingSub(uint64_t from, uint64_t bytes) {
   return from - std::min(from, bytes);
 }
 
-// Returns the memory that counts against the limit. Where the allocator does not tell, it is estimated from the sums.
+// Returns the bytes of the process that count against the memory limit. If the allocator cannot
+// report them, the result is an estimate from the counters.
 uint64_t MeasureProcess(ExecutorState& state);
 
-// Returns the size of the data from which keys are evicted.
+// Returns the data size above which keys are evicted.
 inline uint64_t DataLimit(const ExecutorState& state) {
   return std::min(state.options().maxmemory, state.budget.data_bytes_max);
 }
 
-// Returns the error for a command that has found no room.
+// Returns the error message for a command that is refused for lack of memory.
 std::string_view OutOfMemoryText(ExecutorState& state);
 
-// Returns whether the flag has changed. Executor 0.
+// Sets or clears `flag`, and returns true if that changed it. Requires executor 0.
 bool SetBudgetFlag(ExecutorState& state, BudgetFlag flag, bool on);
-// Has executor 0 look for holders to disconnect.
+// Asks executor 0 to look for buffer holders to disconnect.
 void ReportShortage(ExecutorState& state);
 
-// Reads the options and the sums into state.budget, and reports a shortage.
+// Recomputes state.budget from the options and the shared counters. Calls ReportShortage if memory
+// is short.
 void RefreshBudget(ExecutorState& state);
 
-// Adds to a sum. A negative change may come from a destructor.
+// Adds `change_bytes` to the counter for `kind`. A destructor may call this with a negative change.
 void CountBuffer(ExecutorState& state, BufferKind kind, int64_t change_bytes);
-// Replaces a sum that only the caller changes.
+// Sets the counter for `kind`. Requires that only the caller changes that counter.
 void SetBuffer(ExecutorState& state, BufferKind kind, uint64_t bytes);
-// CountBuffer for clients, in steps (B4).
+// Like CountBuffer for client buffers, but updates the shared counter only in batches (B4).
 void CountClientBuffers(ExecutorState& state, int64_t change_bytes);
 
 uint64_t BufferBytes(ExecutorState& state, BufferKind kind);
-// Returns what all buffers and running requests hold.
+// Returns the bytes that all buffers and running requests hold.
 uint64_t BufferBytes(ExecutorState& state);
 
-// Returns the executor's part of the cached scripts and functions, which count as data.
+// Returns this executor's share of the memory of cached scripts and functions, which counts as
+// data.
 uint64_t ScriptCacheBytes(const ExecutorState& state);
 
-// Returns how long a request, or the queue of a transaction, may get: it is copied several times on its way to replicas and the log.
+// Returns the maximum size of a request, or of a transaction's queued commands. The limit allows
+// for the several copies that are made on the way to the replicas and the AOF.
 uint64_t RequestInputBytesMax(const ExecutorState& state);
 
-// Returns cluster-link-sendbuf-limit, or what follows from the budget if that is not set. 0: no limit.
+// Returns the limit of a cluster link's send buffer: cluster-link-sendbuf-limit if that is set, or
+// else a part of the allowance. 0 means no limit.
 size_t BusSendBytesMax(const ExecutorState& state);
 
-// Tells whether the data may grow by so much in one step. maxmemory is checked only before a command, so it cannot say. More than
-// kSmallRequestBytes stay reserved against other executors until the caller parks or asks again.
+// Returns true if the data may grow by `bytes` in one step. The check of maxmemory cannot decide
+// that, because it runs only before a command. An amount above kSmallRequestBytes stays reserved,
+// so that other executors cannot use it, until the caller parks or calls this function again.
 bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes);
 
-// Tells whether a compressed string that was changed in place may stay plain. Nothing is evicted inside a transaction or a script, whose
-// short commands could otherwise expand any amount of data.
+// Returns true if a compressed string that was changed in place may stay uncompressed. Nothing is
+// evicted inside a transaction or a script, whose short commands could otherwise decompress any
+// amount of data.
 bool BudgetAllowsExpansion(ExecutorState& state, bool from_primary);
 
-// Tells whether EVAL may keep that script. Short ones are bounded by their number.
+// Returns true if EVAL may add the script `body` to the cache. Short scripts are always allowed,
+// because the cache limits their number.
 bool MayCacheScript(ExecutorState& state, std::string_view body);
-// For each write of a script, which maxmemory no longer stops once it has written.
+// Returns true if a script may make another write. Call this before each write, because maxmemory
+// no longer stops a script that has written.
 bool ScriptMayGrow(ExecutorState& state);
-// Measures whether the process stays clear of its limit with so much more. It is for work that has begun and cannot be undone, which may
-// exceed the budget.
+// Measures the process, and returns true if `bytes` more would keep it within high_bytes. This
+// check is for work that has begun and cannot be undone; such work may exceed the budget.
 bool ProcessHasRoomFor(ExecutorState& state, uint64_t bytes);
 
-// Returns the size up to which a value may exist twice while a snapshot or a slot migration holds it.
+// Returns the maximum size of a value that may exist twice while a snapshot or a slot migration
+// holds it.
 uint64_t CopiedValueBytesMax(const ExecutorState& state);
 
-// Follows a client's writes: waits until executor 0 has counted their effects, if those are many. Parks.
+// Parks until executor 0 has counted the effects of this executor's writes, if much input has been
+// read since the last such wait. Call this after a client's writes.
 void PaceWrites(ExecutorState& state);
 
 }  // namespace norn

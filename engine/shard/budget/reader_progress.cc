@@ -9,7 +9,9 @@ constexpr Duration kPeerPatience = Duration::Seconds(1);
 constexpr int kPatienceDoublingsMax = 4;
 constexpr Duration kPatienceLifetime = Duration::Seconds(600);
 constexpr uint64_t kProgressBytesMax = uint64_t{256} * 1024;
-// Parts of the room: what a full sync has at its start, and what it gains until its end. The rest is for the replica's load.
+// The fractions of PeerRoom that the writes queued behind a full sync may fill: kRoomAtStart at
+// once, and kRoomByProgress more as the sync advances. The rest is for the writes that arrive while
+// the replica loads the data.
 constexpr double kRoomAtStart = 0.5;
 constexpr double kRoomByProgress = 0.45;
 

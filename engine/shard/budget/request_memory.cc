@@ -60,15 +60,17 @@ bool RequestMemory::GrowTo(uint64_t bytes) {
         std::min(RequestAllowance(maxmemory), budget == 0 ? UINT64_MAX : budget / 2);
     const uint64_t drawn = account.allowance_used().Add(executor, static_cast<int64_t>(more));
     uint64_t excess = std::min(more, drawn - std::min(drawn, allowance));
-    // What is left keeps the shards, which draw ahead, from finding the node full.
+    // Leave 2% of maxmemory free. Partitions reserve memory in advance, and would otherwise find
+    // the node full.
     const uint64_t sum_max = maxmemory - maxmemory / 50;
-    // Looks before it adds: a write on another executor would take a sum that is too high at its word.
+    // Check before adding to the total: a write on another executor would act on a total that is
+    // too high even briefly.
     if (excess != 0 && account.Count(executor, share_, share_.counted) + excess > sum_max) {  // Q1
       const bool exceeds_limit =
           budget != 0 && account.NodeBytes(executor) + drawn > maxmemory + budget;
       const bool may_insist = insists_ && !exceeds_limit && bytes <= std::max(maxmemory, allowance);
       const config::ProcessThresholds thresholds = config::ThresholdsOf(state_.options());
-      // Only others are in its way, and the process has room.
+      // A request is also admitted if only other requests are in its way and the process has room.
       const bool fits_process = state_.budget.tight && bytes <= allowance &&
                                 (insists_ || drawn <= 2 * allowance) &&
                                 MeasureProcess(state_) + more <=

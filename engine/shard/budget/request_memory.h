@@ -1,11 +1,13 @@
 #pragma once
-// A request's budget (engine/base/request_budget.h), drawn on the node's account: it counts against maxmemory-request and maxmemory.
+// RequestMemory: charges the memory that one request allocates (engine/base/request_budget.h) to
+// the node's MemoryAccount. The memory counts against maxmemory-request and maxmemory.
 //
-// A cache is always full, and reads have to work there. So all requests together may go beyond maxmemory by RequestAllowance().
-// A request draws on that allowance first, and then on the room that the data leaves.
+// A cache is always full, and reads must still work there. So all requests together may exceed
+// maxmemory by RequestAllowance(). A request uses that allowance first, and then the part of
+// maxmemory that the data leaves free.
 //
-//   Q1  No request takes the node's sum above maxmemory, so a read alone evicts nothing.
-//   Q2  A request of at most kSmallRequestBytes touches no shared word, and is never refused.
+//   Q1  No request raises the node's total above maxmemory, so a read alone causes no eviction.
+//   Q2  A request of at most kSmallRequestBytes accesses no shared word, and is never refused.
 
 #include <cstdint>
 #include <string>
@@ -16,35 +18,40 @@
 
 namespace norn {
 
+// Returns the bytes by which all requests together may exceed `maxmemory`.
 uint64_t RequestAllowance(uint64_t maxmemory);
 
-// Options that did not come from the table have no limit.
+// Returns the memory limit of one request. There is no limit if maxmemory_request is unset, as in
+// Options that were not built from the option table.
 inline uint64_t RequestBytesMax(const config::Options& options) {
   return options.maxmemory_request > 0 ? static_cast<uint64_t>(options.maxmemory_request)
                                        : INT64_MAX;
 }
 
-// Lives and ends on the executor of `state`. Needs no token.
+// Must be used and destroyed on the executor of `state`. Needs no partition lock.
 class RequestMemory final : public RequestBudget {
  public:
   explicit RequestMemory(ExecutorState& state) : state_(state) {}
   ~RequestMemory() override;
 
-  // For a request that must not fail half way because of others: from now on it overdraws the allowance where there is no room, and is
-  // refused only above maxmemory-request, if it alone needs more than maxmemory and the allowance, or beyond the memory budget.
+  // Marks a request that must not fail halfway because of other requests. From now on, the request
+  // overdraws the allowance if there is no room. It is refused only if it exceeds
+  // maxmemory-request, if it alone needs more than both maxmemory and the allowance, or if the
+  // memory budget is exceeded.
   void Insist() { insists_ = true; }
-  // Tells whether it was refused what it would have got if no other request were running.
+  // Returns true if the request was refused memory only because other requests were running.
   bool was_contended() const { return was_contended_; }
 
  private:
   uint64_t Reserve(uint64_t needed, std::string* error) override;
-  // Returns false, with nothing changed, if the node has no room for so many bytes in all.
+  // Raises the reservation to a total of `bytes`. Returns false and changes nothing if the node has
+  // no room.
   bool GrowTo(uint64_t bytes);
 
   ExecutorState& state_;
   uint64_t reserved_bytes_ = 0;
-  uint64_t allowance_bytes_ = 0;  // of those
-  MemoryShare share_;             // the others, under a maxmemory
+  uint64_t allowance_bytes_ = 0;  // the part of reserved_bytes_ that comes from the allowance
+  MemoryShare share_;             // the rest of reserved_bytes_, if maxmemory is set
   bool insists_ = false;
   bool was_refused_ = false;
   bool was_contended_ = false;

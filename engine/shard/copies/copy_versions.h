@@ -1,7 +1,9 @@
 #pragma once
-// The version words by which a shard invalidates the threads' copies of its strings (hot_copies.h).
+// CopyVersions: the version counters with which a partition invalidates the executors' copies of
+// its strings (hot_copies.h).
 //
-// Every call requires the shard's token. A shard without copies pays nothing for a write.
+// Every method requires the partition's lock. While a partition has no copies, its writes pay
+// nothing for this class.
 
 #include <array>
 #include <bitset>
@@ -13,7 +15,8 @@ namespace norn {
 
 class CopyVersions final : private OpenRead {
  public:
-  // A copy is valid while its word has this value. Checking it needs no token, and writes nothing.
+  // The version at which a copy was made. The copy is valid while `*word` equals `version`.
+  // IsCurrent needs no lock and changes nothing.
   struct Stamp {
     env::SharedWord* word = nullptr;
     uint64_t version = 0;
@@ -23,12 +26,12 @@ class CopyVersions final : private OpenRead {
     }
   };
 
-  // `writes` is the keyspace's.
+  // `writes` belongs to the partition's keyspace, and reports each write before it happens.
   explicit CopyVersions(OpenReads& writes) : writes_(writes) {}
 
-  // Returns the stamp for a copy of `key` as it is now.
+  // Returns the stamp for a copy of the current value of `key`.
   Stamp StampOf(const Key& key, env::Executor& executor);
-  // Invalidates all copies, and stops listening to writes.
+  // Invalidates all copies of the partition's strings, and stops listening to writes.
   void EndCopies() {
     if (__builtin_expect(executor_ != nullptr, 0)) StopListening();
   }
@@ -43,9 +46,10 @@ class CopyVersions final : private OpenRead {
   void StopListening();
 
   OpenReads& writes_;
-  env::Executor* executor_ = nullptr;  // while it listens
-  std::bitset<kWords> stamped_;        // since they last advanced
-  // Never 0, which would let the simulator switch executors. Only the token's holder writes them, so it may read them directly.
+  env::Executor* executor_ = nullptr;  // non-null while this object listens to writes
+  std::bitset<kWords> stamped_;        // the words that StampOf has used since their last increment
+  // The version counters, indexed by key hash. They are never 0, which would let the simulator
+  // switch executors. Only the lock's holder writes them, so the holder may read them directly.
   alignas(64) std::array<env::SharedWord, kWords> words_ = {
       {{1}, {1}, {1}, {1}, {1}, {1}, {1}, {1}}};
 };

@@ -12,7 +12,8 @@ constexpr Duration kContentionMemory = Duration::Seconds(1);
 constexpr Knob kVotesForCopy("copy-votes", 3);
 constexpr uint8_t kVotesMax = 15;
 
-// Returns until when reads leave these access bits as they are.
+// Returns the time until which a read would leave a key's access bits (its LRU or LFU state)
+// unchanged.
 int64_t AccessIsCurrentUntil(uint32_t access, int64_t now_ms, const AccessPolicy& policy) {
   constexpr uint32_t kLfuCountMax = 255;
   const int64_t second_ms = now_ms - now_ms % 1000;
@@ -46,7 +47,8 @@ std::optional<std::string_view> HotCopies::Find(const Key& key, DbIndex db, int6
     if (tag.votes < kVotesMax) ++tag.votes;
     return bytes.substr(copy.key_bytes);
   }
-  // A key that is written about as often as it is read loses its votes.
+  // The copy is unusable. Removing votes keeps a key from being copied again if it is written about
+  // as often as it is read.
   tag.filled = false;
   tag.votes -= static_cast<uint8_t>(std::min<size_t>(tag.votes, kVotesForCopy.value()));
   return std::nullopt;

@@ -1,13 +1,18 @@
 #pragma once
-// One executor's copies of the strings that it reads most from contended shards. Reading a copy writes no shared memory.
+// HotCopies: one executor's cache of the strings that it reads most often from contended
+// partitions. Reading a copy writes no shared memory.
 //
-//   C1  A copy is made under its shard's token, with a stamp (copy_versions.h).
-//   C2  A write makes that stamp stale before it changes the key.
-//   C3  A holder that may show its work before it ends, as a transaction does by a message, or that changes the node's rules, makes all
-//       stamps of its shards stale when it takes their tokens (T2 of engine/shard/state/token_set.h).
-//   C4  A copy ends when its key expires, and when a read would change the key's access time or frequency.
+//   C1  A copy is made under its partition's lock, and carries a stamp (copy_versions.h).
+//   C2  A write invalidates the stamp before it changes the key.
+//   C3  Some lock holders invalidate all stamps of their partitions as soon as they take the locks
+//       (T2 of engine/shard/state/token_set.h): holders whose work can become visible before they
+//       finish, such as a transaction that publishes a message, and holders that change the node's
+//       rules for commands.
+//   C4  A copy becomes invalid when its key expires, and when a read would change the key's access
+//       time or frequency.
 //
-// The table is direct-mapped, and a majority vote among the reads picks the key of each slot. Never parks.
+// The table is direct-mapped, and a majority vote among the reads chooses the key for each table
+// slot. No method parks.
 
 #include <absl/container/inlined_vector.h>
 #include <cstdint>
@@ -23,37 +28,41 @@ namespace norn {
 
 class HotCopies {
  public:
-  // Longer strings are lent to replies.
+  // The longest string that is copied. Longer strings are lent to replies instead.
   static constexpr size_t kValueBytesMax = StringLender::kBytesMin - 1;
 
   HotCopies(env::Executor& executor, uint32_t shard_count)
       : executor_(executor), shard_count_(shard_count) {}
 
-  // Another fiber held the token when a read wanted it. Allows copies of that shard's strings for a while.
+  // Records that a read found the partition's lock held by another fiber. The partition then counts
+  // as contended for a while, which allows copies of its strings.
   void NoteContended(uint32_t shard, Instant now);
-  // Tells whether any shard is contended. All calls up to Add require that.
+  // Returns true if any partition is contended. IsContended, MayHave, Find, Vote and Add may be
+  // called only if it does.
   bool IsActive(Instant now) const { return now < active_until_; }
   bool IsContended(uint32_t shard, Instant now) const { return now < contended_until_[shard]; }
 
-  // False: Find would find nothing.
+  // A fast filter: if this returns false, Find would find nothing.
   bool MayHave(uint64_t hash) const {
     const Tag tag = tags_[SlotOf(hash)];
     return tag.filled && tag.hash == TagOf(hash);
   }
-  // The view is valid until the next Add or Clear. After a miss, MayHave is false.
+  // Returns the copied value of `key`, or nullopt if there is no valid copy. The view is valid
+  // until the next Add or Clear. After a miss, MayHave returns false for the key.
   std::optional<std::string_view> Find(const Key& key, DbIndex db, int64_t now_ms);
 
-  // Counts a read under the token. Returns true if the key is worth a copy.
+  // Counts a read that took the partition's lock. Returns true if the key should now be copied.
   bool Vote(uint64_t hash);
   struct Source {
     const Entry& entry;
     const AccessPolicy& policy;
     CopyVersions& versions;
   };
-  // Copies a key that has won its vote, if it can be copied and all copies fit into `bytes_max`. Requires its token.
+  // Copies a key for which Vote returned true. Does nothing if the key cannot be copied, or if all
+  // copies together would exceed `bytes_max`. Requires the lock of the key's partition.
   void Add(const Key& key, DbIndex db, const Source& source, int64_t now_ms, size_t bytes_max);
 
-  // Frees all copies. Hot keys are copied again at their next read.
+  // Frees all copies. The votes remain, so hot keys are copied again at their next read.
   void Clear();
   size_t used_bytes() const { return used_bytes_; }
 
@@ -71,7 +80,7 @@ class HotCopies {
     int64_t until_ms = 0;  // C4
     DbIndex db;
     uint32_t key_bytes = 0;
-    absl::InlinedVector<char, 80> bytes;  // the key, then the value
+    absl::InlinedVector<char, 80> bytes;  // the key, followed by the value
   };
 
   static size_t SlotOf(uint64_t hash) { return (hash >> 32) % kSlots; }
@@ -80,8 +89,8 @@ class HotCopies {
   env::Executor& executor_;
   const uint32_t shard_count_;
   Instant active_until_ = Instant::Past();
-  // Empty until the first contention.
-  std::vector<Instant> contended_until_;  // by shard
+  // These three vectors are empty until the first NoteContended.
+  std::vector<Instant> contended_until_;  // indexed by partition
   std::vector<Tag> tags_;
   std::vector<std::unique_ptr<Copy>> copies_;
   size_t used_bytes_ = 0;

@@ -22,22 +22,25 @@
 namespace norn {
 namespace {
 
-// Keys that one step of a backfill reads under a token. Queries wait while the index takes them.
+// The number of keys that one backfill step reads under a partition lock. Queries wait while the
+// index applies those keys.
 constexpr Knob kBackfillStepKeys("index-step-keys", 32);
-// Keys that FT.CREATE reads itself, so that an index over little data is complete when it replies.
+// The number of keys that FT.CREATE scans itself, so that an index over a small dataset is complete
+// when the command replies.
 constexpr Knob kKeysScannedAtOnce("index-scan-keys", 1024);
-// Documents of so many bytes end a step, and the part that is read at once.
+// Limits on the bytes of documents: for one backfill step, and for the initial scan in Begin.
 constexpr size_t kBackfillStepBytes = 256 * 1024;
 constexpr size_t kBytesScannedAtOnce = 1024 * 1024;
-// A load with more indexes reads less of each at once.
+// If a load has this many indexes or more, the initial scan of each index is shortened.
 constexpr size_t kIndexesScannedAtOnce = 4;
 constexpr size_t kKeysPerLook = 4;
 constexpr size_t kWorkPerDocument = 4;
 constexpr Duration kWorkerPeriod = Duration::Millis(100);
-// Between two exchanges of definitions with another primary.
+// The interval between two exchanges of index definitions with another primary.
 constexpr Duration kSpreadPeriod = Duration::Seconds(1);
 
-// Of a rebuild with stored graphs, as FT.INFO shows it.
+// The fraction of the progress in FT.INFO that the scan accounts for, in a rebuild that also
+// restores stored graphs.
 constexpr double kShareOfScan = 0.9;
 
 using Cause = LiveIndex::Backfill::Cause;
@@ -45,11 +48,12 @@ using Cause = LiveIndex::Backfill::Cause;
 struct ChangedKey {
   DbIndex db;
   std::string key;
-  uint64_t place;  // among the changes of its executor
+  uint64_t place;  // the sequence number of this change on its executor
 };
 
-// Keeps the first change of each key, and orders them as they were made. So documents get their numbers, which decide ties and graphs,
-// in the order of a transaction's writes, whichever shards they lie in.
+// Keeps only the first change of each key, and sorts the changes in the order in which they were
+// made. Documents then get their ids in the order of a transaction's writes, regardless of their
+// partitions. That matters because the ids break ties and determine the shape of vector graphs.
 void KeepFirstChanges(std::vector<const ChangedKey*>& changes) {
   std::ranges::sort(changes, {},
                     [](const ChangedKey* c) { return std::tie(c->db, c->key, c->place); });
@@ -60,7 +64,8 @@ void KeepFirstChanges(std::vector<const ChangedKey*>& changes) {
   std::ranges::stable_sort(changes, {}, &ChangedKey::place);
 }
 
-// Reads a key for an index. Deadlines are left to the queries, which know the time.
+// Builds the index update for one key; `entry` is null if the key does not exist. TTLs are left to
+// the queries, which know the current time.
 LiveIndex::Update UpdateOf(const search::Definition& definition, std::string_view key,
                            const Entry* entry, int64_t expired_up_to_ms = INT64_MIN) {
   LiveIndex::Update update{std::string(key)};
@@ -76,19 +81,21 @@ LiveIndex::Update UpdateOf(const search::Definition& definition, std::string_vie
   return update;
 }
 
-// Stays below 1 until the end, although keys may have come since the backfill began.
+// Returns the completed fraction of a backfill. The result stays below 1 until the backfill ends,
+// even if keys were added after it began.
 double ShareOf(const LiveIndex::Progress& progress) {
   if (progress.done) return 1;
   return static_cast<double>(progress.keys_seen) /
          static_cast<double>(std::max(progress.keys_total, progress.keys_seen + 1));
 }
 
-// Calls `take`, outside the index's lock, until it returns false. A piece may be empty. Parks.
+// Encodes the index's vector graphs in pieces, and calls `take` with each piece until `take`
+// returns false. `take` runs without the index's lock, and a piece may be empty. Parks.
 void ForEachGraphPiece(const search::CatalogEntry& entry,
                        absl::FunctionRef<bool(std::string_view piece)> take) {
   const search::Definition& definition = *entry.definition;
   if (std::ranges::none_of(definition.fields, search::HasGraph)) return;
-  // While graphs are being restored, the pieces that were loaded say more.
+  // While the graphs are being restored, the loaded pieces are more complete than the index.
   std::shared_ptr<const search::GraphPieces> loaded;
   entry.live->Read([&](const LiveIndex::State& state) {
     if (state.restorer != nullptr) loaded = state.restorer->pieces();
@@ -99,7 +106,7 @@ void ForEachGraphPiece(const search::CatalogEntry& entry,
   }
   for (size_t field = 0; field < definition.fields.size(); ++field) {
     if (!search::HasGraph(definition.fields[field])) continue;
-    // Documents that come meanwhile must not keep it from ending.
+    // `end` never grows, so that documents added meanwhile cannot keep the loop from ending.
     search::DocId end = UINT32_MAX;
     for (search::DocId next = 0; next < end;) {
       std::string piece;
@@ -127,16 +134,19 @@ absl::Status IndexDropped() {
 
 }  // namespace
 
+// The state that each executor keeps for itself.
 struct alignas(64) IndexService::Local {
   std::shared_ptr<const search::Catalog> catalog;
   uint64_t catalog_version = 0;
-  std::vector<std::shared_ptr<LiveIndex>> behind;  // have batches from this executor
+  // The indexes for which this executor has queued batches since its last CatchUp.
+  std::vector<std::shared_ptr<LiveIndex>> behind;
   std::vector<std::unique_ptr<search::WalkScratch>> scratches;
   TurnQueue queries;
-  uint64_t changes = 0;  // that its fibers have made to indexed keys
+  uint64_t changes = 0;  // the number of changes that this executor has made to indexed keys
 };
 
-// One shard's changes since they were last published. Under its token.
+// Collects the keys of one partition that have changed since the last Publish. The partition's lock
+// guards the feed.
 class IndexService::Feed final : public SearchListener {
  public:
   Feed(IndexService& service, const Keyspace& keyspace) : service_(service), keyspace_(keyspace) {}
@@ -152,9 +162,9 @@ class IndexService::Feed final : public SearchListener {
       return;
     }
   }
-  // The commands that change whole databases change the catalog as well.
+  // There is nothing to record: commands that change whole databases also change the catalog.
   void DbChanged(DbIndex) override {}
-  // The keys are still there.
+  // Called while the slot's keys still exist, so they can be listed.
   void SlotCleared(DbIndex db, SlotId slot) override {
     if (!service_.active_) return;
     keyspace_.FindDb(db)->VisitSlot(slot, SIZE_MAX,
@@ -162,7 +172,7 @@ class IndexService::Feed final : public SearchListener {
   }
 
   std::vector<ChangedKey> keys;
-  uint64_t publication = 0;  // the last one that had changes of this shard
+  uint64_t publication = 0;  // the number of the last publication with changes of this partition
 
  private:
   IndexService& service_;
@@ -236,7 +246,8 @@ bool IndexService::Publish(std::span<const uint32_t> shards) {
       behind.push_back(entry.live);
     }
   }
-  // Counted after the queues have it: a reader that has seen this number then applies it.
+  // Count the publication only after queueing its batches. A reader that sees the new number is
+  // then certain to apply them.
   const uint64_t publication = publications_.Add(executor_, 1);
   for (const uint32_t shard : shards) {
     Feed& feed = *feeds_[shard];
@@ -298,13 +309,14 @@ void IndexService::Install(search::Catalog catalog, bool rebuilds) {
   WakeWorker(std::move(dropped));
 }
 
-// Makes the index of a new entry, or extends it by a new definition, and begins its backfill. So many indexes share what
-// is read at once. Requires every token.
+// Creates the index of a new catalog entry, or extends an index to a new definition, and starts the
+// backfill. The limits of the initial scan are divided by `sharers`. Requires all partition locks.
 void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds, size_t sharers) {
   const uint32_t shard_count = first_.shard_count;
   Cause cause = rebuilds ? Cause::kLoad : Cause::kCommand;
   if (entry.live == nullptr) {
-    // The other shards may have had the index for long.
+    // In a cluster, other shards may have had this index for a long time, so queries must wait for
+    // the backfill here.
     if (!rebuilds && first_.slot_rules) cause = Cause::kCluster;
     const search::Index::Settings settings{
         .by_slot = first_.slot_rules,
@@ -342,7 +354,8 @@ void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds, size_t shar
 void IndexService::Adopt(IndexService& loaded) {
   graphs_.swap(loaded.graphs_);
   Install(*loaded.catalog_, /*rebuilds=*/true);
-  graphs_.swap(loaded.graphs_);  // those of indexes that the log has dropped
+  // Return the unused graphs to `loaded`. They belong to indexes that a command in the AOF dropped.
+  graphs_.swap(loaded.graphs_);
   for (const search::CatalogEntry& entry : catalog_->entries) {
     first_.log.Notice("Rebuilding the search index {} of database {}; FT.INFO shows the progress",
                       QuoteWord(entry.name), entry.db.value);
@@ -366,7 +379,8 @@ std::vector<IndexService::Command> IndexService::DefiningCommands() const {
 
 // ---- backfill ----
 
-// Queues the next keys of the shard at which the backfill stands. Requires that shard's token. Returns their bytes.
+// Scans the next keys of the backfill's current partition, and queues their documents. Returns the
+// bytes of those documents. Requires that partition's lock.
 size_t IndexService::ScanSome(const search::CatalogEntry& entry, uint32_t shard) {
   LiveIndex::Backfill& backfill = entry.live->backfill();
   LiveIndex::Batch batch{entry.definition};
@@ -394,7 +408,8 @@ size_t IndexService::ScanSome(const search::CatalogEntry& entry, uint32_t shard)
   return bytes;
 }
 
-// Returns false when there is nothing left to do. Parks.
+// Runs one step of the backfill. Returns false if the backfill was complete or the index was
+// dropped. Parks.
 bool IndexService::BackfillSome(LiveIndex& live, HeldTokens held) {
   env::SharedWord* const at = &live.backfill().shard;
   const auto shard = static_cast<uint32_t>(LoadWord(executor_, at));
@@ -411,7 +426,8 @@ bool IndexService::BackfillSome(LiveIndex& live, HeldTokens held) {
   return listed;
 }
 
-// Follows the scan of a rebuild. Returns false when there is nothing left to do. Parks.
+// Runs one step of restoring the stored graphs, which follows the scan of a rebuild. Returns false
+// when there is nothing left to do. Parks.
 bool IndexService::RestoreSome(const search::CatalogEntry& entry) {
   if (!entry.live->IsRebuilding()) return false;
   if (const std::optional<LiveIndex::Restored> restored = entry.live->RestoreSome()) {
@@ -448,7 +464,8 @@ absl::Status IndexService::AwaitRebuild(const search::CatalogEntry& entry, HeldT
   return absl::OkStatus();
 }
 
-// What a primary or a file has is indexed beyond maxmemory, as far as the process has room.
+// Returns true if a backfill must pause for lack of memory. Data from a primary or from a file is
+// indexed even beyond maxmemory, as long as the process has room.
 bool IndexService::IsOutOfMemory(bool is_load) {
   const config::Options& options = first_.options();
   if (options.maxmemory == 0) return false;
@@ -469,7 +486,9 @@ void IndexService::WakeWorker(std::vector<std::shared_ptr<LiveIndex>> dropped) {
   });
 }
 
-// Backfills, applies what no client waits for (expiry, eviction), and frees. Ends when no index or cursor is left.
+// The body of the worker fiber on executor 0. The worker runs backfills, applies the updates that
+// no client waits for (expiry and eviction), and frees dropped indexes. It ends when no index or
+// cursor is left.
 void IndexService::Work() {
   worker_ = executor_.Self();
   for (;;) {
@@ -513,7 +532,8 @@ void IndexService::Work() {
   working_ = false;
 }
 
-// Begins a round if one is due. It has its own fiber, so that a silent node does not hold up the backfills.
+// Starts an exchange of index definitions with another primary, if one is due. The exchange has its
+// own fiber, so that an unresponsive node does not delay the backfills.
 void IndexService::SpreadDefinitions() {
   if (first_.env.clock().Now() < spread_at_) return;
   spread_at_ = Instant::Never();
@@ -531,7 +551,7 @@ SearchControl::Totals IndexService::Sum() {
     LiveIndex::Backfill& backfill = entry.live->backfill();
     const bool rebuilds = entry.live->IsRebuilding();
     totals.rebuilding += rebuilds ? 1 : 0;
-    // Unlike its progress, this can be read under any token.
+    // Unlike backfill.progress, this word may be read under any partition's lock.
     const bool scanned = LoadWord(executor_, &backfill.shard) == first_.shard_count;
     totals.backfilling += scanned && !rebuilds ? 0 : 1;
     totals.paused += scanned ? 0 : LoadWord(executor_, &backfill.paused);

@@ -1,20 +1,27 @@
 #pragma once
-// IndexService: keeps a node's search indexes in step with its keys.
+// IndexService: keeps a node's search indexes consistent with its keys.
 //
-// The problem. An index spans all shards, because a query over a graph for each shard would cost as many times more. But a write holds
-// one shard's token and may not park, and a query must not keep tokens while it walks.
+// One index spans all partitions, because searching one vector graph per partition would multiply
+// the cost of a query. But a write holds only its partition's lock and must not park, and a query
+// must not hold partition locks while it traverses the index. So a write only queues its documents,
+// and the index applies them later under its own lock (live_index.h):
 //
-// The design. A write only hands its documents over; the index takes them later, under a lock of its own (live_index.h).
+//   - When a key changes, the partition's Feed records the key's name, under the partition's lock.
+//   - When the command ends, Publish reads the changed keys and queues their documents, still under
+//     the partition's lock.
+//   - Before the reply is sent, CatchUp applies the queue, so that a writer cannot outrun an index.
+//     This step holds the index's lock and no partition lock.
+//   - A query applies the queue, reads the index, and then locks each result's partition to check
+//     the key again.
 //
-//   a key changes      the shard's feed notes its name                                 under the token
-//   the command ends   Publish reads the keys and queues their documents               under the token
-//   before the reply   CatchUp applies the queue, so a writer cannot outrun an index   no token; the index's lock
-//   a query            applies the queue, reads the index, then visits each result's shard and checks the key again
+// The service keeps these invariants:
 //
-//   X1  The updates of one key reach an index in the order of its writes: they are queued under its token.
-//   X2  A query sees every command that ended before it began.
-//   X3  The holder of an index's lock waits for no token, so a transaction may wait for the lock.
-//   X4  A node without indexes runs no fiber and touches no shared word for them.
+//   X1  The updates of one key reach an index in the order of the key's writes, because they are
+//       queued under the lock of the key's partition.
+//   X2  A query sees the writes of every command that ended before the query began.
+//   X3  The holder of an index's lock never waits for a partition lock, so a transaction may wait
+//       for the index's lock.
+//   X4  A node without indexes runs no fiber and accesses no shared word for this service.
 
 #include <array>
 #include <cstdint>
@@ -36,42 +43,51 @@ struct ExecutorState;
 
 class IndexService final : public SearchControl {
  public:
-  // Listens to the keyspaces of `first`, the state of executor 0, which outlives it. If that state has no shards, the data is being
-  // loaded: the service then keeps definitions only.
+  // Listens for changes in the keyspaces of `first`, which is the state of executor 0 and must
+  // outlive the service. If `first` has no partitions, the dataset is being loaded, and the service
+  // builds no index: it only stores the definitions and the stored graphs.
   explicit IndexService(ExecutorState& first);
   ~IndexService();
 
-  // ---- under the tokens of the shards; never park ----
+  // ---- These methods require the locks of the partitions involved, and never park. ----
   bool active() const { return active_; }
-  // Queues what has changed. Requires that no command is half done there. Returns whether it queued anything.
+  // Queues the documents of the keys that have changed in the given partitions. Returns whether any
+  // key had changed. Requires that no command is half done in those partitions.
   bool Publish(std::span<const uint32_t> shards);
   uint64_t UsedBytes();
-  // Estimates how much of that belongs to keys which are gone, and comes back when the queues are applied.
+  // Estimates the part of UsedBytes() that belongs to deleted keys, and that will be freed when the
+  // queues are applied.
   uint64_t BytesToBeFreed();
 
-  // Applies what this executor has queued. Requires no token. Parks.
+  // Applies the updates that this executor has queued. Needs no partition lock. Parks.
   void CatchUp();
 
-  // Returns whether some index cannot answer yet, because it is rebuilt after a load or a full copy. On any fiber of any executor;
-  // needs no token and never parks. A rebuild that lacks memory does not count: it may never end.
+  // Returns true if some index cannot answer queries yet, because it is being rebuilt after a load
+  // or a full sync. A rebuild that is paused for lack of memory does not count, because it may
+  // never end. May be called on any fiber of any executor; needs no lock and never parks.
   bool Rebuilding() {
     return rebuilding_.Load(executor_) != 0 && rebuild_paused_.Load(executor_) == 0;
   }
 
-  // ---- require no token; park ----
-  // Hands `write` the vector graphs as records of engine/search/graphs/stored_graph.h, and holds nothing meanwhile. Ends with its first error.
+  // ---- These methods park, and the caller must hold no partition lock. ----
+  // Passes the vector graphs to `write` as records of engine/search/graphs/stored_graph.h. Holds no
+  // lock while `write` runs. Stops at the first error of `write`, and returns that error.
   absl::Status WriteGraphs(absl::FunctionRef<absl::Status(std::string_view record)> write);
-  // Takes a slice of a pass over the blocks of all indexes, and moves those whose address and size `is_stranded` names. `set_moving`
-  // is told when moves begin and end; the fiber does not park between. Returns false when the pass is complete; the next call begins
-  // another. Requires executor 0, and one caller at a time.
+  // Runs one slice of a defragmentation pass over the memory blocks of all indexes. Moves each
+  // block for whose address and size `is_stranded` returns true. Calls set_moving(true) before
+  // moves and set_moving(false) after them, and does not park between the two calls. Returns false
+  // when the pass is complete; the next call starts a new pass. Requires executor 0, and one caller
+  // at a time.
   bool CompactSome(absl::FunctionRef<bool(const void*, size_t)> is_stranded,
                    absl::FunctionRef<void(bool)> set_moving);
 
-  // While the data is being loaded: keeps such a record for the rebuild. Returns false if it is damaged or of another version.
+  // Stores a record of WriteGraphs for the coming rebuild. Returns false if the record is damaged
+  // or has another format version. Requires that the dataset is being loaded.
   bool OfferGraph(std::string_view record);
 
-  // ---- under every token; never park ----
-  // Replaces all indexes by those that were loaded with the data, and begins to rebuild them.
+  // ---- These methods require all partition locks, and never park. ----
+  // Replaces all indexes with the ones that were loaded with the dataset, and starts to rebuild
+  // them.
   void Adopt(IndexService& loaded);
   struct Command {
     DbIndex db;
@@ -113,21 +129,22 @@ class IndexService final : public SearchControl {
 
   ExecutorState& first_;
   env::Executor& executor_;
-  std::vector<std::unique_ptr<Feed>> feeds_;    // by shard
-  std::vector<std::unique_ptr<Local>> locals_;  // by executor
+  std::vector<std::unique_ptr<Feed>> feeds_;    // indexed by partition
+  std::vector<std::unique_ptr<Local>> locals_;  // indexed by executor
 
-  // ---- change under every token, and are read under any ----
+  // ---- written under all partition locks, and read under any one ----
   std::shared_ptr<const search::Catalog> catalog_;
   bool active_ = false;
-  // By database and name: the pieces that were loaded, until a rebuild takes them.
+  // The loaded graph pieces, keyed by database and index name, until a rebuild takes them.
   std::map<std::pair<uint32_t, std::string>, std::vector<std::string>> graphs_;
 
   SharedSum catalog_version_;
   SharedSum publications_;
   SharedSum used_bytes_;
-  SharedSum rebuilding_;                              // indexes
-  SharedSum rebuild_paused_{SharedSum::NeverZero()};  // 0 or 1
-  // The size of the data from which queries stop a backfill too, also while they keep the worker from running. 0: not known yet.
+  SharedSum rebuilding_;                              // the number of indexes being rebuilt
+  SharedSum rebuild_paused_{SharedSum::NeverZero()};  // 1 if a rebuild lacks memory, else 0
+  // The data size above which a query stops advancing a backfill. Queries check this limit
+  // themselves, because they may keep the worker from running. 0 until the worker has first set it.
   SharedSum backfill_bytes_max_{SharedSum::NeverZero()};
   std::array<SharedSum, kSearchEvents> events_;
 
@@ -135,14 +152,15 @@ class IndexService final : public SearchControl {
   std::unique_ptr<search::Cursors> cursors_;
   MemoryShare cursors_memory_;
 
-  // ---- executor 0's ----
-  std::vector<std::shared_ptr<LiveIndex>> dropped_;  // still to be freed
+  // ---- accessed only on executor 0 ----
+  std::vector<std::shared_ptr<LiveIndex>> dropped_;  // dropped indexes that are not yet freed
   bool working_ = false;
   bool woken_ = false;
   env::FiberId worker_;
-  Instant spread_at_ = Instant::Past();  // Never() while a round is under way
+  // The time of the next exchange of definitions, or Never() while an exchange is running.
+  Instant spread_at_ = Instant::Past();
   std::optional<uint64_t> spread_turn_;
-  // Where the pass of CompactSome stands.
+  // The position of CompactSome in its current pass.
   size_t compacted_entries_ = 0;
   uint32_t compacted_numbers_ = 0;
 };

@@ -22,7 +22,7 @@ uint64_t BytesOf(const LiveIndex::State& state) {
   return state.index.UsedBytes() + (state.restorer == nullptr ? 0 : state.restorer->UsedBytes());
 }
 
-// A pace that never stops the work, and notes it (engine/base/work.h).
+// A Pace that never cancels the work, and reports its steps through NoteWork (engine/base/work.h).
 class NotedPace : public search::Pace {
  public:
   explicit NotedPace(std::function<void()> give_way)
@@ -73,7 +73,7 @@ void LiveIndex::Queue(Batch batch) {
   [[maybe_unused]] const Batch* const owned_by_queue = queued.release();
 }
 
-// Returns the oldest first.
+// Removes all batches from the queue, and returns them oldest first.
 std::vector<std::unique_ptr<LiveIndex::Batch>> LiveIndex::TakeQueue() {
   uint64_t found = LoadWord(executor_, &newest_);
   for (uint64_t before = 0; found != 0; found = before) {
@@ -88,7 +88,8 @@ std::vector<std::unique_ptr<LiveIndex::Batch>> LiveIndex::TakeQueue() {
   return batches;
 }
 
-// When the node ends inside `change`, nothing is released: whatever waits for a token may be gone already.
+// Runs `change` with the index locked exclusively, and then updates the memory counters. If the
+// node stops during `change`, the locks stay held, because their waiters may already be destroyed.
 void LiveIndex::Exclusively(absl::FunctionRef<void()> change) {
   claims_.Add(executor_, 1);
   for (Gate& gate : gates_) gate.token.Take(executor_, /*refusable=*/false);
@@ -139,7 +140,8 @@ void LiveIndex::CatchUp() {
     }
     unapplied_.Add(executor_, -static_cast<int64_t>(batches.size()));
   });
-  if (removals != 0) removals_.Add(executor_, -removals);  // after the memory was counted
+  // Subtract the removals only now, after Exclusively has counted the freed memory.
+  if (removals != 0) removals_.Add(executor_, -removals);
 }
 
 uint64_t LiveIndex::BytesPerDocument() {
@@ -152,7 +154,8 @@ uint64_t LiveIndex::BytesToBeFreed() {
   return removals == 0 ? 0 : BytesPerDocument() * std::min(removals, Documents());
 }
 
-// Readers that come while the first one waits must not queue for the token: each would then wait for the whole read before it.
+// Takes the executor's lock for reading. Only the first reader takes the lock, and later readers
+// share it. If they queued for the lock instead, each would wait for the whole read before its own.
 void LiveIndex::Enter(Gate& gate) {
   if (++gate.readers == 1) {
     gate.token.Take(executor_, /*refusable=*/false);
@@ -168,7 +171,7 @@ bool LiveIndex::Read(absl::FunctionRef<void(const State&)> read) {
   CatchUp();
   Gate& gate = gates_[executor_.Current()];
   Enter(gate);
-  // A rebuild that was ended from outside leaves graphs without links.
+  // A rebuild that EndRebuild cut short leaves graphs without links, which must not be read.
   const bool there = !dropped_ && (state_->restorer == nullptr || IsRebuilding());
   if (there) read(*state_);
   if (--gate.readers == 0) {

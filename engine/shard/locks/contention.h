@@ -1,5 +1,6 @@
 #pragma once
-// Estimates for one executor whether other threads want the same tokens, and which shards get a large share of its commands.
+// Estimates, for one executor, whether other threads compete for the same partition locks, and
+// which partitions receive a large share of the executor's commands.
 
 #include <algorithm>
 #include <array>
@@ -8,11 +9,13 @@
 
 namespace norn {
 
-// Keeps a counter for each class of shard ids, and halves all counters at regular intervals. A cold shard that shares a counter with a hot
-// one counts as hot, which only costs some prefetching.
+// Finds the hot partitions. Partition ids map to a fixed number of counters, and all counters are
+// halved at regular intervals. A cold partition that shares a counter with a hot one also counts as
+// hot, which only costs some prefetching.
 class HotShards {
  public:
-  // A shard is hot if its holders would keep it busy most of the time with all executors at work, and it gets 8 times the mean.
+  // A partition is hot if its lock would be held most of the time when all executors are busy, and
+  // it receives at least 8 times the mean number of commands.
   HotShards(size_t executors, uint32_t shards)
       : threshold_(std::max({kThresholdMin, kWindow / static_cast<uint32_t>(4 * executors),
                              8 * kWindow / shards})) {}
@@ -29,9 +32,10 @@ class HotShards {
 
  private:
   static constexpr uint32_t kCounters = 256;
-  // A steady share p keeps a counter between p and 2p times this.
+  // The number of commands between two halvings. A partition that steadily receives a share p of
+  // the commands keeps its counter between p * kWindow and 2p * kWindow.
   static constexpr uint32_t kWindow = 1024;
-  // Uniform keys keep the counters at 4 to 8.
+  // The minimum threshold. Uniformly distributed keys keep the counters at 4 to 8, well below it.
   static constexpr uint32_t kThresholdMin = 20;
 
   const uint32_t threshold_;
@@ -39,13 +43,14 @@ class HotShards {
   std::array<uint8_t, kCounters> counts_ = {};
 };
 
+// Tracks how often the executor finds a partition lock held by another fiber (a miss).
 class Contention {
  public:
   Contention(size_t executors, uint32_t shards) : hot_(executors, shards) {}
 
-  // Tells whether more than one in kTakesPerMiss recent tokens was held by another fiber.
+  // Returns true if more than one in kTakesPerMiss recent attempts to take a lock was a miss.
   bool is_high() const { return pressure_ > kHigh; }
-  // Requires is_high().
+  // Returns true if the partition is hot. Requires is_high().
   bool IsHot(uint32_t shard) const { return hot_.Contains(shard); }
 
   void NoteMiss() { pressure_ = std::min(pressure_ + kTakesPerMiss, kPressureMax); }

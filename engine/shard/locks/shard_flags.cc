@@ -7,7 +7,8 @@
 namespace norn {
 namespace {
 
-// Keeps each word from being 0, at which Executor::CompareAndSwap may let others run.
+// This bit is set in every word, so that no word is ever 0. Executor::CompareAndSwap may let other
+// executors run when it expects 0.
 constexpr uint64_t kFlagWordMark = uint64_t{1} << 32;
 
 }  // namespace

@@ -1,6 +1,6 @@
 #pragma once
-// One flag for each of some shards, shared by all executors. At first all are set. Nothing here parks or lets another executor run,
-// so a destructor may call it.
+// ShardFlags: a bitmap with one flag per partition, shared by all executors. All flags are set
+// initially. No method parks or lets another executor run, so destructors may call them.
 
 #include <bit>
 #include <cstdint>
@@ -18,7 +18,7 @@ class ShardFlags {
   void Set(uint32_t index) { Change(index, true); }
   void Clear(uint32_t index) { Change(index, false); }
 
-  // Returns the first index from `from` on whose flag is set.
+  // Returns the lowest index at or after `from` whose flag is set, or nullopt if there is none.
   std::optional<uint32_t> Next(uint32_t from);
 
   // Calls visit(index) for each flag that is set, in ascending order.

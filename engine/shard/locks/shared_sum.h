@@ -1,5 +1,5 @@
 #pragma once
-// A number that all executors of a node add to.
+// SharedSum: an atomic counter that all executors of a node may read and add to.
 
 #include <cstdint>
 
@@ -7,7 +7,7 @@
 
 namespace norn {
 
-// Reads a word that never holds all ones.
+// Reads a shared word atomically. The word must never hold UINT64_MAX.
 inline uint64_t LoadWord(env::Executor& executor, env::SharedWord* word) {
   return executor.CompareAndSwap(word, UINT64_MAX, UINT64_MAX);
 }
@@ -15,13 +15,14 @@ inline uint64_t LoadWord(env::Executor& executor, env::SharedWord* word) {
 class SharedSum {
  public:
   SharedSum() = default;
-  // Makes a sum that a task or a destructor may add to: Executor::CompareAndSwap never finds its word 0.
+  // Constructor tag for a counter that tasks and destructors may add to. The counter is stored with
+  // a bias, so its word is never 0 and Executor::CompareAndSwap never lets another executor run.
   struct NeverZero {};
   explicit SharedSum(NeverZero) : sum_{kBias}, bias_(kBias) {}
 
-  // Returns the new sum. `change` may be negative.
+  // Adds `change`, which may be negative, and returns the new sum.
   uint64_t Add(env::Executor& executor, int64_t change) {
-    uint64_t found = UINT64_MAX;  // never the sum: the first look says what it is
+    uint64_t found = UINT64_MAX;  // never the real value, so the first attempt only reads the word
     for (;;) {
       const uint64_t sum = found + static_cast<uint64_t>(change);
       const uint64_t before = executor.CompareAndSwap(&sum_, found, sum);
@@ -30,12 +31,12 @@ class SharedSum {
     }
   }
   uint64_t Load(env::Executor& executor) { return LoadWord(executor, &sum_) - bias_; }
-  // Requires that no other executor changes the sum.
+  // Sets the sum to `value`. Requires that no other executor changes the sum meanwhile.
   void Store(env::Executor& executor, uint64_t value) {
     const auto change = static_cast<int64_t>(value - Load(executor));
     if (change != 0) Add(executor, change);
   }
-  // For a look from outside, while no executor runs.
+  // Returns the sum without synchronization. Requires that no executor is running.
   uint64_t AtRest() const { return sum_.bits - bias_; }
 
  private:

@@ -10,25 +10,29 @@
 namespace norn {
 namespace {
 
-// A command ends sooner than a parked fiber can be woken. A token that keeps changing hands is worth a longer wait than one hold.
+// A waiter spins because a typical command ends sooner than a parked fiber can be woken. The waiter
+// spins for kSpinPerHold on one holder, and for up to kSpinMax while the lock keeps changing
+// holders.
 constexpr Duration kSpinPerHold = Duration::Micros(5);
 constexpr Duration kSpinMax = Duration::Micros(80);
-// Each look takes the token's cache line from its holder.
+// A spinning waiter backs off, because each poll takes the lock's cache line from the holder.
 constexpr Duration kBackoffMin = Duration::Nanos(40);
 constexpr Duration kBackoffMax = Duration::Nanos(320);
-// Without spinning, two threads with many waiters would take the token from each other after every hold. So the woken ones leave the
-// running thread a turn first, which grows with their number. A single waiter has no delay.
+// On a lock without spinning, two threads with many waiters would take the lock from each other
+// after every hold. So waiters that another thread wakes delay their retry, which lets that thread
+// continue. The delay grows with the number of woken waiters; a single waiter has no delay.
 constexpr Duration kTurnPerWaiter = Duration::Micros(40);
 constexpr Duration kTurnMax = Duration::Micros(800);
 
 }  // namespace
 
-struct alignas(32) Token::Claim : env::Task {  // its address leaves room for kFlags
+// The alignment leaves the low bits of a claim's address free for kFlags.
+struct alignas(32) Token::Claim : env::Task {
   enum class Outcome : uint8_t {
     kTaken,
-    kRetry,      // the token was freed
-    kRefused,    // the holder is busy
-    kDisplaced,  // the holder waits, perhaps for a token of this claim's fiber
+    kRetry,      // the lock was released, and the waiter must compete for it
+    kRefused,    // the holder is marked as busy
+    kDisplaced,  // the holder is waiting, possibly for a lock that this waiter holds
     kVisited,
   };
 
@@ -36,7 +40,8 @@ struct alignas(32) Token::Claim : env::Task {  // its address leaves room for kF
       : executor(&executor), home(executor.Current()), fiber(executor.Self()) {}
 
   bool NeedsHandOff() const { return holds_others || late_losses >= kLateLossesMax; }  // I2, I3
-  // Wakes the list that it begins, all of one executor. They may be gone when this returns.
+  // Wakes this claim and the claims linked after it, which all belong to one executor. The claims
+  // may already be destroyed when this function returns.
   void Wake() {
     if (executor->Current() == home) return Arrive(this);
     run = Arrive;
@@ -48,7 +53,8 @@ struct alignas(32) Token::Claim : env::Task {  // its address leaves room for kF
       claim->executor->Wake(claim->fiber);
     }
   }
-  // Returns true, with the outcome set, if it does not wait for such a holder.
+  // Returns true if the waiter must stop waiting for a holder in the given state. `outcome` then
+  // gives the reason.
   bool GivesUp(BusyWith busy, bool holder_waits) {
     refused_by = refusable ? busy : BusyWith::kNothing;
     outcome = refused_by != BusyWith::kNothing ? Outcome::kRefused : Outcome::kDisplaced;
@@ -56,17 +62,19 @@ struct alignas(32) Token::Claim : env::Task {  // its address leaves room for kF
   }
 
   env::Executor* executor;
-  size_t home;  // where the fiber is
+  size_t home;  // the index of the fiber's executor
   env::FiberId fiber;
-  Claim* other = nullptr;  // in the word: the one before; in the holder's list: the next
-  const absl::FunctionRef<void()>* look = nullptr;  // of a visit
+  // The next older claim while this one is in word_; the next claim in line while this one is in
+  // the holder's queue.
+  Claim* other = nullptr;
+  const absl::FunctionRef<void()>* look = nullptr;  // the callback of Visit, or null
   Instant since;
   Instant retry_at = Instant::Past();
   uint32_t late_losses = 0;
   bool has_lost = false;
   bool refusable = false;
   bool holds_others = false;
-  bool gives_back = false;  // those others
+  bool gives_back = false;  // the waiter can release the other locks that it holds
   bool woken = false;
   Outcome outcome = Outcome::kRetry;
   BusyWith refused_by = BusyWith::kNothing;
@@ -82,7 +90,7 @@ bool Token::Spin(env::Executor& executor) {
     backoff = std::min(backoff * 2, kBackoffMax);
     const uint64_t flags = executor.CompareAndSwap(&word_, kHeld, kHeld) & kFlags;
     if (flags == kHeld) continue;
-    if (flags != 0) return false;  // the holder takes long, or is parked
+    if (flags != 0) return false;  // the holder is busy, is waiting, or has not run yet
     if (TryTake(executor)) return true;
     limit = std::min(spent + kSpinPerHold, kSpinMax);
   }
@@ -187,7 +195,8 @@ void Token::TakeArrivals(env::Executor& executor, uint64_t more_flags) {
   while (oldest != nullptr) Insert(std::exchange(oldest, oldest->other));
 }
 
-// A claim that has lost goes back to its place.
+// Adds a claim to the holder's queue. A new claim goes to the end. A claim that has competed for
+// the lock and lost returns to the front, in order of age.
 void Token::Insert(Claim* claim) {
   if (last_woken_ == claim) last_woken_ = nullptr;
   Claim** place = claim->has_lost || first_ == nullptr ? &first_ : &last_->other;
@@ -253,7 +262,7 @@ void Token::PassOn(env::Executor& executor) {
       TakeArrivals(executor, kHandedOver);
       break;
     }
-    next = TakeCompetitors();  // the next holder inherits the others (I4)
+    next = TakeCompetitors();  // the next holder will wake the remaining waiters (I4)
   } while (executor.CompareAndSwap(&word_, kHeld, 0) != kHeld);
   if (next != nullptr) next->Wake();
 }
@@ -273,7 +282,7 @@ void Token::AnswerSome(absl::FunctionRef<bool(Claim&)> ends) {
 
 void Token::MarkBusy(env::Executor& executor, BusyWith with) {
   busy_ = with;
-  last_woken_ = nullptr;  // it may give up unnoticed
+  last_woken_ = nullptr;  // the woken waiter may give up without clearing this pointer
 
   TakeArrivals(executor);
   AnswerSome([this](Claim& claim) { return claim.GivesUp(busy_, waiting_); });

@@ -2,7 +2,8 @@
 
 namespace norn {
 
-// When the node ends inside `work`, no fiber is woken: those that wait may be gone already.
+// If the node stops during `work`, the unwinding wakes no fiber, because the waiting fibers may
+// already be destroyed.
 void TurnQueue::Run(env::Executor& executor, env::Clock& clock, absl::FunctionRef<void()> work) {
   if (!waiting_.empty() || clock.Now() < ends_at_) Await(executor, clock);
   const uint64_t turn = ++turns_;
@@ -13,7 +14,7 @@ void TurnQueue::Run(env::Executor& executor, env::Clock& clock, absl::FunctionRe
   if (!waiting_.empty()) executor.Wake(waiting_.front());
 }
 
-// Only the first in the queue watches the clock.
+// Parks until the caller's turn begins. Only the first fiber in the queue parks with a deadline.
 void TurnQueue::Await(env::Executor& executor, env::Clock& clock) {
   const env::FiberId self = executor.Self();
   waiting_.push_back(self);

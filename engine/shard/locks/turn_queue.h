@@ -1,11 +1,13 @@
 #pragma once
-// TurnQueue: lets the fibers of one executor do long work one after the other.
+// TurnQueue: makes the fibers of one executor run their long tasks one at a time.
 //
-// Work that often yields keeps a short command waiting for one slice. If many fibers did so at once, it would wait for a slice of each,
-// and they would evict each other's data from the cache.
+// A long task that yields often delays a short command by only one time slice. If many such tasks
+// ran at once, the command would wait for a slice of each, and the tasks would evict each other's
+// data from the CPU cache.
 //
 //   T1  Turns begin in the order in which they were requested.
-//   T2  A turn ends with its work, or after kTurnMax; the work then continues beside the next one. So work may wait for anything.
+//   T2  A turn ends when its task ends, or after kTurnMax. In the second case the task continues
+//       concurrently with the next one, so a task may wait for anything without a deadlock.
 
 #include <cstdint>
 #include <deque>
@@ -20,15 +22,15 @@ class TurnQueue {
  public:
   static constexpr Duration kTurnMax = Duration::Millis(1);
 
-  // Calls `work`, which may park, in the calling fiber's turn. Parks.
+  // Parks until it is the calling fiber's turn, and then calls `work`, which may park.
   void Run(env::Executor& executor, env::Clock& clock, absl::FunctionRef<void()> work);
 
  private:
   void Await(env::Executor& executor, env::Clock& clock);
 
   std::deque<env::FiberId> waiting_;
-  uint64_t turns_ = 0;                 // that have begun
-  Instant ends_at_ = Instant::Past();  // of the last one
+  uint64_t turns_ = 0;                 // the number of turns that have begun
+  Instant ends_at_ = Instant::Past();  // when the latest turn ends
 };
 
 }  // namespace norn

@@ -1,9 +1,11 @@
 #pragma once
-// Tells those who would otherwise visit every shard that this one was used. It is part of the shard's token, and only the holder may
-// touch it.
+// UseWatch: sets a flag when a partition has been used, so that housekeeping and the summary (the
+// watchers) can skip unused partitions. A UseWatch is part of the partition's lock, and only the
+// lock's holder may access it.
 //
-//   U1  If the token was released since a watcher's Rearm, that watcher's flag is set. Exempt are the hold during which Rearm was
-//       called, and holds that called NoteUnchanged.
+//   U1  A watcher's flag is set if the lock has been released since the watcher's last Rearm. Two
+//       kinds of release do not count: the one that ends the hold in which Rearm was called, and
+//       one whose holder called NoteUnchanged.
 
 #include <array>
 #include <cstddef>
@@ -17,14 +19,17 @@ enum class ShardWatcher : uint8_t { kHousekeeping, kSummary };
 
 class UseWatch {
  public:
-  // The watcher's flag for this shard; it is set. `flags` outlives every use of the token.
+  // Registers flag `index` of `flags` as the watcher's flag for this partition. The flag must be
+  // set. `flags` must outlive every use of the lock.
   void Connect(ShardWatcher watcher, ShardFlags& flags, uint32_t index) {
     targets_[static_cast<size_t>(watcher)] = {&flags, index};
   }
 
-  // Clears the watcher's flag: it has seen the shard as it is. Requires Connect.
+  // Clears the watcher's flag, because the watcher has seen the partition's current state. Requires
+  // an earlier Connect.
   void Rearm(ShardWatcher watcher);
-  // The holder has changed nothing that this watcher, or any, cares about.
+  // Declares that the current holder has changed nothing that matters to `watcher`. The overload
+  // without an argument applies to all watchers.
   void NoteUnchanged(ShardWatcher watcher) { exempt_ |= armed_ & BitOf(watcher); }
   void NoteUnchanged() { exempt_ = armed_; }
 
@@ -43,8 +48,8 @@ class UseWatch {
   }
   void Report();
 
-  uint8_t armed_ = 0;   // watchers whose flag is clear
-  uint8_t exempt_ = 0;  // those of them that are not told of this hold
+  uint8_t armed_ = 0;   // one bit for each watcher whose flag is clear
+  uint8_t exempt_ = 0;  // the armed watchers whose flag the next release does not set
   std::array<Target, 2> targets_;
 };
 

@@ -1,5 +1,6 @@
 #pragma once
-// The state of the memory budget (memory_budget.h): the sums that all executors of a node share, and each executor's view of them.
+// The state of the memory budget (memory_budget.h): the counters that all executors of a node
+// share, and each executor's cached view of them.
 
 #include <array>
 #include <cstddef>
@@ -16,50 +17,54 @@
 namespace norn {
 
 enum class BufferKind : uint8_t {
-  // Freed by disconnecting their holder:
+  // Buffers that are freed by disconnecting their holder:
   kClients,
-  kPeers,         // what replicas and the targets of slot migrations have yet to read
-  kSentSnapshot,  // old values kept for a snapshot that goes to a replica or a backup
-  // Freed by the disk:
-  kSavedSnapshot,  // old values kept for a snapshot file or a log rewrite
+  kPeers,         // data that replicas and the targets of slot migrations have yet to read
+  kSentSnapshot,  // old values kept for a snapshot that is being sent to a replica or a backup
+  // Buffers that are freed as the disk takes their data:
+  kSavedSnapshot,  // old values kept for a snapshot file or an AOF rewrite
   kLog,
-  // Freed by their readers, or with their connections:
-  kSockets,  // in the kernel, where they count against the limit
-  // Not freed on demand:
+  // Buffers that are freed when the peer reads them or the connection closes:
+  kSockets,  // the kernel's socket buffers, if they count against the memory limit
+  // Memory that cannot be freed on demand:
   kBacklog,
   kFullSync,  // a dataset that is being loaded
-  kOverhead,  // resident memory that nothing counts, where it exceeds the reserve
+  kOverhead,  // resident memory that no counter covers, as far as it exceeds the reserve
 };
 inline constexpr size_t kBufferKinds = static_cast<size_t>(BufferKind::kOverhead) + 1;
 
-// Memory that can be freed by giving up on one reader.
+// Memory that the node can free by disconnecting one reader, such as a replica or a backup.
 struct HeldBuffer {
   BufferKind kind = BufferKind::kPeers;
   uint64_t bytes = 0;
-  // Tells its reader from the others.
+  // A name that identifies the reader.
   std::string reader = {};
-  // Grows with every byte that the reader takes.
+  // The number of bytes that the reader has consumed so far.
   uint64_t taken_bytes = 0;
-  // It may keep large values alive, or their writers waiting (engine/keyspace/held_values.h).
+  // True if the reader may keep large values allocated, or keep writes to them waiting
+  // (engine/keyspace/held_values.h).
   bool holds_values = false;
-  // Set while the buffer cannot drain before a full sync has ended.
+  // The progress of a full sync. `full_sync` is set while the buffer cannot drain until that sync
+  // has ended.
   struct FullSync {
-    uint64_t queued_bytes = 0;  // with the part in the backlog
-    double done = 0;            // from 0 to 1
+    uint64_t queued_bytes = 0;  // the bytes queued behind the sync, including those in the backlog
+    double done = 0;            // the completed fraction of the sync, from 0 to 1
   };
   std::optional<FullSync> full_sync = {};
-  // Ends the reader. Returns its description for the log, or "" if it had ended already. Never parks.
+  // Disconnects the reader. Returns the reader's description for the server log, or "" if the
+  // reader had already ended. Never parks.
   std::function<std::string()> release;
 };
 
-// What executor 0 has found out, for all executors.
+// Conditions that executor 0 detects and publishes to all executors.
 enum class BudgetFlag : uint8_t {
-  kPeerIsBehind = 1,     // a replica or a slot migration holds much, and makes progress
-  kSnapshotStalled = 2,  // the reader of a snapshot makes none
-  kNoReliefAtHigh = 4,   // waiting above high_bytes has freed nothing
-  kNoReliefAtMax = 8,    // the same above max_bytes
+  kPeerIsBehind = 1,     // a replica or a slot migration holds much memory, but makes progress
+  kSnapshotStalled = 2,  // the reader of a snapshot makes no progress
+  kNoReliefAtHigh = 4,   // waiting above high_bytes has freed no memory
+  kNoReliefAtMax = 8,    // waiting above max_bytes has freed no memory
 };
 
+// The budget's counters, which all executors of a node share.
 struct BufferAccount {
   struct Sum : SharedSum {
     Sum() : SharedSum(NeverZero()) {}
@@ -67,71 +72,78 @@ struct BufferAccount {
   SharedSum& sum(BufferKind kind) { return sums[static_cast<size_t>(kind)]; }
 
   std::array<Sum, kBufferKinds> sums;
-  Sum reserved;         // of all executors' reserved_bytes
-  Sum blocked_writers;  // commands that wait until a reader has taken a large value
-  Sum running_input;    // of long requests that are admitted, and have not ended
-  // When the lease of the MemoryTurn ends (admission.h), in nanoseconds.
+  Sum reserved;  // the sum of BudgetView::reserved_bytes over all executors
+  // The number of commands that have waited long for a reader of a large value.
+  Sum blocked_writers;
+  Sum running_input;  // the bytes of long requests that were admitted and have not ended
+  // `turn` holds the time, in nanoseconds, at which the lease of the MemoryTurn (admission.h)
+  // expires, or kTurnIsFree.
   static constexpr uint64_t kTurnIsFree = 1;
   alignas(64) env::SharedWord turn{kTurnIsFree};
 
-  // ---- written by executor 0 only ----
-  Sum flags;           // of BudgetFlag
-  Sum data_bytes_max;  // the eviction target where that is below maxmemory, or 0
-  Sum kernel_bytes;    // env::Allocator::KernelMemory
-  Sum spare_bytes;     // of the reserve, which no overhead takes
+  // ---- written only by executor 0 ----
+  Sum flags;           // a bit set of BudgetFlag
+  Sum data_bytes_max;  // the eviction target if it is below maxmemory, or else 0
+  Sum kernel_bytes;    // the total of env::Allocator::KernelMemory
+  Sum spare_bytes;     // the part of the reserve (budget_plan.h) that overhead does not use
 
-  // ---- executor 0's own; nothing here parks ----
-  // Each adds what it holds. A `release` is valid until the caller parks.
+  // ---- used only on executor 0; none of these callbacks parks ----
+  // Each callback appends the buffers that its component holds. A HeldBuffer::release is valid
+  // until the caller parks.
   std::vector<std::function<void(std::vector<HeldBuffer>*)>> holders;
-  // Brings the sums of executor 0's own buffers up to date. Null: there are none.
+  // Updates the counters for the buffers that executor 0 owns. Null if there are no such buffers.
   std::function<void()> recount;
-  // Begins to free memory. Null: nothing does.
+  // Starts to free memory when it is short. Null if no component does so.
   std::function<void()> on_shortage;
 };
 
-// Fibers of one executor that wait for memory. The first one polls.
+// A queue of one executor's fibers that wait for memory. The first fiber polls for free memory.
 using MemoryQueue = std::list<env::FiberId>;
 
-// Which of config::ProcessThresholds the process exceeds.
+// The highest of high_bytes and max_bytes (config::ProcessThresholds) that the process exceeds.
 enum class MemoryPressure : uint8_t { kNone, kHigh, kMax };
 
-// What one executor saw when it last read the sums and measured the process.
+// One executor's view of the budget, as of the last time that it read the shared counters and
+// measured the process.
 struct BudgetView {
   bool on() const { return budget_bytes != 0; }
   bool is_short() const { return held_bytes > allowance_bytes; }
-  // Waiting until the largest holder is found would be too slow.
+  // Returns true if memory is so short that there is no time to search for the largest holder.
   bool is_critical() const { return is_short() && pressure == MemoryPressure::kMax; }
 
-  uint64_t budget_bytes = 0;              // 0: there is no budget
-  uint64_t step_bytes = UINT64_MAX;       // a smaller change need not reach the sums
-  uint64_t allowance_bytes = UINT64_MAX;  // for all buffers whose holder can be disconnected
-  uint64_t held_bytes = 0;                // by those
-  uint64_t reply_bytes_max = UINT64_MAX;  // unsent, of one client
-  uint64_t client_bytes = 0;              // of held_bytes
-  uint64_t free_bytes = UINT64_MAX;       // measured, up to high_bytes
-  uint64_t spare_bytes = 0;               // as in BufferAccount
-  uint64_t data_bytes_max = UINT64_MAX;   // likewise
-  // Of the backlog and the overhead, beyond the budget.
+  uint64_t budget_bytes = 0;              // 0 if the node has no budget
+  uint64_t step_bytes = UINT64_MAX;       // smaller changes need not update the shared counters
+  uint64_t allowance_bytes = UINT64_MAX;  // the limit for held_bytes
+  uint64_t held_bytes = 0;                // in all buffers whose holder can be disconnected
+  uint64_t reply_bytes_max = UINT64_MAX;  // the limit for one client's unsent replies
+  uint64_t client_bytes = 0;              // the part of held_bytes that clients hold
+  uint64_t free_bytes = UINT64_MAX;       // the measured room below high_bytes
+  uint64_t spare_bytes = 0;               // a copy of BufferAccount::spare_bytes
+  uint64_t data_bytes_max = UINT64_MAX;   // BufferAccount::data_bytes_max, if that is set
+  // The amount by which the backlog and the overhead together exceed the budget.
   uint64_t fixed_excess_bytes = 0;
   MemoryPressure pressure = MemoryPressure::kNone;
-  bool tight = false;               // config::HasTightBudget
-  bool drain_is_behind = false;     // the disk or a reader: every write waits for it
-  bool snapshot_is_behind = false;  // so even a deletion costs memory
-  bool awaits_relief = false;       // commands that need memory wait
+  bool tight = false;               // the result of config::HasTightBudget
+  bool drain_is_behind = false;     // the disk or a reader lags, so every write waits
+  bool snapshot_is_behind = false;  // a snapshot lags, so even a deletion costs memory
+  bool awaits_relief = false;       // commands that need memory wait until some is freed
   bool writes_wait = false;         // drain_is_behind or awaits_relief
   bool exhausted = false;           // commands that need memory are refused
 
   int64_t unreported_client_bytes = 0;
   uint64_t script_writes = 0;
-  // The executor's net_input_bytes when it last read the sums, and when executor 0 last had all its effects.
+  // The executor's net_input_bytes at two moments: the last RefreshBudget, and the last time that
+  // executor 0 had received all of this executor's effects.
   uint64_t refreshed_at = 0;
   uint64_t journaled_at = 0;
-  // Its ChannelRegistry::published_bytes when all its messages were last known to be delivered.
+  // The executor's ChannelRegistry::published_bytes at the last time that all its messages were
+  // known to be delivered.
   uint64_t delivered_at = 0;
-  // What BudgetAllowsGrowth has granted to the running command, which no other sum counts yet.
+  // The bytes that BudgetAllowsGrowth has granted to the running command, and that are not yet
+  // counted as data or as a buffer.
   uint64_t reserved_bytes = 0;
-  uint64_t gathered_push_bytes = 0;  // since the last early flush
-  uint64_t contended_requests = 0;   // refused only because other requests held memory
+  uint64_t gathered_push_bytes = 0;  // push messages buffered since the last early flush
+  uint64_t contended_requests = 0;   // requests refused only because other requests held memory
   Instant next_purge = Instant::Past();
 };
 

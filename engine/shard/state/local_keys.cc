@@ -11,7 +11,7 @@
 namespace norn {
 namespace {
 
-constexpr uint64_t kLocalKeyOverheadBytes = 80;  // a node of the set
+constexpr uint64_t kLocalKeyOverheadBytes = 80;  // the estimated size of a std::set node
 
 }  // namespace
 

@@ -1,10 +1,12 @@
 #pragma once
-// The keys of one shard that clients have created on a writable replica. The primary does not know them and will send no deletion, so
-// the replica expires them itself.
+// LocalKeys: the keys of one partition that clients have created on a writable replica. The primary
+// does not know these keys and will never send a deletion for them, so the replica expires them
+// itself.
 //
-//   K1  A key is listed only if it did not exist before a client's write, and the primary has not written it since.
+//   K1  A key is listed only if it did not exist before a client's write, and the primary has not
+//       written it since.
 //
-// Runs under the shard's token.
+// Every method requires the partition's lock.
 
 #include <cstddef>
 #include <cstdint>
@@ -31,7 +33,8 @@ class LocalKeys {
   uint64_t UsedBytes() const { return used_bytes_; }
 
   void Add(DbIndex db, std::string_view key);
-  // In every database: MOVE and COPY write to another than the selected one.
+  // Removes `key` from the list for every database, because MOVE and COPY write to a database other
+  // than the selected one.
   void Remove(std::string_view key);
   void Clear();
 
@@ -39,11 +42,12 @@ class LocalKeys {
     size_t visited = 0;
     size_t removed = 0;
   };
-  // Visits up to `count` keys from where the last call ended. Deletes those that have expired, and forgets those that are gone.
+  // Visits up to `count` listed keys, continuing where the last call ended. Deletes the keys that
+  // have expired, and removes the keys that no longer exist from the list.
   Sweep ExpireSome(Keyspace& keyspace, int64_t now_ms, size_t count);
 
  private:
-  using Name = std::pair<std::string, uint32_t>;  // the key and its database
+  using Name = std::pair<std::string, uint32_t>;  // a key and its database
 
   std::set<Name>::iterator Erase(std::set<Name>::iterator at);
 
@@ -52,7 +56,8 @@ class LocalKeys {
   uint64_t used_bytes_ = 0;
 };
 
-// Must precede each write command on a replica (K1). Requires the tokens of `held`, which are the command's shards.
+// Updates the lists of local keys for a write command (K1). Call this on a replica before each
+// write command runs. `held` lists the command's partitions, whose locks the caller must hold.
 void NoteReplicaWrite(ExecutorState& state, const CommandSpec& spec,
                       std::span<const std::string_view> args, const Session& session,
                       std::span<const uint32_t> held);

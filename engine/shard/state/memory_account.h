@@ -1,8 +1,10 @@
 #pragma once
-// maxmemory is one for the node. What its shards hold is summed here; a shard counts itself with some room ahead, so that most writes
-// need not ask.
+// MemoryAccount: the node's total memory use, to which maxmemory applies. Each partition adds its
+// own use to the total, plus some memory that it reserves in advance, so that most writes need not
+// access the shared total.
 //
-//   M1  Where a shard holds less than `granted`, the node keeps to maxmemory: the sum has that much for it.
+//   M1  A partition that uses less than its `granted` bytes cannot push the node above maxmemory,
+//       because the total already includes that many bytes for the partition.
 
 #include <cstdint>
 
@@ -12,18 +14,20 @@
 
 namespace norn {
 
-// A shard's part; under its token.
+// One partition's contribution to the total, guarded by the partition's lock. Requests and search
+// indexes have shares too.
 struct MemoryShare {
-  uint64_t counted = 0;  // in the sum
-  uint64_t granted = 0;  // up to here it may grow without asking; at most `counted`
-  // As the account knows them.
+  uint64_t counted = 0;  // the bytes that the total includes for this share
+  uint64_t granted = 0;  // the size up to which the partition may grow unchecked; at most `counted`
+  // The values last passed to NoteGarbage and NoteVictims.
   bool has_garbage = false;
   bool has_victims = false;
 };
 
 class MemoryAccount {
  public:
-  // The shard counts for `bytes` from now on; returns the node's sum. Requires its token.
+  // Sets the share's contribution to `bytes`, resets its `granted` to 0, and returns the node's new
+  // total. Requires the lock that guards `share`.
   uint64_t Count(env::Executor& executor, MemoryShare& share, uint64_t bytes) {
     const auto change = static_cast<int64_t>(bytes - share.counted);
     share.counted = bytes;
@@ -31,10 +35,11 @@ class MemoryAccount {
     return sum_.Add(executor, change);
   }
 
-  // What all shares count for together.
+  // Returns the total of all shares.
   uint64_t NodeBytes(env::Executor& executor) { return sum_.Load(executor); }
 
-  // The shard has deleted what is still to be freed, or no longer. Requires its token.
+  // Records whether the partition has deleted values that are not yet freed. Requires the
+  // partition's lock.
   void NoteGarbage(env::Executor& executor, MemoryShare& share, bool has_garbage) {
     if (__builtin_expect(has_garbage == share.has_garbage, 1)) return;
     share.has_garbage = has_garbage;
@@ -42,7 +47,8 @@ class MemoryAccount {
   }
   bool HasGarbage(env::Executor& executor) { return shards_with_garbage_.Add(executor, 0) != 0; }
 
-  // The shard has keys with a deadline, or no longer. Kept up only under a volatile policy. Requires its token.
+  // Records whether the partition has keys with a TTL. This information is maintained only under a
+  // volatile eviction policy. Requires the partition's lock.
   void NoteVictims(env::Executor& executor, MemoryShare& share, bool has_victims) {
     if (__builtin_expect(has_victims == share.has_victims, 1)) return;
     share.has_victims = has_victims;
@@ -50,15 +56,17 @@ class MemoryAccount {
   }
   bool HasVictims(env::Executor& executor) { return shards_with_victims_.Load(executor) != 0; }
 
-  // What running requests have reserved (request_memory.h), and the part of that which lies beyond maxmemory.
+  // requests() counts the bytes that running requests have reserved (request_memory.h).
+  // allowance_used() counts the part of those bytes that lies beyond maxmemory.
   SharedSum& requests() { return requests_; }
   SharedSum& allowance_used() { return allowance_used_; }
 
-  // What the node holds beside its data (budget/memory_budget.h).
+  // Returns the counters of the memory that the node holds besides its data
+  // (budget/memory_budget.h).
   BufferAccount& buffers() { return buffers_; }
 
  private:
-  // Lua's allocator and destructors add to the first three.
+  // These three counters are NeverZero because Lua's allocator and destructors add to them.
   SharedSum sum_{SharedSum::NeverZero()};
   SharedSum requests_{SharedSum::NeverZero()};
   SharedSum allowance_used_{SharedSum::NeverZero()};

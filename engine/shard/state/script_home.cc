@@ -10,11 +10,13 @@
 namespace norn {
 namespace {
 
-// As many scripts that came with EVAL are kept; those of SCRIPT LOAD stay.
+// The maximum number of cached scripts that came from EVAL. Scripts from SCRIPT LOAD are never
+// evicted.
 constexpr size_t kEvictableScriptsMax = 500;
 constexpr Duration kLibraryLoadMax = Duration::Millis(500);
 
-// What the code of a library sees while it registers its functions: it may call no command.
+// The host under which a library's code runs while it registers its functions. That code may not
+// call any command.
 class LoadingHost final : public ScriptHost {
  public:
   explicit LoadingHost(env::Env& env) : env_(env), until_(env.clock().Now() + kLibraryLoadMax) {}
@@ -127,7 +129,8 @@ void ScriptHome::SetEvictableBytesMax(size_t bytes) {
   EvictExcess();
 }
 
-// The newest stays, since its EVAL is about to run.
+// Evicts the least recently used EVAL scripts until the limits are met. The newest script always
+// stays, because its EVAL is about to run.
 void ScriptHome::EvictExcess() {
   const auto too_large = [this] {
     return evictable_bytes_max_ != 0 && evictable_bytes_ > evictable_bytes_max_;
@@ -188,7 +191,7 @@ absl::StatusOr<LibraryPtr> ScriptHome::AddLibrary(std::string_view code, bool re
   if (!loaded.ok()) return loaded;
   const LibraryPtr& library = *loaded;
   const bool keeps_to_keys = LibraryNamesDeclaredKeysOnly(library->code);
-  keeps_to_keys_.erase(library->name);  // this executor has the new code already
+  keeps_to_keys_.erase(library->name);  // libraries_ on this executor already has the new code
   Everywhere([&](ScriptHome& home) {
     CHECK(home.libraries_.Add(library, /*replace=*/true).ok());  // S2
     home.keeps_to_keys_.erase(library->name);
@@ -213,7 +216,8 @@ bool ScriptHome::RemoveLibrary(std::string_view name) {
 
 // ---- runs ----
 
-// A run that waits for a token is left out: SCRIPT KILL has to reach the script that keeps it waiting.
+// Returns the script that has run longest on this executor, or null. Scripts that wait for a lock
+// are skipped, because SCRIPT KILL must reach the script that keeps them waiting.
 ScriptProgress* ScriptHome::LongestRun() const {
   ScriptProgress* longest = nullptr;
   for (ScriptProgress* run : runs_) {
@@ -255,7 +259,8 @@ ScriptKill ScriptHome::KillRunning(bool is_function) {
   if (!seen) return ScriptKill::kNotBusy;
   ScriptKill outcome = ScriptKill::kNotBusy;
   const auto kill = [&] {
-    // It may have ended meanwhile, and another run may stand where it stood.
+    // The script may have ended meanwhile, and another script's ScriptProgress may now have the
+    // same address.
     ScriptProgress* run = all_[seen->executor]->LongestRun();
     if (run != seen->run || run->began != seen->began) return;
     if (run->from_primary) {

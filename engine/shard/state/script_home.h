@@ -1,12 +1,13 @@
 #pragma once
-// The scripts and libraries that a node knows, as one executor has them, and the Lua that runs them there.
+// ScriptHome: one executor's copy of the node's scripts and function libraries, and the Lua
+// interpreter that runs them on that executor.
 //
-//   S1  A change is with every executor before the call that made it returns: a client may load a script through one connection
-//       and run it through another.
-//   S2  All executors make the changes in one order. Those of scripts go through executor 0; who changes libraries holds every
-//       token, so no function runs meanwhile.
+//   S1  A change reaches every executor before the call that made it returns, because a client may
+//       load a script on one connection and run it on another.
+//   S2  All executors apply changes in the same order. Changes to scripts go through executor 0. A
+//       command that changes libraries holds all partition locks, so no function runs meanwhile.
 //
-// What a script may rely on while it runs is in script_run.h.
+// script_run.h lists the guarantees that a script has while it runs.
 
 #include <list>
 #include <memory>
@@ -25,13 +26,14 @@
 
 namespace norn {
 
-// A run under way, for those who look at it or end it. Of the executor that it runs on.
+// The state of a running script or function, for the commands that inspect or kill it. Only the
+// executor that runs the script may access this state.
 struct ScriptProgress {
   bool is_function = false;
   bool from_primary = false;
   bool wrote = false;
   bool killed = false;
-  bool waits = false;  // for a token
+  bool waits = false;  // the script is waiting for a lock
   std::string_view name;
   std::span<const std::string_view> words;
   Instant began;
@@ -39,35 +41,43 @@ struct ScriptProgress {
 
 class ScriptHome final : public ScriptControl {
  public:
-  // Alone at first: a node with several executors joins them.
+  // A new ScriptHome acts as the only one of its node. A node with several executors then calls
+  // Join.
   explicit ScriptHome(env::Env& env);
   ~ScriptHome() override;
-  // `all`: by executor, this one among them; they outlive the use of this. Before the first script.
+  // Connects the ScriptHomes of all executors. `all` is indexed by executor and includes this
+  // object; its elements must outlive every use of this object. Call Join before the first script.
   void Join(std::vector<ScriptHome*> all) { all_ = std::move(all); }
 
+  // A cached script.
   struct Known {
     ScriptPtr script;
-    bool declared_keys_only = false;  // as its text proves (script_keys.h)
-    // Learnt here: it had to begin again under the script lock (script_run.h).
+    bool declared_keys_only = false;  // proven from the script's text (script_keys.h)
+    // True if the script once had to restart under the script lock on this executor (script_run.h).
     bool needs_lock = false;
-    // Of a script that came with EVAL: such ones are forgotten when they are many. The place in by_use_.
+    // The script's position in by_use_. Set only for scripts that came from EVAL, which are evicted
+    // when there are too many.
     std::optional<std::list<ScriptSha>::iterator> evictable;
   };
-  // Null: no such script. Valid until the fiber parks.
+  // Both functions return the cached script and mark it as recently used, or return null if there
+  // is none. The pointer is valid until the fiber parks.
   Known* Find(const ScriptSha& sha);
   Known* FindByText(std::string_view body);
-  // The script of EVAL, kept for EVALSHA. Parks where it is new. InvalidArgument: as LoadScript.
+  // Returns the script for an EVAL, and caches it for EVALSHA. Parks if the script is new. Returns
+  // InvalidArgument if the script does not compile, as LoadScript does.
   absl::StatusOr<ScriptPtr> FindOrKeep(std::string_view body);
 
-  // Whether no function of this library names other keys than its declared ones (script_keys.h).
+  // Returns true if every function of `library` is proven to access only its declared keys
+  // (script_keys.h).
   bool KeepsToKeys(const Library& library) const { return keeps_to_keys_.contains(library.name); }
 
   Interpreter& interpreter();
-  // lua-enable-insecure-api. Scripts under way go on as they began.
+  // Applies the option lua-enable-insecure-api. Running scripts keep the setting that they began
+  // with.
   void SetInsecureApi(bool on);
-  // maxmemory-scripts; 0: no limit.
+  // Applies the option maxmemory-scripts. 0 means no limit.
   void SetEvictableBytesMax(size_t bytes);
-  // Of commands that scripts call.
+  // Returns the lookup cache for the names of the commands that scripts call.
   NameCache& names() { return names_; }
 
   void Enter(ScriptProgress& run) { runs_.push_back(&run); }
@@ -88,15 +98,17 @@ class ScriptHome final : public ScriptControl {
   bool RemoveLibrary(std::string_view name) override;
   std::optional<RunningScript> FindRunning() override;
   ScriptKill KillRunning(bool is_function) override;
-  // What clients read while a busy script keeps every key from them; empty: none does.
+  // Returns the error that clients receive while a busy script holds all partition locks. Empty if
+  // no script does.
   std::string_view busy_text() const { return busy_text_; }
-  // `text` outlives the node. Parks until every executor knows.
+  // Sets busy_text() on every executor, and parks until all have it. `text` must outlive the node.
   void TellBusy(std::string_view text);
   void SetCallsAll(bool on) override;
   bool calls_all() const { return calls_all_; }
 
  private:
-  // Runs change(home) on every executor, in an order that all share. Parks, unless this is the only one.
+  // Runs change(home) on every executor. All executors see such changes in the same order (S2).
+  // Parks, unless the node has only one executor.
   template <typename Change>
   void Everywhere(Change change);
   absl::StatusOr<ScriptPtr> Keep(std::string_view body, bool evictable);
@@ -104,7 +116,7 @@ class ScriptHome final : public ScriptControl {
   void Forget(const ScriptSha& sha);
   void EvictExcess();
   ScriptProgress* LongestRun() const;
-  // Where the run that has lasted longest is, and since when.
+  // Describes a running script: the executor that runs it, and when it began.
   struct Seen {
     const ScriptProgress* run = nullptr;
     RunningScript what;
@@ -115,18 +127,22 @@ class ScriptHome final : public ScriptControl {
 
   env::Env& env_;
   std::vector<ScriptHome*> all_;
-  absl::flat_hash_map<ScriptSha, Known> scripts_;  // never walked
-  // The keys lie in the scripts. Hashing a text is many times cheaper than its SHA-1.
-  absl::flat_hash_map<std::string_view, ScriptSha> by_text_;  // never walked
-  // Scripts of EVAL, the longest unused first. Valkey: by any client's use; here each executor sees its own, and executor 0 decides.
+  absl::flat_hash_map<ScriptSha, Known> scripts_;  // never iterated
+  // An index of scripts_ by source text, because hashing a text is many times cheaper than
+  // computing its SHA-1. The keys point into the cached scripts.
+  absl::flat_hash_map<std::string_view, ScriptSha> by_text_;  // never iterated
+  // The scripts that came from EVAL, least recently used first.
+  // Valkey: one list records the uses by all clients. Here each executor records only its own uses,
+  // and evicts from its own copy of the cache.
   std::list<ScriptSha> by_use_;
   size_t script_bytes_ = 0;
-  size_t evictable_bytes_ = 0;  // of those in by_use_
+  size_t evictable_bytes_ = 0;  // the size of the scripts in by_use_
   size_t evictable_bytes_max_ = 0;
   uint64_t evicted_ = 0;
   LibrarySet libraries_;
-  std::set<std::string, std::less<>> keeps_to_keys_;  // names of libraries
-  std::unique_ptr<Interpreter> interpreter_;          // since the first script
+  // The names of the libraries for which KeepsToKeys returns true.
+  std::set<std::string, std::less<>> keeps_to_keys_;
+  std::unique_ptr<Interpreter> interpreter_;  // created on first use
   std::vector<ScriptProgress*> runs_;
   std::string_view busy_text_;
   bool calls_all_ = false;

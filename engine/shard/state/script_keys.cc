@@ -17,7 +17,7 @@ namespace {
 
 struct LuaToken {
   enum class Kind : uint8_t { kName, kKeyword, kString, kNumber, kSymbol } kind;
-  std::string_view text;  // of a string: what stands between its quotes
+  std::string_view text;  // for a string, the text between its quotes
 
   bool Is(std::string_view symbol) const { return kind != Kind::kString && text == symbol; }
   bool IsName() const { return kind == Kind::kName; }
@@ -28,17 +28,17 @@ constexpr std::array<std::string_view, 21> kKeywords = {
     "and",   "break", "do",  "else", "elseif", "end",    "false", "for",  "function", "if",   "in",
     "local", "nil",   "not", "or",   "repeat", "return", "then",  "true", "until",    "while"};
 
-// Ways around the names that the proof looks for.
+// Lua names with which a script could reach `redis` or KEYS unseen. Any use of one fails the proof.
 constexpr std::array<std::string_view, 6> kEscapes = {"_G",   "getfenv",    "setfenv",
                                                       "load", "loadstring", "newproxy"};
 
 bool IsWordChar(char c) { return std::isalnum(static_cast<unsigned char>(c)) || c == '_'; }
 
-// Lua 5.1's tokens. Where the text is none of Lua's, the compiler has refused it.
+// A lexer for Lua 5.1. It need not detect invalid text, which the compiler has already rejected.
 class LuaReader {
  public:
   explicit LuaReader(std::string_view text) : rest_(text) {
-    if (rest_.starts_with('#')) SkipLine();  // the shebang
+    if (rest_.starts_with('#')) SkipLine();  // skips a shebang line
   }
 
   std::optional<LuaToken> Next() {
@@ -78,7 +78,8 @@ class LuaReader {
       }
     }
   }
-  // [[ is 2, [=[ is 3, ...; 0: none stands here.
+  // Returns the length of the opening long bracket at the current position: 2 for [[, 3 for [=[,
+  // and so on. Returns 0 if there is none.
   size_t LongBracket() const {
     if (!rest_.starts_with('[')) return 0;
     const size_t end = rest_.find_first_not_of('=', 1);
@@ -116,23 +117,25 @@ class LuaReader {
   std::string_view rest_;
 };
 
+// Tries to prove from a script's Lua tokens that the script accesses only its declared keys.
 class KeyProof {
  public:
   explicit KeyProof(std::string_view script) {
     LuaReader reader(script);
     while (const std::optional<LuaToken> token = reader.Next()) tokens_.push_back(*token);
-    // Room behind the end, so that looking ahead needs no care.
+    // Pad the end with empty tokens, so that lookahead needs no bounds checks.
     for (int i = 0; i < 4; ++i) tokens_.push_back({LuaToken::Kind::kSymbol, ""});
   }
 
-  // For a library: what its functions call their keys. False: they do not agree, or it is not to be seen.
+  // Finds the name that a library's functions give to their keys parameter. Returns false if the
+  // functions use different names, or if the definition of one cannot be found.
   bool FindKeyParameter() {
     std::string_view parameter;
     for (size_t at = 0; at + 4 < tokens_.size(); ++at) {
       if (!tokens_[at].Is("register_function")) continue;
       const size_t function = RegisteredFunction(at + 1);
       if (function == 0) return false;
-      if (!tokens_[function + 2].IsName()) continue;  // it takes none
+      if (!tokens_[function + 2].IsName()) continue;  // the function has no parameters
       if (parameter.empty()) parameter = tokens_[function + 2].text;
       if (parameter != tokens_[function + 2].text) return false;
       ++key_bindings_;
@@ -152,7 +155,9 @@ class KeyProof {
  private:
   // ---- libraries ----
 
-  // The token before the parameters of the function that is registered at `at`, behind register_function; 0: it is not to be seen.
+  // Finds the function that a call of register_function registers; `at` is the token after that
+  // name. Returns the index of the token before the function's parameter list, or 0 if the
+  // definition cannot be found.
   size_t RegisteredFunction(size_t at) const {
     size_t given = 0;
     if (tokens_[at].Is("(") && tokens_[at + 1].kind == LuaToken::Kind::kString &&
@@ -167,7 +172,8 @@ class KeyProof {
     if (tokens_[given].Is("function")) return tokens_[given + 1].Is("(") ? given : 0;
     return tokens_[given].IsName() ? LocalFunction(tokens_[given].text) : 0;
   }
-  // local function NAME(...), which is named once more: where it is registered.
+  // Returns the index of NAME in `local function NAME(...)`. Returns 0 unless the name occurs
+  // exactly once more, which is where the function is registered.
   size_t LocalFunction(std::string_view name) const {
     size_t found = 0;
     int named = 0;
@@ -179,7 +185,7 @@ class KeyProof {
     return named == 2 && found != 0 ? found : 0;
   }
 
-  // ---- what names are bound to ----
+  // ---- bindings of names ----
 
   void NoteBindings(size_t at) {
     const LuaToken& token = tokens_[at];
@@ -198,7 +204,7 @@ class KeyProof {
   void Bind(size_t at) {
     if (tokens_[at].IsName()) ++bindings_[tokens_[at].text];
   }
-  // local a, b = KEYS[1], ARGV[1]
+  // Records the bindings of a statement such as `local a, b = KEYS[1], ARGV[1]`.
   void NoteLocals(size_t at) {
     std::vector<std::string_view> names;
     for (; tokens_[at].IsName(); at += 2) {
@@ -215,7 +221,8 @@ class KeyProof {
       at = end + 1;
     }
   }
-  // What an assignment changes: the names that begin the targets before its "=". Those of a `local` are counted already.
+  // Records the variables that the assignment at `equals` changes: the first name of each target.
+  // Skips the variables of a `local` or a `for`, which are already counted.
   void NoteTargets(size_t equals) {
     std::vector<std::string_view> targets;
     for (size_t at = equals; at > 0; --at) {
@@ -256,7 +263,8 @@ class KeyProof {
     if (token.Is(")") || token.Is("}") || token.Is("]")) return -1;
     return 0;
   }
-  // As far as the next comma or closing bracket of the same level, or where the next statement must begin.
+  // Returns the index just past the expression that starts at `at`: the next comma or closing
+  // bracket at the same depth, or the place where the next statement must begin.
   size_t EndOfExpression(size_t at) const {
     int depth = 0;
     for (; !tokens_[at].text.empty() || tokens_[at].kind == LuaToken::Kind::kString; ++at) {
@@ -272,7 +280,7 @@ class KeyProof {
     return at;
   }
 
-  // KEYS[...], or a local variable that is one.
+  // Returns true if `expression` is KEYS[...], or a local variable that always holds KEYS[...].
   bool IsDeclaredKey(Tokens expression) const {
     if (expression.size() == 1 && expression[0].IsName()) {
       const auto bound = bindings_.find(expression[0].text);
@@ -292,12 +300,12 @@ class KeyProof {
            !bindings_.contains("unpack");
   }
 
-  // ---- what uses of a name may lead to ----
+  // ---- checks on the uses of a name ----
 
   bool IsHarmless(size_t at) const {
     const std::string_view name = tokens_[at].text;
-    if (at > 0 && tokens_[at - 1].Is("."))
-      return true;  // a field; its table is looked at by itself
+    // A name after a dot is a field. The name of its table is checked separately.
+    if (at > 0 && tokens_[at - 1].Is(".")) return true;
     if (std::ranges::find(kEscapes, name) != kEscapes.end()) return false;
     if (name == keys_name_) {
       const bool counted = at > 0 && tokens_[at - 1].Is("#");
@@ -315,15 +323,16 @@ class KeyProof {
     return !calls || (tokens_[at + 3].Is("(") && CallNamesDeclaredKeys(at + 4));
   }
 
-  // The first one of a library's function; bindings_ has counted it.
+  // Returns true if the name at `at` is the first parameter of a function in a library. That
+  // binding is already counted in bindings_.
   bool IsParameter(size_t at) const {
     return key_bindings_ > 0 && tokens_[at - 1].Is("(") && at > 1 &&
            (tokens_[at - 2].Is("function") || (at > 2 && tokens_[at - 3].Is("function")));
   }
 
-  // `at`: the first argument of redis.call.
+  // Returns true if a redis.call accesses only declared keys. `at` is the call's first argument.
   bool CallNamesDeclaredKeys(size_t at) const {
-    // Stand for a key that is declared, and for words that only the run will know.
+    // Placeholders for a declared key, and for an argument whose value is known only at run time.
     static constexpr std::string_view kKey = "\1key";
     static constexpr std::string_view kSomething = "\1something";
     std::vector<std::string_view> words;
@@ -355,7 +364,7 @@ class KeyProof {
   static bool NamesOnly(std::string_view key, const std::vector<std::string_view>& words,
                         bool open_end, bool guesses) {
     const Resolved resolved = ResolveCommand(words);
-    if (resolved.spec == nullptr) return true;  // an error, whatever it names
+    if (resolved.spec == nullptr) return true;  // an unknown command fails without accessing a key
     const CommandSpec& spec = *resolved.spec;
     if (resolved.unknown_subcommand || spec.place != nullptr || spec.Has(kFollowsLinks))
       return false;
@@ -379,9 +388,10 @@ class KeyProof {
   std::vector<LuaToken> tokens_;
   std::string_view keys_name_ = "KEYS";
   int key_bindings_ = 0;
-  std::map<std::string_view, int>
-      bindings_;                     // how often; 2 and more: its value is not that of its `local`
-  std::set<std::string_view> keys_;  // bound to a declared key once
+  // How often each name is bound. A count of 2 or more means that the name's value may differ from
+  // the one in its `local` statement.
+  std::map<std::string_view, int> bindings_;
+  std::set<std::string_view> keys_;  // the local variables that are initialized with a declared key
 };
 
 }  // namespace

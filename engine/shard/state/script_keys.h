@@ -1,24 +1,29 @@
 #pragma once
-// Reads the text of a script for one answer: can it name any key but those that it declares? Most scripts cannot, and they then need
-// no more than the tokens of these keys (script_run.h).
+// A static analysis of a script's text that answers one question: can the script access a key that
+// it does not declare? Most scripts cannot, and those need only the locks of their declared keys'
+// partitions (script_run.h).
 //
-// The proof covers what scripts usually look like, and says no to everything else:
+// The analysis is conservative. It accepts a script only if all of the following hold:
 //
-//   - commands are called as redis.call('NAME', ...) or redis.pcall, by these names and with a literal command;
-//   - where the command has a key, the script has KEYS[...], a local variable that is KEYS[...] and nothing else, or unpack(KEYS);
-//   - nothing gets at `redis` or KEYS in another way: not by an alias, the global table, an environment or loaded code.
+//   - The script calls commands as redis.call('NAME', ...) or redis.pcall('NAME', ...), with a
+//     literal command name. `server` may stand for `redis`.
+//   - Each key argument is KEYS[...], a local variable that only ever holds KEYS[...], or
+//     unpack(KEYS).
+//   - The script reaches `redis` and KEYS in no other way: not through an alias, the global table,
+//     a function environment or loaded code.
 //
-// In a library the first parameter of the functions that it registers stands for KEYS, where all of them call it the same and nothing
-// else is called so.
+// In a library, the first parameter of the registered functions takes the place of KEYS. All those
+// functions must give that parameter the same name, and no other variable may have that name.
 //
-// Pure; runs anywhere.
+// Both functions are pure, and may run on any thread.
 
 #include <string_view>
 
 namespace norn {
 
+// Returns true if `script` is proven to access only its declared keys.
 bool NamesDeclaredKeysOnly(std::string_view script);
-// The same of all functions of a library, by its code.
+// Returns true if every function in the library `code` is proven to access only its declared keys.
 bool LibraryNamesDeclaredKeysOnly(std::string_view code);
 
 }  // namespace norn

@@ -29,7 +29,8 @@ void ShardLender::TakeBack(Loan* loan) {
 }
 
 void ShardLender::Settle() {
-  if (!token_.TryTake(executor_)) return;  // who has it lends more, or the shard's keeper comes
+  // If the lock is held, the next Lend or the partition's housekeeping frees the returned loans.
+  if (!token_.TryTake(executor_)) return;
   Collect();
   token_.Release(executor_);
 }

@@ -1,7 +1,10 @@
 #pragma once
-// What a shard lends to replies (engine/base/lent_bytes.h), and how it gets it back: its blocks are counted under its token, but
-// replies end anywhere, also where a connection is destroyed. So what is given back comes first into a list, to which all executors
-// add without the token; who has that takes the list.
+// ShardLender: lends a partition's long strings to replies (engine/base/lent_bytes.h), and takes
+// them back.
+//
+// The partition's lock guards each string's count of loans. But a reply can end on any executor,
+// even in the destructor of a connection. So a returned loan is first pushed onto a lock-free list,
+// and a holder of the lock later empties that list.
 
 #include <cstdint>
 
@@ -18,11 +21,11 @@ class ShardLender final : public StringLender, private Lender {
   }
   ShardLender(const ShardLender&) = delete;
   ShardLender& operator=(const ShardLender&) = delete;
-  // All loans have been given back.
+  // Requires that all loans have been returned.
   ~ShardLender();
 
   LoanPtr Lend(StringBlock& block, std::string_view bytes) override;
-  // Frees what was given back. Requires the token.
+  // Frees the loans that have been returned. Requires the partition's lock.
   void Collect();
 
  private:
@@ -34,11 +37,13 @@ class ShardLender final : public StringLender, private Lender {
   void Settle() override;
   static void Free(uint64_t list);
 
-  static constexpr uint64_t kNone = 1;  // not 0: see CompareAndSwap
+  // The value of returned_ for an empty list. It is not 0, because a CompareAndSwap that expects 0
+  // may let other executors run, which a destructor must not do.
+  static constexpr uint64_t kNone = 1;
 
   env::Executor& executor_;
   Token& token_;
-  alignas(64) env::SharedWord returned_;  // the newest loan of the list
+  alignas(64) env::SharedWord returned_;  // the head of the list: the most recently returned loan
 };
 
 }  // namespace norn

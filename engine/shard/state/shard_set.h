@@ -1,5 +1,6 @@
 #pragma once
-// Lists of shards in ascending order, which is the order in which their tokens are taken (token_set.h).
+// Builds lists of partitions in ascending order, which is the order in which their locks are taken
+// (token_set.h).
 
 #include <cstdint>
 #include <span>
@@ -12,7 +13,7 @@
 
 namespace norn {
 
-// Shards, each once: one bit for each shard of the node.
+// A set of partitions, stored as one bit for each partition of the node.
 class ShardSet {
  public:
   explicit ShardSet(uint32_t count) : words_((count + 63) / 64), count_(count) {}
@@ -28,7 +29,7 @@ class ShardSet {
     for (const uint32_t shard : shards) Add(shard);
   }
   void AddAll();
-  // Those whose tokens a change of its subscriptions needs.
+  // Adds the partitions that must be locked to change the subscriptions to a channel or pattern.
   void AddChannel(ChannelKind kind, std::string_view name, const KeyspaceView& view);
 
   std::vector<uint32_t> Ascending() const;
@@ -39,7 +40,7 @@ class ShardSet {
   uint32_t size_ = 0;
 };
 
-// All of them, in order.
+// Returns the partitions 0 to count - 1, in ascending order.
 std::vector<uint32_t> EveryShard(uint32_t count);
 
 }  // namespace norn

@@ -1,6 +1,7 @@
 #pragma once
-// What INFO and the metrics tell of one shard, and the sum over many. A shard's figures can be taken out of the sum again, so the sum
-// can be kept up to date by reading only the shards that changed.
+// The statistics that INFO and the metrics report for one partition, and their totals over many
+// partitions. A partition's statistics can be subtracted from the totals again, so updating the
+// totals requires reading only the partitions that changed.
 
 #include <cstdint>
 #include <vector>
@@ -11,12 +12,13 @@
 namespace norn {
 
 struct ShardFigures {
-  // Replaces all figures. Requires that nobody changes the shard meanwhile.
+  // Replaces all fields with the partition's current statistics. Requires that no fiber changes the
+  // partition meanwhile.
   void Read(const ExecutorState& state, uint32_t shard);
 
-  std::vector<uint64_t> counters;  // as the table in the source file lists them
+  std::vector<uint64_t> counters;  // in the order of kShardCounters in shard_figures.cc
   KeyspaceStats keyspace;
-  std::vector<DbStats> dbs;  // up to the last one that was used
+  std::vector<DbStats> dbs;  // indexed by database, up to the highest database that was used
   SumsByType named;
 };
 
@@ -25,24 +27,24 @@ class ShardTotals {
   explicit ShardTotals(uint32_t shard_count);
 
   void Add(uint32_t shard, const ShardFigures& figures);
-  // Requires: these figures were added.
+  // Removes a partition's statistics from the totals. Requires that `figures` was added before.
   void Subtract(const ShardFigures& figures) { Change(figures, UINT64_MAX); }
 
-  // Adds the sums to `stats`, which gets an entry for each of `databases`.
+  // Adds the totals to `stats`. Afterwards stats->dbs has at least `databases` entries.
   void AddTo(NodeStats* stats, size_t databases) const;
 
  private:
   struct DbTotals {
-    DbStats sums;                  // without the average
-    unsigned __int128 ttl_ms = 0;  // of all keys that have one
+    DbStats sums;                  // avg_ttl_ms is unused here; AddTo computes it
+    unsigned __int128 ttl_ms = 0;  // the estimated sum of the TTLs of all keys
   };
 
-  // `sign` is 1, or -1 modulo 2^64.
+  // Adds `figures` to the totals if `sign` is 1, and subtracts them if `sign` is UINT64_MAX (-1).
   void Change(const ShardFigures& figures, uint64_t sign);
 
   std::vector<uint64_t> counters_;
   KeyspaceStats keyspace_;
-  std::vector<double> stale_percents_;  // by shard
+  std::vector<double> stale_percents_;  // expired_stale_percent, indexed by partition
   std::vector<DbTotals> dbs_;
   SumsByType named_;
 };

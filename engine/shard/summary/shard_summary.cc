@@ -27,7 +27,8 @@ std::vector<uint32_t> ShardSummary::Outdated(Scope scope) {
   return shards.Ascending();
 }
 
-// Only the holder of kGuardShard clears flags. So the shards that are not flagged here have been unchanged since before this call.
+// Only the holder of the lock of kGuardShard clears flags. So a partition that is not flagged here
+// has been unchanged since before this call.
 bool ShardSummary::Refresh(const ExecutorState& state, Scope scope,
                            std::span<const uint32_t> held) {
   CHECK(!held.empty() && held[0] == kGuardShard);
@@ -53,7 +54,8 @@ bool ShardSummary::TryRefresh(const ExecutorState& state, Scope scope) {
   return Refresh(state, scope, shards);
 }
 
-// The caller's command may go on to change kGuardShard, which is why every refresh reads that one.
+// Replaces the cached statistics of one partition, and clears its flags. The caller's command may
+// still change kGuardShard afterwards, which is why every refresh reads that partition.
 void ShardSummary::ReadShard(const ExecutorState& state, uint32_t shard) {
   ShardFigures& figures = figures_[shard];
   totals_.Subtract(figures);
@@ -66,7 +68,8 @@ void ShardSummary::ReadShard(const ExecutorState& state, uint32_t shard) {
   state.shards[shard]->token().uses().Rearm(ShardWatcher::kSummary);
 }
 
-// `sign` is 1, or -1 modulo 2^64.
+// Adds the partition's cached key counts to keys_ if `sign` is 1, and subtracts them if `sign` is
+// UINT64_MAX (-1).
 void ShardSummary::CountKeys(uint32_t shard, uint64_t sign) {
   const std::vector<DbStats>& dbs = figures_[shard].dbs;
   if (keys_.size() < dbs.size()) keys_.resize(dbs.size());

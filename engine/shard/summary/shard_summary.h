@@ -1,13 +1,15 @@
 #pragma once
-// The figures of all shards of a node, cached, so that DBSIZE, RANDOMKEY and INFO read only the shards that changed since the last
-// of them. The token of shard 0 guards it.
+// ShardSummary: a cache of the statistics of all partitions of a node. With it, DBSIZE, RANDOMKEY
+// and INFO read only the partitions that changed since the last such command. The lock of partition
+// 0 guards the cache.
 //
-// Each shard has two flags. "Used" is set when its token is released (use_watch.h). "Keys changed" is set earlier, before the number
-// of its keys changes, so a command that moves a key has flagged both shards by the time that it releases one.
+// Each partition has two flags. The flag "used" is set when the partition's lock is released
+// (use_watch.h). The flag "keys changed" is set earlier, before the partition's number of keys
+// changes. So a command that moves a key has flagged both partitions before it unlocks either.
 //
-//   S1  The cached key counts of a shard are exact unless its flag "keys changed" is set.
-//   S2  The cached key counts of all shards are those of one moment between commands: a refresh holds the token of every shard with
-//       that flag, or does nothing.
+//   S1  The cached key counts of a partition are exact unless its flag "keys changed" is set.
+//   S2  The cached key counts of all partitions describe a single moment between commands: a
+//       refresh either holds the lock of every partition flagged "keys changed", or does nothing.
 
 #include <cstdint>
 #include <memory>
@@ -28,26 +30,31 @@ class ShardSummary final : private KeyCountListener {
 
   enum class Scope : uint8_t { kKeyCounts, kAllFigures };
 
-  // Before any executor runs. It outlives every use of the shards of `state`.
+  // Construct the summary before any executor runs. It must outlive every use of the partitions of
+  // `state`.
   explicit ShardSummary(const ExecutorState& state);
 
-  // Returns the shards whose tokens a refresh needs, in ascending order, kGuardShard among them. Requires no token.
+  // Returns the partitions that a refresh must lock, in ascending order. The result always includes
+  // kGuardShard. Needs no lock.
   std::vector<uint32_t> Outdated(Scope scope);
 
-  // ---- with the token of kGuardShard; none of these parks ----
-  // Reads the outdated shards among `held` (ascending), which the caller has taken for this alone. Returns false, and changes nothing,
-  // if keys have changed in another shard.
+  // ---- The methods below require the lock of kGuardShard, and never park. ----
+  // Reads the outdated partitions among `held` (ascending), which the caller has locked only for
+  // this refresh. Returns false and changes nothing if the key count of another partition has
+  // changed.
   bool Refresh(const ExecutorState& state, Scope scope, std::span<const uint32_t> held);
-  // The same for a caller that holds no other token. Returns false also if a needed one is not free.
+  // Like Refresh, but takes the other locks itself; the caller must hold only that of kGuardShard.
+  // Also returns false if a needed lock is not free.
   bool TryRefresh(const ExecutorState& state, Scope scope);
 
-  // As of the last refresh.
+  // Returns the number of keys in `db` as of the last refresh.
   uint64_t KeyCount(DbIndex db) const;
-  // Returns a shard with a chance in proportion to its keys. Requires KeyCount(db) > 0.
+  // Returns a random partition, with a probability proportional to its number of keys in `db`.
+  // Requires KeyCount(db) > 0.
   uint32_t RandomShard(DbIndex db, Prng& prng) const;
   const ShardTotals& totals() const { return totals_; }
 
-  // Returns the first shard from `from` on that may have keys of `db` at present.
+  // Returns the first partition at or after `from` that may currently have keys in `db`.
   std::optional<uint32_t> NextWithKeys(DbIndex db, uint32_t from);
 
  private:
@@ -58,10 +65,11 @@ class ShardSummary final : private KeyCountListener {
 
   ShardFlags used_;
   ShardFlags keys_changed_;
-  std::vector<ShardFigures> figures_;  // by shard
+  std::vector<ShardFigures> figures_;  // indexed by partition
   ShardTotals totals_;
-  std::vector<std::unique_ptr<PrefixSums>>
-      keys_;  // by database, over shards; null: it never had any
+  // For each database, the prefix sums of the partitions' key counts. Null for a database in which
+  // no refresh has found a key.
+  std::vector<std::unique_ptr<PrefixSums>> keys_;
 };
 
 }  // namespace norn
