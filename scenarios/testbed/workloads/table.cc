@@ -23,7 +23,7 @@ ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Propagation
     ClusterSessions, SyncWindows, SyncChanges, SyncMassLoss, SyncMinimum, SyncOldNodes, SyncForced,
     SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff, SearchUpgrade, SearchCluster,
     SearchDefinitions, SearchFailover, SearchGraph, SearchQueries, SearchLongQueries, SeriesCluster,
-    SeriesQueries, ArchiveOwners, Script;
+    SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,
@@ -210,6 +210,8 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "drill.rounds=3 drill.users_percent=50 node.threads=1..2 cluster-allow-replica-migration=no appendonly=yes|no metrics-port=9121 metrics-bind=* network.latency=10us..30us network.jitter=0s..20us"},
     {.name = "series_queries", .exclusive = SeriesQueries, .needs = kStandalone, .replicas_min = 1, .tolerates = kNoFaults, .examines = "replies_true copies_equal", .weight = 1,
      .settings = "drill.rounds=120 drill.users_percent=30 node.threads=1..3 appendonly=yes|no aof-use-rdb-preamble=yes|no metrics-port=9121 metrics-bind=*"},
+    {.name = "request_transcripts", .exclusive = RequestSessions, .needs = kStandalone, .tolerates = kNoFaults, .examines = "replies_true"},
+    {.name = "lease_transcripts", .exclusive = LeaseSessions, .needs = kCluster, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "replies_true"},
     {.name = "script", .exclusive = Script, .shards_min = 1},
 
     // Concurrent.

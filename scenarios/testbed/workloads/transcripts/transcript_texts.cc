@@ -38,4 +38,16 @@ std::string_view ClusterTranscripts() {
       ;
 }
 
+std::string_view RequestTranscripts() {
+  return
+#include "scenarios/testbed/workloads/transcripts/requests.inc"
+      ;
+}
+
+std::string_view LeaseTranscripts() {
+  return
+#include "scenarios/testbed/workloads/transcripts/leases.inc"
+      ;
+}
+
 }  // namespace norn::scenarios::workloads

@@ -11,5 +11,7 @@ std::string_view SearchTranscripts();
 std::string_view SeriesTranscripts();
 std::string_view ServerTranscripts();
 std::string_view ClusterTranscripts();
+std::string_view RequestTranscripts();
+std::string_view LeaseTranscripts();
 
 }  // namespace norn::scenarios::workloads

@@ -172,9 +172,20 @@ class TranscriptPlayer {
     site_.Start(node);
   }
 
+  void SetIsolated(size_t node, bool isolated) {
+    for (size_t other = 0; other < site_.nodes(); ++other) {
+      if (other == node) continue;
+      site_.Block(node, other, isolated);
+      site_.Block(other, node, isolated);
+    }
+  }
+
   void Obey(const Words& order) {
     if (order[0] == "!sleep") return site_.Sleep(Duration::Millis(std::stol(order[1])));
     if (order[0] == "!restart") return Restart(std::stoul(order[1]));
+    if (order[0] == "!isolate") return SetIsolated(std::stoul(order[1]), true);
+    if (order[0] == "!rejoin") return SetIsolated(std::stoul(order[1]), false);
+    if (order[0] == "!close") return ClientNamed(order[1]).Close();
     if (order[0] == "!repeat")
       return Repeat(std::stoul(order[1]), {order.begin() + 2, order.end()});
     CHECK_MSG(order[0] == "!bytes", order[0]);
@@ -290,6 +301,23 @@ void ClusterSessions(Site& site) {
     for (auto node = static_cast<NodeNumber>(layout.shards); node < site.nodes(); ++node) {
       CompareReplica(site, layout.ShardOf(node), node);
     }
+    TranscriptPlayer(site, transcript).PlayAsWritten();
+  }
+}
+
+// The restart ends snapshots, and resets the options that a transcript has set.
+void RequestSessions(Site& site) {
+  for (const Transcript& transcript : DrawTranscripts(RequestTranscripts(), site.prng())) {
+    Link(site, 0).Call("FLUSHALL");
+    TranscriptPlayer(site, transcript).PlayAsWritten();
+    site.Kill(0);
+    site.Start(0);
+  }
+}
+
+void LeaseSessions(Site& site) {
+  for (const Transcript& transcript : DrawTranscripts(LeaseTranscripts(), site.prng())) {
+    for (size_t node = 1; node < site.nodes(); ++node) CompareReplica(site, 0, node);
     TranscriptPlayer(site, transcript).PlayAsWritten();
   }
 }
