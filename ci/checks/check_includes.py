@@ -57,7 +57,7 @@ ORDER = {
 NEVER = [
     (re.compile(r"^net/(wire|peer)/|^engine/families/timeseries/"), ("engine/search/", "engine/families/search_control.h")),
     (re.compile(r"^net/(client|endpoint|services|tools)/|^(scenarios|server)/"), ("net/cluster/cluster.h",)),
-    (re.compile(r"^net/(wire/|client/connection\.)"), ("engine/shard/dispatcher.h",)),
+    (re.compile(r"^net/(wire/|client/connection(_requests|_waits|_lifecycle)?\.)"), ("engine/shard/dispatcher.h",)),
 ]
 
 # Families stand beside each other: one may look at values of another's type, and at nothing else of it.

@@ -16,15 +16,16 @@ namespace norn::net {
 namespace {
 
 constexpr Duration kReliefPause = Duration::Millis(1);
-// Between two looks at all clients, unless the process is in danger.
+// The interval between two scans of all clients, unless memory is critically short.
 constexpr Duration kClientScanPeriod = Duration::Millis(50);
-// A client is stalled after so long without progress, and sooner while others wait for its memory.
+// A client counts as stalled after this long without progress. The shorter time applies while other
+// clients wait for memory.
 constexpr Duration kClientPatience = Duration::Seconds(3);
 constexpr Duration kClientPatienceUnderPressure = Duration::Millis(500);
 
 struct BufferOwner {
   uint64_t bytes = 0;
-  const HeldBuffer* held = nullptr;  // null: a client
+  const HeldBuffer* held = nullptr;  // null if the owner is a client
   ClientId client = {};
   uint32_t executor = 0;
   bool stalled = false;
@@ -46,24 +47,26 @@ std::vector<BufferOwner> ClientsOf(Node& node, uint32_t executor) {
   return owners;
 }
 
-// Tells whether stalled holders must go.
+// Returns true if buffers of `bytes` in total require that stalled holders are disconnected.
 bool HoldTooMuch(uint64_t bytes, const BudgetView& budget) {
   return bytes > budget.allowance_bytes / (IsCongested(budget) ? 2 : 1);
 }
 
-// Keeps in `owners` only those that must be disconnected for the others to fit.
+// Reduces `owners` to those that must be disconnected so that the other owners' buffers fit.
 void KeepVictims(std::vector<BufferOwner>& owners, const BudgetView& budget) {
   uint64_t bytes = 0;
   for (const BufferOwner& owner : owners) bytes += owner.bytes;
   std::ranges::stable_sort(owners, std::greater(), [](const BufferOwner& owner) {
     return std::pair(owner.stalled, owner.bytes);
   });
-  // The sums count a shared value for each of its readers, so the process is measured again after a few that make progress.
+  // The sums count a shared value once for each of its readers. So only a few owners that make
+  // progress are disconnected before the process is measured again.
   uint64_t others_bytes_max = budget.is_critical() ? budget.budget_bytes / 4 : 0;
   size_t count = 0;
   const auto must_go = [&](const BufferOwner& owner) {
     if (owner.stalled) return true;
-    // A peer's buffer does not grow while writes wait, and its copy would begin again.
+    // A peer is spared until memory is exhausted. Its buffer does not grow while writes wait, and
+    // its full sync would begin again.
     const bool is_worth_it =
         budget.exhausted || (owner.held == nullptr && owner.bytes > budget.budget_bytes / 16);
     return is_worth_it && others_bytes_max > 0 && bytes > budget.allowance_bytes;
@@ -77,7 +80,7 @@ void KeepVictims(std::vector<BufferOwner>& owners, const BudgetView& budget) {
 
 void EvictClient(Node& node, const BufferOwner& victim) {
   ClientHandle* const client = node.clients().registry(victim.executor).Find(victim.client);
-  // It may have read its replies meanwhile.
+  // The client may have read its replies since it was counted.
   if (client == nullptr || client->ReleasableBytes() <= victim.bytes / 2) return;
   client->CloseForBudget();
 }
@@ -169,7 +172,7 @@ void BudgetEnforcer::OnShortage() {
         DropBlockingReaders();
         next_scan = Now() + kClientScanPeriod;
       }
-      // What was released takes a moment to be freed.
+      // The memory of a disconnected holder takes a moment to be freed.
       const bool is_idle = !budget.is_short() && !budget.writes_wait;
       node_.env().executor().Park(Now() + (is_idle ? kClientScanPeriod : kReliefPause));
     }
@@ -188,7 +191,8 @@ void BudgetEnforcer::DropBlockingReaders() {
   const bool blocks_writers = account().blocked_writers.Load(node_.env().executor()) != 0;
   if (!blocks_writers && !state().budget.exhausted) return;
   for (const HeldBuffer& held : ListHeld()) {
-    // A replica's writer is its primary's stream, whose acknowledgements clients may wait for.
+    // On a replica the blocked writer is the replication stream, and the primary's clients may be
+    // waiting for its acknowledgements.
     const bool blocks_stream = blocks_writers && state().condition.replica;
     if (held.holds_values && (blocks_stream || progress_.IsStalled(held, Now()))) Drop(held);
   }
@@ -217,7 +221,7 @@ void BudgetEnforcer::Relieve() {
   std::vector<BufferOwner> owners;
   owners.reserve(held.size());
   for (const HeldBuffer& buffer : held) {
-    if (buffer.bytes < state().budget.budget_bytes / 16) continue;  // not worth a new copy
+    if (buffer.bytes < state().budget.budget_bytes / 16) continue;  // not worth another full sync
     owners.push_back(
         {.bytes = buffer.bytes, .held = &buffer, .stalled = progress_.IsStalled(buffer, Now())});
   }

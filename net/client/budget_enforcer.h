@@ -1,9 +1,10 @@
 #pragma once
-// Keeps a node within its memory budget (engine/shard/budget/memory_budget.h): counts the buffers of executor 0, has writes wait
-// for readers that make progress, and disconnects holders while the budget is short: the stalled ones, and any if the process is in
-// danger.
+// BudgetEnforcer: keeps a node within its memory budget (engine/shard/budget/memory_budget.h). The
+// enforcer counts the buffers of thread 0, and makes writes wait for readers that are making
+// progress. While the budget is exceeded, it disconnects stalled clients and peers. When memory is
+// critically short, it also disconnects those that make progress.
 //
-// Executor 0.
+// Used only on thread 0.
 
 #include <cstdint>
 #include <string_view>
@@ -18,10 +19,10 @@ namespace norn::net {
 
 class BudgetEnforcer final : private JournalListener {
  public:
-  // `node` and `stream` outlive this.
+  // `node` and `stream` must outlive this object.
   BudgetEnforcer(Node& node, PrimaryStream& stream);
 
-  // Requires a fiber, and that the node has loaded its data.
+  // Must be called on a fiber, after the node has loaded its data.
   void Start();
 
  private:
@@ -33,9 +34,10 @@ class BudgetEnforcer final : private JournalListener {
   void LogPlan();
   void OnShortage();
   bool NeedsRelief();
-  // Disconnects holders, the stalled and the largest first, until the others fit. Parks.
+  // Disconnects holders of buffers until the remaining buffers fit: first the stalled holders, and
+  // the largest first. Parks.
   void Relieve();
-  // Disconnects the stalled readers of values that no sum counts.
+  // Disconnects the stalled readers that keep large values alive, which no sum of buffers counts.
   void DropBlockingReaders();
   void Drop(const HeldBuffer& held);
   Instant Now() { return node_.env().clock().Now(); }

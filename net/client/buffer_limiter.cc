@@ -14,20 +14,22 @@
 namespace norn::net {
 namespace {
 
-// A client that reads nothing for this long may be one that sends its whole pipeline before it reads.
+// A client that reads nothing for this long is no longer delayed, because it may be sending its
+// whole pipeline before it reads.
 constexpr Duration kReaderPatience = Duration::Seconds(1);
-// A request up to this length never waits to be read.
+// A request of up to this length needs no reservation, and so never waits to be read.
 constexpr uint64_t kUnreservedBytesMax = uint64_t{16} * 1024;
-// All executors together gather messages of an eighth of the budget.
+// A thread flushes its pushed messages after this many steps of the budget. All threads together
+// then collect at most an eighth of the budget.
 constexpr uint64_t kGatheredSteps = 8;
-// A larger reply buffer is freed after each send while memory is short.
+// While memory is short, a reply buffer above this capacity is freed after each send.
 constexpr size_t kKeptReplyBytesMax = size_t{64} * 1024;
 
 }  // namespace
 
 // ---- counting ----
 
-// Costs a look at the option where there is no limit.
+// Without a memory budget and maxmemory-clients, this function only reads those two settings.
 void BufferLimiter::CountMemory() {
   if (!CountInBudget()) CloseForBudget();
   if (state().options().maxmemory_clients == 0 && counted_bytes_ == 0) return;
@@ -54,7 +56,7 @@ void BufferLimiter::RefreshSizes() {
                            (client_.extension == nullptr ? 0 : client_.extension->memory_bytes());
 }
 
-// What it watches and listens to.
+// Returns the bytes of the client's watched keys, subscriptions and tracking prefixes.
 size_t BufferLimiter::NameBytes() const {
   size_t bytes = session().watched_bytes;
   if (session().subscriptions != nullptr) bytes += session().subscriptions->bytes;
@@ -65,7 +67,8 @@ size_t BufferLimiter::NameBytes() const {
   return bytes;
 }
 
-// Room in a buffer that was never written is not resident. The connection itself is overhead, which is measured.
+// Capacity that was never written is not resident, so it does not count. The Connection object does
+// not count either, because MemoryWatcher measures it as overhead.
 uint64_t BufferLimiter::BudgetedBytes() {
   const size_t output_peak = sender_.output().peak_bytes();
   uint64_t bytes = std::min(sender_.output().capacity_bytes(), output_peak + output_peak / 4) +
@@ -90,11 +93,11 @@ bool BufferLimiter::CountInBudget() {
   if (!RecountInBudget() || budgeted_bytes_ <= kSmallClientBytes || !budget.is_critical())
     return true;
   if (sender_.UnsentBytes() == 0 && client_.area == nullptr)
-    return true;  // its input has a reservation
+    return true;  // the client holds only input, which has a reservation
   const bool can_wait = client_.area != nullptr && sender_.pushes().empty();
   if (can_wait && client_.area->replies.size() < ReplyPace::kStepBytes) return true;
   RefreshBudget(state());
-  // A long read takes its turn next.
+  // A command with a long reply is about to wait for its turn, which delays it.
   if (can_wait && !budget.exhausted && budgeted_bytes_ <= budget.budget_bytes / 16) return true;
   return !budget.is_critical();
 }
@@ -107,11 +110,11 @@ uint64_t BufferLimiter::ReleasableBytes() {
 Duration BufferLimiter::StalledFor(bool waits_for_node) {
   const Instant now = client_.Now();
   const bool has_output = sender_.HasBacklog();
-  // It has already had its patience, and goes on asking for more.
+  // The client has read nothing for kReaderPatience already, and still sends commands.
   if (has_output && sender_.output().sent_bytes() == stalled_at_ && client_.area != nullptr)
     return Duration{INT64_MAX};
   const uint64_t bytes = has_output ? sender_.output().sent_bytes() : session().net_input_bytes;
-  // Subscriptions and watched keys oblige a client to nothing.
+  // A client whose memory is only subscriptions and watched keys need not read or send anything.
   const bool owes_progress = budgeted_bytes_ > kSmallClientBytes + NameBytes();
   if (!progress_at_ || (waits_for_node && !has_output) || !owes_progress ||
       bytes - progress_bytes_ >= kSmallClientBytes) {
@@ -137,10 +140,11 @@ absl::Status BufferLimiter::ReserveInput(WorkArea& area, ReplySink& sink) {
   if (bytes > RequestInputBytesMax(state())) RefreshBudget(state());
   if (bytes > RequestInputBytesMax(state())) return DropRequest(area, bytes);
   const uint64_t wanted = bytes + kSmallClientBytes;
-  // A forwarded request has left its socket already, and another node must not wait behind clients.
+  // A forwarded request does not wait, because its bytes have left the socket already. Another node
+  // must not wait behind clients either.
   if (!session().endpoint.forwarded && session().peer_link == nullptr) {
     const uint64_t more = wanted - std::max(reader_.InputBytes(), reserved_input_bytes_);
-    if (!turn_.held() && !FitsWithoutTurn(state(), more)) {  // it may wait, beside many others
+    if (!turn_.held() && !FitsWithoutTurn(state(), more)) {  // free the buffers: many may wait
       if (!area.replies.empty() && !sink.Drain()) return absl::CancelledError();
       area.replies.Release();
       if (area.input.size() <= kUnreservedBytesMax) ShrinkToFit(area.input);
@@ -185,7 +189,7 @@ void BufferLimiter::SetRunningInput(uint64_t bytes) {
 void BufferLimiter::PaceReplies(WorkArea& area) {
   if (state().budget.tight && area.replies.capacity() > kKeptReplyBytesMax) {
     RefreshBudget(state());
-    // It may park next, beside many others.
+    // The fiber may park next, like those of many other clients, so the buffer is freed.
     if (state().budget.free_bytes < state().budget.budget_bytes / 2) area.replies.Release();
   }
   if (sender_.HasBacklog()) ThrottleReplies();
@@ -207,7 +211,8 @@ void BufferLimiter::ThrottleReplies() {
   if (is_stalled && budget.is_critical()) CloseForBudget();
 }
 
-// A closed client's memory is freed only after the message has gone to all others, so it must not get the message first.
+// The check comes before the message is appended, because the memory of a closed client is freed
+// only after the message has gone to all other subscribers.
 bool BufferLimiter::PushFitsBudget(size_t push_bytes) {
   BudgetView& budget = state().budget;
   budget.gathered_push_bytes += push_bytes;
@@ -239,7 +244,7 @@ void BufferLimiter::CloseForBudget() {
       "The memory budget is short: disconnecting a client that holds {} bytes, of {} that all may "
       "hold: {}",
       BudgetedBytes(), state().budget.allowance_bytes, client_.Describe());
-  // The memory has run out before the reply has reached its limit.
+  // The memory has run out before the reply has reached its own limit.
   if (client_.area != nullptr && sender_.pushes().empty() &&
       client_.area->replies.size() >= ReplyPace::kStepBytes) {
     client_.area->reply_limit.bytes_max = client_.area->replies.size();
@@ -263,7 +268,8 @@ void BufferLimiter::CloseOverLimit() {
 }
 
 void BufferLimiter::EvictIfOverLimit() {
-  // Over the limit by itself, it cannot stay whatever the other threads count. Senders would go on filling it until they have.
+  // A client that exceeds the limit alone must go, whatever the other threads count. Publishers
+  // would keep filling its buffer while those counts are collected.
   const bool is_over_limit =
       counted_bytes_ > 0 &&
       std::cmp_greater_equal(counted_bytes_, ClientMemoryLimit(state().options()));

@@ -1,8 +1,9 @@
 #pragma once
-// BufferLimiter: counts one client's buffers in the memory budget (engine/shard/budget/memory_budget.h) and in maxmemory-clients. It
-// delays a client that grows while memory is short, and closes one that cannot wait (ClientHandle::Kill).
+// BufferLimiter: counts one client's buffers in the memory budget
+// (engine/shard/budget/memory_budget.h) and in maxmemory-clients. While memory is short, the
+// limiter delays a client whose buffers grow, and closes a client that cannot be delayed.
 //
-// Belongs to the client's executor. Nothing parks unless it says so.
+// Used only on the client's thread. A function parks only if its comment says so.
 
 #include <cstddef>
 #include <cstdint>
@@ -15,7 +16,8 @@
 
 namespace norn::net {
 
-// What a connection counts for without its buffers. A constant, so that simulated runs do not depend on the layout of objects.
+// The memory that is counted for a connection without its buffers. It is a constant, so that
+// simulated runs do not depend on the layout of objects.
 inline constexpr size_t kConnectionBytes = 1480;
 
 class BufferLimiter {
@@ -24,42 +26,48 @@ class BufferLimiter {
       : client_(client), reader_(reader), sender_(sender) {}
 
   // ---- counting ----
-  // Counts the client again. Closes it if it has grown while the process is in danger, and cannot wait.
+  // Counts the client's buffers again. Closes the client if they have grown while memory is
+  // critically short, and the client cannot be delayed.
   void CountMemory();
-  // Takes the client out of all sums. Required before it ends or leaves its executor.
+  // Removes the client from all sums. Must be called before the client ends or leaves its thread.
   void Uncount();
-  // These four are as in ClientHandle. `waits_for_node`: it is not the client's fault that no input is read.
+  // These four implement the functions of ClientHandle. `waits_for_node` says that the node, and
+  // not the client, is the reason why no input is read.
   void RefreshSizes();
   uint64_t ReleasableBytes();
   Duration StalledFor(bool waits_for_node);
   void OnReplyGrowth();
 
   // ---- input ----
-  // Before a read: reserves what a long request has announced, and parks until there is room. It drains `sink` before it waits.
-  // ResourceExhausted: the request can never fit, and was dropped with its transaction. Cancelled: the client is closing.
+  // Reserves the bytes that a long request has announced, and parks until the budget has room for
+  // them. Sends the replies in `sink` before it waits. Must be called before a read.
+  // ResourceExhausted: the request can never fit, and was dropped with its transaction.
+  // Cancelled: the client is closing.
   absl::Status ReserveInput(WorkArea& area, ReplySink& sink);
   uint64_t reserved_input_bytes() const { return reserved_input_bytes_; }
-  // Bracket the run of a batch.
+  // The connection calls these two before and after it runs a batch.
   void BeginBatch() {
     if (reserved_input_bytes_ != 0) SetRunningInput(reader_.InputBytes());
   }
   void EndBatch() {
     if (running_input_bytes_ != 0) SetRunningInput(0);
   }
-  // Ends the reservation of a request that has arrived. A transaction keeps it until EXEC.
+  // Ends the reservation of a request that has arrived. A transaction keeps its reservation until
+  // EXEC.
   void EndRequest() {
     if (reserved_input_bytes_ != 0 && !session().transaction.open) EndReservation();
   }
 
   // ---- output ----
-  // After the area's replies were sent: parks while buffers are scarce and the client is reading, so that it gets no more than it can take.
+  // Parks while buffers are scarce and the client is still reading its backlog, so that replies are
+  // not produced faster than the client takes them. Called after the area's replies were sent.
   void PaceReplies(WorkArea& area);
-  // Closes the client and returns false if it may not hold so much more.
+  // Returns true if the client may buffer `push_bytes` more. Otherwise closes the client.
   bool PushFitsBudget(size_t push_bytes);
 
-  // ---- closing; each logs and counts its reason ----
+  // ---- closing; each function logs and counts its reason ----
   void CloseForBudget();
-  // For replies or messages that exceed the limit of ReplySender.
+  // Closes a client whose replies or messages exceed the limit of its ReplySender.
   void CloseOverLimit();
   // Closes the client if it alone exceeds maxmemory-clients.
   void EvictIfOverLimit();
@@ -69,13 +77,14 @@ class BufferLimiter {
   Session& session() const { return client_.session; }
   size_t NameBytes() const;
   uint64_t BudgetedBytes();
-  // Returns whether the client has grown.
+  // Updates the client's share of the budget. Returns true if that share has grown.
   bool RecountInBudget();
-  // Returns false if the client must be closed.
+  // Updates the client's share of the budget. Returns false if the client must be closed.
   [[nodiscard]] bool CountInBudget();
   absl::Status DropRequest(WorkArea& area, uint64_t bytes);
   void EndReservation();
-  // Replaces its part of BufferAccount::running_input. It has none while it waits to be read.
+  // Sets the client's share of BufferAccount::running_input. The share is 0 while the client waits
+  // for memory.
   void SetRunningInput(uint64_t bytes);
   void ThrottleReplies();
   void Close() { session().handle->Kill(/*after_reply=*/false); }
@@ -83,14 +92,14 @@ class BufferLimiter {
   ClientContext& client_;
   RequestReader& reader_;
   ReplySender& sender_;
-  int64_t counted_bytes_ = 0;  // of maxmemory-clients
+  int64_t counted_bytes_ = 0;  // the client's share of maxmemory-clients
   uint64_t budgeted_bytes_ = 0;
   uint64_t running_input_bytes_ = 0;
   uint64_t reserved_input_bytes_ = 0;
   MemoryTurn turn_;
-  uint64_t progress_bytes_ = 0;  // read or sent, at progress_at_
+  uint64_t progress_bytes_ = 0;  // the bytes that had been read or sent at progress_at_
   MaybeInstant progress_at_;
-  uint64_t stalled_at_ = UINT64_MAX;  // of the bytes sent, when the client was found not to read
+  uint64_t stalled_at_ = UINT64_MAX;  // the bytes sent when the client stopped reading
 };
 
 }  // namespace norn::net

@@ -11,7 +11,8 @@ namespace {
 
 constexpr std::string_view kUnixPrefix = "unix:";
 
-// An address as clients are shown it: a Unix socket is its path and port 0.
+// Returns an address in the form that clients are shown. A Unix socket appears as its path and port
+// 0.
 std::string ShownAddress(std::string_view address) {
   if (!address.starts_with(kUnixPrefix)) return std::string(address);
   return std::string(address.substr(kUnixPrefix.size())) + ":0";
@@ -32,7 +33,8 @@ ClientContext::ClientContext(Node& own_node, ExecutorState& first_state,
   BeginAsDefault(session, *state->users);
 }
 
-// The endpoint decides about the client that a forwarded session stands for.
+// A forwarded session has no timeout here, because the endpoint applies the timeout to the real
+// client.
 int64_t ClientContext::IdleTimeout() const {
   const int64_t timeout_s = state->options().timeout;
   return timeout_s == 0 || session.client_class != ClientClass::kNormal ||

@@ -1,7 +1,8 @@
 #pragma once
-// What the parts of one connection (connection.h) share: who the client is, where it is served, and whether it is being closed.
+// ClientContext: the state that the parts of one connection (connection.h) share. The context says
+// who the client is, which thread serves it, and whether it is being closed.
 //
-// Belongs to the executor of `state`.
+// Used only on the thread of `state`.
 
 #include <cstdint>
 #include <memory>
@@ -14,18 +15,20 @@
 
 namespace norn::net {
 
-// A client that holds less is not delayed, and is closed only as the largest holder.
+// A client whose buffers are smaller than this is never delayed for memory, and is closed for
+// memory only if it is the largest holder.
 inline constexpr uint64_t kSmallClientBytes = uint64_t{32} * 1024;
 
 struct ClientContext {
-  // Begins the session as the default user. The connection must then set session.handle.
+  // Begins the session as the default user. The caller must then set session.handle.
   ClientContext(Node& own_node, ExecutorState& first_state, std::unique_ptr<env::Stream> accepted,
                 ClientId id);
 
   Instant Now() const { return state->env.clock().Now(); }
-  // In seconds; 0: none.
+  // Returns the idle time in seconds after which the client is closed, or 0 for no limit.
   int64_t IdleTimeout() const;
-  // Sets session.local_address. Most connections end before it is needed.
+  // Sets session.local_address. The address is looked up on demand, because most connections never
+  // need it.
   void FillLocalAddress();
   // Returns the client's line of CLIENT LIST, for the log.
   std::string Describe() const;
@@ -34,9 +37,9 @@ struct ClientContext {
   ExecutorState* state;  // changes when the connection moves
   const std::unique_ptr<env::Stream> stream;
   Session session;
-  std::unique_ptr<ClientExtension> extension;  // only for a client of the endpoint
-  WorkArea* area = nullptr;                    // while commands are read and run
-  bool closing = false;                        // nothing more is read or sent
+  std::unique_ptr<ClientExtension> extension;  // null unless it is a client of the endpoint
+  WorkArea* area = nullptr;                    // set only while commands are read and run
+  bool closing = false;                        // if set, nothing more is read or sent
 };
 
 }  // namespace norn::net

@@ -9,13 +9,16 @@
 
 namespace norn::net {
 
-// How a connection that came by another port becomes a client.
+// The steps by which a connection to a service's port, such as Sentinel's, becomes a client of the
+// node.
 struct ClientEntrance {
-  using Names = std::vector<std::string>;  // in a client's certificate
+  using Names = std::vector<std::string>;  // the names in a client's certificate
 
-  // Makes the TLS handshake; returns null if it fails. Parks.
+  // Performs the TLS handshake, and stores the certificate's names. Returns null if the handshake
+  // fails. Parks.
   std::function<std::unique_ptr<env::Stream>(std::unique_ptr<env::Stream>, Names*)> secure;
-  // Serves or refuses the client in a fiber of its own. `tls_ports`: redirections name those.
+  // Serves or refuses the client on a new fiber. With `tls_ports`, redirections name the TLS ports
+  // of other nodes.
   std::function<void(std::unique_ptr<env::Stream>, const Names&, bool tls_ports)> admit;
 };
 

@@ -29,7 +29,8 @@ std::vector<std::string> Without(std::vector<std::string> all,
   return all;
 }
 
-// An address that this node listens on begins with what it speaks, since the same port may have spoken something else before.
+// A listening address begins with prefixes that name its protocol and its kind of clients, because
+// a port can keep its number while these change.
 constexpr std::string_view kTlsPrefix = "tls:";
 constexpr std::string_view kEndpointPrefix = "endpoint:";
 constexpr std::string_view kReadsPrefix = "reads:";
@@ -89,7 +90,8 @@ absl::Status ClientPorts::Listen(const config::Options& options) {
 absl::Status ClientPorts::ListenAnew(const std::vector<BindAddress>& places,
                                      const env::ListenOptions& listen) {
   const std::vector<std::string> before = addresses_;
-  // A port that changes its protocol is closed first: one address has one kind of clients.
+  // A port that changes its protocol is closed first, because one address serves one kind of
+  // clients.
   std::vector<std::string> turned;
   for (const std::string& address : before) {
     const bool turns = std::ranges::any_of(places, [&](const BindAddress& place) {
@@ -104,7 +106,7 @@ absl::Status ClientPorts::ListenAnew(const std::vector<BindAddress>& places,
         places, [&](const BindAddress& p) { return PortOf(p.address) == PortOf(address); });
   };
   if (!listening.ok() && std::ranges::any_of(before, shares_port)) {
-    // An address of this node itself may be in the way: 127.0.0.1 and * overlap.
+    // One of this node's previous addresses may be in the way: 127.0.0.1 and * overlap.
     CloseAddresses(before);
     listening = ListenOnAll(places, listen);
   }
@@ -140,7 +142,7 @@ absl::Status ClientPorts::ListenOnAll(std::vector<BindAddress> places,
                                place.address, MessageOf(status));
     return absl::UnavailableError(CannotListen(place.address));
   }
-  // All words of `bind` may be optional, but not all in vain.
+  // Every address in `bind` may be optional, but each port needs at least one address that works.
   for (const BindAddress& place : places) {
     const auto serves_port = [&](const BindAddress& other) {
       return PortOf(other.address) == PortOf(place.address) && listens(other);
@@ -168,7 +170,7 @@ absl::Status ClientPorts::ListenOnEvery(const std::string& address,
     executors_[i]->listeners.push_back({address, *std::move(listener)});
     SpawnFiber(env_.executor(), [this, i, raw, port] { AcceptLoop(i, raw, port); });
   };
-  // The first one finds out whether the address can be had at all.
+  // Thread 0 listens first, to find out whether the address is available at all.
   listen(0);
   if (!results[0].ok()) return results[0];
   for (uint32_t i = 1; i < node_.executor_count(); ++i) {
@@ -253,7 +255,8 @@ void ClientPorts::Stop() {
   }
 }
 
-// Listeners of one node share an address, so the transport would not object.
+// The listeners of one node may share an address, so the transport would not report a duplicate
+// port.
 absl::Status CheckEndpointPorts(const config::Options& options) {
   if (options.endpoint_port == 0 && options.endpoint_read_port == 0) return absl::OkStatus();
   if (!options.cluster_enabled) {
@@ -271,7 +274,8 @@ absl::Status CheckEndpointPorts(const config::Options& options) {
   return absl::InvalidArgumentError("endpoint-port and endpoint-read-port need ports of their own");
 }
 
-// As in most containers, where nothing but the network's own rules keeps anybody out.
+// This configuration is common in containers, where only the network's rules keep other machines
+// out.
 void WarnIfOpenToAll(ExecutorState& state) {
   const config::Options& options = state.options();
   const auto reaches_others = [](std::string_view word) {

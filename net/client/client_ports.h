@@ -1,7 +1,8 @@
 #pragma once
-// ClientPorts: listens for clients on every executor, at the addresses that the options name, and accepts their connections.
+// ClientPorts: listens for clients on every thread, at the addresses that the options name, and
+// accepts their connections.
 //
-// Executor 0, unless a function says otherwise.
+// Used only on thread 0, unless a function's comment says otherwise.
 
 #include <cstdint>
 #include <functional>
@@ -17,7 +18,7 @@
 
 namespace norn::net {
 
-// By which port a client comes.
+// The kind of port to which a client has connected.
 struct PortKind {
   enum class Kind : uint8_t { kNode, kEndpoint, kEndpointReads };
   Kind kind = Kind::kNode;
@@ -26,27 +27,31 @@ struct PortKind {
 
 class ClientPorts {
  public:
-  // Both are called on the executor that accepts.
+  // Both hooks are called on the thread that accepts the connection.
   struct Hooks {
     // Parks until a port of the endpoint may accept its first client.
     std::function<void()> await_endpoint;
-    // Takes a new connection. Must not park.
+    // Takes ownership of a new connection. Must not park.
     std::function<void(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port)>
         admit;
   };
 
   ClientPorts(Node& node, Hooks hooks);
 
-  // Listens where `options` say and nowhere else. After an error it listens where it did before. Parks.
+  // Listens at the addresses in `options`, and closes all other listeners. After an error, the
+  // previous addresses are restored. Parks.
   absl::Status Listen(const config::Options& options);
-  // Connections wait in the listeners' backlogs until this is called. Never parks.
+  // Starts accepting connections. Until this call they wait in the listeners' backlogs. Never
+  // parks.
   void StartAccepting();
   bool accepting() const { return executors_[0]->open; }
 
-  // For a shutdown that may be called off. Both park.
+  // Close closes the listeners for a shutdown, and Reopen opens them again if that shutdown is
+  // aborted. Both park.
   void Close(bool only_endpoint);
   void Reopen();
-  // Has all listeners closed, for the end of the node. Any executor; never parks.
+  // Asks every thread to close its listeners, because the node ends. Runs on any thread, and never
+  // parks.
   void Stop();
 
  private:
@@ -57,7 +62,7 @@ class ClientPorts {
   struct PerExecutor {
     explicit PerExecutor(env::Executor& executor) : opening(executor) {}
     std::vector<OpenAddress> listeners;
-    bool open = false;  // connections are served (StartAccepting)
+    bool open = false;  // set by StartAccepting
     WaitQueue opening;
   };
 
@@ -72,10 +77,11 @@ class ClientPorts {
   Node& node_;
   const Hooks hooks_;
   std::vector<std::unique_ptr<PerExecutor>> executors_;
-  std::vector<std::string> addresses_;  // that every executor listens on
+  std::vector<std::string> addresses_;  // the addresses on which every thread listens
 };
 
-// InvalidArgument: a port of the endpoint is set without a cluster, or has the number of another port.
+// Returns InvalidArgument if a port of the endpoint is set without a cluster, or has the same
+// number as another port.
 absl::Status CheckEndpointPorts(const config::Options& options);
 // Logs a warning if other machines can use the node without a password or a certificate.
 void WarnIfOpenToAll(ExecutorState& state);

@@ -18,7 +18,7 @@ void KeySlots::Add(const CommandSpec& spec, std::span<const std::string_view> ar
     return add(static_cast<size_t>(spec.first_key));
   }
   const std::optional<std::vector<KeyPosition>> keys = FindKeys(spec, args, /*channels=*/true);
-  if (!keys) return;  // its handler reports the error
+  if (!keys) return;  // the command's handler reports the error
   for (const KeyPosition& key : *keys) add(key.word);
 }
 
@@ -28,7 +28,8 @@ std::optional<TimeoutArg> FindTimeout(const CommandSpec& spec,
   if (spec.group != "stream" && spec.group != "timeseries") {
     return TimeoutArg{spec.name.ends_with("mpop") ? 1 : args.size() - 1, true};
   }
-  // Skips the names that a client chooses: group and consumer, or the key.
+  // The search skips the names that a client chooses, since they could be "block": the group and
+  // the consumer, or the key.
   size_t at = spec.group == "timeseries" ? 2 : (spec.Has(kWrite) ? 4 : 1);
   if (spec.Has(kWrite) && !WordIs(args[1], "group")) at = 1;
   for (; at + 1 < args.size() && !WordIs(args[at], "streams"); ++at) {

@@ -1,7 +1,8 @@
 #pragma once
-// Reads two things from a command's arguments before it runs: the slot of its keys, and how long it blocks.
+// Reads two facts from a command's arguments before the command runs: the slot of its keys, and its
+// blocking timeout.
 //
-// Pure; runs anywhere, never parks.
+// These functions have no side effects, run on any thread and never park.
 
 #include <optional>
 #include <span>
@@ -14,9 +15,10 @@
 
 namespace norn::net {
 
-// The slots of one command, or of several together.
+// Collects the slots of one command or of several, and records whether the slots differ.
 struct KeySlots {
-  // Without slot rules all keys count as slot 0. Requires the command's arity.
+  // Adds the slots of the command's keys. Without `slot_rules`, every key counts as slot 0.
+  // Requires that `args` satisfies the command's arity.
   void Add(const CommandSpec& spec, std::span<const std::string_view> args, bool slot_rules);
   void Add(SlotId slot) {
     several |= first && *first != slot;
@@ -27,7 +29,7 @@ struct KeySlots {
   bool several = false;
 };
 
-// Tells whether the command needs a node that has data, even if it names no key.
+// Returns true if the command must run on a node that has data, even if it names no key.
 inline bool NeedsData(const CommandSpec& spec) {
   return spec.placement == Placement::kScript ||
          ((spec.flags & (kWrite | kReadonly)) != 0 && !spec.Has(kAdmin));
@@ -36,12 +38,14 @@ inline bool NeedsData(const CommandSpec& spec) {
 // The position and unit of a blocking command's timeout argument.
 struct TimeoutArg {
   size_t at = 0;
-  bool in_seconds = false;  // or else in milliseconds
+  bool in_seconds = false;  // false: in milliseconds
 };
-// Returns nullopt if the command does not wait for keys. Requires its arity.
+// Finds the command's timeout argument. Returns nullopt if the command does not wait for keys.
+// Requires that `args` satisfies the command's arity.
 std::optional<TimeoutArg> FindTimeout(const CommandSpec& spec,
                                       std::span<const std::string_view> args);
-// Returns what is left of `timeout` after `waited`: at least a millisecond, since 0 means no timeout. Returns 0 and an invalid number
+// Returns the part of `timeout` that remains after `waited`. The result is at least one
+// millisecond, because 0 means no timeout. A timeout of 0 and an invalid number are returned
 // unchanged.
 std::string RestOfTimeout(std::string_view timeout, bool in_seconds, Duration waited);
 

@@ -8,7 +8,7 @@ HeldReplies* CommitWait::held_replies(const ExecutorState& state) {
   if (state.options().target_sync_replicas == 0 && held_ == nullptr) return nullptr;
   const bool waits = durability_ == Durability::kSync ||
                      (durability_ == Durability::kDefault && state.waits_for_commits());
-  // Replies behind one that is held are noted too: they leave together.
+  // Replies that follow a held reply are recorded too, because they are all sent together.
   if (!waits && !HoldsReplies()) return nullptr;
   if (held_ == nullptr) held_ = std::make_unique<Held>();
   if (!held_->replies.waits()) held_->generation = gate_.generation();

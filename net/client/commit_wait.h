@@ -1,7 +1,8 @@
 #pragma once
-// CommitWait: with synchronous replication, holds one client's replies until the in-sync set has the data that they show.
+// CommitWait: with synchronous replication, holds one client's replies until the in-sync replicas
+// have the data that the replies show.
 //
-// Belongs to the client's executor.
+// Used only on the client's thread.
 
 #include <cstdint>
 #include <memory>
@@ -20,26 +21,28 @@ class CommitWait {
   Durability durability() const { return durability_; }
   void set_durability(Durability durability) { durability_ = durability; }
 
-  // As ReplySink::held_replies.
+  // Returns where to record what the next replies depend on, or null if they need not wait for a
+  // commit.
   HeldReplies* held_replies(const ExecutorState& state);
   bool HoldsReplies() const { return held_ != nullptr && held_->replies.waits(); }
-  // Parks until `replies` may leave. Returns false if the commit has failed: errors then replace those that were held.
+  // Parks until `replies` may be sent. Returns false if the commit has failed; errors then replace
+  // the replies that were held.
   bool Await(Session& session, ByteBuffer& replies) {
     return held_ == nullptr || AwaitHeld(session, replies);
   }
-  // Before the client moves to another executor.
+  // Forgets the held state. Must be called before the client moves to another thread.
   void Reset() { held_.reset(); }
 
  private:
   struct Held {
     HeldReplies replies;
-    uint64_t generation = 0;  // CommitGate's, before the first of them was made
+    uint64_t generation = 0;  // the CommitGate's generation before the first held reply
   };
 
   bool AwaitHeld(Session& session, ByteBuffer& replies);
 
   CommitGate& gate_;
-  std::unique_ptr<Held> held_;  // since its replies first waited for a commit
+  std::unique_ptr<Held> held_;  // null until a reply has to wait for a commit
   Durability durability_ = Durability::kDefault;
 };
 

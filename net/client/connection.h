@@ -1,18 +1,27 @@
 #pragma once
-// One client's connection: decides when its requests are read and run, when its replies leave, and when it needs a fiber. Its bytes are
-// in a RequestReader and a ReplySender, and a BufferLimiter bounds their memory.
+// Connection: one client's connection. It decides when requests are read and run, when replies are
+// sent, and when the client needs a fiber. A RequestReader and a ReplySender hold its bytes, and a
+// BufferLimiter bounds their memory. connection_lifecycle.h draws its states.
 //
-// An active client has a fiber, parked in a read of no bytes between its commands. The connection gives the fiber up, and "rests" in
-// its ConnectionSet, while
-//   - the client is idle: after a second, or at once if memory is short;
-//   - its command is suspended: the commands behind it stay in the input, and are parsed again when it is due;
-//   - its request is deferred (request_gate.h), which also stays in the input.
+// An active client has a fiber, which is parked in a read of zero bytes between requests. The
+// connection gives the fiber up, and stays in its ConnectionSet, in three cases:
+//   idle       The client has sent nothing for a second, or has no input while memory is short.
+//   suspended  The client's command is blocked. The commands behind it stay in the input, and are
+//              parsed again when the blocked command has ended.
+//   deferred   The client's request waits at the RequestGate, and stays in the input meanwhile.
 //
-// Runs on one executor at a time, and moves to another between requests (engine/node/balancer.h). Any bytes end in replies, an error and a closed connection, or a closed
-// connection; memory stays under client-query-buffer-limit, the output limits and the memory budget.
+// Whatever bytes a client sends, it gets replies, or an error and a closed connection, or a closed
+// connection. Its memory stays within client-query-buffer-limit, the output limits and the memory
+// budget.
+//
+// A connection runs on one thread at a time, and moves between requests (engine/node/balancer.h).
 
 #include <list>
 #include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 #include "engine/env/env.h"
 #include "engine/env/quiet_stream.h"
@@ -21,6 +30,7 @@
 #include "net/client/buffer_limiter.h"
 #include "net/client/client_context.h"
 #include "net/client/commit_wait.h"
+#include "net/client/connection_lifecycle.h"
 #include "net/client/reply_sender.h"
 #include "net/client/request_gate.h"
 #include "net/client/request_reader.h"
@@ -31,18 +41,20 @@ namespace norn::net {
 
 class Connection;
 
-// Who gives a connection that rests a fiber again.
-class ConnectionKeeper {
+// The services that a connection needs from the ConnectionSet of its thread.
+class ConnectionOwner {
  public:
-  // The fiber will call Run. False: there is no memory for its stack now. Never parks.
-  virtual bool Attend(Connection& connection) = 0;
-  // Serves the frames of another node's endpoint, until the link ends. `first` was read already. Parks.
+  // Arranges for a new fiber to call Connection::Run. Returns false if there is no memory for a
+  // stack now. Never parks.
+  virtual bool AssignFiber(Connection& connection) = 0;
+  // Serves the frames that another node's endpoint sends, until the link ends. `first` holds the
+  // bytes that were read already. Parks.
   virtual void ServeFrames(env::Stream& stream, const Session& link, std::string_view first) = 0;
   RequestGate& gate() { return gate_; }
 
  protected:
-  explicit ConnectionKeeper(ExecutorState& state) : gate_(state) {}
-  ~ConnectionKeeper() = default;
+  explicit ConnectionOwner(ExecutorState& state) : gate_(state) {}
+  ~ConnectionOwner() = default;
 
  private:
   RequestGate gate_;
@@ -54,42 +66,45 @@ class Connection final : public LoginHandle, private ReplySink {
              std::unique_ptr<env::Stream> stream, ClientId id);
   ~Connection() override;
 
-  enum class Outcome : uint8_t {
-    kOver,
-    kRests,  // the client is silent: the keeper is told when it is not, or is to be closed
-    kMoves,  // it has left this executor: Arrive is to be called on session().executor
-  };
-  // Serves the client until it or we end it, or it rests or moves. Parks.
-  Outcome Run();
-  // Ends a move, and asks its new keeper for a fiber. Never parks.
-  void Arrive(ExecutorState& state, WorkAreaPool& pool);
-
-  // In place of Run: an error, and the end. Parks.
-  void Refuse(std::string_view error);
-
-  // Before Run; it outlives the connection. Null: the connection never rests.
-  void set_keeper(ConnectionKeeper* keeper) { keeper_ = keeper; }
-  // While it rests with a suspended command: when the keeper is to call WakeSuspended. Else Never.
-  Instant wake_at() const { return wake_at_; }
-  void WakeSuspended() override;
-  // Before Run: it is a client of the endpoint.
+  // Makes this a client of the endpoint. Must precede Run.
   void Extend(std::unique_ptr<ClientExtension> extension) {
     client_.extension = std::move(extension);
     session().endpoint.client = client_.extension.get();
   }
-  // For the keeper's use.
+  // Sends an error and closes the connection. Called in place of Run. Parks.
+  void Refuse(std::string_view error);
+
+  // ---- for the owner ----
+  enum class Outcome : uint8_t {
+    kClosed,
+    kNoFiber,  // the owner must keep the connection, which will call AssignFiber
+    kMoving,   // the thread session().executor must call EndMove
+  };
+  // Serves the client until the connection is closed, gives up its fiber or begins a move. `owner`
+  // must outlive the connection. Parks.
+  Outcome Run(ConnectionOwner& owner);
+  // Attaches the connection to the current thread, and asks the new owner for a fiber. Never parks.
+  void EndMove(ConnectionOwner& owner, ExecutorState& state, WorkAreaPool& pool);
+  // Returns when the owner must call WakeSuspended for a suspended command, or Never.
+  Instant wake_at() const { return wake_at_; }
+  // Requests a fiber, because the suspended command is due or the gate has decided. Never parks.
+  void WakeSuspended() override;
+  // The connection's position in the owner's list, while it has no fiber.
   using Place = std::list<std::unique_ptr<Connection>>::iterator;
   void set_place(Place place) { place_ = place; }
   Place place() const { return place_; }
 
-  // Tells whether it has read commands that have not ended, and whether one of them is parked in a watched wait.
+  // ---- for an endpoint that drains its clients ----
+  // Returns true while the connection reads or runs commands.
   bool runs_commands() const { return client_.area != nullptr; }
-  bool command_waits() const { return command_waits_; }
+  // Returns true while a command is parked between BeginWait and EndWait.
+  bool command_waits() const { return lifecycle_.Is(Phase::kCommandParked); }
   bool HasUnsentReplies() const {
     return sender_.HasBacklog() ||
            (client_.area != nullptr && client_.area->replies.whole_bytes() > 0);
   }
 
+  // ---- LoginHandle and ClientHandle ----
   Session& session() override { return client_.session; }
   ClientLogin& login() override { return login_; }
   void Kill(bool after_reply) override;
@@ -99,7 +114,8 @@ class Connection final : public LoginHandle, private ReplySink {
   bool BeginWait() override;
   bool EndWait() override;
   std::vector<std::string> Converse() override;
-  // Once a second: closes a client that is over its limits though it sends nothing, and lets one that is silent rest.
+  // Closes a client that is over its limits, even if it sends nothing, and has an idle client give
+  // up its fiber. Called once a second, and whenever output backs up.
   void Tick() override;
   bool AsksForCommits() const override { return commit_.durability() == Durability::kSync; }
   uint64_t ReleasableBytes() override { return limiter_.ReleasableBytes(); }
@@ -115,132 +131,157 @@ class Connection final : public LoginHandle, private ReplySink {
   }
 
  private:
-  // Posted when a client that rests, is about to, or waits in a command has something to read.
-  struct Arrival : env::Task {
+  using Phase = ConnectionLifecycle::Phase;
+  using NoFiberReason = ConnectionLifecycle::NoFiberReason;
+  using Waker = ConnectionLifecycle::Waker;
+
+  // The task that a watched stream posts when it becomes readable.
+  struct ReadableTask : env::Task {
     Connection* connection = nullptr;
-    bool awaited = false;
   };
 
   ExecutorState& state() const { return *client_.state; }
   const Session& session() const { return client_.session; }
-  // Required whenever IsSettled ends, or a size changes while it holds.
+  // Has the registry count this client again. Required whenever IsSettled becomes false, or a size
+  // changes while IsSettled is true.
   void NoteChange() { client_.node.clients().registry(state().index).NoteChange(*this); }
-  void Unregister();
-  void Finish();
+  // Returns true if the stream can be watched without a fiber, and moved to another thread.
+  bool CanGiveUpFiber() const { return quiet_ != nullptr; }
+  bool IsDeferred() const { return deferred_at_ != Instant::Never(); }
+  bool IsSuspendedOrDeferred() const { return suspended_ != nullptr || IsDeferred(); }
 
-  // ---- requests; false means that the connection is over ----
-  // `was_deferred`: the input may hold whole commands.
+  // ==== connection.cc: the main loop, idle clients, moves, handovers and the end ====
+
+  // Parks until the client sends. Returns false if the connection must close, or has given up its
+  // fiber.
+  bool AwaitInput();
+  // Gives up the fiber of a silent client at once. Returns false if the client has input.
+  bool TryGiveUpIdleFiber();
+  // Ends the input wait of a client that has been idle for a second, so that it gives up its fiber.
+  void InterruptLongInputWait();
+  void CloseIfTimedOut();
+  // Flushes the last replies and closes the stream. Parks.
+  void Finish();
+  // Removes the connection from the registries and sums of its thread.
+  void Unregister();
+
+  bool MayMove() const;
+  // Begins a move to another thread if one is due and possible, and then returns true.
+  bool TryBeginMove();
+
+  // Returns true if the last command has turned the client into a replica (PSYNC, SYNC), or into
+  // the link of another node's endpoint. The connection then parses no further commands.
+  bool WantsHandover() const {
+    return (session().replica != nullptr && session().replica->request.has_value()) ||
+           (session().peer_link != nullptr && WantsFrames());
+  }
+  bool WantsFrames() const;
+  // Serves an endpoint's link until it ends, or sets feed_ for a replica that is admitted. A
+  // refused replica remains a client. Returns false if the connection must close. Parks.
+  bool HandOver();
+  Outcome RunFeed();
+
+  // ==== connection_requests.cc: reads requests, runs them and sends the replies ====
+  // Unless their comment says more, these functions return false if the connection must close.
+
+  // Takes a work area, and serves the client until its socket is empty, or its request is suspended
+  // or deferred. `was_deferred` says that the buffered input may hold complete commands.
   bool ServeInput(bool was_deferred);
-  // Also returns false if the request is deferred.
+  // Reads once, and sets *more if the socket may hold more. Also returns false if the request is
+  // deferred.
   bool ReadOnce(WorkArea& area, bool* more);
-  // Parks until the memory budget has room for the request. Replies an error to one that can never fit.
+  // Parks until the memory budget has room for the request. Replies an error to a request that can
+  // never fit.
   bool ReserveInput(WorkArea& area);
-  // `more`: another read follows at once.
+  // Runs the complete commands in the area's input. `more` says that another read follows at once.
   bool Process(WorkArea& area, bool more);
-  // Runs what ReadAhead has read.
+  // Runs the commands that ReadAhead has read.
   bool ProcessAhead(WorkArea& area);
   bool RunBatch(WorkArea& area);
-  void OnRedirect(const cluster::Redirect& redirect) override;
-  void OnHttp() override;
-
-  // ---- replies and messages ----
-  bool MayDeferReplies() const;
-  void SetDurability(Durability durability) override;
-  HeldReplies* held_replies() override { return commit_.held_replies(state()); }
-  bool Drain() override;
-  bool Gone() const override { return client_.closing; }
+  // Waits for the end of the suspended command, and sends its reply.
+  bool ResumeSuspended(WorkArea& area);
+  // Returns true if the replies may stay in the area until after the next read.
+  bool MayDelayReplies() const;
   bool SendNow(ByteBuffer& bytes);
 
-  // ---- a command that waits with its fiber ----
-  // Reads what a client sends behind a command that waits, since the end of the connection shows
-  // only after those bytes; closes the connection at that end. Never parks.
-  void ReadAhead();
+  // Returns true if the next request must pass the gate.
+  bool IsGated() { return (owner_->gate().IsLimiting() || ticket_.held()) && MayDefer(); }
+  bool MayDefer() const;
+  // Returns false if the gate defers the request, which then stays in the input. Requires IsGated.
+  bool Admit(const RequestClass& request);
+  // Gives the gate its slot back. A deferred request keeps its place in the queue.
+  void ReleaseSlot() {
+    if (ticket_.held() && !IsDeferred()) owner_->gate().Release(ticket_);
+  }
 
-  // ---- an idle client ----
-  bool CanRest() const { return keeper_ != nullptr && quiet_ != nullptr; }
-  // Other fibers may run meanwhile.
+  // ReplySink
+  bool Drain() override;
+  bool Gone() const override { return client_.closing; }
+  void OnRedirect(const cluster::Redirect& redirect) override;
+  void OnHttp() override;
+  void SetDurability(Durability durability) override;
+  HeldReplies* held_replies() override { return commit_.held_replies(state()); }
+
+  // ==== connection_waits.cc: parked, suspended and deferred commands, and their wake-ups ====
+
+  // Returns true if the client has neither sent nor closed. Other fibers may run meanwhile.
   bool IsSilent() {
     return client_.stream->Read({}, Instant::Past()).code == env::IoCode::kDeadline;
   }
-  // False: the connection is over, or rests.
-  bool AwaitInput();
-  void MayRest();
-  void CloseIfIdle();
-  void OnArrival();
+  // Has the stream post readable_task_. Returns false if the stream is readable already.
+  bool TryWatchSocket();
+  // Yields until a readable_task_ that is posted has run.
+  void AwaitReadableTask();
+  void OnReadable();
+  void RequestFiber();
+  // Frees the unused memory of the buffers.
   void ShrinkBuffers();
 
-  // ---- a suspended command ----
-  bool MaySuspend(const std::string_view* args) const override;
-  void Suspend(const std::string_view* args, std::unique_ptr<SuspendedCommand> command) override;
-  // Lets the connection rest while its suspended command waits. Returns false if it needs its fiber.
-  bool RestSuspended();
-  // Ends the suspended command, and sends its reply. Returns false if the connection is over. Parks.
-  bool ResumeSuspended(WorkArea& area);
-
-  // ---- a deferred request ----
-  // Tells whether its next request must pass the gate.
-  bool IsGated() {
-    return keeper_ != nullptr && (keeper_->gate().IsLimiting() || ticket_.held()) && MayDefer();
-  }
-  bool MayDefer() const;
-  // Returns false if the request is deferred. It then stays in the input. Requires IsGated.
-  bool Admit(const RequestClass& request);
-  bool IsDeferred() const { return deferred_at_ != Instant::Never(); }
-  // Returns false if the connection is over, or rests because its command is suspended or deferred.
-  bool MayGoOn();
-  void RestDeferred();
-  // The unread part of a TLS record has left the socket. Tells whether there may be one, and the process is at its limit.
-  bool LacksRoomForRecord();
-  // Returns false if the connection is over.
-  bool EndDeferral();
-  // A deferred request keeps its ticket.
-  void ReleaseSlot() {
-    if (ticket_.held() && !IsDeferred()) keeper_->gate().Release(ticket_);
-  }
-  // Gives its slot back if its command has blocked with a fiber, which may last forever.
+  // Reads the bytes that the client sends behind a waiting command, because the end of the stream
+  // shows only after them. Closes the connection at that end. Never parks.
+  void ReadAhead();
+  // Gives the gate its slot back if the parked command is blocked, which may last forever.
   void ReleaseSlotIfBlocked();
 
-  // ---- a move to another executor ----
-  bool MayMove() const;
-  // Begins a move, if one is due and possible.
-  bool Departs();
+  // Decides what a suspended command or deferred request does next. Returns true if it runs now,
+  // and false if the connection must close or has given up its fiber.
+  bool AwaitPendingRequest();
+  // These two return false if the connection keeps its fiber.
+  bool TryGiveUpSuspendedFiber();
+  bool TryGiveUpDeferredFiber();
+  // Returns true if TLS may hold the unread part of a record while the process is at its limit.
+  bool LacksRoomForRecord();
+  // Ends the wait at the gate, and replies an error if the gate has refused the request. Returns
+  // false if the connection must close.
+  bool EndDeferral();
 
-  // ---- replicas and links of endpoints ----
-  // PSYNC or SYNC was said: the connection is a replica's from here, or goes on when it is refused.
-  // So does a login for frames make it an endpoint's link.
-  bool WantsFeed() const;
-  bool WantsFrames() const;
-  bool Feed();
-  Outcome RunFeed();
+  // ReplySink
+  bool MaySuspend(const std::string_view* args) const override;
+  void Suspend(const std::string_view* args, std::unique_ptr<SuspendedCommand> command) override;
 
   ClientContext client_;
   Replication& replication_;
   WorkAreaPool* pool_;
-  const uint32_t home_;            // the executor that accepted it
-  uint64_t judged_by_ = 0;         // for Balancer::Judge
-  env::QuietStream* const quiet_;  // the client's stream; null: it always needs a fiber
+  const uint32_t home_;            // the thread that accepted the connection
+  uint64_t judged_by_ = 0;         // the state that Balancer::Judge keeps for this connection
+  env::QuietStream* const quiet_;  // the client's stream; null if it always needs a fiber
   ClientLogin login_;
-  std::unique_ptr<ReplicaFeed> feed_;
+  std::unique_ptr<ReplicaFeed> feed_;  // set while the client is a replica that gets the stream
   RequestReader reader_{client_};
   ReplySender sender_{client_};
   BufferLimiter limiter_{client_, reader_, sender_};
   CommitWait commit_;
-  uint64_t drained_at_ = 0;  // of net_input_bytes, when replies last left
+  uint64_t drained_at_ = 0;  // the session's net_input_bytes when replies were last sent
   std::unique_ptr<SuspendedCommand> suspended_;
   Instant wake_at_ = Instant::Never();
   RequestGate::Ticket ticket_{*this};
-  Instant deferred_at_ = Instant::Never();
-  ConnectionKeeper* keeper_ = nullptr;
+  Instant deferred_at_ = Instant::Never();  // Never unless a request is deferred
+  ConnectionOwner* owner_ = nullptr;        // set by the first Run
   Place place_;
-  Arrival arrival_;
-  env::FiberId waiter_;         // while command_waits_
-  bool keeps_alive_ = false;    // since its first tick: a short connection needs none
-  bool waits_ = false;          // the fiber is parked for input
-  bool command_waits_ = false;  // between BeginWait and EndWait
-  bool rests_ = false;          // there is no fiber
-  bool unattended_ = false;     // ... and there was no memory for one
-  bool unwatched_ = false;      // it rests, and its stream will not wake it
-  bool in_transit_ = false;
+  ReadableTask readable_task_;
+  env::FiberId parked_fiber_;  // meaningful only in Phase::kCommandParked
+  ConnectionLifecycle lifecycle_;
+  bool has_keepalive_ = false;  // the first Tick sets TCP keepalive, which short connections skip
 };
 
 }  // namespace norn::net

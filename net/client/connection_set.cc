@@ -9,31 +9,31 @@
 namespace norn::net {
 namespace {
 
-// Under a memory budget, a burst of requests reuses so many stacks instead of taking one for each client.
+// Under a tight memory budget, at most this many fibers are spawned and have not run yet. A burst
+// of requests then reuses stacks, instead of taking one for each client.
 constexpr size_t kStartingFibersMax = 16;
-// After there was no memory for a stack.
+// The delay before a queued connection is started again, after there was no memory for a stack.
 constexpr Duration kStartRetry = Duration::Millis(100);
 
 }  // namespace
 
 void ConnectionSet::Serve(std::unique_ptr<Connection> connection) {
-  connection->set_keeper(this);
-  switch (connection->Run()) {
-    case Connection::Outcome::kRests:
+  switch (connection->Run(*this)) {
+    case Connection::Outcome::kNoFiber:
       StartTimer(Keep(std::move(connection)));
       return;
-    case Connection::Outcome::kMoves: {
+    case Connection::Outcome::kMoving: {
       const uint32_t to = connection->session().executor;
       PostCall(state_.env.executor(), to,
                [there = all_[to], moving = std::move(connection)]() mutable {
                  WorkAreaPool& pool = moving->session().endpoint.client != nullptr
                                           ? *there->endpoint_.pool
                                           : there->pool_;
-                 there->Keep(std::move(moving)).Arrive(there->state_, pool);
+                 there->Keep(std::move(moving)).EndMove(*there, there->state_, pool);
                });
       return;
     }
-    case Connection::Outcome::kOver: {
+    case Connection::Outcome::kClosed: {
       const bool was_admitted = !connection->session().endpoint.forwarded;
       connection.reset();
       if (was_admitted) node_.clients().Release();
@@ -42,10 +42,9 @@ void ConnectionSet::Serve(std::unique_ptr<Connection> connection) {
 }
 
 Connection& ConnectionSet::Keep(std::unique_ptr<Connection> connection) {
-  connection->set_keeper(this);
-  resting_->push_front(std::move(connection));
-  resting_->front()->set_place(resting_->begin());
-  return *resting_->front();
+  fiberless_->push_front(std::move(connection));
+  fiberless_->front()->set_place(fiberless_->begin());
+  return *fiberless_->front();
 }
 
 void ConnectionSet::StartTimer(Connection& connection) {
@@ -55,7 +54,7 @@ void ConnectionSet::StartTimer(Connection& connection) {
   }
 }
 
-bool ConnectionSet::Attend(Connection& connection) {
+bool ConnectionSet::AssignFiber(Connection& connection) {
   if (state_.budget.tight && starting_ >= kStartingFibersMax) {
     queued_.push_back(&connection);
   } else if (!Start(connection)) {
@@ -77,7 +76,7 @@ bool ConnectionSet::Start(Connection& connection) {
   try {
     SpawnFiber(state_.env.executor(), [this, at = connection.place()] {
       std::unique_ptr<Connection> own = std::move(*at);
-      resting_->erase(at);
+      fiberless_->erase(at);
       --starting_;
       StartQueued();
       Serve(std::move(own));
@@ -91,9 +90,9 @@ bool ConnectionSet::Start(Connection& connection) {
 
 void ConnectionSet::KeepUntilTheEnd() {
   struct AtEnd {
-    const std::shared_ptr<Connections> resting;
-    ~AtEnd() { resting->clear(); }
-  } at_end{resting_};
+    const std::shared_ptr<Connections> fiberless;
+    ~AtEnd() { fiberless->clear(); }
+  } at_end{fiberless_};
   env::Executor& executor = state_.env.executor();
   timer_fiber_ = executor.Self();
   for (;;) {

@@ -11,22 +11,28 @@
 namespace norn::net {
 namespace {
 
-// The process is measured again before it could reach high_bytes at this rate.
+// The assumed maximum growth of the process. The next measurement comes before the process could
+// reach high_bytes at this rate.
 constexpr uint64_t kGrowthBytesPerMs = 1 << 20;
 constexpr uint64_t kMeasurePeriodMinMs = 10;
 constexpr uint64_t kMeasurePeriodMaxMs = 1000;
 constexpr Duration kKernelPeriod = Duration::Millis(20);
 constexpr Duration kLimitPeriod = Duration::Seconds(1);
-// Proactive reclaim lowers memory.high for a moment, which must not evict keys.
+// A lower soft limit counts only after this many readings in a row. Proactive reclaim lowers
+// memory.high for a moment, which must not evict keys.
 constexpr int kSoftLimitReadings = 3;
-// Half of it is for the program, its stacks and the allocator, which do not shrink with the limit.
+// The minimum room between maxmemory and the memory limit. Half of this room is for the program,
+// its stacks and the allocator, which do not shrink with the limit.
 constexpr uint64_t kRoomBytesMin = uint64_t{48} << 20;
-// An excess that lasts less evicts nothing. Upkeep has evicted for the last step by then.
+// The interval between two steps of lowering the data limit. A shorter excess evicts nothing, and
+// upkeep has evicted for the previous step within this time.
 constexpr Duration kEvictionStepPeriod = Duration::Millis(150);
-// After a pass that has not helped: so many times its length, and the minimum.
+// After a defragmentation pass that has not helped, the next pass waits for this multiple of the
+// pass's duration, and at least for the minimum.
 constexpr int64_t kPassRestFactor = 20;
 constexpr Duration kPassRestMin = Duration::Seconds(2);
-// Stalled clients are disconnected sooner (budget_enforcer.cc).
+// After this long a congestion, client buffers count as lasting (W2). BudgetEnforcer has
+// disconnected the stalled clients by then.
 constexpr Duration kCongestionPatience = Duration::Millis(700);
 constexpr Duration kReliefPatience = Duration::Seconds(1);
 constexpr uint64_t kReliefBytesMin = uint64_t{128} * 1024;
@@ -37,7 +43,8 @@ env::Allocator* MeasuringAllocator(env::Env& env) {
   return allocator != nullptr && allocator->ResidentBytes() != 0 ? allocator : nullptr;
 }
 
-// W2. A buffer that has doubled can take twice its contents.
+// Returns the memory of the buffers that will drain without an eviction (W2). A buffer that has
+// doubled can take twice the size of its contents.
 uint64_t DrainingBytes(ExecutorState& state, bool clients_stay) {
   const uint64_t clients = BufferBytes(state, BufferKind::kClients);
   const uint64_t sockets = BufferBytes(state, BufferKind::kSockets);
@@ -68,7 +75,8 @@ void MemoryWatcher::Start() {
       executor.Park(Now() + period);
     }
   });
-  // A fiber of its own, because a change waits for every token.
+  // Following the limit needs its own fiber, because a change of the limit waits for every
+  // partition's lock.
   if (allocator_ != nullptr) SpawnFiber(executor, [this] { FollowLimit(); });
 }
 
@@ -122,7 +130,8 @@ uint64_t MemoryWatcher::Measure() {
   BufferAccount& account = state_.memory->buffers();
   if (Now() >= next_kernel_read_) {
     next_kernel_read_ = Now() + kKernelPeriod;
-    // With a lower memory-limit, the cgroup is shared with other processes.
+    // If memory-limit is below the cgroup's limit, the cgroup is assumed to be shared with other
+    // processes.
     const bool owns_group = config::MemoryLimit(options) >= options.usable_memory_bytes;
     const auto kernel =
         owns_group ? allocator_->ReadKernelMemory() : env::Allocator::KernelMemory();
@@ -141,7 +150,8 @@ uint64_t MemoryWatcher::Measure() {
                            BufferBytes(state_, BufferKind::kOverhead);
   const uint64_t uncounted = SaturatingSub(bytes, counted);
   const uint64_t overhead = SaturatingSub(uncounted + planned, thresholds.high_bytes);
-  // Further from the limit it is mostly pages that the allocator is about to return.
+  // Far from the limit, the overhead is mostly pages that the allocator is about to return, so it
+  // is not counted.
   SetBuffer(state_, BufferKind::kOverhead, bytes > planned - budget ? overhead : 0);
   account.spare_bytes.Store(executor, SaturatingSub(thresholds.max_bytes, uncounted + planned));
   return bytes;
@@ -171,13 +181,14 @@ void MemoryWatcher::FindRoom(uint64_t process_bytes) {
   const bool wants_pass =
       pass_began_ ? !defrag.running() && defrag.was_productive() : now >= next_pass_;
   if (wants_pass && allocator_ != nullptr) {                 // W1
-    for (uint32_t i = 1; i < node_.executor_count(); ++i) {  // each has stacks of its own
+    for (uint32_t i = 1; i < node_.executor_count(); ++i) {  // each thread has its own stacks
       PostCall(state_.env.executor(), i, [this] { allocator_->ReleaseFreedPages(); });
     }
     defrag.BeginPass();
     pass_began_ = now;
   }
-  // A pass over much data takes long, and may free nothing.
+  // A defragmentation pass over much data takes long and may free nothing, so eviction does not
+  // wait for a pass that makes no progress.
   const bool is_stuck =
       pressure_ != MemoryPressure::kNone && now - progress_at_ >= kEvictionStepPeriod * 2;
   if (now < next_step_ || (defrag.running() && !is_stuck)) return;
@@ -201,7 +212,8 @@ bool MemoryWatcher::MayEvict() {
 
 bool MemoryWatcher::LowerDataLimit(uint64_t excess_bytes) {
   if (!MayEvict()) return false;
-  // Without defragmentation an eviction may free no page, so it is left until producers wait.
+  // Without defragmentation an eviction may free no page, so keys are evicted only once producers
+  // wait.
   if (allocator_ != nullptr && !state_.options().activedefrag && !IsCongested(state_.budget))
     return false;
   const uint64_t budget = state_.budget.budget_bytes;

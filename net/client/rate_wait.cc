@@ -16,37 +16,40 @@ namespace norn::net {
 namespace {
 
 constexpr uint64_t kSlicesPerSecond = 100;
-// A waiting client notices a new rate after this long.
+// A waiting client checks this often whether its user's rate has changed.
 constexpr Duration kRateLookPeriod = Duration::Millis(100);
 // A command of unknown cost is assumed to take at least this long on its thread.
 constexpr Duration kAssumedWork = Duration::Millis(10);
-// Another executor's reservation ends without a wake, so its end is polled, less and less often.
+// The end of another thread's reservation wakes no fiber here, so it is polled, at intervals that
+// double between these bounds.
 constexpr Duration kReservationPollMin = Duration::Millis(1);
 constexpr Duration kReservationPollMax = Duration::Millis(32);
 
 // The commands that run between two charges to the user's account.
 struct Slice {
   size_t count = 0;
-  Duration estimate;  // to reserve for those of unknown cost
+  Duration estimate;  // the time to reserve for the commands of unknown cost
   std::optional<meter::Reservation> reservation = {};
 };
 
-// Returns null unless the session's commands count against a rate. A copy: the session may lose its user while the fiber parks.
+// Returns the user whose rate the session's commands count against, or null. The result is a copy,
+// because the session may lose its user while the fiber parks.
 acl::UserRef RatedUserOf(const Session& session) {
   const acl::UserRef* const payer = PayerOf(session);
   return payer != nullptr && *payer != nullptr && (*payer)->rate() != 0 ? *payer : nullptr;
 }
 
-// The empty name is that of an endpoint's directives.
+// An endpoint's directives have an empty name, and may change the user too.
 bool MayChangeUser(const RawCommand& command) {
   const std::string_view name = command.words[0];
   return name.empty() || WordIs(name, "auth") || WordIs(name, "hello") || WordIs(name, "reset");
 }
 
 enum class Cost : uint8_t {
-  kByBytes,  // or it is billed on another node, which admits it
+  kByBytes,  // also for a command that another node admits and bills
   kUnknown,
-  // It may wait for another node. With a reservation, two nodes could wait for each other's.
+  // The command may wait for another node. It gets no reservation, because two nodes could wait for
+  // each other's reservations.
   kUnknownAndRemote,
 };
 
@@ -64,7 +67,8 @@ Cost CostAtEndpoint(const ExecutorState& state, const EndpointFields& endpoint,
   return here ? Cost::kUnknown : Cost::kByBytes;
 }
 
-// As Runner::TimeToBill. A command that may block would keep its reservation while it is idle.
+// Classifies a command as Runner::TimeToBill does. A command that may block counts by its bytes,
+// because it would keep a reservation while it is idle.
 Cost CostOf(ExecutorState& state, const Session& session, const RawCommand& command) {
   const std::span<const std::string_view> args(command.words, command.word_count);
   const CommandSpec* const spec = args[0].empty() ? nullptr : state.names.Resolve(args).spec;
@@ -75,7 +79,8 @@ Cost CostOf(ExecutorState& state, const Session& session, const RawCommand& comm
   return CostAtEndpoint(state, session.endpoint, *spec, args);
 }
 
-// Its last command may be of any cost.
+// Returns the next slice of `commands`. The slice ends with the command that reaches a limit, so
+// its last command may have any cost.
 Slice NextSlice(ExecutorState& state, const acl::UserRef& user, const Session& session,
                 std::span<const RawCommand> commands) {
   constexpr Duration kSliceTime = Duration::Millis(1000 / kSlicesPerSecond);
@@ -103,7 +108,8 @@ bool Reserves(ExecutorState& state, const acl::UserRef& user, Slice& slice) {
   return slice.reservation.has_value();
 }
 
-// Its time is set when it becomes the first of its executor, so that executors take turns.
+// Parks the first waiter of this thread until the user's rate allows it to run. The due time is
+// computed only when a client becomes the first, so that threads take turns.
 void WaitAsFirst(ExecutorState& state, meter::Account& account, Session& session) {
   env::Clock& clock = state.env.clock();
   const acl::UserRef user = RatedUserOf(session);
@@ -118,7 +124,8 @@ void WaitAsFirst(ExecutorState& state, meter::Account& account, Session& session
   }
 }
 
-// The commands that it waits for are charged when they end, so the rate is awaited again after each pause.
+// Parks until the slice has its reservation. The commands that hold other reservations are charged
+// when they end, so the rate is awaited again after each pause.
 void AwaitReservation(ExecutorState& state, const acl::UserRef& user, Session& session,
                       Slice& slice) {
   env::Clock& clock = state.env.clock();
@@ -136,7 +143,7 @@ void AwaitReservation(ExecutorState& state, const acl::UserRef& user, Session& s
   }
 }
 
-// Returns false if the client has disconnected.
+// Parks until the slice may run. Returns false if the client has disconnected.
 bool AwaitRate(ExecutorState& state, const acl::UserRef& user, Session& session, ReplySink& sink,
                Slice& slice) {
   meter::Account& account = state.meter.AccountOf(user);
@@ -152,7 +159,8 @@ bool AwaitRate(ExecutorState& state, const acl::UserRef& user, Session& session,
       if (is_first) account.has_first = false;
       if (!account.has_first) account.line.WakeOne();
     };
-    // Also behind one that is woken and has not run yet, or a long pipeline would keep its turn.
+    // A client also queues behind a waiter that is woken and has not run yet. Otherwise a long
+    // pipeline would keep its turn.
     for (bool behind = ++account.waiters > 1; behind; behind = account.has_first) {
       account.line.WaitUnless(session.close_after_reply, Instant::Never());
       if (session.close_after_reply) return;

@@ -1,7 +1,9 @@
 #pragma once
-// Holds a connection's commands back while its user is above its rate (engine/meter/meter.h).
+// Delays a connection's commands while its user exceeds the user's rate limit
+// (engine/meter/meter.h).
 //
-// A forwarded client has its own connection at the owner, so delaying it does not delay the link that carries it.
+// A forwarded client has its own connection on the node that owns the slot, so delaying that client
+// does not delay the link that carries it.
 
 #include <span>
 
@@ -10,8 +12,8 @@
 
 namespace norn::net {
 
-// As CommandService::Run, in slices that are expected to cost about 10 ms of the rate. Sends pending replies before it waits.
-// Parks.
+// Runs `commands` like CommandService::Run, but in slices that are each expected to use about 10 ms
+// of the rate. Sends the pending replies before it waits. Parks.
 void RunAtRate(ExecutorState& state, CommandService& service, std::span<const RawCommand> commands,
                Session& session, ReplyWriter& reply, ReplySink& sink);
 

@@ -8,10 +8,11 @@
 namespace norn::net {
 namespace {
 
-// Replies that may wait for a client that never logged in, behind what the transport holds.
+// The maximum unsent bytes of a client that never logged in, beyond the bytes that the transport
+// holds.
 constexpr size_t kUnauthenticatedUnsentMax = 1024;
 
-// Keeps a message of many subscribers alive while one of them has yet to read it.
+// Keeps a shared message alive until one subscriber's output has sent it.
 class MessageLoan final : public Loan {
  public:
   MessageLoan(std::shared_ptr<const ByteBuffer> message, std::string_view part)
@@ -44,7 +45,7 @@ void ReplySender::SendShared(const std::shared_ptr<const ByteBuffer>& bytes) {
   LentBytes lent;
   ByteBuffer message;
   message.set_lent(&lent);
-  // A loan stands between bytes of its buffer.
+  // A loan needs bytes of the buffer on both sides, so the first and the last byte are copied.
   const std::string_view text = bytes->view();
   message.Append(text.front());
   message.Borrow(LoanPtr(new MessageLoan(bytes, text.substr(1, text.size() - 2))));
@@ -66,7 +67,8 @@ void ReplySender::LimitReplies(WorkArea& area) {
   if (area.replies.empty()) answered_commands_ = session().commands_processed;
 }
 
-// Earlier replies in the buffer are lost too, and the client would take the error for the first of them.
+// No error is sent if the buffer held earlier replies. Those replies are lost too, and the client
+// would take the error for the first of them.
 void ReplySender::RefuseReply() {
   if (session().commands_processed != answered_commands_ + 1 || client_.extension != nullptr ||
       session().endpoint.forwarded || session().reply_mode != ReplyMode::kOn)
@@ -83,7 +85,7 @@ bool ReplySender::IsOverLimit() {
   NoteLogin();
   const size_t unsent =
       UnsentBytes() + (client_.extension == nullptr ? 0 : client_.extension->held_bytes());
-  // Any peer could fill the memory with errors that it does not read.
+  // Without this limit, any peer could fill the memory with error replies that it never reads.
   if (!was_authenticated_ && unsent > kUnauthenticatedUnsentMax) return true;
   const auto client_class = static_cast<config::ClientClass>(session().client_class);
   return limiter_.Check(unsent, state().options(), client_class, client_.Now()) ==

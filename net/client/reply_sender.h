@@ -1,9 +1,11 @@
 #pragma once
-// ReplySender: what one client has yet to receive, and how much that may be (client-output-buffer-limit).
+// ReplySender: holds the bytes that one client has not received yet, and checks them against
+// client-output-buffer-limit.
 //
-// Replies go from the work area to the output. Pushed messages gather here until they join the replies or are sent by themselves.
+// Replies go from the work area to the output. Pushed messages collect here, until they are
+// appended to the replies or sent by themselves.
 //
-// Belongs to the client's executor. Never parks.
+// Used only on the client's thread. Never parks.
 
 #include <cstddef>
 #include <cstdint>
@@ -21,26 +23,29 @@ class ReplySender {
 
   Output& output() { return output_; }
   ByteBuffer& pushes() { return pushes_; }
-  // Tells whether the transport has not taken all that was sent.
+  // Returns true if the output holds bytes that the transport has not accepted yet.
   bool HasBacklog() const { return output_.pending_bytes() > 0; }
   size_t UnsentBytes() const { return output_.pending_bytes() + pushes_.size(); }
 
-  // Sends and empties `bytes`, and counts them. Marks the client as closing if the transport has failed.
+  // Sends `bytes`, empties that buffer and updates the statistics. Marks the client as closing if
+  // the transport has failed.
   void Send(ByteBuffer& bytes);
-  // The same for a message of many subscribers, which is not copied.
+  // Sends a message that many subscribers share, without copying it. Otherwise like Send.
   void SendShared(const std::shared_ptr<const ByteBuffer>& bytes);
-  // As ClientHandle::TakePushes.
+  // Moves the pushed messages to the end of `replies`.
   void TakePushes(ByteBuffer& replies);
 
-  // Sets how long the replies in the area may get.
+  // Sets the maximum size of the replies in the area, from the client's output limit and the memory
+  // budget.
   void LimitReplies(WorkArea& area);
-  // Sends an error in place of a reply that exceeds the memory budget, if the client can tell which command it answers. Requires a
-  // work area.
+  // Sends an error in place of a reply that exceeds the memory budget, provided that the client can
+  // tell which command the error answers. Requires a work area.
   void RefuseReply();
-  // Must precede commands, which may log the client out: one that never logged in has a lower limit.
+  // Records whether the client is logged in, since a client that never logged in has a lower limit.
+  // Must be called before commands run, because a command may log the client out.
   void NoteLogin() { was_authenticated_ |= session().authenticated; }
   bool IsOverLimit();
-  // Sets the session's sizes of the output, and returns the memory of the output.
+  // Updates the output's sizes in the session, and returns the memory that the output takes.
   size_t RefreshSizes();
 
  private:
@@ -51,7 +56,7 @@ class ReplySender {
   Output output_;
   OutputLimiter limiter_;
   ByteBuffer pushes_;
-  uint64_t answered_commands_ = 0;  // of commands_processed, when no reply was last being built
+  uint64_t answered_commands_ = 0;  // commands_processed when the area last held no reply
   bool was_authenticated_ = false;
 };
 

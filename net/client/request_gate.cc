@@ -27,7 +27,7 @@ RequestKind KindOfSpec(const CommandSpec& spec) {
   return spec.placement == Placement::kHome ? RequestKind::kLocal : RequestKind::kStatus;
 }
 
-// A long one counts as a write, so that its queue is not walked for each request.
+// A long transaction counts as a write, so that its queue is not scanned for each request.
 RequestKind KindOfTransaction(const Transaction& transaction) {
   constexpr size_t kInspectedCommandsMax = 32;
   if (transaction.queue.size() > kInspectedCommandsMax) return RequestKind::kWrite;
@@ -46,7 +46,8 @@ RequestClass ClassOfSession(const Session& session, ExecutorState& state) {
   return request;
 }
 
-// XREAD blocks only if its args say so. Without them that is assumed.
+// XREAD and XREADGROUP block only with the argument BLOCK. If the arguments have not arrived yet,
+// the command is assumed to block.
 bool MayBlock(const CommandSpec& spec, std::span<const std::string_view> args) {
   if (!spec.Has(kBlocking)) return false;
   return spec.group != "stream" || std::cmp_less(args.size(), -spec.arity) ||
@@ -62,7 +63,8 @@ RequestKind KindOfCommand(std::span<const std::string_view> args, RequestClass::
   return KindOfSpec(*spec);
 }
 
-// Returns the third line of an array, or the first word of an inline command.
+// Returns the name of the command at the start of `input`: the third line of a RESP array, or the
+// first word of an inline command.
 std::string_view NameAtStart(std::string_view input) {
   constexpr size_t kStartBytesMax = 128;
   input = input.substr(0, kStartBytesMax);
@@ -110,7 +112,8 @@ bool RequestGate::LacksRoom() {
   return serving_ > SlotsPerClass() && !HasRoomFor(RequestKind::kWrite);
 }
 
-// A cache evicts above target_bytes. That is worth it for requests that would otherwise be refused.
+// A cache evicts keys when the process exceeds target_bytes. Blocking requests get a lower
+// threshold of free memory, because an eviction is better than refusing them.
 bool RequestGate::HasRoomFor(RequestKind kind) const {
   if (!state_.budget.tight) return true;
   const config::ProcessThresholds at = config::ThresholdsOf(state_.options());
@@ -118,7 +121,8 @@ bool RequestGate::HasRoomFor(RequestKind kind) const {
   return state_.budget.free_bytes > (kind == RequestKind::kBlocking ? step / 2 : 2 * step);
 }
 
-// Waiting writes share one fsync or acknowledgement, so their number bounds the throughput. A cache evicts a little for that.
+// Waiting writes share one fsync or acknowledgement, so their number bounds the throughput. Writes
+// may therefore exceed their slots even if a cache must evict a few keys for them.
 bool RequestGate::MayExceedSlots(RequestKind kind, const Queue& queue) const {
   constexpr size_t kWritesPerSlot = 8;
   const bool may_evict =

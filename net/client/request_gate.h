@@ -1,16 +1,20 @@
 #pragma once
-// Bounds the stacks and work areas of one executor's waiting clients, whatever they wait for.
+// RequestGate: bounds the stacks and work areas of one thread's waiting clients, whatever they wait
+// for.
 //
-// While the process has room, every request begins at once. Otherwise each class of requests gets a few more slots, and a request
-// without one is deferred: its connection gives up its fiber, and most of its bytes stay in the socket.
+// While the process has free memory, every request begins at once. Otherwise each class of requests
+// gets a few slots. A request without a slot is deferred: its connection gives up its fiber, and
+// most of the request's bytes stay in the socket.
 //
-//   G1  A request waits only for those of its own class, in order of arrival. So reads go on while writes are paused, and a command that
-//       ends a wait never queues behind the waiters.
-//   G2  Endpoints' clients and forwarded sessions have classes of their own, so two nodes cannot wait for each other's slots.
-//   G3  Their blocking commands may keep a slot forever. Those deferred behind them are refused once the class makes no progress.
-//   G4  A client gives its slot back after a part of a long pipeline.
+//   G1  A request waits only for requests of its own class, in order of arrival. So reads continue
+//       while writes are paused, and a command that ends a wait never queues behind the waiters.
+//   G2  Clients of the endpoint and forwarded sessions have their own classes, so two nodes cannot
+//       wait for each other's slots.
+//   G3  A blocking command of such a client may keep its slot forever. The requests that are
+//       deferred behind it are refused once their class has stopped making progress.
+//   G4  A client gives its slot back after each part of a long pipeline.
 //
-// Belongs to its executor. Nothing here parks.
+// Used only on its own thread. Never parks.
 
 #include <compare>
 #include <cstddef>
@@ -27,29 +31,29 @@
 namespace norn::net {
 
 struct RequestClass {
-  // A pipeline has the highest kind of its commands.
+  // The kinds are ordered. A pipeline has the highest kind of its commands.
   enum class Kind : uint8_t {
     kResumed,  // a suspended command that is due
     kControl,  // CONFIG, CLIENT UNPAUSE, SCRIPT KILL, AUTH
-    kLocal,    // PING, and others that need no token
-    kStatus,   // INFO, and others that need tokens but no data
+    kLocal,    // PING, and other commands that take no lock
+    kStatus,   // INFO, and other commands that take locks but read no keys
     kRead,
     kDeletion,
     kWrite,
-    kBlocking,  // G3
+    kBlocking,  // a blocking command of an endpoint's client or a forwarded session (G3)
   };
   enum class Origin : uint8_t { kDirect, kEndpoint, kForwarded };
 
   static RequestClass OfBatch(const CommandBatch& batch, const Session& session,
                               ExecutorState& state);
-  // `input` is the start of a request whose rest has not been read.
+  // Classifies a request by its first bytes, `input`, before the rest has been read.
   static RequestClass OfStart(std::string_view input, const Session& session, ExecutorState& state);
   auto operator<=>(const RequestClass&) const = default;
 
   Kind kind = Kind::kResumed;
   Origin origin = Origin::kDirect;
-  bool is_long = false;  // it may also wait for room for its bytes
-  std::string user;      // only where users have rates to wait for
+  bool is_long = false;  // the request may also wait for memory for its bytes
+  std::string user;      // set only if some user has a rate limit
 };
 
 class RequestGate {
@@ -65,16 +69,17 @@ class RequestGate {
   using Queues = std::map<RequestClass, Queue>;
 
  public:
-  // A connection's slot, or its place in a queue. It must be released unless the node stops.
+  // A connection's slot, or its place in the queue for one. A held ticket must be released, unless
+  // the node stops.
   class Ticket {
    public:
-    // `owner` gets WakeSuspended when the ticket is no longer deferred.
+    // The gate calls owner.WakeSuspended when it admits or refuses the deferred ticket.
     explicit Ticket(ReplySink& owner) : owner_(owner) {}
 
     bool held() const { return state_ != State::kNone; }
     bool deferred() const { return state_ == State::kDeferred; }
     bool refused() const { return state_ == State::kRefused; }
-    // Requires that it is held and not refused.
+    // Requires that the ticket is held and not refused.
     RequestClass::Kind kind() const { return queue_->first.kind; }
 
    private:
@@ -89,19 +94,21 @@ class RequestGate {
 
   explicit RequestGate(ExecutorState& state) : state_(state) {}
 
-  // Bracket the time in which a connection has a work area.
+  // A connection calls these two when it takes a work area and when it returns the area.
   void BeginService() { ++serving_; }
   void EndService() { --serving_; }
-  // Tells whether requests must be admitted.
+  // Returns true if memory is short enough that requests must call Admit.
   bool IsLimiting() { return serving_ > kSlotsMin && LacksRoom(); }
 
-  // Returns false if the request is deferred. A slot that the ticket holds also covers lower kinds.
+  // Gives the ticket a slot, or queues the ticket and returns false. A slot that the ticket already
+  // holds also covers requests of a lower kind.
   bool Admit(Ticket& ticket, const RequestClass& request);
   void Release(Ticket& ticket);
-  // Requires that it is deferred. Its owner is not woken.
+  // Refuses a deferred ticket, without waking its owner.
   void Refuse(Ticket& ticket);
 
-  // Admits deferred requests for which there is room by now, and applies G3. Must be called at poll_at.
+  // Admits the deferred requests for which there is room by now, and applies G3. Must be called at
+  // poll_at().
   void Poll();
   Instant poll_at() const { return poll_at_; }
 
@@ -116,7 +123,7 @@ class RequestGate {
 
   ExecutorState& state_;
   size_t serving_ = 0;
-  size_t measured_serving_ = 0;  // the lowest that was seen since the process was measured
+  size_t measured_serving_ = 0;  // the minimum of serving_ since memory was last measured
   Queues queues_;
   Instant poll_at_ = Instant::Never();
 };

@@ -17,25 +17,32 @@ namespace {
 
 constexpr size_t kReadBytes = size_t{16} * 1024;
 constexpr size_t kFirstReadBytes = 2048;
-// Each of thousands of deferred clients keeps what was read.
+// The size of a read before the gate has admitted the request. It is small because thousands of
+// deferred clients may each keep these bytes.
 constexpr size_t kGatedReadBytes = 256;
-// A long arg is read straight into place in steps of at most this.
+// The maximum size of one read, also for a long argument that is read into its block.
 constexpr size_t kReadBytesMax = size_t{1024} * 1024;
-// Requests from this length on are few for a read, however long it is, so that other clients do not wait for many.
+// A client whose requests have at least this length gets long reads. Such a read still brings few
+// commands, so other clients do not wait long.
 constexpr size_t kLongRequestBytes = 1024;
-// An arg from this length on is read into a block of its own. For a shorter one, a read of its own costs more than the copy.
+// An argument of at least this length is read into a block of its own. For a shorter argument, the
+// separate read would cost more than a copy.
 constexpr Knob kPlacedBytesMin("client-placed-bytes", 32 * 1024);
-// A length is only a claim: a block is at most so many times as long as all that its client has sent.
+// A client can announce any length, so a block may be at most this many times as long as all bytes
+// that the client has sent.
 constexpr size_t kPlacedPerSentMax = 4;
-// Read behind a command that waits. A client that sends more is held back by its transport.
+// The maximum input that is read behind a waiting command. The transport's flow control holds back
+// a client that sends more.
 constexpr size_t kAheadBytesMax = size_t{1024} * 1024;
 constexpr Knob kCommandsAtOnce("client-batch-commands", 1024);
 constexpr size_t kUnauthenticatedBytesMax = size_t{1024} * 1024;
 constexpr size_t kShownBytes = 64;
-// A refused client may go on sending for so long. Closing with unread bytes would reset the connection before it reads the error.
+// The time for which the input of a refused client is discarded. Closing a socket with unread bytes
+// would reset the connection before the client has read the error.
 constexpr Duration kDiscardMax = Duration::Seconds(5);
 
-// Moves an incomplete command to an empty buffer. A short one is copied, so that the work area keeps its memory.
+// Moves an incomplete command to an empty buffer. A short command is copied, so that the work area
+// keeps its memory.
 void MoveInput(ByteBuffer& from, ByteBuffer& to) {
   if (from.size() > kReadBytes) return to.Swap(from);
   to.Append(from.view());
@@ -55,7 +62,8 @@ size_t RequestBytes(std::span<const RawCommand> commands) {
   return bytes;
 }
 
-// Returns the commands up to and including the one with these args; none if it is not among them.
+// Returns the commands up to and including the command with these arguments, or an empty span if
+// there is no such command.
 std::span<const RawCommand> CommandsThrough(std::span<const RawCommand> commands,
                                             const std::string_view* args) {
   const auto found = std::ranges::find(commands, args, &RawCommand::words);
@@ -71,7 +79,7 @@ void ShrinkToFit(ByteBuffer& buffer) {
   buffer.Swap(fitting);
 }
 
-// ---- the own buffer ----
+// ---- the reader's own buffer ----
 
 void RequestReader::MoveToArea(WorkArea& area) { MoveInput(input_, area.input); }
 
@@ -95,7 +103,8 @@ void RequestReader::Shrink() {
 }
 
 env::IoCode RequestReader::ReadAhead() {
-  // These bytes have no reservation, and a pause holds up all pipelines at once.
+  // These bytes have no reservation in the memory budget, and a pause stops all pipelines at once.
+  // So little is read while memory is short.
   const BudgetView& view = state().budget;
   const bool is_full = view.tight && view.free_bytes < 2 * view.budget_bytes;
   const size_t bytes_max = is_full && !session().blocked ? kReadBytes : kAheadBytesMax;
@@ -132,7 +141,8 @@ void RequestReader::CountInput(size_t bytes) {
 
 // ---- a read into the area ----
 
-// Where most of the arg is in the input already, moving it would save nothing.
+// An argument gets no block if most of it is in the input already, because moving it would save no
+// copy.
 bool RequestReader::ShouldPlaceArg(const ByteBuffer& input, uint64_t reserved_bytes) const {
   const std::optional<RespParser::OpenArg> arg = parser_.open_arg();
   if (!arg || arg->bytes < kPlacedBytesMin.value()) return false;
@@ -158,11 +168,13 @@ std::span<char> RequestReader::RoomToRead(WorkArea& area, uint64_t reserved_byte
     return room.first(std::min(room.size(), kReadBytesMax));
   }
   if (may_be_deferred) return {area.input.Reserve(kGatedReadBytes), kGatedReadBytes};
-  // While others wait to be read, the start of a request tells whether this one must wait too.
+  // Other clients wait for memory for their input. Read only enough to learn whether this request
+  // must wait too.
   if (!state().memory_queues.input.empty() && reserved_bytes == 0)
     return {area.input.Reserve(kFirstReadBytes), kFirstReadBytes};
-  // A long request, or a client that sent one last, gets all the room that the buffer has, and the room grows with the request.
-  // Not after a long arg: the next one would arrive in the buffer whole.
+  // A read uses all free room of the buffer if the request is long or the previous request was, so
+  // the reads grow with the request. The exception is a previous request with a long argument: the
+  // next such argument would arrive whole in the buffer, instead of in a block.
   const size_t held = area.input.size();
   const bool is_long = held > kReadBytes || last_request_ == Request::kLong;
   const size_t room = is_long ? area.input.Free().size() : 0;
@@ -201,7 +213,8 @@ bool RequestReader::WithinQueryLimit(const WorkArea& area) {
 RespParser::Outcome RequestReader::Parse(WorkArea& area, size_t* bytes) {
   const ParseLimits limits{.bulk_bytes_max = state().options().proto_max_bulk_len,
                            .authenticated = session().authenticated};
-  // A client that must still authenticate gets its limits per command: AUTH may lift them for the next one.
+  // An unauthenticated client's commands are parsed one at a time, because AUTH may lift the limits
+  // for the next command.
   const size_t commands_max = limits.authenticated ? kCommandsAtOnce.value() : 1;
   area.batch.Clear();
   return parser_.Parse(area.input.view(), limits, commands_max, area.batch, bytes);
@@ -223,8 +236,9 @@ bool RequestReader::MayCutBatchAfter(const std::string_view* args) const {
   const std::span<const RawCommand> begun = CommandsThrough(client_.area->commands, args);
   if (begun.empty() || !input_.empty() || HasPlacedArgs()) return false;
   if (RequestBytes(client_.area->commands) != running_bytes_)
-    return false;  // there are empty lines
-  // The copy of its arguments is not counted against any limit, and each command behind it may block again.
+    return false;  // the input has empty lines between the commands
+  // These limits bound two costs. The suspended command's copy of its arguments counts against no
+  // limit, and each command behind it may block and have the rest parsed again.
   constexpr size_t kSuspendedBytesMax = 4096;
   constexpr size_t kBytesBehindMax = size_t{64} * 1024;
   return begun.back().request_bytes <= kSuspendedBytesMax &&
@@ -307,7 +321,8 @@ uint64_t RequestReader::AnnouncedBytes(const WorkArea& area) const {
 size_t RequestReader::RefreshSizes() {
   const ByteBuffer& input = client_.area != nullptr ? client_.area->input : input_;
   session().query_buffer_bytes = input.size() - (client_.area != nullptr ? running_bytes_ : 0);
-  // The room that other clients' requests have left in the work area is not this one's.
+  // Capacity that other clients' requests have left in the work area does not count for this
+  // client.
   const size_t input_bytes = client_.area == nullptr
                                  ? input.capacity()
                                  : std::min(input.capacity(), 2 * input.size() + kReadBytes);

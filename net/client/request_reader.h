@@ -1,10 +1,11 @@
 #pragma once
-// RequestReader: reads one client's bytes and cuts them into batches of commands.
+// RequestReader: reads one client's bytes, and splits them into batches of commands.
 //
-// While the client has a work area, its input is in that area, and the reader's own buffer takes what is read ahead of a command that
-// waits. Otherwise the own buffer has all input that has not run. A long arg is read into a block of its own (placed_args.h).
+// While the client has a work area, its input is in that area, and the reader's own buffer holds
+// only the bytes that were read behind a waiting command. Otherwise the reader's own buffer holds
+// all input that has not run. A long argument is read into a block of its own (placed_args.h).
 //
-// Belongs to the client's executor. Nothing parks unless it says so.
+// Used only on the client's thread. A function parks only if its comment says so.
 
 #include <cstddef>
 #include <cstdint>
@@ -25,70 +26,79 @@ class RequestReader {
  public:
   explicit RequestReader(ClientContext& client) : client_(client) {}
 
-  // ---- the own buffer ----
+  // ---- the reader's own buffer ----
   std::string_view buffered() const { return input_.view(); }
-  // Requires that the area has no input.
+  // Moves the buffered input to the area. Requires that the area has no input.
   void MoveToArea(WorkArea& area);
   void AppendToArea(WorkArea& area);
   void TakeFromArea(WorkArea& area);
-  // Frees the memory that holds no input.
+  // Frees the unused memory of the buffer.
   void Shrink();
-  // Reads all that has arrived. Returns kDeadline after that, kOk if it stops at its limit or the client is closing, or else the error.
+  // Reads the available input into the buffer. Returns kDeadline if the socket is empty then, kOk
+  // if the buffer has reached its limit or the client is closing, and otherwise the error of the
+  // read.
   env::IoCode ReadAhead();
-  // Reads once, so that at most kDeferredBytesMax are buffered. Requires that fewer are.
+  // Reads once, and fills the buffer to at most kDeferredBytesMax. Requires that the buffer holds
+  // less than that.
   env::IoResult ReadWhileDeferred();
   static constexpr size_t kDeferredBytesMax = 512;
 
-  // ---- a read into the area; `reserved_bytes` is the request's reservation in the memory budget ----
-  // Gives the arg that is arriving a block, if it is long. Returns whether the next read goes into a block.
+  // ---- a read into the area ----
+  // `reserved_bytes` is the request's reservation in the memory budget.
+  // Allocates a block for the arriving argument if that argument is long. Returns true if the next
+  // read goes into a block.
   bool PlaceLongArg(WorkArea& area, uint64_t reserved_bytes);
-  // Returns where the next read goes. `may_be_deferred`: the request has yet to pass the gate.
+  // Returns the memory for the next read. With `may_be_deferred`, the request has not passed the
+  // gate yet, and the read is kept short.
   std::span<char> RoomToRead(WorkArea& area, uint64_t reserved_bytes, bool may_be_deferred);
-  // Takes so many bytes of that room.
+  // Records that a read has filled the first `bytes` of the memory from RoomToRead.
   void Commit(WorkArea& area, size_t bytes);
-  // Applies client-query-buffer-limit. If it returns false, it has logged why the client must be closed.
+  // Checks client-query-buffer-limit. Returns false, after logging the reason, if the client must
+  // be closed.
   bool WithinQueryLimit(const WorkArea& area);
 
-  // ---- a batch, in this order ----
-  // Fills area.batch, and sets *bytes to its length in the input.
+  // ---- the steps of a batch, in the order of their calls ----
+  // Parses complete commands into area.batch, and sets *bytes to their length in the input.
   RespParser::Outcome Parse(WorkArea& area, size_t* bytes);
   void BeginBatch(size_t bytes) { running_bytes_ = bytes; }
-  // Fills area.commands. Requires that the batch has a command.
+  // Fills area.commands from area.batch. Requires that the batch has a command.
   void ListCommands(WorkArea& area);
   void ReleasePlacedArgs() {
     if (HasPlacedArgs()) placed_->Clear();
   }
-  // Returns how many bytes of the input have run.
+  // Returns the number of input bytes whose commands have run.
   size_t EndBatch() { return std::exchange(running_bytes_, 0); }
 
-  // The next Parse begins at the start of the input.
+  // Resets the parser, so that the next Parse begins at the start of the input.
   void Rewind() { parser_ = {}; }
-  // Tells whether the running batch may end with the command that has these args. The rest would be parsed again later.
+  // Returns true if the running batch may end after the command with these arguments. The remaining
+  // commands would be parsed again later.
   bool MayCutBatchAfter(const std::string_view* args) const;
   void CutBatchAfter(const std::string_view* args);
-  // As ClientHandle::GiveBlock.
+  // Implements ClientHandle::GiveBlock.
   StringBlock* GiveBlock(std::string_view arg, StringLender& lender);
-  // After Parse has failed: replies its error, which is the client's last reply.
+  // Replies the error of a failed Parse, and marks the connection to be closed after that reply.
   void FailProtocol(WorkArea& area);
 
-  // Frees the request that is arriving.
+  // Frees the memory of the arriving request.
   void DropRequest(WorkArea& area);
-  // Reads and discards input until the client closes, for a few seconds at most. Parks.
+  // Reads and discards input until the client closes, but for at most a few seconds. Parks.
   void DiscardRest(WorkArea& area);
-  // Reads one command for the script debugger, bypassing all buffered input. Returns no args if that fails. Parks.
+  // Reads one command for the script debugger, and ignores all buffered input. Returns no arguments
+  // if the read or the parse fails. Parks.
   std::vector<std::string> ReadOneCommand();
 
   // ---- sizes ----
   bool HasPlacedArgs() const { return placed_ != nullptr && !placed_->empty(); }
-  // Tells whether the input is more than one ordinary read brings.
+  // Returns true if the input is longer than one ordinary read.
   bool HasLongInput(const WorkArea& area) const;
-  // Tells whether the last request had a long arg, or the arriving one has.
+  // Returns true if the previous request or the arriving request has a long argument.
   bool ReceivesLongArgs() const;
-  // Returns the memory of the request that is arriving, with its transaction.
+  // Returns the bytes of the buffered input and of the client's open transaction.
   uint64_t InputBytes() const;
-  // The same, with the bytes that the request has announced.
+  // Returns InputBytes plus the bytes that the request has announced but not yet sent.
   uint64_t AnnouncedBytes(const WorkArea& area) const;
-  // Sets the session's sizes of the query buffer, and returns the memory of the input.
+  // Updates the query buffer's sizes in the session, and returns the memory that the input takes.
   size_t RefreshSizes();
 
  private:
@@ -103,12 +113,12 @@ class RequestReader {
   ClientContext& client_;
   RespParser parser_;
   ByteBuffer input_;
-  std::unique_ptr<PlacedArgs> placed_;  // null while the client is idle without any
-  size_t running_bytes_ = 0;            // of the batch that runs, in the area's input
+  std::unique_ptr<PlacedArgs> placed_;  // null until a long argument arrives, and again when idle
+  size_t running_bytes_ = 0;            // the length of the running batch in the area's input
   Request last_request_ = Request::kShort;
 };
 
-// Reduces the buffer's memory to what its content needs.
+// Reduces the buffer's memory to the size of its content.
 void ShrinkToFit(ByteBuffer& buffer);
 
 }  // namespace norn::net

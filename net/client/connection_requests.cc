@@ -1,0 +1,278 @@
+// The path of every request through a connection: read, parse, pass the gate, run, and reply.
+// Pushed messages are here too, because they leave with the replies.
+
+#include <span>
+#include <string>
+#include <utility>
+
+#include "engine/base/knob.h"
+#include "engine/shard/budget/memory_budget.h"
+#include "engine/shard/runner.h"
+#include "net/client/connection.h"
+#include "net/client/rate_wait.h"
+#include "net/wire/local_streams.h"
+
+namespace norn::net {
+namespace {
+
+// A client gives its slot back to the gate after this much input (G4 of request_gate.h). The value
+// is far above the input that a deferred client keeps from its last read.
+constexpr uint64_t kBytesPerSlot = uint64_t{256} * 1024;
+// While long arguments arrive without a gap, replies are sent together after this much input.
+constexpr Knob kUnansweredBytesMax("client-unanswered-bytes", 1024 * 1024);
+// Pushed messages up to this size wait for the end of the thread's round, and leave in one write.
+constexpr Knob kPushedBytesMax("push-bytes", 64 * 1024);
+
+}  // namespace
+
+// ---- requests ----
+
+bool Connection::ServeInput(bool was_deferred) {
+  owner_->gate().BeginService();
+  std::unique_ptr<WorkArea> area = pool_->Take();
+  client_.area = area.get();
+  area->reply_limit = {};  // the limit belonged to the area's previous client
+  const bool resumes = suspended_ != nullptr;
+  if (!resumes) reader_.MoveToArea(*area);
+  bool alive = !resumes || (ResumeSuspended(*area) && ProcessAhead(*area));
+  bool more = !resumes;
+  if (was_deferred && !resumes) {
+    alive = Process(*area, /*more=*/false) && ProcessAhead(*area);
+    more = !session().close_after_reply;
+  }
+  uint64_t slot_ends_at = session().net_input_bytes + kBytesPerSlot;
+  while (alive && more && !WantsHandover() && !IsSuspendedOrDeferred()) {
+    if (ticket_.held() && session().net_input_bytes >= slot_ends_at && MayDefer()) {
+      ReleaseSlot();
+      slot_ends_at = session().net_input_bytes + kBytesPerSlot;
+    }
+    const bool has_read = ReadOnce(*area, &more);
+    if (!has_read && !client_.closing && !area->replies.empty()) Drain();  // delayed replies
+    alive = (has_read ? Process(*area, more) : IsDeferred()) && ProcessAhead(*area);
+    if (alive && more && !IsDeferred()) state().env.executor().Yield();
+  }
+  owner_->gate().EndService();
+  ReleaseSlot();
+  client_.area = nullptr;
+  reader_.TakeFromArea(*area);
+  FlushPushes();
+  pool_->Give(std::move(area),
+              /*keeps_memory=*/state().budget.free_bytes > state().budget.budget_bytes / 4);
+  limiter_.CountMemory();
+  return alive;
+}
+
+bool Connection::ReadOnce(WorkArea& area, bool* more) {
+  const bool has_begun = !area.input.empty() || session().transaction.open;
+  if (has_begun && IsGated() &&
+      !Admit(RequestClass::OfStart(area.input.view(), session(), state())))
+    return false;
+  if (has_begun && state().budget.on() && !ReserveInput(area)) return false;
+  const uint64_t reserved_bytes = limiter_.reserved_input_bytes();
+  const bool fills_arg = reader_.PlaceLongArg(area, reserved_bytes);
+  const bool may_be_deferred = !fills_arg && IsGated() && !ticket_.held();
+  const std::span<char> room = reader_.RoomToRead(area, reserved_bytes, may_be_deferred);
+  const env::IoResult result = client_.stream->Read(room, Instant::Past());
+  *more = result.ok() && result.bytes == room.size();
+  if (result.code == env::IoCode::kDeadline) return true;
+  if (!result.ok()) return false;
+  reader_.Commit(area, result.bytes);
+  if (reader_.HasLongInput(area) || session().transaction.open) limiter_.CountMemory();
+  return !client_.closing && reader_.WithinQueryLimit(area);
+}
+
+bool Connection::ReserveInput(WorkArea& area) {
+  const absl::Status status = limiter_.ReserveInput(area, *this);
+  if (status.ok()) return true;
+  if (!absl::IsResourceExhausted(status) || !Drain()) return false;
+  ReplyWriter reply(area.replies, session().resp);
+  Runner(state()).Refuse(nullptr, "OOM " + std::string(status.message()), reply);
+  session().close_after_reply = true;
+  if (!SendNow(area.replies) || session().endpoint.forwarded) return false;
+  if (!sender_.HasBacklog()) client_.stream->ShutdownWrite();
+  reader_.DiscardRest(area);
+  return false;
+}
+
+bool Connection::Process(WorkArea& area, bool more) {
+  for (;;) {
+    size_t consumed = 0;
+    const auto outcome = reader_.Parse(area, &consumed);
+    if (IsGated() && !area.batch.commands.empty() &&
+        !Admit(RequestClass::OfBatch(area.batch, session(), state()))) {
+      reader_.Rewind();
+      break;
+    }
+    reader_.BeginBatch(consumed);
+    const bool alive = area.batch.commands.empty() || RunBatch(area);
+    consumed = reader_.EndBatch();  // excludes the commands behind a suspended command
+    if (!alive) return false;
+    area.input.Consume(consumed);
+    if (suspended_ != nullptr) break;
+    if (outcome == RespParser::Outcome::kError) reader_.FailProtocol(area);
+    if (outcome != RespParser::Outcome::kFull || session().close_after_reply) break;
+    if (WantsHandover()) break;
+  }
+  if (more && MayDelayReplies()) return true;
+  const bool wrote = session().wrote;
+  if (!Drain()) return false;
+  if (wrote && suspended_ == nullptr) client_.node.write_throttle().Pace(state());
+  return !client_.closing;
+}
+
+bool Connection::ProcessAhead(WorkArea& area) {
+  while (!reader_.buffered().empty()) {
+    if (suspended_ != nullptr && !ResumeSuspended(area)) return false;
+    reader_.AppendToArea(area);
+    if (WantsHandover() || session().close_after_reply || IsDeferred()) break;
+    if (!Process(area, /*more=*/false)) return false;
+  }
+  return true;
+}
+
+bool Connection::RunBatch(WorkArea& area) {
+  limiter_.BeginBatch();
+  limiter_.EndRequest();
+  sender_.NoteLogin();
+  reader_.ListCommands(area);
+  // Pushed messages precede the replies. A client that gets the reply to PING has therefore
+  // received every invalidation that was pending when it asked.
+  if (HeldReplies* held = held_replies(); held != nullptr) held->Keep(sender_.pushes().view());
+  sender_.TakePushes(area.replies);
+  sender_.LimitReplies(area);
+  ReplyWriter reply(area.replies, session().resp);
+  if (__builtin_expect(state().meter.HasRates(state().users), 0)) {
+    RunAtRate(state(), *area.service, area.commands, session(), reply, *this);
+  } else {
+    area.service->Run(area.commands, session(), reply, *this);
+  }
+  limiter_.EndBatch();
+  reader_.ReleasePlacedArgs();
+  limiter_.EndRequest();  // ends the reservation of a transaction after EXEC
+  if (area.replies.exceeded()) limiter_.CloseOverLimit();
+  return !client_.closing;
+}
+
+bool Connection::ResumeSuspended(WorkArea& area) {
+  std::unique_ptr<SuspendedCommand> command = std::move(suspended_);
+  if (client_.closing) command->Unblock(BlockedCall::End::kClosed);
+  sender_.LimitReplies(area);
+  ReplyWriter reply(area.replies, session().resp);
+  area.service->Resume(*command, session(), reply, *this);
+  command.reset();  // the client does not count as blocked while its reply waits for a commit
+  return !client_.closing && Drain();
+}
+
+void Connection::OnRedirect(const cluster::Redirect& redirect) {
+  PassRedirect(*client_.stream, session().commands_processed, redirect);
+}
+
+void Connection::OnHttp() {
+  client_.node.clients().NoteHttp(session().peer_address);
+  Kill(false);
+}
+
+std::vector<std::string> Connection::Converse() {
+  // The script that is being debugged may write after these replies have left.
+  const bool wrote = session().wrote;
+  if (!Drain()) return {};
+  session().wrote = wrote;
+  return reader_.ReadOneCommand();
+}
+
+// ---- the gate ----
+
+// A long request that has reserved memory must go on to use it, and another node must not wait
+// behind clients.
+bool Connection::MayDefer() const {
+  return quiet_ != nullptr && limiter_.reserved_input_bytes() == 0 && !reader_.HasPlacedArgs() &&
+         session().peer_link == nullptr && session().replica == nullptr;
+}
+
+bool Connection::Admit(const RequestClass& request) {
+  if (owner_->gate().Admit(ticket_, request)) return true;
+  deferred_at_ = client_.Now();
+  return false;
+}
+
+// ---- replies and messages ----
+
+// A read brings at most one long argument, and a write for each short reply would cost a quarter of
+// the command's time.
+bool Connection::MayDelayReplies() const {
+  if (client_.closing || session().close_after_reply || WantsHandover()) return false;
+  if (IsSuspendedOrDeferred()) return false;
+  return reader_.ReceivesLongArgs() &&
+         session().net_input_bytes - drained_at_ < kUnansweredBytesMax.value();
+}
+
+void Connection::SetDurability(Durability durability) {
+  commit_.set_durability(durability);
+  session().skips_commits = durability == Durability::kAsync;
+}
+
+bool Connection::Drain() {
+  drained_at_ = session().net_input_bytes;
+  if (session().wrote) {
+    session().wrote = false;
+    session().wrote_before = true;
+    client_.node.AwaitAnswerableInBatch();
+    PaceWrites(state());
+  }
+  const bool committed = commit_.Await(session(), client_.area->replies);
+  // The endpoint of a single shard closes the connection, as a standalone server that fails does.
+  if (!committed && session().endpoint.client != nullptr && state().single_server) Kill(false);
+  sender_.TakePushes(client_.area->replies);
+  if (client_.area->replies.exceeded()) {
+    limiter_.CloseOverLimit();
+    return false;
+  }
+  const bool sent = SendNow(client_.area->replies);
+  limiter_.PaceReplies(*client_.area);
+  sender_.LimitReplies(*client_.area);
+  return sent && !client_.closing;
+}
+
+bool Connection::SendNow(ByteBuffer& bytes) {
+  sender_.Send(bytes);
+  if (sender_.HasBacklog()) Tick();
+  return !client_.closing;
+}
+
+bool Connection::Push(std::string_view bytes) {
+  if (client_.closing || session().close_after_reply) return false;
+  if (state().budget.on() && !limiter_.PushFitsBudget(bytes.size())) return false;
+  const bool first = sender_.pushes().empty();
+  sender_.pushes().Append(bytes);
+  NoteChange();
+  if (sender_.pushes().size() >= kPushedBytesMax.value()) FlushPushes();
+  return first;
+}
+
+bool Connection::PushShared(const std::shared_ptr<const ByteBuffer>& bytes) {
+  // Short messages are copied, so that they leave in one write, as long as the socket accepts them.
+  const bool would_stay = bytes->size() >= kSmallClientBytes || sender_.HasBacklog();
+  if (!would_stay || client_.area != nullptr || !state().budget.tight ||
+      state().options().maxmemory_clients != 0)
+    return Push(bytes->view());
+  FlushPushes();
+  if (client_.closing || session().close_after_reply) return false;
+  NoteChange();
+  sender_.SendShared(bytes);
+  if (sender_.HasBacklog()) Tick();
+  return false;
+}
+
+void Connection::FlushPushes() {
+  if (client_.closing || sender_.pushes().empty()) return;
+  if (client_.area == nullptr) {
+    SendNow(sender_.pushes());
+    const bool frees_all = lifecycle_.Is(Phase::kNoFiber) || state().budget.tight;
+    sender_.pushes().Release(frees_all ? 0 : kPushedBytesMax.value());
+  } else {
+    Tick();  // applies the output limits, because messages pile up while a command waits
+  }
+  limiter_.EvictIfOverLimit();
+}
+
+}  // namespace norn::net
