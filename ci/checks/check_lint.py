@@ -2,8 +2,8 @@
 """Bugs that a tool sees, in files newer than release 0.1.0: clang-tidy (.clang-tidy), shellcheck, eslint (eslint.json), pyflakes, and
 mypy, which wants types everywhere but in tests.
 
-ci/checks/lint_old.txt names the files of that release, which are left out. It only shrinks: a renamed file takes its line along, a
-deleted one, or one that passes, loses it. A C++ file that passed is not looked at again until it changes, or a header of
+ci/checks/lint_old.txt names the files of that release, which are left out. It only shrinks (check_old_lists.py): a renamed file takes its
+line along, a deleted one, or one that passes, loses it. A C++ file that passed is not looked at again until it changes, or a header of
 the house that it includes. A header is looked at with its source, or else alone. Neighbours are looked at as one file, since
 most of the time goes into the headers that they share; those with errors again without the others.
 
@@ -29,7 +29,6 @@ import release_engines
 import tree
 
 OLD = "ci/checks/lint_old.txt"
-OLD_MAX = 1016
 # Beside the compiler's cache, so that another clone need not look again.
 PASSED = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "norn-lint")
 TIDY_CONFIG = os.path.join(tree.ROOT, ".clang-tidy")
@@ -52,8 +51,6 @@ def old_files(root: str) -> tuple[set[str], list[str]]:
     old = set(tree.read(root, OLD).split())
     problems = [f"{OLD}: {name} is gone, and its line goes too" for name in sorted(old)
                 if not os.path.exists(os.path.join(root, name))]
-    if len(old) > OLD_MAX:
-        problems.append(f"{OLD}: {len(old)} files, {OLD_MAX} at most: a new file gets no line")
     return old, problems
 
 

@@ -2,8 +2,8 @@
 """Planted mistakes keep to the forms of engine/base/plant.h: in a source, only `if (NORN_PLANTED("id")) ...;` on its own line; in
 foo.plants, replacements of texts that foo.cc has exactly once. Each row of the table is planted somewhere.
 
-Older files may have as many mistakes of another form as ci/checks/plants_old.txt says (PATH COUNT). That list only shrinks, and may not
-name elections, the commit gate or the dispatcher.
+Older files may have as many mistakes of another form as ci/checks/plants_old.txt says (PATH COUNT). That list only shrinks
+(check_old_lists.py), and may not name elections, the commit gate or the dispatcher.
 
 Usage: check_plants.py [ROOT]
 """
@@ -17,7 +17,6 @@ import tree
 
 TABLE = "engine/base/plant_table.h"
 OLD = "ci/checks/plants_old.txt"
-OLD_MAX = 133
 ALWAYS_PLAIN = ("engine/cluster/vote/", "engine/shard/dispatcher.", "engine/shard/command_gate.", "engine/shard/solo_runner.",
                 "net/replication/commit_gate.", "net/replication/clean_slots.")
 
@@ -48,6 +47,8 @@ def replacement_problems(root: str, path: str) -> list[str]:
     for old, new in _REPLACEMENT.findall(replacements):
         if text.count(old) != 1:
             problems.append(f"{path}: {source} has this {text.count(old)} times, not once: {old}")
+        elif text[:text.index(old)].rpartition("\n")[2].count('"') % 2 == 1:
+            problems.append(f"{path}: the replacement begins with a blank, which would change a string literal: {old}")
         if "//" in new:
             problems.append(f"{path}: a comment would hide the lines that are joined to it, after: {old}")
         text = text.replace(old, new.replace("\n+", ""))
@@ -59,8 +60,6 @@ def old_counts(root: str) -> tuple[dict[str, int], list[str]]:
     lines = tree.read(root, OLD).splitlines() if os.path.exists(os.path.join(root, OLD)) else []
     counts = {path: int(count) for path, count in (line.split() for line in lines if not line.startswith("#"))}
     problems = [f"{OLD}: {path} may have plain lines only" for path in counts if path.startswith(ALWAYS_PLAIN)]
-    if sum(counts.values()) > OLD_MAX:
-        problems.append(f"{OLD}: {sum(counts.values())} mistakes, {OLD_MAX} at most: a new one is a plain line or a replacement")
     return counts, problems
 
 

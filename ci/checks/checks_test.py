@@ -436,8 +436,13 @@ class Plants(PlantedTree):
         self.assert_found(check_plants.check, "net/b.cc:1,2: 2 mistakes")
         self.plant("net/b.cc", self.PLAIN)
         self.assert_found(check_plants.check, "net/b.cc is down to 0")
-        self.plant(check_plants.OLD, f"engine/cluster/vote/voter.cc {check_plants.OLD_MAX + 1}\n")
-        self.assert_found(check_plants.check, "voter.cc may have plain lines only", "at most")
+        self.plant(check_plants.OLD, "engine/cluster/vote/voter.cc 1\n")
+        self.assert_found(check_plants.check, "voter.cc may have plain lines only")
+
+    def test_a_replacement_may_not_begin_inside_a_string(self):
+        self.plant("net/a.cc", 'Log("saved well");\n')
+        self.plant("net/a.plants", '- well");\n+ well");\n+ if (NORN_PLANTED("known")) Drop();\n')
+        self.assert_found(check_plants.check, "would change a string literal")
 
     def test_a_replacement_has_its_text_exactly_once(self):
         self.plant("net/a.cc", "Save();\n")

@@ -89,12 +89,6 @@ class Lint(checks_test.PlantedTree):
         os.remove(os.path.join(self.root, "net/a.cc"))
         self.assert_found(check_lint.check, "net/a.cc is gone")
 
-    def test_the_list_of_old_files_does_not_grow(self):
-        self.plant("net/a.cc", USE_AFTER_MOVE)
-        self.plant(check_lint.OLD, "net/a.cc\n")
-        with mock.patch.object(check_lint, "OLD_MAX", 0):
-            self.assert_found(check_lint.check, "a new file gets no line")
-
     def test_what_passed_is_looked_at_again_when_a_header_changes(self):
         self.plant("net/a.h", "#pragma once\n#include <string>\ninline void Use(const std::string&) {}\n")
         self.plant("net/a.cc", '#include "net/a.h"\nvoid Both(std::string text) {\n  Use(text);\n  Use(text);\n}\n')

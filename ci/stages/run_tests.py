@@ -44,7 +44,7 @@ MINIMISED = (("B41", "scenarios/durability/aof_always.toml", "durable_prefix"),
              ("B45", "scenarios/replication/links.toml", "same_history_same_data or continue_along_history"),
              ("B28", "scenarios/cluster/manual_failover.toml", "backed_promotions"))
 # They need only Python, and no tool whose verdict depends on its version.
-QUICK_CHECKS = ("house", "includes", "sizes", "tests", "options", "citations", "plants", "abi", "version")
+QUICK_CHECKS = ("house", "includes", "sizes", "tests", "options", "citations", "plants", "old_lists", "abi", "version")
 
 
 def preset_dir(preset):
