@@ -168,7 +168,7 @@ set(NORN_PARTS_engine_env engine/env/abi)
 set(NORN_PARTS_engine_node engine/node/apply engine/node/writes engine/node/storage)
 set(NORN_PARTS_engine_persist engine/persist/aof)
 set(NORN_PARTS_engine_shard engine/shard/budget engine/shard/copies engine/shard/indexes engine/shard/locks
-    engine/shard/state engine/shard/summary)
+    engine/shard/state engine/shard/summary engine/shard/wait)
 set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/search/graphs engine/search/hybrid engine/search/spelling
     engine/search/base engine/search/vectors)
 file(GLOB_RECURSE NORN_PARTS_net CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/net/*.md)

@@ -43,7 +43,7 @@ ORDER = {
     "engine/node": ["apply", "writes", "storage", ""],
     "engine/persist": ["", "aof"],
     "engine/search": ["base", "vectors", "text", "dialect", "", "graphs", "hybrid", "spelling"],
-    "engine/shard": ["locks", "copies", "state", "budget", "summary", "indexes", ""],
+    "engine/shard": ["wait", "locks", "copies", "state", "budget", "summary", "indexes", ""],
     "net": ["wire", "store", "archive", "peer", "status", "replication", "migration", "cluster", "client", "endpoint", "endpoint/whole", "endpoint/push", "services",
             "services/*", "tools/*", "", "module"],
     "net/services/elastic": ["provider", "kubernetes", ""],

@@ -37,6 +37,7 @@
 #include "engine/pubsub/invalidations.h"
 #include "engine/pubsub/monitors.h"
 #include "engine/pubsub/pubsub.h"
+#include "engine/session/client_tally.h"
 
 namespace norn {
 
@@ -96,6 +97,7 @@ struct NodeStats {
   uint64_t endpoint_streams = 0;  // on those links; no part of connected_clients
   uint64_t paused_clients = 0;
   uint64_t blocked_clients = 0;
+  WaitingClients waiting_clients;  // has every reason
   uint64_t watching_clients = 0;
   uint64_t watched_keys = 0;
   uint64_t blocking_keys = 0;        // waited for

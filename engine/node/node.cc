@@ -338,13 +338,13 @@ absl::Status Node::Shutdown(const ShutdownRequest& request) {
   return status;
 }
 
-void Node::AwaitAnswerableInBatch() {
+void Node::AwaitAnswerableInBatch(Session& session) {
   const ExecutorState& state = Here().state;
   const AnswerGate::Needs needs{.log = state.logs_writes,
                                 .replicas = answers_->has_replicas(state.index)};
   if (!needs.log && !needs.replicas) return;
   if (needs.log) balancer().FavorBatches(state);  // not for replicas alone: it delays reads too
-  answers_->Await(needs);
+  Wait("aof", session, [&] { answers_->Await(needs); });
 }
 
 void Node::SetActiveExpire(bool on) {

@@ -163,7 +163,7 @@ class Node : public NodeControl {
     if (Here().state.logs_writes) answers_->Await({.log = true});
   }
   // The same for a client's replies, which also wait until the replicas' sockets have it. Those of many clients share a write.
-  void AwaitAnswerableInBatch();
+  void AwaitAnswerableInBatch(Session& session);
   AnswerGate& answer_gate() { return *answers_; }
   NodeAccess& access() override { return *access_; }
   SharedConfigControl* shared_config() override { return parts_.shared_config; }

@@ -254,7 +254,7 @@ void NodeClients::EndSubscriptions(Session& session) { AbandonSubscriptions(sess
 void NodeClients::SetPause(Pause pause) {
   OnEach([&](uint32_t i) {
     states_[i]->pause = pause;
-    states_[i]->paused_fibers.WakeAll();
+    states_[i]->waits.WakeAll("pause");
   });
 }
 

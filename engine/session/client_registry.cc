@@ -32,7 +32,8 @@ ClientTally TallyOf(ClientHandle& client) {
                  .polled = one_if(client.NeedsPolling())},
       .outdated = !client.IsSettled(),
       .input_bytes = session.query_buffer_bytes,
-      .output_bytes = session.output_pending_bytes};
+      .output_bytes = session.output_pending_bytes,
+      .wait_reason = session.wait_reason};
 }
 
 void ReplaceSize(std::multiset<uint64_t>& sizes, uint64_t before, uint64_t after) {
@@ -70,6 +71,8 @@ void ClientRegistry::Replace(ClientHandle& client, const ClientTally& tally) {
   for (const auto counter : kClientCounters) {
     totals_.*counter += tally.counts.*counter - before.counts.*counter;
   }
+  if (before.wait_reason != nullptr) --waiting_[before.wait_reason];
+  if (tally.wait_reason != nullptr) ++waiting_[tally.wait_reason];
   ReplaceSize(input_sizes_, before.input_bytes, tally.input_bytes);
   ReplaceSize(output_sizes_, before.output_bytes, tally.output_bytes);
 }

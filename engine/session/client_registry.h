@@ -120,6 +120,7 @@ class ClientRegistry {
   // Returns the totals of all clients. Looks only at those that changed, or were not settled when it last did.
   const ClientCounts& Count();
   // As of the last Count.
+  const WaitingClients& waiting() const { return waiting_; }
   uint64_t largest_input_bytes() const { return input_sizes_.empty() ? 0 : *input_sizes_.rbegin(); }
   uint64_t largest_output_bytes() const {
     return output_sizes_.empty() ? 0 : *output_sizes_.rbegin();
@@ -132,6 +133,7 @@ class ClientRegistry {
   std::map<uint64_t, ClientHandle*> clients_;
   std::function<void(ClientId)> on_add_;
   ClientCounts totals_;
+  WaitingClients waiting_;
   std::multiset<uint64_t> input_sizes_;  // of buffers that are not empty
   std::multiset<uint64_t> output_sizes_;
   std::vector<ClientId> outdated_;

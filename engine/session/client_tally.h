@@ -2,6 +2,8 @@
 // What INFO counts of one client, and of many.
 
 #include <cstdint>
+#include <map>
+#include <string_view>
 
 namespace norn {
 
@@ -19,12 +21,16 @@ struct ClientCounts {
   uint32_t polled = 0;  // ClientHandle::NeedsPolling
 };
 
+// Numbers of clients by Session::wait_reason.
+using WaitingClients = std::map<std::string_view, uint64_t>;
+
 // A client's part of its registry's totals, as it was last counted.
 struct ClientTally {
   ClientCounts counts;
   bool outdated = false;
   uint64_t input_bytes = 0;
   uint64_t output_bytes = 0;
+  const char* wait_reason = nullptr;
 };
 
 }  // namespace norn

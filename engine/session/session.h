@@ -223,7 +223,9 @@ struct Session {
   size_t output_buffer_peak_bytes = 0;  // most of it in use at once
   size_t memory_bytes = 0;
   int file_descriptor = -1;
-  bool paused = false;  // held back by CLIENT PAUSE
+  // The name of what its command waits for (engine/exec/wait/wait_reasons.h), or null.
+  const char* wait_reason = nullptr;
+  bool paused = false;  // that wait counts as one for CLIENT PAUSE
   bool blocked = false;
 };
 

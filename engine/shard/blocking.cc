@@ -268,7 +268,7 @@ void BlockedCommand::CollectAfterPause(TokenSet& tokens) {
     const Pause pause = state_.PauseInForce();
     if (pause.mode == PauseMode::kNone) return;
     tokens.Release();
-    state_.paused_fibers.WaitUnless(ended_, std::min(pause.until, deadline_));
+    state_.waits.Of("pause").WaitUnless(ended_, std::min(pause.until, deadline_));
     ended_ |= state_.env.clock().Now() >= deadline_;
   }
 }

@@ -63,6 +63,7 @@ class BlockedCommand final : public SuspendedCommand,
   void CopyArgs();
   // B8. Requires CopyArgs.
   void Suspend(ReplySink& sink) { suspended_in_ = &sink; }
+  WaitReason reason() const override { return "keys"; }
   Instant DueAt() const override;
   // Parks until the wait has ended. Requires no token.
   void Await();

@@ -6,7 +6,6 @@
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/families/keys/restored_value.h"
-#include "engine/session/watched_wait.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/budget/admission.h"
 #include "engine/shard/budget/memory_budget.h"
@@ -57,20 +56,6 @@ bool IsPlainWithSlot(const CommandRef& command) {
 bool MayPark(const CommandRef& command) {
   return HasLongPayload(*command.spec, command.Words()) || MayGoOn(command) ||
          (command.spec->Has(kBlocking) && MayWaitForKeys(command));
-}
-
-// The data of a slot migration waits as a write does, but for less than its source's timeout.
-void PaceImport(ExecutorState& state, const CommandRef& command) {
-  constexpr size_t kControlBytesMax = 1024;
-  constexpr Duration kImportWaitMax = Duration::Seconds(2);
-  if (command.request_bytes <= kControlBytesMax) return;
-  const Instant began = state.env.clock().Now();
-  for (Instant now = began; state.budget.writes_wait && now - began < kImportWaitMax;
-       now = state.env.clock().Now()) {
-    state.env.executor().Park(now + Duration::Millis(1));
-    RefreshBudget(state);
-  }
-  CountMemoryWait(state, began);
 }
 
 // A waiting client keeps a stack and a work area, so thousands of them would take the memory that they wait for.
@@ -219,18 +204,18 @@ std::string CommandGate::EarlyFenceText(const CommandRef& command, const Session
 
 // ---- waiting ----
 
-Admission CommandGate::Admit(PreparedCommand& prepared, size_t commands_behind, Session& session,
-                             const ReplySink& sink) {
+GateResult CommandGate::Admit(PreparedCommand& prepared, size_t commands_behind, Session& session,
+                              const ReplySink& sink) {
   const CommandRef& command = prepared.ref;
-  if (session.from_primary) return Admission::kRun;
-  if (!AwaitMemory(command, commands_behind, session, sink)) return Admission::kClosed;
-  if (!AwaitPause(command, session)) return Admission::kClosed;
-  if (IsQueued(*command.spec, session)) return Admission::kRun;
+  if (session.from_primary) return GateResult::kRun;
+  if (!AwaitMemory(command, commands_behind, session, sink)) return GateResult::kClosed;
+  if (!AwaitPause(command, session)) return GateResult::kClosed;
+  if (IsQueued(*command.spec, session)) return GateResult::kRun;
   return AwaitSlot(prepared, session);
 }
 
-Admission CommandGate::Lock(PreparedCommand& prepared, const std::vector<uint32_t>& shards,
-                            TokenSet& tokens, Session& session) {
+GateResult CommandGate::Lock(PreparedCommand& prepared, const std::vector<uint32_t>& shards,
+                             TokenSet& tokens, Session& session) {
   const CommandRef& command = prepared.ref;
   const bool is_client = !session.from_primary;
   PrefetchShards(shards, state_);
@@ -239,37 +224,38 @@ Admission CommandGate::Lock(PreparedCommand& prepared, const std::vector<uint32_
     const std::string_view busy = AwaitLocks(tokens, shards, /*refusable=*/is_client, session);
     if (!busy.empty()) {
       prepared.refusal = Refusal(std::string(busy));
-      return Admission::kRefused;
+      return GateResult::kRefused;
     }
     PrefetchTables(shards, state_, session.db);
     if (AwaitHeldValue(command, session, shards, tokens, state_)) {
-      if (is_client && session.close_after_reply) return Admission::kClosed;
+      if (is_client && session.close_after_reply) return GateResult::kClosed;
       continue;
     }
     // A pause or a handover waits only for the commands that held their locks when it began.
     const bool is_paused = is_client && IsPaused(command, session);
-    if (!is_paused && !IsHeld(command, session)) return Admission::kRun;
+    if (!is_paused && !IsHeld(command, session)) return GateResult::kRun;
     tokens.Release();
     if (is_paused) {
-      if (!AwaitPause(command, session)) return Admission::kClosed;
-    } else if (const Admission slot = AwaitSlot(prepared, session); slot != Admission::kRun) {
+      if (!AwaitPause(command, session)) return GateResult::kClosed;
+    } else if (const GateResult slot = AwaitSlot(prepared, session); slot != GateResult::kRun) {
       return slot;
     }
   }
 }
 
 std::string_view AwaitLocks(TokenSet& tokens, const std::vector<uint32_t>& shards, bool refusable,
-                            Session& /*session*/) {
-  const BusyWith busy = tokens.TryCollect(shards, refusable);
+                            Session& session) {
+  BusyWith busy = BusyWith::kNothing;
+  Wait("lock", session, [&] { busy = tokens.TryCollect(shards, refusable); });
   return busy == BusyWith::kNothing ? std::string_view() : BusyText(busy);
 }
 
 bool CommandGate::AwaitMemory(const CommandRef& command, size_t commands_behind, Session& session,
                               const ReplySink& sink) {
   if (!state_.budget.writes_wait || IsQueued(*command.spec, session)) return true;
-  if (command.spec->Has(kImportsSlots)) PaceImport(state_, command);
+  if (command.spec->Has(kImportsSlots)) PaceImport(state_, session, command.request_bytes);
   if (IsCheaperToRun(command, session, commands_behind) && !HasRoomForWaiter(state_)) return true;
-  AwaitWriteRoom(state_, *command.spec, FlagsWithScripts(command, session, state_),
+  AwaitWriteRoom(state_, session, *command.spec, FlagsWithScripts(command, session, state_),
                  commands_behind + command.word_count, [&sink] { return sink.Gone(); });
   return !sink.Gone();
 }
@@ -286,10 +272,7 @@ bool CommandGate::AwaitPause(const CommandRef& command, Session& session) {
   // The deadline is read first: the pause may end at any moment.
   for (Instant until = state_.PauseInForce().until; IsPaused(command, session);
        until = state_.PauseInForce().until) {
-    session.paused = true;
-    const bool stays = WaitWatched(session, state_.paused_fibers, until);
-    session.paused = false;
-    if (!stays) return false;
+    if (!state_.waits.Wait("pause", session, until)) return false;
   }
   return true;
 }
@@ -301,7 +284,7 @@ bool CommandGate::IsHeld(const CommandRef& command, const Session& session) cons
   return !state_.routes.held.empty() && state_.routes.held.Contains(SlotId{command.slot});
 }
 
-Admission CommandGate::AwaitSlot(PreparedCommand& prepared, Session& session) {
+GateResult CommandGate::AwaitSlot(PreparedCommand& prepared, Session& session) {
   const Instant began = state_.env.clock().Now();
   while (IsHeld(prepared.ref, session)) {
     Instant until =
@@ -313,14 +296,14 @@ Admission CommandGate::AwaitSlot(PreparedCommand& prepared, Session& session) {
         session.close_after_reply = MayBeReplaced(state_);
         prepared.refused = true;
         prepared.refusal = Refusal(std::move(reason));
-        return session.close_after_reply ? Admission::kClosed : Admission::kRefused;
+        return session.close_after_reply ? GateResult::kClosed : GateResult::kRefused;
       }
     }
-    if (!WaitWatched(session, state_.held_fibers, until)) return Admission::kClosed;
+    if (!state_.waits.Wait("slot", session, until)) return GateResult::kClosed;
     Ask(session, &prepared);
-    if (prepared.refused) return Admission::kRefused;
+    if (prepared.refused) return GateResult::kRefused;
   }
-  return Admission::kRun;
+  return GateResult::kRun;
 }
 
 }  // namespace norn

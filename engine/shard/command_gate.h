@@ -31,7 +31,7 @@ struct PreparedCommand {
   bool single_shard = false;  // it needs one partition and never parks, so it may join a wave
 };
 
-enum class Admission : uint8_t {
+enum class GateResult : uint8_t {
   kRun,
   kRefused,  // the caller replies PreparedCommand::refusal
   kClosed,   // the client has left or is being closed: the command neither runs nor replies
@@ -70,11 +70,11 @@ class CommandGate {
                                      state_.budget.writes_wait || IsHeld(command, session));
   }
   // Parks while the command may not run. Requires that the command is not refused, and that no lock is held.
-  Admission Admit(PreparedCommand& prepared, size_t commands_behind, Session& session,
-                  const ReplySink& sink);
+  GateResult Admit(PreparedCommand& prepared, size_t commands_behind, Session& session,
+                   const ReplySink& sink);
   // Parks until `tokens` holds the locks of `shards` and nothing holds the command back. Holds no lock unless it returns kRun.
-  Admission Lock(PreparedCommand& prepared, const std::vector<uint32_t>& shards, TokenSet& tokens,
-                 Session& session);
+  GateResult Lock(PreparedCommand& prepared, const std::vector<uint32_t>& shards, TokenSet& tokens,
+                  Session& session);
 
  private:
   // Looks up a name that the cache lacks. Returns null, with the refusal in `out`, if there is no such command.
@@ -95,7 +95,7 @@ class CommandGate {
                    const ReplySink& sink);
   bool AwaitPause(const CommandRef& command, Session& session);
   // Waits while IsHeld, and repeats the checks of Prepare after each wake-up.
-  Admission AwaitSlot(PreparedCommand& prepared, Session& session);
+  GateResult AwaitSlot(PreparedCommand& prepared, Session& session);
 
   ExecutorState& state_;
   bool own_keys_only_ = false;

@@ -56,7 +56,7 @@ BusyWith CommandGroup::Grow(std::span<const uint32_t> wanted, bool refusable,
   for (const uint32_t shard : wanted) {
     const auto at = std::ranges::lower_bound(shards_, shard);
     if (at != shards_.end() && *at == shard) continue;
-    busy = tokens_.Grow(shard, refusable, while_waiting);
+    Wait("lock", session_, [&] { busy = tokens_.Grow(shard, refusable, while_waiting); });
     if (busy != BusyWith::kNothing) break;
     shards_.insert(at, shard);
   }
@@ -117,14 +117,16 @@ void CommandGroup::TakeAside() {
 void CommandGroup::CollectAgain() {
   // What the primary sent is no client's, and a snapshot may wait for its end.
   const bool may_wait = client_ != ClientId{};
-  for (tokens_.Collect(shards_); may_wait && state_.write_holds != 0; tokens_.Collect(shards_)) {
+  for (;;) {
+    Wait("lock", session_, [this] { tokens_.Collect(shards_); });
+    if (!may_wait || state_.write_holds == 0) return;
     tokens_.Release();
-    state_.paused_fibers.Wait(Instant::Never());
+    state_.waits.Wait("write_hold", session_);
   }
 }
 
 void CommandGroup::End() {
-  state_.PassEventStop();
+  state_.PassEventStop(session_);
   SetPropagation(true, true);
   effects_.EndGroup();
   options().effects = nullptr;

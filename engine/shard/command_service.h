@@ -11,6 +11,7 @@
 #include "engine/base/time.h"
 #include "engine/session/reply.h"
 #include "engine/session/session.h"
+#include "engine/shard/wait/wait_reasons.h"
 
 namespace norn {
 
@@ -25,6 +26,7 @@ enum class Durability : uint8_t { kDefault, kSync, kAsync };
 // A blocked command whose service has returned. It needs no fiber until it is due.
 class SuspendedCommand : public BlockedCall {
  public:
+  virtual WaitReason reason() const = 0;
   // Returns when CommandService::Resume must be called at the latest. The sink is told when that changes.
   virtual Instant DueAt() const = 0;
 };

@@ -138,8 +138,9 @@ ReplyPace* Dispatcher::BeginPipeline(ReplySink& sink) {
   return runner_.BeginPipeline(sink);
 }
 
-void Dispatcher::AwaitIndexes(Session& /*session*/) {
-  if (__builtin_expect(runner_.TakeIndexWork(), 0)) state_.indexes->CatchUp();
+void Dispatcher::AwaitIndexes(Session& session) {
+  if (__builtin_expect(!runner_.TakeIndexWork(), 1)) return;
+  Wait("indexes", session, [this] { state_.indexes->CatchUp(); });
 }
 
 bool Dispatcher::MayJoinWave(const PreparedCommand& prepared, const Session& session) const {
@@ -195,7 +196,7 @@ void Dispatcher::RunSingle(PreparedCommand& prepared, Session& session, ReplyWri
   AdmitAndRun(prepared, session, reply);
   if (state_.budget.tight && !prepared.refused && !session.from_primary &&
       MaySendMessages(*prepared.ref.spec)) {
-    PacePublisher(state_);
+    PacePublisher(state_, session);
     clock_is_fresh_ = false;
   }
   const bool dropped =
@@ -215,20 +216,20 @@ void Dispatcher::RunSingle(PreparedCommand& prepared, Session& session, ReplyWri
 
 void Dispatcher::AdmitAndRun(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
   bool clock_is_fresh = std::exchange(clock_is_fresh_, false);
-  Admission admission = Admission::kRefused;
+  GateResult result = GateResult::kRefused;
   if (!prepared.refused) {
     const CommandSpec& spec = *prepared.ref.spec;
     session.last_command = &spec;
     session.wrote |= Reaches(spec) || spec.placement == Placement::kDispatcher;
-    admission = Admission::kRun;
+    result = GateResult::kRun;
     if (gate_.MayWait(prepared.ref, session)) {
-      admission = gate_.Admit(prepared, behind_.size(), session, *sink_);
+      result = gate_.Admit(prepared, behind_.size(), session, *sink_);
       clock_is_fresh = false;
     }
   }
   const auto run = [&] {
-    if (admission == Admission::kRun) RunAdmitted(prepared.ref, session, reply);
-    if (admission == Admission::kRefused) RefuseSingle(prepared, session, reply);
+    if (result == GateResult::kRun) RunAdmitted(prepared.ref, session, reply);
+    if (result == GateResult::kRefused) RefuseSingle(prepared, session, reply);
   };
   clock_is_fresh ? run() : runner_.Perform(run);
 }

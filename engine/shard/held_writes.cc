@@ -85,7 +85,7 @@ class HeldValueSearch {
 
 // A long write copies several times its size into a snapshot, and many may have queued for their tokens since they were admitted.
 // Returns true if it has given the tokens back and waited.
-bool AwaitSnapshotRoom(const CommandRef& command, const Session& session, TokenSet& tokens,
+bool AwaitSnapshotRoom(const CommandRef& command, Session& session, TokenSet& tokens,
                        ExecutorState& state) {
   constexpr size_t kLongWriteBytes = size_t{16} * 1024;
   const bool is_long =
@@ -103,7 +103,7 @@ bool AwaitSnapshotRoom(const CommandRef& command, const Session& session, TokenS
   RefreshBudget(state);
   if (!state.budget.writes_wait || gives_up()) return false;
   tokens.Release();
-  AwaitWriteRoom(state, *command.spec, kWrite | kDenyOom, SIZE_MAX, gives_up);
+  AwaitWriteRoom(state, session, *command.spec, kWrite | kDenyOom, SIZE_MAX, gives_up);
   return true;
 }
 
@@ -156,7 +156,7 @@ AwaitedValue FindHeldValue(const CommandRef& command, DbIndex db, std::span<cons
   return search.MayFind() ? search.OfCommand(*command.spec, command.Words(), db) : AwaitedValue();
 }
 
-void AwaitEncoded(const AwaitedValue& awaited, const Session& session, TokenSet& tokens,
+void AwaitEncoded(const AwaitedValue& awaited, Session& session, TokenSet& tokens,
                   ExecutorState& state) {
   env::Executor& executor = state.env.executor();
   const auto pause = [&] {
@@ -164,17 +164,19 @@ void AwaitEncoded(const AwaitedValue& awaited, const Session& session, TokenSet&
     executor.Yield();
     tokens.Collect({awaited.shard});
   };
-  if (!AwaitTaken(awaited, session, tokens, state)) return tokens.Release();
-  while (!awaited.value->ended() && !awaited.value->ReadForWriter(pause)) {
-    tokens.Release();
-    executor.Park(state.env.clock().Now() + kHeldValuePoll);
-    tokens.Collect({awaited.shard});
-  }
+  Wait("held_value", session, [&] {
+    if (!AwaitTaken(awaited, session, tokens, state)) return;
+    while (!awaited.value->ended() && !awaited.value->ReadForWriter(pause)) {
+      tokens.Release();
+      executor.Park(state.env.clock().Now() + kHeldValuePoll);
+      tokens.Collect({awaited.shard});
+    }
+  });
   tokens.Release();
 }
 
-bool AwaitHeldValue(const CommandRef& command, const Session& session,
-                    std::span<const uint32_t> shards, TokenSet& tokens, ExecutorState& state) {
+bool AwaitHeldValue(const CommandRef& command, Session& session, std::span<const uint32_t> shards,
+                    TokenSet& tokens, ExecutorState& state) {
   const HeldValueSearch search(shards, state);
   if (!search.MayFind()) return false;
   if (AwaitSnapshotRoom(command, session, tokens, state)) return true;

@@ -36,12 +36,12 @@ inline bool ChangesHeldValue(const CommandRef& command, DbIndex db, ExecutorStat
 
 // Gives `tokens` back, which include that of the value's shard, and parks until the value is encoded, or the client is closed
 // (Session::close_after_reply). Its command must not run then.
-void AwaitEncoded(const AwaitedValue& awaited, const Session& session, TokenSet& tokens,
+void AwaitEncoded(const AwaitedValue& awaited, Session& session, TokenSet& tokens,
                   ExecutorState& state);
 
 // If the command, or the transaction that it runs, would change a held value: does the above, and returns true. `tokens` are those
 // of `shards`.
-bool AwaitHeldValue(const CommandRef& command, const Session& session,
-                    std::span<const uint32_t> shards, TokenSet& tokens, ExecutorState& state);
+bool AwaitHeldValue(const CommandRef& command, Session& session, std::span<const uint32_t> shards,
+                    TokenSet& tokens, ExecutorState& state);
 
 }  // namespace norn

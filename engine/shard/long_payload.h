@@ -19,7 +19,7 @@ inline void RunWithLongPayload(const CommandRef& command, Session& session, Exec
                                const ReplySink& sink, absl::FunctionRef<void()> run) {
   const WorkPace pace(persist::kDecodePieceBytes.value(),
                       [&state] { state.env.executor().Yield(); });
-  while (state.decodes_payload) state.payload_turn.Wait(Instant::Never());
+  while (state.decodes_payload) state.waits.Wait("payload", session);
   state.decodes_payload = true;
   const auto fits = [&state](uint64_t bytes) { return BudgetAllowsGrowth(state, bytes); };
   RestoredValue value(command.words[3], {state.options(), state.key_map.hash_seed}, pace,
@@ -29,7 +29,7 @@ inline void RunWithLongPayload(const CommandRef& command, Session& session, Exec
     value.Propagated(command.words[1], state.options(), state.env.clock().Wall().unix_ms(), pace);
   }
   state.decodes_payload = false;
-  state.payload_turn.WakeAll();
+  state.waits.WakeAll("payload");
   // No gate stops such a session, and the node may have lost its role meanwhile.
   if (session.from_primary && sink.Gone()) {
     session.close_after_reply = true;

@@ -13,8 +13,8 @@ constexpr size_t kCopiedBytesMax = 16 * 1024 * 1024;
 }  // namespace
 
 LongRead::LongRead(ExecutorState& state, Runner& runner, TokenSet& tokens,
-                   const std::vector<uint32_t>& shards, const CommandRef& command,
-                   const Session& session, ReplyWriter& reply, bool keeps_tokens)
+                   const std::vector<uint32_t>& shards, const CommandRef& command, Session& session,
+                   ReplyWriter& reply, bool keeps_tokens)
     : state_(state),
       runner_(runner),
       tokens_(tokens),
@@ -72,7 +72,7 @@ void LongRead::Exchange(const std::vector<uint32_t>& shards, bool yields) {
     for (const uint32_t shard : *held_) runner_.PassOnDeletions(shard);
     tokens_.Release();
     if (yields) state_.env.executor().Yield();
-    tokens_.Collect(shards);
+    Wait("lock", session_, [&] { tokens_.Collect(shards); });
   });
 }
 

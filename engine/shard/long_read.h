@@ -35,7 +35,7 @@ class LongRead final : public ReadPause, private KeyByKey {
 
   // `tokens` are those of `shards`. All arguments outlive it. `keeps_tokens`: for the last start.
   LongRead(ExecutorState& state, Runner& runner, TokenSet& tokens,
-           const std::vector<uint32_t>& shards, const CommandRef& command, const Session& session,
+           const std::vector<uint32_t>& shards, const CommandRef& command, Session& session,
            ReplyWriter& reply, bool keeps_tokens);
   // Requires the tokens.
   ~LongRead();
@@ -92,7 +92,7 @@ class LongRead final : public ReadPause, private KeyByKey {
   TokenSet& tokens_;
   const std::vector<uint32_t>& shards_;
   const CommandRef& command_;
-  const Session& session_;
+  Session& session_;
   ReplyWriter& reply_;
   const bool many_keys_;
   const bool keeps_tokens_;

@@ -16,7 +16,6 @@
 #include "engine/families/hashes/expired_fields.h"
 #include "engine/families/linked_keys.h"
 #include "engine/families/reach.h"
-#include "engine/session/watched_wait.h"
 #include "engine/shard/data_use.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/script_run.h"
@@ -750,7 +749,7 @@ bool AwaitLeaveToWrite(Session& session, ExecutorState& state) {
   // Routes change at once and the role only when events are over: where they differ, the node was replaced while this one ran.
   if (!state.routes.is_primary) return state.condition.replica;
   while (state.env.clock().Now() >= state.fence.until) {
-    if (!WaitWatched(session, state.held_fibers, Instant::Never())) return false;
+    if (!state.waits.Wait("lease", session)) return false;
     if (!state.routes.is_primary) return false;
   }
   return true;

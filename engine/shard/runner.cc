@@ -203,12 +203,12 @@ void Runner::EndGroup(std::span<const uint32_t> shards, ClientId cause) {
 }
 
 // Between two of its commands.
-[[gnu::noinline]] void Runner::PauseTransaction(Duration took, Session& /*session*/) {
+[[gnu::noinline]] void Runner::PauseTransaction(Duration took, Session& session) {
   if (!yields()) return;
   unpaused_ = unpaused_ + took;
   if (unpaused_ < kTurn) return;
   GiveWay();
-  state_.PassEventStop();
+  state_.PassEventStop(session);
 }
 
 void Runner::Handle(CommandContext& context, const CommandRef& command) {

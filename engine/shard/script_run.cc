@@ -647,7 +647,7 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
   runner_.ServeVisits(group_.shards());
   state_.env.executor().Yield();
   if (state_.budget.tight) AwaitMemoryTurn();
-  state_.PassEventStop();
+  state_.PassEventStop(session_);
   // Valkey: TIME stands still in a script until it is busy.
   group_.AfterYield(/*advances_time=*/busy_);
   paused_at_ = runner_.instant();
@@ -669,7 +669,7 @@ void ScriptRun::AwaitMemoryTurn() {
     if (call_.turn_->TryForReply(state_)) return;
     const Instant now = state_.env.clock().Now();
     if (std::exchange(others_before, others) != others) progress_at = now;
-    executor.Park(now + kTurn);
+    Wait("memory_turn", session_, [&] { executor.Park(now + kTurn); });
     runner_.ServeVisits(group_.shards());
     waited_for_turn_ = waited_for_turn_ + (state_.env.clock().Now() - now);
     takes_turns_ = now - progress_at < kStallMax && waited_for_turn_ < kWaitMax;
@@ -756,7 +756,7 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
   return true;
 }
 
-bool ScriptCall::AwaitCopy(const Session& session, TokenSet& tokens, ExecutorState& state) {
+bool ScriptCall::AwaitCopy(Session& session, TokenSet& tokens, ExecutorState& state) {
   if (!awaited_) return true;
   AwaitEncoded(std::exchange(awaited_, {}), session, tokens, state);
   return session.from_primary || !session.close_after_reply;

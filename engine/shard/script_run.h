@@ -70,7 +70,7 @@ class ScriptCall {
            ReplyWriter& reply, DebugSession* debug = nullptr);
   // After Run and the end of its group: waits as R6 says, and then has given `tokens` back. Else does nothing.
   // Returns false if the client was closed meanwhile.
-  bool AwaitCopy(const Session& session, TokenSet& tokens, ExecutorState& state);
+  bool AwaitCopy(Session& session, TokenSet& tokens, ExecutorState& state);
   // After Run: its reply is the fence's error, which depends on no data.
   bool fenced() const { return fenced_; }
   // After Run: it has lacked memory that other requests held, and is to begin again in turn (budget/admission.h).

@@ -39,10 +39,10 @@ constexpr Knob kBlockedFibers("blocked-fibers", 8);
 bool SoloRunner::Lock(CommandRef& command, const std::vector<uint32_t>& shards, TokenSet& tokens,
                       Session& session, ReplyWriter& reply) {
   PreparedCommand prepared{.ref = command};
-  const Admission admission = gate_.Lock(prepared, shards, tokens, session);
-  if (admission == Admission::kRefused) RefuseCommand(prepared, session, state_, runner_, reply);
+  const GateResult result = gate_.Lock(prepared, shards, tokens, session);
+  if (result == GateResult::kRefused) RefuseCommand(prepared, session, state_, runner_, reply);
   command = prepared.ref;
-  return admission == Admission::kRun;
+  return result == GateResult::kRun;
 }
 
 void SoloRunner::RunWithTokens(CommandRef command, Session& session, ReplyWriter& reply) {
@@ -93,7 +93,7 @@ void SoloRunner::RunLongRead(CommandRef command, RunOptions options, Session& se
     if (lacks_turn) {
       if (reply.out().empty()) reply.out().Release();
       session.handle->OnReplyGrowth();
-      turn.AwaitForReply(state_, [this] { return sink_->Gone(); });
+      turn.AwaitForReply(state_, session, [this] { return sink_->Gone(); });
       has_waited = true;
     }
     TokenSet tokens(state_.env.executor(), state_.shards);
@@ -116,7 +116,7 @@ void SoloRunner::RunWithOwnTokens(const CommandRef& command, Session& session, R
   MemoryTurn turn;
   for (int attempt = 1;; ++attempt) {
     if (may_repeat && (attempt > 1 || RequestsTakeTurns(state_))) {
-      turn.AwaitForRequest(state_, [this] { return sink_->Gone(); });
+      turn.AwaitForRequest(state_, session, [this] { return sink_->Gone(); });
     }
     const uint64_t contended = state_.budget.contended_requests;
     NextStep without_tokens;
@@ -247,7 +247,7 @@ void SoloRunner::RunScript(CommandRef command, std::span<const RawCommand> behin
     call->set_turn(&turn);
     if (state_.budget.tight && !session.from_primary &&
         (call->needs_turn() || RequestsTakeTurns(state_))) {
-      turn.AwaitForRequest(state_, [this] { return sink_->Gone(); });
+      turn.AwaitForRequest(state_, session, [this] { return sink_->Gone(); });
     }
     std::vector<uint32_t> shards = debugs ? EveryShard(state_.shard_count) : call->Shards(state_);
     TokenSet tokens(state_.env.executor(), state_.shards);
@@ -316,9 +316,7 @@ void SoloRunner::AwaitKeys(const CommandRef& command, KeyWait wait, TokenSet& to
 void SoloRunner::AwaitBlocked(BlockedCommand& blocked, Session& session, ReplyWriter& reply) {
   reply_begin_ = reply.out().size();
   // Await also leaves the queues of the keys, so it runs for a client that has left, too.
-  if (session.handle != nullptr) session.handle->BeginWait();
-  blocked.Await();
-  if (session.handle != nullptr) session.handle->EndWait();
+  Wait("keys", session, [&] { blocked.Await(); });
   runner_.Perform([&] { ReplyToBlocked(blocked, session, reply); });
 }
 

@@ -18,6 +18,7 @@ struct ExecutorState;
 
 class SuspendedAckWait : public SuspendedCommand {
  public:
+  WaitReason reason() const final { return "acks"; }
   // Parks until the wait has ended, and returns its result. Must be called once.
   virtual AckCounts Finish() = 0;
   // Tells whether it is a WAITAOF.

@@ -13,7 +13,6 @@
 #include "engine/command/latency_bucket.h"
 #include "engine/command/table.h"
 #include "engine/families/linked_keys.h"
-#include "engine/session/watched_wait.h"
 #include "engine/shard/access_gate.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/command_group.h"
@@ -216,10 +215,8 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& shar
     const bool slot_held = command.has_slot() && state.routes.held.Contains(SlotId{command.slot});
     if (!paused && !slot_held) return true;
     tokens.Release();
-    session.paused = paused;
-    const bool stays = paused ? WaitWatched(session, state.paused_fibers, pause.until)
-                              : WaitWatched(session, state.held_fibers, Instant::Never());
-    session.paused = false;
+    const bool stays = paused ? state.waits.Wait("pause", session, pause.until)
+                              : state.waits.Wait("slot", session);
     if (!stays) return false;
   }
 }
@@ -468,7 +465,7 @@ void AnswerIfKept(size_t reply_begin, Session& session, ExecutorState& state, Re
 void AbandonTransaction(Session& session, ExecutorState& state) {
   if (!session.watched.empty()) {
     TokenSet tokens(state.env.executor(), state.shards);
-    tokens.Collect(ShardsOfWatches(session, state));
+    AwaitLocks(tokens, ShardsOfWatches(session, state), /*refusable=*/false, session);
     Unwatch(session, state);
   }
   CloseTransaction(session);

@@ -9,6 +9,7 @@
 #include "engine/node/client_memory.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/transaction.h"
+#include "engine/shard/wait/wait.h"
 #include "net/wire/buffered_stream.h"
 
 namespace norn::net {
@@ -149,7 +150,8 @@ absl::Status BufferLimiter::ReserveInput(WorkArea& area, ReplySink& sink) {
       area.replies.Release();
       if (area.input.size() <= kUnreservedBytesMax) ShrinkToFit(area.input);
     }
-    turn_.AwaitForInput(state(), {.own_bytes = budgeted_bytes_, .more_bytes = more}, is_gone);
+    turn_.AwaitForInput(state(), session(), {.own_bytes = budgeted_bytes_, .more_bytes = more},
+                        is_gone);
   }
   reserved_input_bytes_ = wanted;
   SetRunningInput(bytes);
@@ -201,7 +203,7 @@ void BufferLimiter::ThrottleReplies() {
          sender_.output().pending_bytes() > kSmallClientBytes &&
          sender_.output().sent_bytes() != stalled_at_) {
     const uint64_t sent_bytes = sender_.output().sent_bytes();
-    sender_.output().Flush(client_.Now() + kReaderPatience);
+    Wait("output", session(), [this] { sender_.output().Flush(client_.Now() + kReaderPatience); });
     if (sender_.output().sent_bytes() == sent_bytes) stalled_at_ = sent_bytes;
     RecountInBudget();
     RefreshBudget(state());

@@ -1,6 +1,7 @@
 #include "net/client/commit_wait.h"
 
 #include "engine/config/options.h"
+#include "engine/shard/wait/wait.h"
 
 namespace norn::net {
 
@@ -23,7 +24,8 @@ bool CommitWait::AwaitHeld(Session& session, ByteBuffer& replies) {
                                       .whole_keyspace = held.whole_keyspace(),
                                       .generation = held_->generation,
                                       .client = &session};
-    committed = gate_.Await(request) == CommitGate::Outcome::kCommitted;
+    Wait("commit", session,
+         [&] { committed = gate_.Await(request) == CommitGate::Outcome::kCommitted; });
     if (!committed) held.Refuse(replies);
   }
   held.Clear();

@@ -8,6 +8,7 @@
 #include "engine/base/knob.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/runner.h"
+#include "engine/shard/wait/wait.h"
 #include "net/client/connection.h"
 #include "net/client/rate_wait.h"
 #include "net/wire/local_streams.h"
@@ -116,7 +117,7 @@ bool Connection::Process(WorkArea& area, bool more) {
   if (more && MayDelayReplies()) return true;
   const bool wrote = session().wrote;
   if (!Drain()) return false;
-  if (wrote && suspended_ == nullptr) client_.node.write_throttle().Pace(state());
+  if (wrote && suspended_ == nullptr) client_.node.write_throttle().Pace(state(), session());
   return !client_.closing;
 }
 
@@ -155,6 +156,7 @@ bool Connection::RunBatch(WorkArea& area) {
 
 bool Connection::ResumeSuspended(WorkArea& area) {
   std::unique_ptr<SuspendedCommand> command = std::move(suspended_);
+  EndWaitWithoutFiber(session());
   if (client_.closing) command->Unblock(BlockedCall::End::kClosed);
   sender_.LimitReplies(area);
   ReplyWriter reply(area.replies, session().resp);
@@ -216,8 +218,8 @@ bool Connection::Drain() {
   if (session().wrote) {
     session().wrote = false;
     session().wrote_before = true;
-    client_.node.AwaitAnswerableInBatch();
-    PaceWrites(state());
+    client_.node.AwaitAnswerableInBatch(session());
+    PaceWrites(state(), session());
   }
   const bool committed = commit_.Await(session(), client_.area->replies);
   // The endpoint of a single shard closes the connection, as a standalone server that fails does.

@@ -9,6 +9,7 @@
 #include "engine/base/check.h"
 #include "engine/shard/budget/memory_budget.h"
 #include "engine/shard/runner.h"
+#include "engine/shard/wait/wait.h"
 #include "net/client/connection.h"
 
 namespace norn::net {
@@ -101,6 +102,7 @@ bool Connection::MaySuspend(const std::string_view* args) const {
 void Connection::Suspend(const std::string_view* args, std::unique_ptr<SuspendedCommand> command) {
   CHECK(suspended_ == nullptr);
   reader_.CutBatchAfter(args);
+  BeginWaitWithoutFiber(command->reason(), session());
   suspended_ = std::move(command);
 }
 
@@ -142,9 +144,12 @@ bool Connection::TryGiveUpDeferredFiber() {
   };
   if (!waits()) return false;
   const RequestClass::Kind kind = ticket_.kind();
-  const PauseMode pause = suspended_ == nullptr ? state().PauseInForce().mode : PauseMode::kNone;
-  session().paused = pause == PauseMode::kAll ||
-                     (pause == PauseMode::kWrite && kind >= RequestClass::Kind::kDeletion);
+  if (suspended_ == nullptr) {
+    const PauseMode pause = state().PauseInForce().mode;
+    const bool is_paused = pause == PauseMode::kAll ||
+                           (pause == PauseMode::kWrite && kind >= RequestClass::Kind::kDeletion);
+    BeginWaitWithoutFiber(is_paused ? WaitReason("pause") : WaitReason("deferred"), session());
+  }
   const bool watches = session().paused || kind == RequestClass::Kind::kBlocking;
   while (watches && reader_.buffered().size() < RequestReader::kDeferredBytesMax) {
     const env::IoResult result = reader_.ReadWhileDeferred();
@@ -172,8 +177,8 @@ bool Connection::LacksRoomForRecord() {
 
 bool Connection::EndDeferral() {
   CountMemoryWait(state(), std::exchange(deferred_at_, Instant::Never()));
-  session().paused = false;
   if (suspended_ != nullptr) return true;
+  EndWaitWithoutFiber(session());
   if (ticket_.refused() && !client_.closing) {
     ++state().stats.memory_budget_disconnections;
     ByteBuffer line;

@@ -8,8 +8,8 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/words.h"
 #include "engine/command/usage_control.h"
-#include "engine/session/watched_wait.h"
 #include "engine/shard/billing.h"
+#include "engine/shard/wait/wait.h"
 #include "net/client/command_keys.h"
 
 namespace norn::net {
@@ -152,7 +152,7 @@ bool AwaitRate(ExecutorState& state, const acl::UserRef& user, Session& session,
     return true;
   }
   if (!sink.Drain()) return false;
-  return WaitWatched(session, [&] {
+  return Wait("rate", session, [&] {
     bool is_first = false;
     const absl::Cleanup leave = [&] {
       --account.waiters;

@@ -82,7 +82,7 @@ void Upstream::TellExecutors() {
   OnEveryExecutor(node_.env().executor(), node_.executor_count(),
                   [this, follows = is_set()](uint32_t i) {
                     node_.state(i).follows_outside = follows;
-                    node_.state(i).held_fibers.WakeAll();
+                    node_.state(i).waits.WakeAll("slot");
                   });
 }
 

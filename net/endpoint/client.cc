@@ -1,8 +1,7 @@
 #include "net/endpoint/client.h"
+#include "engine/shard/wait/wait.h"
 
 #include <algorithm>
-
-#include "engine/session/watched_wait.h"
 
 namespace norn::net::endpoint {
 namespace {
@@ -83,7 +82,7 @@ void Client::AbandonStreams() {
 void Client::AwaitStop() {
   CHECK(under_way_ == 0);
   const bool was_running = std::exchange(running_, false);
-  while (hub().stopping() && WaitWatched(session_, hub().stop_called_off(), Instant::Never())) {
+  while (hub().stopping() && WaitInQueue("endpoint_stop", session_, hub().stop_called_off())) {
   }
   running_ = was_running;
 }
@@ -107,7 +106,7 @@ void Client::AwaitWatched(bool blocks, Instant deadline) {
   env::Env& env = hub().state().env;
   session_.blocked = blocks;
   session_.blocked_call = blocks ? this : nullptr;
-  WaitWatched(session_, [&] {
+  norn::Wait("forwarded", session_, [&] {
     while (waits() && env.clock().Now() < deadline) {
       for (const std::unique_ptr<Stream>& stream : streams_) {
         if (unblocked_ && !stream->idle()) stream->Unblock(*unblocked_ == End::kError);
@@ -120,7 +119,7 @@ void Client::AwaitWatched(bool blocks, Instant deadline) {
   unblocked_.reset();
 }
 
-void Client::Pause(Instant until) { WaitWatched(session_, hub().map_changed(), until); }
+void Client::Pause(Instant until) { WaitInQueue("retry", session_, hub().map_changed(), until); }
 
 size_t Client::memory_bytes() const {
   size_t bytes = sizeof(*this) + written_.capacity() * sizeof(Written);

@@ -45,7 +45,7 @@ void Endpoint::KeepMap() {
   auto map = std::make_shared<const ClusterMap>();
   CacheRelease caches(around_.node);
   OwnerStatus own{.life = env.entropy().Next()};
-  for (;; around_.node.state(0).held_fibers.Wait(env.clock().Now() + kLinkTick)) {
+  for (;; around_.node.state(0).waits.Of("slot").Wait(env.clock().Now() + kLinkTick)) {
     if (member_ == nullptr || member_->data().loading) continue;
     const OwnerStatus before = own;
     Update(&own);

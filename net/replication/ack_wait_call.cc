@@ -2,7 +2,7 @@
 
 #include "engine/command/errors.h"
 #include "engine/fiber/gather.h"
-#include "engine/session/watched_wait.h"
+#include "engine/shard/wait/wait.h"
 
 namespace norn::net {
 
@@ -22,7 +22,7 @@ void AckWaitCall::Unblock(End end) {
 
 AckCounts AckWaitCall::Finish() {
   fiber_ = executor_.Self();
-  WaitWatched(session_, [this] {
+  Wait(reason(), session_, [this] {
     while (!end_ && executor_.Park(deadline_) == env::ParkResult::kWoken) {
     }
   });

@@ -101,7 +101,7 @@ std::string_view Client::Run(std::string_view requests) {
   ReplyWriter reply(replies_, session_.resp);
   dispatcher_.Run(commands_, session_, reply, *this);
   CHECK_MSG(dispatcher_.errors() == 0, std::string(replies_.view()));
-  if (std::exchange(session_.wrote, false)) node_.AwaitAnswerableInBatch();
+  if (std::exchange(session_.wrote, false)) node_.AwaitAnswerableInBatch(session_);
   return replies_.view();
 }
 

@@ -56,6 +56,7 @@ class Client final : private ReplySink {
   std::string_view Run(std::string_view requests);
   // Loads the rows' scripts, and sets the first `keys` keys.
   void Fill(size_t keys);
+  Session& session() { return session_; }
 
  private:
   bool Drain() override { return true; }

@@ -99,7 +99,8 @@ class ModelRun final : private JournalListener {
       ++pipelines_;
       if (pipelines_ == warm_up || pipelines_ == 3 * warm_up) TakeSample();
       if (journal_bytes_ > 0) node_->answer_gate().Await({.replicas = true});
-      node_->write_throttle().Pace(node_->state(static_cast<uint32_t>(executor().Current())));
+      node_->write_throttle().Pace(node_->state(static_cast<uint32_t>(executor().Current())),
+                                   client.session());
       executor().Yield();
     }
     if (--clients_ == 0) PostCall(executor(), 0, [this] { executor().Wake(main_); });

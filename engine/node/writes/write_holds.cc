@@ -10,7 +10,7 @@ void WriteHolds::Hold(WriteHold hold, bool on) {
     ExecutorState& state = *states_[i];
     state.write_holds =
         static_cast<uint8_t>(on ? state.write_holds | bit : state.write_holds & ~bit);
-    state.paused_fibers.WakeAll();
+    state.waits.WakeAll("pause");
   });
   if (on) held_mark_ = barrier_.Mark();
 }
@@ -24,7 +24,7 @@ bool WriteHolds::AwaitWrites(Instant deadline) {
 void WriteHolds::StopEvents(bool on) {
   OnEveryExecutor(executor_, executor_.Count(), [&](uint32_t i) {
     states_[i]->events_stopped = on;
-    if (!on) states_[i]->paused_fibers.WakeAll();
+    if (!on) states_[i]->waits.WakeAll("pause");
   });
 }
 

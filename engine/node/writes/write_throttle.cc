@@ -21,7 +21,7 @@ void WriteThrottle::SetLimit(std::optional<double> threads) {
     PostCall(executor_, i, [this, i, threads] { limits_[i] = threads; });
 }
 
-void WriteThrottle::Wait(ExecutorState& state, Duration work, double threads) {
+void WriteThrottle::Delay(ExecutorState& state, Session& session, Duration work, double threads) {
   const Instant now = state.env.clock().Now();
   const Duration cost{static_cast<int64_t>(static_cast<double>(work.ns) / threads)};
   Instant due;
@@ -33,8 +33,10 @@ void WriteThrottle::Wait(ExecutorState& state, Duration work, double threads) {
   }
   if (due - now < kThrottleWaitMin) return;
   state.stats.repl_throttled_us += static_cast<uint64_t>((due - now).micros());
-  while (executor_.Park(due) == env::ParkResult::kWoken) {
-  }
+  Wait("throttle", session, [&] {
+    while (executor_.Park(due) == env::ParkResult::kWoken) {
+    }
+  });
 }
 
 }  // namespace norn

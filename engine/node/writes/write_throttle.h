@@ -21,13 +21,14 @@ class WriteThrottle {
   std::optional<double> limit() const { return limits_[0]; }
 
   // Follows a client's batch of writes, after its replies. Requires no token. Parks briefly.
-  void Pace(ExecutorState& state) {
+  void Pace(ExecutorState& state, Session& session) {
     const Duration work = std::exchange(state.write_time, Duration());
-    if (const std::optional<double> threads = limits_[state.index]) Wait(state, work, *threads);
+    if (const std::optional<double> threads = limits_[state.index])
+      Delay(state, session, work, *threads);
   }
 
  private:
-  void Wait(ExecutorState& state, Duration work, double threads);
+  void Delay(ExecutorState& state, Session& session, Duration work, double threads);
 
   env::Executor& executor_;
   std::vector<std::optional<double>> limits_;  // by executor, each touched there

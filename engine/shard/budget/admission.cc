@@ -39,8 +39,8 @@ constexpr uint64_t kStepsAheadOfDelivery = 8;
 
 // Parks until the caller is first in `queue` and `may_go` returns true, or until `gives_up` returns
 // true. `may_go` receives the time for which the caller has been first.
-void WaitInQueue(ExecutorState& state, MemoryQueue& queue, absl::FunctionRef<bool(Duration)> may_go,
-                 IsGone gives_up) {
+void WaitForTurn(WaitReason reason, ExecutorState& state, Session& session, MemoryQueue& queue,
+                 absl::FunctionRef<bool(Duration)> may_go, IsGone gives_up) {
   env::Executor& executor = state.env.executor();
   env::Clock& clock = state.env.clock();
   const Instant began = clock.Now();
@@ -56,7 +56,7 @@ void WaitInQueue(ExecutorState& state, MemoryQueue& queue, absl::FunctionRef<boo
         RefreshBudget(state);
         if (!state.budget.on() || may_go(now - first_since)) break;
       }
-      executor.Park(now + (is_first ? kMemoryPoll : kQueuedPoll));
+      Wait(reason, session, [&] { executor.Park(now + (is_first ? kMemoryPoll : kQueuedPoll)); });
     }
   }
   if (!queue.empty()) executor.Wake(queue.front());
@@ -101,12 +101,12 @@ bool RequestsHoldMuch(ExecutorState& state) {
 
 // Delays a deletion briefly. During a snapshot even a deletion takes memory, so a series of
 // deletions is slowed as a last resort.
-void DelayDeletion(ExecutorState& state) {
+void DelayDeletion(ExecutorState& state, Session& session) {
   const Instant deadline = state.env.clock().Now() + kDeletionWaitMax;
   while (state.budget.snapshot_is_behind && state.budget.pressure != MemoryPressure::kNone) {
     const Instant now = state.env.clock().Now();
     if (now >= deadline) return;
-    state.env.executor().Park(now + kMemoryPoll);
+    Wait("memory", session, [&] { state.env.executor().Park(now + kMemoryPoll); });
     RefreshBudget(state);
   }
 }
@@ -121,10 +121,10 @@ void CountMemoryWait(ExecutorState& state, Instant began) {
       static_cast<uint64_t>((state.env.clock().Now() - began).micros());
 }
 
-void AwaitWriteRoom(ExecutorState& state, const CommandSpec& spec, uint64_t flags,
+void AwaitWriteRoom(ExecutorState& state, Session& session, const CommandSpec& spec, uint64_t flags,
                     size_t batch_size, IsGone is_gone) {
   if (spec.Has(kAdmin)) return;
-  if (OnlyDeletes(spec) && batch_size < kOperatorBatchMax) return DelayDeletion(state);
+  if (OnlyDeletes(spec) && batch_size < kOperatorBatchMax) return DelayDeletion(state, session);
   const BudgetView& view = state.budget;
   const bool writes = (flags & (kWrite | kMayReplicate)) != 0;
   const bool grows = (flags & (kDenyOom | kMayReplicate)) != 0;
@@ -143,19 +143,34 @@ void AwaitWriteRoom(ExecutorState& state, const CommandSpec& spec, uint64_t flag
     RefreshBudget(state);
     return is_gone() || !IsInDanger(state) || waited >= kWaitMaxInDanger;
   };
-  WaitInQueue(state, writes ? state.memory_queues.writes : state.memory_queues.reads, may_run,
-              gives_up);
+  WaitForTurn("memory", state, session,
+              writes ? state.memory_queues.writes : state.memory_queues.reads, may_run, gives_up);
 }
 
-void PacePublisher(ExecutorState& state) {
+void PacePublisher(ExecutorState& state, Session& session) {
   env::Executor& executor = state.env.executor();
   ChannelRegistry& registry = state.node.pubsub().registry(state.index);
   const uint64_t bytes = registry.published_bytes();
   if (bytes - state.budget.delivered_at < state.budget.step_bytes * kStepsAheadOfDelivery) return;
   // These posts queue behind the messages, so the messages are delivered when the call returns.
-  OnEveryExecutor(executor, static_cast<uint32_t>(executor.Count()), [](uint32_t) {});
+  Wait("subscribers", session, [&] {
+    OnEveryExecutor(executor, static_cast<uint32_t>(executor.Count()), [](uint32_t) {});
+  });
   RefreshBudget(state);
   state.budget.delivered_at = std::max(state.budget.delivered_at, bytes);
+}
+
+void PaceImport(ExecutorState& state, Session& session, size_t request_bytes) {
+  constexpr size_t kControlBytesMax = 1024;
+  constexpr Duration kImportWaitMax = Duration::Seconds(2);
+  if (request_bytes <= kControlBytesMax) return;
+  const Instant began = state.env.clock().Now();
+  for (Instant now = began; state.budget.writes_wait && now - began < kImportWaitMax;
+       now = state.env.clock().Now()) {
+    Wait("memory_import", session, [&] { state.env.executor().Park(now + kMemoryPoll); });
+    RefreshBudget(state);
+  }
+  CountMemoryWait(state, began);
 }
 
 void PaceAccepts(ExecutorState& state) {
@@ -212,16 +227,17 @@ bool MemoryTurn::TryForReply(ExecutorState& state) {
   return may && TryTake(state, kTurnLease);
 }
 
-void MemoryTurn::AwaitForReply(ExecutorState& state, IsGone is_gone) {
+void MemoryTurn::AwaitForReply(ExecutorState& state, Session& session, IsGone is_gone) {
   NORN_COVER("budget_admits_in_turn");
   const auto may_go = [&](Duration waited) {
     return (HasRoomForReply(state.budget) || IsOutOfPatience(state, waited)) &&
            TryTake(state, kTurnLease);
   };
-  WaitInQueue(state, state.memory_queues.replies, may_go, is_gone);
+  WaitForTurn("memory_reply", state, session, state.memory_queues.replies, may_go, is_gone);
 }
 
-void MemoryTurn::AwaitForInput(ExecutorState& state, Input input, IsGone is_gone) {
+void MemoryTurn::AwaitForInput(ExecutorState& state, Session& session, Input input,
+                               IsGone is_gone) {
   MemoryQueue& queue = state.memory_queues.input;
   const auto needs_no_turn = [&] {
     return FitsWithoutTurn(state, input.more_bytes) && HasRoomForCopies(state, input);
@@ -242,10 +258,10 @@ void MemoryTurn::AwaitForInput(ExecutorState& state, Input input, IsGone is_gone
     return ((fits && has_room && !view.writes_wait) || IsOutOfPatience(state, waited)) &&
            TryTake(state, kInputLease);
   };
-  WaitInQueue(state, queue, may_go, is_gone);
+  WaitForTurn("memory_input", state, session, queue, may_go, is_gone);
 }
 
-void MemoryTurn::AwaitForRequest(ExecutorState& state, IsGone is_gone) {
+void MemoryTurn::AwaitForRequest(ExecutorState& state, Session& session, IsGone is_gone) {
   NORN_COVER("budget_admits_in_turn");
   // The deadline counts from the start of the wait, not from reaching the front of the queue.
   // Otherwise a request that runs for minutes would delay each waiter in turn.
@@ -254,7 +270,7 @@ void MemoryTurn::AwaitForRequest(ExecutorState& state, IsGone is_gone) {
     const bool is_due = !RequestsHoldMuch(state) || state.env.clock().Now() >= deadline;
     return is_due && TryTake(state, kRequestLease);
   };
-  WaitInQueue(state, state.memory_queues.requests, may_go, is_gone);
+  WaitForTurn("memory_turn", state, session, state.memory_queues.requests, may_go, is_gone);
 }
 
 }  // namespace norn

@@ -36,13 +36,16 @@ void CountMemoryWait(ExecutorState& state, Instant began);
 
 // Parks while a client's command with the command flags `flags` must wait for memory. `batch_size`
 // is the number of the command's arguments plus the number of pipelined commands behind it.
-void AwaitWriteRoom(ExecutorState& state, const CommandSpec& spec, uint64_t flags,
+void AwaitWriteRoom(ExecutorState& state, Session& session, const CommandSpec& spec, uint64_t flags,
                     size_t batch_size, IsGone is_gone);
 
 // Parks if the executors are far behind in delivering this executor's published messages. A message
 // is copied for each subscriber only on delivery, so its memory is not counted before. Call this
 // after a command that may have published. Requires that the node has a budget.
-void PacePublisher(ExecutorState& state);
+void PacePublisher(ExecutorState& state, Session& session);
+
+// Delays a request with the data of a slot migration as a write is delayed, but for less than its source's timeout.
+void PaceImport(ExecutorState& state, Session& session, size_t request_bytes);
 
 // Parks briefly if the process is short of memory. Call this after accepting a connection.
 void PaceAccepts(ExecutorState& state);
@@ -62,17 +65,17 @@ class MemoryTurn {
   // the process has room and that no other reply of this executor waits. Never parks.
   bool TryForReply(ExecutorState& state);
   // Parks until the caller has the turn for a long reply, or its client has disconnected.
-  void AwaitForReply(ExecutorState& state, IsGone is_gone);
+  void AwaitForReply(ExecutorState& state, Session& session, IsGone is_gone);
   // AwaitForInput parks until a client that already holds `own_bytes` may read `more_bytes` of
   // further input. It takes the turn only if the input needs it.
   struct Input {
     uint64_t own_bytes = 0;
     uint64_t more_bytes = 0;
   };
-  void AwaitForInput(ExecutorState& state, Input input, IsGone is_gone);
+  void AwaitForInput(ExecutorState& state, Session& session, Input input, IsGone is_gone);
   // Parks until the caller has the turn and other requests have released most of their memory. The
   // wait for their memory has a time limit.
-  void AwaitForRequest(ExecutorState& state, IsGone is_gone);
+  void AwaitForRequest(ExecutorState& state, Session& session, IsGone is_gone);
 
   // Releases the turn if the caller holds it. Never parks.
   void Release(ExecutorState& state);

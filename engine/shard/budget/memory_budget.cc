@@ -308,14 +308,16 @@ uint64_t CopiedValueBytesMax(const ExecutorState& state) {
   return std::max(state.budget.budget_bytes, state.budget.allowance_bytes) / 16;
 }
 
-void PaceWrites(ExecutorState& state) {
+void PaceWrites(ExecutorState& state, Session& session) {
   BudgetView& view = state.budget;
   const uint64_t input_bytes = state.stats.net_input_bytes;
   if (!view.on() || (input_bytes - view.journaled_at) / kStepsAheadOfJournal < view.step_bytes)
     return;
   // This post queues behind the effects of the writes, so the recount includes them.
-  OnExecutor(state.env.executor(), 0, [&account = state.memory->buffers()] {
-    if (account.recount) account.recount();
+  Wait("journal", session, [&] {
+    OnExecutor(state.env.executor(), 0, [&account = state.memory->buffers()] {
+      if (account.recount) account.recount();
+    });
   });
   RefreshBudget(state);
   view.journaled_at = input_bytes;

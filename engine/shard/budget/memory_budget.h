@@ -108,6 +108,6 @@ uint64_t CopiedValueBytesMax(const ExecutorState& state);
 
 // Parks until executor 0 has counted the effects of this executor's writes, if much input has been
 // read since the last such wait. Call this after a client's writes.
-void PaceWrites(ExecutorState& state);
+void PaceWrites(ExecutorState& state, Session& session);
 
 }  // namespace norn

@@ -45,8 +45,6 @@ ExecutorState::ExecutorState(env::Env& env, NodeControl& node, uint32_t index,
       cluster_mode(this->config.options.cluster_enabled),
       slot_rules(config::HasSlotRules(this->config.options)),
       single_server(cluster_mode && !slot_rules),
-      held_fibers(env.executor()),
-      paused_fibers(env.executor()),
       eviction_random(env.entropy().Next()) {
   stats.commands.resize(CommandIdCount());
 }
@@ -67,7 +65,7 @@ void ExecutorState::AdoptRoutes(cluster::SlotRoutes adopted) {
   std::erase_if(routes.migrating, leads_nowhere);
   std::erase_if(routes.importing, leads_nowhere);
   stable_slots.ClearAll();
-  held_fibers.WakeAll();
+  waits.WakeAll("slot");
   for (BlockedOnKeys* blocked : blocked_commands) blocked->AskForRedirect();
   if (!routes.state.ok || !routes.is_primary || routes.self == cluster::kNoRoute) return;
   if (single_server && std::ranges::count(routes.owners, routes.self) != kSlotCount) return;
@@ -92,7 +90,7 @@ void ExecutorState::AdoptCondition(const NodeCondition& adopted) {
   const bool promoted = !adopted.replica && condition.replica;
   const bool other_primary = adopted.primary != condition.primary;
   condition = adopted;
-  if (promoted || other_primary) held_fibers.WakeAll();
+  if (promoted || other_primary) waits.WakeAll("slot");
   if (!demoted) return;
   for (BlockedOnKeys* blocked : blocked_commands) blocked->Unblock(BlockedCall::End::kRoleChange);
 }

@@ -23,13 +23,13 @@
 #include "engine/config/config.h"
 #include "engine/env/env.h"
 #include "engine/env/logger.h"
-#include "engine/fiber/wait_queue.h"
 #include "engine/keyspace/eviction.h"
 #include "engine/meter/meter.h"
 #include "engine/shard/state/command_names.h"
 #include "engine/shard/state/memory_account.h"
 #include "engine/shard/state/shard.h"
 #include "engine/shard/state/slot_counters.h"
+#include "engine/shard/wait/wait.h"
 
 namespace norn {
 
@@ -119,9 +119,10 @@ struct ExecutorState {
     if (write_holds == 0) return {};
     return {PauseMode::kWrite, Instant::Never()};
   }
-  // Where a script or transaction may be stopped: its effects are with nobody yet, and its client has no reply. Parks.
-  void PassEventStop() {
-    while (__builtin_expect(events_stopped, 0)) paused_fibers.Wait(Instant::Never());
+  // Marks a point where a forced stop may end a transaction or script: its effects have not left, and its client has no reply. Parks
+  // forever if the node is being stopped by force.
+  void PassEventStop(Session& session) {
+    while (__builtin_expect(events_stopped, 0)) waits.Wait("write_hold", session);
   }
   // Replies and notifications wait for the in-sync set, unless a connection says otherwise.
   bool waits_for_commits() const {
@@ -137,7 +138,7 @@ struct ExecutorState {
   // Of cluster mode: until when writes are taken. Those that waited for it go on.
   void AdoptFence(const cluster::WriteFence& adopted) {
     fence = adopted;
-    held_fibers.WakeAll();
+    waits.WakeAll("slot");
   }
   // A node that becomes a replica ends all waits for keys.
   void AdoptCondition(const NodeCondition& condition);
@@ -161,18 +162,18 @@ struct ExecutorState {
   Duration write_time;  // of commands since the write throttle last took it
 
   ShardSummary* summary = nullptr;  // the node's; null: commands visit every shard themselves
+  WaitQueues waits{env.executor()};
   ExecutorStats stats;
   meter::Meter meter{env.executor()};
   NodeCondition condition;
   // Of a node in a cluster; else none of them is looked at.
   const bool cluster_mode;
-  const bool slot_rules;          // cluster_mode without cluster-single-shard
-  const bool single_server;       // cluster_mode with it (redirect.h)
-  bool follows_outside = false;   // the shard copies a server outside the cluster
-  cluster::SlotRoutes routes;     // by AdoptRoutes
-  WaitQueue held_fibers;          // wait for routes that do not hold their slot, or for the fence
-  cluster::SlotSet stable_slots;  // of routes: what this primary serves without a second look
-  cluster::WriteFence fence;      // by AdoptFence
+  const bool slot_rules;              // cluster_mode without cluster-single-shard
+  const bool single_server;           // cluster_mode with it (redirect.h)
+  bool follows_outside = false;       // the shard copies a server outside the cluster
+  cluster::SlotRoutes routes;         // by AdoptRoutes
+  cluster::SlotSet stable_slots;      // of routes: what this primary serves without a second look
+  cluster::WriteFence fence;          // by AdoptFence
   EffectSink* effect_sink = nullptr;  // null: nobody listens
   EventHold* event_hold = nullptr;    // null until synchronous replication is first switched on
   uint64_t messages_held = 0;         // given to event_hold
@@ -184,14 +185,12 @@ struct ExecutorState {
   std::unique_ptr<HotKeySampler> hot_keys;      // null: hotkeys-top-k is 0
   Pause pause;                                  // by CLIENT PAUSE
   uint8_t write_holds = 0;                      // bits of WriteHold
-  WaitQueue paused_fibers;                      // wait for the end of either, or of the next
   bool events_stopped = false;  // scripts and transactions go no further: a stop that is forced
   bool logs_writes = false;     // the append-only log is on, or about to be
   std::list<BlockedOnKeys*> blocked_commands;  // of its clients
   bool serving_waiters = false;                // inside ServeWaiters
   bool monitored = false;                      // some client sees what runs here (MONITOR)
   bool decodes_payload = false;                // long_payload.h
-  WaitQueue payload_turn{env.executor()};
   Prng eviction_random;
   EvictionPool eviction_pool;
   // While the node is far above maxmemory: the bytes that commands keep it to (room.h). Else 0.
