@@ -14,7 +14,7 @@
 #include "engine/shard/held_writes.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/routing.h"
-#include "engine/shard/script_run.h"
+#include "engine/shard/script_flags.h"
 #include "engine/shard/shard_prefetch.h"
 
 namespace norn {

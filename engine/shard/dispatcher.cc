@@ -17,6 +17,7 @@
 #include "engine/shard/routing.h"
 #include "engine/shard/state/script_home.h"
 #include "engine/shard/state/token_set.h"
+#include "engine/shard/subscriptions.h"
 #include "engine/shard/suspended_ack_wait.h"
 #include "engine/shard/transaction.h"
 
@@ -293,7 +294,7 @@ bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWrit
     runner_.Perform([&] {
       if (asks_slot) {
         refusal = RedirectOfQueued(command, session, state_, runner_.MomentOf(command, session),
-                                   runner_.instant());
+                                   runner_.instant(), NoteRedirectedWrite);
       }
       if (refusal.empty() && !runner_.FitsMemory(spec, shards))
         refusal.text = OutOfMemoryText(state_);

@@ -18,8 +18,7 @@
 #include "engine/families/reach.h"
 #include "engine/shard/data_use.h"
 #include "engine/shard/gates.h"
-#include "engine/shard/script_run.h"
-#include "engine/shard/subscriptions.h"
+#include "engine/shard/script_flags.h"
 
 namespace norn {
 namespace {
@@ -658,7 +657,8 @@ std::string TextInScriptOfOneShard(const CommandRef& command, const Session& ses
 }
 
 SlotRefusal SlotRefusalUnderTokens(const CommandRef& command, const Session& session,
-                                   ExecutorState& state, Moment moment, Instant now) {
+                                   ExecutorState& state, Moment moment, Instant now,
+                                   OnRedirectedWrite on_ask) {
   std::optional<Surveyed> surveyed = Survey(command, session, state);
   if (!surveyed) return {};
   const SlotQuery& query = surveyed->query;
@@ -672,8 +672,7 @@ SlotRefusal SlotRefusalUnderTokens(const CommandRef& command, const Session& ses
     verdict.answer = SlotAnswer::kTryAgain;
   }
   if (verdict.answer == SlotAnswer::kAsk && (query.write || query.scripted)) {
-    for (const PlacedKey& placed : surveyed->keys)
-      NoteRedirectedWrite(state, placed.db, placed.key);
+    for (const PlacedKey& placed : surveyed->keys) on_ask(state, placed.db, placed.key);
   }
   if (!Refuses(verdict) && LeavesToPrimary(command, *surveyed, state, moment)) {
     verdict = {SlotAnswer::kAsk, state.routes.primary};
@@ -688,18 +687,19 @@ SlotRefusal SlotRefusalUnderTokens(const CommandRef& command, const Session& ses
 
 }  // namespace
 
-Refusal RedirectUnderTokensSlow(const CommandRef& command, const Session& session,
-                                ExecutorState& state, Moment moment, Instant now) {
+Refusal RedirectUnderTokens(const CommandRef& command, const Session& session, ExecutorState& state,
+                            Moment moment, Instant now, OnRedirectedWrite on_ask) {
+  if (ServesAtAGlance(command, state, now)) return {};
   if (state.single_server) {
     return RefusalUnderTokensOfOneShard(command, session, state, moment, now);
   }
-  return SlotRefusalUnderTokens(command, session, state, moment, now).told;
+  return SlotRefusalUnderTokens(command, session, state, moment, now, on_ask).told;
 }
 
 Refusal RedirectOfQueued(const CommandRef& command, const Session& session, ExecutorState& state,
-                         Moment moment, Instant now) {
+                         Moment moment, Instant now, OnRedirectedWrite on_ask) {
   if (ServesAtAGlance(command, state, now)) return {};
-  SlotRefusal refusal = SlotRefusalUnderTokens(command, session, state, moment, now);
+  SlotRefusal refusal = SlotRefusalUnderTokens(command, session, state, moment, now, on_ask);
   if (refusal.answer != SlotAnswer::kAsk) return std::move(refusal.told);
   const SlotId slot{command.slot};
   const Keyspace& keyspace = state.shards[state.key_map.ShardOfSlot(slot)]->keyspace();

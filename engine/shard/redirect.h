@@ -102,27 +102,25 @@ Refusal RedirectBeforeTokens(CommandRef& command, const Session& session,
 // Returns the error with which the fence of synchronous replication refuses a command that touches data; empty: it may run.
 std::string FenceText(bool write, const Session& session, const ExecutorState& state, Instant now);
 
+// Is called, under the key's lock, for each key whose write gets -ASK.
+using OnRedirectedWrite = void (*)(ExecutorState& state, DbIndex db, std::string_view key);
+
 // Whether the keys decide, by their presence: a command that is only queued must be asked under its tokens all the same.
 bool HasOpenSlot(const CommandRef& command, const ExecutorState& state);
 // That question. ASK makes a client repeat its whole transaction at the target, where a key that MIGRATE left in both places is
 // stale. So in such a slot ASK is left to EXEC, which sees all keys. Valkey: answers ASK, and the writes to that key are lost.
 Refusal RedirectOfQueued(const CommandRef& command, const Session& session, ExecutorState& state,
-                         Moment moment, Instant now);
+                         Moment moment, Instant now, OnRedirectedWrite on_ask);
 
 // Under the tokens of all keys. Empty: run it. For EXEC it looks at the queued commands.
-Refusal RedirectUnderTokensSlow(const CommandRef& command, const Session& session,
-                                ExecutorState& state, Moment moment, Instant now);
+Refusal RedirectUnderTokens(const CommandRef& command, const Session& session, ExecutorState& state,
+                            Moment moment, Instant now, OnRedirectedWrite on_ask);
 
 // The glance under tokens that nearly every command passes: a stable slot of this primary, which may write.
 inline bool ServesAtAGlance(const CommandRef& command, const ExecutorState& state, Instant now) {
   return !command.has_slot() ||
          (state.stable_slots.Contains(SlotId{command.slot}) && now < state.fence.until &&
           state.fence.refusal == cluster::WriteFence::Refusal::kNone);
-}
-inline Refusal RedirectUnderTokens(const CommandRef& command, const Session& session,
-                                   ExecutorState& state, Moment moment, Instant now) {
-  if (ServesAtAGlance(command, state, now)) return {};
-  return RedirectUnderTokensSlow(command, session, state, moment, now);
 }
 
 // Tells whether this node was elected, and is about to take writes.

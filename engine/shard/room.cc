@@ -5,8 +5,8 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
+#include "engine/keyspace/eviction.h"
 #include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/runner.h"
 
 namespace norn {
 namespace {
@@ -91,9 +91,8 @@ bool Draw(ExecutorState& state, uint32_t shard) {
 uint64_t NodeBytes(ExecutorState& state) { return state.memory->NodeBytes(state.env.executor()); }
 
 // Search indexes free the memory of an evicted key only later. Until then, further keys must not be evicted in its place.
-bool FitsOnceIndexesCatchUp(ExecutorState& state) {
-  if (state.indexes == nullptr) return false;
-  const uint64_t freed = state.indexes->BytesToBeFreed();
+bool FitsOnceIndexesCatchUp(ExecutorState& state, EvictionHost& host) {
+  const uint64_t freed = host.IndexBytesToBeFreed();
   return freed != 0 && NodeBytes(state) < DataLimit(state) + freed;
 }
 
@@ -110,8 +109,8 @@ bool LeavesBacklog(ExecutorState& state, RoomFor purpose) {
 // The node's shards as this fiber can reach them: those whose tokens it holds, and others that are free.
 class ReachableShards final : public EvictionSource {
  public:
-  ReachableShards(ExecutorState& state, Runner& runner, std::span<const uint32_t> held)
-      : state_(state), runner_(runner), held_(held) {}
+  ReachableShards(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held)
+      : state_(state), host_(host), held_(held) {}
 
   uint32_t Count() const override { return state_.shard_count; }
 
@@ -150,9 +149,9 @@ class ReachableShards final : public EvictionSource {
   void Leave(uint32_t shard) override {
     if (HasGarbage(*state_.keyspaces[shard])) unsearched_ = std::min(unsearched_, shard);
     ReturnRoom(state_, shard);
-    if (IsHeld(shard)) return runner_.RecordDeletions({&shard, 1});
+    if (IsHeld(shard)) return host_.RecordDeletions({&shard, 1});
     if (NORN_PLANTED("evicted-untold")) state_.keyspaces[shard]->deletions().Clear();
-    runner_.PassOnDeletions(shard);
+    host_.PassOnDeletions(shard);
     state_.shards[shard]->token().Release(state_.env.executor());
   }
 
@@ -160,16 +159,16 @@ class ReachableShards final : public EvictionSource {
   bool IsHeld(uint32_t shard) const { return std::ranges::find(held_, shard) != held_.end(); }
 
   ExecutorState& state_;
-  Runner& runner_;
+  EvictionHost& host_;
   const std::span<const uint32_t> held_;
   uint32_t unsearched_ = 0;  // no shard before it has garbage
   bool missed_some_ = false;
 };
 
 // For the shards of `held` from `first` on.
-Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> held, size_t first,
-              Duration limit, RoomFor purpose) {
-  ReachableShards shards(state, runner, held);
+Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+              size_t first, Duration limit, RoomFor purpose) {
+  ReachableShards shards(state, host, held);
   const auto samples = static_cast<size_t>(state.options().maxmemory_samples);
   const Instant began = state.env.clock().Now();
   uint64_t units = 0;
@@ -195,15 +194,15 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
         continue;
       }
       if (!MayHaveVictims(state)) {  // the search for one would visit every shard
-        const bool fits = shards.missed_some() || FitsOnceIndexesCatchUp(state);
+        const bool fits = shards.missed_some() || FitsOnceIndexesCatchUp(state, host);
         return {fits ? Room::kFits : Room::kFull, units};
       }
-      if (FitsOnceIndexesCatchUp(state)) return {Room::kFits, units};
+      if (FitsOnceIndexesCatchUp(state, host)) return {Room::kFits, units};
       if (state.condition.replica && PolicyOf(state) != EvictionPolicy::kNoEviction) {
         state.node.NoteUnreplicatedChange();
       }
       const Eviction eviction = EvictOne(shards, state.eviction_pool, PolicyOf(state), samples,
-                                         state.eviction_random, runner.wall().unix_ms());
+                                         state.eviction_random, host.wall().unix_ms());
       NoteWork(kUnitsPerEviction + eviction.sampled);
       units += kUnitsPerEviction + eviction.sampled;
       steps += static_cast<int>(eviction.freed_bytes / kFreedBytesPerStep);
@@ -213,7 +212,7 @@ Room EvictFor(ExecutorState& state, Runner& runner, std::span<const uint32_t> he
             shards.missed_some() || (eviction.missed_some && MayHaveVictims(state));
         return {out_of_reach ? Room::kFits : Room::kFull, units};
       }
-      if (state.indexes != nullptr && state.indexes->active()) state.indexes->Publish(held);
+      host.PublishToIndexes(held);
     }
   }
   return {Room::kFits, units};
@@ -230,14 +229,14 @@ Duration EvictionLimit(int64_t tenacity) {
   return Duration::Micros(limit_us);
 }
 
-Room MakeRoom(ExecutorState& state, Runner& runner, std::span<const uint32_t> held, Duration limit,
-              RoomFor purpose) {
+Room MakeRoom(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+              Duration limit, RoomFor purpose) {
   size_t first = 0;
   while (first < held.size() && __builtin_expect(Draw(state, held[first]), 1)) ++first;
   if (first == held.size() && purpose != RoomFor::kUpkeep) return {};
   std::optional<ExcusedWork> by_tenacity;
   if (purpose != RoomFor::kUpkeep && limit > kUsualLimitMax) by_tenacity.emplace();
-  const Room room = EvictFor(state, runner, held, first, limit, purpose);
+  const Room room = EvictFor(state, host, held, first, limit, purpose);
   if (room.outcome != Room::kBehind) state.eviction_ceiling = 0;
   return room;
 }

@@ -10,7 +10,22 @@
 
 namespace norn {
 
-class Runner;
+// What eviction needs from the layers above this one. Runner implements it.
+class EvictionHost {
+ public:
+  // Records the deletions of expired and evicted keys as effects, and publishes their notifications. Requires the locks.
+  virtual void RecordDeletions(std::span<const uint32_t> shards) = 0;
+  // As RecordDeletions, but sends the deletions straight to the journal, because the partition's lock is about to be released.
+  virtual void PassOnDeletions(uint32_t shard) = 0;
+  // Queues the changed keys of these locked partitions for the search indexes.
+  virtual void PublishToIndexes(std::span<const uint32_t> shards) = 0;
+  // Returns the memory that the search indexes will free when they have applied their queues.
+  virtual uint64_t IndexBytesToBeFreed() = 0;
+  virtual WallTime wall() const = 0;
+
+ protected:
+  ~EvictionHost() = default;
+};
 
 inline constexpr Duration kUntilItFits{INT64_MAX};
 
@@ -35,8 +50,8 @@ struct Room {
 
 // The shards of `held` may grow: evicts until they may, or for `limit` in all. Once a command has run out of time, the backlog is left
 // to upkeep.h, and commands evict only as much as the node grows. Requires the tokens of `held`, and maxmemory.
-Room MakeRoom(ExecutorState& state, Runner& runner, std::span<const uint32_t> held, Duration limit,
-              RoomFor purpose);
+Room MakeRoom(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+              Duration limit, RoomFor purpose);
 
 // Tells whether the node is below its limits, so that nothing has to be evicted before a command that does not grow. Requires no
 // token, and reads no shard.

@@ -22,7 +22,6 @@
 #include "engine/shard/command_service.h"
 #include "engine/shard/gates.h"
 #include "engine/shard/redirect.h"
-#include "engine/shard/room.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/state/script_home.h"
 #include "engine/shard/subscriptions.h"
@@ -311,7 +310,7 @@ void Runner::ServeReady(std::span<const uint32_t> shards) {
 
 Refusal Runner::SlotRefusal(const CommandRef& command, const Session& session,
                             const Moment& moment) {
-  return RedirectUnderTokens(command, session, state_, moment, instant());
+  return RedirectUnderTokens(command, session, state_, moment, instant(), NoteRedirectedWrite);
 }
 
 void Runner::TellOthers(const CommandRef& command, const Session& session, DbIndex db) {
@@ -404,6 +403,14 @@ void Runner::RecordDeletions(std::span<const uint32_t> shards) {
     if (!deletions.empty()) effects().TakeFrom(deletions);
   }
   if (__builtin_expect(state_.options().notify_keyspace_events != 0, 0)) TellEvents(shards);
+}
+
+uint64_t Runner::IndexBytesToBeFreed() {
+  return state_.indexes == nullptr ? 0 : state_.indexes->BytesToBeFreed();
+}
+
+void Runner::PublishToIndexes(std::span<const uint32_t> shards) {
+  if (state_.indexes != nullptr && state_.indexes->active()) state_.indexes->Publish(shards);
 }
 
 void Runner::PassOnDeletions(uint32_t shard) {

@@ -20,6 +20,7 @@
 #include "engine/shard/indexes/index_service.h"
 #include "engine/shard/locks/script_lock.h"
 #include "engine/shard/refusal.h"
+#include "engine/shard/room.h"
 #include "engine/shard/state/executor_state.h"
 
 namespace norn {
@@ -63,7 +64,7 @@ struct RunOptions {
   bool silent = false;        // neither MONITOR nor keyspace notifications show the command
 };
 
-class Runner final : private ReplyPace {
+class Runner final : private ReplyPace, public EvictionHost {
  public:
   // Makes a runner that never yields, and reads the clock. `state` is the current thread's.
   explicit Runner(ExecutorState& state) : state_(state), time_(state.env.clock()) {
@@ -126,10 +127,8 @@ class Runner final : private ReplyPace {
   void NoteRelocked(std::span<const uint32_t> shards) { options_.locked = shards; }
 
   // ---- changes made outside of Run; each requires the locks ----
-  // Records the deletions of expired and evicted keys as effects, and publishes their notifications.
-  void RecordDeletions(std::span<const uint32_t> shards);
-  // Sends those of one partition straight to the journal, because its lock is about to be released.
-  void PassOnDeletions(uint32_t shard);
+  void RecordDeletions(std::span<const uint32_t> shards) override;
+  void PassOnDeletions(uint32_t shard) override;
   // Reports changed keys to the clients that cache them and to the search indexes. `cause` is the client that changed them.
   void TellTrackers(std::span<const uint32_t> shards, ClientId cause) {
     bool any = false;
@@ -174,7 +173,7 @@ class Runner final : private ReplyPace {
   // ---- time ----
   // Returns the time and the rules of expiry under which the command looks up keys.
   Moment MomentOf(const CommandRef& command, const Session& session) const;
-  WallTime wall() const { return stopped_ ? *stopped_ : time_.wall(); }
+  WallTime wall() const override { return stopped_ ? *stopped_ : time_.wall(); }
   Instant instant() const { return time_.instant(); }
 
   // Keeps wall() constant while it lives, so that no key expires between two commands.
@@ -219,6 +218,8 @@ class Runner final : private ReplyPace {
   bool HasMemory(const CommandRef& command, ReplyWriter& reply);
   void Handle(CommandContext& context, const CommandRef& command);
   void OnStep() override;
+  void PublishToIndexes(std::span<const uint32_t> shards) override;
+  uint64_t IndexBytesToBeFreed() override;
   void PauseTransaction(Duration took, Session& session);
   void PauseAfterEviction();
   // Returns the partitions whose locks the command runs under.

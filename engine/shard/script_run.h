@@ -105,12 +105,4 @@ inline constexpr std::string_view kStrayedText =
 // Whether a queued command of Placement::kScript is sure to need only the shards of its declared keys.
 bool QueuedScriptKeepsToKeys(const CommandRef& command, const ExecutorState& state);
 
-// The flags that decide what holds the command back: those of the script where it declares any, else those of its row.
-uint64_t FlagsOfScript(const CommandRef& command, const ExecutorState& state);
-// The same for any command; for EXEC, those of all queued commands together.
-uint64_t FlagsWithScripts(const CommandRef& command, const Session& session,
-                          const ExecutorState& state);
-// Whether the open transaction has a script that may write.
-bool QueuesWritingScript(const Session& session, const ExecutorState& state);
-
 }  // namespace norn

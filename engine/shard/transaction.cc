@@ -21,6 +21,7 @@
 #include "engine/shard/key_prefetch.h"
 #include "engine/shard/redirect.h"
 #include "engine/shard/routing.h"
+#include "engine/shard/script_flags.h"
 #include "engine/shard/script_run.h"
 #include "engine/shard/shard_prefetch.h"
 #include "engine/shard/state/token_set.h"

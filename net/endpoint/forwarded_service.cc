@@ -9,7 +9,7 @@
 #include "engine/command/errors.h"
 #include "engine/pubsub/tracking_word.h"
 #include "engine/shard/gates.h"
-#include "engine/shard/script_run.h"
+#include "engine/shard/script_flags.h"
 #include "engine/shard/transaction.h"
 #include "net/client/command_keys.h"
 
