@@ -130,7 +130,7 @@ function(norn_own_precompiled NAME HEADERS)
   endif()
 endfunction()
 norn_own_precompiled(commands "engine/command/command.h;engine/command/arguments.h;engine/command/errors.h;engine/command/typed_key.h"
-                     engine_families engine_metrics engine_shard engine_node)
+                     engine_families engine_metrics engine_exec engine_node)
 norn_own_precompiled(services "engine/node/node.h;net/cluster/cluster_view.h;net/replication/replication.h" net server)
 norn_own_precompiled(simulation "scenarios/testbed/checkers/history/history.h;scenarios/testbed/spec/scenario.h;sim/world.h" scenarios)
 # norn_use_precompiled_of(TARGET RUNG SOURCE...)
@@ -167,8 +167,8 @@ set(NORN_PARTS_engine_cluster engine/cluster/names engine/cluster/view engine/cl
 set(NORN_PARTS_engine_env engine/env/abi)
 set(NORN_PARTS_engine_node engine/node/apply engine/node/writes engine/node/storage)
 set(NORN_PARTS_engine_persist engine/persist/aof)
-set(NORN_PARTS_engine_shard engine/shard/budget engine/shard/copies engine/shard/indexes engine/shard/locks
-    engine/shard/state engine/shard/summary engine/shard/wait)
+set(NORN_PARTS_engine_exec engine/exec/wait engine/exec/partition/locks engine/exec/partition/copies engine/exec/partition
+    engine/exec/memory engine/exec/summary engine/exec/indexes engine/exec/admit engine/exec/run engine/exec/group)
 set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/search/graphs engine/search/hybrid engine/search/spelling
     engine/search/base engine/search/vectors)
 file(GLOB_RECURSE NORN_PARTS_net CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/net/*.md)
@@ -331,8 +331,8 @@ add_custom_command(
   DEPENDS ${DECIDING} ${PROJECT_SOURCE_DIR}/engine/cluster/flight/sources.cmake
   VERBATIM)
 target_sources(engine_cluster PRIVATE ${PROJECT_BINARY_DIR}/decision_sources.cc)
-norn_rung(engine/shard engine_cluster)
-norn_rung(engine/node engine_shard)
+norn_rung(engine/exec engine_cluster)
+norn_rung(engine/node engine_exec)
 
 norn_rung(net engine_node engine_elastic engine_shared_config engine_tls norn::snappy norn::zstd)
 if(NOT NORN_SANITIZE)

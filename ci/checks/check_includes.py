@@ -16,7 +16,7 @@ import tree
 # The ladder inside engine: a rung may include itself and the rungs before it.
 LADDER = ["base", "env", "fiber", "config", "acl", "shared_config", "elastic", "meter", "tls", "structs", "compression", "keyspace",
           "types", "session", "script", "pubsub", "persist",
-          "command", "search", "families", "metrics", "replication", "cluster", "shard", "node"]
+          "command", "search", "families", "metrics", "replication", "cluster", "exec", "node"]
 
 _ENGINE = ["engine/" + rung for rung in LADDER]
 
@@ -43,7 +43,7 @@ ORDER = {
     "engine/node": ["apply", "writes", "storage", ""],
     "engine/persist": ["", "aof"],
     "engine/search": ["base", "vectors", "text", "dialect", "", "graphs", "hybrid", "spelling"],
-    "engine/shard": ["wait", "locks", "copies", "state", "budget", "summary", "indexes", ""],
+    "engine/exec": ["wait", "partition/locks", "partition/copies", "partition", "memory", "summary", "indexes", "admit", "run", "group", ""],
     "net": ["wire", "store", "archive", "peer", "status", "replication", "migration", "cluster", "client", "endpoint", "endpoint/whole", "endpoint/push", "services",
             "services/*", "tools/*", "", "module"],
     "net/services/elastic": ["provider", "kubernetes", ""],
@@ -57,7 +57,7 @@ ORDER = {
 NEVER = [
     (re.compile(r"^net/(wire|peer)/|^engine/families/timeseries/"), ("engine/search/", "engine/families/search_control.h")),
     (re.compile(r"^net/(client|endpoint|services|tools)/|^(scenarios|server)/"), ("net/cluster/cluster.h",)),
-    (re.compile(r"^net/(wire/|client/connection(_requests|_waits|_lifecycle)?\.)"), ("engine/shard/dispatcher.h",)),
+    (re.compile(r"^net/(wire/|client/connection(_requests|_waits|_lifecycle)?\.)"), ("engine/exec/dispatcher.h",)),
 ]
 
 # Families stand beside each other: one may look at values of another's type, and at nothing else of it.

@@ -17,7 +17,7 @@ import tree
 
 TABLE = "engine/base/plant_table.h"
 OLD = "ci/checks/plants_old.txt"
-ALWAYS_PLAIN = ("engine/cluster/vote/", "engine/shard/dispatcher.", "engine/shard/command_gate.", "engine/shard/solo_runner.",
+ALWAYS_PLAIN = ("engine/cluster/vote/", "engine/exec/dispatcher.", "engine/exec/admit/command_gate.", "engine/exec/solo_runner.",
                 "net/replication/commit_gate.", "net/replication/clean_slots.")
 
 _MACRO_FILES = ("engine/base/plant.h", "engine/base/plant_test.cc")

@@ -140,7 +140,7 @@ class Requests(FolderCase):
         with open(f"/proc/{server.pid}/statm", encoding="ascii") as statm:
             mapped = int(statm.read().split()[0]) * resource.getpagesize()
         if mapped > 1 << 40:
-            # reason: a sanitizer ends the process where an allocation fails. owner: engine/shard
+            # reason: a sanitizer ends the process where an allocation fails. owner: engine/exec
             self.skipTest("a sanitizer ends the process where an allocation fails")
         limits = resource.prlimit(server.pid, resource.RLIMIT_AS)
         resource.prlimit(server.pid, resource.RLIMIT_AS, (mapped + 200 * MB, limits[1]))

@@ -29,7 +29,7 @@ from tiers import Tier
 
 SMOKE = "scenarios/smoke.toml"
 # The rungs where threads meet; ThreadSanitizer has nothing to find in the others.
-TSAN_RUNGS = ["engine/fiber", "engine/compression", "engine/shard", "engine/node", "net", "server"]
+TSAN_RUNGS = ["engine/fiber", "engine/compression", "engine/exec", "engine/node", "net", "server"]
 # Process tests that ThreadSanitizer watches besides the loads of stage_tsan: what endpoints, metering, defragmentation, slot moves and
 # persistence share between threads.
 TSAN_PROCESS_TESTS = ["scaling_test.py", "endpoint*_test.py", "metering_test.py", "large_memory_test.py", "open_slots_test.py", "saved_copies_test.py",

@@ -91,7 +91,7 @@ enum CommandFlag : uint64_t {
   kNamesScript = 1ull << 50,    // EVALSHA and EVALSHA_RO, likewise
   kWholeDbs = 1ull << 51,       // FLUSHALL, FLUSHDB, SWAPDB: no key is named, and any may change
   kKeepsCaching = 1ull << 52,   // CLIENT: what CLIENT CACHING said is not for this command
-  // A read whose reply may be long, and which gives its keys back in between (shard/long_read.h): of one key, or of many.
+  // A read whose reply may be long, and which gives its keys back in between (exec/run/long_read.h): of one key, or of many.
   kPausesInKey = 1ull << 53,
   kPausesBetweenKeys = 1ull << 54,
   kTimesFields = 1ull << 55,   // gives deadlines to fields of a hash
@@ -116,7 +116,7 @@ enum class Placement : uint8_t {
   kChannel,  // the shard of the channel in word 1 (PUBLISH, SPUBLISH); runs there, as a command with a key does
   kChannels,  // on the client's executor, under the tokens of the channels from word 1 on (SUBSCRIBE, SSUBSCRIBE)
   kAllShards,  // every shard (FLUSHALL, KEYS, DBSIZE, RANDOMKEY, SWAPDB ...)
-  kScript,  // the shards of its keys, or all (EVAL, FCALL ...); engine/shard/script_run.h runs it, no handler
+  kScript,  // the shards of its keys, or all (EVAL, FCALL ...); engine/exec/group/script_run.h runs it, no handler
   kDispatcher,  // the dispatcher itself (MULTI, EXEC, DISCARD, WATCH, UNWATCH); no handler
 };
 

@@ -177,7 +177,7 @@ struct ChannelMessage {
 // What a caller of NodeControl::GatherSomeStats needs, and holds.
 struct StatsRequest {
   bool details = true;  // the counters of each command, the usage of each user, and hot keys
-  // The caller holds the guard of the node's summary alone, and has refreshed that (engine/shard/summary). Else it holds every token.
+  // The caller holds the guard of the node's summary alone, and has refreshed that (engine/exec/summary). Else it holds every token.
   bool from_summary = false;
 };
 

@@ -1,6 +1,6 @@
 #pragma once
 // What SCRIPT and FUNCTION ask of the node: its scripts, its libraries of functions, and the scripts that run. Implemented by
-// engine/shard; an interface because commands stand below it on the ladder.
+// engine/exec; an interface because commands stand below it on the ladder.
 
 #include <cstdint>
 #include <optional>

@@ -1,5 +1,5 @@
 #pragma once
-// What commands ask of the node's search indexes. Implemented by engine/shard/indexes/index_service.h, and reached through the change listener
+// What commands ask of the node's search indexes. Implemented by engine/exec/indexes/index_service.h, and reached through the change listener
 // of the keyspaces, so that data which is being loaded has indexes of its own.
 
 #include <array>

@@ -9,7 +9,7 @@
 //
 //   it is read                     nothing happens
 //   it is deleted or overwritten   the value stays here until it is encoded
-//   a client wants to change it    that client encodes the rest, with pauses, before its command runs (shard/held_writes.h)
+//   a client wants to change it    that client encodes the rest, with pauses, before its command runs (exec/admit/held_writes.h)
 //   it is changed unannounced      a string is copied, as a lent one is; of an object the rest is encoded at once
 //
 //   H1  A held value neither changes, moves nor goes until it is complete or abandoned.

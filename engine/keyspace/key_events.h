@@ -1,6 +1,6 @@
 #pragma once
 // What happened to keys, in order, for those who asked to be told (notify-keyspace-events). Kept while commands run, under
-// the tokens of their keys, and told to subscribers by whoever ran them (engine/shard/runner.h).
+// the tokens of their keys, and told to subscribers by whoever ran them (engine/exec/run/runner.h).
 //
 // Costs a test of one word where nobody asked. Never parks.
 

@@ -51,7 +51,7 @@ struct KeyspaceStats {
   uint64_t expired_fields = 0;  // of hashes
   uint64_t evicted_keys = 0;
   double expired_stale_percent = 0;  // of the keys with a deadline that ExpireSome met, smoothed
-  // Every command writes one of these; they stand last, to share a cache line with what follows (engine/shard/state/shard.h).
+  // Every command writes one of these; they stand last, to share a cache line with what follows (engine/exec/partition/partition.h).
   uint64_t hits = 0;
   uint64_t misses = 0;
   uint64_t changes = 0;  // since the last save: rdb_changes_since_last_save

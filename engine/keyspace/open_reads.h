@@ -1,5 +1,5 @@
 #pragma once
-// Reads that take long and gave this shard back before they were done (shard/long_read.h). Whoever writes a key tells them first.
+// Reads that take long and gave this shard back before they were done (exec/run/long_read.h). Whoever writes a key tells them first.
 //
 // Such a read goes on with the iterators that it has, so it hears of every write to a value's bytes, even where the value stays equal.
 // Costs one branch a write while no read is open. Runs under the shard's token.

@@ -6,12 +6,12 @@
 #include "engine/base/knob.h"
 #include "engine/base/work.h"
 #include "engine/config/budget_plan.h"
+#include "engine/exec/indexes/index_service.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/room.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/defragmenter.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/indexes/index_service.h"
-#include "engine/shard/room.h"
-#include "engine/shard/state/token_set.h"
 
 namespace norn {
 namespace {
@@ -164,7 +164,7 @@ void ActiveDefrag::RunPass(ExecutorState& state, int64_t percent) {
   // The last slices of shards. With many small ones, a rest after each would cost more than the work.
   Duration unrested;
   const uint64_t process_bytes_max = ProcessBytesMaxOfPass(state);
-  for (const uint32_t shard : state.KeptShards()) {
+  for (const uint32_t shard : state.KeptPartitions()) {
     if (state.budget.tight && MeasureProcess(state) > process_bytes_max) break;
     const Duration worked = WalkShard(state, shard, percent, mover);
     const Duration slice = Duration::Micros(state.options().active_defrag_cycle_us);
@@ -190,7 +190,7 @@ Duration ActiveDefrag::WalkShard(ExecutorState& state, uint32_t shard, int64_t p
   for (bool done = false; !done && state.options().activedefrag;) {
     percent = std::min(percent, state.options().active_defrag_cycle_max);
     state.stats.defrag.percent = static_cast<uint64_t>(percent);
-    TokenSet token(env_.executor(), state.shards);
+    LockSet token(env_.executor(), state.partitions);
     token.Collect({shard});
     if (state.keyspaces[shard]->databases_used() == 0) break;
     const Instant began = env_.clock().Now();

@@ -10,7 +10,7 @@
 
 #include "engine/base/time.h"
 #include "engine/env/allocator.h"
-#include "engine/shard/state/executor_state.h"
+#include "engine/exec/partition/executor_state.h"
 
 namespace norn {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "engine/base/knob.h"
-#include "engine/shard/locks/shared_sum.h"
+#include "engine/exec/partition/locks/shared_sum.h"
 
 namespace norn {
 namespace {

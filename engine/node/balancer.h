@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "engine/env/metered_executor.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/node/balance_plan.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -1,10 +1,10 @@
 #include "engine/node/condition_publisher.h"
 
 #include "engine/base/plant.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
 
 namespace norn {
 
@@ -46,9 +46,9 @@ void ConditionPublisher::Publish() {
 }
 
 void ConditionPublisher::PublishAndAwait(bool exclusive) {
-  TokenSet tokens(executor_, states_[0]->shards);
+  LockSet tokens(executor_, states_[0]->partitions);
   if (exclusive) {
-    tokens.Collect(EveryShard(states_[0]->shard_count));
+    tokens.Collect(EveryPartition(states_[0]->shard_count));
     journal_.Settle();
   }
   Publish();

@@ -6,10 +6,10 @@
 #include <functional>
 #include <span>
 
+#include "engine/exec/partition/executor_state.h"
 #include "engine/node/node_replication.h"
 #include "engine/node/storage/persistence.h"
 #include "engine/node/writes/journal.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -5,15 +5,15 @@
 #include <utility>
 
 #include "engine/base/plant.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/room.h"
+#include "engine/exec/partition/copies/hot_copies.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/partition/locks/shared_sum.h"
+#include "engine/exec/run/runner.h"
+#include "engine/exec/upkeep.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/defragmenter.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/copies/hot_copies.h"
-#include "engine/shard/locks/shared_sum.h"
-#include "engine/shard/room.h"
-#include "engine/shard/runner.h"
-#include "engine/shard/state/token_set.h"
-#include "engine/shard/upkeep.h"
 
 namespace norn {
 namespace {
@@ -52,12 +52,12 @@ bool HasWorkLeft(const Keyspace& keyspace) {
 
 Cron::Cron(ExecutorState& state, ClientRegistry& clients, const Parts& parts)
     : env_(state.env), state_(state), clients_(clients), parts_(parts) {
-  for (const uint32_t shard : state.KeptShards()) kept_.push_back({.shard = shard});
+  for (const uint32_t shard : state.KeptPartitions()) kept_.push_back({.shard = shard});
   const auto count = static_cast<uint32_t>(kept_.size());
-  used_shards_ = std::make_unique<ShardFlags>(env_.executor(), count);
+  used_shards_ = std::make_unique<PartitionFlags>(env_.executor(), count);
   for (uint32_t i = 0; i < count; ++i) {
-    UseWatch& uses = state.shards[kept_[i].shard]->token().uses();
-    uses.Connect(ShardWatcher::kHousekeeping, *used_shards_, i);
+    UseWatch& uses = state.partitions[kept_[i].shard]->lock().uses();
+    uses.Connect(PartitionWatcher::kHousekeeping, *used_shards_, i);
   }
 }
 
@@ -182,9 +182,9 @@ void Cron::VisitShards() {
 }
 
 bool Cron::VisitShard(KeptShard& kept, Upkeep& upkeep, size_t* tracked_excess) {
-  TokenSet token(env_.executor(), state_.shards);
+  LockSet token(env_.executor(), state_.partitions);
   if (!token.TryTake(kept.shard)) return true;  // the next round will find it
-  Shard& shard = *state_.shards[kept.shard];
+  Partition& shard = *state_.partitions[kept.shard];
   Keyspace& keyspace = shard.keyspace();
   const bool has_local_keys = !shard.local_keys().empty();
   const bool is_due = has_local_keys || keyspace.NextExpiryMs() <= env_.clock().Wall().unix_ms();
@@ -200,9 +200,9 @@ bool Cron::VisitShard(KeptShard& kept, Upkeep& upkeep, size_t* tracked_excess) {
   kept.wants_visit = kept.used_bytes != bytes_before || has_local_keys || HasWorkLeft(keyspace);
   tracked_keys_ -= std::exchange(kept.tracked_keys, keyspace.tracking().keys());
   tracked_keys_ += kept.tracked_keys;
-  UseWatch& uses = shard.token().uses();
-  uses.Rearm(ShardWatcher::kHousekeeping);
-  if (!expires && !had_work && !kept.wants_visit) uses.NoteUnchanged(ShardWatcher::kSummary);
+  UseWatch& uses = shard.lock().uses();
+  uses.Rearm(PartitionWatcher::kHousekeeping);
+  if (!expires && !had_work && !kept.wants_visit) uses.NoteUnchanged(PartitionWatcher::kSummary);
   return expires == is_due;
 }
 

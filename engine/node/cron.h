@@ -9,6 +9,9 @@
 #include <memory>
 #include <vector>
 
+#include "engine/exec/partition/executor_state.h"
+#include "engine/exec/partition/locks/partition_flags.h"
+#include "engine/exec/upkeep.h"
 #include "engine/node/active_defrag.h"
 #include "engine/node/balancer.h"
 #include "engine/node/node_performance_log.h"
@@ -16,9 +19,6 @@
 #include "engine/node/storage/persistence.h"
 #include "engine/node/tracking_limit.h"
 #include "engine/session/client_registry.h"
-#include "engine/shard/locks/shard_flags.h"
-#include "engine/shard/state/executor_state.h"
-#include "engine/shard/upkeep.h"
 
 namespace norn {
 
@@ -73,8 +73,8 @@ class Cron {
   const Parts parts_;
   env::MeteredExecutor* const metered_ = env::MeteredExecutor::Of(env_.executor());
   std::vector<KeptShard> kept_;
-  std::unique_ptr<ShardFlags> used_shards_;  // by position in kept_; shared with all executors
-  size_t first_kept_ = 0;                    // where the next round begins
+  std::unique_ptr<PartitionFlags> used_shards_;  // by position in kept_; shared with all executors
+  size_t first_kept_ = 0;                        // where the next round begins
   env::FiberId fiber_;
   bool rests_ = false;  // it is parked for longer than a period
   // Shared with executor 0: while it rests, the executor's steps when it began to.

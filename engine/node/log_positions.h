@@ -12,10 +12,10 @@
 #include <deque>
 #include <optional>
 
+#include "engine/exec/partition/executor_state.h"
 #include "engine/node/storage/persistence.h"
 #include "engine/persist/aof/aof_position.h"
 #include "engine/replication/primary.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -7,22 +7,22 @@
 #include "engine/base/check.h"
 #include "engine/base/hash.h"
 #include "engine/command/inexact_arguments.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/group/transaction.h"
+#include "engine/exec/indexes/index_service.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/request_memory.h"
+#include "engine/exec/memory/room.h"
+#include "engine/exec/partition/locks/shared_sum.h"
+#include "engine/exec/partition/script_home.h"
+#include "engine/exec/run/subscriptions.h"
+#include "engine/exec/summary/partition_summary.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/deletion_word.h"
 #include "engine/node/active_defrag.h"
 #include "engine/node/condition_publisher.h"
 #include "engine/node/cron.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/budget/request_memory.h"
-#include "engine/shard/indexes/index_service.h"
-#include "engine/shard/locks/shared_sum.h"
-#include "engine/shard/room.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/script_home.h"
-#include "engine/shard/subscriptions.h"
-#include "engine/shard/summary/shard_summary.h"
-#include "engine/shard/transaction.h"
 
 namespace norn {
 namespace {
@@ -177,7 +177,7 @@ void Node::MakeExecutors(const config::Config& config, const KeyMap& key_map) {
     ApplyToEngine(*executors_.back());
     executors_.back()->state.condition.loading = true;  // until Start has looked what there is
   }
-  if (shard_count() > 1) summary_ = std::make_unique<ShardSummary>(*states_[0]);
+  if (shard_count() > 1) summary_ = std::make_unique<PartitionSummary>(*states_[0]);
   for (ExecutorState* state : states_) state->summary = summary_.get();
   JoinScriptHomes();
 }
@@ -199,7 +199,7 @@ KeyMap Node::MakeShards(const config::Options& options) {
                         .shard_index = i,
                         .shard_count = count});
     keyspace_pointers_.push_back(keyspace.get());
-    shards_.push_back(std::make_unique<Shard>(ShardId{i}, std::move(keyspace)));
+    shards_.push_back(std::make_unique<Partition>(ShardId{i}, std::move(keyspace)));
     shards_.back()->SetClock(env_.clock());
     shards_.back()->LendThrough(env_.executor());
     shard_pointers_.push_back(shards_.back().get());
@@ -319,7 +319,7 @@ void Node::ApplyToKeyspace(Keyspace& keyspace, const config::Options& options) {
 
 void Node::OnEveryShard(const std::function<void(uint32_t shard, Keyspace&)>& work) {
   for (uint32_t i = 0; i < shard_count(); ++i) {
-    CHECK(shards_[i]->token().IsHeld(env_.executor()));  // by the caller, or this would be a race
+    CHECK(shards_[i]->lock().IsHeld(env_.executor()));  // by the caller, or this would be a race
     work(i, shards_[i]->keyspace());
   }
 }

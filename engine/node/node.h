@@ -12,6 +12,8 @@
 #include "absl/status/statusor.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replication_control.h"
+#include "engine/exec/partition/executor_state.h"
+#include "engine/exec/partition/partition.h"
 #include "engine/node/access_control.h"
 #include "engine/node/answer_gate.h"
 #include "engine/node/balancer.h"
@@ -32,8 +34,6 @@
 #include "engine/node/writes/write_throttle.h"
 #include "engine/pubsub/pubsub.h"
 #include "engine/session/client_registry.h"
-#include "engine/shard/state/executor_state.h"
-#include "engine/shard/state/shard.h"
 
 namespace norn {
 
@@ -65,7 +65,7 @@ struct NodeParts {
 class ActiveDefrag;
 class ConditionPublisher;
 class Cron;
-class ShardSummary;
+class PartitionSummary;
 
 class Node : public NodeControl {
  public:
@@ -191,7 +191,7 @@ class Node : public NodeControl {
  private:
   struct PerExecutor {
     PerExecutor(env::Env& env, NodeControl& node, uint32_t index, config::Config config,
-                Shard* const* shards, Keyspace* const* keyspaces, const KeyMap& key_map)
+                Partition* const* shards, Keyspace* const* keyspaces, const KeyMap& key_map)
         : state(env, node, index, std::move(config), shards, keyspaces, key_map) {}
 
     ExecutorState state;
@@ -222,8 +222,8 @@ class Node : public NodeControl {
   std::string run_id_;
   std::string port_ = "0";
   compression::ValueCompressor compressor_{&env_.executor()};
-  std::vector<std::unique_ptr<Shard>> shards_;
-  std::vector<Shard*> shard_pointers_;
+  std::vector<std::unique_ptr<Partition>> shards_;
+  std::vector<Partition*> shard_pointers_;
   std::vector<Keyspace*> keyspace_pointers_;
   MemoryAccount memory_;
   WriteThrottle write_throttle_{env_.executor()};
@@ -233,7 +233,7 @@ class Node : public NodeControl {
   std::unique_ptr<NodeAccess> access_;
   std::vector<std::unique_ptr<PerExecutor>> executors_;
   std::vector<ExecutorState*> states_;
-  std::unique_ptr<ShardSummary> summary_;  // null with one shard
+  std::unique_ptr<PartitionSummary> summary_;  // null with one shard
   std::unique_ptr<IndexService> indexes_;
   env::SharedWord warned_ = {};  // the bits of an InexactSet
   ClientMemory client_memory_;

@@ -10,10 +10,10 @@
 
 #include "engine/base/plant.h"
 #include "engine/command/blocking.h"
+#include "engine/exec/group/transaction.h"
+#include "engine/exec/run/subscriptions.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/subscriptions.h"
-#include "engine/shard/transaction.h"
 
 namespace norn {
 namespace {

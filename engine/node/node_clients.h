@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "engine/command/client_control.h"
+#include "engine/exec/partition/executor_state.h"
+#include "engine/exec/partition/locks/shared_sum.h"
 #include "engine/pubsub/monitors.h"
 #include "engine/session/client_registry.h"
-#include "engine/shard/locks/shared_sum.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

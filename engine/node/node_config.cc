@@ -6,13 +6,13 @@
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
 #include "engine/config/rewrite.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/memory/room.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/families/acl/configured_users.h"
 #include "engine/fiber/gather.h"
 #include "engine/node/config_files.h"
 #include "engine/persist/file_source.h"
-#include "engine/shard/room.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
 
 namespace norn {
 
@@ -140,8 +140,8 @@ absl::Status NodeConfig::RewriteAtZero() {
 }
 
 void NodeConfig::SetUsableMemory(uint64_t bytes) {
-  TokenSet tokens(env_.executor(), states_[0]->shards);  // first, as for CONFIG SET
-  tokens.Collect(EveryShard(states_[0]->shard_count));
+  LockSet tokens(env_.executor(), states_[0]->partitions);  // first, as for CONFIG SET
+  tokens.Collect(EveryPartition(states_[0]->shard_count));
   while (changing_) change_turn_.Wait(Instant::Never());
   changing_ = true;
   config::Config before = states_[0]->config;

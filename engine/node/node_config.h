@@ -10,10 +10,10 @@
 
 #include "absl/status/status.h"
 #include "engine/config/config.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/access_control.h"
 #include "engine/node/storage/persistence.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

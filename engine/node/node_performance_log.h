@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "engine/command/performance_log.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/families/server/command_log.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -11,15 +11,15 @@
 #include "engine/base/status.h"
 #include "engine/config/budget_plan.h"
 #include "engine/env/allocator.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/partition/script_home.h"
+#include "engine/exec/upkeep.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/apply/stream_applier.h"
 #include "engine/persist/rdb_format.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/script_home.h"
-#include "engine/shard/state/token_set.h"
-#include "engine/shard/upkeep.h"
 
 namespace norn {
 namespace {
@@ -335,8 +335,8 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
   static constexpr uint64_t kCheckedBytes = uint64_t{32} * 1024;
 
   uint64_t MeasureOldData() {
-    TokenSet tokens(state_.env.executor(), state_.shards);
-    tokens.Collect(EveryShard(state_.shard_count));
+    LockSet tokens(state_.env.executor(), state_.partitions);
+    tokens.Collect(EveryPartition(state_.shard_count));
     for (uint32_t i = 0; i < state_.shard_count; ++i) {
       has_old_keys_ |= state_.keyspaces[i]->KeyCount() != 0;
     }

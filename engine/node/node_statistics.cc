@@ -7,15 +7,15 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/check.h"
 #include "engine/command/usage_control.h"
+#include "engine/exec/indexes/index_service.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/partition/copies/hot_copies.h"
+#include "engine/exec/partition/locks/shared_sum.h"
+#include "engine/exec/partition/partition.h"
+#include "engine/exec/partition/script_home.h"
+#include "engine/exec/summary/partition_summary.h"
 #include "engine/fiber/gather.h"
 #include "engine/node/client_memory.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/copies/hot_copies.h"
-#include "engine/shard/indexes/index_service.h"
-#include "engine/shard/locks/shared_sum.h"
-#include "engine/shard/state/script_home.h"
-#include "engine/shard/state/shard.h"
-#include "engine/shard/summary/shard_summary.h"
 
 namespace norn {
 namespace {
@@ -121,7 +121,7 @@ NodeStatistics::NodeStatistics(std::vector<ExecutorState*> states, const Sources
     : states_(std::move(states)),
       env_(states_[0]->env),
       node_(states_[0]->node),
-      shards_(states_[0]->shards),
+      shards_(states_[0]->partitions),
       clients_(sources.clients),
       balancer_(sources.balancer),
       persistence_(sources.persistence),
@@ -261,14 +261,14 @@ void NodeStatistics::AddShards(Looks looks, NodeStats* sum) {
   const ExecutorState& state = *states_[executor.Current()];
   const auto databases = static_cast<size_t>(state.options().databases);
   if (looks == Looks::kInSummary) {
-    CHECK(shards_[ShardSummary::kGuardShard]->token().IsHeld(executor));  // by the caller
+    CHECK(shards_[PartitionSummary::kGuardPartition]->lock().IsHeld(executor));  // by the caller
     sum->used_memory_bytes += state.indexes->UsedBytes();
     return state.summary->totals().AddTo(sum, databases);
   }
-  ShardTotals totals(state.shard_count);
-  ShardFigures figures;
+  PartitionTotals totals(state.shard_count);
+  PartitionFigures figures;
   for (uint32_t i = 0; i < state.shard_count; ++i) {
-    Token& token = shards_[i]->token();
+    PartitionLock& token = shards_[i]->lock();
     const auto look = [&] {
       figures.Read(state, i);
       if (i == 0) sum->used_memory_bytes += state.indexes->UsedBytes();
@@ -290,7 +290,7 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
   AddShards(looks, &sum);
   sum.keyspace.hits += sum.totals.hot_copy_hits;
   if (ScriptLock* const lock = shards_[0]->script_lock()) {
-    const TokenWaits waits = lock->Waits(env_.executor());
+    const LockWaits waits = lock->Waits(env_.executor());
     sum.shard_waits += waits.count;
     sum.shard_wait_us += waits.nanos / 1000;
   }

@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "engine/command/node_control.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/node/access_control.h"
 #include "engine/node/balancer.h"
 #include "engine/node/node_clients.h"
 #include "engine/node/rate_sampler.h"
 #include "engine/node/shutdown.h"
 #include "engine/node/storage/persistence.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 
@@ -82,7 +82,7 @@ class NodeStatistics {
   const std::vector<ExecutorState*> states_;
   env::Env& env_;
   NodeControl& node_;
-  Shard* const* const shards_;
+  Partition* const* const shards_;
   NodeClients& clients_;
   Balancer& balancer_;
   Persistence& persistence_;

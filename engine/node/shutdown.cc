@@ -7,8 +7,8 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
-#include "engine/shard/gates.h"
-#include "engine/shard/state/script_home.h"
+#include "engine/exec/admit/gates.h"
+#include "engine/exec/partition/script_home.h"
 
 namespace norn {
 namespace {

@@ -30,12 +30,12 @@
 
 #include "absl/status/status.h"
 #include "engine/command/node_control.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/node/client_drain.h"
 #include "engine/node/cluster_exit.h"
 #include "engine/node/storage/persistence.h"
 #include "engine/replication/primary.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -103,7 +103,7 @@ struct ClientTracking {
 // SCRIPT DEBUG, for the next script. kApart: its writes stay unseen by others, and are dropped at the end.
 enum class ScriptDebug : uint8_t { kNo, kApart, kInPlace };
 
-// What a command costs its user (engine/shard/billing.h).
+// What a command costs its user (engine/exec/run/billing.h).
 enum class Billing : uint8_t {
   kWhole,
   kPart,  // it is one of the calls that an endpoint makes for a command
@@ -188,7 +188,7 @@ struct Session {
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription
   std::shared_ptr<ClientTracking> tracking;      // null: it does not track
 
-  // While the handler of a WAIT or WAITAOF runs that may be suspended (engine/shard/suspended_ack_wait.h).
+  // While the handler of a WAIT or WAITAOF runs that may be suspended (engine/exec/run/suspended_ack_wait.h).
   SuspensionOffer* suspension_offer = nullptr;
 
   // Of synchronous replication.

@@ -7,10 +7,10 @@
 
 #include "engine/base/cover.h"
 #include "engine/config/budget_plan.h"
+#include "engine/exec/memory/memory_budget.h"
 #include "engine/families/connection/client_filter.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/budget/memory_budget.h"
 
 namespace norn::net {
 namespace {

@@ -1,5 +1,5 @@
 #pragma once
-// BudgetEnforcer: keeps a node within its memory budget (engine/shard/budget/memory_budget.h). The
+// BudgetEnforcer: keeps a node within its memory budget (engine/exec/memory/memory_budget.h). The
 // enforcer counts the buffers of thread 0, and makes writes wait for readers that are making
 // progress. While the budget is exceeded, it disconnects stalled clients and peers. When memory is
 // critically short, it also disconnects those that make progress.
@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/exec/memory/reader_progress.h"
 #include "engine/node/node.h"
 #include "engine/replication/primary.h"
-#include "engine/shard/budget/reader_progress.h"
 #include "net/client/memory_watcher.h"
 
 namespace norn::net {

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "engine/base/cover.h"
+#include "engine/exec/group/transaction.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/wait/wait.h"
 #include "engine/node/client_memory.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/transaction.h"
-#include "engine/shard/wait/wait.h"
 #include "net/wire/buffered_stream.h"
 
 namespace norn::net {

@@ -1,6 +1,6 @@
 #pragma once
 // BufferLimiter: counts one client's buffers in the memory budget
-// (engine/shard/budget/memory_budget.h) and in maxmemory-clients. While memory is short, the
+// (engine/exec/memory/memory_budget.h) and in maxmemory-clients. While memory is short, the
 // limiter delays a client whose buffers grow, and closes a client that cannot be delayed.
 //
 // Used only on the client's thread. A function parks only if its comment says so.
@@ -9,7 +9,7 @@
 #include <cstdint>
 
 #include "absl/status/status.h"
-#include "engine/shard/budget/admission.h"
+#include "engine/exec/memory/admission.h"
 #include "net/client/client_context.h"
 #include "net/client/reply_sender.h"
 #include "net/client/request_reader.h"

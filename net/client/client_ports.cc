@@ -8,9 +8,9 @@
 #include "engine/acl/users.h"
 #include "engine/base/line_pace.h"
 #include "engine/base/status.h"
+#include "engine/exec/memory/admission.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/budget/admission.h"
 #include "net/wire/accept_loop.h"
 
 namespace norn::net {

@@ -1,7 +1,7 @@
 #include "net/client/commit_wait.h"
 
 #include "engine/config/options.h"
-#include "engine/shard/wait/wait.h"
+#include "engine/exec/wait/wait.h"
 
 namespace norn::net {
 

@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <memory>
 
-#include "engine/shard/command_service.h"
-#include "engine/shard/held_replies.h"
-#include "engine/shard/state/executor_state.h"
+#include "engine/exec/admit/command_service.h"
+#include "engine/exec/admit/held_replies.h"
+#include "engine/exec/partition/executor_state.h"
 #include "net/replication/commit_gate.h"
 
 namespace norn::net {

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/exec/group/transaction.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/run/subscriptions.h"
 #include "engine/session/peer_link.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/subscriptions.h"
-#include "engine/shard/transaction.h"
 
 namespace norn::net {
 namespace {

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "engine/base/knob.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/runner.h"
-#include "engine/shard/wait/wait.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/run/runner.h"
+#include "engine/exec/wait/wait.h"
 #include "net/client/connection.h"
 #include "net/client/rate_wait.h"
 #include "net/wire/local_streams.h"

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "engine/base/cover.h"
+#include "engine/exec/memory/memory_budget.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/active_defrag.h"
-#include "engine/shard/budget/memory_budget.h"
 
 namespace norn::net {
 namespace {

@@ -8,8 +8,8 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/words.h"
 #include "engine/command/usage_control.h"
-#include "engine/shard/billing.h"
-#include "engine/shard/wait/wait.h"
+#include "engine/exec/run/billing.h"
+#include "engine/exec/wait/wait.h"
 #include "net/client/command_keys.h"
 
 namespace norn::net {

@@ -7,8 +7,8 @@
 
 #include <span>
 
-#include "engine/shard/command_service.h"
-#include "engine/shard/state/executor_state.h"
+#include "engine/exec/admit/command_service.h"
+#include "engine/exec/partition/executor_state.h"
 
 namespace norn::net {
 

@@ -7,8 +7,8 @@
 #include "engine/base/check.h"
 #include "engine/command/table.h"
 #include "engine/config/budget_plan.h"
-#include "engine/shard/budget/admission.h"
-#include "engine/shard/budget/memory_budget.h"
+#include "engine/exec/memory/admission.h"
+#include "engine/exec/memory/memory_budget.h"
 #include "net/client/command_keys.h"
 
 namespace norn::net {

@@ -24,8 +24,8 @@
 #include <string>
 #include <string_view>
 
-#include "engine/shard/command_service.h"
-#include "engine/shard/state/executor_state.h"
+#include "engine/exec/admit/command_service.h"
+#include "engine/exec/partition/executor_state.h"
 #include "net/wire/resp_parser.h"
 
 namespace norn::net {

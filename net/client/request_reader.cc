@@ -9,8 +9,8 @@
 #include "engine/base/knob.h"
 #include "engine/base/words.h"
 #include "engine/command/status_control.h"
+#include "engine/exec/run/runner.h"
 #include "engine/families/connection/client_filter.h"
-#include "engine/shard/runner.h"
 
 namespace norn::net {
 namespace {

@@ -8,8 +8,8 @@
 #include "engine/base/overloaded.h"
 #include "engine/cluster/bus/bus_codec.h"
 #include "engine/cluster/bus/norn_words.h"
+#include "engine/exec/memory/memory_budget.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/budget/memory_budget.h"
 
 namespace norn::net {
 namespace {

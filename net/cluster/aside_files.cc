@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <vector>
 #include "engine/config/path.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/node_slot_keys.h"
 #include "engine/persist/aof/aof_directory.h"
 #include "engine/persist/file_copy.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
 
 namespace norn::net {
 
@@ -37,8 +37,8 @@ absl::StatusOr<std::string> AsideFiles::Keep(const std::string& tag) {
 }
 
 bool AsideFiles::HasKeys() {
-  TokenSet tokens(node_.env().executor(), node_.state(0).shards);
-  tokens.Collect(EveryShard(node_.state(0).shard_count));
+  LockSet tokens(node_.env().executor(), node_.state(0).partitions);
+  tokens.Collect(EveryPartition(node_.state(0).shard_count));
   return NodeSlotKeys(node_).KeyCount() > 0;
 }
 

@@ -12,11 +12,11 @@
 #include "engine/command/errors.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/command/table.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/indexes/index_service.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/families/reach.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/indexes/index_service.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
 #include "net/cluster/member_options.h"
 #include "net/wire/address_text.h"
 #include "net/wire/zero.h"
@@ -513,8 +513,8 @@ void Cluster::RunHere(const cluster::ClusterCall& call) {
       call.order == ClusterOrder::kReset || call.order == ClusterOrder::kReplicate;
   if (!sets_role) return cluster::RunClusterCommand(call);
   // The tokens are not held for what the new role leads to.
-  TokenSet tokens(node_.env().executor(), state().shards);
-  tokens.Collect(EveryShard(state().shard_count));
+  LockSet tokens(node_.env().executor(), state().partitions);
+  tokens.Collect(EveryPartition(state().shard_count));
   cluster::RunClusterCommand(call);
 }
 

@@ -12,8 +12,8 @@
 #include "absl/status/status.h"
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/cluster/names/standing.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/session/peer_proof.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn::net {
 

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "engine/base/number.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/node_slot_keys.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
 #include "net/cluster/internal_order.h"
 #include "net/wire/address_text.h"
 
@@ -170,8 +170,8 @@ void Discovery::CountKeys() {
   const cluster::Topology& view = member_->view();
   if (view.nodes().size() > 1 || view.self().owns_slots()) return logins_.SetHasKeys(true);
   ExecutorState& state = node_.state(0);
-  TokenSet tokens(node_.env().executor(), state.shards);
-  tokens.Collect(EveryShard(state.shard_count));
+  LockSet tokens(node_.env().executor(), state.partitions);
+  tokens.Collect(EveryPartition(state.shard_count));
   logins_.SetHasKeys(NodeSlotKeys(node_).KeyCount() > 0);
 }
 

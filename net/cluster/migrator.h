@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "engine/command/migration_control.h"
-#include "engine/shard/state/executor_state.h"
+#include "engine/exec/partition/executor_state.h"
 #include "net/peer/login.h"
 
 namespace norn::net {

@@ -12,8 +12,8 @@
 #include "engine/cluster/file/nodes_file.h"
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/cluster/view/slot_orders.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/fiber/wait_queue.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn::net {
 

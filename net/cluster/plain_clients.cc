@@ -1,9 +1,9 @@
 #include "net/cluster/plain_clients.h"
 
 #include "engine/base/plant.h"
+#include "engine/exec/admit/redirect.h"
 #include "engine/fiber/spawn.h"
 #include "engine/session/peer_link.h"
-#include "engine/shard/redirect.h"
 
 namespace norn::net {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "engine/exec/run/subscriptions.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/subscriptions.h"
 
 namespace norn::net {
 

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "engine/base/status.h"
+#include "engine/exec/dispatcher.h"
 #include "engine/fiber/gather.h"
-#include "engine/shard/dispatcher.h"
 #include "net/cluster/cluster_view.h"
 #include "net/peer/peer_pool.h"
 

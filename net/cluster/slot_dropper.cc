@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "engine/base/plant.h"
-#include "engine/shard/indexes/index_service.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/indexes/index_service.h"
+#include "engine/exec/partition/lock_set.h"
 
 namespace norn::net {
 namespace {
@@ -64,8 +64,8 @@ void SlotDropper::DropSlots(const cluster::SlotSet& slots, Spare spare) {
   uint64_t dropped = 0;
   std::optional<SlotId> next = slots.NextFrom(0);
   while (next) {
-    TokenSet tokens(context_.node.env().executor(), context_.state().shards);
-    tokens.Collect(EveryShard(context_.state().shard_count));
+    LockSet tokens(context_.node.env().executor(), context_.state().partitions);
+    tokens.Collect(EveryPartition(context_.state().shard_count));
     const cluster::SlotSet imports =
         spare == Spare::kImports ? context_.migrations.imports().importing() : cluster::SlotSet();
     for (size_t left = kDropKeys; next && left > 0;) {
@@ -85,7 +85,7 @@ void SlotDropper::DropSlots(const cluster::SlotSet& slots, Spare spare) {
       context_.state().effect_sink->Accept(context_.state().effects);
     }
     if (context_.state().indexes->active())
-      context_.state().indexes->Publish(EveryShard(context_.state().shard_count));
+      context_.state().indexes->Publish(EveryPartition(context_.state().shard_count));
   }
   if (dropped > 0) {
     context_.state().log.Notice(

@@ -7,8 +7,8 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/words.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 
 namespace norn::net {
 
@@ -26,8 +26,8 @@ uint16_t NornLevelOf(const cluster::RecordedMember& member, const ReplicaFacts& 
 
 void SlotOrdersRelay::RunSetSlot(const cluster::ClusterCall& call) {
   // The tokens are not held while it waits for replicas.
-  TokenSet tokens(context_.node.env().executor(), context_.state().shards);
-  tokens.Collect(EveryShard(context_.state().shard_count));
+  LockSet tokens(context_.node.env().executor(), context_.state().partitions);
+  tokens.Collect(EveryPartition(context_.state().shard_count));
   if (call.session.from_primary) {
     if (told_slots_.RunOrderForSet(call.words, context_.Now())) return call.reply.Ok();
     told_slots_.OnOrder(call.words, context_.Now());
@@ -43,7 +43,7 @@ void SlotOrdersRelay::RunSetSlot(const cluster::ClusterCall& call) {
     const bool leads = view.self().is_primary() && !view.ReplicasOf(view.self().id).empty();
     const bool dissolves = told == Told::kAllLeft && view.self().slot_count == 1;
     const bool refused = Replication::Missed(told) && leads && !dissolves;
-    if (!refused) tokens.Collect(EveryShard(context_.state().shard_count));
+    if (!refused) tokens.Collect(EveryPartition(context_.state().shard_count));
     --slot_orders_;
     const SlotId slot{static_cast<uint16_t>(ParseUint64(call.words[2]).value_or(0))};
     // Another node's claim may close the slot here before TellOpenSlots has seen it open.

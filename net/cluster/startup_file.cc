@@ -8,8 +8,8 @@
 #include "engine/base/status.h"
 #include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/names/features.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
@@ -79,8 +79,8 @@ absl::Status StartupFile::CheckEndpointOnly(NodeSlotKeys& keys) {
   };
   if (file_ && !file_->Myself().slots.empty()) return refuse("owns slots");
   if (file_ && !file_->Myself().replica_of.empty()) return refuse("is a replica");
-  TokenSet tokens(context_.node.env().executor(), context_.state().shards);
-  tokens.Collect(EveryShard(context_.state().shard_count));
+  LockSet tokens(context_.node.env().executor(), context_.state().partitions);
+  tokens.Collect(EveryPartition(context_.state().shard_count));
   if (keys.KeyCount() > 0) return refuse("has keys");
   context_.state().log.Notice("This node is only an endpoint: it holds no data and does not vote.");
   return absl::OkStatus();

@@ -9,10 +9,10 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/cluster/names/epoch_numbers.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/node_slot_keys.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
 
 namespace norn::net {
 namespace {
@@ -182,8 +182,8 @@ cluster::SlotSet TermRecorder::TakenWithoutKeys(const cluster::SlotSet& slots) c
 
 bool TermRecorder::HasKeysIn(const cluster::SlotSet& slots) {
   if (slots.empty() || context_.state().single_server) return false;
-  TokenSet tokens(context_.node.env().executor(), context_.state().shards);
-  tokens.Collect(EveryShard(context_.state().shard_count));
+  LockSet tokens(context_.node.env().executor(), context_.state().partitions);
+  tokens.Collect(EveryPartition(context_.state().shard_count));
   NodeSlotKeys keys(context_.node);
   for (const SlotId slot : slots) {
     if (keys.KeysInSlot(slot, std::nullopt) > 0) return true;

@@ -3,9 +3,9 @@
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/cluster/file/nodes_file.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/gather.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
 
 #include <fmt/format.h>
 
@@ -123,8 +123,8 @@ bool Upstream::Leads() {
 }
 
 bool Upstream::HasKeys() {
-  TokenSet tokens(node_.env().executor(), node_.state(0).shards);
-  tokens.Collect(EveryShard(node_.state(0).shard_count));
+  LockSet tokens(node_.env().executor(), node_.state(0).partitions);
+  tokens.Collect(EveryPartition(node_.state(0).shard_count));
   uint64_t keys = 0;
   node_.OnEveryShard([&](uint32_t, Keyspace& keyspace) { keys += keyspace.KeyCount(); });
   return keys > 0;

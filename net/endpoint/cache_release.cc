@@ -4,11 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/run/subscriptions.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
-#include "engine/shard/subscriptions.h"
 
 namespace norn::net::endpoint {
 namespace {
@@ -73,8 +73,8 @@ void CacheRelease::Invalidate(const Release& release) {
   ExecutorState& state = node_.state(0);
   // From then on no executor serves a read by the old routes.
   OnEveryExecutor(node_.env().executor(), node_.executor_count(), [](uint32_t) {});
-  TokenSet tokens(node_.env().executor(), state.shards);
-  tokens.Collect(EveryShard(state.shard_count));
+  LockSet tokens(node_.env().executor(), state.partitions);
+  tokens.Collect(EveryPartition(state.shard_count));
   if (release.everything) {
     node_.pubsub().feeds().TellChanges(
         {.changes = {{.everything = true}}, .cause = {}, .at_replica = release.at_replica});

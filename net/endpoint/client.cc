@@ -1,5 +1,5 @@
 #include "net/endpoint/client.h"
-#include "engine/shard/wait/wait.h"
+#include "engine/exec/wait/wait.h"
 
 #include <algorithm>
 

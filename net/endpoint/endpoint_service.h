@@ -9,8 +9,8 @@
 
 #include <span>
 
-#include "engine/shard/command_service.h"
-#include "engine/shard/state/name_cache.h"
+#include "engine/exec/admit/command_service.h"
+#include "engine/exec/partition/name_cache.h"
 #include "net/endpoint/pipeline.h"
 #include "net/endpoint/plan.h"
 #include "net/endpoint/wave_runner.h"

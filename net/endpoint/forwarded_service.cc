@@ -7,10 +7,10 @@
 #include "engine/acl/users.h"
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
+#include "engine/exec/admit/gates.h"
+#include "engine/exec/admit/script_flags.h"
+#include "engine/exec/group/transaction.h"
 #include "engine/pubsub/tracking_word.h"
-#include "engine/shard/gates.h"
-#include "engine/shard/script_flags.h"
-#include "engine/shard/transaction.h"
 #include "net/client/command_keys.h"
 
 namespace norn::net::endpoint {

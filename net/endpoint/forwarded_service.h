@@ -4,7 +4,7 @@
 
 #include <span>
 
-#include "engine/shard/command_service.h"
+#include "engine/exec/admit/command_service.h"
 #include "net/endpoint/hub.h"
 #include "net/endpoint/local_runner.h"
 

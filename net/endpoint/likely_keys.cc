@@ -1,7 +1,7 @@
 #include "net/endpoint/likely_keys.h"
 
-#include "engine/shard/key_prefetch.h"
-#include "engine/shard/wave_tokens.h"
+#include "engine/exec/run/key_prefetch.h"
+#include "engine/exec/run/wave_locks.h"
 
 namespace norn::net::endpoint {
 namespace {
@@ -49,7 +49,7 @@ void LikelyKeys::Note(std::string_view data) {
 }
 
 void LikelyKeys::Prefetch() {
-  WaveTokens tokens(state_);
+  WaveLocks tokens(state_);
   for (size_t begin = 0; begin + 1 < commands_.size();) {
     size_t end = begin;
     while (end < commands_.size() && tokens.Take(commands_[end].shard)) ++end;

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/shard/command_ref.h"
-#include "engine/shard/state/executor_state.h"
+#include "engine/exec/admit/command_ref.h"
+#include "engine/exec/partition/executor_state.h"
 
 namespace norn::net::endpoint {
 

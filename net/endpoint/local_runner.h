@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "engine/shard/dispatcher.h"
-#include "engine/shard/held_replies.h"
+#include "engine/exec/admit/held_replies.h"
+#include "engine/exec/dispatcher.h"
 #include "net/endpoint/frames.h"
 #include "net/replication/replication.h"
 

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "engine/exec/memory/memory_budget.h"
 #include "engine/session/peer_link.h"
-#include "engine/shard/budget/memory_budget.h"
 #include "net/endpoint/frame_pump.h"
 #include "net/endpoint/likely_keys.h"
 #include "net/endpoint/outbox.h"

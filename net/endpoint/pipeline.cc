@@ -3,10 +3,10 @@
 #include <memory>
 
 #include "engine/base/check.h"
-#include "engine/shard/access_gate.h"
-#include "engine/shard/billing.h"
-#include "engine/shard/gates.h"
-#include "engine/shard/transaction.h"
+#include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/gates.h"
+#include "engine/exec/group/transaction.h"
+#include "engine/exec/run/billing.h"
 #include "net/endpoint/read_position.h"
 
 namespace norn::net::endpoint {

@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "engine/shard/command_service.h"
-#include "engine/shard/state/name_cache.h"
+#include "engine/exec/admit/command_service.h"
+#include "engine/exec/partition/name_cache.h"
 #include "net/endpoint/forwarder.h"
 #include "net/endpoint/hook.h"
 #include "net/endpoint/local_runner.h"
@@ -105,7 +105,7 @@ class Pipeline final : public Request {
   void EmitReplyOf(const Job& job);
   void EmitOwnReply();
   void CountCommand();
-  // For a command that this endpoint answers from calls of its own (B2 of engine/shard/billing.h).
+  // For a command that this endpoint answers from calls of its own (B2 of engine/exec/run/billing.h).
   void BillCommand();
 
  private:

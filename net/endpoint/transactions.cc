@@ -10,7 +10,7 @@
 #include "engine/base/number.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
-#include "engine/shard/transaction.h"
+#include "engine/exec/group/transaction.h"
 #include "net/endpoint/plan.h"
 
 namespace norn::net::endpoint {

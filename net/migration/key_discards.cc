@@ -9,8 +9,8 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/errors.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/state/token_set.h"
 
 namespace norn::net {
 namespace {
@@ -99,7 +99,7 @@ void KeyDiscards::OnRoutes(const cluster::SlotRoutes& routes) {
     if (is_open && !is_demoted) continue;
     SpawnFiber(context_.node.env().executor(), [this, slot, is_open] {
       ExecutorState& state = context_.node.state(0);
-      TokenSet tokens(state.env.executor(), state.shards);
+      LockSet tokens(state.env.executor(), state.partitions);
       tokens.Collect({state.key_map.ShardOfSlot(slot)});
       const auto fence = FencesBeside(slot).find(slot);
       if (fence == FencesBeside(slot).end()) return;
@@ -118,7 +118,7 @@ std::map<SlotId, KeyDiscards::SlotFence>& KeyDiscards::FencesBeside(SlotId slot)
 std::string_view KeyDiscards::RunUnderToken(const cluster::ClusterCall& call, SlotId slot,
                                             std::vector<std::string_view>* kept) {
   ExecutorState& state = context_.node.state(0);
-  TokenSet tokens(state.env.executor(), state.shards);
+  LockSet tokens(state.env.executor(), state.partitions);
   tokens.Collect({state.key_map.ShardOfSlot(slot)});
   if (!context_.MayWrite() || state.write_holds != 0) return "ERR this node cannot write now";
   const cluster::ClusterNode* const owner = context_.view().OwnerOf(slot);

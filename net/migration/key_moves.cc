@@ -7,11 +7,11 @@
 
 #include "engine/base/number.h"
 #include "engine/base/status.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/run/subscriptions.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
-#include "engine/shard/subscriptions.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {
@@ -146,7 +146,7 @@ absl::Status KeyMoves::SettleNow(SlotId slot, const Credentials& credentials, Du
 }
 
 void KeyMoves::UnderToken(const Attempt& attempt, absl::FunctionRef<void()> work) {
-  TokenSet tokens(context_.node.env().executor(), Here().shards);
+  LockSet tokens(context_.node.env().executor(), Here().partitions);
   if (!attempt.holds_token) tokens.Collect({Here().key_map.ShardOfSlot(attempt.slot)});
   work();
 }
@@ -325,8 +325,8 @@ bool KeyMoves::WouldEndMove(const cluster::ClusterCall& call, SlotId slot) {
 
 // Replies how many keys of the slot this shard has, in all databases.
 void KeyMoves::ReplyRemaining(const cluster::ClusterCall& call, SlotId slot) {
-  TokenSet tokens(context_.node.env().executor(), Here().shards);
-  tokens.Collect(EveryShard(Here().shard_count));
+  LockSet tokens(context_.node.env().executor(), Here().partitions);
+  tokens.Collect(EveryPartition(Here().shard_count));
   const cluster::Topology& view = context_.view();
   const cluster::ClusterNode* const owner = view.OwnerOf(slot);
   if (owner == &view.self()) {

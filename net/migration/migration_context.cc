@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "engine/shard/indexes/index_service.h"
+#include "engine/exec/indexes/index_service.h"
 
 namespace norn::net {
 

@@ -10,12 +10,12 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/dump_payload.h"
 #include "engine/persist/paced_commands.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
 
 namespace norn::net {
 
@@ -119,7 +119,7 @@ uint64_t CopyFrom(Keyspace& keyspace, const Db& db, DbIndex index, SlotId slot, 
 // its bytes are limited too. May park, and `keys` may grow meanwhile.
 size_t KeysInPortion(ExecutorState& state, uint32_t shard, const std::set<std::string>& keys) {
   if (!state.budget.on()) return std::min<size_t>(keys.size(), kCopyKeys.value());
-  TokenSet token(state.env.executor(), state.shards);
+  LockSet token(state.env.executor(), state.partitions);
   token.Collect({shard});
   const Keyspace& keyspace = *state.keyspaces[shard];
   size_t count = 0;
@@ -202,7 +202,7 @@ void SlotCopier::FinishPart() {
   const Part& part = *part_;
   const uint32_t shard = part.slot.value % node_.shard_count();
   Copy copy{.shard = shard};
-  TokenSet tokens(node_.env().executor(), node_.state(0).shards);
+  LockSet tokens(node_.env().executor(), node_.state(0).partitions);
   tokens.Collect({shard});
   node_.journal().Settle();
   const auto encode =
@@ -227,7 +227,7 @@ void SlotCopier::CopyUnderToken(uint32_t shard,
   OnExecutorFiber(executor, keeper, [&] {
     ExecutorState& state = node_.state(keeper);
     Copy copy{.shard = shard};
-    TokenSet tokens(executor, state.shards);
+    LockSet tokens(executor, state.partitions);
     tokens.Collect({shard});
     const SlotSet copied = copy_some(state, copy);
     const auto hand = [this](const SlotSet& slots, const Copy& what) {

@@ -14,12 +14,12 @@
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/partition/script_home.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/effect_log.h"
 #include "engine/node/writes/event_barrier.h"
-#include "engine/shard/state/script_home.h"
-#include "engine/shard/state/token_set.h"
 #include "net/migration/move_durability.h"
 #include "net/migration/slot_fit.h"
 #include "net/replication/library_copy.h"
@@ -239,7 +239,7 @@ bool SlotExports::SendHeld(Export& job) {
   const Int64Text number(first.db.value);
   const std::string_view select[] = {"SELECT", number.view()};
   bool goes_on = true;
-  TokenSet token(executor, context_.node.state(0).shards);
+  LockSet token(executor, context_.node.state(0).partitions);
   token.Collect({first.shard});
   const auto send_piece = [&] {
     ByteBuffer message;
@@ -267,7 +267,7 @@ bool SlotExports::SendHeld(Export& job) {
 void SlotExports::Abandon(const std::deque<ExportQueue::Piece>& unsent) {
   for (const ExportQueue::Piece& piece : unsent) {
     if (piece.value == nullptr) continue;
-    TokenSet token(context_.node.env().executor(), context_.node.state(0).shards);
+    LockSet token(context_.node.env().executor(), context_.node.state(0).partitions);
     token.Collect({piece.shard});
     piece.value->Abandon();
   }

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "engine/compression/value_codec.h"
-#include "engine/shard/budget/memory_budget.h"
+#include "engine/exec/memory/memory_budget.h"
 #include "net/wire/info_fields.h"
 
 namespace norn::net {
@@ -46,9 +46,9 @@ MovedBytes EstimateMovedBytes(ExecutorState& state, const cluster::SlotSet& slot
   MovedBytes sum;
   size_t work = 0;
   for (const SlotId slot : slots) {
-    Shard& shard = *state.shards[state.key_map.ShardOfSlot(slot)];
-    shard.token().Visit(state.env.executor(),
-                        [&] { work += 1 + AddMovedSlot(shard.keyspace(), slot, sample, sum); });
+    Partition& shard = *state.partitions[state.key_map.ShardOfSlot(slot)];
+    shard.lock().Visit(state.env.executor(),
+                       [&] { work += 1 + AddMovedSlot(shard.keyspace(), slot, sample, sum); });
     if (work < kFitKeysAtOnce) continue;
     work = 0;
     state.env.executor().Yield();

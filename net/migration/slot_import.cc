@@ -10,10 +10,10 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/archive_control.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/spawn.h"
 #include "engine/replication/reply_errors.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
 #include "net/migration/slot_import.h"
 #include "net/wire/resp_parser.h"
 
@@ -357,8 +357,8 @@ SlotSet SlotImports::HiddenSlots() {
 
 // Their keys are not listed, counted, expired or evicted.
 void SlotImports::HideKeys() {
-  TokenSet tokens(context_.node.env().executor(), context_.node.state(0).shards);
-  tokens.Collect(EveryShard(context_.node.state(0).shard_count));
+  LockSet tokens(context_.node.env().executor(), context_.node.state(0).partitions);
+  tokens.Collect(EveryPartition(context_.node.state(0).shard_count));
   hide_due_ = false;
   const SlotSet hidden = HiddenSlots();
   if (hidden == hidden_) return;

@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "engine/cluster/commands/cluster_commands.h"
-#include "engine/shard/dispatcher.h"
+#include "engine/exec/dispatcher.h"
 #include "net/migration/migration_context.h"
 #include "net/migration/move_durability.h"
 

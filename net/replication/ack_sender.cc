@@ -5,10 +5,10 @@
 
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
+#include "engine/exec/indexes/index_service.h"
 #include "engine/fiber/spawn.h"
 #include "engine/replication/handshake.h"
 #include "engine/replication/replica.h"
-#include "engine/shard/indexes/index_service.h"
 
 namespace norn::net {
 

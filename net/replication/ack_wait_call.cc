@@ -1,8 +1,8 @@
 #include "net/replication/ack_wait_call.h"
 
 #include "engine/command/errors.h"
+#include "engine/exec/wait/wait.h"
 #include "engine/fiber/gather.h"
-#include "engine/shard/wait/wait.h"
 
 namespace norn::net {
 

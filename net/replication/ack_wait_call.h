@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "engine/env/executor.h"
-#include "engine/shard/suspended_ack_wait.h"
+#include "engine/exec/run/suspended_ack_wait.h"
 #include "net/replication/ack_waits.h"
 
 namespace norn::net {

@@ -2,8 +2,8 @@
 
 #include "engine/base/plant.h"
 #include "engine/command/cluster_control.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/state/token_set.h"
 
 #include <algorithm>
 #include <utility>
@@ -87,7 +87,7 @@ void HeldEvents::Run() {
 
 void HeldEvents::Tell(const Batch& batch) {
   ExecutorState& state = node_.state(0);
-  TokenSet token(state.env.executor(), state.shards);
+  LockSet token(state.env.executor(), state.partitions);
   token.Collect({batch.shard});
   node_.pubsub().TellEvents(batch.shard, batch.events, state.options().notify_keyspace_events);
   if (!batch.message) return;

@@ -11,9 +11,9 @@
 
 #include "engine/base/byte_buffer.h"
 #include "engine/env/env.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/node/balancer.h"
 #include "engine/session/session.h"
-#include "engine/shard/state/executor_state.h"
 #include "net/wire/resp_parser.h"
 
 namespace norn::net {

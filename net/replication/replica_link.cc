@@ -15,11 +15,11 @@
 #include "engine/base/version.h"
 #include "engine/command/status_control.h"
 #include "engine/config/budget_plan.h"
+#include "engine/exec/indexes/index_service.h"
+#include "engine/exec/memory/admission.h"
+#include "engine/exec/memory/memory_budget.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/rdb_loader.h"
-#include "engine/shard/budget/admission.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/indexes/index_service.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {

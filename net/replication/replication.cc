@@ -12,10 +12,10 @@
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
 #include "engine/command/status_control.h"
+#include "engine/exec/admit/redirect.h"
+#include "engine/exec/indexes/index_service.h"
+#include "engine/exec/run/suspended_ack_wait.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/indexes/index_service.h"
-#include "engine/shard/redirect.h"
-#include "engine/shard/suspended_ack_wait.h"
 #include "net/replication/ack_wait_call.h"
 #include "net/wire/zero.h"
 

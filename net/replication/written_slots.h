@@ -3,7 +3,7 @@
 //
 // Belongs to one executor. Never parks.
 
-#include "engine/shard/state/name_cache.h"
+#include "engine/exec/partition/name_cache.h"
 #include "net/wire/resp_parser.h"
 
 #include <cstdint>

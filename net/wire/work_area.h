@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "engine/base/byte_buffer.h"
-#include "engine/shard/command_service.h"
+#include "engine/exec/admit/command_service.h"
 #include "net/wire/resp_parser.h"
 
 namespace norn::net {

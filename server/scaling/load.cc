@@ -119,9 +119,9 @@ void Client::Fill(size_t keys) {
 }
 
 uint64_t ParksOf(Node& node) {
-  const std::span shards(node.state(0).shards, node.shard_count());
-  uint64_t parks = shards[0]->script_lock()->token().waits().count;
-  for (Shard* const shard : shards) parks += shard->token().waits().count;
+  const std::span shards(node.state(0).partitions, node.shard_count());
+  uint64_t parks = shards[0]->script_lock()->mutex().waits().count;
+  for (Partition* const shard : shards) parks += shard->lock().waits().count;
   return parks;
 }
 

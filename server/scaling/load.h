@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "engine/exec/dispatcher.h"
 #include "engine/node/node.h"
-#include "engine/shard/dispatcher.h"
 #include "net/wire/resp_parser.h"
 
 namespace norn::server {

@@ -1,5 +1,5 @@
 // READONLY, READWRITE, ASKING: how a client tells a node of a cluster which redirections it wants or has followed. The gate that
-// asks is engine/shard/redirect.h. And CLUSTER, which goes on to those who know the cluster (engine/cluster/commands/cluster_commands.h).
+// asks is engine/exec/admit/redirect.h. And CLUSTER, which goes on to those who know the cluster (engine/cluster/commands/cluster_commands.h).
 
 #include "engine/command/errors.h"
 #include "engine/command/node_control.h"

@@ -1,5 +1,5 @@
 #pragma once
-// The handlers of SCRIPT and FUNCTION; scripting_rows.h names them. EVAL, FCALL and their kin have none: engine/shard runs them.
+// The handlers of SCRIPT and FUNCTION; scripting_rows.h names them. EVAL, FCALL and their kin have none: engine/exec runs them.
 
 #include "engine/command/command.h"
 

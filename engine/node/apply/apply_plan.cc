@@ -2,9 +2,9 @@
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
-#include "engine/shard/gates.h"
-#include "engine/shard/long_payload.h"
-#include "engine/shard/routing.h"
+#include "engine/exec/admit/gates.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/run/long_payload.h"
 
 namespace norn {
 
@@ -48,7 +48,7 @@ size_t ApplyPlan::Read(std::span<const StreamCommand> commands, const Session& s
       step.command = {
           .spec = spec, .words = args.data(), .word_count = count, .request_bytes = bytes};
       step.db = read.db;
-      step.has_one_shard = RouteToOneShard(step.command, state_.view());
+      step.has_one_shard = RouteToOnePartition(step.command, state_.view());
     } else if (spec->Has(in_transaction ? kRunsMulti : kOpensMulti) && count == 1) {
       in_transaction = !in_transaction;
       markers_.push_back(spec);
@@ -81,18 +81,18 @@ size_t ApplyPlan::SkipUnit(std::span<const StreamCommand> commands, bool in_tran
 
 std::vector<ApplyPlan::Part> ApplyPlan::Split(size_t count, std::vector<uint32_t>* shards) const {
   // Union-find over the shards.
-  std::vector<uint32_t> parents = EveryShard(state_.shard_count);
+  std::vector<uint32_t> parents = EveryPartition(state_.shard_count);
   const auto root_of = [&parents](uint32_t shard) {
     while (parents[shard] != shard) shard = parents[shard] = parents[parents[shard]];
     return shard;
   };
-  ShardSet touched(state_.shard_count);
+  PartitionSet touched(state_.shard_count);
   for (const Step& step : steps_) {
-    touched.Add(step.command.shard);
+    touched.Add(step.command.partition);
     if (step.has_one_shard) continue;
-    for (const uint32_t shard : ShardsOf(step.command, state_.view())) {
+    for (const uint32_t shard : PartitionsOf(step.command, state_.view())) {
       touched.Add(shard);
-      parents[root_of(shard)] = root_of(step.command.shard);
+      parents[root_of(shard)] = root_of(step.command.partition);
     }
   }
   *shards = touched.Ascending();
@@ -101,7 +101,7 @@ std::vector<ApplyPlan::Part> ApplyPlan::Split(size_t count, std::vector<uint32_t
   // A shard keeps its part from run to run, and so mostly its thread.
   for (const uint32_t shard : *shards) part_of[shard] = &parts[root_of(shard) % count];
   for (Part& part : parts) part.reserve(2 * steps_.size() / count);
-  for (uint32_t i = 0; i < steps_.size(); ++i) part_of[steps_[i].command.shard]->push_back(i);
+  for (uint32_t i = 0; i < steps_.size(); ++i) part_of[steps_[i].command.partition]->push_back(i);
   return parts;
 }
 

@@ -7,10 +7,10 @@
 #include <span>
 #include <string_view>
 #include <vector>
+#include "engine/exec/admit/command_ref.h"
+#include "engine/exec/partition/executor_state.h"
+#include "engine/exec/partition/name_cache.h"
 #include "engine/replication/host.h"
-#include "engine/shard/command_ref.h"
-#include "engine/shard/state/executor_state.h"
-#include "engine/shard/state/name_cache.h"
 
 namespace norn {
 

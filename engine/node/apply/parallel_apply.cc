@@ -9,13 +9,13 @@
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
+#include "engine/exec/admit/held_writes.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/run/key_prefetch.h"
+#include "engine/exec/run/runner.h"
 #include "engine/fiber/spawn.h"
 #include "engine/replication/reply_errors.h"
-#include "engine/shard/held_writes.h"
-#include "engine/shard/key_prefetch.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/runner.h"
-#include "engine/shard/state/token_set.h"
 #include "engine/structs/prefetch.h"
 
 namespace norn {
@@ -131,7 +131,7 @@ class ApplyJob : public std::enable_shared_from_this<ApplyJob> {
       if (i % kPrefetchedSteps == 0) PrefetchSteps(std::span(part.steps).subspan(i), state);
       const ApplyPlan::Step& step = steps_[part.steps[i]];
       shards.clear();
-      if (!step.has_one_shard) shards = ShardsOf(step.command, state.view());
+      if (!step.has_one_shard) shards = PartitionsOf(step.command, state.view());
       session.db = step.db;
       CommandRef command = step.command;
       if (i + 1 < part.steps.size()) command.NoteNext(steps_[part.steps[i + 1]].command);
@@ -159,7 +159,7 @@ bool IsLopsided(std::span<const ApplyPlan::Part> parts, size_t steps) {
       parts, [steps](const ApplyPlan::Part& part) { return 8 * part.size() >= 7 * steps; });
 }
 
-// Such a command has to wait for a snapshot without its tokens (engine/shard/held_writes.h).
+// Such a command has to wait for a snapshot without its tokens (engine/exec/admit/held_writes.h).
 bool ChangesAnyHeldValue(const ApplyPlan& plan, std::span<const uint32_t> shards,
                          ExecutorState& state) {
   if (std::ranges::none_of(shards,
@@ -189,7 +189,7 @@ ParallelResult ApplyInParallel(ExecutorState* const* states, const ApplyPlan& pl
   std::vector<uint32_t> shards;
   std::vector<ApplyPlan::Part> parts = plan.Split(threads * kPartsPerThread, &shards);
   if (IsLopsided(parts, plan.steps().size())) return {};
-  TokenSet tokens(executor, state.shards);
+  LockSet tokens(executor, state.partitions);
   tokens.Collect(shards);  // P1
   // The options may have changed during the wait.
   if (!MayApplyInParallel(state, plan.bytes()) || ChangesAnyHeldValue(plan, shards, state))

@@ -4,9 +4,9 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include "engine/exec/dispatcher.h"
 #include "engine/node/apply/apply_plan.h"
 #include "engine/replication/reply_errors.h"
-#include "engine/shard/dispatcher.h"
 
 namespace norn {
 

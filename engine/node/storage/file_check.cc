@@ -8,13 +8,13 @@
 #include "engine/base/status.h"
 #include "engine/config/path.h"
 #include "engine/config/table.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/node/storage/log_lock.h"
 #include "engine/node/storage/staged_dataset.h"
 #include "engine/persist/aof/aof_repair.h"
 #include "engine/persist/file_source.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/persist/rdb_repair.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 namespace {

@@ -13,10 +13,10 @@
 
 #include "absl/status/statusor.h"
 #include "engine/base/byte_buffer.h"
+#include "engine/exec/indexes/index_service.h"
 #include "engine/persist/rdb_encoder.h"
 #include "engine/persist/rdb_loader.h"
 #include "engine/search/valkey_section.h"
-#include "engine/shard/indexes/index_service.h"
 
 namespace norn {
 

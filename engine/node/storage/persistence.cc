@@ -6,8 +6,8 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 
 namespace norn {
 namespace {
@@ -134,8 +134,8 @@ absl::Status Persistence::ReloadLog() {
   if (log().state() == persist::AofLog::State::kWaitRewrite) {
     return absl::FailedPreconditionError("the append-only log waits for its first rewrite");
   }
-  TokenSet tokens(context_.env().executor(), context_.state().shards);
-  tokens.Collect(EveryShard(context_.state().shard_count));
+  LockSet tokens(context_.env().executor(), context_.state().partitions);
+  tokens.Collect(EveryPartition(context_.state().shard_count));
   journal_.Settle();
   const uint64_t changes = ChangesOf(context_.state());
   tokens.Release();

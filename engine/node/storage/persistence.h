@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "engine/command/node_control.h"
 #include "engine/command/persistence_control.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/node/storage/file_loader.h"
 #include "engine/node/storage/log_controller.h"
 #include "engine/node/storage/progress_log.h"
@@ -23,7 +24,6 @@
 #include "engine/node/storage/storage_context.h"
 #include "engine/node/writes/journal.h"
 #include "engine/persist/aof/aof_log.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

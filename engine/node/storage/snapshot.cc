@@ -9,6 +9,10 @@
 #include "engine/base/number.h"
 #include "engine/base/version.h"
 #include "engine/base/work.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/partition/script_home.h"
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/compressed_copy.h"
@@ -17,10 +21,6 @@
 #include "engine/node/writes/event_barrier.h"
 #include "engine/persist/paced_commands.h"
 #include "engine/persist/rdb_stream.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/script_home.h"
-#include "engine/shard/state/token_set.h"
 #include "engine/types/value_types.h"
 
 namespace norn {
@@ -309,8 +309,8 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
   while (run->encoders.size() < states_[0]->env.executor().Count()) {
     run->encoders.emplace_back(request.encode);
   }
-  TokenSet tokens(states_[0]->env.executor(), states_[0]->shards);
-  tokens.Collect(EveryShard(shards_));
+  LockSet tokens(states_[0]->env.executor(), states_[0]->partitions);
+  tokens.Collect(EveryPartition(shards_));
   const persist::RdbEncoder& encoder = run->encoders[0];
   const Entry* const timed_hash = FindTimedHashAnywhere();
   if (timed_hash != nullptr && request.at_timed_hash != nullptr) {
@@ -418,7 +418,7 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
   };
   ByteBuffer head;
   // While the gate is closed the primary's stream stands still here: not for as long as a script runs.
-  if (gate_ != nullptr) EventBarrier::Pass(*states_[0], EveryShard(shards_));
+  if (gate_ != nullptr) EventBarrier::Pass(*states_[0], EveryPartition(shards_));
   if (gate_ != nullptr) gate_->Close();
   const absl::Status begun = BeginParts(run_, request, &head);
   if (gate_ != nullptr) gate_->Open();
@@ -517,7 +517,7 @@ void SnapshotWriter::Rest(const std::shared_ptr<Run>& run, ExecutorState& state,
     executor.Park(std::min(until, turn + kRestTurn));
     if (walker.in_value) continue;
     for (const uint32_t shard : walker.left) {
-      TokenSet token(executor, state.shards);
+      LockSet token(executor, state.partitions);
       if (!token.TryTake(shard)) continue;  // the next turn finds it
       if (run->parts[shard]->HasPiece()) Hand(run, shard, state, false);
     }
@@ -530,7 +530,7 @@ void SnapshotWriter::Walk(const std::shared_ptr<Run>& run, ExecutorState& state)
   walker.fiber = state.env.executor().Self();
   walker.commands_seen = state.stats.commands_processed;
   walker.looked = state.env.clock().Now();
-  walker.left = state.KeptShards();
+  walker.left = state.KeptPartitions();
   while (!walker.left.empty()) {
     walker.shown_seen = 0;
     while (!WalkSome(run, state)) {
@@ -558,7 +558,7 @@ bool SnapshotWriter::HandShown(const std::shared_ptr<Run>& run, ExecutorState& s
   bool has_handed = false;
   uint32_t* with_held = nullptr;
   for (uint32_t& shard : walker.left) {
-    TokenSet token(state.env.executor(), state.shards);
+    LockSet token(state.env.executor(), state.partitions);
     if (!token.TryTake(shard)) continue;
     const Part& part = *run->parts[shard];
     if (part.HasUnencoded()) {
@@ -584,7 +584,7 @@ void SnapshotWriter::GiveWay(const std::shared_ptr<Run>& run, ExecutorState& sta
 
 // Hands on the first held value of the shard that it is at. Holds `token` before and after, and gives it back in between.
 void SnapshotWriter::WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& state,
-                              TokenSet& token) {
+                              LockSet& token) {
   Walker& walker = run->walkers[state.index];
   env::Executor& executor = state.env.executor();
   const uint32_t shard = walker.left.back();
@@ -622,7 +622,7 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
   if (HandShown(run, state)) AwaitCredit(walker, state);
   const uint32_t shard = walker.left.back();
   Part& part = *run->parts[shard];
-  TokenSet token(state.env.executor(), state.shards);
+  LockSet token(state.env.executor(), state.partitions);
   token.Collect({shard});
   const Instant begin = clock.Now();
   if (!part.held.empty() && !walker.stop) {

@@ -27,12 +27,12 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "engine/exec/partition/executor_state.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/persist/byte_sink.h"
 #include "engine/persist/rdb_encoder.h"
 #include "engine/session/replica_facts.h"
-#include "engine/shard/state/executor_state.h"
-#include "engine/shard/state/token_set.h"
 
 namespace norn {
 
@@ -119,7 +119,7 @@ class SnapshotWriter {
   void Describe(Run& run, ByteBuffer* head);
   static void Walk(const std::shared_ptr<Run>& run, ExecutorState& state);
   static bool WalkSome(const std::shared_ptr<Run>& run, ExecutorState& state);
-  static void WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& state, TokenSet& token);
+  static void WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& state, LockSet& token);
   static bool HandShown(const std::shared_ptr<Run>& run, ExecutorState& state);
   static void AwaitCredit(Walker& walker, ExecutorState& state);
   static void GiveWay(const std::shared_ptr<Run>& run, ExecutorState& state, Instant begin,

@@ -10,18 +10,18 @@
 #include "engine/compression/value_compressor.h"
 #include "engine/config/budget_plan.h"
 #include "engine/env/allocator.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/group/command_group.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/room.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/partition/script_home.h"
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/gather.h"
 #include "engine/keyspace/defragmenter.h"
 #include "engine/node/storage/index_records.h"
 #include "engine/persist/foreign_types.h"
 #include "engine/persist/rdb_stream.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/command_group.h"
-#include "engine/shard/room.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/script_home.h"
-#include "engine/shard/state/token_set.h"
 
 namespace norn {
 namespace {
@@ -292,8 +292,8 @@ absl::Status StagedDataset::DefineIndex(std::string_view record) {
 
 // Logs of servers up to Redis 6 repeat scripts, and not what they did.
 void StagedDataset::RunScript(const CommandRef& command, ReplyWriter& reply) {
-  TokenSet none(state_->env.executor(), nullptr);
-  std::vector<uint32_t> shards = EveryShard(state_->shard_count);
+  LockSet none(state_->env.executor(), nullptr);
+  std::vector<uint32_t> shards = EveryPartition(state_->shard_count);
   CommandGroup group(*state_, *runner_, none, shards, session_);
   group.Begin();
   group.Run(command, reply);
@@ -357,8 +357,8 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
   }
   CommandRef command{
       .spec = &spec, .words = words.data(), .word_count = static_cast<uint32_t>(words.size())};
-  const bool has_one_shard = RouteToOneShard(command, state_->view());
-  const uint64_t used_bytes = has_one_shard ? pointers_[command.shard]->UsedBytes() : 0;
+  const bool has_one_shard = RouteToOnePartition(command, state_->view());
+  const uint64_t used_bytes = has_one_shard ? pointers_[command.partition]->UsedBytes() : 0;
   if (applied_++ % kAppliedAtOnce.value() == 0 || state_->env.clock().Now() >= turn_ends_) {
     state_->env.executor().Yield();
     turn_ends_ = state_->env.clock().Now() + kLoadTurnMax;
@@ -372,8 +372,9 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
     runner_->Run(command, session_, reply);
   }
   // A short command can add much: SETBIT, COPY, a filter.
-  grown_bytes_ += has_one_shard ? SaturatingSub(pointers_[command.shard]->UsedBytes(), used_bytes)
-                                : kCheckedLogBytes / 4;
+  grown_bytes_ += has_one_shard
+                      ? SaturatingSub(pointers_[command.partition]->UsedBytes(), used_bytes)
+                      : kCheckedLogBytes / 4;
   const bool lacks_function =
       spec.Has(kCallsFunction) &&
       state_->scripts->libraries().FindFunction(words[1]).function == nullptr;
@@ -439,15 +440,15 @@ void StagedDataset::Adopt(const std::function<void()>& at_swap) {
   if (applied_ != 0 && compresses() && maxmemory != 0 && UsedBytes() > maxmemory) {
     Recompress(pointers_, Strings::kPlain, state_->env.executor());
   }
-  TokenSet tokens(state_->env.executor(), states_[0]->shards);
-  tokens.Collect(EveryShard(static_cast<uint32_t>(pointers_.size())));
+  LockSet tokens(state_->env.executor(), states_[0]->partitions);
+  tokens.Collect(EveryPartition(static_cast<uint32_t>(pointers_.size())));
   Swap();
   at_swap();
 }
 
 void StagedDataset::AdoptUnlessChanged(uint64_t changes) {
-  TokenSet tokens(state_->env.executor(), states_[0]->shards);
-  tokens.Collect(EveryShard(static_cast<uint32_t>(pointers_.size())));
+  LockSet tokens(state_->env.executor(), states_[0]->partitions);
+  tokens.Collect(EveryPartition(static_cast<uint32_t>(pointers_.size())));
   if (ChangesOf(*states_[0]) == changes) Swap();
 }
 
@@ -477,8 +478,8 @@ absl::Status CheckRoomForSecondDataset(ExecutorState* const* states) {
   if (bytes > capacity / 2)
     return absl::ResourceExhaustedError("a second copy of the data does not fit the memory limit");
   if (state.options().value_compression || !state.compressor->WasUsed()) return absl::OkStatus();
-  TokenSet tokens(state.env.executor(), state.shards);
-  tokens.Collect(EveryShard(state.shard_count));
+  LockSet tokens(state.env.executor(), state.partitions);
+  tokens.Collect(EveryPartition(state.shard_count));
   const uint64_t plain_bytes = bytes + CompressedSumsOf(state).SavedBytes();
   if (bytes + plain_bytes <= capacity) return absl::OkStatus();
   return absl::ResourceExhaustedError(
@@ -488,7 +489,7 @@ absl::Status CheckRoomForSecondDataset(ExecutorState* const* states) {
 }
 
 void StagedDataset::Swap() {
-  for (size_t i = 0; i < pointers_.size(); ++i) states_[0]->shards[i]->local_keys().Clear();
+  for (size_t i = 0; i < pointers_.size(); ++i) states_[0]->partitions[i]->local_keys().Clear();
   for (size_t i = 0; i < pointers_.size(); ++i) states_[0]->keyspaces[i]->Adopt(*pointers_[i]);
   states_[0]->scripts->PublishLibraries(state_->scripts->libraries());
   states_[0]->indexes->Adopt(*indexes_);

@@ -15,12 +15,12 @@
 #include "absl/status/statusor.h"
 #include "engine/base/slot_set.h"
 #include "engine/command/table.h"
+#include "engine/exec/partition/executor_state.h"
+#include "engine/exec/run/runner.h"
 #include "engine/persist/byte_sink.h"
 #include "engine/persist/byte_source.h"
 #include "engine/persist/rdb_loader.h"
 #include "engine/persist/rdb_reader.h"
-#include "engine/shard/runner.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -5,9 +5,9 @@
 #include <string>
 
 #include "engine/config/path.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/persist/aof/aof_directory.h"
 #include "engine/persist/rdb_encoder.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

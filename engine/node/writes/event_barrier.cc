@@ -1,8 +1,8 @@
 #include "engine/node/writes/event_barrier.h"
 
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
 
 namespace norn {
 
@@ -24,20 +24,20 @@ bool EventBarrier::Await(uint64_t mark, Instant deadline) {
 void EventBarrier::Pass(ExecutorState& state, const std::vector<uint32_t>& shards) {
   if (shards.size() == state.shard_count) PassScript(state);
   for (const uint32_t shard : shards) {  // V1
-    TokenSet token(state.env.executor(), state.shards);
+    LockSet token(state.env.executor(), state.partitions);
     token.Collect({shard});
   }
 }
 
 void EventBarrier::PassScript(ExecutorState& state) {
-  ScriptLock* const lock = state.shards[0]->script_lock();
+  ScriptLock* const lock = state.partitions[0]->script_lock();
   if (lock != nullptr) lock->AwaitHolder(state.env.executor());
 }
 
 void EventBarrier::Run() {
   while (over_ < marked_) {
     const uint64_t mark = marked_;
-    Pass(state_, EveryShard(state_.shard_count));
+    Pass(state_, EveryPartition(state_.shard_count));
     over_ = mark;
     progress_.WakeAll();
   }

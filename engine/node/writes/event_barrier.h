@@ -6,15 +6,15 @@
 // may stop waiting at any time.
 //
 //   V1  A round takes each token once, alone, and gives it back. What held tokens when the round began has given them back when it ends.
-//   V2  What comes to a token later finds, under it, that writes are held (CommandGate::TakeTokens).
+//   V2  What comes to a token later finds, under it, that writes are held (CommandGate::Lock).
 //
 // Executor 0.
 
 #include <cstdint>
 #include <vector>
 
+#include "engine/exec/partition/executor_state.h"
 #include "engine/fiber/wait_queue.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

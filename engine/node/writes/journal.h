@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "engine/env/executor.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/keyspace/effect_log.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

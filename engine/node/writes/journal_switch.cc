@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <functional>
 
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/gather.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/token_set.h"
 
 namespace norn {
 
@@ -14,8 +14,8 @@ void JournalSwitch::Set(Reader reader, bool on) {
   readers_[static_cast<size_t>(reader)] = on;
   const auto any = [this] { return std::ranges::any_of(readers_, std::identity()); };
   if (any() == (states_[0]->effect_sink != nullptr)) return;
-  TokenSet tokens(executor_, states_[0]->shards);
-  tokens.Collect(EveryShard(states_[0]->shard_count));
+  LockSet tokens(executor_, states_[0]->partitions);
+  tokens.Collect(EveryPartition(states_[0]->shard_count));
   const bool wanted = any();  // other readers may have come or gone meanwhile
   if (wanted == (states_[0]->effect_sink != nullptr)) return;
   EffectSink* const sink = wanted ? journal_.sink() : nullptr;

@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <span>
 
+#include "engine/exec/partition/executor_state.h"
 #include "engine/node/writes/journal.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

@@ -6,9 +6,9 @@
 #include <cstdint>
 #include <span>
 
+#include "engine/exec/partition/executor_state.h"
 #include "engine/node/writes/event_barrier.h"
 #include "engine/node/writes/journal.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn {
 

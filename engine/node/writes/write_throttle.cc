@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include "engine/base/check.h"
+#include "engine/exec/partition/locks/shared_sum.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/locks/shared_sum.h"
 
 namespace norn {
 namespace {

@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 #include <vector>
-#include "engine/shard/state/executor_state.h"
+#include "engine/exec/partition/executor_state.h"
 
 namespace norn {
 

@@ -6,8 +6,8 @@
 
 #include "engine/config/budget_plan.h"
 #include "engine/env/metered_executor.h"
+#include "engine/exec/indexes/index_service.h"
 #include "engine/fiber/gather.h"
-#include "engine/shard/indexes/index_service.h"
 
 namespace norn::net::elastic {
 namespace {
@@ -31,8 +31,8 @@ Gauge::Holdings Gauge::Look() {
   const ExecutorState& state = context_.node.state(0);
   Holdings sum;
   for (uint32_t i = 0; i < state.shard_count; ++i) {
-    state.shards[i]->token().Visit(context_.executor(), [&] {
-      const Keyspace& keyspace = state.shards[i]->keyspace();
+    state.partitions[i]->lock().Visit(context_.executor(), [&] {
+      const Keyspace& keyspace = state.partitions[i]->keyspace();
       sum.bytes += keyspace.UsedBytes() + (i == 0 ? state.indexes->UsedBytes() : 0);
       sum.keys += keyspace.KeyCount();
       sum.has_garbage |= keyspace.HasDeleted();

@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "engine/cluster/view/topology.h"
+#include "engine/exec/indexes/index_service.h"
+#include "engine/exec/indexes/live_index.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/access.h"
 #include "engine/search/catalog.h"
-#include "engine/shard/indexes/index_service.h"
-#include "engine/shard/indexes/live_index.h"
 
 namespace norn::net::elastic {
 namespace {
@@ -178,7 +178,7 @@ std::vector<uint64_t> SlotScale::EstimateBytes(const std::vector<SlotId>& slots)
 // A small sample misses a large value among small ones, or takes it for typical: either shows in the sum.
 void SlotScale::EstimateShard(uint32_t shard, const std::vector<SlotId>& slots,
                               std::vector<uint64_t>& bytes) {
-  Shard& own = *context_.node.state(0).shards[shard];
+  Partition& own = *context_.node.state(0).partitions[shard];
   const std::vector<IndexShare> indexes = IndexSharesOf(context_.node.state(0));
   for (size_t sample = kSampleKeysMin; sample <= kSampleKeysMax; sample *= kSampleGrowth) {
     double estimate = 0;
@@ -186,7 +186,7 @@ void SlotScale::EstimateShard(uint32_t shard, const std::vector<SlotId>& slots,
     size_t seen = 0;
     size_t keys = 0;
     for (size_t next = 0; next < slots.size(); context_.executor().Yield()) {
-      own.token().Visit(context_.executor(), [&] {
+      own.lock().Visit(context_.executor(), [&] {
         for (const size_t end = seen + kKeysAtOnce; next < slots.size() && seen < end; ++next) {
           const SlotEstimate one = EstimateSlot(own.keyspace(), indexes, slots[next], sample, seen);
           bytes[slots[next].value] = one.data_bytes + one.index_bytes;
@@ -213,10 +213,10 @@ std::vector<std::string> SlotScale::BusiestKeys(SlotId slot) {
 
 std::vector<std::string> SlotScale::TopKeys(SlotId slot, Rank rank) {
   const ExecutorState& state = context_.node.state(0);
-  Shard& own = *state.shards[state.key_map.ShardOfSlot(slot)];
+  Partition& own = *state.partitions[state.key_map.ShardOfSlot(slot)];
   const int64_t now_ms = context_.node.env().clock().Wall().unix_ms();
   std::vector<std::pair<int64_t, std::string>> top;  // the greatest first
-  own.token().Visit(context_.executor(), [&] {
+  own.lock().Visit(context_.executor(), [&] {
     const AccessPolicy& policy = own.keyspace().access_policy();
     ForEachUsedDb(own.keyspace(), [&](const Db& db) {
       db.VisitSlot(slot, kSampleKeysMax, [&](const Entry& entry) {

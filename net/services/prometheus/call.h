@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "engine/env/env.h"
-#include "engine/shard/budget/request_memory.h"
-#include "engine/shard/state/executor_state.h"
+#include "engine/exec/memory/request_memory.h"
+#include "engine/exec/partition/executor_state.h"
 #include "net/wire/http.h"
 
 namespace norn::net {

@@ -12,9 +12,9 @@
 #include "engine/cluster/view/forming.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/config/words.h"
+#include "engine/exec/indexes/index_service.h"
 #include "engine/fiber/spawn.h"
 #include "engine/metrics/node_metrics.h"
-#include "engine/shard/indexes/index_service.h"
 #include "net/cluster/cluster_view.h"
 #include "net/cluster/node_names.h"
 #include "net/endpoint/hub.h"
@@ -303,7 +303,7 @@ std::string MetricsServer::ClusterInfo() {
 std::string MetricsServer::SearchInfo() {
   ExecutorState& state = node_.state(0);
   SearchControl::Totals totals;
-  state.shards[0]->token().Visit(state.env.executor(), [&] { totals = state.indexes->Sum(); });
+  state.partitions[0]->lock().Visit(state.env.executor(), [&] { totals = state.indexes->Sum(); });
   return SearchFigures(totals);
 }
 

@@ -14,7 +14,7 @@
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/config/table.h"
-#include "engine/shard/gates.h"
+#include "engine/exec/admit/gates.h"
 #include "net/services/sentinel/sentinel_replies.h"
 
 namespace norn::net {

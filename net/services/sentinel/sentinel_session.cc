@@ -17,10 +17,10 @@
 #include "engine/command/access.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
+#include "engine/exec/admit/gates.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/client_filter.h"
 #include "engine/pubsub/remote_answers.h"
-#include "engine/shard/gates.h"
 #include "net/services/sentinel/sentinel_command.h"
 #include "net/services/sentinel/sentinel_replies.h"
 

@@ -6,10 +6,10 @@
 
 #include "engine/base/status.h"
 #include "engine/command/access.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/partition/script_home.h"
 #include "engine/persist/function_payload.h"
-#include "engine/shard/routing.h"
-#include "engine/shard/state/script_home.h"
-#include "engine/shard/state/token_set.h"
 #include "engine/shared_config/default_password.h"
 #include "engine/shared_config/user_record.h"
 #include "net/peer/login.h"
@@ -185,8 +185,8 @@ std::string ConfigApplier::ProblemOf(uint64_t version) const {
 
 void ConfigApplier::ApplySettings(ClientId self) {
   if (!DueOf(shared_config::Kind::kUser).empty() || !DueOf(shared_config::Kind::kOption).empty()) {
-    TokenSet tokens(node_.env().executor(), here().shards);
-    tokens.Collect(EveryShard(here().shard_count));
+    LockSet tokens(node_.env().executor(), here().partitions);
+    tokens.Collect(EveryPartition(here().shard_count));
     Due options = DueOf(shared_config::Kind::kOption);
     ApplyRoles(&options, self);
     ApplyUsers(DueOf(shared_config::Kind::kUser), self);
@@ -296,8 +296,8 @@ void ConfigApplier::Forget() {
 }
 
 void ConfigApplier::DropSharedUsers() {
-  TokenSet tokens(node_.env().executor(), here().shards);
-  tokens.Collect(EveryShard(here().shard_count));
+  LockSet tokens(node_.env().executor(), here().partitions);
+  tokens.Collect(EveryPartition(here().shard_count));
   node_.access().ForgetShared();
 }
 
@@ -367,8 +367,8 @@ void ConfigApplier::ApplyLibraries() {
 // For a node that never has data. It has no replica, so min-replicas-to-write would refuse the commands for ever.
 void ConfigApplier::PublishLibraries(const Due& due) {
   if (due.empty()) return;
-  TokenSet tokens(node_.env().executor(), here().shards);
-  tokens.Collect(EveryShard(here().shard_count));
+  LockSet tokens(node_.env().executor(), here().partitions);
+  tokens.Collect(EveryPartition(here().shard_count));
   LibrarySet libraries = here().scripts->libraries();
   for (const auto& [name, record] : due) libraries.Remove(name);
   for (const auto& [name, record] : due) {

@@ -7,7 +7,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/status.h"
-#include "engine/shard/state/script_home.h"
+#include "engine/exec/partition/script_home.h"
 #include "net/peer/rpc.h"
 
 namespace norn::net {

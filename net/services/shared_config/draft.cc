@@ -12,7 +12,7 @@
 #include "engine/base/status.h"
 #include "engine/command/access.h"
 #include "engine/command/errors.h"
-#include "engine/shard/state/script_home.h"
+#include "engine/exec/partition/script_home.h"
 #include "engine/shared_config/default_password.h"
 #include "engine/shared_config/user_record.h"
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/exec/partition/script_home.h"
 #include "engine/fiber/gather.h"
-#include "engine/shard/state/script_home.h"
 #include "engine/shared_config/settings_script.h"
 #include "net/peer/rpc.h"
 #include "net/services/shared_config/shared_config_hook.h"

@@ -12,8 +12,8 @@
 
 #include "absl/status/statusor.h"
 #include "engine/env/disk.h"
+#include "engine/exec/indexes/index_service.h"
 #include "engine/persist/rdb_reader.h"
-#include "engine/shard/indexes/index_service.h"
 #include "net/tools/backup/manifest.h"
 
 namespace norn::net::backup {

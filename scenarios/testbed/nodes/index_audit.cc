@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "engine/base/words.h"
+#include "engine/exec/indexes/index_service.h"
+#include "engine/exec/indexes/live_index.h"
+#include "engine/exec/partition/executor_state.h"
 #include "engine/families/search/key_reader.h"
-#include "engine/shard/indexes/index_service.h"
-#include "engine/shard/indexes/live_index.h"
-#include "engine/shard/state/executor_state.h"
 
 namespace norn::scenarios {
 namespace {
@@ -38,7 +38,7 @@ uint64_t ChangesOf(const ExecutorState& first, const search::Catalog& catalog) {
 
 bool IsAtRest(const ExecutorState& first, const search::Catalog& catalog) {
   for (uint32_t shard = 0; shard < first.shard_count; ++shard) {
-    if (!first.shards[shard]->token().IsFreeAtRest()) return false;
+    if (!first.partitions[shard]->lock().IsFreeAtRest()) return false;
   }
   return std::ranges::all_of(catalog.entries, [](const search::CatalogEntry& entry) {
     return entry.live != nullptr && entry.live->StateAtRest() != nullptr;

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include "engine/base/hash.h"
 #include "engine/base/key_slot.h"
-#include "engine/shard/state/shard.h"
+#include "engine/exec/partition/partition.h"
 #include "engine/types/dataset_digest.h"
 #include "net/node_host.h"
 
@@ -14,8 +14,8 @@ namespace norn::scenarios {
 namespace {
 
 bool AllTokensAreFree(const ExecutorState& state) {
-  return std::ranges::all_of(std::span(state.shards, state.shard_count),
-                             [](Shard* shard) { return shard->token().IsFreeAtRest(); });
+  return std::ranges::all_of(std::span(state.partitions, state.shard_count),
+                             [](norn::Partition* shard) { return shard->lock().IsFreeAtRest(); });
 }
 
 // Does not depend on the order of the keys.

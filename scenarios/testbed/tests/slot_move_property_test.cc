@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/shard/redirect.h"
+#include "engine/exec/admit/redirect.h"
 #include "net/migration/slot_migration.h"
 #include "scenarios/testbed/tests/two_shard_room_testing.h"
 

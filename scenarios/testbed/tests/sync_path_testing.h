@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "engine/cluster/vote/sync_keeper.h"
+#include "engine/exec/dispatcher.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/node.h"
-#include "engine/shard/dispatcher.h"
 #include "net/client/connection_set.h"
 #include "net/module/simulated_options.h"
 #include "net/replication/replication.h"

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "engine/shard/state/executor_state.h"
+#include "engine/exec/partition/executor_state.h"
 #include "net/tools/backup/shard_file.h"
 #include "net/tools/backup/stored/archive_choice.h"
 

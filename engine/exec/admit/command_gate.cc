@@ -1,0 +1,309 @@
+#include "engine/exec/admit/command_gate.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/command/errors.h"
+#include "engine/command/table.h"
+#include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/gates.h"
+#include "engine/exec/admit/held_replies.h"
+#include "engine/exec/admit/held_writes.h"
+#include "engine/exec/admit/redirect.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/admit/script_flags.h"
+#include "engine/exec/memory/admission.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/partition/partition_prefetch.h"
+#include "engine/families/keys/restored_value.h"
+
+namespace norn {
+namespace {
+
+// XREAD and XREADGROUP wait only when they are told to.
+bool MayWaitForKeys(const CommandRef& command) {
+  if (!command.spec->Has(kBlockIsOptional)) return true;
+  for (const std::string_view word : command.Words().subspan(1)) {
+    if (WordIs(word, "streams")) return false;
+    if (WordIs(word, "block")) return true;
+  }
+  return false;
+}
+
+bool FailsOver(const ExecutorState& state) {
+  return (state.write_holds & static_cast<uint8_t>(WriteHold::kFailover)) != 0;
+}
+
+// The runner checks the lease of such a command under its tokens, with a clock that it reads anyway.
+bool IsFencedLater(const CommandRef& command, const Session& session, const ExecutorState& state) {
+  const Placement placement = command.spec->placement;
+  return command.has_slot() && !session.transaction.open && placement != Placement::kScript &&
+         placement != Placement::kDispatcher &&
+         state.fence.refusal == cluster::WriteFence::Refusal::kNone;
+}
+
+// An endpoint answers PING and serves channels while its own node loads data, or lacks its primary.
+bool IgnoresCondition(const CommandSpec& spec) {
+  return spec.Has(kPubSub) || (spec.placement == Placement::kHome && spec.Has(kFast) &&
+                               (spec.flags & (kWrite | kReadonly)) == 0);
+}
+
+bool IsPlainWithSlot(const CommandRef& command) {
+  return command.has_slot() && command.spec->placement == Placement::kKeys &&
+         (command.spec->flags & (kPubSub | kAsksCluster)) == 0;
+}
+
+bool MayPark(const CommandRef& command) {
+  return HasLongPayload(*command.spec, command.Words()) || MayGoOn(command) ||
+         (command.spec->Has(kBlocking) && MayWaitForKeys(command));
+}
+
+// A waiting client keeps a stack and a work area, so thousands of them would take the memory that they wait for.
+bool HasRoomForWaiter(ExecutorState& state) {
+  const size_t waiters = state.memory_queues.writes.size() + state.memory_queues.reads.size();
+  if (waiters * kWaiterBytes * state.env.executor().Count() < state.budget.budget_bytes / 8)
+    return true;
+  RefreshBudget(state);
+  return state.budget.pressure == MemoryPressure::kNone;
+}
+
+// Tells whether it takes less memory to run the command, and as many like it, than to keep its client waiting.
+bool IsCheaperToRun(const CommandRef& command, const Session& session, size_t commands_behind) {
+  constexpr size_t kCheapBytesMax = size_t{8} * 1024;
+  constexpr size_t kCommandBytesMin = 512;
+  const size_t bytes = command.request_bytes + session.transaction.queued_bytes;
+  return std::max(bytes, kCommandBytesMin) * (commands_behind + 1) <= kCheapBytesMax;
+}
+
+}  // namespace
+
+bool MayGoOn(const CommandRef& command) {
+  if (!command.spec->Has(kInSteps)) return false;
+  return command.spec->placement == Placement::kScan ||
+         (command.word_count > 2 && command.words[2].starts_with('-'));
+}
+
+[[gnu::noinline]] const CommandSpec* CommandGate::Resolve(std::span<const std::string_view> words,
+                                                          const Session& session,
+                                                          PreparedCommand* out) {
+  Resolved resolved = state_.names.Resolve(words);
+  // A primary propagates some commands (DEL of an expired key) under the table's names, whatever clients call them.
+  if (resolved.spec == nullptr && session.from_primary) resolved = ResolveCommand(words);
+  if (resolved.spec == nullptr || resolved.unknown_subcommand) {
+    out->refused = true;
+    out->refusal =
+        Refusal(session.authenticated ? UnknownCommandText(words, resolved.unknown_subcommand)
+                                      : std::string(kNotLoggedIn));
+    return nullptr;
+  }
+  const CommandSpec* const spec = resolved.spec;
+  if (spec->parent == nullptr && spec->subcommands.empty()) names_.Remember(words[0], spec);
+  return spec;
+}
+
+void CommandGate::Prepare(const RawCommand& raw, const Session& session, PreparedCommand* out) {
+  const std::span<const std::string_view> words(raw.words, raw.word_count);
+  const CommandSpec* spec = names_.Find(words[0]);
+  out->ref.words = raw.words;
+  out->ref.word_count = raw.word_count;
+  out->ref.request_bytes = raw.request_bytes;
+  out->ref.has_first_key_hash = false;
+  out->ref.slot = CommandRef::kNoSlot;
+  out->may_join_wave = false;
+  if (spec == nullptr) spec = Resolve(words, session, out);
+  out->ref.spec = spec;
+  if (spec == nullptr) return;
+  if (state_.slot_rules && RouteInStableSlot(session, out->ref)) {
+    out->refused = out->redirected = false;
+    out->may_join_wave = true;
+    return;
+  }
+  Ask(session, out);
+  if (out->refused) return;
+  out->may_join_wave = RouteToOnePartition(out->ref, state_.view());
+  if ((spec->flags & (kBlocking | kInSteps | kTakesPayload | kPubSub)) != 0 &&
+      (MayPark(out->ref) || (spec->Has(kPubSub) && state_.budget.tight)))  // PacePublisher
+    out->may_join_wave = false;
+}
+
+bool CommandGate::RouteInStableSlot(const Session& session, CommandRef& command) const {
+  const CommandSpec& spec = *command.spec;
+  const bool has_one_key = spec.placement == Placement::kKeys && spec.simple_keys &&
+                           spec.first_key == 1 && spec.last_key == 1;
+  if (!has_one_key ||
+      (spec.flags & (kBlocking | kInSteps | kTakesPayload | kPubSub | kAsksCluster)) != 0)
+    return false;
+  if (!session.unrestricted || session.from_primary || !state_.condition.usual() ||
+      state_.fence.reads)
+    return false;
+  if (command.word_count < 2 || !PassesGates(spec, command.word_count, session)) return false;
+  const Key key = state_.key_map.MakeKey(command.words[1]);
+  if (!state_.stable_slots.Contains(key.slot)) return false;
+  command.rights = session.rights;
+  command.slot = key.slot.value;
+  command.first_key_hash = key.hash;
+  command.first_key_slot = key.slot;
+  command.has_first_key_hash = true;
+  command.partition = state_.key_map.ShardOf(key);
+  return true;
+}
+
+void CommandGate::Ask(const Session& session, PreparedCommand* out) {
+  const CommandSpec& spec = *out->ref.spec;
+  const bool usual = (!state_.cluster_mode && state_.condition.usual()) || session.from_primary;
+  out->ref.rights = session.rights;
+  out->refused = !usual || !PassesGates(spec, out->ref.word_count, session);
+  out->redirected = false;
+  if (out->refused || !session.unrestricted) AskClosely(session, out);
+}
+
+[[gnu::noinline]] void CommandGate::AskClosely(const Session& session, PreparedCommand* out) {
+  const CommandSpec& spec = *out->ref.spec;
+  if (!out->refused && session.authenticated && MayRun(out->ref, session, state_)) return;
+  // In a cluster nearly every command comes here, and only its slot can refuse it.
+  if (state_.cluster_mode && session.unrestricted && state_.condition.usual() &&
+      !state_.fence.reads && PassesGates(spec, out->ref.word_count, session)) {
+    Refusal refusal = RedirectBeforeLocks(out->ref, session, state_);
+    out->redirected = !refusal.empty();
+    out->refused = out->redirected || (own_keys_only_ && !IsPlainWithSlot(out->ref));
+    if (out->redirected) out->refusal = std::move(refusal);
+    return;
+  }
+  // The gates said no at a glance; the text decides (a protected command may yet be allowed).
+  out->refusal = Refusal(RefusalText(spec, out->ref.Words(), session, state_));
+  if (out->refusal.empty()) out->refusal.text = AccessText(out->ref, session, state_);
+  if (out->refusal.empty() && state_.cluster_mode) {
+    out->refusal = RedirectBeforeLocks(out->ref, session, state_);
+    out->redirected = !out->refusal.empty();
+  }
+  if (out->refusal.empty()) {
+    out->refusal.text = RedirectToPrimaryText(spec, session, state_.condition);
+    out->redirected = !out->refusal.empty();
+  }
+  if (out->refusal.empty()) out->refusal.text = SubscriberText(spec, session);
+  if (out->refusal.empty() && !(out->ref.has_slot() && AwaitsRole(spec, state_)) &&
+      !(session.endpoint.client != nullptr && IgnoresCondition(spec))) {
+    out->refusal.text = ConditionText(spec, session, state_.condition);
+  }
+  if (out->refusal.empty()) out->refusal.text = HealthText(spec, session, state_);
+  if (state_.fence.reads && out->refusal.empty() && !IsFencedLater(out->ref, session, state_)) {
+    out->refusal.text = EarlyFenceText(out->ref, session);
+  }
+  out->refused = !out->refusal.empty() || (own_keys_only_ && !IsPlainWithSlot(out->ref));
+}
+
+std::string CommandGate::EarlyFenceText(const CommandRef& command, const Session& session) const {
+  if (session.from_primary || !NeedsLease(command, session)) return {};
+  if (FailsOver(state_) || IsHeld(command, session)) return {};  // it waits, and is asked again
+  // A transaction is refused whole, so its scripts cannot run until they write.
+  const bool write = (FlagsWithQueue(*command.spec, session) & kWrite) != 0 ||
+                     (state_.fence.StopsCommits() && command.spec->Has(kRunsMulti) &&
+                      QueuesWritingScript(session, state_));
+  return FenceText(write, session, state_, state_.env.clock().Now());
+}
+
+// ---- waiting ----
+
+GateResult CommandGate::Admit(PreparedCommand& prepared, size_t commands_behind, Session& session,
+                              const ReplySink& sink) {
+  const CommandRef& command = prepared.ref;
+  if (session.from_primary) return GateResult::kRun;
+  if (!AwaitMemory(command, commands_behind, session, sink)) return GateResult::kClosed;
+  if (!AwaitPause(command, session)) return GateResult::kClosed;
+  if (IsQueued(*command.spec, session)) return GateResult::kRun;
+  return AwaitSlot(prepared, session);
+}
+
+GateResult CommandGate::Lock(PreparedCommand& prepared, const std::vector<uint32_t>& partitions,
+                             LockSet& locks, Session& session) {
+  const CommandRef& command = prepared.ref;
+  const bool is_client = !session.from_primary;
+  PrefetchPartitions(partitions, state_);
+  if (command.spec->placement == Placement::kKeys) locks.KeepCopies();
+  for (;;) {
+    const std::string_view busy = AwaitLocks(locks, partitions, /*refusable=*/is_client, session);
+    if (!busy.empty()) {
+      prepared.refusal = Refusal(std::string(busy));
+      return GateResult::kRefused;
+    }
+    PrefetchTables(partitions, state_, session.db);
+    if (AwaitHeldValue(command, session, partitions, locks, state_)) {
+      if (is_client && session.close_after_reply) return GateResult::kClosed;
+      continue;
+    }
+    // A pause or a handover waits only for the commands that held their locks when it began.
+    const bool is_paused = is_client && IsPaused(command, session);
+    if (!is_paused && !IsHeld(command, session)) return GateResult::kRun;
+    locks.Release();
+    if (is_paused) {
+      if (!AwaitPause(command, session)) return GateResult::kClosed;
+    } else if (const GateResult slot = AwaitSlot(prepared, session); slot != GateResult::kRun) {
+      return slot;
+    }
+  }
+}
+
+std::string_view AwaitLocks(LockSet& locks, const std::vector<uint32_t>& partitions, bool refusable,
+                            Session& session) {
+  BusyWith busy = BusyWith::kNothing;
+  Wait("lock", session, [&] { busy = locks.TryCollect(partitions, refusable); });
+  return busy == BusyWith::kNothing ? std::string_view() : BusyText(busy);
+}
+
+bool CommandGate::AwaitMemory(const CommandRef& command, size_t commands_behind, Session& session,
+                              const ReplySink& sink) {
+  if (!state_.budget.writes_wait || IsQueued(*command.spec, session)) return true;
+  if (command.spec->Has(kImportsSlots)) PaceImport(state_, session, command.request_bytes);
+  if (IsCheaperToRun(command, session, commands_behind) && !HasRoomForWaiter(state_)) return true;
+  AwaitWriteRoom(state_, session, *command.spec, FlagsWithScripts(command, session, state_),
+                 commands_behind + command.word_count, [&sink] { return sink.Gone(); });
+  return !sink.Gone();
+}
+
+bool CommandGate::IsPaused(const CommandRef& command, const Session& session) const {
+  const PauseMode mode = state_.PauseInForce().mode;
+  if (mode == PauseMode::kNone) return false;
+  // A failover takes the lease away, which reads need too under synchronous replication.
+  if (state_.fence.reads && FailsOver(state_) && NeedsLease(command)) return true;
+  return HeldByPause(FlagsWithScripts(command, session, state_), mode);
+}
+
+bool CommandGate::AwaitPause(const CommandRef& command, Session& session) {
+  // The deadline is read first: the pause may end at any moment.
+  for (Instant until = state_.PauseInForce().until; IsPaused(command, session);
+       until = state_.PauseInForce().until) {
+    if (!state_.waits.Wait("pause", session, until)) return false;
+  }
+  return true;
+}
+
+bool CommandGate::IsHeld(const CommandRef& command, const Session& session) const {
+  if (!command.has_slot() || session.from_primary) return false;
+  if (AwaitsLease(command, state_) || AwaitsRole(*command.spec, state_)) return true;
+  if (state_.single_server && !ReasonToWait(command, session, state_).empty()) return true;
+  return !state_.routes.held.empty() && state_.routes.held.Contains(SlotId{command.slot});
+}
+
+GateResult CommandGate::AwaitSlot(PreparedCommand& prepared, Session& session) {
+  const Instant began = state_.env.clock().Now();
+  while (IsHeld(prepared.ref, session)) {
+    Instant until =
+        AwaitsLease(prepared.ref, state_) ? state_.fence.awaited_until : Instant::Never();
+    std::string reason = state_.single_server ? ReasonToWait(prepared.ref, session, state_) : "";
+    if (!reason.empty()) {
+      until = began + PrimaryPatience(state_.options());
+      if (state_.env.clock().Now() >= until) {
+        session.close_after_reply = MayBeReplaced(state_);
+        prepared.refused = true;
+        prepared.refusal = Refusal(std::move(reason));
+        return session.close_after_reply ? GateResult::kClosed : GateResult::kRefused;
+      }
+    }
+    if (!state_.waits.Wait("slot", session, until)) return GateResult::kClosed;
+    Ask(session, &prepared);
+    if (prepared.refused) return GateResult::kRefused;
+  }
+  return GateResult::kRun;
+}
+
+}  // namespace norn

@@ -1,0 +1,192 @@
+#include "engine/exec/admit/held_writes.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/base/number.h"
+#include "engine/command/access.h"
+#include "engine/exec/memory/admission.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/families/linked_keys.h"
+#include "engine/session/client_registry.h"
+
+namespace norn {
+namespace {
+
+// While another client encodes the value.
+constexpr Duration kHeldValuePoll = Duration::Millis(2);
+constexpr Duration kHeldValuePatience = Duration::Seconds(5);
+// Eviction is slow during a snapshot, which must first take what is evicted.
+constexpr Duration kSnapshotReliefWaitMax = Duration::Seconds(30);
+// Most clients have given up by then, and their connections would pile up.
+constexpr Duration kHeldValueWaitMax = Duration::Seconds(60);
+
+// Looks for held values in the shards whose tokens the caller has.
+class HeldValueSearch {
+ public:
+  HeldValueSearch(std::span<const uint32_t> partitions, ExecutorState& state)
+      : partitions_(partitions), state_(state) {}
+
+  bool MayFind() const {
+    return std::ranges::any_of(partitions_, [this](uint32_t partition) {
+      return state_.keyspaces[partition]->MayHoldValues();
+    });
+  }
+
+  AwaitedValue OfCommand(const CommandSpec& spec, std::span<const std::string_view> args,
+                         DbIndex db) const {
+    if (!spec.Has(kWrite) && spec.placement != Placement::kScript) return {};
+    const bool follows_links = spec.Has(kFollowsLinks) || spec.placement == Placement::kScript;
+    for (const KeyPosition& position : FindKeysForAccess(spec, args)) {
+      // What is only read, deleted or overwritten does not change in place.
+      if ((position.flags & kKeyRw) == 0) continue;
+      if (AwaitedValue awaited = OfKey(args[position.word], db, follows_links)) return awaited;
+    }
+    return {};
+  }
+
+  AwaitedValue OfQueue(const Session& session) const {
+    DbIndex db = session.db;
+    for (const QueuedCommand& queued : session.transaction.queue) {
+      const std::vector<std::string_view> args(queued.words.begin(), queued.words.end());
+      if (queued.spec->Has(kSelectsDb)) db = Selected(args[1]).value_or(db);
+      if (AwaitedValue awaited = OfCommand(*queued.spec, args, db)) return awaited;
+    }
+    return {};
+  }
+
+ private:
+  std::optional<DbIndex> Selected(std::string_view arg) const {
+    const std::optional<uint64_t> index = ParseUint64(arg);
+    if (!index || *index >= state_.keyspaces[0]->database_count()) return std::nullopt;
+    return DbIndex{static_cast<uint32_t>(*index)};
+  }
+
+  AwaitedValue OfKey(std::string_view name, DbIndex index, bool follows_links) const {
+    const Key key = state_.view().MakeKey(name);
+    const uint32_t partition = state_.view().ShardOf(key);
+    if (std::ranges::find(partitions_, partition) == partitions_.end()) return {};
+    Db* const db = state_.keyspaces[partition]->FindDb(index);
+    if (db == nullptr) return {};
+    if (std::shared_ptr<HeldValue> value = db->HoldBeforeWrite(key)) return {value, partition};
+    const EntryRef found = follows_links ? db->FindAny(key) : EntryRef();
+    if (!found) return {};
+    for (const std::string& linked : LinkedKeysOf(*found)) {
+      if (AwaitedValue awaited = OfKey(linked, index, false)) return awaited;
+    }
+    return {};
+  }
+
+  const std::span<const uint32_t> partitions_;
+  ExecutorState& state_;
+};
+
+// A long write copies several times its size into a snapshot, and many may have queued for their tokens since they were admitted.
+// Returns true if it has given the tokens back and waited.
+bool AwaitSnapshotRoom(const CommandRef& command, Session& session, LockSet& locks,
+                       ExecutorState& state) {
+  constexpr size_t kLongWriteBytes = size_t{16} * 1024;
+  const bool is_long =
+      command.spec->Has(kRunsMulti)
+          ? session.transaction.queued_bytes >= kLongWriteBytes
+          : command.spec->Has(kDenyOom) && command.request_bytes >= kLongWriteBytes;
+  if (!state.budget.tight || !is_long || session.from_primary || command.spec->Has(kAdmin))
+    return false;
+  const auto gives_up = [&] {
+    const Duration patience =
+        state.budget.awaits_relief ? kSnapshotReliefWaitMax : kHeldValuePatience;
+    return session.close_after_reply ||
+           state.env.clock().Now() - session.last_interaction >= patience;
+  };
+  RefreshBudget(state);
+  if (!state.budget.writes_wait || gives_up()) return false;
+  locks.Release();
+  AwaitWriteRoom(state, session, *command.spec, kWrite | kDenyOom, SIZE_MAX, gives_up);
+  return true;
+}
+
+void CloseWaitingWriter(const Session& session, ExecutorState& state) {
+  ++state.stats.memory_budget_disconnections;
+  state.log.Warning(
+      "The memory budget is short: disconnecting client id={}, whose write has waited {} ms for a "
+      "copy of a large value",
+      session.id.value, kHeldValueWaitMax.micros() / 1000);
+  session.handle->Kill(/*after_reply=*/false);
+}
+
+// Waits until the value's own reader has taken it. After a while that may be disconnected for it. Returns false if the client is closed.
+bool AwaitTaken(const AwaitedValue& awaited, const Session& session, LockSet& locks,
+                ExecutorState& state) {
+  const auto is_too_large = [&] {
+    return !awaited.value->ended() &&
+           awaited.value->value_bytes() >
+               std::max(CopiedValueBytesMax(state), state.budget.free_bytes / 4);
+  };
+  if (!is_too_large()) return true;
+  const bool is_client = !session.from_primary && session.handle != nullptr;
+  const auto is_closed = [&] { return is_client && session.close_after_reply; };
+  env::Executor& executor = state.env.executor();
+  const Instant began = state.env.clock().Now();
+  SharedSum& blocked_writers = state.memory->buffers().blocked_writers;
+  bool is_overdue = false;
+  while (is_too_large() && !is_closed()) {
+    if (is_client && state.env.clock().Now() - began >= kHeldValueWaitMax)
+      CloseWaitingWriter(session, state);
+    if (!is_overdue && state.env.clock().Now() - began >= kHeldValuePatience) {
+      is_overdue = true;
+      blocked_writers.Add(executor, 1);
+      ReportShortage(state);
+    }
+    locks.Release();
+    executor.Park(state.env.clock().Now() + kHeldValuePoll);
+    locks.Collect({awaited.partition});
+  }
+  if (is_overdue) blocked_writers.Add(executor, -1);
+  CountMemoryWait(state, began);
+  return !is_closed();
+}
+
+}  // namespace
+
+AwaitedValue FindHeldValue(const CommandRef& command, DbIndex db,
+                           std::span<const uint32_t> partitions, ExecutorState& state) {
+  const HeldValueSearch search(partitions, state);
+  return search.MayFind() ? search.OfCommand(*command.spec, command.Words(), db) : AwaitedValue();
+}
+
+void AwaitEncoded(const AwaitedValue& awaited, Session& session, LockSet& locks,
+                  ExecutorState& state) {
+  env::Executor& executor = state.env.executor();
+  const auto pause = [&] {
+    locks.Release();
+    executor.Yield();
+    locks.Collect({awaited.partition});
+  };
+  Wait("held_value", session, [&] {
+    if (!AwaitTaken(awaited, session, locks, state)) return;
+    while (!awaited.value->ended() && !awaited.value->ReadForWriter(pause)) {
+      locks.Release();
+      executor.Park(state.env.clock().Now() + kHeldValuePoll);
+      locks.Collect({awaited.partition});
+    }
+  });
+  locks.Release();
+}
+
+bool AwaitHeldValue(const CommandRef& command, Session& session,
+                    std::span<const uint32_t> partitions, LockSet& locks, ExecutorState& state) {
+  const HeldValueSearch search(partitions, state);
+  if (!search.MayFind()) return false;
+  if (AwaitSnapshotRoom(command, session, locks, state)) return true;
+  const AwaitedValue awaited = command.spec->Has(kRunsMulti)
+                                   ? search.OfQueue(session)
+                                   : search.OfCommand(*command.spec, command.Words(), session.db);
+  if (!awaited) return false;
+  AwaitEncoded(awaited, session, locks, state);
+  return true;
+}
+
+}  // namespace norn

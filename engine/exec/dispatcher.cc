@@ -1,0 +1,381 @@
+#include "engine/exec/dispatcher.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/plant.h"
+#include "engine/command/errors.h"
+#include "engine/command/table.h"
+#include "engine/exec/admit/gates.h"
+#include "engine/exec/admit/held_replies.h"
+#include "engine/exec/admit/redirect.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/group/transaction.h"
+#include "engine/exec/memory/admission.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/room.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/partition/script_home.h"
+#include "engine/exec/run/blocking.h"
+#include "engine/exec/run/long_payload.h"
+#include "engine/exec/run/subscriptions.h"
+#include "engine/exec/run/suspended_ack_wait.h"
+
+namespace norn {
+namespace {
+
+constexpr size_t kScarceReplyBytes = size_t{16} * 1024;
+
+// As long as it lives the runner gives way while it makes long replies.
+class PacedReplies {
+ public:
+  PacedReplies(ByteBuffer& replies, ReplyPace* pace) : replies_(replies) { replies.set_pace(pace); }
+  PacedReplies(const PacedReplies&) = delete;
+  PacedReplies& operator=(const PacedReplies&) = delete;
+  ~PacedReplies() { replies_.set_pace(nullptr); }
+
+ private:
+  ByteBuffer& replies_;
+};
+
+// SUBSCRIBE and its kin: what they reply is pushed, as messages are, and so comes whatever CLIENT REPLY said.
+bool RepliesByPush(const CommandSpec* spec) {
+  return spec != nullptr && spec->ChangesSubscriptions();
+}
+
+// The source deletes a key when it reads the reply to RESTORE-ASKING. The key may be old, so durability-max-lag does not cover it.
+bool BringsKeyUnderLag(const CommandSpec& spec, const ExecutorState& state) {
+  return spec.Has(kAsking) && state.options().durability_max_lag != 0;
+}
+
+// Each of many pipelines may park with the replies that it has so far, which no sum counts.
+bool ShouldDrain(const ByteBuffer& replies, const BudgetView& budget) {
+  return IsMuch(replies) ||
+         (replies.size() >= kScarceReplyBytes && budget.free_bytes < budget.budget_bytes / 2);
+}
+
+bool MaySendMessages(const CommandSpec& spec) {
+  return (spec.Has(kPubSub) && spec.Has(kMayReplicate)) || spec.Has(kRunsMulti) ||
+         spec.placement == Placement::kScript;
+}
+
+}  // namespace
+
+Dispatcher::Dispatcher(ExecutorState& state) : state_(state) {}
+
+void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
+                     ReplySink& sink) {
+  const PacedReplies paced(reply.out(), BeginPipeline(sink));
+  clock_is_fresh_ = false;
+  size_t at = 0;
+  while (at < commands.size() && !session.close_after_reply) {
+    const size_t begin = at;
+    at = CollectWave(commands, begin, session);
+    if (!wave_.empty()) {
+      const size_t ran =
+          held_ == nullptr ? RunFreeWave(session, reply) : RunHeldWave(session, reply);
+      if (__builtin_expect(runner_.taken_back(), 0)) {
+        stopped_at_ = begin + ran;
+        break;
+      }
+      if (ShouldDrain(reply.out(), state_.budget) && !sink.Drain()) return;
+      if (ran < wave_.size()) {
+        at = begin + ran;
+        has_next_ = false;
+        continue;
+      }
+    }
+    if (!has_next_) continue;
+    has_next_ = false;
+    if (gate_.own_keys_only()) {
+      stopped_at_ = at;
+      break;
+    }
+    behind_ = commands.subspan(at + 1);
+    if (!next_.refused && BringsKeyUnderLag(*next_.ref.spec, state_) && held_ == nullptr) {
+      durability_change_ = Durability::kSync;
+      if (!ChangeDurability()) return;
+    }
+    RunSingle(next_, session, reply);
+    if (runner_.taken_back()) {
+      stopped_at_ = at;
+      break;
+    }
+    if (HoldsReplies()) NoteSingle(next_, session, reply);
+    if (session.blocked) break;  // it is suspended, and the sink keeps the commands behind it
+    if (durability_change_ && !ChangeDurability()) return;
+    ++at;
+    if (ShouldDrain(reply.out(), state_.budget) && !sink.Drain()) return;
+  }
+  AwaitIndexes(session);
+}
+
+size_t Dispatcher::RunSome(std::span<const RawCommand> commands, Session& session,
+                           ReplyWriter& reply, ReplySink& sink, Until until) {
+  gate_.set_own_keys_only(until == Until::kNotOwnKeys);
+  stopped_at_ = commands.size();
+  Run(commands, session, reply, sink);
+  gate_.set_own_keys_only(false);
+  return stopped_at_;
+}
+
+void Dispatcher::Resume(SuspendedCommand& command, Session& session, ReplyWriter& reply,
+                        ReplySink& sink) {
+  ReplyPace* const pace = BeginPipeline(sink);
+  solo_.BeginReply(reply.out());
+  if (auto* const wait = dynamic_cast<SuspendedAckWait*>(&command))
+    return FinishAckWait(*wait, *session.last_command, state_, runner_, reply);
+  auto& blocked = static_cast<BlockedCommand&>(command);
+  const PacedReplies paced(reply.out(), pace);
+  solo_.AwaitBlocked(blocked, session, reply);
+  if (HoldsReplies()) NoteSingle({.ref = blocked.command(), .refusal = {}}, session, reply);
+  AwaitIndexes(session);
+}
+
+ReplyPace* Dispatcher::BeginPipeline(ReplySink& sink) {
+  sink_ = &sink;
+  solo_.set_sink(&sink);
+  held_ = sink.held_replies();
+  return runner_.BeginPipeline(sink);
+}
+
+void Dispatcher::AwaitIndexes(Session& session) {
+  if (__builtin_expect(!runner_.TakeIndexWork(), 1)) return;
+  Wait("indexes", session, [this] { state_.indexes->CatchUp(); });
+}
+
+bool Dispatcher::MayJoinWave(const PreparedCommand& prepared, const Session& session) const {
+  const CommandRef& command = prepared.ref;
+  if (!prepared.may_join_wave || gate_.MayWait(command, session)) return false;
+  if (session.transaction.open || HasFlagsForOneCommand(session)) return false;
+  if (__builtin_expect((command.spec->flags & (kAsking | kGetsStrings)) == 0, 1)) return true;
+  if (BringsKeyUnderLag(*command.spec, state_) && held_ == nullptr) return false;
+  return gate_.own_keys_only() || !copies_.WantsMget(command);
+}
+
+[[gnu::flatten]] size_t Dispatcher::CollectWave(std::span<const RawCommand> commands, size_t begin,
+                                                Session& session) {
+  wave_.clear();
+  // The last pipeline, of another client, may have ended between a wave and the command after it.
+  has_next_ = false;
+  size_t at = begin;
+  for (; at < commands.size() && wave_.size() < Wave::kCommandsMax; ++at) {
+    gate_.Prepare(commands[at], session, &next_);
+    if (!MayJoinWave(next_, session)) {
+      has_next_ = true;
+      return at;
+    }
+    if (!wave_.empty()) wave_.back().NoteNext(next_.ref);
+    wave_.push_back(next_.ref);
+  }
+  return at;
+}
+
+size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
+  clock_is_fresh_ = false;
+  const auto [ran, next] = wave_runner_.Run(wave_, session, reply);
+  if (next == Wave::Need::kNothing) return ran;
+  CommandRef& command = wave_[ran];
+  command.is_repeated = false;
+  if (next == Wave::Need::kWait) {
+    if (state_.budget.tight && reply.out().size() >= kScarceReplyBytes) RefreshBudget(state_);
+    solo_.RunWithLocks(command, session, reply);
+    return ran + 1;
+  }
+  if (state_.budget.tight && reply.out().empty()) reply.out().Release();  // many may yield here
+  state_.env.executor().Yield();
+  HasPauses(*command.spec) ? solo_.RunLongRead(command, {}, session, reply)
+                           : solo_.RunAgain(command, session, reply);
+  if (NORN_PLANTED("wave-rest")) return wave_.size();
+  return ran + 1;
+}
+
+void Dispatcher::RunSingle(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
+  if (session.reply_mode == ReplyMode::kSkipNext) session.reply_mode = ReplyMode::kSkipThis;
+  solo_.BeginReply(reply.out());
+  ++session.commands_processed;
+  AdmitAndRun(prepared, session, reply);
+  if (state_.budget.tight && !prepared.refused && !session.from_primary &&
+      MaySendMessages(*prepared.ref.spec)) {
+    PacePublisher(state_, session);
+    clock_is_fresh_ = false;
+  }
+  const bool dropped =
+      session.reply_mode == ReplyMode::kOff || session.reply_mode == ReplyMode::kSkipThis;
+  if (dropped && !reply.out().exceeded() &&
+      (prepared.refused || !RepliesByPush(prepared.ref.spec))) {
+    reply.out().Truncate(solo_.reply_begin());
+  }
+  if (session.reply_mode == ReplyMode::kSkipThis) session.reply_mode = ReplyMode::kOn;
+  const bool asks = prepared.ref.spec != nullptr && prepared.ref.spec->Has(kAsksForNext);
+  if (session.asking && !session.transaction.open && !asks) session.asking = false;
+  const bool keeps = prepared.ref.spec != nullptr && prepared.ref.spec->Has(kKeepsCaching);
+  if (session.tracking != nullptr && !session.transaction.open && !keeps) {
+    session.tracking->caching = false;
+  }
+}
+
+void Dispatcher::AdmitAndRun(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
+  bool clock_is_fresh = std::exchange(clock_is_fresh_, false);
+  GateResult result = GateResult::kRefused;
+  if (!prepared.refused) {
+    const CommandSpec& spec = *prepared.ref.spec;
+    session.last_command = &spec;
+    session.wrote |= Reaches(spec) || spec.placement == Placement::kDispatcher;
+    result = GateResult::kRun;
+    if (gate_.MayWait(prepared.ref, session)) {
+      result = gate_.Admit(prepared, behind_.size(), session, *sink_);
+      clock_is_fresh = false;
+    }
+  }
+  const auto run = [&] {
+    if (result == GateResult::kRun) RunAdmitted(prepared.ref, session, reply);
+    if (result == GateResult::kRefused) RefuseSingle(prepared, session, reply);
+  };
+  clock_is_fresh ? run() : runner_.Perform(run);
+}
+
+void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyWriter& reply) {
+  const CommandSpec& spec = *command.spec;
+  if (IsQueued(spec, session)) {
+    if (MayQueue(command, session, reply)) QueueCommand(command, session, reply);
+    return;
+  }
+  if (spec.placement == Placement::kDispatcher) {
+    if (spec.Has(kSetsDurability)) return RunClientDurability(command, reply);
+    return RunTransactionCommand(command, session, state_, runner_, reply);
+  }
+  if (spec.placement == Placement::kScript)
+    return solo_.RunScript(command, behind_, session, reply);
+  if (spec.PlacementOf(command.Words()) == Placement::kHome) {
+    // Valkey: so are others that need no key. Here whoever looks for the cause is served, but not a health check.
+    const std::string_view busy = state_.scripts->busy_text();
+    if (!busy.empty() && spec.Has(kFast) && !spec.Has(kAllowBusy) && !session.from_primary) {
+      return runner_.Refuse(&spec, busy, reply);
+    }
+    if (spec.Has(kBlocking)) return RunAckWait(command, session, runner_, reply, *sink_);
+    runner_.Run(command, session, reply);
+    clock_is_fresh_ = spec.Has(kFast) && !IsMuch(reply.out()) && !spec.Has(kResetsClient);
+    reply.set_resp(session.resp);
+    if (spec.Has(kResetsClient)) durability_change_ = Durability::kDefault;
+    return;
+  }
+  if (MayGoOn(command)) return solo_.RunInSteps(command, session, reply);
+  if (TakesOwnTokens(spec, state_.slot_rules && !session.from_primary) ||
+      (spec.Has(kAsksCluster) && state_.slot_rules)) {
+    return solo_.RunWithOwnLocks(command, session, reply);
+  }
+  if (copies_.ServeMget(command, session, reply)) return;
+  const auto run = [&] { solo_.RunWithLocks(command, session, reply); };
+  if (!HasLongPayload(spec, command.Words())) return run();
+  RunWithLongPayload(command, session, state_, *sink_, run);
+}
+
+void Dispatcher::RefuseSingle(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
+  const bool is_browser =
+      prepared.ref.spec == nullptr && IsHttp(prepared.ref.words[0]) && session.handle != nullptr;
+  if (!is_browser) return RefuseCommand(prepared, session, state_, runner_, reply);
+  BreakTransaction(session);
+  session.close_after_reply = true;
+  sink_->OnHttp();
+}
+
+bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWriter& reply) {
+  const CommandSpec& spec = *command.spec;
+  const bool asks_slot = HasOpenSlot(command, state_);
+  Refusal refusal;
+  if (spec.place != nullptr && spec.PlacementOf(command.Words()) == Placement::kHome) {
+    refusal.text = NotInTransaction(spec);  // it would wait for locks that EXEC holds
+  } else if (const bool asks_memory = spec.Has(kDenyOom) && !HasRoomToSpare(state_);
+             asks_slot || asks_memory) {
+    const std::vector<uint32_t> partitions = PartitionsOf(command, state_.view());
+    LockSet locks(state_.env.executor(), state_.partitions);
+    AwaitLocks(locks, partitions, /*refusable=*/false, session);
+    runner_.Perform([&] {
+      if (asks_slot) {
+        refusal = RedirectOfQueued(command, session, state_, runner_.MomentOf(command, session),
+                                   runner_.instant(), NoteRedirectedWrite);
+      }
+      if (refusal.empty() && !runner_.FitsMemory(spec, partitions))
+        refusal.text = OutOfMemoryText(state_);
+    });
+  }
+  if (refusal.empty()) return true;
+  BreakTransaction(session);
+  runner_.Refuse(&spec, refusal, reply);
+  return false;
+}
+
+// ---- synchronous replication ----
+
+// The option may have been switched on while a command waited.
+bool Dispatcher::HoldsReplies() {
+  if (held_ == nullptr && state_.waits_for_commits()) held_ = sink_->held_replies();
+  return held_ != nullptr;
+}
+
+size_t Dispatcher::RunFreeWave(Session& session, ReplyWriter& reply) {
+  const size_t begin = reply.out().size();
+  const size_t ran = RunAnsweredWave(session, reply);
+  if (__builtin_expect(HoldsReplies(), 0)) {
+    held_->BeginAt(begin);
+    for (size_t i = 0; i < ran; ++i) held_->Hold(wave_[i]);
+  }
+  return ran;
+}
+
+size_t Dispatcher::RunHeldWave(Session& session, ReplyWriter& reply) {
+  // PUBLISH touches no data. It runs alone, so that its reply can be told from the others.
+  const bool keeps = !TouchesData(wave_[0]);
+  const size_t whole = wave_.size();
+  const auto end = std::find_if_not(wave_.begin(), wave_.end(), TouchesData);
+  const std::vector<CommandRef> rest(keeps ? end + 1 : end, wave_.end());
+  wave_.resize(whole - rest.size());
+  const size_t begin = reply.out().size();
+  const size_t ran = RunAnsweredWave(session, reply);
+  held_->BeginAt(begin);
+  if (keeps && !reply.out().exceeded()) held_->Keep(reply.out().view().substr(begin));
+  for (size_t i = 0; i < ran && !keeps; ++i) held_->Hold(wave_[i]);
+  wave_.insert(wave_.end(), rest.begin(), rest.end());
+  return ran;
+}
+
+void Dispatcher::NoteSingle(const PreparedCommand& prepared, const Session& session,
+                            ReplyWriter& reply) {
+  const ByteBuffer& out = reply.out();
+  const size_t begin = solo_.reply_begin();
+  if (out.size() <= begin) return;  // CLIENT REPLY OFF
+  held_->BeginAt(begin);
+  if (solo_.script_fenced()) return held_->Keep(out.view().substr(begin));
+  const bool ran = !prepared.refused && !session.transaction.open;
+  if (ran && TouchesData(prepared.ref)) return held_->Hold(prepared.ref);
+  // An error after the gates, such as ASK for WATCH or a queued command, tells which keys are here.
+  const bool tells_of_keys = !prepared.refused && out.view()[begin] == '-' &&
+                             prepared.ref.has_slot() && !prepared.ref.spec->Has(kPubSub);
+  if (tells_of_keys) return held_->Hold(prepared.ref);
+  held_->Keep(out.view().substr(begin));
+}
+
+void Dispatcher::RunClientDurability(const CommandRef& command, ReplyWriter& reply) {
+  const std::string_view mode = command.words[2];
+  const bool sync = WordIs(mode, "sync");
+  if (!sync && !WordIs(mode, "async")) return runner_.Fail(*command.spec, kSyntaxError, reply);
+  if (sync && state_.options().target_sync_replicas == 0) {
+    return runner_.Fail(*command.spec,
+                        "ERR Synchronous replication is off: see target-sync-replicas", reply);
+  }
+  ++state_.stats.commands[command.spec->id].calls;
+  ++state_.stats.commands_processed;
+  reply.Ok();
+  durability_change_ = sync ? Durability::kSync : Durability::kAsync;
+}
+
+// The replies so far leave under the old setting.
+bool Dispatcher::ChangeDurability() {
+  const bool alive = state_.options().target_sync_replicas == 0 || sink_->Drain();
+  sink_->SetDurability(*std::exchange(durability_change_, std::nullopt));
+  held_ = sink_->held_replies();
+  return alive;
+}
+
+}  // namespace norn

@@ -1,0 +1,139 @@
+#include "engine/exec/group/command_group.h"
+
+#include <algorithm>
+
+#include "engine/base/plant.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/group/script_run.h"
+#include "engine/exec/memory/room.h"
+#include "engine/pubsub/tracking_word.h"
+
+namespace norn {
+
+CommandGroup::CommandGroup(ExecutorState& state, Runner& runner, LockSet& locks,
+                           std::vector<uint32_t>& partitions, Session& session)
+    : state_(state),
+      runner_(runner),
+      locks_(locks),
+      partitions_(partitions),
+      session_(session),
+      client_(TrackedId(session)) {}
+
+void CommandGroup::Begin() {
+  options().locked = partitions_;
+  options().effects = &effects_;
+  runner_.BeginGroup();
+  effects_.BeginGroup();
+}
+
+bool CommandGroup::MakeRoom(bool for_any_partition) {
+  if (has_room_) return *has_room_;
+  if (state_.options().maxmemory == 0) return has_room_.emplace(true);
+  if (partitions_.empty()) return runner_.HasRoom({});
+  // Memory that was granted in advance to the held shards says nothing about the others.
+  if ((for_any_partition || locks_.may_grow()) && partitions_.size() < state_.shard_count)
+    TakeBackRoom(state_, partitions_.front());
+  // Evictions are propagated whatever a script has chosen for its own writes.
+  const bool to_log = to_log_;
+  const bool to_replicas = to_replicas_;
+  SetPropagation(true, true);
+  has_room_ = runner_.HasRoom(partitions_);
+  SetPropagation(to_log, to_replicas);
+  return *has_room_;
+}
+
+void CommandGroup::PassOnDeletions() {
+  runner_.RecordDeletions(partitions_);
+  runner_.Settle();
+  runner_.TellTrackers(partitions_, ClientId{});
+}
+
+BusyWith CommandGroup::Grow(std::span<const uint32_t> wanted, bool refusable,
+                            absl::FunctionRef<void()> while_waiting) {
+  if (NORN_PLANTED("script-lets-go")) Aside([] {});
+  runner_.Settle();
+  BusyWith busy = BusyWith::kNothing;
+  for (const uint32_t partition : wanted) {
+    const auto at = std::ranges::lower_bound(partitions_, partition);
+    if (at != partitions_.end() && *at == partition) continue;
+    Wait("lock", session_, [&] { busy = locks_.Grow(partition, refusable, while_waiting); });
+    if (busy != BusyWith::kNothing) break;
+    partitions_.insert(at, partition);
+  }
+  options().locked = partitions_;
+  runner_.RestartClock();
+  return busy;
+}
+
+void CommandGroup::Aside(absl::FunctionRef<void()> wait) {
+  const bool to_log = to_log_;
+  const bool to_replicas = to_replicas_;
+  End();
+  locks_.Release();
+  wait();
+  CollectAgain();
+  runner_.RestartClock();
+  Begin();
+  SetPropagation(to_log, to_replicas);
+}
+
+void CommandGroup::AfterYield(bool advances_time) {
+  runner_.RestartClock();
+  if (advances_time) runner_.told_ = runner_.time_.wall();
+}
+
+void CommandGroup::Run(CommandRef command, ReplyWriter& reply) {
+  if (command.spec->placement == Placement::kScript) return RunScript(command, reply);
+  RouteToOnePartition(command, state_.view());
+  if (!command.spec->Has(kTakesTokens)) return runner_.Run(command, session_, reply);
+  Aside([&] { runner_.Run(command, session_, reply); });
+}
+
+void CommandGroup::RunScript(const CommandRef& command, ReplyWriter& reply) {
+  if (state_.monitored) runner_.TellMonitors(command, session_, session_.db);
+  std::optional<ScriptCall> call = ScriptCall::Resolve(command, session_, state_, runner_, reply);
+  if (!call || call->Run(*this, session_, state_, runner_, reply)) return;
+  runner_.Fail(*command.spec, kStrayedText, reply);
+}
+
+void CommandGroup::SetPropagation(bool to_log, bool to_replicas) {
+  if (to_log == to_log_ && to_replicas == to_replicas_) return;
+  TakeAside();
+  to_log_ = to_log;
+  to_replicas_ = to_replicas;
+  options().effects = to_log && to_replicas ? &effects_ : &aside_;
+}
+
+void CommandGroup::TakeAside() {
+  if (aside_.empty()) return;
+  // The log and the replicas agree on what neither gets, but a snapshot has it.
+  state_.node.NoteUnreplicatedChange();
+  if (to_log_ || to_replicas_) {
+    effects_.TakeFrom(aside_, to_log_ ? EffectLog::Audience::kLog : EffectLog::Audience::kReplicas);
+  }
+  aside_.Clear();
+}
+
+void CommandGroup::CollectAgain() {
+  // What the primary sent is no client's, and a snapshot may wait for its end.
+  const bool may_wait = client_ != ClientId{};
+  for (;;) {
+    Wait("lock", session_, [this] { locks_.Collect(partitions_); });
+    if (!may_wait || state_.write_holds == 0) return;
+    locks_.Release();
+    state_.waits.Wait("write_hold", session_);
+  }
+}
+
+void CommandGroup::End() {
+  state_.PassEventStop(session_);
+  SetPropagation(true, true);
+  effects_.EndGroup();
+  options().effects = nullptr;
+  options().locked = {};
+  wrote_ |= !effects_.empty();
+  if (!effects_.empty()) state_.effects.TakeFrom(effects_);
+  runner_.EndGroup(partitions_, client_);
+}
+
+}  // namespace norn

@@ -1,0 +1,717 @@
+#include "engine/exec/group/script_run.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include <string_view>
+#include "engine/base/key_slot.h"
+#include "engine/base/number.h"
+#include "engine/base/status.h"
+#include "engine/command/access.h"
+#include "engine/command/command_budget.h"
+#include "engine/command/errors.h"
+#include "engine/command/status_control.h"
+#include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/gates.h"
+#include "engine/exec/admit/redirect.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/admit/script_flags.h"
+#include "engine/exec/group/debug_session.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/request_memory.h"
+#include "engine/exec/memory/room.h"
+#include "engine/exec/partition/script_keys.h"
+#include "engine/families/linked_keys.h"
+#include "engine/families/reach.h"
+#include "engine/families/scripting/script_errors.h"
+#include "engine/fiber/spawn.h"
+
+namespace norn {
+namespace {
+
+constexpr uint8_t kMemoryRetriesMax = 3;
+
+constexpr size_t kFirstKey = 3;
+
+// R2
+struct NeedsScriptLock {};
+
+// A script that has changed nothing needs a token of a busy one. Its client gets the error that a command would get.
+struct MetBusyScript {
+  BusyWith with;
+};
+
+// R6
+struct ChangesCopiedValue {
+  AwaitedValue awaited;
+};
+
+// The fence of synchronous replication refuses a script that has not written. Its client gets the error that a command would get,
+// whatever the script has read.
+struct Fenced {
+  std::string text;
+};
+
+// Gives the session back as it was: a script may choose a database and a protocol for itself.
+class BorrowedSession {
+ public:
+  explicit BorrowedSession(Session& session)
+      : session_(session), db_(session.db), resp_(session.resp), executing_(session.executing) {
+    session.executing = session.in_script = true;
+  }
+  ~BorrowedSession() {
+    session_.db = db_;
+    session_.resp = resp_;
+    session_.executing = executing_;
+    session_.in_script = false;
+  }
+  BorrowedSession(const BorrowedSession&) = delete;
+  BorrowedSession& operator=(const BorrowedSession&) = delete;
+
+ private:
+  Session& session_;
+  const DbIndex db_;
+  const Resp resp_;
+  const bool executing_;
+};
+
+class InScript {
+ public:
+  InScript(CommandGroup& group, ExecutorState& state)
+      : options_(group.options()), executor_(state.env.executor()) {
+    options_.in_script = true;
+    if (group.locks().may_grow()) options_.script_lock = state.partitions[0]->script_lock();
+  }
+  ~InScript() {
+    options_.in_script = false;
+    if (ScriptLock* lock = std::exchange(options_.script_lock, nullptr))
+      lock->SetGrowth(executor_, 0);
+  }
+  InScript(const InScript&) = delete;
+  InScript& operator=(const InScript&) = delete;
+
+ private:
+  RunOptions& options_;
+  env::Executor& executor_;
+};
+
+}  // namespace
+
+// ---- what a command line wants to run ----
+
+namespace {
+
+std::optional<size_t> ReadKeyCount(const CommandRef& command, Runner& runner, ReplyWriter& reply) {
+  const bool function = command.spec->Has(kCallsFunction);
+  const std::optional<int64_t> count = ParseInt64(command.words[2]);
+  std::string_view error;
+  if (!count) {
+    error = function ? "ERR Bad number of keys provided" : kNotAnInteger;
+  } else if (*count > static_cast<int64_t>(command.word_count) - static_cast<int64_t>(kFirstKey)) {
+    error = "ERR Number of keys can't be greater than number of args";
+  } else if (*count < 0) {
+    error = "ERR Number of keys can't be negative";
+  }
+  if (error.empty()) return static_cast<size_t>(*count);
+  runner.Fail(*command.spec, error, reply);
+  return std::nullopt;
+}
+
+bool NamesScriptBySha(const CommandSpec& spec) { return spec.Has(kNamesScript); }
+
+// Why a script that declares flags may not run now. Empty: it may.
+std::string RefusalByFlags(const CommandSpec& spec, const ScriptFlags& flags,
+                           const Session& session, const ExecutorState& state) {
+  if (flags.no_cluster && state.slot_rules) {
+    return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
+  }
+  if (!state.condition.usual()) {
+    CommandSpec declared = spec;
+    declared.flags = RowFlags(spec.flags, flags);
+    const std::string refusal = ConditionText(declared, session, state.condition);
+    if (!refusal.empty()) return refusal;
+  }
+  if (spec.Has(kReadonly) && !flags.no_writes) {
+    return "ERR Can not execute a script with write flag using *_ro command.";
+  }
+  return {};
+}
+
+}  // namespace
+
+std::optional<ScriptCall> ScriptCall::Resolve(const CommandRef& command, Session& session,
+                                              ExecutorState& state, Runner& runner,
+                                              ReplyWriter& reply) {
+  ScriptCall call;
+  call.command_ = command;
+  const CommandSpec& spec = *command.spec;
+  ScriptHome& home = *state.scripts;
+  if (spec.Has(kCallsFunction)) {
+    call.function_ = home.libraries().FindFunction(command.words[1]);
+    if (call.function_.function == nullptr) {
+      runner.Fail(spec, "ERR Function not found", reply);
+      return std::nullopt;
+    }
+    call.flags_ = call.function_.function->flags;
+    call.declares_flags_ = true;
+  }
+  const std::optional<size_t> key_count = ReadKeyCount(command, runner, reply);
+  if (!key_count) return std::nullopt;
+  call.key_count_ = *key_count;
+  if (!spec.Has(kCallsFunction)) {
+    if (!NamesScriptBySha(spec) && !session.from_primary &&
+        !MayCacheScript(state, command.words[1])) {
+      runner.Refuse(&spec, kNoRoomInProcess, reply);
+      return std::nullopt;
+    }
+    absl::StatusOr<ScriptPtr> script = NamesScriptBySha(spec) ? home.FindScript(command.words[1])
+                                                              : home.FindOrKeep(command.words[1]);
+    if (!script.ok() || *script == nullptr) {
+      const bool as_redis = state.options().extended_redis_compatibility;
+      runner.Fail(spec,
+                  script.ok() ? std::string(as_redis ? kNoScriptFoundOfRedis : kNoScriptFound)
+                              : fmt::format("ERR {}", MessageOf(script.status())),
+                  reply);
+      return std::nullopt;
+    }
+    call.script_ = *std::move(script);
+    call.flags_ = call.script_->flags;
+    call.declares_flags_ = call.script_->declares_flags;
+  }
+  call.read_only_ = spec.Has(kReadonly) || (call.declares_flags_ && call.flags_.no_writes);
+  std::string refusal;
+  if (call.declares_flags_) {
+    refusal = RefusalByFlags(spec, call.flags_, session, state);
+  } else if (state.condition.stale && !session.from_primary) {
+    refusal = "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
+  }
+  if (refusal.empty()) return call;
+  runner.Refuse(&spec, refusal, reply);
+  return std::nullopt;
+}
+
+std::vector<uint32_t> ScriptCall::Partitions(const ExecutorState& state) const {
+  if (state.single()) return {0};
+  std::vector<uint32_t> partitions = PartitionsOf(command_, state.view());
+  // It takes a token to see whether memory is full, and any will do.
+  if (partitions.empty() && NeedsRoom() && state.options().maxmemory != 0) {
+    partitions.push_back(state.index % state.shard_count);
+  }
+  return partitions;
+}
+
+bool ScriptCall::NeedsLock(const ExecutorState& state) const {
+  if (state.single()) return false;
+  if (needs_lock_) return true;
+  if (function_.function != nullptr) return !state.scripts->KeepsToKeys(*function_.library);
+  const ScriptHome::Known* known = state.scripts->Find(script_->sha);
+  return known != nullptr && known->needs_lock;
+}
+
+static void PrefetchScriptKeys(std::span<const std::string_view> keys, ScriptCall::Part part,
+                               const Session& session, const ExecutorState& state) {
+  constexpr size_t kKeysMax = 4;
+  const KeyspaceView view = state.view();
+  for (const std::string_view word : keys.first(std::min(keys.size(), kKeysMax))) {
+    const Key key = view.MakeKey(word);
+    const Db& db = view.DbFor(key, session.db);
+    part == ScriptCall::Part::kPlaces ? db.PrefetchBucket(key) : db.PrefetchEntry(key);
+  }
+}
+
+void ScriptCall::Prefetch(Part part, const Session& session, const ExecutorState& state) const {
+  PrefetchScriptKeys(command_.Words().subspan(kFirstKey, key_count_), part, session, state);
+}
+
+void ScriptCall::PrefetchNext(std::span<const std::string_view> words, const Session& session,
+                              const ExecutorState& state) {
+  if (words.size() <= kFirstKey) return;
+  const std::optional<uint64_t> count = ParseUint64(words[kFirstKey - 1]);
+  if (!count || *count > words.size() - kFirstKey) return;
+  PrefetchScriptKeys(words.subspan(kFirstKey, *count), Part::kPlaces, session, state);
+}
+
+bool QueuedScriptKeepsToKeys(const CommandRef& command, const ExecutorState& state) {
+  if (state.single()) return true;
+  // Its library may be replaced before EXEC has its tokens.
+  if (command.spec->Has(kCallsFunction)) return false;
+  const bool by_sha = NamesScriptBySha(*command.spec);
+  const std::optional<ScriptSha> sha = by_sha ? ShaFrom(command.words[1]) : std::nullopt;
+  const ScriptHome::Known* known = sha      ? state.scripts->Find(*sha)
+                                   : by_sha ? nullptr
+                                            : state.scripts->FindByText(command.words[1]);
+  return known != nullptr && known->declared_keys_only;
+}
+
+// ---- a run ----
+
+class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyPace {
+ public:
+  // `alone`: it is neither part of a transaction nor debugged.
+  ScriptRun(const ScriptCall& call, CommandGroup& group, Session& session, ExecutorState& state,
+            Runner& runner, DebugSession* debug, bool alone)
+      : call_(call),
+        group_(group),
+        session_(session),
+        state_(state),
+        runner_(runner),
+        debug_(debug),
+        may_write_(HoldsAll() || group.locks().may_grow()),
+        may_begin_again_(alone && call.script_ != nullptr),
+        refusable_(alone && !session.from_primary),
+        began_with_paused_slots_(state.slot_rules && !state.routes.held.empty()),
+        memory_(state) {
+    if (!session.from_primary) {
+      reply_limit_.bytes_max = RequestBytesMax(state.options());
+      reply_.set_limit(&reply_limit_);
+      reply_.set_pace(this);
+    }
+    is_function = call.function_.function != nullptr;
+    from_primary = session.from_primary;
+    name = is_function ? std::string_view(call.function_.function->name) : View(call.script_->sha);
+    words = call.command_.Words();
+    began = paused_at_ = runner.instant();
+    slots_.declared = words.subspan(kFirstKey, call.key_count_);
+    slots_.db = session.db;
+    slots_.one_only = call.declares_flags_ && !call.flags_.allow_cross_slot_keys;
+    if (slots_.one_only && state.slot_rules && call.key_count_ > 0) {
+      slots_.served.push_back(KeySlot(words[kFirstKey]));
+    }
+    if (is_function) {
+      may_write_ |= state.scripts->KeepsToKeys(*call.function_.library);
+    } else if (!may_write_) {
+      const ScriptHome::Known* known = state.scripts->Find(call.script_->sha);
+      may_write_ = known != nullptr && known->declared_keys_only;
+    }
+    if (group.locks().may_grow()) ++state.stats.serialized_scripts;
+    state.scripts->Enter(*this);
+  }
+  ~ScriptRun() { state_.scripts->Leave(*this); }
+
+  std::string_view Call(std::span<const std::string_view> args, Resp resp) override;
+  std::optional<bool> MayCall(std::span<const std::string_view> args) override;
+  void Log(ScriptLogLevel level, std::string_view text) override;
+  void SetPropagation(bool to_aof, bool to_replicas) override {
+    if (debug_ == nullptr || !debug_->apart()) group_.SetPropagation(to_aof, to_replicas);
+  }
+  RequestBudget* budget() override { return from_primary ? nullptr : &memory_; }
+  bool MayRetryForMemory() const {
+    return memory_.was_contended() && may_begin_again_ && !busy_ && !killed;
+  }
+  size_t KeptBytesMax() override {
+    constexpr size_t kKeptSteps = 8;  // all executors together: an eighth of the memory budget
+    constexpr size_t kKeptBytesMin = size_t{256} * 1024;
+    const BudgetView& view = state_.budget;
+    return view.on() ? std::max<size_t>(view.step_bytes * kKeptSteps, kKeptBytesMin) : SIZE_MAX;
+  }
+  DebugConsole* console() override { return debug_; }
+  Duration ProcessorTime() override { return state_.env.clock().Now() - Instant(); }
+  Verdict Interrupt() override;
+  bool IsOverdue() override { return runner_.instant() - paused_at_ >= kTurn; }
+  // Those that it has used so far.
+  std::span<const SlotId> slots() const { return slots_.served; }
+
+ private:
+  // So long its commands may take before others have their turn at the executor.
+  static constexpr Duration kTurn = Duration::Millis(1);
+
+  // What Call returns; a zero byte stands behind it, as those who read it line by line ask for.
+  std::string_view Reply() {
+    ByteLimit* const limit = reply_.limit();
+    reply_.set_limit(nullptr);  // the reply is complete, and stays so
+    *reply_.Reserve(1) = '\0';
+    reply_.set_limit(limit);
+    return reply_.view();
+  }
+  // The reply of a command has grown.
+  void OnStep() override;
+  void DropLongReply();
+  // Replaces a reply that was cut off by the reason.
+  void RefuseReply(Resp resp);
+  const CommandSpec* FindSpec(std::span<const std::string_view> args);
+  // Why the script may not run this command now; empty: it may.
+  std::string Refusal(const CommandRef& command);
+  // Takes the command's tokens, and makes the checks that need them. Without them it throws NeedsScriptLock, or refuses where that
+  // would come too late. Parks.
+  std::string RefusalByLocks(CommandRef& command);
+  bool FitsBudget(const CommandRef& command);
+  std::string RefusalByMemory(const CommandSpec& spec);
+  std::string RefusalByPausedSlot(const CommandRef& command) const;
+  // Both return whether the tokens are held, after taking those that the run may take. They park, and may throw MetBusyScript.
+  bool AcquireFor(CommandRef& command);
+  bool Acquire(std::span<const uint32_t> partitions);
+  bool HoldsAll() const { return group_.partitions().size() == state_.shard_count; }
+  // Declares the run busy once it has passed busy-reply-threshold.
+  void CheckBusy();
+  // Large runs that cannot begin again go on one at a time while they hold much together. Parks.
+  void AwaitMemoryTurn();
+  void TellBusyIfAllHeld();
+  BusyWith Kind() const { return is_function ? BusyWith::kFunction : BusyWith::kScript; }
+
+  const ScriptCall& call_;
+  CommandGroup& group_;
+  Session& session_;
+  ExecutorState& state_;
+  Runner& runner_;
+  DebugSession* const debug_;  // null: nobody debugs it
+  bool may_write_;             // R1
+  bool may_begin_again_;       // R6
+  bool refusable_;             // it may still end with BUSY
+  const bool began_with_paused_slots_;
+  bool busy_ = false;
+  uint64_t writes_ = 0;
+  uint64_t written_bytes_ = 0;
+  Instant paused_at_;
+  ScriptSlots slots_;
+  RequestMemory memory_;
+  Duration waited_for_turn_;
+  bool takes_turns_ = true;
+  ByteLimit reply_limit_;
+  ByteBuffer reply_;
+  size_t reply_taken_bytes_ = 0;  // of memory_
+};
+
+void ScriptRun::OnStep() {
+  if (reply_.size() <= reply_taken_bytes_) return;
+  // It exists twice while its buffer grows, and again while Lua takes it.
+  if (memory_.Take(2 * reply_.size() - reply_taken_bytes_)) {
+    memory_.Give(reply_.size());
+    reply_taken_bytes_ = reply_.size();
+  } else {
+    reply_limit_.bytes_max = 0;
+  }
+}
+
+void ScriptRun::DropLongReply() {
+  reply_.Release();
+  memory_.Give(std::exchange(reply_taken_bytes_, 0));
+  reply_limit_ = {.bytes_max = RequestBytesMax(state_.options())};
+}
+
+void ScriptRun::RefuseReply(Resp resp) {
+  // A reply that announces its length is cut off before the budget has seen it.
+  if (reply_limit_.bytes_max != 0) CHECK(!memory_.Take(UINT64_MAX));
+  DropLongReply();
+  const std::string_view reason = std::string_view(memory_.error()).substr(sizeof("OOM"));
+  ReplyWriter reply(reply_, resp);
+  runner_.Refuse(nullptr, fmt::format("ERR The reply of the command is too long: {}", reason),
+                 reply);
+}
+
+// Null: there is none.
+const CommandSpec* ScriptRun::FindSpec(std::span<const std::string_view> args) {
+  NameCache& names = state_.scripts->names();
+  if (const CommandSpec* known = names.Find(args[0])) return known;
+  const Resolved resolved = state_.names.Resolve(args);
+  if (resolved.spec == nullptr || resolved.unknown_subcommand) return nullptr;
+  if (resolved.spec->parent == nullptr && resolved.spec->subcommands.empty()) {
+    names.Remember(args[0], resolved.spec);
+  }
+  return resolved.spec;
+}
+
+std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp resp) {
+  if (__builtin_expect(reply_taken_bytes_ != 0 || reply_limit_.bytes_max == 0, 0)) DropLongReply();
+  reply_.Clear();
+  ReplyWriter reply(reply_, resp);
+  const CommandSpec* const spec = FindSpec(args);
+  if (spec == nullptr) {
+    runner_.Refuse(nullptr, "ERR Unknown command called from script", reply);
+    return Reply();
+  }
+  CommandRef command{
+      .spec = spec, .words = args.data(), .word_count = static_cast<uint32_t>(args.size())};
+  for (const std::string_view word : args) command.request_bytes += word.size();
+  std::string refusal = Refusal(command);
+  if (refusal.empty()) refusal = ScriptAccessText(&command, session_, state_);
+  if (refusal.empty()) refusal = RefusalByLocks(command);
+  if (refusal.empty() && debug_ != nullptr) refusal = debug_->OnCommand(command);
+  if (!refusal.empty()) {
+    runner_.Refuse(command.spec, refusal, reply);
+    return Reply();
+  }
+  const bool changes = (command.spec->flags & (kWrite | kMayReplicate)) != 0;
+  if (changes && std::exchange(may_begin_again_, false) && !busy_) {
+    AwaitedValue awaited = FindHeldValue(command, session_.db, group_.partitions(), state_);
+    if (awaited) throw ChangesCopiedValue{std::move(awaited)};
+  }
+  if (changes) refusable_ = false;
+  wrote |= command.spec->Has(kWrite);
+  if (command.spec->Has(kWrite)) {
+    ++writes_;
+    written_bytes_ += command.request_bytes;
+  }
+  if (wrote) memory_.Insist();
+  session_.resp = resp;
+  runner_.Run(command, session_, reply);
+  if (__builtin_expect(reply_limit_.exceeded || reply_limit_.bytes_max == 0, 0)) RefuseReply(resp);
+  return Reply();
+}
+
+std::string ScriptRun::Refusal(const CommandRef& command) {
+  const CommandSpec& spec = *command.spec;
+  const int count = static_cast<int>(command.word_count);
+  if ((spec.arity > 0 && spec.arity != count) || count < -spec.arity) {
+    return "ERR Wrong number of args calling command from script";
+  }
+  // Valkey: lets a script change slots and roles; here that would wait for tokens that the script holds.
+  const bool denied = spec.Has(kNoScript) && !state_.scripts->calls_all();
+  const bool barred = denied || spec.Has(kTakesTokens) || spec.handler == nullptr;
+  if (barred) return "ERR This Redis command is not allowed from script";
+  if (ServesEndpoint(session_) && spec.key_spec_count == 0) {
+    std::string refusal = EndpointRefusal(spec, state_.options(), /*in_group=*/true);
+    if (!refusal.empty()) return refusal;
+  }
+  if (runner_.began_in().stale && !spec.Has(kStale) && !session_.from_primary) {
+    return "ERR Can not execute the command on a stale replica";
+  }
+  if (call_.read_only_ && (spec.flags & (kWrite | kMayReplicate)) != 0) {
+    return "ERR Write commands are not allowed from read-only scripts.";
+  }
+  if (spec.Has(kDenyOom) && !session_.from_primary && !FitsBudget(command)) {
+    return std::string(kNoRoomInProcess);
+  }
+  if (wrote || !spec.Has(kWrite)) return {};  // what has begun is done to its end
+  const NodeCondition& condition = runner_.began_in();
+  return condition.usual() ? std::string() : ConditionText(spec, session_, condition);
+}
+
+// A script that has written is stopped half way only if it is itself large enough to endanger the process.
+bool ScriptRun::FitsBudget(const CommandRef& command) {
+  constexpr uint64_t kSmallScriptWrites = 1000;
+  constexpr uint64_t kSmallScriptBytes = uint64_t{1} << 20;
+  if (wrote && writes_ <= kSmallScriptWrites && written_bytes_ <= kSmallScriptBytes) return true;
+  // Its effects are kept until it ends, and then copied to the log and the backlog.
+  const uint64_t effect_bytes = state_.effect_sink == nullptr ? 0 : 3 * written_bytes_;
+  if (ScriptMayGrow(state_) && (effect_bytes == 0 || BudgetAllowsGrowth(state_, effect_bytes)))
+    return true;
+  return wrote && ProcessHasRoomFor(state_, effect_bytes + command.request_bytes);
+}
+
+std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
+  const bool allows_oom = call_.declares_flags_ && call_.flags_.allow_oom;
+  if (wrote || call_.read_only_ || session_.from_primary || spec.placement == Placement::kHome)
+    return {};
+  // Also for a read: the script may rely on its result.
+  if (group_.MakeRoom() || !spec.Has(kDenyOom) || allows_oom) return {};
+  return std::string(OutOfMemoryText(state_));
+}
+
+// The source of a slot migration waits only for scripts that began before it paused the slot. A later one must keep out of it.
+std::string ScriptRun::RefusalByPausedSlot(const CommandRef& command) const {
+  if (!began_with_paused_slots_) return {};
+  for (const KeyPosition& key : FindKeysForAccess(*command.spec, command.Words())) {
+    const SlotId slot = KeySlot(command.words[key.word]);
+    const bool declared = !slots_.declared.empty() && KeySlot(slots_.declared[0]) == slot;
+    if (!declared && state_.routes.held.Contains(slot)) {
+      return "ERR Script attempted to access an undeclared key in a slot that is being moved";
+    }
+  }
+  return {};
+}
+
+bool ScriptRun::Acquire(std::span<const uint32_t> partitions) {
+  const auto is_held = [this](uint32_t at) {
+    return std::ranges::binary_search(group_.partitions(), at);
+  };
+  if (std::ranges::all_of(partitions, is_held)) return true;
+  if (!group_.locks().may_grow()) return false;
+  waits = true;
+  const BusyWith busy = group_.Grow(partitions, refusable_, [this] {
+    CheckBusy();
+    group_.locks().ServeVisits();
+  });
+  waits = false;
+  if (busy != BusyWith::kNothing) throw MetBusyScript{busy};
+  if (busy_) TellBusyIfAllHeld();
+  return true;
+}
+
+bool ScriptRun::AcquireFor(CommandRef& command) {
+  const CommandSpec& spec = *command.spec;
+  // SCAN goes on into the shards behind that of its cursor.
+  const bool one_partition =
+      RouteToOnePartition(command, state_.view()) && spec.placement != Placement::kScan;
+  if (HoldsAll() || spec.placement == Placement::kHome) return true;
+  const bool follows_links = MayFollowLinks(spec, state_.key_map);
+  if (one_partition && !follows_links) return Acquire({&command.partition, 1});
+  std::vector<uint32_t> own = OwnPartitionsOf(command, state_.view());
+  // Its key count is 0. The runner looks at this shard all the same.
+  if (own.empty() && group_.locks().may_grow()) own.push_back(command.partition);
+  if (!Acquire(own)) return false;
+  const auto has_links = [&](uint32_t at) { return MayHaveLinkedKeys(*state_.keyspaces[at]); };
+  if (!follows_links || std::ranges::none_of(own, has_links)) return true;
+  return Acquire(EveryPartition(state_.shard_count));
+}
+
+std::string ScriptRun::RefusalByLocks(CommandRef& command) {
+  const bool held = AcquireFor(command);
+  const bool changes = (command.spec->flags & (kWrite | kMayReplicate)) != 0;
+  const bool may_run = held && (!changes || may_write_);
+  std::string refusal = may_run ? RefusalByMemory(*command.spec) : std::string();
+  if (!refusal.empty()) return refusal;
+  // The check of an open slot looks at the keys, which needs their token.
+  const bool has_open_slots = !state_.routes.migrating.empty() || !state_.routes.importing.empty();
+  if (state_.cluster_mode && !session_.from_primary && (held || !has_open_slots)) {
+    refusal = RefusalByPausedSlot(command);
+    if (!refusal.empty()) return refusal;
+    slots_.wrote = wrote;
+    refusal = RedirectInScript(command, session_, state_, runner_.MomentOf(command, session_),
+                               runner_.instant(), &slots_);
+    if (slots_.fenced && debug_ == nullptr) throw Fenced{std::move(refusal)};
+    if (!refusal.empty()) return refusal;
+  }
+  if (may_run) return {};
+  if (wrote) return std::string(kStrayedText);
+  throw NeedsScriptLock();
+}
+
+std::optional<bool> ScriptRun::MayCall(std::span<const std::string_view> args) {
+  const Resolved resolved = state_.names.Resolve(args);
+  if (resolved.spec == nullptr || resolved.unknown_subcommand) return std::nullopt;
+  const CommandRef command{.spec = resolved.spec,
+                           .words = args.data(),
+                           .word_count = static_cast<uint32_t>(args.size())};
+  return MayRun(command, session_, state_);
+}
+
+void ScriptRun::Log(ScriptLogLevel level, std::string_view text) {
+  const auto write = [&](env::LogLevel as) {
+    if (state_.log.Wants(as)) LogUserData(state_.node, as, text);
+  };
+  switch (level) {
+    case ScriptLogLevel::kDebug:
+      return write(env::LogLevel::kDebug);
+    case ScriptLogLevel::kVerbose:
+      return write(env::LogLevel::kVerbose);
+    case ScriptLogLevel::kNotice:
+      return write(env::LogLevel::kNotice);
+    case ScriptLogLevel::kWarning:
+      return write(env::LogLevel::kWarning);
+  }
+}
+
+ScriptHost::Verdict ScriptRun::Interrupt() {
+  if (killed) return Verdict::kKill;
+  CheckBusy();
+  runner_.ServeVisits(group_.partitions());
+  state_.env.executor().Yield();
+  if (state_.budget.tight) AwaitMemoryTurn();
+  state_.PassEventStop(session_);
+  // Valkey: TIME stands still in a script until it is busy.
+  group_.AfterYield(/*advances_time=*/busy_);
+  paused_at_ = runner_.instant();
+  return killed ? Verdict::kKill : Verdict::kContinue;
+}
+
+// Unlike other waiters (A1 of admission.h) it keeps its tokens. So it stops waiting for good once the others make no progress.
+void ScriptRun::AwaitMemoryTurn() {
+  constexpr uint64_t kLargeRunBytes = uint64_t{256} * 1024;
+  constexpr Duration kStallMax = Duration::Seconds(5);
+  constexpr Duration kWaitMax = Duration::Seconds(30);
+  if (call_.turn_ == nullptr || may_begin_again_ || memory_.used() < kLargeRunBytes) return;
+  env::Executor& executor = state_.env.executor();
+  uint64_t others_before = 0;
+  Instant progress_at;
+  while (!killed && !busy_ && takes_turns_) {
+    const uint64_t others = SaturatingSub(state_.memory->requests().Load(executor), memory_.used());
+    if (others < state_.budget.budget_bytes / 8 || !RequestsTakeTurns(state_)) return;
+    if (call_.turn_->TryForReply(state_)) return;
+    const Instant now = state_.env.clock().Now();
+    if (std::exchange(others_before, others) != others) progress_at = now;
+    Wait("memory_turn", session_, [&] { executor.Park(now + kTurn); });
+    runner_.ServeVisits(group_.partitions());
+    waited_for_turn_ = waited_for_turn_ + (state_.env.clock().Now() - now);
+    takes_turns_ = now - progress_at < kStallMax && waited_for_turn_ < kWaitMax;
+  }
+}
+
+void ScriptRun::CheckBusy() {
+  const Duration took = state_.env.clock().Now() - began - waited_for_turn_;
+  const int64_t threshold_ms = state_.options().busy_reply_threshold;
+  if (busy_ || threshold_ms <= 0 || took.millis() < threshold_ms) return;
+  busy_ = true;
+  state_.log.Warning(
+      "Slow {} detected: {} has been running for {} ms. {} KILL terminates it unless it has "
+      "written",
+      is_function ? "function" : "script", name, took.millis(),
+      is_function ? "FUNCTION" : "SCRIPT");
+  if (state_.partitions == nullptr) return;  // a dataset that is being read keeps no client waiting
+  group_.locks().MarkBusy(Kind());
+  TellBusyIfAllHeld();
+}
+
+void ScriptRun::TellBusyIfAllHeld() {
+  if (HoldsAll()) state_.scripts->TellBusy(BusyText(Kind()));
+}
+
+bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state, Runner& runner,
+                     ReplyWriter& reply, DebugSession* debug) {
+  const CommandSpec& spec = *command_.spec;
+  if (NeedsRoom() && !session.from_primary && !group.MakeRoom(/*for_any_shard=*/key_count_ == 0)) {
+    runner.Refuse(&spec, OutOfMemoryText(state), reply);
+    return true;
+  }
+  const std::span<const std::string_view> words = command_.Words().subspan(kFirstKey);
+  const ScriptInput input{.keys = words.first(key_count_), .args = words.subspan(key_count_)};
+  const Instant began = runner.instant();
+  const size_t reply_before = reply.out().size();
+  reply.ResetErrors();
+  const bool alone = !session.executing && debug == nullptr;
+  ScriptOutcome outcome;
+  CommandRef counted = command_;
+  const auto begin_again = [&] {
+    reply.out().Truncate(reply_before);
+    group.SetPropagation(true, true);
+    return false;
+  };
+  try {
+    const Runner::StoppedClock stopped(runner);  // R4
+    const BorrowedSession borrowed(session);
+    const InScript in_script(group, state);
+    Prefetch(Part::kEntries, session, state);
+    ScriptRun run(*this, group, session, state, runner, debug, alone);
+    Interpreter& lua = state.scripts->interpreter();
+    outcome = script_ != nullptr ? lua.Run(script_, input, run, reply)
+                                 : lua.Call(function_, input, run, reply);
+    if (run.MayRetryForMemory() && memory_retries_ < kMemoryRetriesMax && !reply.out().exceeded()) {
+      ++memory_retries_;
+      return begin_again();
+    }
+    // Without declared keys it counts for the slot that it has used, if that is only one.
+    if (!counted.has_slot() && run.slots().size() == 1) counted.slot = run.slots()[0].value;
+  } catch (const Fenced& fenced) {
+    reply.out().Truncate(reply_before);
+    reply.Error(fenced.text);
+    fenced_ = true;
+  } catch (const ChangesCopiedValue& change) {
+    awaited_ = change.awaited;
+    return begin_again();
+  } catch (const MetBusyScript& busy) {
+    reply.out().Truncate(reply_before);
+    group.SetPropagation(true, true);
+    runner.Refuse(&spec, BusyText(busy.with), reply);
+    return true;
+  } catch (const NeedsScriptLock&) {  // R2
+    ScriptHome::Known* known = script_ != nullptr ? state.scripts->Find(script_->sha) : nullptr;
+    if (known != nullptr) known->needs_lock = true;
+    needs_lock_ = true;
+    return begin_again();
+  }
+  if (!state.scripts->busy_text().empty() && group.partitions().size() == state.shard_count) {
+    state.scripts->TellBusy({});
+  }
+  group.SetPropagation(true, true);
+  runner.FinishScript(counted, session, began, reply_before, reply, outcome.error_was_counted);
+  return true;
+}
+
+bool ScriptCall::AwaitCopy(Session& session, LockSet& locks, ExecutorState& state) {
+  if (!awaited_) return true;
+  AwaitEncoded(std::exchange(awaited_, {}), session, locks, state);
+  return session.from_primary || !session.close_after_reply;
+}
+
+}  // namespace norn

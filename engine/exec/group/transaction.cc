@@ -1,0 +1,505 @@
+#include "engine/exec/group/transaction.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <span>
+#include <utility>
+
+#include "engine/command/access.h"
+#include "engine/command/errors.h"
+#include "engine/command/exec_conditions.h"
+#include "engine/command/latency_bucket.h"
+#include "engine/command/table.h"
+#include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/gates.h"
+#include "engine/exec/admit/held_writes.h"
+#include "engine/exec/admit/redirect.h"
+#include "engine/exec/admit/routing.h"
+#include "engine/exec/admit/script_flags.h"
+#include "engine/exec/group/command_group.h"
+#include "engine/exec/group/script_run.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/partition/partition_prefetch.h"
+#include "engine/exec/run/key_prefetch.h"
+#include "engine/families/linked_keys.h"
+
+namespace norn {
+namespace {
+
+Key KeyOf(const WatchedKey& watched) { return Key{watched.key, watched.hash, watched.slot}; }
+
+uint32_t ShardOf(const WatchedKey& watched, const ExecutorState& state) {
+  return state.key_map.ShardOf(KeyOf(watched));
+}
+
+std::vector<uint32_t> PartitionsOfWatches(const Session& session, const ExecutorState& state) {
+  std::vector<uint32_t> partitions;
+  for (const WatchedKey& watched : session.watched) partitions.push_back(ShardOf(watched, state));
+  std::sort(partitions.begin(), partitions.end());
+  partitions.erase(std::unique(partitions.begin(), partitions.end()), partitions.end());
+  return partitions;
+}
+
+Db& DbOf(const WatchedKey& watched, ExecutorState& state) {
+  return state.keyspaces[ShardOf(watched, state)]->db(watched.db);
+}
+
+// Requires the tokens of all watched keys.
+void Unwatch(Session& session, ExecutorState& state) {
+  for (const WatchedKey& watched : session.watched) DbOf(watched, state).Unwatch(KeyOf(watched));
+  session.watched.clear();
+  session.watched_bytes = 0;
+  session.watched_by_hash.reset();
+}
+
+bool IsWatched(const Session& session, const Key& key) {
+  const auto is_it = [&](const WatchedKey& one) {
+    return one.db == session.db && one.key == key.bytes;
+  };
+  if (session.watched_by_hash == nullptr) return std::ranges::any_of(session.watched, is_it);
+  const auto [first, end] = session.watched_by_hash->equal_range(key.hash);
+  return std::any_of(first, end,
+                     [&](const auto& row) { return is_it(session.watched[row.second]); });
+}
+
+void AddWatched(Session& session, const Key& key, uint64_t version) {
+  constexpr size_t kUnindexedMax = 16;
+  session.watched.push_back({session.db, std::string(key.bytes), key.hash, key.slot, version});
+  session.watched_bytes += sizeof(WatchedKey) + key.bytes.size();
+  if (session.watched.size() <= kUnindexedMax) return;
+  auto& index = session.watched_by_hash;
+  if (index == nullptr) index = std::make_shared<std::multimap<uint64_t, size_t>>();
+  for (size_t at = index->size(); at < session.watched.size(); ++at) {
+    index->emplace(session.watched[at].hash, at);
+  }
+}
+
+// Tells whether writes of the key go to another node, so that this one would not see them.
+bool IsWrittenElsewhere(const WatchedKey& watched, ExecutorState& state, const Moment& moment) {
+  const cluster::SlotRoutes& routes = state.routes;
+  if (!state.slot_rules || routes.importing.contains(watched.slot)) return false;
+  if (!routes.ShardServes(watched.slot)) return true;
+  if (!routes.migrating.contains(watched.slot)) return false;
+  const EntryRef found = DbOf(watched, state).FindAny(KeyOf(watched));
+  return !found || found->ExpiredAt(moment.now_ms);
+}
+
+bool WatchesHold(const Session& session, ExecutorState& state, const Moment& moment) {
+  for (const WatchedKey& watched : session.watched) {
+    if (DbOf(watched, state).ChangedSince(KeyOf(watched), watched.version, moment)) return false;
+    if (IsWrittenElsewhere(watched, state, moment)) return false;
+  }
+  return true;
+}
+
+// Requires the tokens of their keys. Sets `*refusal` for one that compares with another type than a string.
+bool ConditionsHold(const CommandRef& command, std::span<const ExecCondition> conditions,
+                    const Session& session, ExecutorState& state, const Moment& moment,
+                    std::string* refusal) {
+  using Kind = ExecCondition::Kind;
+  for (const ExecCondition& condition : conditions) {
+    const Key key = state.view().MakeKey(command.words[condition.key_at]);
+    const EntryRef found = state.view().DbFor(key, session.db).Find(key, moment);
+    bool matches = static_cast<bool>(found);
+    if (found && condition.compares()) {
+      if (!found->IsString()) {
+        *refusal = kWrongType;
+        return false;
+      }
+      StringScratch scratch;
+      matches = found->String(scratch) == command.words[condition.key_at + 1];
+    }
+    if (matches != (condition.kind == Kind::kEquals || condition.kind == Kind::kExists))
+      return false;
+  }
+  return true;
+}
+
+// Returns the row of any command with this flag, for ConditionText.
+CommandSpec SpecWith(CommandFlag flag) {
+  CommandSpec spec{};
+  spec.flags = flag;
+  return spec;
+}
+
+// Conditions are reads: they are refused where GET would be, and by rights that changed while EXEC waited for its tokens.
+std::string RefusalOfConditions(const CommandRef& command, const Session& session,
+                                ExecutorState& state) {
+  std::string text = ConditionText(SpecWith(kReadonly), session, state.condition);
+  if (!text.empty() || command.rights == session.rights || session.unrestricted) return text;
+  return LateAccessText(command, session, state);
+}
+
+void CloseTransaction(Session& session) { session.transaction = Transaction(); }
+
+// The queued words as the views that handlers take.
+class QueuedWords {
+ public:
+  explicit QueuedWords(const QueuedCommand& queued) : spec_(queued.spec) {
+    views_.reserve(queued.words.size());
+    for (const std::string& word : queued.words) views_.push_back(word);
+    bytes_ = queued.bytes;
+  }
+  CommandRef Ref() const {
+    return CommandRef{.spec = spec_,
+                      .words = views_.data(),
+                      .word_count = static_cast<uint32_t>(views_.size()),
+                      .request_bytes = bytes_};
+  }
+
+ private:
+  const CommandSpec* spec_;
+  size_t bytes_;
+  std::vector<std::string_view> views_;
+};
+
+void RunQueue(std::vector<QueuedWords>& queue, CommandGroup& group, Session& session,
+              ReplyWriter& reply) {
+  reply.Array(queue.size());
+  for (QueuedWords& queued : queue) {
+    const CommandRef command = queued.Ref();
+    if (command.spec->placement ==
+        Placement::kDispatcher) {  // a queued UNWATCH: nothing is watched by now
+      reply.Ok();
+      continue;
+    }
+    if (reply.out().exceeded() && command.spec->Has(kReadonly)) continue;  // nobody will read it
+    reply.set_resp(session.resp);
+    group.Run(command, reply);
+  }
+}
+
+// All or nothing: a transaction that ran out of memory half way would not be one.
+bool FitsMemory(const std::vector<QueuedWords>& queue, CommandGroup& group, const Session& session,
+                ExecutorState& state, Runner& runner) {
+  const CommandSpec* neediest = nullptr;
+  for (const QueuedWords& queued : queue) {
+    const CommandSpec* const spec = queued.Ref().spec;
+    if (spec->placement == Placement::kHome) continue;
+    if (spec->placement == Placement::kScript && !session.from_primary && !group.MakeRoom() &&
+        (FlagsWithScripts(queued.Ref(), session, state) & kDenyOom) != 0) {
+      return false;
+    }
+    if (neediest == nullptr || spec->Has(kDenyOom)) neediest = spec;
+  }
+  if (neediest == nullptr) return true;
+  const bool is_local_write = state.condition.replica && !session.from_primary;
+  if (is_local_write && neediest->Has(kDenyOom) && !BudgetAllowsGrowth(state, 1)) return false;
+  return runner.FitsMemory(*neediest, group.partitions());
+}
+
+// False: the error is written, or the client has left. What others changed while it waited for the tokens is asked again by the caller.
+bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& partitions,
+                    LockSet& locks, Session& session, ExecutorState& state, Runner& runner,
+                    ReplyWriter& reply) {
+  while (true) {
+    // To forget what is watched takes the tokens, too.
+    const bool refusable = !session.from_primary && session.watched.empty();
+    if (const std::string_view busy = AwaitLocks(locks, partitions, refusable, session);
+        !busy.empty()) {
+      CloseTransaction(session);
+      runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, busy), reply);
+      return false;
+    }
+    if (AwaitHeldValue(command, session, partitions, locks, state)) {
+      if (session.close_after_reply && !session.from_primary) return false;
+      continue;
+    }
+    // What is held back since then waits for those who hold tokens, not for us.
+    if (session.from_primary) return true;
+    const Pause pause = state.PauseInForce();
+    const bool paused = pause.mode != PauseMode::kNone &&
+                        HeldByPause(FlagsWithScripts(command, session, state), pause.mode);
+    const bool slot_held = command.has_slot() && state.routes.held.Contains(SlotId{command.slot});
+    if (!paused && !slot_held) return true;
+    locks.Release();
+    const bool stays = paused ? state.waits.Wait("pause", session, pause.until)
+                              : state.waits.Wait("slot", session);
+    if (!stays) return false;
+  }
+}
+
+// Collects the tokens of the watched keys, the conditions and the queue, as CollectForExec does. RENAME needs every shard only for a value that
+// names other keys, so it keeps to its own unless they may hold one, or the queue may restore one.
+bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& queue,
+                     std::vector<uint32_t>* partitions, LockSet& locks, Session& session,
+                     ExecutorState& state, Runner& runner, ReplyWriter& reply) {
+  const auto may_restore = [](const QueuedWords& queued) {
+    const CommandSpec& spec = *queued.Ref().spec;
+    return spec.placement == Placement::kScript || spec.Has(kTakesPayload);
+  };
+  PartitionSet wanted(state.shard_count);
+  wanted.Add(PartitionsOfWatches(session, state));
+  for (const KeyPosition& key : FindKeysForAccess(*command.spec, command.Words())) {
+    wanted.Add(state.view().ShardOf(state.view().MakeKey(command.words[key.word])));
+  }
+  bool renames = false;
+  bool has_script = false;
+  for (const QueuedWords& queued : queue) {
+    const CommandRef ref = queued.Ref();
+    if (ref.spec->placement == Placement::kScript) {
+      has_script = true;
+      wanted.Add(PartitionsOf(ref, state.view()));
+      if (state.single())
+        wanted.AddAll();  // there is no script lock, and it may have declared no key
+      // It cannot begin again for lack of memory, so under a tight budget the script lock makes such transactions take turns.
+      const bool takes_turns = state.budget.tight && !session.from_primary;
+      if (takes_turns || !QueuedScriptKeepsToKeys(ref, state)) locks.AllowGrowth(runner.wall());
+    } else if (MayFollowLinks(*ref.spec, state.key_map) && ref.spec->Has(kRenamesKey)) {
+      wanted.Add(OwnPartitionsOf(ref, state.view()));
+      renames = true;
+    } else {
+      wanted.Add(PartitionsOf(ref, state.view()));
+    }
+  }
+  *partitions = wanted.Ascending();
+  // Making room for the scripts takes a token, and any will do.
+  if (partitions->empty() && has_script && state.options().maxmemory != 0)
+    partitions->push_back(state.index % state.shard_count);
+  PrefetchPartitions(*partitions, state);
+  if (!CollectForExec(command, *partitions, locks, session, state, runner, reply)) return false;
+  if (!renames || partitions->size() == state.shard_count) return true;
+  const auto has_links = [&](uint32_t partition) {
+    return MayHaveLinkedKeys(*state.keyspaces[partition]);
+  };
+  if (std::ranges::none_of(*partitions, has_links) && std::ranges::none_of(queue, may_restore)) {
+    return true;
+  }
+  locks.Release();
+  *partitions = EveryPartition(state.shard_count);
+  return CollectForExec(command, *partitions, locks, session, state, runner, reply);
+}
+
+// Requires the tokens of `partitions`, which are those of the queue.
+void PrefetchQueue(const std::vector<QueuedWords>& queue, std::span<const uint32_t> partitions,
+                   DbIndex db, ExecutorState& state) {
+  constexpr size_t kPrefetchedCommandsMax = 32;
+  if (partitions.size() < 2) return;
+  PrefetchTables(partitions, state, db);
+  std::vector<CommandRef> first;
+  first.reserve(std::min(queue.size(), kPrefetchedCommandsMax));
+  for (size_t i = 0; i < queue.size() && i < kPrefetchedCommandsMax; ++i) {
+    CommandRef command = queue[i].Ref();
+    if (command.spec->placement != Placement::kKeys || !command.spec->simple_keys) continue;
+    RouteToOnePartition(command, state.view());
+    first.push_back(command);
+  }
+  PrefetchKeys(first.data(), first.size(), state, db);
+}
+
+void RefuseMalformedExec(const CommandRef& command, Session& session, ExecutorState& state,
+                         Runner& runner, ReplyWriter& reply) {
+  AbandonTransaction(session, state);
+  const std::string_view reason =
+      command.word_count == 2 ? "wrong number of arguments for 'exec' command" : "syntax error";
+  runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, reason), reply);
+}
+
+// `took` includes the commands of the queue, which have counted their own bytes.
+void CountExec(const CommandRef& command, Duration took, ExecutorState& state) {
+  CommandStats& stats = state.stats.commands[command.spec->id];
+  ++stats.calls;
+  stats.nanos += static_cast<uint64_t>(took.ns);
+  ++stats.latency[LatencyBucket(took.ns)];
+  ++state.stats.commands_processed;
+  if (state.slot_counters == nullptr || !command.has_slot()) return;
+  constexpr std::string_view kMulti = "*1\r\n$5\r\nMULTI\r\n";
+  SlotCost& cost = state.slot_counters->slots[command.slot];
+  cost.cpu_nanos += static_cast<uint64_t>(took.ns);
+  cost.input_bytes += kMulti.size() + command.request_bytes;
+}
+
+// Returns the error by which the node's condition, or the user's rights, refuse the transaction as a whole; empty: it may run.
+std::string RefusalOfExec(const CommandRef& command, const Session& session, ExecutorState& state) {
+  std::string text = ConditionText(*command.spec, session, state.condition);
+  if (text.empty() && state.condition.replica &&
+      (FlagsWithScripts(command, session, state) & kWrite) != 0) {
+    text = ConditionText(SpecWith(kWrite), session, state.condition);
+  }
+  const bool has_conditions = command.word_count > 1;
+  return text.empty() && has_conditions ? RefusalOfConditions(command, session, state) : text;
+}
+
+// Checks the watches and conditions, and runs the queue. Requires the locks of `group`, and a fresh clock.
+void ExecLocked(const CommandRef& command, std::span<const ExecCondition> conditions,
+                std::vector<QueuedWords>& queue, CommandGroup& group, Session& session,
+                ExecutorState& state, Runner& runner, ReplyWriter& reply) {
+  const size_t reply_begin = reply.out().size();
+  const Instant began = runner.instant();
+  const Runner::StoppedClock stopped(runner);
+  Refusal redirect = runner.SlotRefusal(command, session, runner.MomentOf(command, session));
+  if (redirect.empty())
+    redirect.text = RedirectToPrimaryText(*command.spec, session, state.condition);
+  std::string refusal = RefusalOfExec(command, session, state);
+  const Moment now{.now_ms = runner.wall().unix_ms()};
+  bool hold = WatchesHold(session, state, now);
+  const bool broken = session.transaction.broken;
+  if (hold && !broken && redirect.empty() && refusal.empty()) {
+    if (!FitsMemory(queue, group, session, state, runner)) refusal = OutOfMemoryText(state);
+    hold = WatchesHold(session, state, now);  // making room may have evicted a watched key
+    if (!hold || !refusal.empty()) group.PassOnDeletions();
+  }
+  const std::vector<QueuedCommand> words_owner = std::move(session.transaction.queue);
+  Unwatch(session, state);
+  CloseTransaction(session);
+  if (!redirect.empty()) return runner.Refuse(command.spec, redirect, reply);
+  if (broken) {
+    return runner.Fail(*command.spec, "EXECABORT Transaction discarded because of previous errors.",
+                       reply);
+  }
+  // The conditions come after making room, which may have evicted their keys.
+  if (hold && refusal.empty() && !conditions.empty()) {
+    const Moment moment = runner.MomentOf(command, session);
+    hold =
+        ConditionsHold(command, conditions, session, state, moment, &refusal) || !refusal.empty();
+    group.PassOnDeletions();
+  }
+  if (hold && !refusal.empty()) {
+    return runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, refusal), reply);
+  }
+  if (hold) {
+    group.Begin();
+    session.executing = true;
+    RunQueue(queue, group, session, reply);
+    session.executing = false;
+    group.End();
+    group.locks().Release();
+    if (group.wrote() && !session.from_primary) AnswerIfKept(reply_begin, session, state, reply);
+  } else {
+    reply.NullArray();
+  }
+  CountExec(command, runner.instant() - began, state);
+}
+
+void Exec(const CommandRef& command, Session& session, ExecutorState& state, Runner& runner,
+          ReplyWriter& reply) {
+  const auto conditions = ParseExecConditions(command.Words());
+  if (!conditions) return RefuseMalformedExec(command, session, state, runner, reply);
+  const Transaction& transaction = session.transaction;
+  if (!transaction.open) return runner.Fail(*command.spec, "ERR EXEC without MULTI", reply);
+  std::vector<QueuedWords> queue;
+  queue.reserve(transaction.queue.size());
+  for (const QueuedCommand& queued : transaction.queue) queue.emplace_back(queued);
+  std::vector<uint32_t> partitions;
+  LockSet locks(state.env.executor(), state.partitions);
+  if (!CollectForQueue(command, queue, &partitions, locks, session, state, runner, reply)) return;
+  if (partitions.size() > 1) ++state.stats.multi_shard_commands;
+  PrefetchQueue(queue, partitions, session.db, state);
+  CommandGroup group(state, runner, locks, partitions, session);
+  runner.Perform(
+      [&] { ExecLocked(command, *conditions, queue, group, session, state, runner, reply); });
+}
+
+// False: the error is written.
+bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Runner& runner,
+           ReplyWriter& reply) {
+  const std::vector<uint32_t> partitions = PartitionsOf(command, state.view());
+  LockSet locks(state.env.executor(), state.partitions);
+  // Valkey: watches beside a busy script. Here the script holds the table of watchers too.
+  Refusal refusal(std::string(AwaitLocks(locks, partitions, /*refusable=*/true, session)));
+  if (refusal.empty()) {
+    runner.Perform([&] {
+      const bool paused = state.PauseInForce().mode != PauseMode::kNone;
+      const Moment moment{
+          .now_ms = runner.wall().unix_ms(),
+          .deletes_expired = !state.condition.replica && !state.options().import_mode && !paused};
+      refusal = runner.SlotRefusal(command, session, moment);
+      if (!refusal.empty()) return;
+      for (const std::string_view word : command.Words().subspan(1)) {
+        const Key key = state.view().MakeKey(word);
+        if (IsWatched(session, key)) continue;
+        AddWatched(session, key, state.view().DbFor(key, session.db).Watch(key, moment));
+      }
+      runner.RecordDeletions(partitions);
+    });
+  }
+  if (!refusal.empty()) runner.Refuse(command.spec, refusal, reply);
+  return refusal.empty();
+}
+
+}  // namespace
+
+void QueueCommand(const CommandRef& command, Session& session, ReplyWriter& reply) {
+  Transaction& transaction = session.transaction;
+  if (!transaction.broken) {
+    QueuedCommand queued;
+    queued.spec = command.spec;
+    queued.bytes = command.request_bytes;
+    queued.words.reserve(command.word_count);
+    for (const std::string_view word : command.Words()) queued.words.emplace_back(word);
+    transaction.queued_bytes += queued.bytes;
+    transaction.queue.push_back(std::move(queued));
+  }
+  reply.Simple("QUEUED");
+}
+
+void BreakTransaction(Session& session) {
+  Transaction& transaction = session.transaction;
+  if (!transaction.open) return;
+  transaction.broken = true;
+  transaction.queue.clear();
+  transaction.queued_bytes = 0;
+}
+
+void RefuseCommand(PreparedCommand& prepared, Session& session, ExecutorState& state,
+                   Runner& runner, ReplyWriter& reply) {
+  const CommandSpec* spec = prepared.ref.spec;
+  BreakTransaction(session);
+  if (spec != nullptr && spec->Has(kRunsMulti)) {
+    AbandonTransaction(session, state);
+    if (!prepared.redirected) {
+      std::string_view reason = prepared.refusal.text;
+      if (reason.starts_with("ERR ")) reason.remove_prefix(4);
+      prepared.refusal.text = fmt::format("{}{}", kExecAbortedBecause, reason);
+    }
+  }
+  runner.Refuse(spec, prepared.refusal, reply);
+}
+
+void AnswerIfKept(size_t reply_begin, Session& session, ExecutorState& state, ReplyWriter& reply) {
+  if (AwaitLeaveToWrite(session, state)) return;
+  reply.out().Truncate(reply_begin);
+  session.close_after_reply = true;
+}
+
+void AbandonTransaction(Session& session, ExecutorState& state) {
+  if (!session.watched.empty()) {
+    LockSet locks(state.env.executor(), state.partitions);
+    AwaitLocks(locks, PartitionsOfWatches(session, state), /*refusable=*/false, session);
+    Unwatch(session, state);
+  }
+  CloseTransaction(session);
+}
+
+void RunTransactionCommand(const CommandRef& command, Session& session, ExecutorState& state,
+                           Runner& runner, ReplyWriter& reply) {
+  const CommandSpec& spec = *command.spec;
+  if (spec.Has(kRunsMulti)) {
+    Exec(command, session, state, runner, reply);
+    if (state.monitored) runner.TellMonitors(command, session, session.db);
+    return;
+  }
+  if (state.monitored) runner.TellMonitors(command, session, session.db);
+  if (spec.Has(kDropsMulti) && !session.transaction.open) {
+    return runner.Fail(spec, "ERR DISCARD without MULTI", reply);
+  }
+  if (spec.Has(kOpensMulti)) {
+    session.transaction.open = true;
+  } else if (spec.Has(kDropsMulti)) {
+    AbandonTransaction(session, state);
+  } else if (spec.Has(kWatches)) {
+    if (!Watch(command, session, state, runner, reply)) return;
+  } else {  // UNWATCH
+    const Transaction kept = std::move(session.transaction);
+    AbandonTransaction(session, state);
+    session.transaction = kept;
+  }
+  ++state.stats.commands[spec.id].calls;
+  ++state.stats.commands_processed;
+  reply.Ok();
+}
+
+}  // namespace norn

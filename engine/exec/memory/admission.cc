@@ -1,0 +1,276 @@
+#include "engine/exec/memory/admission.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "engine/base/cover.h"
+#include "engine/command/command.h"
+#include "engine/config/budget_plan.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/fiber/gather.h"
+#include "engine/pubsub/pubsub.h"
+
+namespace norn {
+namespace {
+
+constexpr Duration kMemoryPoll = Duration::Millis(1);
+// The polling interval of the waiters behind the first, which only check whether to give up.
+constexpr Duration kQueuedPoll = Duration::Millis(100);
+constexpr Duration kWriteWaitMax = Duration::Seconds(5);
+constexpr Duration kDeletionWaitMax = Duration::Millis(100);
+constexpr Duration kTurnLease = Duration::Millis(200);
+// The lease for reading input is short: a slow sender keeps its reserved memory, but loses the
+// turn.
+constexpr Duration kInputLease = Duration::Millis(50);
+// The lease for a script or a search is long, because they do not renew it while they run.
+constexpr Duration kRequestLease = Duration::Seconds(1);
+// After this time, the first waiter gets the turn even if its memory does not fit. Stalled clients
+// that hold memory are then disconnected.
+constexpr Duration kTurnPatience = Duration::Seconds(1);
+constexpr Duration kTurnPatienceUnderPressure = Duration::Seconds(5);
+// Waiters that began together time out together. If the process has no room for all of them
+// (IsInDanger), they wait up to this long instead.
+constexpr Duration kWaitMaxInDanger = Duration::Seconds(30);
+// A batch of deletions of this size or more is taken to come from a bulk job, not from an operator.
+constexpr size_t kOperatorBatchMax = 100;
+// Bounds the undelivered messages of all executors together to an eighth of the budget.
+constexpr uint64_t kStepsAheadOfDelivery = 8;
+
+// Parks until the caller is first in `queue` and `may_go` returns true, or until `gives_up` returns
+// true. `may_go` receives the time for which the caller has been first.
+void WaitForTurn(WaitReason reason, ExecutorState& state, Session& session, MemoryQueue& queue,
+                 absl::FunctionRef<bool(Duration)> may_go, IsGone gives_up) {
+  env::Executor& executor = state.env.executor();
+  env::Clock& clock = state.env.clock();
+  const Instant began = clock.Now();
+  bool has_parked = false;
+  {
+    const auto place = queue.insert(queue.end(), executor.Self());
+    const absl::Cleanup leave = [&] { queue.erase(place); };
+    for (Instant first_since = Instant::Never(); !gives_up(); has_parked = true) {
+      const Instant now = clock.Now();
+      const bool is_first = place == queue.begin();
+      if (is_first) {
+        first_since = std::min(first_since, now);
+        RefreshBudget(state);
+        if (!state.budget.on() || may_go(now - first_since)) break;
+      }
+      Wait(reason, session, [&] { executor.Park(now + (is_first ? kMemoryPoll : kQueuedPoll)); });
+    }
+  }
+  if (!queue.empty()) executor.Wake(queue.front());
+  if (has_parked) CountMemoryWait(state, began);
+}
+
+// Returns true if the process is past the midpoint of high_bytes and max_bytes, and memory is still
+// being freed (B3).
+bool IsInDanger(ExecutorState& state) {
+  if (!state.budget.awaits_relief) return false;
+  const config::ProcessThresholds at =
+      config::ThresholdsOf(state.options(), state.env.executor().Count());
+  return MeasureProcess(state) > (at.high_bytes + at.max_bytes) / 2;
+}
+
+bool IsOutOfPatience(ExecutorState& state, Duration waited) {
+  if (waited < (state.budget.writes_wait ? kTurnPatienceUnderPressure : kTurnPatience))
+    return false;
+  return waited >= kWaitMaxInDanger || !IsInDanger(state);
+}
+
+// Returns true if a long reply may grow. While there is no room, net/client/budget_enforcer.cc
+// disconnects stalled clients.
+bool HasRoomForReply(const BudgetView& view) {
+  return view.free_bytes >= view.budget_bytes / 16 || view.client_bytes <= view.allowance_bytes / 2;
+}
+
+// Returns true if there is room for the copies of the requests that were already admitted. They may
+// all arrive at once, and each is copied into a value and an effect. A request that is far shorter
+// than they are does not wait for them.
+bool HasRoomForCopies(ExecutorState& state, MemoryTurn::Input input) {
+  constexpr uint64_t kCopies = 3;
+  constexpr uint64_t kFarShorterPart = 32;
+  const uint64_t bytes = std::min(state.memory->buffers().running_input.Load(state.env.executor()),
+                                  (input.own_bytes + input.more_bytes) * kFarShorterPart);
+  return kCopies * bytes <= state.budget.free_bytes + state.budget.budget_bytes / 8;
+}
+
+bool RequestsHoldMuch(ExecutorState& state) {
+  return state.memory->requests().Load(state.env.executor()) > state.budget.allowance_bytes / 4;
+}
+
+// Delays a deletion briefly. During a snapshot even a deletion takes memory, so a series of
+// deletions is slowed as a last resort.
+void DelayDeletion(ExecutorState& state, Session& session) {
+  const Instant deadline = state.env.clock().Now() + kDeletionWaitMax;
+  while (state.budget.snapshot_is_behind && state.budget.pressure != MemoryPressure::kNone) {
+    const Instant now = state.env.clock().Now();
+    if (now >= deadline) return;
+    Wait("memory", session, [&] { state.env.executor().Park(now + kMemoryPoll); });
+    RefreshBudget(state);
+  }
+}
+
+}  // namespace
+
+bool OnlyDeletes(const CommandSpec& spec) { return spec.Has(kOnlyDeletes) || spec.Has(kWholeDbs); }
+
+void CountMemoryWait(ExecutorState& state, Instant began) {
+  ++state.stats.memory_budget_waits;
+  state.stats.memory_budget_wait_us +=
+      static_cast<uint64_t>((state.env.clock().Now() - began).micros());
+}
+
+void AwaitWriteRoom(ExecutorState& state, Session& session, const CommandSpec& spec, uint64_t flags,
+                    size_t batch_size, IsGone is_gone) {
+  if (spec.Has(kAdmin)) return;
+  if (OnlyDeletes(spec) && batch_size < kOperatorBatchMax) return DelayDeletion(state, session);
+  const BudgetView& view = state.budget;
+  const bool writes = (flags & (kWrite | kMayReplicate)) != 0;
+  const bool grows = (flags & (kDenyOom | kMayReplicate)) != 0;
+  const bool reads = (flags & kReadonly) != 0;
+  const auto may_run = [&](Duration /*waited*/) {
+    if (writes) return !view.drain_is_behind && !(grows && view.awaits_relief);
+    // A read waits only while unsent replies fill the process.
+    return !reads || !view.awaits_relief || view.client_bytes <= view.allowance_bytes;
+  };
+  if (may_run({})) return;
+  NORN_COVER("budget_delays_write");
+  const Instant began = state.env.clock().Now();
+  const auto gives_up = [&] {  // A2
+    const Duration waited = state.env.clock().Now() - began;
+    if (waited < kWriteWaitMax) return is_gone();
+    RefreshBudget(state);
+    return is_gone() || !IsInDanger(state) || waited >= kWaitMaxInDanger;
+  };
+  WaitForTurn("memory", state, session,
+              writes ? state.memory_queues.writes : state.memory_queues.reads, may_run, gives_up);
+}
+
+void PacePublisher(ExecutorState& state, Session& session) {
+  env::Executor& executor = state.env.executor();
+  ChannelRegistry& registry = state.node.pubsub().registry(state.index);
+  const uint64_t bytes = registry.published_bytes();
+  if (bytes - state.budget.delivered_at < state.budget.step_bytes * kStepsAheadOfDelivery) return;
+  // These posts queue behind the messages, so the messages are delivered when the call returns.
+  Wait("subscribers", session, [&] {
+    OnEveryExecutor(executor, static_cast<uint32_t>(executor.Count()), [](uint32_t) {});
+  });
+  RefreshBudget(state);
+  state.budget.delivered_at = std::max(state.budget.delivered_at, bytes);
+}
+
+void PaceImport(ExecutorState& state, Session& session, size_t request_bytes) {
+  constexpr size_t kControlBytesMax = 1024;
+  constexpr Duration kImportWaitMax = Duration::Seconds(2);
+  if (request_bytes <= kControlBytesMax) return;
+  const Instant began = state.env.clock().Now();
+  for (Instant now = began; state.budget.writes_wait && now - began < kImportWaitMax;
+       now = state.env.clock().Now()) {
+    Wait("memory_import", session, [&] { state.env.executor().Park(now + kMemoryPoll); });
+    RefreshBudget(state);
+  }
+  CountMemoryWait(state, began);
+}
+
+void PaceAccepts(ExecutorState& state) {
+  constexpr Duration kAcceptPause = Duration::Millis(2);
+  if (!state.budget.tight) return;
+  RefreshBudget(state);
+  if (!state.budget.awaits_relief) return;
+  const auto executors = static_cast<int64_t>(state.env.executor().Count());
+  const Instant deadline = state.env.clock().Now() + kTurnPatience;
+  do {
+    state.env.executor().Park(state.env.clock().Now() + kAcceptPause * executors);
+    RefreshBudget(state);
+    // The wait continues while IsInDanger, because during a snapshot, eviction frees less than new
+    // connections take.
+  } while (IsInDanger(state) && state.env.clock().Now() < deadline);
+}
+
+bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes) {
+  const BudgetView& view = state.budget;
+  return !view.on() || (more_bytes < view.free_bytes &&
+                        view.client_bytes + more_bytes <= view.allowance_bytes / 4);
+}
+
+bool RequestsTakeTurns(ExecutorState& state) {
+  if (!state.budget.tight || !RequestsHoldMuch(state)) return false;
+  RefreshBudget(state);
+  return state.budget.free_bytes < state.budget.budget_bytes;
+}
+
+bool MemoryTurn::TryTake(ExecutorState& state, Duration lease) {
+  env::Executor& executor = state.env.executor();
+  env::SharedWord* const word = &state.memory->buffers().turn;
+  const Instant now = state.env.clock().Now();
+  const uint64_t found = LoadWord(executor, word);
+  const bool is_own = found == std::exchange(lease_, 0);
+  if (!is_own && found != BufferAccount::kTurnIsFree && std::cmp_greater(found, now.ns))
+    return false;
+  const auto until = static_cast<uint64_t>((now + lease).ns);
+  if (executor.CompareAndSwap(word, found, until) == found) lease_ = until;
+  return held();
+}
+
+void MemoryTurn::Release(ExecutorState& state) {
+  if (!held()) return;
+  env::Executor& executor = state.env.executor();
+  executor.CompareAndSwap(&state.memory->buffers().turn, std::exchange(lease_, 0),
+                          BufferAccount::kTurnIsFree);
+  // Release wakes no waiter, or this executor's waiters would always get the turn before the
+  // waiters of other executors. The first waiter of each queue polls instead.
+}
+
+bool MemoryTurn::TryForReply(ExecutorState& state) {
+  const bool may = held() || (state.memory_queues.replies.empty() && HasRoomForReply(state.budget));
+  return may && TryTake(state, kTurnLease);
+}
+
+void MemoryTurn::AwaitForReply(ExecutorState& state, Session& session, IsGone is_gone) {
+  NORN_COVER("budget_admits_in_turn");
+  const auto may_go = [&](Duration waited) {
+    return (HasRoomForReply(state.budget) || IsOutOfPatience(state, waited)) &&
+           TryTake(state, kTurnLease);
+  };
+  WaitForTurn("memory_reply", state, session, state.memory_queues.replies, may_go, is_gone);
+}
+
+void MemoryTurn::AwaitForInput(ExecutorState& state, Session& session, Input input,
+                               IsGone is_gone) {
+  MemoryQueue& queue = state.memory_queues.input;
+  const auto needs_no_turn = [&] {
+    return FitsWithoutTurn(state, input.more_bytes) && HasRoomForCopies(state, input);
+  };
+  if (held() ? TryTake(state, kInputLease) : queue.empty() && needs_no_turn()) return;
+  NORN_COVER("budget_admits_in_turn");
+  const BudgetView& view = state.budget;
+  const auto may_go = [&](Duration waited) {
+    if (needs_no_turn()) return true;
+    const uint64_t others = SaturatingSub(view.client_bytes, input.own_bytes);
+    // Input that other clients have reserved may not have arrived yet, so the measured free memory
+    // alone does not show whether this input fits.
+    const bool is_covered = others <= std::max(view.allowance_bytes, view.budget_bytes / 2);
+    const bool fits = others <= view.allowance_bytes / 2 ||
+                      (is_covered && input.more_bytes < view.free_bytes + view.budget_bytes / 8);
+    const bool has_room = HasRoomForCopies(state, input);
+    if (view.writes_wait && !has_room && waited < kWaitMaxInDanger) return false;
+    return ((fits && has_room && !view.writes_wait) || IsOutOfPatience(state, waited)) &&
+           TryTake(state, kInputLease);
+  };
+  WaitForTurn("memory_input", state, session, queue, may_go, is_gone);
+}
+
+void MemoryTurn::AwaitForRequest(ExecutorState& state, Session& session, IsGone is_gone) {
+  NORN_COVER("budget_admits_in_turn");
+  // The deadline counts from the start of the wait, not from reaching the front of the queue.
+  // Otherwise a request that runs for minutes would delay each waiter in turn.
+  const Instant deadline = state.env.clock().Now() + kTurnPatience;
+  const auto may_go = [&](Duration /*waited*/) {
+    const bool is_due = !RequestsHoldMuch(state) || state.env.clock().Now() >= deadline;
+    return is_due && TryTake(state, kRequestLease);
+  };
+  WaitForTurn("memory_turn", state, session, state.memory_queues.requests, may_go, is_gone);
+}
+
+}  // namespace norn

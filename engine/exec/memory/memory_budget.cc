@@ -1,0 +1,326 @@
+#include "engine/exec/memory/memory_budget.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/request_budget.h"
+#include "engine/config/budget_plan.h"
+#include "engine/env/allocator.h"
+#include "engine/exec/partition/script_home.h"
+#include "engine/fiber/gather.h"
+#include "engine/fiber/spawn.h"
+
+namespace norn {
+namespace {
+
+constexpr std::string_view kOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
+
+// All executors together leave at most 1/kStepsInBudget of the budget unreported.
+constexpr uint64_t kStepsInBudget = 64;
+// An executor's input may run this many times step_bytes ahead of the journal.
+constexpr uint64_t kStepsAheadOfJournal = 8;
+// The number of copies of a request that exist at once: the input, the arguments and the value.
+// With a journal there are also the effect, and the AOF buffer or the backlog.
+constexpr uint64_t kCopiesOfRequest = 3;
+constexpr uint64_t kCopiesOfJournaledRequest = 5;
+
+constexpr Duration kPurgePeriod = Duration::Millis(2);
+
+uint64_t RevocableBytes(ExecutorState& state) {
+  return BufferBytes(state, BufferKind::kClients) + BufferBytes(state, BufferKind::kPeers) +
+         BufferBytes(state, BufferKind::kSentSnapshot);
+}
+
+uint64_t DiskBytes(ExecutorState& state) {
+  return BufferBytes(state, BufferKind::kSavedSnapshot) + BufferBytes(state, BufferKind::kLog);
+}
+
+uint64_t FixedBytes(ExecutorState& state) {
+  return BufferBytes(state, BufferKind::kBacklog) + BufferBytes(state, BufferKind::kFullSync) +
+         BufferBytes(state, BufferKind::kOverhead) + BufferBytes(state, BufferKind::kSockets) +
+         state.memory->allowance_used().Load(state.env.executor());
+}
+
+void ReportClients(ExecutorState& state) {
+  const int64_t change = std::exchange(state.budget.unreported_client_bytes, 0);
+  if (change == 0) return;
+  state.memory->buffers().sum(BufferKind::kClients).Add(state.env.executor(), change);
+}
+
+// Sets this executor's reservation to `bytes`, and returns the sum of all executors' reservations.
+uint64_t SetReservation(ExecutorState& state, uint64_t bytes) {
+  const auto change = static_cast<int64_t>(bytes - state.budget.reserved_bytes);
+  state.budget.reserved_bytes = bytes;
+  return state.memory->buffers().reserved.Add(state.env.executor(), change);
+}
+
+// Returns true if a cache may store a result of `bytes` now and evict for it later. Eviction may
+// lag behind, and the cache would also accept a request of that size.
+bool MayEvictFor(ExecutorState& state, uint64_t bytes) {
+  const config::Options& options = state.options();
+  if (options.maxmemory_policy == config::MaxmemoryPolicy::kNoEviction || state.condition.replica)
+    return false;
+  if (bytes > state.budget.budget_bytes / 16) return false;
+  RefreshBudget(state);
+  return state.budget.pressure != MemoryPressure::kMax;
+}
+
+void RefreshPressure(ExecutorState& state) {
+  BudgetView& view = state.budget;
+  const config::ProcessThresholds thresholds =
+      config::ThresholdsOf(state.options(), state.env.executor().Count());
+  uint64_t bytes = MeasureProcess(state);
+  if (bytes > thresholds.high_bytes) {
+    env::Allocator* const allocator = env::Allocator::Of(state.env);
+    const bool is_due = (bytes > thresholds.max_bytes && view.pressure != MemoryPressure::kMax) ||
+                        state.env.clock().Now() >= view.next_purge;
+    // The allocator keeps freed pages for a second, unless it is told to release them.
+    if (allocator != nullptr && is_due) {
+      allocator->ReleaseFreedPages();
+      view.next_purge = state.env.clock().Now() + kPurgePeriod;
+      bytes = MeasureProcess(state);
+    }
+  }
+  view.free_bytes = SaturatingSub(thresholds.high_bytes, bytes);
+  view.pressure = bytes > thresholds.high_bytes ? MemoryPressure::kHigh : MemoryPressure::kNone;
+  if (bytes > thresholds.max_bytes) view.pressure = MemoryPressure::kMax;
+  view.exhausted = bytes > thresholds.load_bytes;
+}
+
+// Decides which commands must wait (B3). `left_bytes` is the memory that remains for buffers whose
+// holder can be disconnected.
+void RefreshWaits(ExecutorState& state, uint64_t left_bytes) {
+  BudgetView& view = state.budget;
+  const uint64_t flags = state.memory->buffers().flags.Load(state.env.executor());
+  const auto has = [flags](BudgetFlag flag) { return (flags & static_cast<uint64_t>(flag)) != 0; };
+  const bool is_scarce =
+      left_bytes < view.budget_bytes / 4 || view.pressure != MemoryPressure::kNone;
+  const bool disk_is_behind = is_scarce && DiskBytes(state) > view.budget_bytes / 8;
+  const bool sent_is_much =
+      BufferBytes(state, BufferKind::kSentSnapshot) > view.allowance_bytes / 3;
+  view.snapshot_is_behind = (sent_is_much && !has(BudgetFlag::kSnapshotStalled)) ||
+                            (disk_is_behind && BufferBytes(state, BufferKind::kSavedSnapshot) > 0);
+  view.drain_is_behind =
+      disk_is_behind || view.snapshot_is_behind || has(BudgetFlag::kPeerIsBehind);
+  const bool is_at_max = view.pressure == MemoryPressure::kMax;
+  view.exhausted |= is_at_max && has(BudgetFlag::kNoReliefAtMax);
+  view.awaits_relief = view.pressure != MemoryPressure::kNone &&
+                       !has(is_at_max ? BudgetFlag::kNoReliefAtMax : BudgetFlag::kNoReliefAtHigh);
+  view.writes_wait = view.drain_is_behind || view.awaits_relief;
+}
+
+}  // namespace
+
+uint64_t MeasureProcess(ExecutorState& state) {
+  env::Executor& executor = state.env.executor();
+  env::Allocator* const allocator = env::Allocator::Of(state.env);
+  const uint64_t resident = allocator == nullptr ? 0 : allocator->ResidentBytes();
+  if (resident != 0) return resident + state.memory->buffers().kernel_bytes.Load(executor);
+  if (!state.budget.on()) return 0;
+  return state.memory->NodeBytes(executor) + BufferBytes(state) + state.budget.budget_bytes / 2 -
+         BufferBytes(state, BufferKind::kOverhead);
+}
+
+std::string_view OutOfMemoryText(ExecutorState& state) {
+  const bool is_below = state.memory->NodeBytes(state.env.executor()) < state.options().maxmemory;
+  const bool lacks_room = state.budget.exhausted || state.budget.fixed_excess_bytes != 0;
+  return is_below && lacks_room
+             ? "OOM command not allowed when the process is close to its memory limit."
+             : kOutOfMemory;
+}
+
+bool SetBudgetFlag(ExecutorState& state, BudgetFlag flag, bool on) {
+  CHECK(state.index == 0);
+  SharedSum& flags = state.memory->buffers().flags;
+  const auto bit = static_cast<uint8_t>(flag);
+  if (((flags.Load(state.env.executor()) & bit) != 0) == on) return false;
+  flags.Add(state.env.executor(), on ? bit : -bit);
+  return true;
+}
+
+void ReportShortage(ExecutorState& state) {
+  PostCall(state.env.executor(), 0, [&account = state.memory->buffers()] {
+    if (account.on_shortage) account.on_shortage();
+  });
+}
+
+void RefreshBudget(ExecutorState& state) {
+  const config::Options& options = state.options();
+  BudgetView& view = state.budget;
+  ReportClients(state);
+  const uint64_t budget = config::BufferBudget(options);
+  if (budget == 0) {
+    view = BudgetView{.reserved_bytes = view.reserved_bytes};
+    return;
+  }
+  env::Executor& executor = state.env.executor();
+  BufferAccount& account = state.memory->buffers();
+  if (state.index == 0 && account.recount) account.recount();
+  const uint64_t data = state.memory->NodeBytes(executor);
+  const uint64_t disk = DiskBytes(state);
+  const uint64_t capacity = config::DataCapacity(options);
+  const uint64_t left = SaturatingSub(capacity + budget, data + disk + FixedBytes(state));
+  const uint64_t lent = std::min(left, SaturatingSub(capacity, data));
+  view.budget_bytes = budget;
+  view.step_bytes = std::max<uint64_t>(budget / kStepsInBudget / executor.Count(), 1);
+  view.allowance_bytes = std::max(left, budget / 4);  // B2
+  view.held_bytes = RevocableBytes(state);
+  // One client's replies may use only part of what is left. The rest is for other clients, and for
+  // data that grows into the unused part of maxmemory.
+  view.reply_bytes_max = std::max(left / 4 * 3 - lent / 4, budget / 4);
+  view.tight = config::HasTightBudget(options);
+  view.client_bytes = BufferBytes(state, BufferKind::kClients);
+  view.spare_bytes = account.spare_bytes.Load(executor);
+  const bool is_measured = view.spare_bytes != 0 || BufferBytes(state, BufferKind::kOverhead) != 0;
+  // With a tight budget, one reply may fill the process to between high_bytes and max_bytes.
+  if (view.tight && is_measured) {
+    const uint64_t reserve = std::max(view.spare_bytes, budget / 4) - budget / 8;
+    view.reply_bytes_max =
+        std::max(view.reply_bytes_max, left - SaturatingSub(lent, budget) / 2 + reserve);
+  }
+  const uint64_t data_bytes_max = account.data_bytes_max.Load(executor);
+  view.data_bytes_max = data_bytes_max == 0 ? UINT64_MAX : data_bytes_max;
+  view.fixed_excess_bytes = SaturatingSub(
+      BufferBytes(state, BufferKind::kBacklog) + BufferBytes(state, BufferKind::kOverhead), budget);
+  RefreshPressure(state);
+  RefreshWaits(state, left);
+  view.refreshed_at = state.stats.net_input_bytes;
+  if (view.is_short() || view.writes_wait || view.exhausted) ReportShortage(state);
+}
+
+void CountBuffer(ExecutorState& state, BufferKind kind, int64_t change_bytes) {
+  if (change_bytes == 0) return;
+  state.memory->buffers().sum(kind).Add(state.env.executor(), change_bytes);
+  if (change_bytes > 0 && state.budget.on()) RefreshBudget(state);
+}
+
+void SetBuffer(ExecutorState& state, BufferKind kind, uint64_t bytes) {
+  state.memory->buffers().sum(kind).Store(state.env.executor(), bytes);
+}
+
+void CountClientBuffers(ExecutorState& state, int64_t change_bytes) {
+  BudgetView& view = state.budget;
+  const int64_t unreported = view.unreported_client_bytes += change_bytes;
+  if (unreported < 0 && static_cast<uint64_t>(-unreported) >= view.step_bytes) ReportClients(state);
+  if (change_bytes < 0) return;
+  const bool has_grown = unreported > 0 && static_cast<uint64_t>(unreported) >= view.step_bytes;
+  const bool has_read = state.stats.net_input_bytes - view.refreshed_at >= view.step_bytes;
+  if (has_grown || has_read) RefreshBudget(state);
+}
+
+uint64_t BufferBytes(ExecutorState& state, BufferKind kind) {
+  return state.memory->buffers().sum(kind).Load(state.env.executor());
+}
+
+uint64_t BufferBytes(ExecutorState& state) {
+  return RevocableBytes(state) + DiskBytes(state) + FixedBytes(state);
+}
+
+// The executors share the scripts' source texts, so only executor 0 counts them. Each executor
+// compiles the scripts that it runs. The rest of an interpreter's heap is garbage, or is counted as
+// the memory of a request.
+uint64_t ScriptCacheBytes(const ExecutorState& state) {
+  constexpr uint64_t kEntryBytes = 160;
+  constexpr uint64_t kCompiledPerTextByte = 3;
+  const ScriptStats stats = state.scripts->stats();
+  const uint64_t text_bytes = stats.scripts_bytes + stats.functions_bytes;
+  const uint64_t compiled_bytes =
+      std::min(stats.vm_eval_bytes + stats.vm_functions_bytes, text_bytes * kCompiledPerTextByte);
+  return (state.index == 0 ? text_bytes : 0) + stats.scripts * kEntryBytes + compiled_bytes;
+}
+
+uint64_t RequestInputBytesMax(const ExecutorState& state) {
+  const bool journals = state.effect_sink != nullptr;
+  const BudgetView& view = state.budget;
+  if (!view.on()) return UINT64_MAX;
+  // Long requests run one at a time, so one may also use the room between high_bytes and max_bytes.
+  const uint64_t room = view.allowance_bytes + std::max(view.spare_bytes, view.budget_bytes / 4);
+  return room / (journals ? kCopiesOfJournaledRequest : kCopiesOfRequest);
+}
+
+size_t BusSendBytesMax(const ExecutorState& state) {
+  const auto limit = static_cast<size_t>(state.options().cluster_link_sendbuf_limit);
+  return limit != 0 || !state.budget.on() ? limit : state.budget.allowance_bytes / 4;
+}
+
+bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes) {
+  const BudgetView& view = state.budget;
+  if (!view.on()) return true;
+  env::Executor& executor = state.env.executor();
+  const uint64_t capacity = SaturatingSub(
+      config::DataCapacity(state.options()) + view.budget_bytes / 4, view.fixed_excess_bytes);
+  const auto room = [&] { return SaturatingSub(capacity, state.memory->NodeBytes(executor)); };
+  const bool fits_alone = !view.exhausted && bytes <= room();
+  if (bytes <= kSmallRequestBytes.value()) return fits_alone;
+  if (!fits_alone && MayEvictFor(state, bytes)) return true;
+  if (fits_alone) {
+    // This task clears the reservation once the command has ended or parked. By then the result is
+    // counted as a key or a reply, or else the command asks again.
+    if (view.reserved_bytes == 0) {
+      PostCall(executor, state.index, [&state] { SetReservation(state, 0); });
+    }
+    // Read the room again: another command may have stored its result and released its reservation
+    // since the first reading.
+    const uint64_t reserved = SetReservation(state, bytes);
+    if (reserved <= room()) return true;
+  }
+  SetReservation(state, 0);
+  return false;
+}
+
+bool BudgetAllowsExpansion(ExecutorState& state, bool from_primary) {
+  const config::Options& options = state.options();
+  const uint64_t budget = config::BufferBudget(options);
+  if (budget == 0) return true;
+  env::Executor& executor = state.env.executor();
+  if (MeasureProcess(state) > config::ThresholdsOf(options, executor.Count()).high_bytes)
+    return false;
+  // The limit is below the quarter of the budget at which BudgetAllowsGrowth would stop a script. A
+  // replica gets a higher limit than its primary, or it might compress the string at every change.
+  const uint64_t excess_bytes_max = budget / (from_primary ? 4 : 16);
+  return state.memory->NodeBytes(executor) + state.budget.fixed_excess_bytes <=
+         config::DataCapacity(options) + excess_bytes_max;
+}
+
+bool MayCacheScript(ExecutorState& state, std::string_view body) {
+  constexpr size_t kShortScriptBytes = 4096;
+  if (!state.budget.on() || body.size() <= kShortScriptBytes) return true;
+  return state.scripts->FindByText(body) != nullptr || BudgetAllowsGrowth(state, body.size());
+}
+
+bool ScriptMayGrow(ExecutorState& state) {
+  constexpr uint64_t kWritesPerCheck = 16;  // B4
+  if (!state.budget.on() || ++state.budget.script_writes % kWritesPerCheck != 0) return true;
+  if (BudgetAllowsGrowth(state, 1)) return true;
+  --state.budget.script_writes;  // so that the next write is checked too
+  return false;
+}
+
+bool ProcessHasRoomFor(ExecutorState& state, uint64_t bytes) {
+  const uint64_t high_bytes = config::ThresholdsOf(state.options()).high_bytes;
+  if (MeasureProcess(state) + bytes <= high_bytes) return true;
+  if (env::Allocator* const allocator = env::Allocator::Of(state.env))
+    allocator->ReleaseFreedPages();
+  return MeasureProcess(state) + bytes <= high_bytes;
+}
+
+uint64_t CopiedValueBytesMax(const ExecutorState& state) {
+  return std::max(state.budget.budget_bytes, state.budget.allowance_bytes) / 16;
+}
+
+void PaceWrites(ExecutorState& state, Session& session) {
+  BudgetView& view = state.budget;
+  const uint64_t input_bytes = state.stats.net_input_bytes;
+  if (!view.on() || (input_bytes - view.journaled_at) / kStepsAheadOfJournal < view.step_bytes)
+    return;
+  // This post queues behind the effects of the writes, so the recount includes them.
+  Wait("journal", session, [&] {
+    OnExecutor(state.env.executor(), 0, [&account = state.memory->buffers()] {
+      if (account.recount) account.recount();
+    });
+  });
+  RefreshBudget(state);
+  view.journaled_at = input_bytes;
+}
+
+}  // namespace norn

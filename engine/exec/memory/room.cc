@@ -1,0 +1,287 @@
+#include "engine/exec/memory/room.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "engine/base/plant.h"
+#include "engine/base/work.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/keyspace/eviction.h"
+
+namespace norn {
+namespace {
+
+constexpr int kStepsBetweenLooks = 16;
+constexpr size_t kFreedBytesPerStep = 256 * 1024;  // a long value counts for several
+constexpr size_t kReclaimEffort = 250;             // allocations, a step
+constexpr uint64_t kUnitsPerEviction = 8;          // beside its samples
+// Up to here the limit is that of the default tenacity; a longer one was asked for.
+constexpr Duration kUsualLimitMax = Duration::Micros(500);
+
+EvictionPolicy PolicyOf(const ExecutorState& state) {
+  const config::Options& options = state.options();
+  if (options.import_mode && !state.condition.replica) return EvictionPolicy::kNoEviction;
+  switch (options.maxmemory_policy) {
+    case config::MaxmemoryPolicy::kVolatileLru:
+      return EvictionPolicy::kVolatileLru;
+    case config::MaxmemoryPolicy::kVolatileLfu:
+      return EvictionPolicy::kVolatileLfu;
+    case config::MaxmemoryPolicy::kVolatileRandom:
+      return EvictionPolicy::kVolatileRandom;
+    case config::MaxmemoryPolicy::kVolatileTtl:
+      return EvictionPolicy::kVolatileTtl;
+    case config::MaxmemoryPolicy::kAllKeysLru:
+      return EvictionPolicy::kAllkeysLru;
+    case config::MaxmemoryPolicy::kAllKeysLfu:
+      return EvictionPolicy::kAllkeysLfu;
+    case config::MaxmemoryPolicy::kAllKeysRandom:
+      return EvictionPolicy::kAllkeysRandom;
+    case config::MaxmemoryPolicy::kVolatileAdaptive:
+      return EvictionPolicy::kVolatileAdaptive;
+    case config::MaxmemoryPolicy::kAllKeysAdaptive:
+      return EvictionPolicy::kAllkeysAdaptive;
+    case config::MaxmemoryPolicy::kNoEviction:
+      break;
+  }
+  return EvictionPolicy::kNoEviction;
+}
+
+// Deleted, and still to be freed.
+bool HasGarbage(Keyspace& keyspace) { return keyspace.reclaimer().PendingCount() != 0; }
+
+void NoteVictims(ExecutorState& state, uint32_t partition) {
+  if (!VolatileOnly(PolicyOf(state))) return;
+  const Keyspace& keyspace = *state.keyspaces[partition];
+  bool has_victims = false;
+  for (uint32_t i = 0; i < keyspace.databases_used() && !has_victims; ++i) {
+    const Db* const db = keyspace.FindDb(DbIndex{i});
+    has_victims = db != nullptr && db->DeadlineCount() > 0;
+  }
+  state.memory->NoteVictims(state.env.executor(), state.partitions[partition]->memory(),
+                            has_victims);
+}
+
+// Under an allkeys policy, whatever a write adds can be evicted for the next.
+bool MayHaveVictims(ExecutorState& state) {
+  const EvictionPolicy policy = PolicyOf(state);
+  if (VolatileOnly(policy)) return state.memory->HasVictims(state.env.executor());
+  return policy != EvictionPolicy::kNoEviction;
+}
+
+// What a shard draws ahead. All of them together: 1% of maxmemory.
+uint64_t PieceOf(const ExecutorState& state) {
+  return state.options().maxmemory / (uint64_t{state.shard_count} * 100);
+}
+
+bool Draw(ExecutorState& state, uint32_t partition) {
+  MemoryShare& share = state.partitions[partition]->memory();
+  const uint64_t used = state.keyspaces[partition]->UsedBytes();
+  if (used < share.granted) return true;
+  env::Executor& executor = state.env.executor();
+  const uint64_t maxmemory = DataLimit(state);
+  if (state.memory->Count(executor, share, used + PieceOf(state)) <= maxmemory) {
+    share.granted = share.counted;
+    return true;
+  }
+  const uint64_t sum = state.memory->Count(executor, share, used);
+  if (sum < maxmemory) return true;
+  ScriptLock* const lock = state.partitions[0]->script_lock();
+  return lock != nullptr && sum - maxmemory < lock->GrowthBytes(executor);  // L5 of script_lock.h
+}
+
+uint64_t NodeBytes(ExecutorState& state) { return state.memory->NodeBytes(state.env.executor()); }
+
+// Search indexes free the memory of an evicted key only later. Until then, further keys must not be evicted in its place.
+bool FitsOnceIndexesCatchUp(ExecutorState& state, EvictionHost& host) {
+  const uint64_t freed = host.IndexBytesToBeFreed();
+  return freed != 0 && NodeBytes(state) < DataLimit(state) + freed;
+}
+
+// Whether a command may leave the rest to upkeep: the node is behind, and has not grown since.
+bool LeavesBacklog(ExecutorState& state, RoomFor purpose) {
+  if (state.eviction_ceiling == 0 || purpose == RoomFor::kUpkeep) return false;
+  if (PolicyOf(state) == EvictionPolicy::kNoEviction) return false;
+  const uint64_t bytes = NodeBytes(state);
+  if (bytes > state.eviction_ceiling) return purpose == RoomFor::kOther;
+  state.eviction_ceiling = bytes;
+  return true;
+}
+
+// The node's shards as this fiber can reach them: those whose tokens it holds, and others that are free.
+class ReachablePartitions final : public EvictionSource {
+ public:
+  ReachablePartitions(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held)
+      : state_(state), host_(host), held_(held) {}
+
+  uint32_t Count() const override { return state_.shard_count; }
+
+  Keyspace* Enter(uint32_t partition) override {
+    if (!IsHeld(partition) &&
+        !state_.partitions[partition]->lock().TryTake(state_.env.executor())) {
+      return nullptr;
+    }
+    return state_.keyspaces[partition];
+  }
+
+  // Frees some of what was deleted, by an eviction or by a client. False: there is none within reach.
+  bool Reclaim() {
+    if (!state_.memory->HasGarbage(state_.env.executor())) return false;
+    for (; unsearched_ < state_.shard_count; ++unsearched_) {
+      const uint32_t partition = unsearched_;
+      Keyspace* const keyspace = Enter(partition);
+      if (keyspace == nullptr) {
+        missed_some_ = true;
+        continue;
+      }
+      Reclaimer& reclaimer = keyspace->reclaimer();
+      const size_t before = reclaimer.PendingCount();
+      const bool more = !reclaimer.ReclaimSome(kReclaimEffort);
+      const bool freed = more || reclaimer.PendingCount() < before;  // a snapshot may need the rest
+      // Housekeeping has freed it, and the node's sum learns that only now.
+      const bool was_freed = before == 0 && state_.partitions[partition]->memory().has_garbage;
+      Leave(partition);
+      if (freed || was_freed) return true;
+    }
+    return false;
+  }
+
+  // Others were at work where there may be garbage.
+  bool missed_some() const { return missed_some_; }
+
+  void Leave(uint32_t partition) override {
+    if (HasGarbage(*state_.keyspaces[partition])) unsearched_ = std::min(unsearched_, partition);
+    ReturnRoom(state_, partition);
+    if (IsHeld(partition)) return host_.RecordDeletions({&partition, 1});
+    if (NORN_PLANTED("evicted-untold")) state_.keyspaces[partition]->deletions().Clear();
+    host_.PassOnDeletions(partition);
+    state_.partitions[partition]->lock().Release(state_.env.executor());
+  }
+
+ private:
+  bool IsHeld(uint32_t partition) const {
+    return std::ranges::find(held_, partition) != held_.end();
+  }
+
+  ExecutorState& state_;
+  EvictionHost& host_;
+  const std::span<const uint32_t> held_;
+  uint32_t unsearched_ = 0;  // no shard before it has garbage
+  bool missed_some_ = false;
+};
+
+// For the shards of `held` from `first` on.
+Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+              size_t first, Duration limit, RoomFor purpose) {
+  ReachablePartitions partitions(state, host, held);
+  const auto samples = static_cast<size_t>(state.options().maxmemory_samples);
+  const Instant began = state.env.clock().Now();
+  uint64_t units = 0;
+  int steps = 0;  // since the last look at the clock
+  for (const uint32_t partition : held.subspan(first)) {
+    for (; !Draw(state, partition); ++steps) {
+      if (limit != kUntilItFits && LeavesBacklog(state, purpose)) return {Room::kBehind, units};
+      // An eviction would copy more into the snapshot than it frees.
+      if (state.budget.snapshot_is_behind && purpose != RoomFor::kGrowth &&
+          PolicyOf(state) != EvictionPolicy::kNoEviction && MayHaveVictims(state)) {
+        return {Room::kFits, units};
+      }
+      const bool looks = steps >= kStepsBetweenLooks;
+      if (looks) steps = 0;
+      if (looks && std::max(state.env.clock().Now() - began, TimeOfWork(units)) >= limit) {
+        if (state.eviction_ceiling == 0 && purpose != RoomFor::kUpkeep)
+          state.eviction_ceiling = NodeBytes(state);
+        return {Room::kBehind, units};
+      }
+      if (partitions.Reclaim()) {
+        units += kReclaimEffort;
+        steps += kStepsBetweenLooks / 4;
+        continue;
+      }
+      if (!MayHaveVictims(state)) {  // the search for one would visit every shard
+        const bool fits = partitions.missed_some() || FitsOnceIndexesCatchUp(state, host);
+        return {fits ? Room::kFits : Room::kFull, units};
+      }
+      if (FitsOnceIndexesCatchUp(state, host)) return {Room::kFits, units};
+      if (state.condition.replica && PolicyOf(state) != EvictionPolicy::kNoEviction) {
+        state.node.NoteUnreplicatedChange();
+      }
+      const Eviction eviction = EvictOne(partitions, state.eviction_pool, PolicyOf(state), samples,
+                                         state.eviction_random, host.wall().unix_ms());
+      NoteWork(kUnitsPerEviction + eviction.sampled);
+      units += kUnitsPerEviction + eviction.sampled;
+      steps += static_cast<int>(eviction.freed_bytes / kFreedBytesPerStep);
+      if (!eviction.evicted) {
+        // A shard that others hold is a reason to go on only if the node has something to give: a pipeline always holds some.
+        const bool out_of_reach =
+            partitions.missed_some() || (eviction.missed_some && MayHaveVictims(state));
+        return {out_of_reach ? Room::kFits : Room::kFull, units};
+      }
+      host.PublishToIndexes(held);
+    }
+  }
+  return {Room::kFits, units};
+}
+
+}  // namespace
+
+// Valkey's steps: up to 10 they are of 50 us, from there on each is 15% more, and 100 has no end.
+Duration EvictionLimit(int64_t tenacity) {
+  if (tenacity >= 100) return kUntilItFits;
+  if (tenacity <= 10) return Duration::Micros(50 * tenacity);
+  int64_t limit_us = 500;
+  for (int64_t step = 10; step < tenacity; ++step) limit_us += limit_us * 15 / 100;
+  return Duration::Micros(limit_us);
+}
+
+Room MakeRoom(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+              Duration limit, RoomFor purpose) {
+  size_t first = 0;
+  while (first < held.size() && __builtin_expect(Draw(state, held[first]), 1)) ++first;
+  if (first == held.size() && purpose != RoomFor::kUpkeep) return {};
+  std::optional<ExcusedWork> by_tenacity;
+  if (purpose != RoomFor::kUpkeep && limit > kUsualLimitMax) by_tenacity.emplace();
+  const Room room = EvictFor(state, host, held, first, limit, purpose);
+  if (room.outcome != Room::kBehind) state.eviction_ceiling = 0;
+  return room;
+}
+
+bool HasRoomToSpare(ExecutorState& state) {
+  const uint64_t maxmemory = state.options().maxmemory;
+  return maxmemory == 0 || (!state.budget.exhausted && NodeBytes(state) < maxmemory);
+}
+
+void ReturnRoom(ExecutorState& state, uint32_t partition) {
+  MemoryShare& share = state.partitions[partition]->memory();
+  Keyspace& keyspace = *state.keyspaces[partition];
+  state.memory->NoteGarbage(state.env.executor(), share, HasGarbage(keyspace));
+  NoteVictims(state, partition);
+  const uint64_t used = keyspace.UsedBytes();
+  if (NORN_PLANTED("N14") && used <= share.counted) return;
+  if (used <= share.counted && used + 2 * PieceOf(state) >= share.counted) return;
+  state.memory->Count(state.env.executor(), share, used);
+}
+
+void ReturnRoom(ExecutorState& state, uint32_t partition, ScriptLock& lock) {
+  env::Executor& executor = state.env.executor();
+  const MemoryShare& share = state.partitions[partition]->memory();
+  const uint64_t before = share.counted;
+  // In this order, so that no other executor finds the growth in the node's sum alone.
+  lock.SetGrowth(executor, lock.growth_bytes() +
+                               SaturatingSub(state.keyspaces[partition]->UsedBytes(), before));
+  ReturnRoom(state, partition);
+  lock.SetGrowth(executor,
+                 SaturatingSub(lock.growth_bytes(), SaturatingSub(before, share.counted)));
+}
+
+void TakeBackRoom(ExecutorState& state, uint32_t partition) {
+  NoteVictims(state, partition);
+  state.memory->Count(state.env.executor(), state.partitions[partition]->memory(),
+                      state.keyspaces[partition]->UsedBytes());
+}
+
+void CountAnew(ExecutorState& state) {
+  for (uint32_t partition = 0; partition < state.shard_count; ++partition)
+    TakeBackRoom(state, partition);
+}
+
+}  // namespace norn

@@ -1,0 +1,252 @@
+#pragma once
+// What one executor of a node owns: its copy of the options, its counters, its pause, and a view of the node's shards. No
+// other executor touches it; changes arrive by post.
+//
+// Any executor runs commands on any shard. What nobody asks for (keys that expire, tables that shrink, snapshots) is done by one: the
+// executor that keeps the shard.
+
+#include <algorithm>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <vector>
+
+#include <utility>
+#include "engine/acl/users.h"
+#include "engine/base/time.h"
+#include "engine/cluster/names/slot_set.h"
+#include "engine/cluster/view/slot_routes.h"
+#include "engine/cluster/vote/write_fence.h"
+#include "engine/command/command.h"
+#include "engine/command/node_control.h"
+#include "engine/command/stats.h"
+#include "engine/config/config.h"
+#include "engine/env/env.h"
+#include "engine/env/logger.h"
+#include "engine/exec/partition/command_names.h"
+#include "engine/exec/partition/memory_account.h"
+#include "engine/exec/partition/partition.h"
+#include "engine/exec/partition/slot_counters.h"
+#include "engine/exec/wait/wait.h"
+#include "engine/keyspace/eviction.h"
+#include "engine/meter/meter.h"
+
+namespace norn {
+
+// Where the effects of commands go: the journal of the node, when a replica or a log wants them.
+class EffectSink {
+ public:
+  virtual ~EffectSink() = default;
+  // Takes everything from `effects` (not empty). Never parks. What is handed over before a token is released or a reply leaves
+  // comes, in the journal, before all that this token or reply lets happen.
+  virtual void Accept(EffectLog& effects) = 0;
+};
+
+// Where keyspace notifications and messages wait until their writes are committed (synchronous replication).
+class EventHold {
+ public:
+  virtual ~EventHold() = default;
+  // Takes events of `partition`, whose token is held. Never parks.
+  virtual void Hold(uint32_t partition, std::vector<KeyEvent> events) = 0;
+  // Takes a message, under the token of its channel's shard. Once it is published or dropped, messages_released of this executor
+  // reaches `number`. Never parks.
+  virtual void Hold(const ChannelMessage& message, uint64_t number) = 0;
+};
+
+// A command that waits for keys (engine/exec/run/blocking.h), as far as new routes or a new role affect it. Neither call parks.
+class BlockedOnKeys {
+ public:
+  // Ends the wait if its keys are not served here any more.
+  virtual void AskForRedirect() = 0;
+  virtual void Unblock(BlockedCall::End end) = 0;
+
+ protected:
+  ~BlockedOnKeys() = default;
+};
+
+// What the node as a whole is in, as far as it decides which commands may run.
+struct NodeCondition {
+  bool replica = false;
+  bool replica_read_only = true;
+  bool loading = false;       // the dataset is being read and not there yet
+  bool stale = false;         // a replica without its primary that must not serve old data
+  bool data_dropped = false;  // stale, since a full sync has displaced its data
+  bool disk_broken = false;   // saving fails, and stop-writes-on-bgsave-error says no writes
+  bool log_broken = false;    // the append-only log cannot be written
+  bool few_replicas = false;  // fewer good replicas than min-replicas-to-write
+  size_t replicas = 0;        // that each effect is sent to
+  std::string primary = {};   // of a replica, where it may send clients: "host:port"
+  bool usual() const {
+    return !replica && !loading && !stale && !disk_broken && !log_broken && !few_replicas;
+  }
+};
+
+// What `loglevel` lets through.
+env::LogLevel LogMinimum(const config::Options& options);
+
+class Contention;
+class HotCopies;
+class IndexService;
+class ScriptHome;
+class PartitionSummary;
+
+struct ExecutorState {
+  ExecutorState(env::Env& env, NodeControl& node, uint32_t index, config::Config config,
+                Partition* const* partitions, Keyspace* const* keyspaces, const KeyMap& key_map);
+  ~ExecutorState();
+
+  const config::Options& options() const { return config.options; }
+  KeyspaceView view() const { return KeyspaceView(keyspaces, key_map); }
+  bool single() const { return shard_count == 1; }
+  // The shards that this executor keeps.
+  std::vector<uint32_t> KeptPartitions() const {
+    std::vector<uint32_t> kept;
+    const auto executors = static_cast<uint32_t>(env.executor().Count());
+    for (uint32_t partition = index; partition < shard_count; partition += executors)
+      kept.push_back(partition);
+    return kept;
+  }
+  // Whether this is a primary of a cluster, has its shard's data, and knows that no other node can lead the shard now.
+  bool Leads(Instant now) const {
+    return routes.is_primary && !condition.replica && now < fence.until &&
+           fence.refusal != cluster::WriteFence::Refusal::kUnfit;
+  }
+
+  // What clients are held back by now: the stricter of `pause` and `write_holds`.
+  Pause PauseInForce() const {
+    if (pause.mode == PauseMode::kNone && write_holds == 0) return {};
+    const bool paused = pause.mode != PauseMode::kNone && env.clock().Now() < pause.until;
+    if (paused && (pause.mode == PauseMode::kAll || write_holds == 0)) return pause;
+    if (write_holds == 0) return {};
+    return {PauseMode::kWrite, Instant::Never()};
+  }
+  // Marks a point where a forced stop may end a transaction or script: its effects have not left, and its client has no reply. Parks
+  // forever if the node is being stopped by force.
+  void PassEventStop(Session& session) {
+    while (__builtin_expect(events_stopped, 0)) waits.Wait("write_hold", session);
+  }
+  // Replies and notifications wait for the in-sync set, unless a connection says otherwise.
+  bool waits_for_commits() const {
+    return options().target_sync_replicas != 0 && options().durability_max_lag == 0;
+  }
+  bool HoldsMessageOf(const Session& session) const {
+    return session.held_message > messages_released;
+  }
+  // After config changed.
+  void AdoptLogLevel();
+  // Of cluster mode: a new view of who owns what. Commands that wait for keys served elsewhere now end.
+  void AdoptRoutes(cluster::SlotRoutes routes);
+  // Of cluster mode: until when writes are taken. Those that waited for it go on.
+  void AdoptFence(const cluster::WriteFence& adopted) {
+    fence = adopted;
+    waits.WakeAll("slot");
+  }
+  // A node that becomes a replica ends all waits for keys.
+  void AdoptCondition(const NodeCondition& condition);
+
+  env::Env& env;
+  NodeControl& node;
+  env::Logger log;
+  const uint32_t index;
+  const KeyMap key_map;
+  const uint32_t shard_count;
+  Partition* const* const partitions;
+  Keyspace* const* const keyspaces;
+  config::Config config;
+  const CommandNames names;
+  std::shared_ptr<const acl::Users>
+      users;  // the same on every executor; by post, under every token
+  std::shared_ptr<const acl::Roles> roles;  // likewise
+  const std::unique_ptr<ScriptHome> scripts;
+  const std::unique_ptr<Contention> contention;
+  const std::unique_ptr<HotCopies> copies;
+  Duration write_time;  // of commands since the write throttle last took it
+
+  PartitionSummary* summary = nullptr;  // the node's; null: commands visit every shard themselves
+  WaitQueues waits{env.executor()};
+  ExecutorStats stats;
+  meter::Meter meter{env.executor()};
+  NodeCondition condition;
+  // Of a node in a cluster; else none of them is looked at.
+  const bool cluster_mode;
+  const bool slot_rules;              // cluster_mode without cluster-single-shard
+  const bool single_server;           // cluster_mode with it (redirect.h)
+  bool follows_outside = false;       // the shard copies a server outside the cluster
+  cluster::SlotRoutes routes;         // by AdoptRoutes
+  cluster::SlotSet stable_slots;      // of routes: what this primary serves without a second look
+  cluster::WriteFence fence;          // by AdoptFence
+  EffectSink* effect_sink = nullptr;  // null: nobody listens
+  EventHold* event_hold = nullptr;    // null until synchronous replication is first switched on
+  uint64_t messages_held = 0;         // given to event_hold
+  uint64_t messages_released = 0;
+  EffectLog effects;  // of commands run here, until Settle
+  EffectLog effect_scratch;
+  KeyEvents key_events;  // of the command that runs here, as its handler tells them
+  std::unique_ptr<SlotCounters> slot_counters;  // null: nobody counts (cluster-slot-stats-enabled)
+  std::unique_ptr<HotKeySampler> hot_keys;      // null: hotkeys-top-k is 0
+  Pause pause;                                  // by CLIENT PAUSE
+  uint8_t write_holds = 0;                      // bits of WriteHold
+  bool events_stopped = false;  // scripts and transactions go no further: a stop that is forced
+  bool logs_writes = false;     // the append-only log is on, or about to be
+  std::list<BlockedOnKeys*> blocked_commands;  // of its clients
+  bool serving_waiters = false;                // inside ServeWaiters
+  bool monitored = false;                      // some client sees what runs here (MONITOR)
+  bool decodes_payload = false;                // long_payload.h
+  Prng eviction_random;
+  EvictionPool eviction_pool;
+  // While the node is far above maxmemory: the bytes that commands keep it to (room.h). Else 0.
+  uint64_t eviction_ceiling = 0;
+  BudgetView budget;
+  MemoryQueues memory_queues;
+  MemoryAccount own_memory;
+  MemoryAccount* memory = &own_memory;  // the node's, where this state is one of a node
+  IndexService* indexes = nullptr;      // the node's search indexes
+  compression::ValueCompressor* compressor = nullptr;  // the node's
+};
+
+// One reading of both clocks; later moments are derived from the monotonic one, so that a batch reads a clock once a
+// command.
+class TimeBase {
+ public:
+  explicit TimeBase(env::Clock& clock) : clock_(&clock) {}
+
+  // Reads both clocks anew. Required before the first Lap.
+  void Restart() {
+    estimated_ = 0;
+    last_ = clock_->Now();
+    const WallTime wall = clock_->Wall();
+    offset_ns_ = wall.us * 1000 - last_.ns;
+  }
+  // Reads the monotonic clock; returns what passed since the last reading.
+  Duration Lap() {
+    const Instant now = clock_->Now();
+    const Duration passed = now - last_;
+    last_ = now;
+    if (estimated_ == 0) return passed;
+    const Duration rest = std::max(passed - estimate_ * estimated_, Duration());
+    estimate_ = std::min(passed / (std::exchange(estimated_, 0) + 1), kEstimateMax);
+    return rest;
+  }
+  // For one of several short laps of the same kind. Mostly returns their recent mean without reading the clock; the next Lap returns
+  // the remainder.
+  Duration ShortLap() {
+    if (estimated_ == kEstimatedLapsMax) return Lap();
+    ++estimated_;
+    return estimate_;
+  }
+  Instant instant() const { return last_; }
+  WallTime wall() const { return WallTime{(last_.ns + offset_ns_) / 1000}; }
+
+ private:
+  static constexpr int kEstimatedLapsMax = 7;
+  static constexpr Duration kEstimateMax = Duration::Nanos(500);
+
+  env::Clock* clock_;
+  Instant last_;
+  Duration estimate_;
+  int estimated_ = 0;  // laps since the last reading
+
+  int64_t offset_ns_ = 0;  // unix time minus monotonic time
+};
+
+}  // namespace norn

@@ -1,0 +1,141 @@
+#include "engine/exec/partition/lock_set.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/check.h"
+#include "engine/base/plant.h"
+
+namespace norn {
+namespace {
+
+// After giving way to scripts so often, a collector takes the script lock.
+constexpr int kDisplacementsMax = 3;
+// How often a script that waits serves visits and checks whether it has become busy.
+constexpr Duration kWaitingScriptTick = Duration::Millis(5);
+
+}  // namespace
+
+ScriptLock* LockSet::ScriptLockFor(const std::vector<uint32_t>& wanted) const {
+  if (script_time_) return partitions_[0]->script_lock();
+  if (wanted.size() < 2 || wanted.back() + 1 != wanted.size()) return nullptr;
+  ScriptLock* const script_lock = partitions_[0]->script_lock();
+  return script_lock != nullptr && script_lock->shard_count() == wanted.size() ? script_lock
+                                                                               : nullptr;  // L3
+}
+
+BusyWith LockSet::Take(const std::vector<uint32_t>& wanted, bool refusable) {
+  CHECK(held_.empty());
+  CHECK(script_lock_ == nullptr);
+  held_.reserve(wanted.size());
+  ScriptLock* const required = ScriptLockFor(wanted);
+  ScriptLock* script_lock = required;
+  Duration patience;
+  int attempts = 0;
+  int displacements = 0;
+  std::optional<PartitionLock::GiveBackReason> gave_back;
+  const auto give_back = [&](PartitionLock::GiveBackReason reason) {
+    gave_back = reason;
+    Release();
+  };
+  const absl::FunctionRef<void(PartitionLock::GiveBackReason)> on_give_back = give_back;
+  for (size_t next = 0;;) {
+    if (script_lock != nullptr && script_lock_ == nullptr) {
+      CHECK(held_.empty());  // L1
+      const BusyWith busy = script_lock->mutex().Take(executor_, refusable);
+      if (busy != BusyWith::kNothing) return busy;
+      script_lock_ = script_lock;
+    }
+    if (next == wanted.size()) break;
+    CHECK(next == 0 || wanted[next - 1] < wanted[next]);
+    const bool holds_any = !held_.empty() || script_lock_ != nullptr;
+    const BusyWith busy = partitions_[wanted[next]]->lock().Take(
+        executor_, refusable, patience, holds_any ? &on_give_back : nullptr);
+    if (busy != BusyWith::kNothing) {
+      Release();
+      return busy;
+    }
+    Add(wanted[next]);
+    const std::optional<PartitionLock::GiveBackReason> reason =
+        std::exchange(gave_back, std::nullopt);
+    if (!reason || TryTakeAll(script_lock, std::span(wanted).first(next))) {
+      ++next;
+      continue;
+    }
+    Release();
+    next = 0;
+    if (*reason == PartitionLock::GiveBackReason::kLongWait) {
+      if (++attempts >= kAttemptsWithoutPatience) patience = std::max(patience * 2, kPatience);
+    } else if (++displacements == kDisplacementsMax) {
+      script_lock = partitions_[0]->script_lock();  // no script can displace its holder
+    }
+  }
+  if (required == nullptr) ReleaseScriptLock();
+  if (may_grow()) script_lock_->LimitExpiry(executor_, script_time_->unix_ms());
+  return BusyWith::kNothing;
+}
+
+bool LockSet::TryTakeAll(ScriptLock* script_lock, std::span<const uint32_t> wanted) {
+  if (script_lock != nullptr && !script_lock->mutex().TryTake(executor_)) return false;
+  script_lock_ = script_lock;
+  return std::ranges::all_of(wanted, [this](uint32_t at) { return TakeSpinning(at); });
+}
+
+bool LockSet::TryTake(uint32_t wanted) {
+  if (!partitions_[wanted]->lock().TryTake(executor_)) return false;
+  Add(wanted);
+  return true;
+}
+
+bool LockSet::TakeSpinning(uint32_t wanted) {
+  if (!partitions_[wanted]->lock().TakeSpinning(executor_)) return false;
+  Add(wanted);
+  return true;
+}
+
+void LockSet::Add(uint32_t partition) {
+  held_.push_back(partition);
+  if (NORN_PLANTED("copy-in-transaction")) return;
+  if (!keeps_copies_) partitions_[partition]->copy_versions().EndCopies();  // T2
+}
+
+BusyWith LockSet::Grow(uint32_t partition, bool refusable,
+                       absl::FunctionRef<void()> while_waiting) {
+  CHECK(may_grow());
+  PartitionLock& lock = partitions_[partition]->lock();
+  if (!lock.TakeSpinning(executor_)) {
+    for (; marked_ < held_.size(); ++marked_) {  // L2
+      partitions_[held_[marked_]]->lock().MarkWaiting(executor_);
+    }
+    const BusyWith busy =
+        lock.TakeOutOfOrder(executor_, refusable, kWaitingScriptTick, while_waiting);
+    if (busy != BusyWith::kNothing) return busy;
+  }
+  Add(partition);
+  if (busy_ != BusyWith::kNothing) lock.MarkBusy(executor_, busy_);
+  return BusyWith::kNothing;
+}
+
+void LockSet::MarkBusy(BusyWith with) {
+  busy_ = with;
+  if (script_lock_ != nullptr) script_lock_->mutex().MarkBusy(executor_, with);
+  for (const uint32_t at : held_) partitions_[at]->lock().MarkBusy(executor_, with);
+}
+
+void LockSet::ServeVisits() {
+  for (const uint32_t at : held_) partitions_[at]->lock().ServeVisits(executor_);
+}
+
+void LockSet::Release() {
+  for (const uint32_t at : held_) partitions_[at]->lock().Release(executor_);
+  held_.clear();
+  marked_ = 0;
+  busy_ = BusyWith::kNothing;
+  ReleaseScriptLock();
+}
+
+void LockSet::ReleaseScriptLock() {
+  if (script_lock_ != nullptr) std::exchange(script_lock_, nullptr)->Release(executor_);
+}
+
+}  // namespace norn

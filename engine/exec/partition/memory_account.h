@@ -1,0 +1,80 @@
+#pragma once
+// MemoryAccount: the node's total memory use, to which maxmemory applies. Each partition adds its
+// own use to the total, plus some memory that it reserves in advance, so that most writes need not
+// access the shared total.
+//
+//   M1  A partition that uses less than its `granted` bytes cannot push the node above maxmemory,
+//       because the total already includes that many bytes for the partition.
+
+#include <cstdint>
+
+#include "engine/env/executor.h"
+#include "engine/exec/partition/buffer_account.h"
+#include "engine/exec/partition/locks/shared_sum.h"
+
+namespace norn {
+
+// One partition's contribution to the total, guarded by the partition's lock. Requests and search
+// indexes have shares too.
+struct MemoryShare {
+  uint64_t counted = 0;  // the bytes that the total includes for this share
+  uint64_t granted = 0;  // the size up to which the partition may grow unchecked; at most `counted`
+  // The values last passed to NoteGarbage and NoteVictims.
+  bool has_garbage = false;
+  bool has_victims = false;
+};
+
+class MemoryAccount {
+ public:
+  // Sets the share's contribution to `bytes`, resets its `granted` to 0, and returns the node's new
+  // total. Requires the lock that guards `share`.
+  uint64_t Count(env::Executor& executor, MemoryShare& share, uint64_t bytes) {
+    const auto change = static_cast<int64_t>(bytes - share.counted);
+    share.counted = bytes;
+    share.granted = 0;
+    return sum_.Add(executor, change);
+  }
+
+  // Returns the total of all shares.
+  uint64_t NodeBytes(env::Executor& executor) { return sum_.Load(executor); }
+
+  // Records whether the partition has deleted values that are not yet freed. Requires the
+  // partition's lock.
+  void NoteGarbage(env::Executor& executor, MemoryShare& share, bool has_garbage) {
+    if (__builtin_expect(has_garbage == share.has_garbage, 1)) return;
+    share.has_garbage = has_garbage;
+    partitions_with_garbage_.Add(executor, has_garbage ? 1 : -1);
+  }
+  bool HasGarbage(env::Executor& executor) {
+    return partitions_with_garbage_.Add(executor, 0) != 0;
+  }
+
+  // Records whether the partition has keys with a TTL. This information is maintained only under a
+  // volatile eviction policy. Requires the partition's lock.
+  void NoteVictims(env::Executor& executor, MemoryShare& share, bool has_victims) {
+    if (__builtin_expect(has_victims == share.has_victims, 1)) return;
+    share.has_victims = has_victims;
+    partitions_with_victims_.Add(executor, has_victims ? 1 : -1);
+  }
+  bool HasVictims(env::Executor& executor) { return partitions_with_victims_.Load(executor) != 0; }
+
+  // requests() counts the bytes that running requests have reserved (request_memory.h).
+  // allowance_used() counts the part of those bytes that lies beyond maxmemory.
+  SharedSum& requests() { return requests_; }
+  SharedSum& allowance_used() { return allowance_used_; }
+
+  // Returns the counters of the memory that the node holds besides its data
+  // (memory/memory_budget.h).
+  BufferAccount& buffers() { return buffers_; }
+
+ private:
+  // These three counters are NeverZero because Lua's allocator and destructors add to them.
+  SharedSum sum_{SharedSum::NeverZero()};
+  SharedSum requests_{SharedSum::NeverZero()};
+  SharedSum allowance_used_{SharedSum::NeverZero()};
+  SharedSum partitions_with_garbage_;
+  SharedSum partitions_with_victims_;
+  BufferAccount buffers_;
+};
+
+}  // namespace norn

@@ -1,0 +1,71 @@
+#pragma once
+// Answers GET and MGET from an executor's hot copies (copies/hot_copies.h), and makes those.
+//
+// It serves only reads that would do nothing under their tokens but reply and count. All others take the usual way. Never parks.
+
+#include <optional>
+#include <span>
+#include <string_view>
+#include "engine/exec/partition/copies/hot_copies.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/run/runner.h"
+
+namespace norn {
+
+class CopyReader {
+ public:
+  // It uses the time of `runner`, whose clock must be fresh at each call.
+  CopyReader(ExecutorState& state, Runner& runner);
+
+  // Tells whether the session may read copies until its fiber parks. The next three calls require that.
+  bool IsUsable(const Session& session) const {
+    return copies_.IsActive(runner_.instant()) && OnlyReplies(session);
+  }
+  bool MayServeGet(const CommandRef& command) const {
+    return command.spec->Has(kGetsString) && copies_.MayHave(command.first_key_hash);
+  }
+  // Returns false, without a reply, if the command needs its token.
+  bool ServeGet(const CommandRef& command, Session& session, ReplyWriter& reply);
+  // Follows a command of one shard, under its token.
+  void NoteRead(const CommandRef& command, const Session& session) {
+    if (command.spec->Has(kGetsString)) NoteRead(KeyOf(command), command.partition, session.db);
+  }
+
+  // Another fiber holds the token of this command of one shard.
+  void NoteContended(const CommandRef& command);
+  // Tells whether a command of one shard should leave its wave for ServeMget.
+  bool WantsMget(const CommandRef& command) const {
+    return command.spec->Has(kGetsStrings) && IsContended(command.partition);
+  }
+  // Serves a short MGET, and takes only the tokens of keys without a copy. Returns false, without a reply, for any other command, or
+  // if it would have to wait. Requires no token.
+  bool ServeMget(const CommandRef& command, Session& session, ReplyWriter& reply);
+
+ private:
+  struct Read {
+    Key key;
+    uint32_t partition = 0;
+    std::optional<std::string_view> copy = std::nullopt;
+  };
+
+  static Key KeyOf(const CommandRef& get) {
+    return {get.words[1], get.first_key_hash, get.first_key_slot};
+  }
+  bool IsContended(uint32_t partition) const;
+  bool OnlyReplies(const Session& session) const;
+  // Asks what Runner::Run asks under the tokens.
+  bool IsStillAllowed(const CommandRef& command, const Session& session) const;
+  void NoteRead(const Key& key, uint32_t partition, DbIndex db);
+  bool TakeLocks(std::span<const Read> reads, LockSet& locks);
+  // Tells whether all copies are valid, and no other key has expired or is long. Requires the tokens of those.
+  bool AreSimple(std::span<const Read> reads, DbIndex db);
+  // The part of ServeMget that runs under the locks.
+  bool ReplyToMget(const CommandRef& command, std::span<const Read> reads, bool has_copies,
+                   Session& session, ReplyWriter& reply);
+
+  ExecutorState& state_;
+  Runner& runner_;
+  HotCopies& copies_;
+};
+
+}  // namespace norn

@@ -1,0 +1,44 @@
+#pragma once
+// A RESTORE with a long payload decodes it before it takes its token (families/keys/restored_value.h). In a transaction or script
+// it cannot, and decodes at once.
+//
+// maxmemory counts the value only when a key has it. So an executor decodes one payload at a time.
+
+#include "absl/functional/function_ref.h"
+#include "engine/exec/admit/command_ref.h"
+#include "engine/exec/admit/command_service.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/partition/executor_state.h"
+#include "engine/families/keys/restored_value.h"
+#include "engine/persist/rdb_input.h"
+
+namespace norn {
+
+// Calls `run`, which runs the command. Requires HasLongPayload, and no token. Parks.
+inline void RunWithLongPayload(const CommandRef& command, Session& session, ExecutorState& state,
+                               const ReplySink& sink, absl::FunctionRef<void()> run) {
+  const WorkPace pace(persist::kDecodePieceBytes.value(),
+                      [&state] { state.env.executor().Yield(); });
+  while (state.decodes_payload) state.waits.Wait("payload", session);
+  state.decodes_payload = true;
+  const auto fits = [&state](uint64_t bytes) { return BudgetAllowsGrowth(state, bytes); };
+  RestoredValue value(command.words[3], {state.options(), state.key_map.hash_seed}, pace,
+                      session.from_primary,
+                      session.from_primary ? GrowthCheck() : GrowthCheck(fits));
+  if (value.error().empty() && state.effect_sink != nullptr) {
+    value.Propagated(command.words[1], state.options(), state.env.clock().Wall().unix_ms(), pace);
+  }
+  state.decodes_payload = false;
+  state.waits.WakeAll("payload");
+  // No gate stops such a session, and the node may have lost its role meanwhile.
+  if (session.from_primary && sink.Gone()) {
+    session.close_after_reply = true;
+  } else {
+    session.restored = &value;
+    run();
+    session.restored = nullptr;
+  }
+  value.Discard(pace);
+}
+
+}  // namespace norn

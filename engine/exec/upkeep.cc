@@ -1,0 +1,312 @@
+#include "engine/exec/upkeep.h"
+
+#include <algorithm>
+
+#include "engine/base/knob.h"
+#include "engine/base/plant.h"
+#include "engine/base/work.h"
+#include "engine/exec/memory/room.h"
+#include "engine/exec/partition/lock_set.h"
+#include "engine/exec/run/runner.h"
+#include "engine/families/hashes/field_expiry.h"
+
+namespace norn {
+namespace {
+
+constexpr Knob kUpkeepSliceUs("upkeep-slice-us", 500);
+constexpr Knob kFreedInSlice("free-slice", 1000);  // allocations
+
+// After so many lines of a table, expiry decides whether it finds enough to go on.
+constexpr Knob kExpirePassLines("expire-buckets", 512);
+// Between two looks at the clock. A line has up to 7 keys or fields.
+constexpr size_t kKeyLinesAtOnce = 64;
+constexpr size_t kExpiredBytesAtOnce = 4 << 20;  // fewer lines where values are long
+constexpr size_t kFieldLinesAtOnce = 256;
+// Of a database and round, while few fields are due.
+constexpr size_t kQuietFieldLinesMax = 4096;
+// What expiry may cost in a round while it finds little: for the whole node, and at least for one executor.
+constexpr Duration kQuietExpiryOfNode = Duration::Millis(1);
+constexpr Duration kQuietExpiryMin = Duration::Micros(50);
+// A search that costs no more than this for each deletion does not count as finding little.
+constexpr Duration kSearchPerDeletion = Duration::Micros(3);
+
+constexpr Duration kHeldPartitionWait = Duration::Millis(1);
+
+constexpr uint64_t kUnitsPerDeletion = 4;
+
+Duration UpkeepSlice() { return Duration::Micros(static_cast<int64_t>(kUpkeepSliceUs.value())); }
+
+Duration QuietExpiryMax(const ExecutorState& state) {
+  const auto executors = static_cast<int64_t>(state.env.executor().Count());
+  return std::max(kQuietExpiryOfNode / executors, kQuietExpiryMin);
+}
+
+Duration RoundPeriod(const config::Options& options) {
+  return Duration::Micros(1000000 / options.hz);
+}
+
+// What expiry and freeing may cost in a round while they find much, by active-expire-effort.
+Duration RoundBudget(const config::Options& options) {
+  const int64_t percent = 25 + 2 * (options.active_expire_effort - 1);
+  return Duration::Micros(RoundPeriod(options).micros() * percent / 100);
+}
+
+// While writes are held back, so is every deletion: a pause ends with the stream where it began.
+bool IsPaused(const ExecutorState& state) { return state.PauseInForce().mode != PauseMode::kNone; }
+
+// A primary that has restarted compares its offset with those of its replicas before it serves. Deletions would raise that offset.
+bool AwaitsFirstLease(const ExecutorState& state) {
+  const cluster::SlotRoutes& routes = state.routes;
+  if (!state.options().cluster_enabled || routes.state.ok) return false;
+  return routes.owners.empty() ||
+         (routes.self != cluster::kNoRoute && state.fence.until == Instant::Past());
+}
+
+bool MayExpire(const ExecutorState& state) {
+  if (AwaitsFirstLease(state)) return false;
+  // A deletion that cannot be committed would fail every reply that waits for all writes.
+  if (state.fence.StopsCommits()) return false;
+  if (state.budget.snapshot_is_behind) return false;
+  return !state.condition.replica && !state.options().import_mode && !IsPaused(state);
+}
+
+// L4 of script_lock.h
+int64_t ExpiryTime(const ExecutorState& state, int64_t now_ms) {
+  ScriptLock* const lock = state.partitions[0]->script_lock();
+  return lock == nullptr ? now_ms : lock->ExpiryTime(state.env.executor(), now_ms);
+}
+
+bool MayEvict(const ExecutorState& state) {
+  const config::Options& options = state.options();
+  if (options.maxmemory == 0 || options.maxmemory_policy == config::MaxmemoryPolicy::kNoEviction) {
+    return false;
+  }
+  if (state.condition.loading || IsPaused(state)) return false;
+  if (AwaitsFirstLease(state)) return false;
+  if (NORN_PLANTED("replica-evicts")) return true;
+  return !state.condition.replica || !options.replica_ignore_maxmemory;
+}
+
+}  // namespace
+
+Upkeep::Upkeep(ExecutorState& state, bool expires, uint64_t round)
+    : state_(state),
+      expires_(expires),
+      round_(round),
+      until_(state.env.clock().Now() + RoundPeriod(state.options())) {}
+
+void Upkeep::Begin(uint32_t partition, Runner& runner, bool expires) {
+  // Rounds begin at different databases, so that a busy one cannot starve the others.
+  const uint32_t dbs = state_.keyspaces[partition]->databases_used();
+  LocalKeys& local = state_.partitions[partition]->local_keys();
+  if (!local.empty() && !state_.condition.replica) local.Clear();
+  expires = expires || !local.empty();
+  Job job{.partition = partition,
+          .db = dbs == 0 ? 0 : static_cast<uint32_t>(round_ % dbs),
+          .dbs_left = expires_ && expires ? dbs : 0};
+  Slice(job, runner);
+  if (!job.done()) jobs_.push_back(job);
+}
+
+bool Upkeep::LooksForExpired() const { return expires_ && MayExpire(state_); }
+
+bool Upkeep::HasSearchedEnough() const { return fruitless_ >= QuietExpiryMax(state_); }
+
+void Upkeep::GiveWayIfDue() {
+  if (unyielded_ < UpkeepSlice()) return;
+  if (NORN_PLANTED("upkeep-at-once")) return;
+  unyielded_ = {};
+  // Eviction can keep every thread busy for seconds. The system would then preempt them, tokens in hand, for whole time slices.
+  if (!state_.budget.writes_wait && std::ranges::any_of(jobs_, &Job::evicts)) {
+    state_.env.executor().Park(state_.env.clock().Now() + UpkeepSlice() / 2);
+    return;
+  }
+  state_.env.executor().Yield();
+}
+
+bool Upkeep::HasHadItsShare() const { return spent_ >= RoundBudget(state_.options()); }
+
+void Upkeep::CatchUp() {
+  while (!jobs_.empty()) {
+    bool all_held = true;
+    for (Job& job : jobs_) {
+      GiveWayIfDue();
+      if (state_.env.clock().Now() >= until_) return;
+      // Eviction has no such bound: until it is done, the node holds more than it may.
+      if (HasHadItsShare())
+        job = {.partition = job.partition, .evicts = job.evicts, .frees = false};
+      if (job.done()) continue;
+      LockSet lock(state_.env.executor(), state_.partitions);
+      if (!lock.TryTake(job.partition)) continue;
+      all_held = false;
+      Runner runner(state_);
+      Slice(job, runner);
+      runner.TellTrackers({&job.partition, 1}, ClientId{});
+      if (state_.options().maxmemory != 0) ReturnRoom(state_, job.partition);
+    }
+    std::erase_if(jobs_, [](const Job& job) { return job.done(); });
+    // It does not queue for a token: a script may keep that for seconds, and cron has other duties.
+    if (all_held && !jobs_.empty())
+      state_.env.executor().Park(state_.env.clock().Now() + kHeldPartitionWait);
+  }
+}
+
+// The node's role may have changed since the last slice, so each part asks again whether it may run.
+void Upkeep::Slice(Job& job, Runner& runner) {
+  if (job.dbs_left > 0) {
+    const KeyspaceStats& stats = state_.keyspaces[job.partition]->stats();
+    const uint64_t expired_before = stats.expired_keys + stats.expired_fields;
+    const Duration spent_before = spent_;
+    Expire(job, runner);
+    const auto deleted =
+        static_cast<int64_t>(stats.expired_keys + stats.expired_fields - expired_before);
+    const Duration beyond = spent_ - spent_before - kSearchPerDeletion * deleted;
+    fruitless_ = fruitless_ + std::max(beyond, Duration());
+  }
+  if (job.evicts) Evict(job, runner);
+  Free(job);
+}
+
+Duration Upkeep::Charge(Instant began, uint64_t units) {
+  const Duration cost = std::max(state_.env.clock().Now() - began, TimeOfWork(units));
+  unyielded_ = unyielded_ + cost;
+  return cost;
+}
+
+// ---- expiry ----
+
+void Upkeep::Expire(Job& job, Runner& runner) {
+  Keyspace& keyspace = *state_.keyspaces[job.partition];
+  if (state_.condition.replica) return ExpireLocalKeys(job, runner);
+  if (!MayExpire(state_)) {
+    job.dbs_left = 0;
+    return;
+  }
+  const int64_t now_ms = runner.wall().unix_ms();
+  Duration slice;
+  while (job.dbs_left > 0 && slice < UpkeepSlice()) {
+    Db* const db = keyspace.FindDb(DbIndex{job.db});
+    // The source of what is on its way here says when a key or field of it is gone.
+    const bool has_fields = db != nullptr && !job.fields_done && !keyspace.hides_some() &&
+                            db->field_expiry().HasDue(now_ms);
+    if (!has_fields && (db == nullptr || db->DeadlineCount() == 0)) {
+      NextDb(job);
+      continue;
+    }
+    const int64_t until_ms = ExpiryTime(state_, now_ms);
+    const Instant began = state_.env.clock().Now();
+    const uint64_t units =
+        has_fields ? ExpireFields(job, *db, until_ms) : ExpireKeys(job, *db, until_ms);
+    NoteWork(units);
+    const Duration cost = Charge(began, units);
+    slice = slice + cost;
+    expiring_ = expiring_ + cost;
+    longest_expiry_ = std::max(longest_expiry_, state_.env.clock().Now() - runner.instant());
+  }
+  spent_ = spent_ + slice;
+  runner.RecordDeletions({&job.partition, 1});
+  runner.ServeReady({&job.partition, 1});
+  runner.Settle();
+}
+
+void Upkeep::ExpireLocalKeys(Job& job, Runner& runner) {
+  constexpr size_t kLocalKeysAtOnce = 500;
+  LocalKeys& local = state_.partitions[job.partition]->local_keys();
+  if (local.empty() || IsPaused(state_)) {
+    job.dbs_left = 0;
+    return;
+  }
+  const Instant began = state_.env.clock().Now();
+  const LocalKeys::Sweep sweep =
+      local.ExpireSome(*state_.keyspaces[job.partition], runner.wall().unix_ms(), kLocalKeysAtOnce);
+  const uint64_t units = sweep.visited + sweep.removed * kUnitsPerDeletion;
+  NoteWork(units);
+  spent_ = spent_ + Charge(began, units);
+  if (sweep.removed * 10 < kLocalKeysAtOnce) job.dbs_left = 0;
+  runner.RecordDeletions({&job.partition, 1});
+  runner.ServeReady({&job.partition, 1});
+  runner.Settle();
+}
+
+uint64_t Upkeep::ExpireFields(Job& job, Db& db, int64_t now_ms) {
+  const size_t erased = ExpireFieldsSome(*state_.keyspaces[job.partition], db, state_.options(),
+                                         now_ms, kFieldLinesAtOnce);
+  job.field_lines += kFieldLinesAtOnce;
+  // Sixteen hashes of one field each are much, too.
+  const bool much = erased >= kFieldLinesAtOnce / 64;
+  job.fields_done =
+      !much && (expiring_ >= QuietExpiryMax(state_) || job.field_lines >= kQuietFieldLinesMax);
+  return kFieldLinesAtOnce + erased * kUnitsPerDeletion;
+}
+
+// Goes round the database about twice at most, unless it keeps finding much.
+uint64_t Upkeep::ExpireKeys(Job& job, Db& db, int64_t now_ms) {
+  if (db.NextExpiryMs() > now_ms) {
+    NextDb(job);
+    return 0;
+  }
+  const size_t line_bytes = 1 + 5 * db.UsedBytes() / db.Size();
+  const size_t lines =
+      std::min({kKeyLinesAtOnce, kExpirePassLines.value(), 1 + kExpiredBytesAtOnce / line_bytes});
+  const size_t met = std::min(lines * 5, db.DeadlineCount());
+  const size_t deleted = db.ExpireSome(lines, now_ms);
+  job.key_lines += lines;
+  job.pass_lines += lines;
+  job.pass_deleted += deleted;
+  const bool been_round = job.key_lines > db.Size() / 2;
+  if (been_round || job.pass_lines >= kExpirePassLines.value()) {
+    const bool much = job.pass_deleted > job.pass_lines / 4;
+    job.pass_lines = job.pass_deleted = 0;
+    if (!much && (been_round || expiring_ >= QuietExpiryMax(state_))) NextDb(job);
+  }
+  return met + deleted * kUnitsPerDeletion;
+}
+
+void Upkeep::NextDb(Job& job) const {
+  job = {.partition = job.partition,
+         .db = (job.db + 1) % state_.keyspaces[job.partition]->databases_used(),
+         .dbs_left = job.dbs_left - 1,
+         .evicts = job.evicts,
+         .frees = job.frees};
+}
+
+// ---- memory ----
+
+// What commands left to do, because none of them may evict for long, or because maxmemory was lowered.
+void Upkeep::Evict(Job& job, Runner& runner) {
+  job.evicts = false;
+  if (!MayEvict(state_)) {
+    state_.eviction_ceiling = 0;
+    return;
+  }
+  TakeBackRoom(state_, job.partition);  // clients may have grown, who do not ask
+  if (nothing_to_evict_) return;
+  const Instant began = state_.env.clock().Now();
+  const Room room = MakeRoom(state_, runner, {&job.partition, 1}, UpkeepSlice(), RoomFor::kUpkeep);
+  runner.Settle();
+  Charge(began, room.units);
+  job.evicts = room.outcome == Room::kBehind;
+  nothing_to_evict_ = room.outcome == Room::kFull;
+}
+
+void Upkeep::Free(Job& job) {
+  Keyspace& keyspace = *state_.keyspaces[job.partition];
+  job.frees = false;
+  if (!keyspace.HasDeleted()) return;
+  const Instant began = state_.env.clock().Now();
+  job.frees = !keyspace.ReclaimSome(kFreedInSlice.value());
+  spent_ = spent_ + Charge(began, kFreedInSlice.value());
+}
+
+void FreeAllDeleted(ExecutorState& state) {
+  for (uint32_t partition = 0; partition < state.shard_count; ++partition) {
+    for (bool done = false; !done; state.env.executor().Yield()) {
+      LockSet lock(state.env.executor(), state.partitions);
+      lock.Collect({partition});
+      done = state.keyspaces[partition]->ReclaimSome(kFreedInSlice.value());
+      if (state.options().maxmemory != 0) ReturnRoom(state, partition);
+    }
+  }
+}
+
+}  // namespace norn
