@@ -26,7 +26,7 @@ namespace {
 
 constexpr size_t kScarceReplyBytes = size_t{16} * 1024;
 
-// As long as it lives the runner gives way while it makes long replies.
+// Lets the runner yield during long replies, as long as this object lives.
 class PacedReplies {
  public:
   PacedReplies(ByteBuffer& replies, ReplyPace* pace) : replies_(replies) { replies.set_pace(pace); }
@@ -38,17 +38,21 @@ class PacedReplies {
   ByteBuffer& replies_;
 };
 
-// SUBSCRIBE and its kin: what they reply is pushed, as messages are, and so comes whatever CLIENT REPLY said.
+// Tells whether the command's reply is pushed like a message, so that CLIENT REPLY does not
+// suppress it.
 bool RepliesByPush(const CommandSpec* spec) {
   return spec != nullptr && spec->ChangesSubscriptions();
 }
 
-// The source deletes a key when it reads the reply to RESTORE-ASKING. The key may be old, so durability-max-lag does not cover it.
+// Tells whether the command brings a migrated key while durability-max-lag is set. The source
+// deletes the key when it reads the reply. The key may be older than the lag, so the reply must
+// wait for the commit.
 bool BringsKeyUnderLag(const CommandSpec& spec, const ExecutorState& state) {
   return spec.Has(kAsking) && state.options().durability_max_lag != 0;
 }
 
-// Each of many pipelines may park with the replies that it has so far, which no sum counts.
+// Tells whether to send the replies so far. The threshold is lower while memory is short, because
+// many pipelines may park with replies that no sum counts.
 bool ShouldDrain(const ByteBuffer& replies, const BudgetView& budget) {
   return IsMuch(replies) ||
          (replies.size() >= kScarceReplyBytes && budget.free_bytes < budget.budget_bytes / 2);
@@ -102,7 +106,7 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
       break;
     }
     if (HoldsReplies()) NoteSingle(next_, session, reply);
-    if (session.blocked) break;  // it is suspended, and the sink keeps the commands behind it
+    if (session.blocked) break;  // suspended: the sink keeps the commands behind it
     if (durability_change_ && !ChangeDurability()) return;
     ++at;
     if (ShouldDrain(reply.out(), state_.budget) && !sink.Drain()) return;
@@ -156,7 +160,7 @@ bool Dispatcher::MayJoinWave(const PreparedCommand& prepared, const Session& ses
 [[gnu::flatten]] size_t Dispatcher::CollectWave(std::span<const RawCommand> commands, size_t begin,
                                                 Session& session) {
   wave_.clear();
-  // The last pipeline, of another client, may have ended between a wave and the command after it.
+  // The previous pipeline, of another client, may have ended between a wave and the next command.
   has_next_ = false;
   size_t at = begin;
   for (; at < commands.size() && wave_.size() < Wave::kCommandsMax; ++at) {
@@ -248,7 +252,8 @@ void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyW
   if (spec.placement == Placement::kScript)
     return solo_.RunScript(command, behind_, session, reply);
   if (spec.PlacementOf(command.Words()) == Placement::kHome) {
-    // Valkey: so are others that need no key. Here whoever looks for the cause is served, but not a health check.
+    // Valkey: a busy script refuses all commands. Here the commands that help to find the cause are
+    // served, but a health check is not.
     const std::string_view busy = state_.scripts->busy_text();
     if (!busy.empty() && spec.Has(kFast) && !spec.Has(kAllowBusy) && !session.from_primary) {
       return runner_.Refuse(&spec, busy, reply);
@@ -308,7 +313,7 @@ bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWrit
 
 // ---- synchronous replication ----
 
-// The option may have been switched on while a command waited.
+// Synchronous replication may have been switched on while a command waited.
 bool Dispatcher::HoldsReplies() {
   if (held_ == nullptr && state_.waits_for_commits()) held_ = sink_->held_replies();
   return held_ != nullptr;

@@ -1,12 +1,14 @@
 #pragma once
 // Dispatcher: runs one client's pipeline, and replies in order.
 //
-// Each command passes the CommandGate first. Consecutive commands that need one partition each and cannot park form a wave (wave.h). Any
-// other command ends the wave and runs alone (solo_runner.h).
+// Each command passes the CommandGate first. Consecutive commands that need one partition each and
+// cannot park form a wave (wave.h). Any other command ends the wave and runs alone (solo_runner.h).
 //
-//   W1  Commands run in order and reply in order, once each. Their effects reach the replicas and the AOF in that order.
+//   W1  Commands run in order and reply in order, once each. Their effects reach the replicas and
+//       the AOF in that order.
 //   W2  Nothing else runs for this session meanwhile.
-//   W3  The gate's decision about a command holds until the fiber parks. After that, the gate checks the command again.
+//   W3  The gate's decision about a command holds until the fiber parks. After that, the gate
+//       checks the command again.
 
 #include <cstdint>
 #include <optional>
@@ -37,14 +39,16 @@ class Dispatcher final : public CommandService {
   // The command at which RunSome stops.
   enum class Until : uint8_t {
     kTakenBack,  // one that the sink takes back (ReplySink::TakesBack)
-    // Also one that is not a plain command on keys that this node of a cluster serves. It leaves no trace, unless its user may not run it.
+    // Also one that is not a plain command on keys that this node of a cluster serves. It leaves no
+    // trace, unless its user may not run it.
     kNotOwnKeys,
   };
   // As Run, but stops at such a command. Returns its index, or commands.size() if there is none.
   size_t RunSome(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
                  ReplySink& sink, Until until);
 
-  // Returns how many commands have ended in an error. Blocked commands that another client served are not counted.
+  // Returns how many commands have ended in an error. Blocked commands that another client served
+  // are not counted.
   uint64_t errors() const { return runner_.errors(); }
 
  private:
@@ -55,7 +59,8 @@ class Dispatcher final : public CommandService {
 
   // ---- waves ----
   bool MayJoinWave(const PreparedCommand& prepared, const Session& session) const;
-  // Prepares commands from `begin` on into wave_, and returns the index behind the last. If a command has ended the wave, next_ has it.
+  // Prepares commands from `begin` on into wave_, and returns the index behind the last. If a
+  // command has ended the wave, next_ has it.
   size_t CollectWave(std::span<const RawCommand> commands, size_t begin, Session& session);
   // Returns how many commands of wave_ have run. The others must be prepared again (W3).
   size_t RunWave(Session& session, ReplyWriter& reply);
@@ -72,7 +77,8 @@ class Dispatcher final : public CommandService {
   // Chooses how the command runs, by its row.
   void RunAdmitted(const CommandRef& command, Session& session, ReplyWriter& reply);
   void RefuseSingle(PreparedCommand& prepared, Session& session, ReplyWriter& reply);
-  // Tells whether the open transaction may queue the command. If not, replies the error and breaks the transaction.
+  // Tells whether the open transaction may queue the command. If not, replies the error and breaks
+  // the transaction.
   bool MayQueue(const CommandRef& command, Session& session, ReplyWriter& reply);
 
   // ---- synchronous replication ----

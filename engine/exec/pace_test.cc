@@ -1,5 +1,6 @@
-// Long replies and long transactions give way: others have their turn at the executor, and where a read can bear it at its keys.
-// (Between executors: scenarios/testbed/tests/node_test.cc, scenarios/testbed/tests/long_read_test.cc.)
+// Long replies and long transactions give way: others have their turn at the thread, and where a
+// read can bear it at its keys. (Between threads: scenarios/testbed/tests/node_test.cc,
+// scenarios/testbed/tests/long_read_test.cc.)
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

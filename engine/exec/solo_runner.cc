@@ -29,9 +29,10 @@
 namespace norn {
 namespace {
 
-// Of a command that goes from shard to shard.
+// A command that walks the partitions yields after this many.
 constexpr int kPartitionsAtOnce = 16;
-// A few keep their fibers, so that the workers of a busy queue do not pay for a new one with each element.
+// This many blocked commands keep their fibers, so that the workers of a busy queue do not pay for
+// a new fiber with each element.
 constexpr Knob kBlockedFibers("blocked-fibers", 8);
 
 }  // namespace
@@ -132,9 +133,9 @@ void SoloRunner::RunWithOwnLocks(const CommandRef& command, Session& session, Re
 void SoloRunner::RunInSteps(CommandRef command, Session& session, ReplyWriter& reply) {
   NextStep next;
   next.shard = command.partition;
-  int partitions = 0;  // since others had a turn
+  int partitions = 0;  // since the last yield
   do {
-    // A shard with little in it takes no time.
+    // A partition that fits into one step takes little time.
     const bool goes_on_there = next.begun && next.shard == command.partition;
     if (goes_on_there || ++partitions > kPartitionsAtOnce) {
       state_.env.executor().Yield();
@@ -187,7 +188,7 @@ bool SoloRunner::RunOnFewPartitions(CommandRef command, Session& session, ReplyW
   runner_.RunLocked(command, {.next_step = &next}, session, reply);
   locks.Release();
   if (!next.asked) return true;
-  // RANDOMKEY found no live key in its shard.
+  // RANDOMKEY found no live key in its partition.
   RunLongRead(command, {.skip_monitor = true}, session, reply);
   return true;
 }
@@ -199,10 +200,11 @@ bool SoloRunner::RefreshSummary(CommandRef& command, bool key_counts_only, LockS
       key_counts_only ? PartitionSummary::Scope::kKeyCounts : PartitionSummary::Scope::kAllFigures;
   const std::vector<uint32_t> guard = {PartitionSummary::kGuardPartition};
   if (!Lock(command, guard, locks, session, reply)) return false;
-  // As every command, it evicts first.
+  // Like every command, this one evicts first.
   runner_.Perform([&] { runner_.FitsMemory(*command.spec, guard); });
   if (summary.TryRefresh(state_, scope)) return true;
-  // Where keys come and go all the time, only every token gives one moment.
+  // If keys are added and removed all the time, only all locks together give the counts of one
+  // moment.
   std::vector<uint32_t> partitions = summary.Outdated(scope);
   if (partitions.size() > state_.shard_count / 4) partitions = EveryPartition(state_.shard_count);
   for (;; partitions = EveryPartition(state_.shard_count)) {
@@ -214,7 +216,7 @@ bool SoloRunner::RefreshSummary(CommandRef& command, bool key_counts_only, LockS
   return Lock(command, guard, locks, session, reply);
 }
 
-// A key that exists during the whole scan is in a shard that the summary counts or has flagged.
+// A key that exists during the whole scan is in a partition that the summary counts or has flagged.
 void SoloRunner::SkipEmptyPartitions(DbIndex db, NextStep& next) {
   if (state_.summary == nullptr) return;
   LockSet guard(state_.env.executor(), state_.partitions);
@@ -282,7 +284,7 @@ void SoloRunner::RunScript(CommandRef command, std::span<const RawCommand> behin
     AnswerIfKept(reply_begin_, session, state_, reply);
 }
 
-// Its client reads the lines of the session before the reply, and the end of the connection behind it.
+// The client gets the debugger's lines before the reply, and is closed after the reply.
 bool SoloRunner::DebugScript(ScriptCall& call, CommandGroup& group, Session& session,
                              ReplyWriter& reply) {
   ByteBuffer result;
@@ -306,7 +308,7 @@ void SoloRunner::AwaitKeys(const CommandRef& command, KeyWait wait, LockSet& loc
                         CanSuspend(command.words, session, *sink_);
   if (suspends) blocked->CopyArgs();
   locks.Release();
-  // What stands before it in the pipeline is answered.
+  // Sends the replies to the earlier commands of the pipeline.
   if (!sink_->Drain()) blocked->Unblock(BlockedCall::End::kClosed);
   if (!suspends) return AwaitBlocked(*blocked, session, reply);
   reply_begin_ = reply.out().size();
@@ -351,7 +353,8 @@ void SoloRunner::ReplyToBlocked(const BlockedCommand& blocked, Session& session,
   }
 }
 
-// No handler of a blocking command replies an error that a sink takes back: that is a refusal under the tokens.
+// A served command's error that the sink takes back is always a refusal under the locks: no
+// blocking handler replies such an error.
 bool SoloRunner::GivesBackBlocked(const BlockedCommand& blocked) {
   std::string_view error;
   if (blocked.served()) {

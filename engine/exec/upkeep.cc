@@ -18,13 +18,15 @@ constexpr Knob kFreedInSlice("free-slice", 1000);  // allocations
 
 // After so many lines of a table, expiry decides whether it finds enough to go on.
 constexpr Knob kExpirePassLines("expire-buckets", 512);
-// Between two looks at the clock. A line has up to 7 keys or fields.
+// The lines of a table that expiry examines between two readings of the clock. A line has up to 7
+// keys or fields.
 constexpr size_t kKeyLinesAtOnce = 64;
 constexpr size_t kExpiredBytesAtOnce = 4 << 20;  // fewer lines where values are long
 constexpr size_t kFieldLinesAtOnce = 256;
-// Of a database and round, while few fields are due.
+// The most lines of fields to examine in one database and round, while few fields are due.
 constexpr size_t kQuietFieldLinesMax = 4096;
-// What expiry may cost in a round while it finds little: for the whole node, and at least for one executor.
+// The time that expiry may take in a round while it finds little: for the whole node, and the
+// minimum for one thread.
 constexpr Duration kQuietExpiryOfNode = Duration::Millis(1);
 constexpr Duration kQuietExpiryMin = Duration::Micros(50);
 // A search that costs no more than this for each deletion does not count as finding little.
@@ -45,16 +47,18 @@ Duration RoundPeriod(const config::Options& options) {
   return Duration::Micros(1000000 / options.hz);
 }
 
-// What expiry and freeing may cost in a round while they find much, by active-expire-effort.
+// Returns the time that expiry and freeing may take in a round while they find much
+// (active-expire-effort).
 Duration RoundBudget(const config::Options& options) {
   const int64_t percent = 25 + 2 * (options.active_expire_effort - 1);
   return Duration::Micros(RoundPeriod(options).micros() * percent / 100);
 }
 
-// While writes are held back, so is every deletion: a pause ends with the stream where it began.
+// A pause stops deletions too, so that the replication offset stays constant.
 bool IsPaused(const ExecutorState& state) { return state.PauseInForce().mode != PauseMode::kNone; }
 
-// A primary that has restarted compares its offset with those of its replicas before it serves. Deletions would raise that offset.
+// A primary that has restarted compares its offset with those of its replicas before it serves.
+// Deletions would raise that offset.
 bool AwaitsFirstLease(const ExecutorState& state) {
   const cluster::SlotRoutes& routes = state.routes;
   if (!state.options().cluster_enabled || routes.state.ok) return false;
@@ -70,7 +74,7 @@ bool MayExpire(const ExecutorState& state) {
   return !state.condition.replica && !state.options().import_mode && !IsPaused(state);
 }
 
-// L4 of script_lock.h
+// Returns the time up to which expiry may delete (L4 of script_lock.h).
 int64_t ExpiryTime(const ExecutorState& state, int64_t now_ms) {
   ScriptLock* const lock = state.partitions[0]->script_lock();
   return lock == nullptr ? now_ms : lock->ExpiryTime(state.env.executor(), now_ms);
@@ -116,7 +120,8 @@ void Upkeep::GiveWayIfDue() {
   if (unyielded_ < UpkeepSlice()) return;
   if (NORN_PLANTED("upkeep-at-once")) return;
   unyielded_ = {};
-  // Eviction can keep every thread busy for seconds. The system would then preempt them, tokens in hand, for whole time slices.
+  // Eviction can keep every thread busy for seconds. The system would then preempt threads that
+  // hold locks for whole time slices.
   if (!state_.budget.writes_wait && std::ranges::any_of(jobs_, &Job::evicts)) {
     state_.env.executor().Park(state_.env.clock().Now() + UpkeepSlice() / 2);
     return;
@@ -132,7 +137,8 @@ void Upkeep::CatchUp() {
     for (Job& job : jobs_) {
       GiveWayIfDue();
       if (state_.env.clock().Now() >= until_) return;
-      // Eviction has no such bound: until it is done, the node holds more than it may.
+      // Eviction is not limited to a share of the time, because the node is above maxmemory until
+      // it is done.
       if (HasHadItsShare())
         job = {.partition = job.partition, .evicts = job.evicts, .frees = false};
       if (job.done()) continue;
@@ -145,13 +151,14 @@ void Upkeep::CatchUp() {
       if (state_.options().maxmemory != 0) ReturnRoom(state_, job.partition);
     }
     std::erase_if(jobs_, [](const Job& job) { return job.done(); });
-    // It does not queue for a token: a script may keep that for seconds, and cron has other duties.
+    // Upkeep never waits for a lock: a script may hold it for seconds, and cron has other duties.
     if (all_held && !jobs_.empty())
       state_.env.executor().Park(state_.env.clock().Now() + kHeldPartitionWait);
   }
 }
 
-// The node's role may have changed since the last slice, so each part asks again whether it may run.
+// The node's role may have changed since the last slice, so each part checks again whether it may
+// run.
 void Upkeep::Slice(Job& job, Runner& runner) {
   if (job.dbs_left > 0) {
     const KeyspaceStats& stats = state_.keyspaces[job.partition]->stats();
@@ -186,7 +193,7 @@ void Upkeep::Expire(Job& job, Runner& runner) {
   Duration slice;
   while (job.dbs_left > 0 && slice < UpkeepSlice()) {
     Db* const db = keyspace.FindDb(DbIndex{job.db});
-    // The source of what is on its way here says when a key or field of it is gone.
+    // While a slot is being imported, its source decides when its keys and fields expire.
     const bool has_fields = db != nullptr && !job.fields_done && !keyspace.hides_some() &&
                             db->field_expiry().HasDue(now_ms);
     if (!has_fields && (db == nullptr || db->DeadlineCount() == 0)) {
@@ -232,14 +239,14 @@ uint64_t Upkeep::ExpireFields(Job& job, Db& db, int64_t now_ms) {
   const size_t erased = ExpireFieldsSome(*state_.keyspaces[job.partition], db, state_.options(),
                                          now_ms, kFieldLinesAtOnce);
   job.field_lines += kFieldLinesAtOnce;
-  // Sixteen hashes of one field each are much, too.
+  // A few deletions are enough to continue, because many hashes have only one field with a TTL.
   const bool much = erased >= kFieldLinesAtOnce / 64;
   job.fields_done =
       !much && (expiring_ >= QuietExpiryMax(state_) || job.field_lines >= kQuietFieldLinesMax);
   return kFieldLinesAtOnce + erased * kUnitsPerDeletion;
 }
 
-// Goes round the database about twice at most, unless it keeps finding much.
+// Scans the database about twice at most, unless it keeps finding many expired keys.
 uint64_t Upkeep::ExpireKeys(Job& job, Db& db, int64_t now_ms) {
   if (db.NextExpiryMs() > now_ms) {
     NextDb(job);
@@ -272,14 +279,15 @@ void Upkeep::NextDb(Job& job) const {
 
 // ---- memory ----
 
-// What commands left to do, because none of them may evict for long, or because maxmemory was lowered.
+// Evicts what commands have left over, because each may evict only briefly, or because maxmemory
+// was lowered.
 void Upkeep::Evict(Job& job, Runner& runner) {
   job.evicts = false;
   if (!MayEvict(state_)) {
     state_.eviction_ceiling = 0;
     return;
   }
-  TakeBackRoom(state_, job.partition);  // clients may have grown, who do not ask
+  TakeBackRoom(state_, job.partition);  // client buffers may have grown unasked
   if (nothing_to_evict_) return;
   const Instant began = state_.env.clock().Now();
   const Room room = MakeRoom(state_, runner, {&job.partition, 1}, UpkeepSlice(), RoomFor::kUpkeep);

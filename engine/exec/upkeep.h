@@ -1,9 +1,10 @@
 #pragma once
-// What nobody asks for and what may be much at once: expired keys and fields are deleted, keys are evicted down to maxmemory, and
-// deleted values are freed. All of it happens in slices of about half a millisecond, under the token of one shard; between two
-// slices that token is free and clients have their turn.
+// Upkeep: the background work on keys. It deletes expired keys and fields, evicts keys down to
+// maxmemory, and frees deleted values. It works in slices of about half a millisecond, each under
+// the lock of one partition. Clients run between two slices.
 //
-// The cost of a slice is its time or its units of work (engine/base/work.h), whichever is more: simulated time stands still.
+// A slice costs its time or its units of work (engine/base/work.h), whichever is more, because
+// simulated time stands still during work.
 
 #include <cstddef>
 #include <cstdint>
@@ -16,39 +17,42 @@ namespace norn {
 
 class Runner;
 
-// One round over the shards that an executor keeps: Begin for each, then CatchUp.
+// One round over the partitions that a thread keeps: Begin for each partition, then CatchUp.
 class Upkeep {
  public:
-  // `expires`: false leaves expired keys to those who look at them. `round` counts the rounds of this executor.
+  // If `expires` is false, expired keys are deleted only when commands meet them. `round` counts
+  // the rounds of this thread.
   Upkeep(ExecutorState& state, bool expires, uint64_t round);
 
-  // Does the first slice of `partition`, and keeps the rest for CatchUp. Requires its token. Never parks.
-  // `expires`: false leaves its expired keys to a later round.
+  // Does the partition's first slice, and keeps the rest for CatchUp. If `expires` is false, its
+  // expired keys are left to a later round. Requires its lock. Never parks.
   void Begin(uint32_t partition, Runner& runner, bool expires = true);
-  // The node's role and state let it look for expired keys.
+  // Tells whether the node's role and state allow active expiry.
   bool LooksForExpired() const;
-  // The search for expired keys has found so little for its cost that further shards should wait for the next round.
+  // Tells whether expiry has found so little for its cost that further partitions should wait for
+  // the next round.
   bool HasSearchedEnough() const;
-  // Yields if a slice's worth was done since the last time. Requires no token.
+  // Yields if a slice's worth of work was done since the last yield. Requires that no lock is held.
   void GiveWayIfDue();
-  // Expiry and freeing have used up the time of this round.
+  // Tells whether expiry and freeing have used up the time of this round.
   bool HasHadItsShare() const;
-  // Goes round the shards that have more to do, until they are done or the round has had its share of time. Requires no token.
+  // Visits the partitions that have work left, until they are done or the round's time is used up.
+  // Requires that no lock is held.
   void CatchUp();
 
-  // The longest slice of expiry so far.
+  // Returns the longest slice of expiry so far.
   Duration longest_expiry() const { return longest_expiry_; }
 
  private:
-  // What is left to do in a shard in this round.
+  // The work that is left in one partition in this round.
   struct Job {
     uint32_t partition = 0;
-    uint32_t db = 0;          // where expiry is
+    uint32_t db = 0;          // the database that expiry works on
     uint32_t dbs_left = 0;    // this one included
-    size_t field_lines = 0;   // that were looked at in this database
-    size_t key_lines = 0;     // likewise
-    size_t pass_lines = 0;    // of key_lines, since it was last decided to go on
-    size_t pass_deleted = 0;  // in those
+    size_t field_lines = 0;   // table lines of fields examined in this database
+    size_t key_lines = 0;     // table lines of keys examined in this database
+    size_t pass_lines = 0;    // of key_lines, since the last decision to go on
+    size_t pass_deleted = 0;  // keys deleted in pass_lines
     bool fields_done = false;
     bool evicts = true;
     bool frees = true;
@@ -58,9 +62,9 @@ class Upkeep {
 
   void Slice(Job& job, Runner& runner);
   void Expire(Job& job, Runner& runner);
-  // Of a replica: expires the keys that its own clients have created.
+  // On a replica: expires the keys that the replica's own clients have created.
   void ExpireLocalKeys(Job& job, Runner& runner);
-  // Each returns its units of work.
+  // These two return their units of work.
   uint64_t ExpireFields(Job& job, Db& db, int64_t now_ms);
   uint64_t ExpireKeys(Job& job, Db& db, int64_t now_ms);
   void NextDb(Job& job) const;
@@ -75,14 +79,15 @@ class Upkeep {
   const Instant until_;
   std::vector<Job> jobs_;
   Duration spent_;      // on expiry and freeing
-  Duration expiring_;   // of that, on expiry
-  Duration fruitless_;  // of that, beyond what its deletions are worth
+  Duration expiring_;   // of spent_, on expiry
+  Duration fruitless_;  // of expiring_, beyond what its deletions are worth
   Duration unyielded_;  // on everything, since the last yield
   Duration longest_expiry_;
   bool nothing_to_evict_ = false;
 };
 
-// Frees all that was deleted in any shard and that no snapshot needs, in slices. Requires no token. Parks.
+// Frees the deleted values of all partitions that no snapshot needs, in slices. Requires that no
+// lock is held. Parks.
 void FreeAllDeleted(ExecutorState& state);
 
 }  // namespace norn

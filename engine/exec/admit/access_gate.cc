@@ -13,7 +13,8 @@
 namespace norn {
 namespace {
 
-// Where a command that is queued now will run: behind the last SELECT that was queued.
+// Returns the database in which a command that is queued now will run: that of the last queued
+// SELECT.
 uint32_t DbOf(const Session& session) {
   const std::vector<QueuedCommand>& queue = session.transaction.queue;
   for (auto queued = queue.rbegin(); queued != queue.rend(); ++queued) {

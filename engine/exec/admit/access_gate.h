@@ -1,6 +1,7 @@
 #pragma once
-// What the rules of a client's user say to its commands. Asked before a command goes anywhere, and again where it runs if the
-// client's rights have changed meanwhile, or if that was long ago (EXEC).
+// Checks a command against the ACL of the client's user. The gate checks before the command is
+// queued or run. The runner checks again if the client's rights have changed meanwhile, and for the
+// commands of a transaction.
 
 #include <string>
 
@@ -9,16 +10,19 @@
 
 namespace norn {
 
-// The quick question, without a trace in ACL LOG: also for redis.acl_check_cmd. Never parks.
+// Tells whether the user may run the command, and adds nothing to ACL LOG. Also serves
+// redis.acl_check_cmd. Never parks.
 bool MayRun(const CommandRef& command, const Session& session, const ExecutorState& state);
 
-// Before it is queued or run. Not empty: the error, which is then in ACL LOG as well.
+// Returns the error for a command that is about to be queued or run, and adds it to ACL LOG. Empty:
+// the command is allowed.
 std::string AccessText(const CommandRef& command, const Session& session, ExecutorState& state);
 
-// The same where it runs, under its tokens.
+// As AccessText, for the second check, under the command's locks.
 std::string LateAccessText(const CommandRef& command, const Session& session, ExecutorState& state);
 
-// For a command that a script of this client calls: the same, in Lua's words. Empty: it may run, and is not asked again.
+// As AccessText, for a command that a script calls, with the error texts that scripts get. An
+// allowed command is not checked again.
 std::string ScriptAccessText(CommandRef* command, const Session& session, ExecutorState& state);
 
 }  // namespace norn

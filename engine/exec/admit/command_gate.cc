@@ -20,7 +20,7 @@
 namespace norn {
 namespace {
 
-// XREAD and XREADGROUP wait only when they are told to.
+// Tells whether a command of kBlocking may block with these arguments.
 bool MayWaitForKeys(const CommandRef& command) {
   if (!command.spec->Has(kBlockIsOptional)) return true;
   for (const std::string_view word : command.Words().subspan(1)) {
@@ -34,7 +34,8 @@ bool FailsOver(const ExecutorState& state) {
   return (state.write_holds & static_cast<uint8_t>(WriteHold::kFailover)) != 0;
 }
 
-// The runner checks the lease of such a command under its tokens, with a clock that it reads anyway.
+// Tells whether the runner will check the command's lease under its locks, with a clock that it
+// reads anyway.
 bool IsFencedLater(const CommandRef& command, const Session& session, const ExecutorState& state) {
   const Placement placement = command.spec->placement;
   return command.has_slot() && !session.transaction.open && placement != Placement::kScript &&
@@ -42,7 +43,8 @@ bool IsFencedLater(const CommandRef& command, const Session& session, const Exec
          state.fence.refusal == cluster::WriteFence::Refusal::kNone;
 }
 
-// An endpoint answers PING and serves channels while its own node loads data, or lacks its primary.
+// Tells whether an endpoint serves the command while its own node loads data or lacks its primary:
+// PING and channels.
 bool IgnoresCondition(const CommandSpec& spec) {
   return spec.Has(kPubSub) || (spec.placement == Placement::kHome && spec.Has(kFast) &&
                                (spec.flags & (kWrite | kReadonly)) == 0);
@@ -58,7 +60,8 @@ bool MayPark(const CommandRef& command) {
          (command.spec->Has(kBlocking) && MayWaitForKeys(command));
 }
 
-// A waiting client keeps a stack and a work area, so thousands of them would take the memory that they wait for.
+// Tells whether another client may wait for memory. Each waiter keeps a stack and a work area, so
+// thousands of them would take the memory that they wait for.
 bool HasRoomForWaiter(ExecutorState& state) {
   const size_t waiters = state.memory_queues.writes.size() + state.memory_queues.reads.size();
   if (waiters * kWaiterBytes * state.env.executor().Count() < state.budget.budget_bytes / 8)
@@ -67,7 +70,8 @@ bool HasRoomForWaiter(ExecutorState& state) {
   return state.budget.pressure == MemoryPressure::kNone;
 }
 
-// Tells whether it takes less memory to run the command, and as many like it, than to keep its client waiting.
+// Tells whether it takes less memory to run the command, and as many like it, than to keep its
+// client waiting.
 bool IsCheaperToRun(const CommandRef& command, const Session& session, size_t commands_behind) {
   constexpr size_t kCheapBytesMax = size_t{8} * 1024;
   constexpr size_t kCommandBytesMin = 512;
@@ -87,7 +91,8 @@ bool MayGoOn(const CommandRef& command) {
                                                           const Session& session,
                                                           PreparedCommand* out) {
   Resolved resolved = state_.names.Resolve(words);
-  // A primary propagates some commands (DEL of an expired key) under the table's names, whatever clients call them.
+  // A primary propagates some commands (DEL of an expired key) under the table's names, whatever
+  // clients call them.
   if (resolved.spec == nullptr && session.from_primary) resolved = ResolveCommand(words);
   if (resolved.spec == nullptr || resolved.unknown_subcommand) {
     out->refused = true;
@@ -160,7 +165,7 @@ void CommandGate::Ask(const Session& session, PreparedCommand* out) {
 [[gnu::noinline]] void CommandGate::AskClosely(const Session& session, PreparedCommand* out) {
   const CommandSpec& spec = *out->ref.spec;
   if (!out->refused && session.authenticated && MayRun(out->ref, session, state_)) return;
-  // In a cluster nearly every command comes here, and only its slot can refuse it.
+  // In a cluster nearly every command gets here, and only its slot can refuse it.
   if (state_.cluster_mode && session.unrestricted && state_.condition.usual() &&
       !state_.fence.reads && PassesGates(spec, out->ref.word_count, session)) {
     Refusal refusal = RedirectBeforeLocks(out->ref, session, state_);
@@ -169,7 +174,8 @@ void CommandGate::Ask(const Session& session, PreparedCommand* out) {
     if (out->redirected) out->refusal = std::move(refusal);
     return;
   }
-  // The gates said no at a glance; the text decides (a protected command may yet be allowed).
+  // The fast check has failed, but the full checks decide: they may still allow a protected
+  // command.
   out->refusal = Refusal(RefusalText(spec, out->ref.Words(), session, state_));
   if (out->refusal.empty()) out->refusal.text = AccessText(out->ref, session, state_);
   if (out->refusal.empty() && state_.cluster_mode) {
@@ -194,7 +200,7 @@ void CommandGate::Ask(const Session& session, PreparedCommand* out) {
 
 std::string CommandGate::EarlyFenceText(const CommandRef& command, const Session& session) const {
   if (session.from_primary || !NeedsLease(command, session)) return {};
-  if (FailsOver(state_) || IsHeld(command, session)) return {};  // it waits, and is asked again
+  if (FailsOver(state_) || IsHeld(command, session)) return {};  // checked after its wait
   // A transaction is refused whole, so its scripts cannot run until they write.
   const bool write = (FlagsWithQueue(*command.spec, session) & kWrite) != 0 ||
                      (state_.fence.StopsCommits() && command.spec->Has(kRunsMulti) &&
@@ -269,7 +275,7 @@ bool CommandGate::IsPaused(const CommandRef& command, const Session& session) co
 }
 
 bool CommandGate::AwaitPause(const CommandRef& command, Session& session) {
-  // The deadline is read first: the pause may end at any moment.
+  // The deadline is read before the pause is checked, because the pause may end at any moment.
   for (Instant until = state_.PauseInForce().until; IsPaused(command, session);
        until = state_.PauseInForce().until) {
     if (!state_.waits.Wait("pause", session, until)) return false;

@@ -1,11 +1,15 @@
 #pragma once
 // CommandGate: decides whether a client's command may run here and now, in three steps.
 //
-//   Prepare  resolves the name, and applies gates.h, access_gate.h and redirect.h in Valkey's order. Never parks.
-//   Admit    waits before the locks: for memory, for the end of a pause, and for the command's slot.
-//   Lock     takes the locks, and checks under them that nothing has begun to hold the command back.
+//   Prepare  resolves the name, and applies gates.h, access_gate.h and redirect.h in Valkey's
+//            order. Never parks.
+//   Admit    waits before the locks: for memory, for the end of a pause, and for the command's
+//            slot.
+//   Lock     takes the locks, and checks under them that nothing has begun to hold the command
+//            back.
 //
-// A decision holds only until the fiber parks (W3 of dispatcher.h). The gate writes no reply; it returns refusals to its caller.
+// A decision holds only until the fiber parks (W3 of dispatcher.h). The gate writes no reply; it
+// returns refusals to its caller.
 
 #include <cstddef>
 #include <cstdint>
@@ -37,7 +41,8 @@ enum class GateResult : uint8_t {
   kClosed,   // the client has left or is being closed: the command neither runs nor replies
 };
 
-// Tells whether the command may run in steps: SCAN, or SRANDMEMBER and its like with a count that lets elements repeat.
+// Tells whether the command may run in steps: SCAN, or SRANDMEMBER and its like with a count that
+// lets elements repeat.
 bool MayGoOn(const CommandRef& command);
 
 // Tells whether the session's open transaction queues the command instead of running it.
@@ -45,8 +50,8 @@ inline bool IsQueued(const CommandSpec& spec, const Session& session) {
   return session.transaction.open && !spec.Has(kNotQueued);
 }
 
-// Parks until `locks` holds the locks of `partitions`, and returns "". If `refusable` and a busy script has one of them, it takes none
-// and returns the BUSY error.
+// Parks until `locks` holds the locks of `partitions`, and returns "". If `refusable` and a busy
+// script has one of them, it takes none and returns the BUSY error.
 std::string_view AwaitLocks(LockSet& locks, const std::vector<uint32_t>& partitions, bool refusable,
                             Session& session);
 
@@ -55,37 +60,45 @@ class CommandGate {
   // `state` is the current thread's, and outlives the gate.
   explicit CommandGate(ExecutorState& state) : state_(state) {}
 
-  // While this is set, a node of a cluster also refuses every command other than a plain one on keys that it serves.
+  // While this is set, a node of a cluster also refuses every command other than a plain one on
+  // keys that it serves.
   void set_own_keys_only(bool only) { own_keys_only_ = only; }
   bool own_keys_only() const { return own_keys_only_; }
 
   // Resolves, checks and routes one command for the session as it is now.
   void Prepare(const RawCommand& raw, const Session& session, PreparedCommand* out);
 
-  // Tells whether the command must wait for the handover of its slot, for the lease or for the node's role.
+  // Tells whether the command must wait for the handover of its slot, for the lease or for the
+  // node's role.
   bool IsHeld(const CommandRef& command, const Session& session) const;
-  // Returns false if Admit would return kRun without parking. A new wait before the locks must be added to both.
+  // Returns false if Admit would return kRun without parking. A new wait before the locks must be
+  // added to both.
   bool MayWait(const CommandRef& command, const Session& session) const {
     return !session.from_primary && (state_.PauseInForce().mode != PauseMode::kNone ||
                                      state_.budget.writes_wait || IsHeld(command, session));
   }
-  // Parks while the command may not run. Requires that the command is not refused, and that no lock is held.
+  // Parks while the command may not run. Requires that the command is not refused, and that no lock
+  // is held.
   GateResult Admit(PreparedCommand& prepared, size_t commands_behind, Session& session,
                    const ReplySink& sink);
-  // Parks until `locks` holds the locks of `partitions` and nothing holds the command back. Holds no lock unless it returns kRun.
+  // Parks until `locks` holds the locks of `partitions` and nothing holds the command back. Holds
+  // no lock unless it returns kRun.
   GateResult Lock(PreparedCommand& prepared, const std::vector<uint32_t>& partitions,
                   LockSet& locks, Session& session);
 
  private:
-  // Looks up a name that the cache lacks. Returns null, with the refusal in `out`, if there is no such command.
+  // Looks up a name that the cache lacks. Returns null, with the refusal in `out`, if there is no
+  // such command.
   const CommandSpec* Resolve(std::span<const std::string_view> words, const Session& session,
                              PreparedCommand* out);
-  // Routes a command on one key in a slot that this primary serves, if no other check applies to it. Otherwise returns false.
+  // Routes a command on one key in a slot that this primary serves, if no other check applies to
+  // it. Otherwise returns false.
   bool RouteInStableSlot(const Session& session, CommandRef& command) const;
   // Both apply the checks that need no lock, and set the refusal in `out`. Ask has the fast path.
   void Ask(const Session& session, PreparedCommand* out);
   void AskClosely(const Session& session, PreparedCommand* out);
-  // Returns the fence's error before the command runs, so that the reply is known to depend on no data.
+  // Returns the fence's error before the command runs, so that the reply is known to depend on no
+  // data.
   std::string EarlyFenceText(const CommandRef& command, const Session& session) const;
 
   // Tells whether CLIENT PAUSE, a failover or a shutdown holds the command back now.

@@ -1,7 +1,5 @@
 #pragma once
-// What a command, or all that an EXEC runs, needs of its node's data.
-//
-// Pure; runs anywhere, never parks.
+// DataUse: how a command, or the queue of an EXEC, uses its node's data. These functions are pure.
 
 #include "engine/command/exec_conditions.h"
 #include "engine/exec/admit/command_ref.h"

@@ -10,7 +10,8 @@
 namespace norn {
 namespace {
 
-// Without arguments the command ends all of the client's subscriptions of that kind. Others can only end some while it waits.
+// Without arguments, the command ends all of the client's subscriptions of that kind. That set can
+// only shrink while the command waits for its locks.
 void AddEndedChannels(const CommandRef& command, ChannelKind kind, const Session& session,
                       const KeyspaceView& view, PartitionSet* partitions) {
   const auto add = [&](std::string_view name) { partitions->AddChannel(kind, name, view); };
@@ -19,7 +20,8 @@ void AddEndedChannels(const CommandRef& command, ChannelKind kind, const Session
   std::ranges::for_each(NamesOf(*session.subscriptions, kind), add);
 }
 
-// Prefixes and the tags of an endpoint's clients are known to the whole node (engine/pubsub/invalidations.h).
+// Prefixes and the tags of an endpoint's clients are known to the whole node
+// (engine/pubsub/invalidations.h).
 bool TrackingNeedsEveryPartition(const CommandRef& command, const Session& session) {
   const auto is_bcast = [](std::string_view word) { return WordIs(word, "bcast"); };
   return IsEndpointClient(session) ||

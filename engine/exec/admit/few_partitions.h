@@ -1,5 +1,6 @@
 #pragma once
-// The commands that need every token inside a transaction or script, and only a few by themselves (summary/README.md).
+// Finds the partitions of a command that needs every lock inside a transaction or script, but only
+// a few when it runs alone (CommandSpec::few_partitions).
 
 #include <cstdint>
 #include <vector>
@@ -9,7 +10,8 @@
 
 namespace norn {
 
-// Returns the shards of one that does not use the summary: ascending, and never empty.
+// Returns the partitions, ascending and never empty. Requires a command that is not answered from
+// the summary.
 std::vector<uint32_t> FewPartitionsOf(const CommandRef& command, const Session& session,
                                       const KeyspaceView& view);
 

@@ -20,7 +20,7 @@ std::string WithoutLineBreaks(std::string text) {
   return text;
 }
 
-// Valkey prints words as C strings.
+// Tells whether the session may use a protected command.
 bool Allowed(config::ProtectedAction action, const Session& session) {
   return action == config::ProtectedAction::kYes ||
          (action == config::ProtectedAction::kLocal && session.is_local());
@@ -124,7 +124,8 @@ std::string ConditionText(const CommandSpec& spec, const Session& session,
   std::string redirect = RedirectToPrimaryText(spec, session, condition);
   if (!redirect.empty()) return redirect;
   if ((FlagsWithQueue(spec, session) & kWrite) != 0) {
-    // Valkey: a replica answers for its own state only; its primary decides about disks and replicas.
+    // Valkey: a replica answers for its own state only; its primary decides about disks and
+    // replicas.
     NodeCondition asked = condition;
     if (condition.replica) asked.disk_broken = asked.log_broken = asked.few_replicas = false;
     std::string text = WriteText(asked);

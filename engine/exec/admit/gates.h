@@ -47,14 +47,14 @@ std::string SubscriberText(const CommandSpec& spec, const Session& session);
 // The error of a command that MULTI does not queue.
 std::string NotInTransaction(const CommandSpec& spec);
 
-// For a command whose shards are held by a script that takes too long. Requires: busy.
+// For a command whose partitions are held by a script that takes too long. Requires: busy.
 std::string_view BusyText(BusyWith with);
 
 // REDIRECT, where a replica is asked by a client that can be sent to its primary. Empty: it is answered here. Not for clusters.
 std::string RedirectToPrimaryText(const CommandSpec& spec, const Session& session,
                                   const NodeCondition& condition);
 
-// Whether what the node is in (broken disk, replica, loading) refuses this command to this client; asked again once its tokens are held, because a role may have
+// Whether what the node is in (broken disk, replica, loading) refuses this command to this client; asked again once its locks are held, because a role may have
 // changed while it waited for them. Empty: pass.
 std::string ConditionText(const CommandSpec& spec, const Session& session,
                           const NodeCondition& condition);

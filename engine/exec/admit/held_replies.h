@@ -1,8 +1,9 @@
 #pragma once
-// With synchronous replication, what the unsent replies of a connection depend on (S8 of engine/cluster/vote/sync_keeper.h), and
-// what the client is told instead if that is not committed.
+// HeldReplies: with synchronous replication, records which slots a connection's unsent replies
+// depend on (S8 of engine/cluster/vote/sync_keeper.h). If those slots are not committed, it
+// replaces the replies with errors.
 //
-// Belongs to the connection's executor. Never parks.
+// Belongs to the connection's thread. Never parks.
 
 #include "engine/base/byte_buffer.h"
 #include "engine/exec/admit/command_ref.h"
@@ -22,26 +23,29 @@ inline constexpr std::string_view kUncommitted =
 
 // Tells whether the command reads or writes keys for a client, and so needs the lease.
 bool NeedsLease(const CommandRef& command);
-// The same, but EXEC needs it only for its conditions, the watched keys and the queue.
+// As above, but EXEC needs the lease only for its conditions, its watched keys and its queue.
 bool NeedsLease(const CommandRef& command, const Session& session);
-// Tells whether the command's reply may show or confirm a state of the data. That includes commands for operators, which need no
-// lease: a connection that does not wait for commits can inspect a primary that serves nothing.
+// Tells whether the command's reply may show or confirm a state of the data. That includes commands
+// for operators, which need no lease: a connection that does not wait for commits can inspect a
+// primary that serves nothing.
 bool TouchesData(const CommandRef& command);
 
 class HeldReplies {
  public:
-  // The next reply begins at this byte. Unless one is held already, all before it is sent in either case.
+  // Notes that the next reply begins at this byte. Unless a reply is held already, the bytes before
+  // it are sent whether or not the commit succeeds.
   void BeginAt(size_t reply_bytes);
   // Notes a command that touches data and has replied.
   void Hold(const CommandRef& command);
-  // Notes bytes that depend on no data; they are sent in either case.
+  // Notes reply bytes that depend on no data. They are sent whether or not the commit succeeds.
   void Keep(std::string_view bytes) { kept_.append(bytes); }
 
   bool waits() const { return whole_keyspace_ || !slots_.empty(); }
   bool whole_keyspace() const { return whole_keyspace_; }
   std::span<const uint16_t> slots() const { return slots_; }
 
-  // Replaces the noted part of `replies` with the kept bytes and an error for each held reply, in order.
+  // Replaces the noted part of `replies` with the kept bytes and an error for each held reply, in
+  // order.
   void Refuse(ByteBuffer& replies) const;
   void Clear();
 

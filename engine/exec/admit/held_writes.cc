@@ -16,15 +16,16 @@
 namespace norn {
 namespace {
 
-// While another client encodes the value.
+// How often a writer checks a value that another fiber encodes.
 constexpr Duration kHeldValuePoll = Duration::Millis(2);
 constexpr Duration kHeldValuePatience = Duration::Seconds(5);
 // Eviction is slow during a snapshot, which must first take what is evicted.
 constexpr Duration kSnapshotReliefWaitMax = Duration::Seconds(30);
-// Most clients have given up by then, and their connections would pile up.
+// A waiting writer is disconnected after this time. Most clients have given up by then, and their
+// connections would pile up.
 constexpr Duration kHeldValueWaitMax = Duration::Seconds(60);
 
-// Looks for held values in the shards whose tokens the caller has.
+// Looks for held values in the partitions whose locks the caller has.
 class HeldValueSearch {
  public:
   HeldValueSearch(std::span<const uint32_t> partitions, ExecutorState& state)
@@ -41,7 +42,7 @@ class HeldValueSearch {
     if (!spec.Has(kWrite) && spec.placement != Placement::kScript) return {};
     const bool follows_links = spec.Has(kFollowsLinks) || spec.placement == Placement::kScript;
     for (const KeyPosition& position : FindKeysForAccess(spec, args)) {
-      // What is only read, deleted or overwritten does not change in place.
+      // A value that is only read, deleted or overwritten does not change in place.
       if ((position.flags & kKeyRw) == 0) continue;
       if (AwaitedValue awaited = OfKey(args[position.word], db, follows_links)) return awaited;
     }
@@ -84,8 +85,9 @@ class HeldValueSearch {
   ExecutorState& state_;
 };
 
-// A long write copies several times its size into a snapshot, and many may have queued for their tokens since they were admitted.
-// Returns true if it has given the tokens back and waited.
+// Makes a long write wait for memory during a snapshot. Such a write copies several times its size
+// into the snapshot, and many may have queued for their locks since the gate admitted them. Returns
+// true if it has released the locks and waited.
 bool AwaitSnapshotRoom(const CommandRef& command, Session& session, LockSet& locks,
                        ExecutorState& state) {
   constexpr size_t kLongWriteBytes = size_t{16} * 1024;
@@ -117,7 +119,8 @@ void CloseWaitingWriter(const Session& session, ExecutorState& state) {
   session.handle->Kill(/*after_reply=*/false);
 }
 
-// Waits until the value's own reader has taken it. After a while that may be disconnected for it. Returns false if the client is closed.
+// Waits until the snapshot's own reader has encoded a value that is too large to exist twice. That
+// reader may be disconnected if it takes too long. Returns false if the client is closed.
 bool AwaitTaken(const AwaitedValue& awaited, const Session& session, LockSet& locks,
                 ExecutorState& state) {
   const auto is_too_large = [&] {

@@ -37,10 +37,10 @@ struct PlacedKey {
   bool belongs_here = false;   // even if it is absent
 };
 
-// What is learnt of keys that come one after the other.
+// Collects the keys of a command or transaction into a SlotQuery.
 class KeySurvey {
  public:
-  // A channel or a cursor.
+  // Adds the slot of a name that is no key: a channel or a cursor.
   void AddSlotOf(std::string_view name) {
     const SlotId slot = KeySlot(name);
     if (!query_) query_.emplace().slot = slot;
@@ -51,7 +51,7 @@ class KeySurvey {
     keys_.push_back(placed);
     query_->several_keys |= placed.key != keys_[0].key || placed.db != keys_[0].db;
   }
-  // nullopt: there was no key.
+  // Returns nullopt if no name was added.
   std::optional<SlotQuery> Take() { return query_; }
   void MarkSeveralDbs() {
     if (query_) query_->several_dbs = true;
@@ -74,7 +74,8 @@ bool LeavesItsDb(const CommandSpec& spec, std::span<const std::string_view> word
   return spec.Has(kLeavesDb);
 }
 
-// Where the commands behind a queued SELECT will run. One that fails leaves them where they were.
+// Returns the database of the commands behind a queued command. A SELECT that fails changes
+// nothing.
 DbIndex DbAfter(const CommandSpec& spec, std::span<const std::string_view> words, DbIndex db,
                 int64_t databases) {
   if (!spec.Has(kSelectsDb) || words.size() != 2) return db;
@@ -83,7 +84,7 @@ DbIndex DbAfter(const CommandSpec& spec, std::span<const std::string_view> words
   return good ? DbIndex{static_cast<uint32_t>(*index)} : db;
 }
 
-// CLUSTERSCAN: a slot is named, and no key.
+// Tells whether the command names a slot by a cursor, as CLUSTERSCAN does.
 bool HasCursor(const CommandSpec& spec) {
   return spec.key_spec_count > 0 && (spec.key_specs[0].flags & kKeyNotKey) != 0 &&
          !spec.Has(kPubSub);
@@ -113,7 +114,8 @@ struct Surveyed {
   std::vector<std::string> linked = {};  // the bytes of the keys that AddLinkedKeys has added
 };
 
-// Of a command, or of what waits for this EXEC; nullopt: no keys.
+// Returns the keys of a command, or of the transaction that it executes. Returns nullopt if there
+// are none.
 std::optional<Surveyed> Survey(const CommandRef& command, const Session& session,
                                const ExecutorState& state) {
   // The shard channels of an endpoint's client are fed from every node (engine/pubsub/feeds.h).
@@ -150,14 +152,14 @@ std::optional<Surveyed> Survey(const CommandRef& command, const Session& session
                   session.transaction.open && !exec};
 }
 
-// One key at a fixed place, as most commands have: no list is made.
+// Tells whether the command has one key at a fixed position. Most do, and need no list of keys.
 bool HasOneKeyOnly(const CommandRef& command) {
   const CommandSpec& spec = *command.spec;
   return spec.simple_keys && spec.first_key > 0 && spec.first_key == spec.last_key &&
          static_cast<uint32_t>(spec.first_key) < command.word_count;
 }
 
-// Who takes this shard's writes, as the routes have it.
+// Returns the node that takes the writes of this node's shard, according to the routes.
 RouteIndex MyPrimary(const SlotRoutes& routes) {
   return routes.is_primary ? routes.self : routes.primary;
 }
@@ -171,7 +173,7 @@ Opening OpeningOf(SlotId slot, const SlotRoutes& routes, bool readonly_client) {
   return routes.importing.contains(slot) ? Opening::kImporting : Opening::kClosed;
 }
 
-// nullopt: its being open makes no difference.
+// Applies the rules of a slot that is being moved. Returns nullopt if they make no difference.
 std::optional<SlotVerdict> JudgeOpenSlot(const SlotRoutes& routes, const SlotQuery& query,
                                          Opening opening) {
   if (opening == Opening::kClosed) return std::nullopt;
@@ -253,7 +255,7 @@ cluster::Redirect RedirectOf(const SlotVerdict& verdict, SlotId slot, const Slot
 
 namespace {
 
-// Requires an answer that refuses, and names no other node.
+// Returns the error for an answer that refuses and names no other node.
 std::string TextOfAnswer(SlotAnswer answer, const SlotRoutes& routes) {
   switch (answer) {
     case SlotAnswer::kTryAgain:
@@ -263,7 +265,8 @@ std::string TextOfAnswer(SlotAnswer answer, const SlotRoutes& routes) {
     case SlotAnswer::kCrossSlot:
       return "CROSSSLOT Keys in request don't hash to the same slot";
     case SlotAnswer::kUnbound:
-      // Its data is there a moment before it knows which slots it has; clients try again, as while data is loaded.
+      // A starting node has its data a moment before it knows its slots. Clients retry after
+      // LOADING.
       return routes.owners.empty() ? std::string(kStillLoading)
                                    : "CLUSTERDOWN Hash slot not served";
     case SlotAnswer::kDown:
@@ -294,20 +297,21 @@ Refusal RefusalOf(const SlotVerdict& verdict, SlotId slot, const SlotRoutes& rou
 
 namespace {
 
-// SORT's patterns and the rules of time series lead to keys that a command does not name.
+// Tells whether the command touches exactly one key. SORT's patterns and the rules of time series
+// lead to keys that a command does not name.
 bool KeepsToOneKey(const CommandRef& command) {
   return HasOneKeyOnly(command) && !command.spec->Has(kFollowsLinks) &&
          command.spec->PlacementOf(command.Words()) == Placement::kKeys;
 }
 
-// Empty: this node has the data, and its role allows the command.
+// Returns an empty refusal if this node has the data, and its role allows the command.
 Refusal RefusalByRole(const DataUse& use, SlotId slot, const Session& session,
                       const SlotRoutes& routes) {
   const RouteIndex owner = routes.OwnerOf(slot);
   const bool uncovered = routes.is_primary && owner == routes.self &&
                          routes.state.reason == cluster::StateReason::kSlotsUncovered;
   if (owner == kNoRoute || uncovered) return Refusal(TextOfAnswer(SlotAnswer::kUnbound, routes));
-  // Only a member without the option can have taken some.
+  // Only a member without cluster-single-shard can have taken some of the slots.
   if (routes.nodes.size() > 1 && std::ranges::count(routes.owners, owner) != kSlotCount) {
     return Refusal("CLUSTERDOWN cluster-single-shard is set, but one shard does not own all slots");
   }
@@ -325,7 +329,8 @@ Refusal RefusalByRole(const DataUse& use, SlotId slot, const Session& session,
                            : "CLUSTERDOWN This node holds no data");
 }
 
-// Empty: this node is no primary, or one that may serve.
+// Returns the error of a primary that may not serve now. Empty: this node may serve, or is a
+// replica.
 std::string TextWithoutLease(bool write, const Session& session, const ExecutorState& state,
                              Instant now) {
   if (!state.routes.is_primary) return {};
@@ -439,8 +444,9 @@ namespace {
 
 bool OnlyChannels(const SlotQuery& query) { return query.channels && !query.write; }
 
-// Tells whether the verdict would let the two copies of a key differ, or send a client to the one at the target. A script may have
-// written that one as an undeclared key, so with synchronous replication the copy here is not read either.
+// Tells whether a key of the command may exist at both ends of a move, and the verdict would let
+// the copies differ or send a client to the target's copy. A script may have written that copy as
+// an undeclared key, so with synchronous replication the local copy is not read either.
 bool MeetsDoubt(const Surveyed& surveyed, SlotAnswer answer, ExecutorState& state) {
   const SlotQuery& query = surveyed.query;
   if (!state.routes.is_primary || !state.routes.migrating.contains(query.slot)) return false;
@@ -452,7 +458,8 @@ bool MeetsDoubt(const Surveyed& surveyed, SlotAnswer answer, ExecutorState& stat
   });
 }
 
-// F4 of net/migration/key_discards.h. Requires that the command is served.
+// Records the command's writes to a slot that is being imported (F4 of
+// net/migration/key_discards.h). Requires that the command is served.
 void NoteImportedWrites(const Surveyed& surveyed, ExecutorState& state) {
   const SlotQuery& query = surveyed.query;
   if (!query.asking || !query.write || surveyed.queued || surveyed.brings_key) return;
@@ -490,8 +497,10 @@ std::vector<PlacedKey> WatchedIn(SlotId slot, const Session& session) {
   return keys;
 }
 
-// At the target: marks the keys that the source is known to lack. It says -ASK to one command only if it lacks all its keys. A transaction
-// may have come here for the key that it watches. Only an endpoint is trusted to ask the source before each further WATCH.
+// At the target of a move: marks the keys that the source is known to lack. The source replies -ASK
+// to a command only if it lacks all of the command's keys. A transaction may have been sent here
+// for the key that it watches. Only an endpoint is trusted to ask the source before each further
+// WATCH.
 // Valkey: serves no command with several keys of which one is absent, and ignores WATCH.
 void MarkAskedKeys(Surveyed& surveyed, const CommandSpec& spec, const Session& session) {
   if (!session.transaction.open) {
@@ -518,7 +527,7 @@ void MarkKeysOfScript(Surveyed& surveyed, const ScriptSlots& slots) {
   }
 }
 
-// For a script that has written: only the place of its keys can refuse a call.
+// Judges a call of a script that has written. Only the location of its keys can refuse such a call.
 SlotVerdict JudgeKeysOnly(Surveyed& surveyed, ExecutorState& state, Moment moment) {
   AddLinkedKeys(surveyed, state);
   SlotQuery& query = surveyed.query;
@@ -546,7 +555,7 @@ SlotVerdict JudgeUnderLocks(Surveyed& surveyed, ExecutorState& state, Moment mom
   return verdict;
 }
 
-// Returns the fence's error where it takes the place of the verdict.
+// Returns the fence's error if that takes precedence over the verdict.
 std::string FenceTextAfter(const SlotVerdict& verdict, bool write, const Session& session,
                            const ExecutorState& state, Instant now) {
   if (Refuses(verdict) && verdict.answer != SlotAnswer::kDown) return {};
@@ -565,7 +574,9 @@ bool NamesExpired(const CommandRef& command, const Surveyed& surveyed, ExecutorS
          });
 }
 
-// S9 of sync_keeper.h: a replica may not hide what has expired, and should not show it. Its primary erases it before it answers.
+// Tells whether a replica must send the client to its primary because a key has expired. The
+// replica may not hide that key (S9 of sync_keeper.h), and should not show it. The primary erases
+// the key before it answers.
 bool LeavesToPrimary(const CommandRef& command, const Surveyed& surveyed, ExecutorState& state,
                      const Moment& moment) {
   if (state.options().target_sync_replicas == 0 || moment.expires) return false;
@@ -573,7 +584,8 @@ bool LeavesToPrimary(const CommandRef& command, const Surveyed& surveyed, Execut
   return NamesExpired(command, surveyed, state, moment);
 }
 
-// S9 again: a read that erases what has expired is a write, and is refused like one while none can be committed.
+// Tells whether a read would erase an expired key while no write can be committed. Such a read is
+// refused like a write (S9 of sync_keeper.h).
 bool ErasesInVain(const CommandRef& command, const Surveyed& surveyed, const Session& session,
                   ExecutorState& state, const Moment& moment) {
   return state.fence.StopsCommits() && !session.skips_commits && moment.expires &&
@@ -606,8 +618,9 @@ std::string TextInScript(SlotAnswer answer, const CommandSpec& spec) {
   }
 }
 
-// Returns the error with which a script that has not written is refused as a whole, as a command would be, so that it can be sent
-// again. Empty: only this call fails, if anything does. Valkey: always that, but it has neither leases nor endpoints.
+// Returns the error with which a script that has not written is refused as a whole, so that its
+// client can send it again. Empty: at most this call fails.
+// Valkey: always fails only the call, but has neither leases nor endpoints.
 std::string TextForWholeScript(const SlotVerdict& verdict, bool write, const Session& session,
                                const ExecutorState& state, Instant now) {
   std::string fenced = FenceTextAfter(verdict, write, session, state, now);
@@ -625,7 +638,8 @@ struct SlotRefusal {
   Refusal told = {};                       // empty: the command may run
 };
 
-// A replica shows a client that cannot be redirected what has expired, until its primary erases that.
+// A replica shows expired keys to a client that cannot be redirected, until the primary erases
+// them.
 Refusal RefusalUnderLocksOfOneShard(const CommandRef& command, const Session& session,
                                     ExecutorState& state, Moment moment, Instant now) {
   const SlotId slot{command.slot};
@@ -643,7 +657,7 @@ Refusal RefusalUnderLocksOfOneShard(const CommandRef& command, const Session& se
   return Refusal(TextWithoutLease(use.write, session, state, now));
 }
 
-// What a script has begun is done to its end.
+// A script that has written is not refused (R5 of script_run.h).
 std::string TextInScriptOfOneShard(const CommandRef& command, const Session& session,
                                    const ExecutorState& state, Instant now, ScriptSlots* slots) {
   const DataUse use = DataUseOf(command, session);
@@ -709,7 +723,8 @@ Refusal RedirectOfQueued(const CommandRef& command, const Session& session, Exec
 std::string RedirectInScript(const CommandRef& command, const Session& session,
                              ExecutorState& state, Moment moment, Instant now, ScriptSlots* slots) {
   if (state.single_server) return TextInScriptOfOneShard(command, session, state, now, slots);
-  // The fence's error says that nothing was executed, so it is only for a script that has not written.
+  // The fence's error says that nothing was executed, so it is only for a script that has not
+  // written.
   const auto fence_text = [&](const SlotVerdict& verdict) {
     if (slots->wrote) return std::string();
     std::string text = TextForWholeScript(verdict, command.spec->Has(kWrite), session, state, now);
@@ -746,7 +761,8 @@ std::string RedirectInScript(const CommandRef& command, const Session& session,
 
 bool AwaitLeaveToWrite(Session& session, ExecutorState& state) {
   if (!state.cluster_mode) return true;
-  // Routes change at once and the role only when events are over: where they differ, the node was replaced while this one ran.
+  // Routes change at once, but the role changes only after running scripts and transactions. If the
+  // two differ, the node was replaced while this one ran.
   if (!state.routes.is_primary) return state.condition.replica;
   while (state.env.clock().Now() >= state.fence.until) {
     if (!state.waits.Wait("lease", session)) return false;
@@ -758,7 +774,7 @@ bool AwaitLeaveToWrite(Session& session, ExecutorState& state) {
 Refusal RedirectOfBlocked(SlotId slot, bool write, const Session& session,
                           const ExecutorState& state) {
   if (state.single_server && !session.endpoint.routed)
-    return {};  // it is closed if the node steps down
+    return {};  // the client is closed if the node steps down
   const SlotRoutes& routes = state.routes;
   // Valkey: also where reads are allowed, because only a write could end the wait.
   if (!routes.state.ok) return RefusalOf({SlotAnswer::kDown}, slot, routes, session);

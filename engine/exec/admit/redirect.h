@@ -3,8 +3,8 @@
 // of a command (of a whole transaction for EXEC) lie in one slot; who owns that slot serves it; the owner's replicas serve reads
 // of clients that said READONLY; a slot on its way to another node ("open") is served where its keys are.
 //
-// Asked twice. Before a command is queued or sent to its shard, so that a client in the wrong place costs no token; and again
-// under its tokens, because slots and roles may have changed while it waited, and because only there it may be asked which of
+// Asked twice. Before a command is queued or sent to its shard, so that a client in the wrong place costs no lock; and again
+// under its locks, because slots and roles may have changed while it waited, and because only there it may be asked which of
 // its keys exist. A write at a primary that lost its quorum is refused there too (cluster::WriteFence).
 //
 // An open slot has one rule: a command may take a key for absent only at the target, and only if the source has said -ASK for that key.
@@ -52,7 +52,7 @@ struct SlotQuery {
   bool migrate = false;  // MIGRATE, which moves keys and so is served at both sides of an open slot
   bool asking = false;   // the client was sent here by -ASK
   bool readonly_client = false;
-  // How many of the keys are here; unknown before the tokens are held.
+  // How many of the keys are here; unknown before the locks are held.
   struct Census {
     size_t missing = 0;
     size_t existing = 0;
@@ -94,7 +94,7 @@ cluster::Redirect RedirectOf(const SlotVerdict& verdict, SlotId slot,
 Refusal RefusalOf(const SlotVerdict& verdict, SlotId slot, const cluster::SlotRoutes& routes,
                   const Session& session);
 
-// Before the tokens. Empty: go on; command.slot is then set where RedirectUnderLocks has something to ask. Requires
+// Before the locks. Empty: go on; command.slot is then set where RedirectUnderLocks has something to ask. Requires
 // state.cluster_mode.
 Refusal RedirectBeforeLocks(CommandRef& command, const Session& session,
                             const ExecutorState& state);
@@ -105,18 +105,18 @@ std::string FenceText(bool write, const Session& session, const ExecutorState& s
 // Is called, under the key's lock, for each key whose write gets -ASK.
 using OnRedirectedWrite = void (*)(ExecutorState& state, DbIndex db, std::string_view key);
 
-// Whether the keys decide, by their presence: a command that is only queued must be asked under its tokens all the same.
+// Whether the keys decide, by their presence: a command that is only queued must be asked under its locks all the same.
 bool HasOpenSlot(const CommandRef& command, const ExecutorState& state);
 // That question. ASK makes a client repeat its whole transaction at the target, where a key that MIGRATE left in both places is
 // stale. So in such a slot ASK is left to EXEC, which sees all keys. Valkey: answers ASK, and the writes to that key are lost.
 Refusal RedirectOfQueued(const CommandRef& command, const Session& session, ExecutorState& state,
                          Moment moment, Instant now, OnRedirectedWrite on_ask);
 
-// Under the tokens of all keys. Empty: run it. For EXEC it looks at the queued commands.
+// Under the locks of all keys. Empty: run it. For EXEC it looks at the queued commands.
 Refusal RedirectUnderLocks(const CommandRef& command, const Session& session, ExecutorState& state,
                            Moment moment, Instant now, OnRedirectedWrite on_ask);
 
-// The glance under tokens that nearly every command passes: a stable slot of this primary, which may write.
+// The glance under locks that nearly every command passes: a stable slot of this primary, which may write.
 inline bool ServesAtAGlance(const CommandRef& command, const ExecutorState& state, Instant now) {
   return !command.has_slot() ||
          (state.stable_slots.Contains(SlotId{command.slot}) && now < state.fence.until &&
@@ -164,14 +164,14 @@ struct ScriptSlots {
   std::set<std::pair<uint32_t, std::string>> found;
 };
 
-// The same question for a command of a script that runs under its tokens, with the answers that scripts get; the fence gives
-// its own error. Requires state.cluster_mode, and in an open slot the token of the keys.
+// The same question for a command of a script that runs under its locks, with the answers that scripts get; the fence gives
+// its own error. Requires state.cluster_mode, and in an open slot the lock of the keys.
 std::string RedirectInScript(const CommandRef& command, const Session& session,
                              ExecutorState& state, Moment moment, Instant now, ScriptSlots* slots);
 
 // After a script or transaction that wrote, before its client is answered: whether its writes count. Where the leave to write ended
 // meanwhile it parks until that is back, or this node leads its shard no longer (then they are undone, and it says false, as it does
-// when the client leaves). Holds no token.
+// when the client leaves). Holds no lock.
 bool AwaitLeaveToWrite(Session& session, ExecutorState& state);
 
 // For a client that waits in a blocking call for keys of `slot`, after the routes changed: the error that ends its wait; empty:

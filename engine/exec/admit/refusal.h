@@ -1,5 +1,6 @@
 #pragma once
-// Why a command may not run here. Runner::Refuse turns it into a reply, and hands a redirect to the ReplySink as a value.
+// Refusal: why a command may not run here. Runner::Refuse replies the text, and passes a redirect
+// to the ReplySink.
 
 #include <optional>
 #include <string>
@@ -14,7 +15,7 @@ struct Refusal {
   explicit Refusal(std::string error) : text(std::move(error)) {}
   explicit Refusal(cluster::Redirect to) : text(to.ErrorText()), redirect(std::move(to)) {}
 
-  // The command may run.
+  // Tells whether the command may run.
   bool empty() const { return text.empty(); }
 
   std::string text;  // the error, without its dash

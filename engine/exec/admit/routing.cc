@@ -56,7 +56,7 @@ std::vector<uint32_t> OwnPartitionsOf(const CommandRef& command, const KeyspaceV
   }
   if (spec.placement == Placement::kChannel) return {PartitionOfWord(command.words[1], view)};
   if (spec.placement == Placement::kChannels) return PartitionsOfChannels(command, view);
-  // WATCH is the dispatcher's own, and yet touches the shards of its keys.
+  // WATCH is the dispatcher's own, and yet touches the partitions of its keys.
   const bool watches = spec.placement == Placement::kDispatcher && spec.first_key > 0;
   const bool has_keys = spec.placement == Placement::kKeys || spec.placement == Placement::kScript;
   if (!has_keys && !watches) return {};
@@ -66,7 +66,7 @@ std::vector<uint32_t> OwnPartitionsOf(const CommandRef& command, const KeyspaceV
   if (spec.simple_keys) return PartitionsOfSimpleKeys(command, view);
   const auto keys = FindKeys(spec, command.Words());
   if (!keys) return EveryPartition(view.shard_count());
-  // A malformed command fails, but the runner still visits the shard that it takes for the command's.
+  // A malformed command fails, but the runner still visits the partition that it takes for the command's.
   if (keys->empty() && spec.placement == Placement::kKeys) return {command.partition};
   PartitionSet found(view.shard_count());
   for (const KeyPosition& key : *keys) found.Add(PartitionOfWord(command.words[key.word], view));

@@ -1,5 +1,5 @@
 #pragma once
-// Which shards a command needs.
+// Which partitions a command needs.
 
 #include <cstdint>
 #include <vector>
@@ -9,18 +9,18 @@
 
 namespace norn {
 
-// Sorted, distinct. Every shard where the key specs do not decide (the handler will then say what is wrong).
+// Sorted, distinct. Every partition where the key specs do not decide (the handler will then say what is wrong).
 std::vector<uint32_t> PartitionsOf(const CommandRef& command, const KeyspaceView& view);
 
-// The same without the shards that kFollowsLinks adds.
+// The same without the partitions that kFollowsLinks adds.
 std::vector<uint32_t> OwnPartitionsOf(const CommandRef& command, const KeyspaceView& view);
 
-// Returns whether the command may need shards besides its own. In a cluster, linked keys share a slot.
+// Returns whether the command may need partitions besides its own. In a cluster, linked keys share a slot.
 inline bool MayFollowLinks(const CommandSpec& spec, const KeyMap& map) {
   return spec.Has(kFollowsLinks) && !map.slots && map.shard_count > 1;
 }
 
-// Fills `first_key_hash`, `first_key_slot` and, when all keys live in one shard, `partition`. False: several shards, or none. Allocates nothing
+// Fills `first_key_hash`, `first_key_slot` and, when all keys live in one partition, `partition`. False: several partitions, or none. Allocates nothing
 // for commands with simple key positions.
 bool RouteToOnePartition(CommandRef& command, const KeyspaceView& view);
 

@@ -1,4 +1,4 @@
-// Which shards a command needs: exactly those that its handler may touch, or a shard is read while its owner writes.
+// Which partitions a command needs: exactly those that its handler may touch, or a partition is read while its owner writes.
 
 #include "engine/exec/admit/routing.h"
 
@@ -101,7 +101,7 @@ TEST_F(Routing, OnePartitionIsFoundWhereOneHoldsEveryKey) {
   CommandRef alone = Parse("MGET a " + other);
   EXPECT_TRUE(RouteToOnePartition(alone, View(1)));
 
-  // WATCH is no part of a wave: the dispatcher itself collects its tokens.
+  // WATCH is no part of a wave: the dispatcher itself collects its locks.
   CommandRef watch = Parse("WATCH a");
   EXPECT_FALSE(RouteToOnePartition(watch, View()));
 }
@@ -116,7 +116,7 @@ TEST_F(Routing, InClusterModeTheSlotDecides) {
     EXPECT_EQ(get.FirstKey().hash, HashBytes(key, kHashSeed));
   }
   EXPECT_THAT(PartitionsOf(Parse("MGET foo bar"), SlotView()), ElementsAre(5061 % 4, 12182 % 4));
-  // One slot, one shard, whatever the keys' hashes are.
+  // One slot, one partition, whatever the keys' hashes are.
   CommandRef tagged = Parse("MGET {tag}a {tag}b {tag}c {tag}d {tag}e {tag}f");
   EXPECT_TRUE(RouteToOnePartition(tagged, SlotView()));
   EXPECT_EQ(tagged.partition, KeySlot("tag").value % kPartitions);

@@ -1,5 +1,6 @@
 #pragma once
-// The flags by which the gate treats a script or a transaction. A script may declare its own, such as no-writes.
+// The flags by which the gate treats a script or a transaction. A script may declare its own, such
+// as no-writes.
 
 #include <cstdint>
 
@@ -12,7 +13,8 @@ namespace norn {
 // Returns a row's `flags`, changed as the script has declared.
 uint64_t RowFlags(uint64_t flags, const ScriptFlags& declared);
 
-// Returns the flags of a command of Placement::kScript: the script's if it declares any, else the row's.
+// Returns the flags of a command of Placement::kScript: the script's if it declares any, else the
+// row's.
 uint64_t FlagsOfScript(const CommandRef& command, const ExecutorState& state);
 // As FlagsOfScript, for any command. For EXEC, returns the union over the queued commands.
 uint64_t FlagsWithScripts(const CommandRef& command, const Session& session,

@@ -30,7 +30,7 @@ bool CommandGroup::MakeRoom(bool for_any_partition) {
   if (has_room_) return *has_room_;
   if (state_.options().maxmemory == 0) return has_room_.emplace(true);
   if (partitions_.empty()) return runner_.HasRoom({});
-  // Memory that was granted in advance to the held shards says nothing about the others.
+  // Memory that was granted in advance to the held partitions says nothing about the others.
   if ((for_any_partition || locks_.may_grow()) && partitions_.size() < state_.shard_count)
     TakeBackRoom(state_, partitions_.front());
   // Evictions are propagated whatever a script has chosen for its own writes.

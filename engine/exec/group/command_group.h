@@ -1,6 +1,6 @@
 #pragma once
-// CommandGroup: commands that run one after another under locks that are already held, and that are propagated as one transaction.
-// EXEC is one kind of group, and a script is the other.
+// CommandGroup: commands that run one after another under locks that are already held, and that are
+// propagated as one transaction. EXEC is one kind of group, and a script is the other.
 //
 //   take the locks; in Runner::Perform: Begin, Run ..., End; release the locks
 
@@ -19,46 +19,57 @@ namespace norn {
 
 class CommandGroup {
  public:
-  // `partitions` lists the partitions that `locks` holds, ascending; Grow adds to both. All arguments outlive the group.
+  // `partitions` lists the partitions that `locks` holds, ascending; Grow adds to both. All
+  // arguments outlive the group.
   CommandGroup(ExecutorState& state, Runner& runner, LockSet& locks,
                std::vector<uint32_t>& partitions, Session& session);
 
   void Begin();
   // Runs one command, which replies exactly once. A command with kTakesTokens runs as in Aside.
-  // Valkey: no client gets in between; here others may, once, if a transaction changes the role of its own server.
+  // Valkey: no client gets in between; here others may, once, if a transaction changes the role of
+  // its own server.
   void Run(CommandRef command, ReplyWriter& reply);
-  // Propagates the effects, serves blocked commands and invalidates clients' caches. Parks forever if the node is being stopped by force.
+  // Propagates the effects, serves blocked commands and invalidates clients' caches. Parks forever
+  // if the node is being stopped by force.
   void End();
   // After End: tells whether the group had any effect to propagate.
   bool wrote() const { return wrote_; }
 
-  // The options of the commands that follow. Scripts and the debugger change those that concern them.
+  // The options of the commands that follow. Scripts and the debugger change those that concern
+  // them.
   RunOptions& options() { return runner_.options_; }
-  // Chooses whether the commands that follow go to the AOF and to the replicas. At first they go to both.
+  // Chooses whether the commands that follow go to the AOF and to the replicas. At first they go to
+  // both.
   void SetPropagation(bool to_log, bool to_replicas);
 
-  // Evicts if the node is above maxmemory, and returns whether the data may grow. Later calls only repeat the first answer, because no
-  // key may vanish between two commands. So call it before a key is read, which may be before Begin.
+  // Evicts if the node is above maxmemory, and returns whether the data may grow. Later calls only
+  // repeat the first answer, because no key may vanish between two commands. So call it before a
+  // key is read, which may be before Begin.
   bool MakeRoom(bool for_any_partition = false);
-  // Propagates the deletions of keys that expired or were evicted before Begin, which may never be called.
+  // Propagates the deletions of keys that expired or were evicted before Begin, which may never be
+  // called.
   void PassOnDeletions();
 
   // The span is valid until the next Grow.
   std::span<const uint32_t> partitions() const { return partitions_; }
   LockSet& locks() { return locks_; }
-  // Adds the locks of `wanted` (ascending) that are not held yet, as LockSet::Grow does. Parks. Requires tokens().may_grow().
+  // Adds the locks of `wanted` (ascending) that are not held yet, as LockSet::Grow does. Parks.
+  // Requires locks().may_grow().
   [[nodiscard]] BusyWith Grow(std::span<const uint32_t> wanted, bool refusable,
                               absl::FunctionRef<void()> while_waiting);
-  // Propagates the effects so far, and releases the locks while `wait` runs. Other clients get in between. Parks.
+  // Propagates the effects so far, and releases the locks while `wait` runs. Other clients get in
+  // between. Parks.
   void Aside(absl::FunctionRef<void()> wait);
-  // Reads the clock after a script has yielded. Keys still do not expire; the reply of TIME advances only if `advances_time`.
+  // Reads the clock after a script has yielded. Keys still do not expire; the reply of TIME
+  // advances only if `advances_time`.
   void AfterYield(bool advances_time);
 
  private:
   void RunScript(const CommandRef& command, ReplyWriter& reply);
   // Moves the effects that go only to the AOF or only to the replicas into effects_.
   void TakeAside();
-  // Takes the locks again, but not while writes are held: a failover waits only for the groups that hold locks.
+  // Takes the locks again, but not while writes are held: a failover waits only for the groups that
+  // hold locks.
   void CollectAgain();
 
   ExecutorState& state_;

@@ -87,7 +87,7 @@ std::optional<std::string> DebugSession::Do(DbIndex db, std::vector<std::string_
   const DbIndex before = std::exchange(session_.db, db);
   runner_.Run(command, session_, reply);
   session_.db = before;
-  // A number, a string or null; others are not looked at.
+  // Only numbers, strings and nulls are of interest.
   const std::string_view said = out.view();
   const size_t line_end = said.find('\r');
   if (said.starts_with("$-")) return std::nullopt;

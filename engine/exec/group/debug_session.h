@@ -1,12 +1,14 @@
 #pragma once
-// A script in the debugger (SCRIPT DEBUG): it stops, and its client looks around.
+// DebugSession: a script in the debugger (SCRIPT DEBUG), which stops so that its client can inspect
+// it.
 //
-//   apart     Nobody else sees what it writes, and others are served while it stands. Whenever it stops, the keys that it has
-//             written get back what others know of them, and its own values are kept here until it goes on. At the end they
-//             are dropped. It sees what others write meanwhile. Clients that WATCH such a key may see a change that is none.
-//   in place  It runs as scripts do. Every token is held until it ends, and its writes stay.
+//   YES   No other client sees the script's writes, and others are served while it is stopped. At
+//         each stop, the keys that it has written get their public values back, and the session
+//         keeps the script's values until it continues. At the end those are dropped. The script
+//         sees what others write meanwhile. WATCH may report a change of such a key.
+//   SYNC  The script runs as usual. It holds every lock until it ends, and its writes stay.
 //
-// Valkey: the first in a child process, on the data as they were at its start.
+// Valkey: runs the first mode in a child process, on the data of the script's start.
 
 #include <map>
 #include <optional>
@@ -23,7 +25,7 @@
 
 namespace norn {
 
-// Requires: `group` has begun, with every token. What the client is shown goes to `reply`.
+// Requires that `group` has begun, with every lock. The debugger's output goes to `reply`.
 class DebugSession final : public DebugConsole {
  public:
   DebugSession(CommandGroup& group, Session& session, ExecutorState& state, Runner& runner,
@@ -36,17 +38,18 @@ class DebugSession final : public DebugConsole {
   void End(std::vector<std::string> lines) override;
 
   bool apart() const { return apart_; }
-  // Before the script runs it. Why it may not; empty: it may.
+  // Saves the keys of a command that the script is about to run. Returns an error if the command
+  // could not be undone.
   std::string OnCommand(const CommandRef& command);
 
  private:
   using Place = std::pair<DbIndex, std::string>;
 
   void Show(const std::vector<std::string>& lines);
-  // Runs a command of its own; the text of its reply, nullopt for null.
+  // Runs a command for the debugger itself. Returns its reply as text, or nullopt for a null reply.
   std::optional<std::string> Do(DbIndex db, std::vector<std::string_view> words);
   std::optional<SavedKey> Read(const Place& place);
-  // Swaps the values of the script and those of others.
+  // Exchanges the script's values and the public values of the keys that the script has written.
   void Swap();
 
   CommandGroup& group_;
@@ -55,8 +58,7 @@ class DebugSession final : public DebugConsole {
   Runner& runner_;
   ReplyWriter& reply_;
   const bool apart_;
-  std::map<Place, std::optional<SavedKey>>
-      others_;  // of the keys that it may have written; while it stands, its own
+  std::map<Place, std::optional<SavedKey>> others_;  // the values that are not in the keyspace now
 };
 
 }  // namespace norn

@@ -35,26 +35,27 @@ constexpr uint8_t kMemoryRetriesMax = 3;
 
 constexpr size_t kFirstKey = 3;
 
-// R2
+// Thrown if the script must start again under the script lock (R2).
 struct NeedsScriptLock {};
 
-// A script that has changed nothing needs a token of a busy one. Its client gets the error that a command would get.
+// Thrown if a script that has changed nothing needs a lock of a busy script. Its client gets BUSY,
+// as for a command.
 struct MetBusyScript {
   BusyWith with;
 };
 
-// R6
+// Thrown if the script's first write would change a held value (R6).
 struct ChangesCopiedValue {
   AwaitedValue awaited;
 };
 
-// The fence of synchronous replication refuses a script that has not written. Its client gets the error that a command would get,
-// whatever the script has read.
+// Thrown if the fence of synchronous replication refuses a script that has not written. Its client
+// gets the error that a command would get, whatever the script has read.
 struct Fenced {
   std::string text;
 };
 
-// Gives the session back as it was: a script may choose a database and a protocol for itself.
+// Restores the session after a script, which may choose its own database and protocol.
 class BorrowedSession {
  public:
   explicit BorrowedSession(Session& session)
@@ -99,7 +100,7 @@ class InScript {
 
 }  // namespace
 
-// ---- what a command line wants to run ----
+// ---- finding the script ----
 
 namespace {
 
@@ -121,7 +122,7 @@ std::optional<size_t> ReadKeyCount(const CommandRef& command, Runner& runner, Re
 
 bool NamesScriptBySha(const CommandSpec& spec) { return spec.Has(kNamesScript); }
 
-// Why a script that declares flags may not run now. Empty: it may.
+// Returns the error for a script whose declared flags do not let it run now. Empty: it may run.
 std::string RefusalByFlags(const CommandSpec& spec, const ScriptFlags& flags,
                            const Session& session, const ExecutorState& state) {
   if (flags.no_cluster && state.slot_rules) {
@@ -195,7 +196,7 @@ std::optional<ScriptCall> ScriptCall::Resolve(const CommandRef& command, Session
 std::vector<uint32_t> ScriptCall::Partitions(const ExecutorState& state) const {
   if (state.single()) return {0};
   std::vector<uint32_t> partitions = PartitionsOf(command_, state.view());
-  // It takes a token to see whether memory is full, and any will do.
+  // Checking for full memory needs a lock, and any lock will do.
   if (partitions.empty() && NeedsRoom() && state.options().maxmemory != 0) {
     partitions.push_back(state.index % state.shard_count);
   }
@@ -235,7 +236,7 @@ void ScriptCall::PrefetchNext(std::span<const std::string_view> words, const Ses
 
 bool QueuedScriptKeepsToKeys(const CommandRef& command, const ExecutorState& state) {
   if (state.single()) return true;
-  // Its library may be replaced before EXEC has its tokens.
+  // A function's library may be replaced before EXEC has its locks.
   if (command.spec->Has(kCallsFunction)) return false;
   const bool by_sha = NamesScriptBySha(*command.spec);
   const std::optional<ScriptSha> sha = by_sha ? ShaFrom(command.words[1]) : std::nullopt;
@@ -249,7 +250,7 @@ bool QueuedScriptKeepsToKeys(const CommandRef& command, const ExecutorState& sta
 
 class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyPace {
  public:
-  // `alone`: it is neither part of a transaction nor debugged.
+  // `alone`: the script is neither part of a transaction nor debugged.
   ScriptRun(const ScriptCall& call, CommandGroup& group, Session& session, ExecutorState& state,
             Runner& runner, DebugSession* debug, bool alone)
       : call_(call),
@@ -301,7 +302,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
     return memory_.was_contended() && may_begin_again_ && !busy_ && !killed;
   }
   size_t KeptBytesMax() override {
-    constexpr size_t kKeptSteps = 8;  // all executors together: an eighth of the memory budget
+    constexpr size_t kKeptSteps = 8;  // all threads together: an eighth of the memory budget
     constexpr size_t kKeptBytesMin = size_t{256} * 1024;
     const BudgetView& view = state_.budget;
     return view.on() ? std::max<size_t>(view.step_bytes * kKeptSteps, kKeptBytesMin) : SIZE_MAX;
@@ -310,14 +311,14 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   Duration ProcessorTime() override { return state_.env.clock().Now() - Instant(); }
   Verdict Interrupt() override;
   bool IsOverdue() override { return runner_.instant() - paused_at_ >= kTurn; }
-  // Those that it has used so far.
+  // Returns the slots that the script has used so far.
   std::span<const SlotId> slots() const { return slots_.served; }
 
  private:
-  // So long its commands may take before others have their turn at the executor.
+  // A script yields after its commands have taken this long.
   static constexpr Duration kTurn = Duration::Millis(1);
 
-  // What Call returns; a zero byte stands behind it, as those who read it line by line ask for.
+  // Returns the reply for Call. A zero byte follows it, which Lua's parser of replies needs.
   std::string_view Reply() {
     ByteLimit* const limit = reply_.limit();
     reply_.set_limit(nullptr);  // the reply is complete, and stays so
@@ -325,27 +326,29 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
     reply_.set_limit(limit);
     return reply_.view();
   }
-  // The reply of a command has grown.
+  // Counts the growing reply of a command against the script's memory.
   void OnStep() override;
   void DropLongReply();
-  // Replaces a reply that was cut off by the reason.
+  // Replaces a reply that was cut off with an error.
   void RefuseReply(Resp resp);
   const CommandSpec* FindSpec(std::span<const std::string_view> args);
-  // Why the script may not run this command now; empty: it may.
+  // Returns the error if the script may not run this command now. Empty: it may.
   std::string Refusal(const CommandRef& command);
-  // Takes the command's tokens, and makes the checks that need them. Without them it throws NeedsScriptLock, or refuses where that
-  // would come too late. Parks.
+  // Takes the command's locks, and makes the checks that need them. If it cannot get the locks,
+  // throws NeedsScriptLock, or returns an error if the script has written. Parks.
   std::string RefusalByLocks(CommandRef& command);
   bool FitsBudget(const CommandRef& command);
   std::string RefusalByMemory(const CommandSpec& spec);
   std::string RefusalByPausedSlot(const CommandRef& command) const;
-  // Both return whether the tokens are held, after taking those that the run may take. They park, and may throw MetBusyScript.
+  // These two take the locks that the script may take, and return whether all are held. They park,
+  // and may throw MetBusyScript.
   bool AcquireFor(CommandRef& command);
   bool Acquire(std::span<const uint32_t> partitions);
   bool HoldsAll() const { return group_.partitions().size() == state_.shard_count; }
   // Declares the run busy once it has passed busy-reply-threshold.
   void CheckBusy();
-  // Large runs that cannot begin again go on one at a time while they hold much together. Parks.
+  // Lets large scripts that cannot start again run one at a time, while they hold much memory
+  // together. Parks.
   void AwaitMemoryTurn();
   void TellBusyIfAllHeld();
   BusyWith Kind() const { return is_function ? BusyWith::kFunction : BusyWith::kScript; }
@@ -355,7 +358,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   Session& session_;
   ExecutorState& state_;
   Runner& runner_;
-  DebugSession* const debug_;  // null: nobody debugs it
+  DebugSession* const debug_;  // null: not debugged
   bool may_write_;             // R1
   bool may_begin_again_;       // R6
   bool refusable_;             // it may still end with BUSY
@@ -375,7 +378,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
 
 void ScriptRun::OnStep() {
   if (reply_.size() <= reply_taken_bytes_) return;
-  // It exists twice while its buffer grows, and again while Lua takes it.
+  // The reply exists twice while its buffer grows, and again while Lua copies it.
   if (memory_.Take(2 * reply_.size() - reply_taken_bytes_)) {
     memory_.Give(reply_.size());
     reply_taken_bytes_ = reply_.size();
@@ -400,7 +403,7 @@ void ScriptRun::RefuseReply(Resp resp) {
                  reply);
 }
 
-// Null: there is none.
+// Returns null for an unknown command.
 const CommandSpec* ScriptRun::FindSpec(std::span<const std::string_view> args) {
   NameCache& names = state_.scripts->names();
   if (const CommandSpec* known = names.Find(args[0])) return known;
@@ -456,7 +459,8 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
   if ((spec.arity > 0 && spec.arity != count) || count < -spec.arity) {
     return "ERR Wrong number of args calling command from script";
   }
-  // Valkey: lets a script change slots and roles; here that would wait for tokens that the script holds.
+  // Valkey: lets a script change slots and roles; here that would wait for locks that the script
+  // holds.
   const bool denied = spec.Has(kNoScript) && !state_.scripts->calls_all();
   const bool barred = denied || spec.Has(kTakesTokens) || spec.handler == nullptr;
   if (barred) return "ERR This Redis command is not allowed from script";
@@ -473,17 +477,18 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
   if (spec.Has(kDenyOom) && !session_.from_primary && !FitsBudget(command)) {
     return std::string(kNoRoomInProcess);
   }
-  if (wrote || !spec.Has(kWrite)) return {};  // what has begun is done to its end
+  if (wrote || !spec.Has(kWrite)) return {};  // R5
   const NodeCondition& condition = runner_.began_in();
   return condition.usual() ? std::string() : ConditionText(spec, session_, condition);
 }
 
-// A script that has written is stopped half way only if it is itself large enough to endanger the process.
+// A script that has written is stopped half way only if it is itself large enough to endanger the
+// process.
 bool ScriptRun::FitsBudget(const CommandRef& command) {
   constexpr uint64_t kSmallScriptWrites = 1000;
   constexpr uint64_t kSmallScriptBytes = uint64_t{1} << 20;
   if (wrote && writes_ <= kSmallScriptWrites && written_bytes_ <= kSmallScriptBytes) return true;
-  // Its effects are kept until it ends, and then copied to the log and the backlog.
+  // The script's effects are kept until it ends, and then copied to the AOF and the backlog.
   const uint64_t effect_bytes = state_.effect_sink == nullptr ? 0 : 3 * written_bytes_;
   if (ScriptMayGrow(state_) && (effect_bytes == 0 || BudgetAllowsGrowth(state_, effect_bytes)))
     return true;
@@ -494,12 +499,13 @@ std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
   const bool allows_oom = call_.declares_flags_ && call_.flags_.allow_oom;
   if (wrote || call_.read_only_ || session_.from_primary || spec.placement == Placement::kHome)
     return {};
-  // Also for a read: the script may rely on its result.
+  // Eviction also precedes a read, because the script may rely on the result.
   if (group_.MakeRoom() || !spec.Has(kDenyOom) || allows_oom) return {};
   return std::string(OutOfMemoryText(state_));
 }
 
-// The source of a slot migration waits only for scripts that began before it paused the slot. A later one must keep out of it.
+// The source of a slot migration waits only for scripts that began before it paused the slot. A
+// later one must keep out of it.
 std::string ScriptRun::RefusalByPausedSlot(const CommandRef& command) const {
   if (!began_with_paused_slots_) return {};
   for (const KeyPosition& key : FindKeysForAccess(*command.spec, command.Words())) {
@@ -531,14 +537,14 @@ bool ScriptRun::Acquire(std::span<const uint32_t> partitions) {
 
 bool ScriptRun::AcquireFor(CommandRef& command) {
   const CommandSpec& spec = *command.spec;
-  // SCAN goes on into the shards behind that of its cursor.
+  // SCAN goes on into the partitions behind that of its cursor.
   const bool one_partition =
       RouteToOnePartition(command, state_.view()) && spec.placement != Placement::kScan;
   if (HoldsAll() || spec.placement == Placement::kHome) return true;
   const bool follows_links = MayFollowLinks(spec, state_.key_map);
   if (one_partition && !follows_links) return Acquire({&command.partition, 1});
   std::vector<uint32_t> own = OwnPartitionsOf(command, state_.view());
-  // Its key count is 0. The runner looks at this shard all the same.
+  // The command has no keys, but the runner looks at this partition all the same.
   if (own.empty() && group_.locks().may_grow()) own.push_back(command.partition);
   if (!Acquire(own)) return false;
   const auto has_links = [&](uint32_t at) { return MayHaveLinkedKeys(*state_.keyspaces[at]); };
@@ -552,7 +558,7 @@ std::string ScriptRun::RefusalByLocks(CommandRef& command) {
   const bool may_run = held && (!changes || may_write_);
   std::string refusal = may_run ? RefusalByMemory(*command.spec) : std::string();
   if (!refusal.empty()) return refusal;
-  // The check of an open slot looks at the keys, which needs their token.
+  // The check of an open slot looks at the keys, which needs their lock.
   const bool has_open_slots = !state_.routes.migrating.empty() || !state_.routes.importing.empty();
   if (state_.cluster_mode && !session_.from_primary && (held || !has_open_slots)) {
     refusal = RefusalByPausedSlot(command);
@@ -606,7 +612,8 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
   return killed ? Verdict::kKill : Verdict::kContinue;
 }
 
-// Unlike other waiters (A1 of admission.h) it keeps its tokens. So it stops waiting for good once the others make no progress.
+// Unlike other waiters (A1 of admission.h), a script keeps its locks. So it stops waiting for good
+// once the other requests make no progress.
 void ScriptRun::AwaitMemoryTurn() {
   constexpr uint64_t kLargeRunBytes = uint64_t{256} * 1024;
   constexpr Duration kStallMax = Duration::Seconds(5);
@@ -638,7 +645,7 @@ void ScriptRun::CheckBusy() {
       "written",
       is_function ? "function" : "script", name, took.millis(),
       is_function ? "FUNCTION" : "SCRIPT");
-  if (state_.partitions == nullptr) return;  // a dataset that is being read keeps no client waiting
+  if (state_.partitions == nullptr) return;  // no client waits for a loading dataset
   group_.locks().MarkBusy(Kind());
   TellBusyIfAllHeld();
 }
@@ -680,7 +687,7 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
       ++memory_retries_;
       return begin_again();
     }
-    // Without declared keys it counts for the slot that it has used, if that is only one.
+    // A script without declared keys counts for the slot that it has used, if it used only one.
     if (!counted.has_slot() && run.slots().size() == 1) counted.slot = run.slots()[0].value;
   } catch (const Fenced& fenced) {
     reply.out().Truncate(reply_before);

@@ -1,4 +1,4 @@
-// Scripts as a client sees them, on a node of two shards, and what is propagated of them.
+// Scripts as a client sees them, on a node of two partitions, and what is propagated of them.
 
 #include "engine/exec/group/script_run.h"
 
@@ -26,7 +26,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::StartsWith;
 
-// Both executors are this thread: what is posted runs at once.
+// Both threads are this thread: what is posted runs at once.
 class PostingEnv : public OneExecutorEnv, private env::Entropy {
  public:
   env::Entropy& entropy() override { return *this; }
@@ -108,8 +108,8 @@ class Scripts : public ::testing::Test {
   Dispatcher dispatcher_{state_};
   Session session_;
   TextSink effects_;
-  std::string here_ = "a";   // a key of shard 0
-  std::string there_ = "b";  // a key of shard 1
+  std::string here_ = "a";   // a key of partition 0
+  std::string there_ = "b";  // a key of partition 1
 };
 
 TEST_F(Scripts, ReplyWhatTheyReturn) {

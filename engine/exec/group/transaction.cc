@@ -47,7 +47,7 @@ Db& DbOf(const WatchedKey& watched, ExecutorState& state) {
   return state.keyspaces[ShardOf(watched, state)]->db(watched.db);
 }
 
-// Requires the tokens of all watched keys.
+// Requires the locks of all watched keys.
 void Unwatch(Session& session, ExecutorState& state) {
   for (const WatchedKey& watched : session.watched) DbOf(watched, state).Unwatch(KeyOf(watched));
   session.watched.clear();
@@ -95,7 +95,8 @@ bool WatchesHold(const Session& session, ExecutorState& state, const Moment& mom
   return true;
 }
 
-// Requires the tokens of their keys. Sets `*refusal` for one that compares with another type than a string.
+// Tells whether EXEC's conditions hold. Sets `*refusal` if one compares a value that is no string.
+// Requires the locks of their keys.
 bool ConditionsHold(const CommandRef& command, std::span<const ExecCondition> conditions,
                     const Session& session, ExecutorState& state, const Moment& moment,
                     std::string* refusal) {
@@ -125,7 +126,8 @@ CommandSpec SpecWith(CommandFlag flag) {
   return spec;
 }
 
-// Conditions are reads: they are refused where GET would be, and by rights that changed while EXEC waited for its tokens.
+// Returns the error for EXEC's conditions. They are reads, so they are refused where GET would be,
+// and by rights that changed while EXEC waited for its locks.
 std::string RefusalOfConditions(const CommandRef& command, const Session& session,
                                 ExecutorState& state) {
   std::string text = ConditionText(SpecWith(kReadonly), session, state.condition);
@@ -135,7 +137,7 @@ std::string RefusalOfConditions(const CommandRef& command, const Session& sessio
 
 void CloseTransaction(Session& session) { session.transaction = Transaction(); }
 
-// The queued words as the views that handlers take.
+// A queued command, with its arguments as the views that handlers take.
 class QueuedWords {
  public:
   explicit QueuedWords(const QueuedCommand& queued) : spec_(queued.spec) {
@@ -166,13 +168,13 @@ void RunQueue(std::vector<QueuedWords>& queue, CommandGroup& group, Session& ses
       reply.Ok();
       continue;
     }
-    if (reply.out().exceeded() && command.spec->Has(kReadonly)) continue;  // nobody will read it
+    if (reply.out().exceeded() && command.spec->Has(kReadonly)) continue;  // the client is closed
     reply.set_resp(session.resp);
     group.Run(command, reply);
   }
 }
 
-// All or nothing: a transaction that ran out of memory half way would not be one.
+// Tells whether the whole queue may run under maxmemory. A transaction must not be refused halfway.
 bool FitsMemory(const std::vector<QueuedWords>& queue, CommandGroup& group, const Session& session,
                 ExecutorState& state, Runner& runner) {
   const CommandSpec* neediest = nullptr;
@@ -191,12 +193,13 @@ bool FitsMemory(const std::vector<QueuedWords>& queue, CommandGroup& group, cons
   return runner.FitsMemory(*neediest, group.partitions());
 }
 
-// False: the error is written, or the client has left. What others changed while it waited for the tokens is asked again by the caller.
+// Takes the locks for EXEC. Returns false if an error was replied, or the client has left.
 bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& partitions,
                     LockSet& locks, Session& session, ExecutorState& state, Runner& runner,
                     ReplyWriter& reply) {
   while (true) {
-    // To forget what is watched takes the tokens, too.
+    // A transaction with watches cannot be refused with BUSY, because ending the watches needs the
+    // locks too.
     const bool refusable = !session.from_primary && session.watched.empty();
     if (const std::string_view busy = AwaitLocks(locks, partitions, refusable, session);
         !busy.empty()) {
@@ -208,7 +211,7 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& part
       if (session.close_after_reply && !session.from_primary) return false;
       continue;
     }
-    // What is held back since then waits for those who hold tokens, not for us.
+    // A pause or a handover waits only for the commands that held their locks when it began.
     if (session.from_primary) return true;
     const Pause pause = state.PauseInForce();
     const bool paused = pause.mode != PauseMode::kNone &&
@@ -222,8 +225,9 @@ bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& part
   }
 }
 
-// Collects the tokens of the watched keys, the conditions and the queue, as CollectForExec does. RENAME needs every shard only for a value that
-// names other keys, so it keeps to its own unless they may hold one, or the queue may restore one.
+// Takes the locks of the watched keys, the conditions and the queue. RENAME needs every partition
+// only for a value that links to other keys. So it gets only its own partitions, unless those may
+// have such a value or the queue may restore one.
 bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& queue,
                      std::vector<uint32_t>* partitions, LockSet& locks, Session& session,
                      ExecutorState& state, Runner& runner, ReplyWriter& reply) {
@@ -245,7 +249,8 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
       wanted.Add(PartitionsOf(ref, state.view()));
       if (state.single())
         wanted.AddAll();  // there is no script lock, and it may have declared no key
-      // It cannot begin again for lack of memory, so under a tight budget the script lock makes such transactions take turns.
+      // A transaction cannot start again for lack of memory, so under a tight budget the script
+      // lock makes such transactions take turns.
       const bool takes_turns = state.budget.tight && !session.from_primary;
       if (takes_turns || !QueuedScriptKeepsToKeys(ref, state)) locks.AllowGrowth(runner.wall());
     } else if (MayFollowLinks(*ref.spec, state.key_map) && ref.spec->Has(kRenamesKey)) {
@@ -256,7 +261,7 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
     }
   }
   *partitions = wanted.Ascending();
-  // Making room for the scripts takes a token, and any will do.
+  // Making room for the scripts takes a lock, and any will do.
   if (partitions->empty() && has_script && state.options().maxmemory != 0)
     partitions->push_back(state.index % state.shard_count);
   PrefetchPartitions(*partitions, state);
@@ -273,7 +278,7 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
   return CollectForExec(command, *partitions, locks, session, state, runner, reply);
 }
 
-// Requires the tokens of `partitions`, which are those of the queue.
+// Prefetches the keys of the first queued commands. Requires the locks of `partitions`.
 void PrefetchQueue(const std::vector<QueuedWords>& queue, std::span<const uint32_t> partitions,
                    DbIndex db, ExecutorState& state) {
   constexpr size_t kPrefetchedCommandsMax = 32;
@@ -298,7 +303,7 @@ void RefuseMalformedExec(const CommandRef& command, Session& session, ExecutorSt
   runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, reason), reply);
 }
 
-// `took` includes the commands of the queue, which have counted their own bytes.
+// Counts the call of EXEC. `took` includes the queued commands, which have counted their own bytes.
 void CountExec(const CommandRef& command, Duration took, ExecutorState& state) {
   CommandStats& stats = state.stats.commands[command.spec->id];
   ++stats.calls;
@@ -312,7 +317,8 @@ void CountExec(const CommandRef& command, Duration took, ExecutorState& state) {
   cost.input_bytes += kMulti.size() + command.request_bytes;
 }
 
-// Returns the error by which the node's condition, or the user's rights, refuse the transaction as a whole; empty: it may run.
+// Returns the error by which the node's condition, or the user's rights, refuse the transaction as
+// a whole; empty: it may run.
 std::string RefusalOfExec(const CommandRef& command, const Session& session, ExecutorState& state) {
   std::string text = ConditionText(*command.spec, session, state.condition);
   if (text.empty() && state.condition.replica &&
@@ -323,7 +329,8 @@ std::string RefusalOfExec(const CommandRef& command, const Session& session, Exe
   return text.empty() && has_conditions ? RefusalOfConditions(command, session, state) : text;
 }
 
-// Checks the watches and conditions, and runs the queue. Requires the locks of `group`, and a fresh clock.
+// Checks the watches and conditions, and runs the queue. Requires the locks of `group`, and a fresh
+// clock.
 void ExecLocked(const CommandRef& command, std::span<const ExecCondition> conditions,
                 std::vector<QueuedWords>& queue, CommandGroup& group, Session& session,
                 ExecutorState& state, Runner& runner, ReplyWriter& reply) {
@@ -393,12 +400,13 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
       [&] { ExecLocked(command, *conditions, queue, group, session, state, runner, reply); });
 }
 
-// False: the error is written.
+// Runs WATCH. Returns false if it has replied an error.
 bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Runner& runner,
            ReplyWriter& reply) {
   const std::vector<uint32_t> partitions = PartitionsOf(command, state.view());
   LockSet locks(state.env.executor(), state.partitions);
-  // Valkey: watches beside a busy script. Here the script holds the table of watchers too.
+  // Valkey: serves WATCH during a busy script. Here the script's locks also guard the table of
+  // watchers.
   Refusal refusal(std::string(AwaitLocks(locks, partitions, /*refusable=*/true, session)));
   if (refusal.empty()) {
     runner.Perform([&] {

@@ -15,7 +15,8 @@ constexpr int kStepsBetweenLooks = 16;
 constexpr size_t kFreedBytesPerStep = 256 * 1024;  // a long value counts for several
 constexpr size_t kReclaimEffort = 250;             // allocations, a step
 constexpr uint64_t kUnitsPerEviction = 8;          // beside its samples
-// Up to here the limit is that of the default tenacity; a longer one was asked for.
+// The limit of the default tenacity. A longer limit is the operator's choice, and excuses a long
+// stall.
 constexpr Duration kUsualLimitMax = Duration::Micros(500);
 
 EvictionPolicy PolicyOf(const ExecutorState& state) {
@@ -46,7 +47,7 @@ EvictionPolicy PolicyOf(const ExecutorState& state) {
   return EvictionPolicy::kNoEviction;
 }
 
-// Deleted, and still to be freed.
+// Tells whether the keyspace has deleted values that are not freed yet.
 bool HasGarbage(Keyspace& keyspace) { return keyspace.reclaimer().PendingCount() != 0; }
 
 void NoteVictims(ExecutorState& state, uint32_t partition) {
@@ -61,14 +62,15 @@ void NoteVictims(ExecutorState& state, uint32_t partition) {
                             has_victims);
 }
 
-// Under an allkeys policy, whatever a write adds can be evicted for the next.
+// Tells whether a key may be evictable. Under an allkeys policy, each write adds a key that the
+// next write can evict.
 bool MayHaveVictims(ExecutorState& state) {
   const EvictionPolicy policy = PolicyOf(state);
   if (VolatileOnly(policy)) return state.memory->HasVictims(state.env.executor());
   return policy != EvictionPolicy::kNoEviction;
 }
 
-// What a shard draws ahead. All of them together: 1% of maxmemory.
+// Returns how much a partition draws in advance. All partitions together draw 1% of maxmemory.
 uint64_t PieceOf(const ExecutorState& state) {
   return state.options().maxmemory / (uint64_t{state.shard_count} * 100);
 }
@@ -91,13 +93,15 @@ bool Draw(ExecutorState& state, uint32_t partition) {
 
 uint64_t NodeBytes(ExecutorState& state) { return state.memory->NodeBytes(state.env.executor()); }
 
-// Search indexes free the memory of an evicted key only later. Until then, further keys must not be evicted in its place.
+// Search indexes free the memory of an evicted key only later. Until then, further keys must not be
+// evicted in its place.
 bool FitsOnceIndexesCatchUp(ExecutorState& state, EvictionHost& host) {
   const uint64_t freed = host.IndexBytesToBeFreed();
   return freed != 0 && NodeBytes(state) < DataLimit(state) + freed;
 }
 
-// Whether a command may leave the rest to upkeep: the node is behind, and has not grown since.
+// Tells whether a command may leave eviction to upkeep: the node is above its limit, but has not
+// grown since it fell behind.
 bool LeavesBacklog(ExecutorState& state, RoomFor purpose) {
   if (state.eviction_ceiling == 0 || purpose == RoomFor::kUpkeep) return false;
   if (PolicyOf(state) == EvictionPolicy::kNoEviction) return false;
@@ -107,7 +111,8 @@ bool LeavesBacklog(ExecutorState& state, RoomFor purpose) {
   return true;
 }
 
-// The node's shards as this fiber can reach them: those whose tokens it holds, and others that are free.
+// The partitions that this fiber can evict from: those that it has locked, and those whose lock is
+// free.
 class ReachablePartitions final : public EvictionSource {
  public:
   ReachablePartitions(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held)
@@ -123,7 +128,7 @@ class ReachablePartitions final : public EvictionSource {
     return state_.keyspaces[partition];
   }
 
-  // Frees some of what was deleted, by an eviction or by a client. False: there is none within reach.
+  // Frees some deleted values. Returns false if no partition within reach has any.
   bool Reclaim() {
     if (!state_.memory->HasGarbage(state_.env.executor())) return false;
     for (; unsearched_ < state_.shard_count; ++unsearched_) {
@@ -137,7 +142,7 @@ class ReachablePartitions final : public EvictionSource {
       const size_t before = reclaimer.PendingCount();
       const bool more = !reclaimer.ReclaimSome(kReclaimEffort);
       const bool freed = more || reclaimer.PendingCount() < before;  // a snapshot may need the rest
-      // Housekeeping has freed it, and the node's sum learns that only now.
+      // Housekeeping has freed the values, but the node's account learns that only now.
       const bool was_freed = before == 0 && state_.partitions[partition]->memory().has_garbage;
       Leave(partition);
       if (freed || was_freed) return true;
@@ -145,7 +150,7 @@ class ReachablePartitions final : public EvictionSource {
     return false;
   }
 
-  // Others were at work where there may be garbage.
+  // Tells whether Reclaim has skipped a locked partition.
   bool missed_some() const { return missed_some_; }
 
   void Leave(uint32_t partition) override {
@@ -165,11 +170,11 @@ class ReachablePartitions final : public EvictionSource {
   ExecutorState& state_;
   EvictionHost& host_;
   const std::span<const uint32_t> held_;
-  uint32_t unsearched_ = 0;  // no shard before it has garbage
+  uint32_t unsearched_ = 0;  // no partition before it has garbage
   bool missed_some_ = false;
 };
 
-// For the shards of `held` from `first` on.
+// Evicts for the partitions of `held` from index `first` on.
 Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
               size_t first, Duration limit, RoomFor purpose) {
   ReachablePartitions partitions(state, host, held);
@@ -197,7 +202,7 @@ Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t
         steps += kStepsBetweenLooks / 4;
         continue;
       }
-      if (!MayHaveVictims(state)) {  // the search for one would visit every shard
+      if (!MayHaveVictims(state)) {  // the search for one would visit every partition
         const bool fits = partitions.missed_some() || FitsOnceIndexesCatchUp(state, host);
         return {fits ? Room::kFits : Room::kFull, units};
       }
@@ -211,7 +216,8 @@ Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t
       units += kUnitsPerEviction + eviction.sampled;
       steps += static_cast<int>(eviction.freed_bytes / kFreedBytesPerStep);
       if (!eviction.evicted) {
-        // A shard that others hold is a reason to go on only if the node has something to give: a pipeline always holds some.
+        // A locked partition excuses the failure only if the node has evictable keys, because
+        // pipelines always hold some locks.
         const bool out_of_reach =
             partitions.missed_some() || (eviction.missed_some && MayHaveVictims(state));
         return {out_of_reach ? Room::kFits : Room::kFull, units};
@@ -224,7 +230,7 @@ Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t
 
 }  // namespace
 
-// Valkey's steps: up to 10 they are of 50 us, from there on each is 15% more, and 100 has no end.
+// Valkey's scale: steps of 50 us up to 10, then 15% more for each step. 100 means no limit.
 Duration EvictionLimit(int64_t tenacity) {
   if (tenacity >= 100) return kUntilItFits;
   if (tenacity <= 10) return Duration::Micros(50 * tenacity);
@@ -265,7 +271,7 @@ void ReturnRoom(ExecutorState& state, uint32_t partition, ScriptLock& lock) {
   env::Executor& executor = state.env.executor();
   const MemoryShare& share = state.partitions[partition]->memory();
   const uint64_t before = share.counted;
-  // In this order, so that no other executor finds the growth in the node's sum alone.
+  // In this order, so that no other thread finds the growth in the node's sum alone.
   lock.SetGrowth(executor, lock.growth_bytes() +
                                SaturatingSub(state.keyspaces[partition]->UsedBytes(), before));
   ReturnRoom(state, partition);

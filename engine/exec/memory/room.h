@@ -1,6 +1,7 @@
 #pragma once
-// Keeps the node to maxmemory: a shard that grows draws on the node's account (memory_account.h), and where that is spent, keys go,
-// wherever the policy finds the best.
+// Keeps the node within maxmemory. A partition that grows draws on the node's account
+// (memory_account.h). When the account is used up, keys are evicted from whichever partitions have
+// the policy's best candidates.
 
 #include <cstdint>
 #include <span>
@@ -13,9 +14,11 @@ namespace norn {
 // What eviction needs from the layers above this one. Runner implements it.
 class EvictionHost {
  public:
-  // Records the deletions of expired and evicted keys as effects, and publishes their notifications. Requires the locks.
+  // Records the deletions of expired and evicted keys as effects, and publishes their
+  // notifications. Requires the locks.
   virtual void RecordDeletions(std::span<const uint32_t> partitions) = 0;
-  // As RecordDeletions, but sends the deletions straight to the journal, because the partition's lock is about to be released.
+  // As RecordDeletions, but sends the deletions straight to the journal, because the partition's
+  // lock is about to be released.
   virtual void PassOnDeletions(uint32_t partition) = 0;
   // Queues the changed keys of these locked partitions for the search indexes.
   virtual void PublishToIndexes(std::span<const uint32_t> partitions) = 0;
@@ -29,7 +32,7 @@ class EvictionHost {
 
 inline constexpr Duration kUntilItFits{INT64_MAX};
 
-// How long a command may evict, by maxmemory-eviction-tenacity.
+// Returns how long a command may evict, for a value of maxmemory-eviction-tenacity.
 Duration EvictionLimit(int64_t tenacity);
 
 enum class RoomFor : uint8_t {
@@ -40,33 +43,36 @@ enum class RoomFor : uint8_t {
 
 struct Room {
   enum Outcome : uint8_t {
-    kFits,    // or what has to go may lie in a shard that others hold
-    kBehind,  // more has to go, and can
-    kFull,    // nothing more can go
+    kFits,    // or the keys to evict may be in a locked partition
+    kBehind,  // time ran out, and more keys can be evicted
+    kFull,    // no key can be evicted
   };
   Outcome outcome = kFits;
   uint64_t units = 0;  // of work (engine/base/work.h)
 };
 
-// The shards of `held` may grow: evicts until they may, or for `limit` in all. Once a command has run out of time, the backlog is left
-// to upkeep.h, and commands evict only as much as the node grows. Requires the tokens of `held`, and maxmemory.
+// Evicts until the partitions of `held` may grow, for at most `limit`. Once a command has run out
+// of time, the backlog is left to upkeep.h, and commands evict only as much as the node grows.
+// Requires the locks of `held`, and that maxmemory is set.
 Room MakeRoom(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
               Duration limit, RoomFor purpose);
 
-// Tells whether the node is below its limits, so that nothing has to be evicted before a command that does not grow. Requires no
-// token, and reads no shard.
+// Tells whether the node is below its limits, so that nothing has to be evicted before a command
+// that does not grow. Requires no lock, and reads no partition.
 bool HasRoomToSpare(ExecutorState& state);
 
-// Gives back what `partition` no longer needs, and counts what it took without asking. Requires its token.
+// Updates the partition's share of the account: returns what it no longer needs, and adds what it
+// took unasked. Requires its lock.
 void ReturnRoom(ExecutorState& state, uint32_t partition);
-// The same after a write of a script that holds `lock` (L5 of script_lock.h).
+// As above, after a write of a script that holds the script lock (L5 of script_lock.h).
 void ReturnRoom(ExecutorState& state, uint32_t partition, ScriptLock& lock);
 
-// `partition` counts for what it holds now, and has to ask before it grows. Requires its token.
+// Sets the partition's share to its present size, so that it must draw on the account before it
+// grows. Requires its lock.
 void TakeBackRoom(ExecutorState& state, uint32_t partition);
 
-// Every shard counts for what it holds now, and has to ask before it grows: maxmemory has changed, or the data was replaced. Requires
-// every token.
+// TakeBackRoom for every partition, after maxmemory has changed or the data was replaced. Requires
+// every lock.
 void CountAnew(ExecutorState& state);
 
 }  // namespace norn

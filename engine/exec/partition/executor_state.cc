@@ -52,7 +52,7 @@ ExecutorState::ExecutorState(env::Env& env, NodeControl& node, uint32_t index,
 ExecutorState::~ExecutorState() = default;
 
 void ExecutorState::AdoptRoutes(cluster::SlotRoutes adopted) {
-  if (slot_counters != nullptr) {  // what a slot cost its earlier owner is no matter of ours
+  if (slot_counters != nullptr) {  // a slot that changes its owner starts at zero
     for (uint16_t slot = 0; slot < kSlotCount; ++slot) {
       if (routes.ShardServes(SlotId{slot}) != adopted.ShardServes(SlotId{slot})) {
         slot_counters->slots[slot] = {};
@@ -60,7 +60,7 @@ void ExecutorState::AdoptRoutes(cluster::SlotRoutes adopted) {
     }
   }
   routes = std::move(adopted);
-  // Open towards a node that nobody knows any more: there is nowhere to send a client.
+  // Ignores moves to and from forgotten nodes, because a client cannot be sent there.
   const auto leads_nowhere = [](const auto& open) { return open.second == cluster::kNoRoute; };
   std::erase_if(routes.migrating, leads_nowhere);
   std::erase_if(routes.importing, leads_nowhere);

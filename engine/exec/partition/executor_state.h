@@ -1,9 +1,10 @@
 #pragma once
-// What one executor of a node owns: its copy of the options, its counters, its pause, and a view of the node's shards. No
-// other executor touches it; changes arrive by post.
+// ExecutorState: what one thread of a node owns: its copy of the options and routes, its counters,
+// its waiting clients, and pointers to the node's partitions. No other thread touches this state;
+// changes arrive by post.
 //
-// Any executor runs commands on any shard. What nobody asks for (keys that expire, tables that shrink, snapshots) is done by one: the
-// executor that keeps the shard.
+// Any thread runs commands on any partition. The background work of a partition (expiry, shrinking
+// tables, snapshots) is done by one thread, which is said to keep the partition.
 
 #include <algorithm>
 #include <cstdint>
@@ -33,27 +34,30 @@
 
 namespace norn {
 
-// Where the effects of commands go: the journal of the node, when a replica or a log wants them.
+// Receives the effects of commands: the node's journal, if a replica or the AOF needs them.
 class EffectSink {
  public:
   virtual ~EffectSink() = default;
-  // Takes everything from `effects` (not empty). Never parks. What is handed over before a token is released or a reply leaves
-  // comes, in the journal, before all that this token or reply lets happen.
+  // Takes all of `effects`, which is not empty. Effects that are passed in before a lock is
+  // released or a reply leaves precede, in the journal, everything that follows from that release
+  // or reply. Never parks.
   virtual void Accept(EffectLog& effects) = 0;
 };
 
-// Where keyspace notifications and messages wait until their writes are committed (synchronous replication).
+// Holds keyspace notifications and messages back until their writes are committed (synchronous
+// replication).
 class EventHold {
  public:
   virtual ~EventHold() = default;
-  // Takes events of `partition`, whose token is held. Never parks.
+  // Takes events of `partition`, whose lock is held. Never parks.
   virtual void Hold(uint32_t partition, std::vector<KeyEvent> events) = 0;
-  // Takes a message, under the token of its channel's shard. Once it is published or dropped, messages_released of this executor
-  // reaches `number`. Never parks.
+  // Takes a message, under the lock of its channel's partition. Once the message is published or
+  // dropped, this thread's messages_released reaches `number`. Never parks.
   virtual void Hold(const ChannelMessage& message, uint64_t number) = 0;
 };
 
-// A command that waits for keys (engine/exec/run/blocking.h), as far as new routes or a new role affect it. Neither call parks.
+// A command that waits for keys (engine/exec/run/blocking.h), as far as new routes or a new role
+// affect it. Neither call parks.
 class BlockedOnKeys {
  public:
   // Ends the wait if its keys are not served here any more.
@@ -64,24 +68,24 @@ class BlockedOnKeys {
   ~BlockedOnKeys() = default;
 };
 
-// What the node as a whole is in, as far as it decides which commands may run.
+// The state of the whole node, as far as it decides which commands may run.
 struct NodeCondition {
   bool replica = false;
   bool replica_read_only = true;
-  bool loading = false;       // the dataset is being read and not there yet
+  bool loading = false;       // the dataset is being loaded
   bool stale = false;         // a replica without its primary that must not serve old data
-  bool data_dropped = false;  // stale, since a full sync has displaced its data
-  bool disk_broken = false;   // saving fails, and stop-writes-on-bgsave-error says no writes
+  bool data_dropped = false;  // stale, because a full sync has displaced its data
+  bool disk_broken = false;   // saving fails, and stop-writes-on-bgsave-error is set
   bool log_broken = false;    // the append-only log cannot be written
   bool few_replicas = false;  // fewer good replicas than min-replicas-to-write
-  size_t replicas = 0;        // that each effect is sent to
-  std::string primary = {};   // of a replica, where it may send clients: "host:port"
+  size_t replicas = 0;        // the number that each effect is sent to
+  std::string primary = {};   // "host:port" to which a replica may send clients
   bool usual() const {
     return !replica && !loading && !stale && !disk_broken && !log_broken && !few_replicas;
   }
 };
 
-// What `loglevel` lets through.
+// Returns the lowest level that `loglevel` lets through.
 env::LogLevel LogMinimum(const config::Options& options);
 
 class Contention;
@@ -98,7 +102,7 @@ struct ExecutorState {
   const config::Options& options() const { return config.options; }
   KeyspaceView view() const { return KeyspaceView(keyspaces, key_map); }
   bool single() const { return shard_count == 1; }
-  // The shards that this executor keeps.
+  // Returns the partitions that this thread keeps.
   std::vector<uint32_t> KeptPartitions() const {
     std::vector<uint32_t> kept;
     const auto executors = static_cast<uint32_t>(env.executor().Count());
@@ -106,13 +110,14 @@ struct ExecutorState {
       kept.push_back(partition);
     return kept;
   }
-  // Whether this is a primary of a cluster, has its shard's data, and knows that no other node can lead the shard now.
+  // Tells whether this node is a primary of a cluster, has its shard's data, and knows that no
+  // other node can lead the shard now.
   bool Leads(Instant now) const {
     return routes.is_primary && !condition.replica && now < fence.until &&
            fence.refusal != cluster::WriteFence::Refusal::kUnfit;
   }
 
-  // What clients are held back by now: the stricter of `pause` and `write_holds`.
+  // Returns the pause that holds clients back now: the stricter of `pause` and `write_holds`.
   Pause PauseInForce() const {
     if (pause.mode == PauseMode::kNone && write_holds == 0) return {};
     const bool paused = pause.mode != PauseMode::kNone && env.clock().Now() < pause.until;
@@ -120,28 +125,30 @@ struct ExecutorState {
     if (write_holds == 0) return {};
     return {PauseMode::kWrite, Instant::Never()};
   }
-  // Marks a point where a forced stop may end a transaction or script: its effects have not left, and its client has no reply. Parks
-  // forever if the node is being stopped by force.
+  // Marks a point where a forced stop may end a transaction or script: its effects have not left,
+  // and its client has no reply. Parks forever if the node is being stopped by force.
   void PassEventStop(Session& session) {
     while (__builtin_expect(events_stopped, 0)) waits.Wait("write_hold", session);
   }
-  // Replies and notifications wait for the in-sync set, unless a connection says otherwise.
+  // Tells whether replies and notifications wait for the in-sync set, unless a connection has
+  // chosen otherwise.
   bool waits_for_commits() const {
     return options().target_sync_replicas != 0 && options().durability_max_lag == 0;
   }
   bool HoldsMessageOf(const Session& session) const {
     return session.held_message > messages_released;
   }
-  // After config changed.
+  // Applies `loglevel` after `config` has changed.
   void AdoptLogLevel();
-  // Of cluster mode: a new view of who owns what. Commands that wait for keys served elsewhere now end.
+  // Installs new routes. Wakes the commands that wait for a slot, and ends the blocked commands
+  // whose keys are now served elsewhere.
   void AdoptRoutes(cluster::SlotRoutes routes);
-  // Of cluster mode: until when writes are taken. Those that waited for it go on.
+  // Installs a new write fence, and wakes the commands that wait for the lease.
   void AdoptFence(const cluster::WriteFence& adopted) {
     fence = adopted;
     waits.WakeAll("slot");
   }
-  // A node that becomes a replica ends all waits for keys.
+  // Installs the node's new condition. A node that becomes a replica ends its blocked commands.
   void AdoptCondition(const NodeCondition& condition);
 
   env::Env& env;
@@ -154,58 +161,57 @@ struct ExecutorState {
   Keyspace* const* const keyspaces;
   config::Config config;
   const CommandNames names;
-  std::shared_ptr<const acl::Users>
-      users;  // the same on every executor; by post, under every token
-  std::shared_ptr<const acl::Roles> roles;  // likewise
+  std::shared_ptr<const acl::Users> users;  // the same on every thread; replaced under every lock
+  std::shared_ptr<const acl::Roles> roles;  // as `users`
   const std::unique_ptr<ScriptHome> scripts;
   const std::unique_ptr<Contention> contention;
   const std::unique_ptr<HotCopies> copies;
   Duration write_time;  // of commands since the write throttle last took it
 
-  PartitionSummary* summary = nullptr;  // the node's; null: commands visit every shard themselves
+  PartitionSummary* summary = nullptr;  // the node's; null: commands visit every partition
   WaitQueues waits{env.executor()};
   ExecutorStats stats;
   meter::Meter meter{env.executor()};
   NodeCondition condition;
-  // Of a node in a cluster; else none of them is looked at.
+  // The following fields, up to `fence`, matter only in a cluster.
   const bool cluster_mode;
   const bool slot_rules;              // cluster_mode without cluster-single-shard
   const bool single_server;           // cluster_mode with it (redirect.h)
-  bool follows_outside = false;       // the shard copies a server outside the cluster
+  bool follows_outside = false;       // this node's shard replicates a server outside the cluster
   cluster::SlotRoutes routes;         // by AdoptRoutes
-  cluster::SlotSet stable_slots;      // of routes: what this primary serves without a second look
+  cluster::SlotSet stable_slots;      // the slots that this primary serves without further checks
   cluster::WriteFence fence;          // by AdoptFence
-  EffectSink* effect_sink = nullptr;  // null: nobody listens
+  EffectSink* effect_sink = nullptr;  // null: there is neither a replica nor an AOF
   EventHold* event_hold = nullptr;    // null until synchronous replication is first switched on
   uint64_t messages_held = 0;         // given to event_hold
   uint64_t messages_released = 0;
-  EffectLog effects;  // of commands run here, until Settle
+  EffectLog effects;  // recorded here, and not yet in the journal
   EffectLog effect_scratch;
-  KeyEvents key_events;  // of the command that runs here, as its handler tells them
-  std::unique_ptr<SlotCounters> slot_counters;  // null: nobody counts (cluster-slot-stats-enabled)
+  KeyEvents key_events;                         // the notifications of the running handler
+  std::unique_ptr<SlotCounters> slot_counters;  // null unless cluster-slot-stats-enabled is set
   std::unique_ptr<HotKeySampler> hot_keys;      // null: hotkeys-top-k is 0
   Pause pause;                                  // by CLIENT PAUSE
   uint8_t write_holds = 0;                      // bits of WriteHold
-  bool events_stopped = false;  // scripts and transactions go no further: a stop that is forced
-  bool logs_writes = false;     // the append-only log is on, or about to be
-  std::list<BlockedOnKeys*> blocked_commands;  // of its clients
-  bool serving_waiters = false;                // inside ServeWaiters
-  bool monitored = false;                      // some client sees what runs here (MONITOR)
-  bool decodes_payload = false;                // long_payload.h
+  bool events_stopped = false;                  // a forced stop has halted scripts and transactions
+  bool logs_writes = false;                     // the append-only log is on, or about to be
+  std::list<BlockedOnKeys*> blocked_commands;   // of its clients
+  bool serving_waiters = false;                 // inside ServeWaiters
+  bool monitored = false;                       // a client is in MONITOR mode
+  bool decodes_payload = false;                 // long_payload.h
   Prng eviction_random;
   EvictionPool eviction_pool;
-  // While the node is far above maxmemory: the bytes that commands keep it to (room.h). Else 0.
+  // While the node is far above maxmemory: the size that commands keep it to (room.h). Otherwise 0.
   uint64_t eviction_ceiling = 0;
   BudgetView budget;
   MemoryQueues memory_queues;
   MemoryAccount own_memory;
-  MemoryAccount* memory = &own_memory;  // the node's, where this state is one of a node
-  IndexService* indexes = nullptr;      // the node's search indexes
+  MemoryAccount* memory = &own_memory;                 // the node's, if there is a node
+  IndexService* indexes = nullptr;                     // the node's search indexes
   compression::ValueCompressor* compressor = nullptr;  // the node's
 };
 
-// One reading of both clocks; later moments are derived from the monotonic one, so that a batch reads a clock once a
-// command.
+// One reading of both clocks. Later wall times are derived from the monotonic clock, so that a
+// batch reads one clock per command.
 class TimeBase {
  public:
   explicit TimeBase(env::Clock& clock) : clock_(&clock) {}
@@ -227,8 +233,8 @@ class TimeBase {
     estimate_ = std::min(passed / (std::exchange(estimated_, 0) + 1), kEstimateMax);
     return rest;
   }
-  // For one of several short laps of the same kind. Mostly returns their recent mean without reading the clock; the next Lap returns
-  // the remainder.
+  // As Lap, for one of several short laps of the same kind. Usually returns their recent mean
+  // without reading the clock. The next Lap returns the remainder.
   Duration ShortLap() {
     if (estimated_ == kEstimatedLapsMax) return Lap();
     ++estimated_;

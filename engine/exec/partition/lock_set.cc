@@ -9,9 +9,9 @@
 namespace norn {
 namespace {
 
-// After giving way to scripts so often, a collector takes the script lock.
+// A set that has released its locks for scripts this often takes the script lock.
 constexpr int kDisplacementsMax = 3;
-// How often a script that waits serves visits and checks whether it has become busy.
+// How often a waiting script serves visits, and checks whether it has become busy.
 constexpr Duration kWaitingScriptTick = Duration::Millis(5);
 
 }  // namespace

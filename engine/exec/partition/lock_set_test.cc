@@ -80,7 +80,7 @@ class TurnExecutors : public env::Executor {
 };
 
 struct LockTest : ::testing::Test {
-  // A fiber that notes when it has the token, and gives it back at once.
+  // A fiber that notes when it has the lock, and gives it back at once.
   void Want(size_t executor, int name) {
     executors.Go(executor, [this, name] {
       EXPECT_EQ(lock.Take(executors, false), BusyWith::kNothing);
@@ -195,7 +195,7 @@ TEST_F(LockTest, VisitsTakePlaceWhenTheHolderPausesAndDoNotGetInBetween) {
   EXPECT_FALSE(lock.IsHeld(executors));
 }
 
-// Three shards of two executors.
+// Three partitions of two executors.
 struct LockSetTest : ::testing::Test, private env::Clock {
   LockSetTest() {
     for (uint32_t i = 0; i < 3; ++i) {
@@ -224,7 +224,7 @@ struct LockSetTest : ::testing::Test, private env::Clock {
     });
   }
 
-  // A collector waits for shard 2, which the test holds. When it gets that, shard 0 is held, and then shard 2 again.
+  // A collector waits for partition 2, which the test holds. When it gets that, partition 0 is held, and then partition 2 again.
   void FoilAttempt() {
     for (const size_t partition : {0, 2}) {
       ASSERT_TRUE(partitions[partition]->lock().TryTake(executors));
@@ -248,7 +248,7 @@ struct OvertakingTest : LockSetTest {
       lock.Release(executors);
     });
   }
-  // Releases the token and takes it again before a waiter runs. Returns false if it was handed over.
+  // Releases the lock and takes it again before a waiter runs. Returns false if it was handed over.
   bool Overtake() {
     lock.Release(executors);
     const bool taken = lock.TryTake(executors);
@@ -332,7 +332,7 @@ TEST_F(LockSetTest, OneLongCommandAfterAnotherKeepsACollectorOnlyUntilItsPatienc
 
 // No time passes in these tests unless they say so: nothing depends on a collector's patience.
 struct ScriptLockTest : LockSetTest {
-  // A script that takes further shards when the test tells it to.
+  // A script that takes further partitions when the test tells it to.
   struct Script {
     std::vector<uint32_t> next;
     env::FiberId fiber;
@@ -423,7 +423,7 @@ TEST_F(ScriptLockTest, EveryLockExcludesAScriptThatHoldsNoneYet) {
 }
 
 TEST_F(ScriptLockTest, AStreamOfScriptsDoesNotStarveACollector) {
-  // Each script holds the shard that the collector waits for, and then takes the one that it has.
+  // Each script holds the partition that the collector waits for, and then takes the one that it has.
   std::deque<Script> scripts(1);
   Start(scripts.back(), 0, {2});
   RunCommand({0, 2});
@@ -433,7 +433,7 @@ TEST_F(ScriptLockTest, AStreamOfScriptsDoesNotStarveACollector) {
     executors.Pass(PartitionLock::kStarving);
     Script& next = scripts.emplace_back();
     Start(next, 0, {2});
-    // A command holds shard 0 when the collector gets shard 2, so it has to begin again.
+    // A command holds partition 0 when the collector gets partition 2, so it has to begin again.
     bool command_ends = false;
     env::FiberId command;
     executors.Go(0, [&] {

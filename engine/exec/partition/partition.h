@@ -1,5 +1,5 @@
 #pragma once
-// One shard: a keyspace and the token that guards it. Any executor may use it; one looks after it (executor_state.h).
+// One partition: a keyspace and the lock that guards it. Any executor may use it; one looks after it (executor_state.h).
 
 #include <cstdint>
 #include <memory>
@@ -25,7 +25,7 @@ class Partition {
     }
   }
 
-  // Required before several executors use it. `clock` outlives the shard.
+  // Required before several executors use it. `clock` outlives the partition.
   void SetClock(env::Clock& clock) {
     lock_.AllowOvertaking(clock, PartitionLock::Spinning::kOn);
     // Scripts that take turns on several cores cost more than a series on one.
@@ -35,25 +35,25 @@ class Partition {
 
   ShardId id() const { return id_; }
   PartitionLock& lock() { return lock_; }
-  // The first of a node's several shards owns the node's script lock. Null for any other shard.
+  // The first of a node's several partitions owns the node's script lock. Null for any other partition.
   ScriptLock* script_lock() const { return script_lock_.get(); }
-  // ---- under the token ----
+  // ---- under the lock ----
   Keyspace& keyspace() { return *keyspace_; }
   CopyVersions& copy_versions() { return copy_versions_; }
   MemoryShare& memory() { return memory_; }
   LocalKeys& local_keys() { return local_keys_; }
-  // From now on long strings are lent to replies. `executor` outlives the shard.
+  // From now on long strings are lent to replies. `executor` outlives the partition.
   void LendThrough(env::Executor& executor) {
     lender_ = std::make_unique<PartitionLender>(executor, lock_);
     keyspace_->set_lender(lender_.get());
   }
-  // Frees what was given back while others held the token.
+  // Frees what was given back while others held the lock.
   void TakeBackLoans() {
     if (lender_ != nullptr) lender_->Collect();
   }
 
  private:
-  // What every command writes is one cache line, the second: the last counters of stats_, and the beginning of the token.
+  // What every command writes is one cache line, the second: the last counters of stats_, and the beginning of the lock.
   alignas(64) MemoryShare memory_;
   const ShardId id_;
   KeyspaceStats stats_;

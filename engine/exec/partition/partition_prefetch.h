@@ -1,5 +1,6 @@
 #pragma once
-// Prefetches the way from a shard to its keys. With hundreds of shards, these lines are seldom in the nearest caches.
+// Prefetches the cache lines between a partition and its keys. With hundreds of partitions, these
+// lines are seldom in the nearest caches.
 
 #include <cstddef>
 #include <cstdint>
@@ -10,7 +11,8 @@
 
 namespace norn {
 
-// Prefetches the token of `partition`, and what every command reads of its keyspace. Requires no token.
+// Prefetches the lock of `partition`, and what every command reads of its keyspace. Requires no
+// lock.
 inline void PrefetchPartition(uint32_t partition, const ExecutorState& state) {
   Keyspace& keyspace = *state.keyspaces[partition];
   Prefetch(&state.partitions[partition]->lock());
@@ -18,19 +20,21 @@ inline void PrefetchPartition(uint32_t partition, const ExecutorState& state) {
   Prefetch(&keyspace.access_policy());
 }
 
-// The cache would not keep the lines of more shards until they are used.
+// Tells whether there are several partitions, but so few that the cache keeps their lines until
+// they are used.
 inline bool IsWorthPrefetching(std::span<const uint32_t> partitions) {
   constexpr size_t kPartitionsMax = 48;
   return partitions.size() > 1 && partitions.size() <= kPartitionsMax;
 }
 
-// For a command on several shards, before it takes their tokens.
+// Prefetches the partitions of a command, before it takes their locks.
 inline void PrefetchPartitions(std::span<const uint32_t> partitions, const ExecutorState& state) {
   if (!IsWorthPrefetching(partitions)) return;
   for (const uint32_t partition : partitions) PrefetchPartition(partition, state);
 }
 
-// Requires their tokens. The way to a table takes several dependent loads; in a loop this short, those of many shards overlap.
+// Prefetches the partitions' tables. Reaching a table takes several dependent loads, which overlap
+// in this short loop. Requires the locks.
 inline void PrefetchTables(std::span<const uint32_t> partitions, const ExecutorState& state,
                            DbIndex db) {
   if (!IsWorthPrefetching(partitions)) return;

@@ -1,4 +1,4 @@
-// Counts the cache lines of a shard that a command writes: these are the lines that threads take from each other.
+// Counts the cache lines of a partition that a command writes: these are the lines that threads take from each other.
 
 #include <gtest/gtest.h>
 
@@ -18,7 +18,7 @@ class WrittenLines : public ::testing::Test {
  protected:
   WrittenLines() { db_.SetString(key_, "old value", {}, {}); }
 
-  // Returns how many lines of the shard, its keyspace and its database differ while `command` still has the token.
+  // Returns how many lines of the partition, its keyspace and its database differ while `command` still has the lock.
   template <typename Command>
   size_t LinesWrittenBy(Command command) {
     const std::vector<std::string_view> parts = {BytesOf(partition_),

@@ -1,9 +1,12 @@
 #pragma once
-// Who pays for a command, and how much (server/manual/metering.md).
+// Bills a command to its user (server/manual/metering.md).
 //
-//   B1  A command is counted by the node that runs it, after it has run. So one that is refused, redirected or forwarded is not.
-//   B2  An endpoint that answers from several calls counts the command and its bytes. The calls add only time beyond their bytes.
-//   B3  What nodes, replicas and logs send is not counted, and neither are the commands of a script: the script is.
+//   B1  The node that runs a command bills it, after it has run. A refused, redirected or forwarded
+//       command costs nothing.
+//   B2  An endpoint that answers a command from several calls bills the command and its bytes. The
+//       calls add only the time that exceeds their bytes.
+//   B3  Commands from other nodes, replicas and the AOF cost nothing. A script is billed as a
+//       whole, without its commands.
 
 #include <algorithm>
 #include <cstddef>
@@ -14,18 +17,19 @@
 
 namespace norn {
 
-// B3
+// Tells whether the session is a user's client (B3).
 inline bool IsOfUser(const Session& session) {
   return session.authenticated && session.peer_link == nullptr && session.replica == nullptr;
 }
 
-// Returns null if the session's commands cost nothing.
+// Returns the user who pays for the session's commands, or null if they cost nothing.
 inline const acl::UserRef* PayerOf(const Session& session) {
   if (session.billing == Billing::kNone || !IsOfUser(session)) return nullptr;
   return session.user != nullptr ? &session.user : &session.endpoint.payer;
 }
 
-// `bytes`: of request and reply. `worked`: on the executor. Never parks.
+// Bills one command. `bytes` counts its request and reply, and `worked` is its time on the thread.
+// Never parks.
 [[gnu::noinline]] inline void Bill(ExecutorState& state, const Session& session,
                                    const CommandSpec& spec, size_t bytes, Duration worked) {
   const acl::UserRef* const payer = PayerOf(session);
@@ -40,7 +44,8 @@ inline const acl::UserRef* PayerOf(const Session& session) {
   usage.extra_parts += std::max(by_bytes, by_time) - (whole ? meter::kPartsPerUnit : by_bytes);
 }
 
-// Bill for the usual command, which costs one unit. Returns false, and counts nothing, for any other.
+// The fast path of Bill, for a command that costs one unit. Returns false, and bills nothing, for
+// any other command.
 inline bool BillOneUnit(ExecutorState& state, const Session& session, const CommandSpec& spec,
                         size_t bytes, Duration took) {
   const bool usual = bytes <= meter::kPartsPerUnit &&

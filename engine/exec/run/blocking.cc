@@ -53,7 +53,7 @@ Instant EndOfWait(int64_t wait_ms, Instant now) {
 
 // ---- serving ----
 
-// What waiters are served from: the shards whose tokens the caller holds, and those that were free when a waiter needed them.
+// What waiters are served from: the partitions whose locks the caller holds, and those that were free when a waiter needed them.
 class BlockedCommand::Serving {
  public:
   Serving(ExecutorState& state, std::span<const uint32_t> held)
@@ -68,7 +68,7 @@ class BlockedCommand::Serving {
 
   ExecutorState& state() const { return state_; }
 
-  // Whether the tokens of `wanted` are held now. Never waits for one: the caller holds some, in whatever order.
+  // Whether the locks of `wanted` are held now. Never waits for one: the caller holds some, in whatever order.
   bool Reaches(std::span<const uint32_t> wanted) {
     for (const uint32_t partition : wanted) {
       const auto at = std::ranges::lower_bound(held_, partition);
@@ -257,14 +257,14 @@ void BlockedCommand::Await() {
       ServeWaiters(state_, partitions_);
     }
   }
-  // What is under way to this object comes before it goes. Where a token is free it is had at once, sooner than what its last
+  // What is under way to this object comes before it goes. Where a lock is free it is had at once, sooner than what its last
   // holder on this executor posted comes.
   while ((served_ && !served_here_) || wakes_arrived_ < wakes_sent_) {
     executor.Park(Instant::Never());
   }
 }
 
-// A pause that began while it held no token has not waited for it.
+// A pause that began while it held no lock has not waited for it.
 void BlockedCommand::CollectAfterPause(LockSet& locks) {
   for (locks.Collect(partitions_); !served_ && !ended_; locks.Collect(partitions_)) {
     const Pause pause = state_.PauseInForce();

@@ -8,7 +8,7 @@ namespace norn {
 namespace {
 
 constexpr size_t kMgetKeysMax = 32;
-constexpr size_t kCopiedBytesMax = size_t{512} * 1024;  // for each executor
+constexpr size_t kCopiedBytesMax = size_t{512} * 1024;  // for each thread
 constexpr uint64_t kMaxmemoryPerCopiedByte = 256;       // for all together
 
 size_t CopiedBytesMax(const ExecutorState& state) {
@@ -39,7 +39,8 @@ void CopyReader::NoteContended(const CommandRef& command) {
 bool CopyReader::IsStillAllowed(const CommandRef& command, const Session& session) const {
   if (command.rights != session.rights && !session.unrestricted) return false;
   if (ServesAtAGlance(command, state_, runner_.instant())) return true;
-  // A replica needs no lease. Its keys decide only in an open slot, or if they have expired.
+  // A replica needs no lease. The keys matter only in a slot that is being moved, or if they have
+  // expired.
   const cluster::SlotRoutes& routes = state_.routes;
   if (routes.is_primary || !routes.held.empty() || HasOpenSlot(command, state_)) return false;
   CommandRef again = command;
@@ -67,7 +68,7 @@ void CopyReader::NoteRead(const Key& key, uint32_t partition, DbIndex db) {
               runner_.wall().unix_ms(), CopiedBytesMax(state_));
 }
 
-// In ascending order, or two of them could spin for each other's.
+// Takes the locks in ascending order, or two MGETs could spin for each other's locks.
 bool CopyReader::TakeLocks(std::span<const Read> reads, LockSet& locks) {
   absl::InlinedVector<uint32_t, kMgetKeysMax> partitions;
   for (const Read& read : reads) {
@@ -129,7 +130,7 @@ bool CopyReader::ServeMget(const CommandRef& command, Session& session, ReplyWri
 
 bool CopyReader::ReplyToMget(const CommandRef& command, std::span<const Read> reads,
                              bool has_copies, Session& session, ReplyWriter& reply) {
-  // The copies are checked again under the tokens, so that all values are of one moment.
+  // The copies are checked again under the locks, so that all values are of one moment.
   if (!IsStillAllowed(command, session) || !AreSimple(reads, session.db)) return false;
   const Moment moment = runner_.MomentOf(command, session);
   const size_t reply_before = reply.out().whole_bytes();

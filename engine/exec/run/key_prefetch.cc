@@ -15,13 +15,14 @@ namespace {
 constexpr uint32_t kSortedSetBit = AclCategoryBit("sortedset");
 constexpr uint32_t kElementBits = AclCategoryBit("set") | AclCategoryBit("hash") | kSortedSetBit;
 
-// Whether there is one that ElementName may name.
+// Tells whether the command may look up an element of a set, hash or sorted set.
 bool NamesElement(const CommandRef& command) {
   return command.has_first_key_hash && (command.spec->acl_bits & kElementBits) != 0 &&
          command.spec->first_key == 1 && command.word_count > 2;
 }
 
-// The element that a command will look up, by the look of it: behind the key, or behind a score. A wrong guess costs a hash.
+// Guesses which element the command will look up: the argument behind the key, or behind a score. A
+// wrong guess costs a hash.
 std::string_view ElementName(const CommandRef& command) {
   const uint32_t usual = (command.spec->acl_bits & kSortedSetBit) != 0 ? 3 : 2;
   return command.words[std::min(usual, command.word_count - 1)];
@@ -31,15 +32,16 @@ bool SameFirstKey(const CommandRef& a, const CommandRef& b) {
   return a.has_first_key_hash && b.has_first_key_hash && a.first_key_hash == b.first_key_hash;
 }
 
-// Where a pipeline stays with a key: others go over many small values, whose entries are all there is to fetch.
+// Tells whether both commands look up elements of the same key. Only then is the collection likely
+// to be large.
 bool SharesKey(const CommandRef& a, const CommandRef& b) {
   return SameFirstKey(a, b) && NamesElement(a) && NamesElement(b);
 }
 
-// After the entries were prefetched.
+// Requires that the entries have been prefetched.
 void PrefetchElements(const CommandRef* commands, size_t count, const KeyspaceView& view,
                       DbIndex db) {
-  // Finds whatever is there, and leaves no trace.
+  // This lookup finds expired keys too, and changes no statistics.
   const Moment moment{.touch = false, .count = false, .expires = false};
   absl::InlinedVector<ElementAhead, 32> elements;
   EntryRef entry;
@@ -70,7 +72,7 @@ void PrefetchKeys(const CommandRef* commands, size_t count, ExecutorState& state
   bool repeats_key = false;
   for (size_t i = 0; i < count && found < kTargetsMax; ++i) {
     if (!commands[i].has_first_key_hash || commands[i].reads_copy) continue;
-    // Pipelines often go to one list or stream: what was asked for once is on its way.
+    // Pipelines often repeat a key, which needs only one prefetch.
     if (i > 0 && SameFirstKey(commands[i - 1], commands[i])) {
       repeats_key |= NamesElement(commands[i]);
       continue;

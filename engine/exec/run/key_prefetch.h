@@ -1,5 +1,5 @@
 #pragma once
-// Brings near what commands are about to read.
+// Prefetches the keys that the next commands will read.
 
 #include <cstddef>
 
@@ -8,8 +8,8 @@
 
 namespace norn {
 
-// Prefetches what the commands will read, in rounds, so that their cache misses overlap: entries, and the elements of big
-// collections. Requires the tokens of their shards.
+// Prefetches the commands' entries, and the elements of large collections. It works in rounds, so
+// that the cache misses overlap. Requires the locks of the commands' partitions.
 void PrefetchKeys(const CommandRef* commands, size_t count, ExecutorState& state, DbIndex db);
 
 }  // namespace norn

@@ -1,8 +1,9 @@
 #pragma once
-// A RESTORE with a long payload decodes it before it takes its token (families/keys/restored_value.h). In a transaction or script
-// it cannot, and decodes at once.
+// Lets a RESTORE with a long payload decode it before it takes its lock
+// (families/keys/restored_value.h). In a transaction or script the lock is held already, so the
+// handler decodes the payload.
 //
-// maxmemory counts the value only when a key has it. So an executor decodes one payload at a time.
+// maxmemory counts a value only once a key has it, so a thread decodes one payload at a time.
 
 #include "absl/functional/function_ref.h"
 #include "engine/exec/admit/command_ref.h"
@@ -14,7 +15,8 @@
 
 namespace norn {
 
-// Calls `run`, which runs the command. Requires HasLongPayload, and no token. Parks.
+// Decodes the payload, and calls `run`, which runs the command. Requires HasLongPayload, and that
+// no lock is held. Parks.
 inline void RunWithLongPayload(const CommandRef& command, Session& session, ExecutorState& state,
                                const ReplySink& sink, absl::FunctionRef<void()> run) {
   const WorkPace pace(persist::kDecodePieceBytes.value(),
@@ -30,7 +32,7 @@ inline void RunWithLongPayload(const CommandRef& command, Session& session, Exec
   }
   state.decodes_payload = false;
   state.waits.WakeAll("payload");
-  // No gate stops such a session, and the node may have lost its role meanwhile.
+  // No gate stops a primary's session, and the node may have left that primary meanwhile.
   if (session.from_primary && sink.Gone()) {
     session.close_after_reply = true;
   } else {

@@ -7,7 +7,7 @@
 namespace norn {
 namespace {
 
-// Of one shard. Beyond it the read starts again: writers should not pay for it without end.
+// The most that writers save for a read in one partition. Beyond that, the read starts again.
 constexpr size_t kSavedBytesMax = 16 * 1024 * 1024;
 
 }  // namespace
@@ -23,7 +23,7 @@ LongRead::LongRead(ExecutorState& state, Runner& runner, LockSet& locks,
       session_(session),
       reply_(reply),
       many_keys_(command.spec->Has(kPausesBetweenKeys)),
-      // What a client caches must still be so when it is noted that it does.
+      // A tracking client's keys must be unchanged when the runner registers them, after the read.
       keeps_locks_(keeps_locks ||
                    (many_keys_ && session.tracking != nullptr && command.spec->first_key > 0)),
       paused_at_bytes_(reply.out().size()) {}
@@ -81,7 +81,7 @@ void LongRead::HoldOnly(uint32_t partition, bool yields) {
   only_ = {partition};
   held_ = &only_;
   runner_.NoteRelocked(only_);
-  // The node has another role, or is paused: it may no longer delete what has expired.
+  // The node may have changed its role or been paused, which changes how expired keys are treated.
   const Moment now = runner_.MomentOf(command_, session_);
   if (now.expires != moment_.expires || now.deletes_expired != moment_.deletes_expired)
     StartAgain();

@@ -1,17 +1,20 @@
 #pragma once
-// A read whose reply is long gives its keys back now and then, so that no other command waits for them for long.
+// LongRead: releases the locks of a read with a long reply now and then, so that no other command
+// waits long for them.
 //
-// The problem. HGETALL of a million fields takes a tenth of a second. Commands on other keys of that shard would wait for as long, and
-// MGET of a million keys would keep all of them waiting.
+// HGETALL of a million fields takes a tenth of a second. Commands on other keys of that partition
+// would wait as long, and MGET of a million keys would stop all partitions.
 //
-// The design. After each part of the reply (ReplyPace) the tokens go, others run, and the tokens are taken again. The reply is still
-// what the keys held at one moment:
+// So after each part of the reply (ReplyPace), the read releases its locks, yields, and takes them
+// again. The reply still shows the keys as they were at one moment:
 //
-//   a read of one key    goes on with the iterators that it has if nothing was written to the key meanwhile. Else it throws its reply
-//                        away and starts again; the last of some starts keeps the token to its end.
-//   a read of many keys  gives them back between two keys only. Who writes to one of its shards first leaves a copy of the string that
-//                        was there, so the reply says what all keys held at the first pause.
-//   a walk of all keys   keeps only the token of the shard where it is, and follows the writes itself (KEYS).
+//   one key    The read continues with its iterators if the key was not written meanwhile.
+//              Otherwise it drops its reply and starts again. The last of kStartsMax starts keeps
+//              the lock.
+//   many keys  The read pauses only between two keys. A writer of its partitions first saves the
+//              string that it replaces, so the reply shows the keys as of the first pause.
+//   all keys   KEYS holds only the lock of the partition that it walks, and tracks the writes
+//              itself.
 
 #include <deque>
 #include <functional>
@@ -33,16 +36,18 @@ class LongRead final : public ReadPause, private KeyByKey {
  public:
   static constexpr int kStartsMax = 3;
 
-  // `locks` are those of `partitions`. All arguments outlive it. `keeps_tokens`: for the last start.
+  // `locks` holds the locks of `partitions`. All arguments outlive the read. `keeps_locks` is for
+  // the last start.
   LongRead(ExecutorState& state, Runner& runner, LockSet& locks,
            const std::vector<uint32_t>& partitions, const CommandRef& command, Session& session,
            ReplyWriter& reply, bool keeps_locks);
-  // Requires the tokens.
+  // Requires the locks.
   ~LongRead();
   LongRead(const LongRead&) = delete;
   LongRead& operator=(const LongRead&) = delete;
 
-  // While memory is short the reply grows only with `turn`. Without it the read starts again if it `may_wait`, and lacks_turn() says so.
+  // Makes the reply grow only with `turn` while memory is short. A read that does not get the turn
+  // starts again if it `may_wait`, and lacks_turn() is then true.
   void set_turn(MemoryTurn* turn, bool may_wait) {
     turn_ = turn;
     may_wait_ = may_wait;
@@ -53,7 +58,7 @@ class LongRead final : public ReadPause, private KeyByKey {
   void OnStep() override;
 
  private:
-  // What is written to keys of one shard while others have their turn.
+  // Records the writes to one partition while the read has released its lock.
   class Writes final : public OpenRead {
    public:
     Writes(DbIndex db, std::optional<uint64_t> key_hash) : db_(db), key_hash_(key_hash) {}
@@ -70,8 +75,7 @@ class LongRead final : public ReadPause, private KeyByKey {
     };
 
     const DbIndex db_;
-    const std::optional<uint64_t>
-        key_hash_;  // of the only key that is read; nullopt: there are many
+    const std::optional<uint64_t> key_hash_;  // nullopt: the read has many keys
     bool outdated_ = false;
     std::map<std::string, Copy, std::less<>> before_;
     size_t copied_bytes_ = 0;
@@ -82,7 +86,7 @@ class LongRead final : public ReadPause, private KeyByKey {
   void HoldOnly(uint32_t partition, bool yields) override;
   void HoldAll() override;
   [[noreturn]] void StartAgain() override;
-  // Gives back the tokens that it holds, and takes those of `partitions`.
+  // Releases the locks that the read holds, and takes those of `partitions`.
   void Exchange(const std::vector<uint32_t>& partitions, bool yields);
   void Open();
   void Pause();

@@ -30,8 +30,9 @@
 namespace norn {
 namespace {
 
-// The command as it came. A log that is read later knows the names of the table, since rename-command may say something else by then;
-// replicas get the name that the client used, as from Valkey: they have the same renames.
+// Records the command with its own arguments. The AOF gets the table's name, because rename-command
+// may have changed when the file is read. Replicas get the client's name, as in Valkey, because
+// they have the same renames.
 void AddOwnWords(const CommandRef& command, DbIndex db, bool renames, EffectLog* effects) {
   const CommandSpec& named =
       command.spec->parent == nullptr ? *command.spec : *command.spec->parent;
@@ -46,15 +47,17 @@ void AddOwnWords(const CommandRef& command, DbIndex db, bool renames, EffectLog*
   effects->TakeFrom(for_log, EffectLog::Audience::kLog);
 }
 
-// Tells whether a command could only hide what has expired, which S9 of sync_keeper.h forbids. Searches change no keyspace.
-// While no write can be committed, a read without keys that erased one would fail, and so would all later ones.
+// Tells whether a command could only hide what has expired, which S9 of sync_keeper.h forbids.
+// Searches change no keyspace. While no write can be committed, a read without keys that erased one
+// would fail, and so would all later ones.
 bool CannotEraseExpired(const CommandSpec& spec, bool node_deletes, bool stuck) {
   if (NORN_PLANTED("sync-hidden-key")) return false;
   if (stuck && spec.key_spec_count == 0 && spec.Has(kReadonly)) return true;
   return !node_deletes || TakesOwnTokens(spec, /*in_cluster=*/false);
 }
 
-// For a client's write on a replica. Replies the error if it returns true.
+// Tells whether the memory budget refuses a client's write on a replica, and then replies the
+// error.
 [[gnu::noinline]] bool RefusesLocalGrowth(Runner& runner, ExecutorState& state,
                                           const CommandRef& command, ReplyWriter& reply) {
   if (BudgetAllowsGrowth(state, 1)) return false;
@@ -62,15 +65,17 @@ bool CannotEraseExpired(const CommandSpec& spec, bool node_deletes, bool stuck) 
   return true;
 }
 
-// Reading the clock is a tenth of a GET.
+// Returns the command's time. Reading the clock costs a tenth of a GET, so repeated short commands
+// use an estimate.
 Duration LapOf(const CommandRef& command, TimeBase& time) {
   return command.is_repeated ? time.ShortLap() : time.Lap();
 }
 
-// A transaction, and a pipeline that evicts, give way after so long.
+// A transaction, or a pipeline that evicts, yields after this time.
 constexpr Duration kTurn = Duration::Millis(1);
 
-// F4 of net/migration/key_discards.h, at a replica. The move itself restores and deletes keys.
+// At a replica, records the writes to a slot that its primary imports (F4 of
+// net/migration/key_discards.h). The restores and deletions of the move itself do not count.
 [[gnu::noinline]] void NoteReplicatedImports(const CommandRef& command, DbIndex db,
                                              ExecutorState& state) {
   const CommandSpec& spec = *command.spec;
@@ -91,7 +96,8 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
 
 }  // namespace
 
-// Flattened: its steps are a few instructions each in the usual case, less than their calls. What is seldom needed says `noinline`.
+// Run is flattened, because its usual steps take fewer instructions than calls would. Rare steps
+// are marked `noinline`.
 [[gnu::flatten]] void Runner::Run(const CommandRef& command, Session& session, ReplyWriter& reply) {
   const bool asked_again =
       (command.rights != session.rights && !session.unrestricted) ||
@@ -101,12 +107,12 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
     const Refusal refusal = LateRefusal(command, session);
     if (!refusal.empty()) return Refuse(command.spec, refusal, reply);
     if (ConditionFor(session).replica && !session.from_primary && command.spec->Has(kWrite)) {
-      const bool grows = command.spec->Has(kDenyOom) && !session.executing;  // else asked already
+      const bool grows = command.spec->Has(kDenyOom) && !session.executing;  // EXEC has checked
       if (grows && RefusesLocalGrowth(*this, state_, command, reply)) return;
       state_.node.NoteUnreplicatedChange();
     }
   }
-  // EXEC has asked for all that it runs.
+  // EXEC has checked the memory for its whole queue.
   if (!session.executing && !HasMemory(command, reply)) return;
   touched_.reset();
   if (__builtin_expect(session.executing, 0)) FindTouched(command);
@@ -195,13 +201,13 @@ void Runner::EndGroup(std::span<const uint32_t> partitions, ClientId cause) {
   Settle();
 }
 
-// Each command of a pipeline may evict up to its own limit.
+// Each command of a pipeline may evict up to its own limit, so the pipeline yields in between.
 [[gnu::noinline]] void Runner::PauseAfterEviction() {
   evicted_units_ = 0;
   if (yields()) GiveWay();
 }
 
-// Between two of its commands.
+// Yields between two commands of a transaction that has run for long.
 [[gnu::noinline]] void Runner::PauseTransaction(Duration took, Session& session) {
   if (!yields()) return;
   unpaused_ = unpaused_ + took;
@@ -216,7 +222,8 @@ void Runner::Handle(CommandContext& context, const CommandRef& command) {
     NoteReplicaWrite(state_, spec, context.words, context.session, HeldBy(command));
   }
   ByteLimit* const limit = context.reply.out().limit();
-  // What changes something is done to its end, and so is what may hold tokens of its own.
+  // A read may be cut off at the reply limit. A write must finish, and so must a command that may
+  // hold locks of its own.
   const bool reads = spec.Has(kReadonly) && spec.placement != Placement::kHome;
   if (limit != nullptr) limit->throws = reads;
   reading_ = reads ? &command : nullptr;
@@ -228,7 +235,7 @@ void Runner::Handle(CommandContext& context, const CommandRef& command) {
   const size_t reply_begin = out.size();
   try {
     spec.handler(context);
-  } catch (const TooManyBytes&) {  // `exceeded` says so
+  } catch (const TooManyBytes&) {  // the buffer is marked as exceeded
   } catch (const std::bad_alloc&) {
     done();
     if (!reads) throw;  // a write may be half done
@@ -243,21 +250,20 @@ void Runner::Handle(CommandContext& context, const CommandRef& command) {
   done();
 }
 
-// The reply has grown.
+// Called whenever the reply has grown by ReplyPace::kStepBytes.
 void Runner::OnStep() {
-  if (state_.budget.tight)
-    RefreshBudget(state_);  // near the limit, that returns the outgrown buffers
+  if (state_.budget.tight) RefreshBudget(state_);  // near the limit, this frees outgrown buffers
   if (reading_ == nullptr || !yields()) return;
   if (HasPauses(*reading_->spec)) {
     if (options_.read_pause != nullptr) return options_.read_pause->OnStep();
     if (!wave_locks_->Held().empty()) throw ReadIsLong();
   }
-  // Other replies would grow beside this one, which cannot wait.
+  // While memory is short, other replies must not grow beside this one, which cannot wait.
   if (state_.budget.free_bytes < state_.budget.budget_bytes / 16) return;
   GiveWay();
 }
 
-// Nothing that a read has seen can change: its tokens are held.
+// The keys that a read has seen cannot change meanwhile, because it keeps their locks.
 void Runner::GiveWay() {
   Aside([this] {
     if (wave_locks_ != nullptr && reading_ != nullptr) wave_locks_->KeepOnly(reading_->partition);
@@ -267,7 +273,7 @@ void Runner::GiveWay() {
 }
 
 void Runner::ServeVisits(std::span<const uint32_t> partitions) {
-  if (state_.partitions == nullptr) return;  // a dataset that is being read is nobody's else
+  if (state_.partitions == nullptr) return;  // a dataset that is being loaded has no locks
   for (const uint32_t partition : partitions) {
     state_.partitions[partition]->lock().ServeVisits(state_.env.executor());
   }
@@ -293,7 +299,6 @@ void Runner::ServeReady(std::span<const uint32_t> partitions) {
   RestartClock();
 }
 
-// What may have changed since the command was let in.
 [[gnu::noinline]] Refusal Runner::LateRefusal(const CommandRef& command, const Session& session) {
   Refusal refusal;
   if (command.rights != session.rights && !session.unrestricted) {
@@ -323,13 +328,13 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
   if (__builtin_expect(session.from_primary && !state_.routes.importing.empty(), 0)) {
     NoteReplicatedImports(command, db, state_);
   }
-  // Else at the group's end.
+  // A transaction or script does this when it ends.
   if (!session.executing) TellTrackers(HeldBy(command), TrackedId(session));
 }
 
 [[gnu::noinline]] void Runner::RememberReads(const CommandRef& command, const Session& session) {
   if (!command.spec->Has(kReadonly) || !session.tracking->WantsReads()) return;
-  // Of all shards together; what is over that goes soon (engine/node/tracking_limit.h).
+  // The limit is for all partitions together. engine/node/tracking_limit.h removes the excess.
   const auto keys_max = static_cast<size_t>(state_.options().tracking_table_max_keys);
   const uint32_t executor =
       session.tracking->stands_in() ? TrackingTable::kAtEndpoint : session.executor;
@@ -346,14 +351,14 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
 
 [[gnu::noinline]] void Runner::TellMonitors(const CommandRef& command, const Session& session,
                                             DbIndex db) {
-  // Scripts are told of by those who know when they begin.
+  // Scripts have kSkipMonitor, and their callers show them before they start.
   const bool skips =
       command.spec->Has(kSkipMonitor) && command.spec->placement != Placement::kScript;
   if (options_.silent || options_.skip_monitor || skips || command.spec->Has(kAdmin)) return;
   std::string_view sender = session.peer_address;
   std::string primary;
   if (session.from_primary) {
-    // A log that is loaded and slots that are imported come by such a session too.
+    // Such a session also loads the AOF and imports slots, which MONITOR does not show.
     if (!state_.condition.replica || state_.condition.loading) return;
     const config::ReplicaOf& followed = state_.options().replicaof;
     sender = primary = fmt::format("{}:{}", followed.host, followed.port);
@@ -371,7 +376,8 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
 
 Moment Runner::MomentOf(const CommandRef& command, const Session& session) const {
   const bool importing = state_.options().import_mode;
-  // A pause keeps the dataset and the replication offset as they are. Synchronous replication may not hide a key, so it erases.
+  // A pause keeps the dataset and the replication offset as they are. Synchronous replication may
+  // not hide a key, so it erases.
   const bool client_pause =
       __builtin_expect(state_.pause.mode != PauseMode::kNone, 0) && instant() < state_.pause.until;
   const bool paused =
@@ -422,7 +428,7 @@ void Runner::PassOnDeletions(uint32_t partition) {
   TellTrackers({&partition, 1}, ClientId{});
 }
 
-// What the keyspaces tell (new, expired) comes before what the handler told of its keys.
+// Publishes keyspace notifications: first the keyspaces' own (new, expired), then the handler's.
 [[gnu::noinline]] void Runner::TellEvents(std::span<const uint32_t> partitions) {
   const uint32_t wanted = state_.options().notify_keyspace_events;
   PubSub& pubsub = state_.node.pubsub();
@@ -458,7 +464,8 @@ std::span<const uint32_t> Runner::TouchedBy(const CommandRef& command) const {
   return touched_ ? *touched_ : HeldBy(command);
 }
 
-// A command touches no more shards in a group than it would hold by itself. Requires RouteToOnePartition.
+// Sets touched_ for a command of a group, which touches no more partitions than it would lock
+// alone. Requires RouteToOnePartition.
 [[gnu::noinline]] void Runner::FindTouched(const CommandRef& command) {
   if (options_.locked.empty() || state_.single()) return;
   const CommandSpec& spec = *command.spec;
@@ -476,12 +483,14 @@ std::span<const uint32_t> Runner::TouchedBy(const CommandRef& command) const {
         !touched_partitions_.empty() && touched_partitions_.size() < options_.locked.size();
     if (is_fewer) touched_ = touched_partitions_;
   }
-  // Messages may show the group to others before it has changed any key. From here on DBSIZE waits for its end.
+  // Messages may show the group to others before it has changed any key. From here on DBSIZE waits
+  // for its end.
   const std::span<const uint32_t> touched = TouchedBy(command);
   if (!touched.empty()) state_.keyspaces[touched[0]]->BeforeKeyCountChange();
 }
 
-// What the command found expired or evicted comes first: it was gone before the command did anything.
+// Records the command's effects. The keys that it found expired or evicted come first, because they
+// were gone before it ran.
 [[gnu::noinline]] void Runner::Record(const CommandRef& command, DbIndex db, const Effect& effect,
                                       uint64_t changes_before) {
   EffectLog& effects = this->effects();
@@ -547,7 +556,7 @@ bool Runner::HasMemory(const CommandRef& command, ReplyWriter& reply) {
 bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> partitions) {
   const bool grows = spec.Has(kDenyOom);
   if (!grows && !spec.Has(kWrite) && HasRoomToSpare(state_)) return true;
-  // Any one shard shows whether the node is over its limit.
+  // One partition is enough to find out whether the node is above its limit.
   if (!grows && partitions.size() > 1) partitions = partitions.first(1);
   return spec.placement == Placement::kHome || HasRoom(partitions, grows) || !grows;
 }
@@ -556,24 +565,26 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> parti
   const config::Options& options = state_.options();
   if (options.maxmemory == 0) return true;
   if (grows && state_.budget.exhausted && !state_.condition.replica) return false;
-  // A replica has what its primary has, however much that is.
+  // A replica stores whatever its primary has.
   if (state_.condition.replica && options.replica_ignore_maxmemory) return true;
-  // Nothing is evicted during a pause. A write that it holds back asks again afterwards.
+  // Nothing is evicted during a pause. A paused write checks its memory after the pause.
   if (state_.PauseInForce().mode != PauseMode::kNone) return true;
   const Room room =
       MakeRoom(state_, *this, partitions, EvictionLimit(options.maxmemory_eviction_tenacity),
                grows ? RoomFor::kGrowth : RoomFor::kOther);
   evicted_units_ += room.units;
   if (room.outcome != Room::kFull) return true;
-  // A lowered limit only evicts.
+  // While the budget has lowered the limit below maxmemory, commands evict but are not refused.
   return DataLimit(state_) < options.maxmemory && HasRoomToSpare(state_);
 }
 
-// A command that holds no token spends its time waiting: for replicas, the disk or other nodes. A search counts its own work.
+// Returns the time that the user pays for. A command without locks spends its time waiting for
+// replicas, the disk or other nodes. A search counts its own work.
 [[gnu::noinline]] Duration Runner::TimeToBill(const CommandRef& command, Session& session,
                                               Duration took) const {
   const Duration of_query = std::exchange(session.query_time, Duration());
-  // Such a command takes long only when the system has stopped its thread. A user with a low rate would pay for that for seconds.
+  // A command of constant time is slow only if the system has stopped its thread. A user with a low
+  // rate would pay for that for seconds.
   if (command.spec->Has(kConstantTime)) return {};
   const bool works = session.billing == Billing::kPart ||
                      command.spec->placement == Placement::kScript || !HeldBy(command).empty();
@@ -586,7 +597,8 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
   if (__builtin_expect(state_.slot_counters != nullptr, 0)) {
     if (SlotCost* cost = CostOf(command)) {
       ++cost->commands;
-      // A script's time and bytes are counted at its end, and so is the time of a client's transaction.
+      // A script's time and bytes are counted at its end, and so is the time of a client's
+      // transaction.
       if (!options_.in_script) {
         const bool is_timed_by_exec = session.executing && !session.from_primary;
         if (!is_timed_by_exec) cost->cpu_nanos += static_cast<uint64_t>(took.ns);
@@ -594,7 +606,7 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
         if (!session.from_primary) cost->output_bytes += reply_bytes;  // a primary gets no reply
       }
       if (command.spec->placement == Placement::kChannel && command.spec->key_spec_count > 0) {
-        // Each message is as long as the request.
+        // A shard channel's message is about as long as the request, and goes to each subscriber.
         cost->output_bytes += command.request_bytes *
                               state_.node.pubsub().Audience(/*sharded=*/true, command.words[1]);
       }
@@ -627,7 +639,7 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
     state_.node.performance_log().NoteLatency(command.spec->Has(kFast) ? "fast-command" : "command",
                                               took);
   }
-  // -1 switches a log off: as an unsigned number it is out of reach.
+  // A threshold of -1 switches a log off, because no unsigned number reaches it.
   const auto slow_us = static_cast<uint64_t>(options.commandlog_execution_slower_than);
   const auto request_max = static_cast<uint64_t>(options.commandlog_request_larger_than);
   const auto reply_max = static_cast<uint64_t>(options.commandlog_reply_larger_than);

@@ -1,12 +1,15 @@
 #pragma once
-// Runner: runs one command whose locks are held. It checks memory, calls the handler, records the effects, notifies other clients and
-// counts the call. Every path ends here: a wave, a single command, a transaction, a script and the replication stream.
+// Runner: runs one command whose locks are held. It checks memory, calls the handler, records the
+// effects, notifies other clients and counts the call. Every path ends here: a wave, a single
+// command, a transaction, a script and the replication stream.
 //
-//   U1  The runner reads the clock about once per command, so it must read the clock again after its fiber has parked.
-//   U2  Recorded effects go to the journal before a lock is released, a reply leaves or the fiber parks.
+//   U1  The runner reads the clock about once per command, so it must read the clock again after
+//       its fiber has parked.
+//   U2  Recorded effects go to the journal before a lock is released, a reply leaves or the fiber
+//       parks.
 //
-// RunLocked and Perform keep both rules for their callers. The runner's friends, which run many commands under one set of locks, keep
-// the rules themselves.
+// RunLocked and Perform keep both rules for their callers. The runner's friends, which run many
+// commands under one set of locks, keep the rules themselves.
 
 #include <cstdint>
 #include <optional>
@@ -28,12 +31,15 @@ namespace norn {
 class ReplySink;
 class WaveLocks;
 
-// Thrown out of Run in a wave: the reply of a read is getting long, so the read must start again outside the wave.
+// Thrown out of Run in a wave: the reply of a read is getting long, so the read must start again
+// outside the wave.
 struct ReadIsLong {};
-// Thrown by a ReadPause, with the locks held: the reply so far is outdated, so the read must start again.
+// Thrown by a ReadPause, with the locks held: the reply so far is outdated, so the read must start
+// again.
 struct ReadIsOutdated {};
 
-// Tells whether the command is a read that releases its locks now and then if its reply gets long (long_read.h).
+// Tells whether the command is a read that releases its locks now and then if its reply gets long
+// (long_read.h).
 inline bool HasPauses(const CommandSpec& spec) {
   return spec.Has(kPausesInKey) || spec.Has(kPausesBetweenKeys);
 }
@@ -43,7 +49,8 @@ class ReadPause {
  public:
   // Called before the handler. Returns the handler's CommandContext::by_key.
   virtual KeyByKey* OnStart() = 0;
-  // Called whenever the reply has grown by ReplyPace::kStepBytes. May park, or throw ReadIsOutdated.
+  // Called whenever the reply has grown by ReplyPace::kStepBytes. May park, or throw
+  // ReadIsOutdated.
   virtual void OnStep() = 0;
 
  protected:
@@ -52,7 +59,8 @@ class ReadPause {
 
 // How to run a command. Everything that the fields point to must outlive the run.
 struct RunOptions {
-  // The partitions whose locks are held, ascending. Empty: only CommandRef::shard, if the command needs a partition.
+  // The partitions whose locks are held, ascending. Empty: only CommandRef::shard, if the command
+  // needs a partition.
   std::span<const uint32_t> locked = {};
   KeyWait* key_wait = nullptr;      // where the handler may ask to block; null: it must reply
   NextStep* next_step = nullptr;    // where the handler may ask to run again; null: it must finish
@@ -70,11 +78,13 @@ class Runner final : private ReplyPace, public EvictionHost {
   explicit Runner(ExecutorState& state) : state_(state), time_(state.env.clock()) {
     RestartClock();
   }
-  // Makes the runner of a dispatcher. It yields during long replies, long transactions and long evictions.
+  // Makes the runner of a dispatcher. It yields during long replies, long transactions and long
+  // evictions.
   Runner(ExecutorState& state, WaveLocks& wave_locks)
       : state_(state), time_(state.env.clock()), wave_locks_(&wave_locks) {}
 
-  // Prepares a dispatcher's runner for a client's pipeline. Returns the pace for the client's reply buffer.
+  // Prepares a dispatcher's runner for a client's pipeline. Returns the pace for the client's reply
+  // buffer.
   ReplyPace* BeginPipeline(ReplySink& sink) {
     sink_ = &sink;
     taken_back_ = false;
@@ -82,36 +92,43 @@ class Runner final : private ReplyPace, public EvictionHost {
   }
 
   // ---- running ----
-  // Reads the clock, runs the command, and sends its effects to the journal. The caller holds the locks, and may release them
-  // afterwards. Returns false, without a reply, if options.read_pause has found the read outdated.
+  // Reads the clock, runs the command, and sends its effects to the journal. The caller holds the
+  // locks, and may release them afterwards. Returns false, without a reply, if options.read_pause
+  // has found the read outdated.
   bool RunLocked(const CommandRef& command, const RunOptions& options, Session& session,
                  ReplyWriter& reply);
-  // Reads the clock, calls `work`, and sends the effects of `work` to the journal. For any use of the runner other than RunLocked.
+  // Reads the clock, calls `work`, and sends the effects of `work` to the journal. For any use of
+  // the runner other than RunLocked.
   template <typename Work>
   void Perform(Work work) {
     RestartClock();
     work();
     Settle();
   }
-  // Runs the command and serves the blocked commands that it made ready. The handler replies once, unless it asks to block or to run
-  // again. Parks only where the handler may. Requires a fresh clock (U1), and leaves U2 to the caller.
+  // Runs the command and serves the blocked commands that it made ready. The handler replies once,
+  // unless it asks to block or to run again. Parks only where the handler may. Requires a fresh
+  // clock (U1), and leaves U2 to the caller.
   void Run(const CommandRef& command, Session& session, ReplyWriter& reply);
   void Run(const CommandRef& command, const RunOptions& options, Session& session,
            ReplyWriter& reply);
 
-  // Starts a transaction or script. Its commands are checked against the node's condition of this moment, so that none is refused halfway.
+  // Starts a transaction or script. Its commands are checked against the node's condition of this
+  // moment, so that none is refused halfway.
   void BeginGroup() {
     unpaused_ = {};
     began_in_ = state_.condition;
   }
   const NodeCondition& began_in() const { return began_in_; }
-  // Ends it: invalidates clients' caches, serves blocked commands, and sends the effects to the journal. `cause` is the group's client.
+  // Ends it: invalidates clients' caches, serves blocked commands, and sends the effects to the
+  // journal. `cause` is the group's client.
   void EndGroup(std::span<const uint32_t> partitions, ClientId cause);
 
   // ---- in the middle of a command ----
-  // Yields the thread with the locks held. Other fibers may look at the keys meanwhile, but not change them.
+  // Yields the thread with the locks held. Other fibers may look at the keys meanwhile, but not
+  // change them.
   void GiveWay();
-  // Lets the fibers that wait to look at these locked partitions do so. Requires that no change is half done.
+  // Lets the fibers that wait to look at these locked partitions do so. Requires that no change is
+  // half done.
   void ServeVisits(std::span<const uint32_t> partitions);
   // Calls `wait`, which may park, and does not count its time as the command's.
   template <typename Call>
@@ -129,7 +146,8 @@ class Runner final : private ReplyPace, public EvictionHost {
   // ---- changes made outside of Run; each requires the locks ----
   void RecordDeletions(std::span<const uint32_t> partitions) override;
   void PassOnDeletions(uint32_t partition) override;
-  // Reports changed keys to the clients that cache them and to the search indexes. `cause` is the client that changed them.
+  // Reports changed keys to the clients that cache them and to the search indexes. `cause` is the
+  // client that changed them.
   void TellTrackers(std::span<const uint32_t> partitions, ClientId cause) {
     bool any = false;
     for (const uint32_t partition : partitions)
@@ -139,7 +157,8 @@ class Runner final : private ReplyPace, public EvictionHost {
     if (__builtin_expect(state_.indexes->active(), 0))
       published_ |= state_.indexes->Publish(partitions);
   }
-  // Tells whether changes were queued for search indexes since the last call. The caller then owes an IndexService::CatchUp.
+  // Tells whether changes were queued for search indexes since the last call. The caller then owes
+  // an IndexService::CatchUp.
   bool TakeIndexWork() { return std::exchange(published_, false); }
   // Shows a command that does not go through Run to the clients in MONITOR mode.
   void TellMonitors(const CommandRef& command, const Session& session, DbIndex db);
@@ -153,19 +172,23 @@ class Runner final : private ReplyPace, public EvictionHost {
   Refusal SlotRefusal(const CommandRef& command, const Session& session, const Moment& moment);
 
   // ---- errors and counters ----
-  // Replies the error, and counts the command as rejected. `spec` may be null. The sink may take the command back instead.
+  // Replies the error, and counts the command as rejected. `spec` may be null. The sink may take
+  // the command back instead.
   void Refuse(const CommandSpec* spec, std::string_view text, ReplyWriter& reply);
   void Refuse(const CommandSpec* spec, const Refusal& refusal, ReplyWriter& reply);
-  // Offers a refused command to the sink (ReplySink::TakesBack), and returns whether the sink took it.
+  // Offers a refused command to the sink (ReplySink::TakesBack), and returns whether the sink took
+  // it.
   bool GivesBack(std::string_view error, std::span<const std::string_view> again = {});
   // Tells whether the sink has taken a command of this pipeline back.
   bool taken_back() const { return taken_back_; }
   // Replies the error, and counts a failed call. For commands without a handler.
   void Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& reply);
-  // Counts a script whose reply starts at byte `reply_before`. `error_was_counted`: a command of the script has counted its error.
+  // Counts a script whose reply starts at byte `reply_before`. `error_was_counted`: a command of
+  // the script has counted its error.
   void FinishScript(const CommandRef& command, Session& session, Instant began, size_t reply_before,
                     ReplyWriter& reply, bool error_was_counted);
-  // Counts a read that was answered without Run. Its reply starts at `reply_before` of whole_bytes().
+  // Counts a read that was answered without Run. Its reply starts at `reply_before` of
+  // whole_bytes().
   void FinishRead(const CommandRef& command, Session& session, size_t reply_before,
                   ReplyWriter& reply);
   // Returns how many errors this runner has replied.
@@ -203,7 +226,8 @@ class Runner final : private ReplyPace, public EvictionHost {
   void Settle() {
     if (__builtin_expect(!state_.effects.empty(), 0)) state_.effect_sink->Accept(state_.effects);
   }
-  // Tells whether the fiber has yielded since the last call, so that the gate must check the next commands again.
+  // Tells whether the fiber has yielded since the last call, so that the gate must check the next
+  // commands again.
   bool TakeGaveWay() { return std::exchange(gave_way_, false); }
   // Serves the blocked commands whose keys in these partitions became ready.
   void ServeReady(std::span<const uint32_t> partitions);
@@ -213,7 +237,8 @@ class Runner final : private ReplyPace, public EvictionHost {
   const NodeCondition& ConditionFor(const Session& session) const {
     return __builtin_expect(session.executing, 0) ? began_in_ : state_.condition;
   }
-  // Repeats the checks of the gate whose answers may have changed: rights, slot and the node's condition.
+  // Repeats the checks of the gate whose answers may have changed: rights, slot and the node's
+  // condition.
   Refusal LateRefusal(const CommandRef& command, const Session& session);
   // Returns false, with the error replied, if memory is full and nothing can be evicted.
   bool HasMemory(const CommandRef& command, ReplyWriter& reply);
@@ -225,7 +250,8 @@ class Runner final : private ReplyPace, public EvictionHost {
   void PauseAfterEviction();
   // Returns the partitions whose locks the command runs under.
   std::span<const uint32_t> HeldBy(const CommandRef& command) const;
-  // Returns those of them that the command can touch. They are fewer only in a transaction or script.
+  // Returns those of them that the command can touch. They are fewer only in a transaction or
+  // script.
   std::span<const uint32_t> TouchedBy(const CommandRef& command) const;
   void FindTouched(const CommandRef& command);
 
@@ -238,7 +264,8 @@ class Runner final : private ReplyPace, public EvictionHost {
   void PassOnChanges(std::span<const uint32_t> partitions, ClientId cause);
   void ServeWaitersOf(std::span<const uint32_t> partitions);
 
-  // Returns the counters of the command's slot, or null if it has no slot. Requires state_.slot_counters.
+  // Returns the counters of the command's slot, or null if it has no slot. Requires
+  // state_.slot_counters.
   SlotCost* CostOf(const CommandRef& command);
   Duration TimeToBill(const CommandRef& command, Session& session, Duration took) const;
   void Account(const CommandRef& command, Session& session, Duration took, size_t reply_bytes,

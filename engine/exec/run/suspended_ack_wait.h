@@ -1,8 +1,9 @@
 #pragma once
-// WAIT and WAITAOF without a fiber. The dispatcher offers suspension through the session while their handler runs.
-// ReplicationControl::AwaitAcks may accept it instead of parking, and the handler's reply is then discarded.
+// Lets WAIT and WAITAOF wait without a fiber. While their handler runs, the session carries a
+// SuspensionOffer. ReplicationControl::AwaitAcks may accept the offer instead of parking, and the
+// handler's reply is then discarded.
 //
-// Belongs to the client's executor.
+// Belongs to the client's thread.
 
 #include <memory>
 #include <utility>
@@ -21,11 +22,12 @@ class SuspendedAckWait : public SuspendedCommand {
   WaitReason reason() const final { return "acks"; }
   // Parks until the wait has ended, and returns its result. Must be called once.
   virtual AckCounts Finish() = 0;
-  // Tells whether it is a WAITAOF.
+  // Tells whether the command is WAITAOF.
   virtual bool on_disk() const = 0;
 };
 
-// Is in the session from the start of the handler until AwaitAcks takes it. Nothing parks in between.
+// The session carries the offer from the start of the handler until AwaitAcks takes it. Nothing
+// parks in between.
 struct SuspensionOffer {
   // Returns null if the command cannot be suspended.
   static SuspensionOffer* Take(Session& session) {
@@ -39,7 +41,7 @@ struct SuspensionOffer {
 // Runs a WAIT or WAITAOF, which replies or is suspended in `sink`. Parks.
 void RunAckWait(const CommandRef& command, Session& session, Runner& runner, ReplyWriter& reply,
                 ReplySink& sink);
-// Waits for the end of a suspended one, and replies. Parks.
+// Waits for the end of a suspended WAIT or WAITAOF, and replies. Parks.
 void FinishAckWait(SuspendedAckWait& wait, const CommandSpec& spec, ExecutorState& state,
                    Runner& runner, ReplyWriter& reply);
 

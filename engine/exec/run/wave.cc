@@ -57,7 +57,8 @@ size_t Wave::TakeLocks(std::span<CommandRef> commands, bool uses_copies) {
 }
 
 bool Wave::ServeFromCopy(const CommandRef& command, Session& session, ReplyWriter& reply) {
-  // Without the key's lock, a later write to the key could otherwise reach the journal before this wave's earlier writes.
+  // Without the key's lock, a later write to the key could otherwise reach the journal before this
+  // wave's earlier writes.
   runner_.Settle();
   if (!copies_.ServeGet(command, session, reply)) return false;
   NoteCommand(*command.spec, session);
@@ -88,7 +89,7 @@ Wave::End Wave::Run(std::span<CommandRef> commands, Session& session, ReplyWrite
         if (uses_copies) copies_.NoteRead(command, session);
       } else if (!ServeFromCopy(command, session, reply)) {
         uses_copies =
-            !copies_.MayServeGet(command);  // if the copy is still there, the gates have objected
+            !copies_.MayServeGet(command);  // a copy that is still there was refused by a check
         break;
       }
       ++end.ran;

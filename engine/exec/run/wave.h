@@ -1,6 +1,7 @@
 #pragma once
-// A run of a pipeline's commands whose keys each live in one shard, and which leave the session alone. It takes the tokens of several
-// commands at a time, prefetches their keys together, and runs them in order. It never parks for a token.
+// Wave: runs consecutive commands of a pipeline that need one partition each and do not change the
+// session. It takes the locks of several commands at a time, prefetches their keys together, and
+// runs the commands in order. It never parks for a lock.
 
 #include <span>
 #include "engine/exec/run/copy_reader.h"
@@ -8,7 +9,8 @@
 
 namespace norn {
 
-// Tells whether the replies should be sent before more are made, or are too many for their client.
+// Tells whether the replies should be sent before more are made, or have exceeded the client's
+// limit.
 inline bool IsMuch(const ByteBuffer& replies) {
   constexpr size_t kReplyBytesAtOnce = size_t{256} * 1024;
   return replies.whole_bytes() >= kReplyBytesAtOnce || replies.exceeded();
@@ -16,14 +18,16 @@ inline bool IsMuch(const ByteBuffer& replies) {
 
 class Wave {
  public:
-  // Enough to hide the cache misses of their keys behind each other, few enough to keep the lines in L1.
+  // Enough commands to overlap the cache misses of their keys, and few enough to keep the lines in
+  // L1.
   static constexpr size_t kCommandsMax = 64;
 
-  // What the command behind those that have run needs. Unless that is kNothing, the session has counted it.
+  // What the first command that has not run needs. Unless that is kNothing, the session has counted
+  // the command.
   enum class Need : uint8_t {
-    kNothing,  // there is none, or the gates must be asked again
-    kWait,     // for its token, or for a value that is being copied
-    kRerun,    // by itself: it has begun, and its reply is long or it needs more shards
+    kNothing,  // there is no such command, or the gate must check it again
+    kWait,     // a wait for its lock, or for a held value
+    kRerun,    // a second run, alone: its reply is long, or it needs more partitions
   };
   struct End {
     size_t ran = 0;
@@ -34,11 +38,13 @@ class Wave {
   Wave(ExecutorState& state, Runner& runner, CopyReader& copies, WaveLocks& locks)
       : state_(state), runner_(runner), copies_(copies), locks_(locks) {}
 
-  // Holds no token when it returns. Parks only where a command gives way, and then ends.
+  // Runs as many commands as it can. Parks only if a command yields, and then stops after that
+  // command. Holds no lock when it returns.
   End Run(std::span<CommandRef> commands, Session& session, ReplyWriter& reply);
 
  private:
-  // Returns how many of `commands` have their tokens or a copy now. 0: another fiber holds the first one's token.
+  // Returns how many of `commands` now have their lock or a hot copy. Returns 0 if another fiber
+  // holds the first command's lock.
   size_t TakeLocks(std::span<CommandRef> commands, bool uses_copies);
   Need RunOne(const CommandRef& command, Session& session, ReplyWriter& reply);
   // Returns false, without a reply, if the command needs its lock after all.

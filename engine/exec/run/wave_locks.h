@@ -1,9 +1,11 @@
 #pragma once
-// The tokens that a wave holds: those of its next few commands, taken together where they are free, so that the cache misses of these
-// commands overlap. It never waits while it holds one, so the order in which it takes them is of no matter.
+// WaveLocks: the locks of a wave's next few commands. They are taken together if they are free, so
+// that the cache misses of these commands overlap. A wave never waits while it holds a lock, so it
+// may take locks in any order.
 //
-// While other threads want the same tokens it takes fewer, and that of a hot shard alone: its holders limit the whole node, so they
-// should not wait for other keys' cache misses.
+// Under contention a wave takes fewer locks, and it takes the lock of a hot partition alone. The
+// holders of that lock limit the whole node, so they should not wait for the cache misses of other
+// keys.
 
 #include <array>
 #include <cstddef>
@@ -25,7 +27,8 @@ class WaveLocks {
   explicit WaveLocks(ExecutorState& state)
       : state_(state), executor_(state.env.executor()), contention_(*state.contention) {}
 
-  // It is held, or was free and is now. False: others have it, or there is no room for more.
+  // Takes the lock unless it is held already. Returns false if another fiber has it, or if the wave
+  // may hold no more.
   bool Take(uint32_t partition) {
     if ((filter_ & BitOf(partition)) != 0 && std::ranges::count(Held(), partition) != 0)
       return true;
@@ -35,7 +38,7 @@ class WaveLocks {
     return true;
   }
 
-  // Spins for a token that Take has found held. Requires: it holds none.
+  // Spins for a lock that Take has found held. Requires that the wave holds no lock.
   bool TakeContended(uint32_t partition) {
     CHECK(count_ == 0);
     contention_.NoteMiss();
@@ -44,7 +47,8 @@ class WaveLocks {
     return true;
   }
 
-  // Never parks. A fiber that is killed gives nothing back: the node ends.
+  // Releases all locks. Never parks. No destructor does this, because a fiber is killed only when
+  // its node ends.
   void Release() {
     filter_ = 0;
     while (count_ > 0) state_.partitions[held_[--count_]]->lock().Release(executor_);
@@ -83,7 +87,7 @@ class WaveLocks {
   Contention& contention_;
   std::array<uint32_t, kMax> held_;
   size_t count_ = 0;
-  uint64_t filter_ = 0;  // has the bit of each held shard
+  uint64_t filter_ = 0;  // has the bit of each held partition
 };
 
 }  // namespace norn

@@ -1,8 +1,9 @@
 #pragma once
-// Wait: the one function that makes a client's command wait. The row of the reason (wait_reasons.h) says whether the client's connection
-// is watched meanwhile, and what CLIENT LIST and INFO show.
+// Wait: the one function that makes a client's command wait. The row of the reason (wait_reasons.h)
+// says whether the client's connection is watched meanwhile, and what CLIENT LIST and INFO show.
 //
-//   N1  Waits may nest, as when a blocked command takes a lock. The client then shows the outermost reason.
+//   N1  Waits may nest, as when a blocked command takes a lock. The client then shows the outermost
+//       reason.
 //   N2  Only the outermost wait may watch the connection.
 //
 // Everything here runs on the client's thread.
@@ -18,20 +19,23 @@
 
 namespace norn {
 
-// Calls `park`, which parks the fiber until the wait is over. Returns false if the row watches the connection and the client has left;
-// the command must not run then. A watched `park` is woken when the client leaves, and must return once session.close_after_reply is set.
+// Calls `park`, which parks the fiber until the wait is over. Returns false if the row watches the
+// connection and the client has left; the command must not run then. A watched `park` is woken when
+// the client leaves, and must return once session.close_after_reply is set.
 bool Wait(WaitReason reason, Session& session, absl::FunctionRef<void()> park);
 
-// Wait in `queue`: until the queue is woken, the deadline passes or, if the row says so, the client leaves. The caller then checks its
-// condition again.
+// Wait in `queue`: until the queue is woken, the deadline passes or, if the row says so, the client
+// leaves. The caller then checks its condition again.
 bool WaitInQueue(WaitReason reason, Session& session, WaitQueue& queue,
                  Instant deadline = Instant::Never());
 
-// The two halves of Wait, for a connection that gives up its fiber in between. Requires kMayGiveUpFiber.
+// The two halves of Wait, for a connection that gives up its fiber in between. Requires
+// kMayGiveUpFiber.
 void BeginWaitWithoutFiber(WaitReason reason, Session& session);
 void EndWaitWithoutFiber(Session& session);
 
-// One thread's queue of waiting fibers for each reason. It serves the waits whose end is an event on that thread.
+// One thread's queue of waiting fibers for each reason. It serves the waits whose end is an event
+// on that thread.
 class WaitQueues {
  public:
   explicit WaitQueues(env::Executor& executor);

@@ -1,5 +1,6 @@
 #pragma once
-// The table of everything that a client's command can wait for. engine/exec/README.md says how to add a row.
+// The table of everything that a client's command can wait for. engine/exec/README.md says how to
+// add a row.
 
 #include <cstddef>
 #include <cstdint>
