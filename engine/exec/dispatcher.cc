@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
@@ -220,6 +221,9 @@ void Dispatcher::RunSingle(PreparedCommand& prepared, Session& session, ReplyWri
 }
 
 void Dispatcher::AdmitAndRun(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
+  CHECK(!session.executing);              // W2
+  CHECK(session.wait_reason == nullptr);  // W2
+  CHECK(wave_locks_.Held().empty());      // A1 of memory/admission.h
   bool clock_is_fresh = std::exchange(clock_is_fresh_, false);
   GateResult result = GateResult::kRefused;
   if (!prepared.refused) {

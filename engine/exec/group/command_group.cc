@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/group/script_run.h"
@@ -83,6 +84,7 @@ void CommandGroup::AfterYield(bool advances_time) {
 }
 
 void CommandGroup::Run(CommandRef command, ReplyWriter& reply) {
+  CHECK(options().effects != nullptr);  // the group has begun
   if (command.spec->placement == Placement::kScript) return RunScript(command, reply);
   RouteToOnePartition(command, state_.view());
   if (!command.spec->Has(kTakesTokens)) return runner_.Run(command, session_, reply);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <string_view>
+#include "engine/base/check.h"
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
 #include "engine/base/status.h"
@@ -436,7 +437,9 @@ std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp re
     return Reply();
   }
   const bool changes = (command.spec->flags & (kWrite | kMayReplicate)) != 0;
+  CHECK(!changes || may_write_);  // R1
   if (changes && std::exchange(may_begin_again_, false) && !busy_) {
+    CHECK(!wrote);  // R6
     AwaitedValue awaited = FindHeldValue(command, session_.db, group_.partitions(), state_);
     if (awaited) throw ChangesCopiedValue{std::move(awaited)};
   }
@@ -530,7 +533,10 @@ bool ScriptRun::Acquire(std::span<const uint32_t> partitions) {
     group_.locks().ServeVisits();
   });
   waits = false;
-  if (busy != BusyWith::kNothing) throw MetBusyScript{busy};
+  if (busy != BusyWith::kNothing) {
+    CHECK(!wrote);  // R5
+    throw MetBusyScript{busy};
+  }
   if (busy_) TellBusyIfAllHeld();
   return true;
 }
@@ -566,7 +572,10 @@ std::string ScriptRun::RefusalByLocks(CommandRef& command) {
     slots_.wrote = wrote;
     refusal = RedirectInScript(command, session_, state_, runner_.MomentOf(command, session_),
                                runner_.instant(), &slots_);
-    if (slots_.fenced && debug_ == nullptr) throw Fenced{std::move(refusal)};
+    if (slots_.fenced && debug_ == nullptr) {
+      CHECK(!wrote);  // R5
+      throw Fenced{std::move(refusal)};
+    }
     if (!refusal.empty()) return refusal;
   }
   if (may_run) return {};
@@ -676,6 +685,8 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
   };
   try {
     const Runner::StoppedClock stopped(runner);  // R4
+    const WallTime started = runner.wall();
+    CHECK(group.options().effects != nullptr);  // R3
     const BorrowedSession borrowed(session);
     const InScript in_script(group, state);
     Prefetch(Part::kEntries, session, state);
@@ -683,7 +694,9 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
     Interpreter& lua = state.scripts->interpreter();
     outcome = script_ != nullptr ? lua.Run(script_, input, run, reply)
                                  : lua.Call(function_, input, run, reply);
+    CHECK(runner.wall() == started);  // R4
     if (run.MayRetryForMemory() && memory_retries_ < kMemoryRetriesMax && !reply.out().exceeded()) {
+      CHECK(!run.wrote);  // R6
       ++memory_retries_;
       return begin_again();
     }

@@ -171,6 +171,7 @@ bool LiveIndex::Read(absl::FunctionRef<void(const State&)> read) {
   CatchUp();
   Gate& gate = gates_[executor_.Current()];
   Enter(gate);
+  CHECK(gate.is_open);  // L1
   // A rebuild that EndRebuild cut short leaves graphs without links, which must not be read.
   const bool there = !dropped_ && (state_->restorer == nullptr || IsRebuilding());
   if (there) read(*state_);

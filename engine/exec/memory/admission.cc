@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "engine/base/check.h"
 #include "engine/base/cover.h"
 #include "engine/command/command.h"
 #include "engine/config/budget_plan.h"
@@ -201,6 +202,7 @@ bool RequestsTakeTurns(ExecutorState& state) {
 }
 
 bool MemoryTurn::TryTake(ExecutorState& state, Duration lease) {
+  CHECK(lease <= kRequestLease);  // A2
   env::Executor& executor = state.env.executor();
   env::SharedWord* const word = &state.memory->buffers().turn;
   const Instant now = state.env.clock().Now();

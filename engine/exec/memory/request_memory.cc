@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/config/budget_plan.h"
 #include "engine/exec/memory/memory_budget.h"
 
@@ -49,6 +50,7 @@ uint64_t RequestMemory::Reserve(uint64_t needed, std::string* error) {
 
 bool RequestMemory::GrowTo(uint64_t bytes) {
   CHECK(bytes > reserved_bytes_);
+  CHECK(bytes > kSmallRequestBytes.value());  // Q2
   env::Executor& executor = state_.env.executor();
   MemoryAccount& account = *state_.memory;
   const uint64_t more = bytes - reserved_bytes_;
@@ -88,6 +90,7 @@ bool RequestMemory::GrowTo(uint64_t bytes) {
     allowance_bytes_ += more - excess;
   }
   reserved_bytes_ = bytes;
+  CHECK(allowance_bytes_ + share_.counted <= reserved_bytes_);  // Q1
   uint64_t& peak_bytes = state_.stats.request_peak_bytes;
   peak_bytes = std::max(peak_bytes, account.requests().Add(executor, static_cast<int64_t>(more)));
   return true;

@@ -55,6 +55,7 @@ BusyWith LockSet::Take(const std::vector<uint32_t>& wanted, bool refusable) {
       Release();
       return busy;
     }
+    CHECK(!gave_back || held_.empty());  // T1
     Add(wanted[next]);
     const std::optional<PartitionLock::GiveBackReason> reason =
         std::exchange(gave_back, std::nullopt);
@@ -71,6 +72,7 @@ BusyWith LockSet::Take(const std::vector<uint32_t>& wanted, bool refusable) {
     }
   }
   if (required == nullptr) ReleaseScriptLock();
+  CHECK(script_lock_ == required);  // L3
   if (may_grow()) script_lock_->LimitExpiry(executor_, script_time_->unix_ms());
   return BusyWith::kNothing;
 }
@@ -101,7 +103,7 @@ void LockSet::Add(uint32_t partition) {
 
 BusyWith LockSet::Grow(uint32_t partition, bool refusable,
                        absl::FunctionRef<void()> while_waiting) {
-  CHECK(may_grow());
+  CHECK(may_grow());  // L2
   PartitionLock& lock = partitions_[partition]->lock();
   if (!lock.TakeSpinning(executor_)) {
     for (; marked_ < held_.size(); ++marked_) {  // L2

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 
+#include "engine/base/check.h"
 #include "engine/env/executor.h"
 #include "engine/exec/partition/buffer_account.h"
 #include "engine/exec/partition/locks/shared_sum.h"
@@ -29,6 +30,7 @@ class MemoryAccount {
   // Sets the share's contribution to `bytes`, resets its `granted` to 0, and returns the node's new
   // total. Requires the lock that guards `share`.
   uint64_t Count(env::Executor& executor, MemoryShare& share, uint64_t bytes) {
+    CHECK(share.granted <= share.counted);  // M1
     const auto change = static_cast<int64_t>(bytes - share.counted);
     share.counted = bytes;
     share.granted = 0;

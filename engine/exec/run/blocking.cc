@@ -136,6 +136,7 @@ void BlockedCommand::ServeKey(Serving& serving, uint32_t partition, const DbKey&
 }
 
 bool BlockedCommand::Serve(ExecutorState& here) {
+  CHECK(!served_);  // B4
   Runner runner(here);
   ReplyWriter reply(reply_, session_.resp);
   KeyWait again;

@@ -62,7 +62,10 @@ class BlockedCommand final : public SuspendedCommand,
   // Copies the args, so that the command outlives its client's input. Requires the locks.
   void CopyArgs();
   // B8. Requires CopyArgs.
-  void Suspend(ReplySink& sink) { suspended_in_ = &sink; }
+  void Suspend(ReplySink& sink) {
+    CHECK(!copied_args_.empty());  // B8
+    suspended_in_ = &sink;
+  }
   WaitReason reason() const override { return "keys"; }
   Instant DueAt() const override;
   // Parks until the wait has ended. Requires no lock.

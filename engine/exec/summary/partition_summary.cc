@@ -33,6 +33,7 @@ std::vector<uint32_t> PartitionSummary::Outdated(Scope scope) {
 bool PartitionSummary::Refresh(const ExecutorState& state, Scope scope,
                                std::span<const uint32_t> held) {
   CHECK(!held.empty() && held[0] == kGuardPartition);
+  CHECK(std::ranges::is_sorted(held));  // S2
   for (const uint32_t partition : held.subspan(1))
     state.partitions[partition]->lock().uses().NoteUnchanged();
   const std::vector<uint32_t> changed = Outdated(Scope::kKeyCounts);

@@ -1,6 +1,7 @@
 #include "engine/exec/partition/copies/copy_versions.h"
 
 #include <utility>
+#include "engine/base/check.h"
 #include "engine/base/plant.h"
 
 namespace norn {
@@ -25,7 +26,8 @@ void CopyVersions::Advance(size_t word) {
   if (!stamped_[word]) return;
   stamped_[word] = false;
   const uint64_t version = words_[word].bits;
-  executor_->CompareAndSwap(&words_[word], version, version + 1);
+  const uint64_t found = executor_->CompareAndSwap(&words_[word], version, version + 1);
+  CHECK(found == version);  // C2: only the holder of the lock invalidates
 }
 
 void CopyVersions::StopListening() {

@@ -219,6 +219,7 @@ bool PartitionLock::DecideHandOff(const Claim& claim) {
 
 PartitionLock::Claim* PartitionLock::TakeCompetitors() {
   constexpr int kSearchedMax = 128;
+  CHECK(!first_->holds_others);  // I3
   const Instant now = Now();
   if (last_woken_ != nullptr && now - woken_at_ < kStarving) return nullptr;
   Claim* const taken = std::exchange(first_, first_->other);
@@ -263,6 +264,7 @@ void PartitionLock::PassOn(env::Executor& executor) {
       break;
     }
     next = TakeCompetitors();  // the next holder will wake the remaining waiters (I4)
+    CHECK(next != nullptr || last_woken_ != nullptr);  // I4
   } while (executor.CompareAndSwap(&word_, kHeld, 0) != kHeld);
   if (next != nullptr) next->Wake();
 }

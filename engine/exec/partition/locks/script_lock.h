@@ -22,6 +22,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "engine/base/check.h"
 #include "engine/env/executor.h"
 #include "engine/exec/partition/locks/partition_lock.h"
 #include "engine/exec/partition/locks/shared_sum.h"
@@ -46,6 +47,7 @@ class ScriptLock {
   // Keeps active expiry from deleting keys that expire after `unix_ms` (L4). Call it before the
   // script reads its clock. Requires the script lock.
   void LimitExpiry(env::Executor& executor, int64_t unix_ms) {
+    CHECK(limit_ms_ == kNoLimit);  // L4: the previous script has ended its limit
     limit_ms_ = static_cast<uint64_t>(std::max<int64_t>(unix_ms, 1));
     executor.CompareAndSwap(&expiry_limit_ms_, kNoLimit, limit_ms_);
   }

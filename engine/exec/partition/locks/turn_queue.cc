@@ -1,4 +1,5 @@
 #include "engine/exec/partition/locks/turn_queue.h"
+#include "engine/base/check.h"
 
 namespace norn {
 
@@ -20,6 +21,7 @@ void TurnQueue::Await(env::Executor& executor, env::Clock& clock) {
   waiting_.push_back(self);
   while (waiting_.front() != self) executor.Park(Instant::Never());
   while (clock.Now() < ends_at_) executor.Park(ends_at_);
+  CHECK(waiting_.front() == self);  // T1
   waiting_.pop_front();
   if (!waiting_.empty()) executor.Wake(waiting_.front());
 }
