@@ -1,5 +1,5 @@
 #pragma once
-// Which partitions a command needs.
+// Finds the partitions that a command needs.
 
 #include <cstdint>
 #include <vector>
@@ -9,19 +9,21 @@
 
 namespace norn {
 
-// Sorted, distinct. Every partition where the key specs do not decide (the handler will then say what is wrong).
+// Returns the command's partitions, ascending and distinct. Returns all partitions if the keys
+// cannot be found; the handler then replies the error.
 std::vector<uint32_t> PartitionsOf(const CommandRef& command, const KeyspaceView& view);
 
-// The same without the partitions that kFollowsLinks adds.
+// As PartitionsOf, without the partitions that kFollowsLinks adds.
 std::vector<uint32_t> OwnPartitionsOf(const CommandRef& command, const KeyspaceView& view);
 
-// Returns whether the command may need partitions besides its own. In a cluster, linked keys share a slot.
+// Returns whether the command may need partitions besides its own. In a cluster, linked keys share
+// a slot.
 inline bool MayFollowLinks(const CommandSpec& spec, const KeyMap& map) {
   return spec.Has(kFollowsLinks) && !map.slots && map.shard_count > 1;
 }
 
-// Fills `first_key_hash`, `first_key_slot` and, when all keys live in one partition, `partition`. False: several partitions, or none. Allocates nothing
-// for commands with simple key positions.
+// Sets the command's first_key_hash and first_key_slot. If all its keys are in one partition, also
+// sets that, and returns true. Allocates nothing for commands with simple key positions.
 bool RouteToOnePartition(CommandRef& command, const KeyspaceView& view);
 
 }  // namespace norn

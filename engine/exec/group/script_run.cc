@@ -666,7 +666,8 @@ void ScriptRun::TellBusyIfAllHeld() {
 bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state, Runner& runner,
                      ReplyWriter& reply, DebugSession* debug) {
   const CommandSpec& spec = *command_.spec;
-  if (NeedsRoom() && !session.from_primary && !group.MakeRoom(/*for_any_shard=*/key_count_ == 0)) {
+  if (NeedsRoom() && !session.from_primary &&
+      !group.MakeRoom(/*for_any_partition=*/key_count_ == 0)) {
     runner.Refuse(&spec, OutOfMemoryText(state), reply);
     return true;
   }

@@ -107,7 +107,7 @@ class LongRead final : public ReadPause, private KeyByKey {
   MemoryTurn* turn_ = nullptr;
   bool may_wait_ = false;
   bool lacks_turn_ = false;
-  std::deque<Writes> writes_;  // by place in shards_; empty until the first pause
+  std::deque<Writes> writes_;  // by index in partitions_; empty until the first pause
 };
 
 }  // namespace norn

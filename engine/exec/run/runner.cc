@@ -116,8 +116,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
   if (!session.executing && !HasMemory(command, reply)) return;
   touched_.reset();
   if (__builtin_expect(session.executing, 0)) FindTouched(command);
-  const bool tells_time = stopped_ && command.spec->placement == Placement::kHome;
-  const WallTime wall = tells_time ? told_ : this->wall();
+  const WallTime now = stopped_ && command.spec->placement == Placement::kHome ? told_ : wall();
   const bool listened = state_.effect_sink != nullptr &&
                         command.spec->placement != Placement::kHome && !HeldBy(command).empty() &&
                         (!command.spec->Has(kAdmin) || command.spec->Has(kWrite));  // PFDEBUG
@@ -131,7 +130,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
       .session = session,
       .keys = state_.view(),
       .moment = MomentOf(command, session),
-      .now = wall,
+      .now = now,
       .instant = time_.instant(),
       .options = state_.options(),
       .node = state_.node,

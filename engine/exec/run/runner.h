@@ -59,8 +59,8 @@ class ReadPause {
 
 // How to run a command. Everything that the fields point to must outlive the run.
 struct RunOptions {
-  // The partitions whose locks are held, ascending. Empty: only CommandRef::shard, if the command
-  // needs a partition.
+  // The partitions whose locks are held, ascending. Empty: only CommandRef::partition, if the
+  // command needs a partition.
   std::span<const uint32_t> locked = {};
   KeyWait* key_wait = nullptr;      // where the handler may ask to block; null: it must reply
   NextStep* next_step = nullptr;    // where the handler may ask to run again; null: it must finish

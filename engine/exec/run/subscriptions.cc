@@ -13,7 +13,7 @@
 namespace norn {
 namespace {
 
-// More invalidations at once would stall the shards, and could exceed the output limit of a feed.
+// More invalidations at once would stall the partitions, and could exceed the output limit of a feed.
 constexpr size_t kNamedKeysMax = 100'000;
 
 void BreakWatchesIn(Keyspace& keyspace, const SlotSet& slots, const cluster::SlotRoutes& routes) {

@@ -23,7 +23,7 @@ void EndLostShardChannels(ExecutorState& state);
 void InvalidateSlots(ExecutorState& state, const SlotSet& slots);
 
 // Marks the tracked keys of the slots as changed, or all keys if those are too many to name. The caller passes the changes on. Requires
-// the locks of the slots' shards; without slot rules, every lock. Never parks.
+// the locks of the slots' partitions; without slot rules, every lock. Never parks.
 void ChangeTrackedKeys(ExecutorState& state, const SlotSet& slots);
 
 // A write of this key gets -ASK, so the commands that wait for it are redirected too (B7 of blocking.h). Requires its lock. Never parks.

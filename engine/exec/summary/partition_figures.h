@@ -16,7 +16,7 @@ struct PartitionFigures {
   // partition meanwhile.
   void Read(const ExecutorState& state, uint32_t partition);
 
-  std::vector<uint64_t> counters;  // in the order of kShardCounters in shard_figures.cc
+  std::vector<uint64_t> counters;  // in the order of kPartitionCounters in partition_figures.cc
   KeyspaceStats keyspace;
   std::vector<DbStats> dbs;  // indexed by database, up to the highest database that was used
   SumsByType named;

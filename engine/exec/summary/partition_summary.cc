@@ -28,8 +28,8 @@ std::vector<uint32_t> PartitionSummary::Outdated(Scope scope) {
   return partitions.Ascending();
 }
 
-// Only the holder of the lock of kGuardShard clears flags. So a partition that is not flagged here
-// has been unchanged since before this call.
+// Only the holder of the lock of kGuardPartition clears flags. So a partition that is not flagged
+// here has been unchanged since before this call.
 bool PartitionSummary::Refresh(const ExecutorState& state, Scope scope,
                                std::span<const uint32_t> held) {
   CHECK(!held.empty() && held[0] == kGuardPartition);
@@ -58,7 +58,7 @@ bool PartitionSummary::TryRefresh(const ExecutorState& state, Scope scope) {
 }
 
 // Replaces the cached statistics of one partition, and clears its flags. The caller's command may
-// still change kGuardShard afterwards, which is why every refresh reads that partition.
+// still change kGuardPartition afterwards, which is why every refresh reads that partition.
 void PartitionSummary::ReadPartition(const ExecutorState& state, uint32_t partition) {
   PartitionFigures& figures = figures_[partition];
   totals_.Subtract(figures);

@@ -1,7 +1,7 @@
 #pragma once
-// PartitionSummary: a cache of the statistics of all partitions of a node. With it, DBSIZE, RANDOMKEY
-// and INFO read only the partitions that changed since the last such command. The lock of partition
-// 0 guards the cache.
+// PartitionSummary: a cache of the statistics of all partitions of a node. With it, DBSIZE,
+// RANDOMKEY and INFO read only the partitions that changed since the last such command. The lock of
+// partition 0 guards the cache.
 //
 // Each partition has two flags. The flag "used" is set when the partition's lock is released
 // (use_watch.h). The flag "keys changed" is set earlier, before the partition's number of keys
@@ -35,16 +35,16 @@ class PartitionSummary final : private KeyCountListener {
   explicit PartitionSummary(const ExecutorState& state);
 
   // Returns the partitions that a refresh must lock, in ascending order. The result always includes
-  // kGuardShard. Needs no lock.
+  // kGuardPartition. Needs no lock.
   std::vector<uint32_t> Outdated(Scope scope);
 
-  // ---- The methods below require the lock of kGuardShard, and never park. ----
+  // ---- The methods below require the lock of kGuardPartition, and never park. ----
   // Reads the outdated partitions among `held` (ascending), which the caller has locked only for
   // this refresh. Returns false and changes nothing if the key count of another partition has
   // changed.
   bool Refresh(const ExecutorState& state, Scope scope, std::span<const uint32_t> held);
-  // Like Refresh, but takes the other locks itself; the caller must hold only that of kGuardShard.
-  // Also returns false if a needed lock is not free.
+  // Like Refresh, but takes the other locks itself; the caller must hold only that of
+  // kGuardPartition. Also returns false if a needed lock is not free.
   bool TryRefresh(const ExecutorState& state, Scope scope);
 
   // Returns the number of keys in `db` as of the last refresh.
