@@ -210,24 +210,43 @@ std::string CommandGate::EarlyFenceText(const CommandRef& command, const Session
 
 // ---- waiting ----
 
+std::optional<CommandGate::Hold> CommandGate::FindHold(const CommandRef& command,
+                                                       const Session& session) const {
+  const Pause pause = state_.PauseInForce();
+  if (pause.mode != PauseMode::kNone && IsPaused(command, session, pause.mode))
+    return Hold{"pause", pause.until};
+  if (IsHeld(command, session) && !IsQueued(*command.spec, session)) return Hold{"slot"};
+  return std::nullopt;
+}
+
+GateResult CommandGate::AwaitHolds(PreparedCommand& prepared, Session& session) {
+  while (const std::optional<Hold> hold = FindHold(prepared.ref, session)) {
+    if (hold->reason == "slot") {
+      return AwaitSlot(prepared, session);
+    }
+    if (!state_.waits.Wait(hold->reason, session, hold->until)) return GateResult::kClosed;
+  }
+  return GateResult::kRun;
+}
+
 GateResult CommandGate::Admit(PreparedCommand& prepared, size_t commands_behind, Session& session,
                               const ReplySink& sink) {
-  const CommandRef& command = prepared.ref;
   if (session.from_primary) return GateResult::kRun;
-  if (!AwaitMemory(command, commands_behind, session, sink)) return GateResult::kClosed;
-  if (!AwaitPause(command, session)) return GateResult::kClosed;
-  if (IsQueued(*command.spec, session)) return GateResult::kRun;
-  return AwaitSlot(prepared, session);
+  if (!AwaitMemory(prepared.ref, commands_behind, session, sink)) return GateResult::kClosed;
+  return AwaitHolds(prepared, session);
 }
 
 GateResult CommandGate::Lock(PreparedCommand& prepared, const std::vector<uint32_t>& partitions,
                              LockSet& locks, Session& session) {
   const CommandRef& command = prepared.ref;
   const bool is_client = !session.from_primary;
+  // An EXEC with watches cannot be refused with BUSY, because ending the watches needs the locks
+  // too.
+  const bool refusable = is_client && (!command.spec->Has(kRunsMulti) || session.watched.empty());
   PrefetchPartitions(partitions, state_);
   if (command.spec->placement == Placement::kKeys) locks.KeepCopies();
   for (;;) {
-    const std::string_view busy = AwaitLocks(locks, partitions, /*refusable=*/is_client, session);
+    const std::string_view busy = AwaitLocks(locks, partitions, refusable, session);
     if (!busy.empty()) {
       prepared.refusal = Refusal(std::string(busy));
       return GateResult::kRefused;
@@ -238,13 +257,15 @@ GateResult CommandGate::Lock(PreparedCommand& prepared, const std::vector<uint32
       continue;
     }
     // A pause or a handover waits only for the commands that held their locks when it began.
-    const bool is_paused = is_client && IsPaused(command, session);
-    if (!is_paused && !IsHeld(command, session)) return GateResult::kRun;
+    std::optional<Hold> hold = is_client ? FindHold(command, session) : std::nullopt;
+    if (!hold) return GateResult::kRun;
     locks.Release();
-    if (is_paused) {
-      if (!AwaitPause(command, session)) return GateResult::kClosed;
-    } else if (const GateResult slot = AwaitSlot(prepared, session); slot != GateResult::kRun) {
-      return slot;
+    if (hold->reason == "slot") {
+      const GateResult result = AwaitSlot(prepared, session);
+      if (result != GateResult::kRun) return result;
+    }
+    for (; hold && hold->reason != "slot"; hold = FindHold(command, session)) {
+      if (!state_.waits.Wait(hold->reason, session, hold->until)) return GateResult::kClosed;
     }
   }
 }
@@ -266,21 +287,11 @@ bool CommandGate::AwaitMemory(const CommandRef& command, size_t commands_behind,
   return !sink.Gone();
 }
 
-bool CommandGate::IsPaused(const CommandRef& command, const Session& session) const {
-  const PauseMode mode = state_.PauseInForce().mode;
-  if (mode == PauseMode::kNone) return false;
+bool CommandGate::IsPaused(const CommandRef& command, const Session& session,
+                           PauseMode mode) const {
   // A failover takes the lease away, which reads need too under synchronous replication.
   if (state_.fence.reads && FailsOver(state_) && NeedsLease(command)) return true;
   return HeldByPause(FlagsWithScripts(command, session, state_), mode);
-}
-
-bool CommandGate::AwaitPause(const CommandRef& command, Session& session) {
-  // The deadline is read before the pause is checked, because the pause may end at any moment.
-  for (Instant until = state_.PauseInForce().until; IsPaused(command, session);
-       until = state_.PauseInForce().until) {
-    if (!state_.waits.Wait("pause", session, until)) return false;
-  }
-  return true;
 }
 
 bool CommandGate::IsHeld(const CommandRef& command, const Session& session) const {

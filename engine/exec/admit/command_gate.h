@@ -13,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -68,14 +69,10 @@ class CommandGate {
   // Resolves, checks and routes one command for the session as it is now.
   void Prepare(const RawCommand& raw, const Session& session, PreparedCommand* out);
 
-  // Tells whether the command must wait for the handover of its slot, for the lease or for the
-  // node's role.
-  bool IsHeld(const CommandRef& command, const Session& session) const;
-  // Returns false if Admit would return kRun without parking. A new wait before the locks must be
-  // added to both.
+  // Returns false if Admit would return kRun without parking.
   bool MayWait(const CommandRef& command, const Session& session) const {
     return !session.from_primary && (state_.PauseInForce().mode != PauseMode::kNone ||
-                                     state_.budget.writes_wait || IsHeld(command, session));
+                                     state_.budget.writes_wait || FindHold(command, session));
   }
   // Parks while the command may not run. Requires that the command is not refused, and that no lock
   // is held.
@@ -87,6 +84,12 @@ class CommandGate {
                   LockSet& locks, Session& session);
 
  private:
+  // A wait that holds a command back, and the time at which it ends by itself.
+  struct Hold {
+    WaitReason reason;
+    Instant until = Instant::Never();
+  };
+
   // Looks up a name that the cache lacks. Returns null, with the refusal in `out`, if there is no
   // such command.
   const CommandSpec* Resolve(std::span<const std::string_view> words, const Session& session,
@@ -101,12 +104,20 @@ class CommandGate {
   // data.
   std::string EarlyFenceText(const CommandRef& command, const Session& session) const;
 
-  // Tells whether CLIENT PAUSE, a failover or a shutdown holds the command back now.
-  bool IsPaused(const CommandRef& command, const Session& session) const;
-  // These two return false if the client has left.
+  // Returns what holds a client's command back now. This is the one check that is made both before
+  // the locks and under them.
+  std::optional<Hold> FindHold(const CommandRef& command, const Session& session) const;
+  // Tells whether the pause that is in force applies to the command.
+  bool IsPaused(const CommandRef& command, const Session& session, PauseMode mode) const;
+  // Tells whether the command must wait for the handover of its slot, for the lease or for the
+  // node's role.
+  bool IsHeld(const CommandRef& command, const Session& session) const;
+
+  // Returns false if the client is being closed.
   bool AwaitMemory(const CommandRef& command, size_t commands_behind, Session& session,
                    const ReplySink& sink);
-  bool AwaitPause(const CommandRef& command, Session& session);
+  // Waits until FindHold finds nothing.
+  GateResult AwaitHolds(PreparedCommand& prepared, Session& session);
   // Waits while IsHeld, and repeats the checks of Prepare after each wake-up.
   GateResult AwaitSlot(PreparedCommand& prepared, Session& session);
 

@@ -71,6 +71,7 @@ class WaitReason {
       : index_(IndexOf(name)),
         queue_(row().woken_with.empty() ? index_ : IndexOf(row().woken_with)) {}
 
+  constexpr bool operator==(const WaitReason&) const = default;
   constexpr const WaitRow& row() const { return kWaitRows[index_]; }
   // Returns the index of the row whose queue this reason uses.
   constexpr size_t queue() const { return queue_; }
