@@ -167,8 +167,9 @@ set(NORN_PARTS_engine_cluster engine/cluster/names engine/cluster/view engine/cl
 set(NORN_PARTS_engine_env engine/env/abi)
 set(NORN_PARTS_engine_node engine/node/apply engine/node/writes engine/node/storage)
 set(NORN_PARTS_engine_persist engine/persist/aof)
-set(NORN_PARTS_engine_exec engine/exec/wait engine/exec/partition/locks engine/exec/partition/copies engine/exec/partition
-    engine/exec/memory engine/exec/summary engine/exec/indexes engine/exec/admit engine/exec/run engine/exec/group)
+# The first five are compiled together with engine/exec itself, so that the path of a command is inlined across them.
+set(NORN_PARTS_engine_exec engine/exec/admit engine/exec/run engine/exec/group engine/exec/memory engine/exec/wait
+    engine/exec/partition engine/exec/partition/locks engine/exec/partition/copies engine/exec/summary engine/exec/indexes)
 set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/search/graphs engine/search/hybrid engine/search/spelling
     engine/search/base engine/search/vectors)
 file(GLOB_RECURSE NORN_PARTS_net CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/net/*.md)
