@@ -42,7 +42,7 @@ void LikelyKeys::Note(std::string_view data) {
   const Key key = state_.key_map.MakeKey(name);
   // PrefetchKeys would look at the args of a key that comes twice.
   if (!commands_.empty() && commands_.back().first_key_hash == key.hash) return;
-  commands_.push_back({.shard = state_.single() ? 0 : state_.key_map.ShardOf(key),
+  commands_.push_back({.partition = state_.single() ? 0 : state_.key_map.ShardOf(key),
                        .first_key_hash = key.hash,
                        .first_key_slot = key.slot,
                        .has_first_key_hash = true});
@@ -52,7 +52,7 @@ void LikelyKeys::Prefetch() {
   WaveLocks tokens(state_);
   for (size_t begin = 0; begin + 1 < commands_.size();) {
     size_t end = begin;
-    while (end < commands_.size() && tokens.Take(commands_[end].shard)) ++end;
+    while (end < commands_.size() && tokens.Take(commands_[end].partition)) ++end;
     PrefetchKeys(&commands_[begin], end - begin, state_, DbIndex{});
     tokens.Release();
     begin = end == begin ? end + 1 : end;
