@@ -325,6 +325,13 @@ void AddDatabases(const InfoFacts& facts, Exposition& out) {
   add("norn_db_expiring_keys", "Of these: with a deadline.", &DbStats::expires);
 }
 
+void AddWaitingClients(const NodeStats& stats, Exposition& out) {
+  out.Family("norn_waiting_clients", kGauge, "Clients whose command waits, by what it waits for.");
+  for (const auto& [reason, count] : stats.waiting_clients) {
+    out.Sample(static_cast<double>(count), {{"reason", reason}});
+  }
+}
+
 void AddErrors(const InfoFacts& facts, Exposition& out) {
   out.Family("norn_errors", kCounter, "Error replies by their first word.");
   for (const auto& [code, count] : facts.stats.totals.errors) {
@@ -470,6 +477,7 @@ std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, Metr
   AddFields(nodes, out);
   AddDatabases(facts, out);
   AddReplicas(nodes, out);
+  AddWaitingClients(facts.stats, out);
   AddErrors(facts, out);
   AddUsage(facts.stats, out);
   AddHotKeys(facts.stats.hot_keys, out);

@@ -14,6 +14,7 @@
 #include "engine/exec/partition/partition.h"
 #include "engine/exec/partition/script_home.h"
 #include "engine/exec/summary/partition_summary.h"
+#include "engine/exec/wait/wait_reasons.h"
 #include "engine/fiber/gather.h"
 #include "engine/node/client_memory.h"
 
@@ -33,6 +34,7 @@ void AddExecutor(const NodeStats& part, NodeStats* sum) {
   sum->endpoint_streams += part.endpoint_streams;
   sum->paused_clients += part.paused_clients;
   sum->blocked_clients += part.blocked_clients;
+  for (const auto& [reason, count] : part.waiting_clients) sum->waiting_clients[reason] += count;
   sum->watching_clients += part.watching_clients;
   sum->pubsub_clients += part.pubsub_clients;
   sum->tracking_clients += part.tracking_clients;
@@ -175,6 +177,8 @@ void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
   part->connected_clients = counts.connected;
   part->paused_clients = counts.paused;
   part->blocked_clients = counts.blocked;
+  part->waiting_clients = clients.waiting();
+  for (const WaitRow& row : kWaitRows) part->waiting_clients.try_emplace(row.name, 0);
   part->watching_clients = counts.watching;
   part->pubsub_clients = counts.subscribed;
   part->tracking_clients = node_.invalidations().clients();

@@ -240,19 +240,22 @@ std::string ClientLine(const ClientInfo& client) {
       client.patterns, client.shard_channels, QueuedOf(client), client.watched_keys,
       s.query_buffer_bytes, s.query_buffer_free_bytes, client.argument_bytes, client.queued_bytes,
       s.output_buffer_bytes, s.output_buffer_peak_bytes);
+  // Only a waiting client has this field, so that the reply of CLIENT INFO has exactly Valkey's fields.
+  const std::string wait = s.wait_reason != nullptr ? fmt::format(" wait={}", s.wait_reason) : "";
   // norn has one output buffer a client, not a fixed one and a list: oll is 0, omem what the buffer takes while it holds
   // something.
   return out +
          fmt::format(
              "obl={} oll=0 omem={} tot-mem={} events={} cmd={} user={} redir={} resp={} "
-             "lib-name={} lib-ver={} tot-net-in={} tot-net-out={} tot-cmds={}",
+             "lib-name={} lib-ver={} tot-net-in={} tot-net-out={} tot-cmds={}{}",
              s.output_pending_bytes, s.output_pending_bytes > 0 ? s.output_buffer_bytes : 0,
              s.memory_bytes, s.output_pending_bytes > 0 ? "rw" : "r",
              s.last_command != nullptr ? s.last_command->full_name : "NULL", client.user,
              s.tracking != nullptr ? static_cast<int64_t>(s.tracking->redirect.value) : -1,
              static_cast<int>(s.resp), s.library_name, s.library_version, s.net_input_bytes,
              s.net_output_bytes,
-             s.commands_processed + s.commands_in_scripts - (s.blocked_call != nullptr ? 1 : 0));
+             s.commands_processed + s.commands_in_scripts - (s.blocked_call != nullptr ? 1 : 0),
+             wait);
 }
 
 }  // namespace norn

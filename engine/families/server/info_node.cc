@@ -97,6 +97,10 @@ std::string InfoClients(const InfoFacts& facts) {
   const std::string_view paused = !pausing                              ? "none"
                                   : facts.pause.mode == PauseMode::kAll ? "all"
                                                                         : "write";
+  std::string waiting;
+  for (const auto& [reason, count] : stats.waiting_clients) {
+    waiting += fmt::format("{}{}={}", waiting.empty() ? "" : ",", reason, count);
+  }
   return InfoLines("Clients")
       .Add("connected_clients", stats.connected_clients)
       .Add("cluster_connections", stats.cluster_links)
@@ -114,6 +118,7 @@ std::string InfoClients(const InfoFacts& facts) {
       .Add("paused_actions", paused)
       .Add("paused_timeout_milliseconds",
            pausing ? (facts.pause.until - facts.instant).millis() : 0)
+      .Add("waiting_clients", waiting)
       .Take();
 }
 
