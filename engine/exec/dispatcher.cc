@@ -251,6 +251,7 @@ void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyW
   }
   if (spec.placement == Placement::kDispatcher) {
     if (spec.Has(kSetsDurability)) return RunClientDurability(command, reply);
+    if (spec.Has(kRunsMulti)) return RunExec(command, gate_, session, state_, runner_, reply);
     return RunTransactionCommand(command, session, state_, runner_, reply);
   }
   if (spec.placement == Placement::kScript)

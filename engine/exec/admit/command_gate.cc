@@ -222,9 +222,11 @@ std::optional<CommandGate::Hold> CommandGate::FindHold(const CommandRef& command
 GateResult CommandGate::AwaitHolds(PreparedCommand& prepared, Session& session) {
   while (const std::optional<Hold> hold = FindHold(prepared.ref, session)) {
     if (hold->reason == "slot") {
-      return AwaitSlot(prepared, session);
+      const GateResult result = AwaitSlot(prepared, session);
+      if (result != GateResult::kRun) return result;
+    } else if (!state_.waits.Wait(hold->reason, session, hold->until)) {
+      return GateResult::kClosed;
     }
-    if (!state_.waits.Wait(hold->reason, session, hold->until)) return GateResult::kClosed;
   }
   return GateResult::kRun;
 }
@@ -257,16 +259,10 @@ GateResult CommandGate::Lock(PreparedCommand& prepared, const std::vector<uint32
       continue;
     }
     // A pause or a handover waits only for the commands that held their locks when it began.
-    std::optional<Hold> hold = is_client ? FindHold(command, session) : std::nullopt;
-    if (!hold) return GateResult::kRun;
+    if (!is_client || !FindHold(command, session)) return GateResult::kRun;
     locks.Release();
-    if (hold->reason == "slot") {
-      const GateResult result = AwaitSlot(prepared, session);
-      if (result != GateResult::kRun) return result;
-    }
-    for (; hold && hold->reason != "slot"; hold = FindHold(command, session)) {
-      if (!state_.waits.Wait(hold->reason, session, hold->until)) return GateResult::kClosed;
-    }
+    const GateResult result = AwaitHolds(prepared, session);
+    if (result != GateResult::kRun) return result;
   }
 }
 

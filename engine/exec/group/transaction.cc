@@ -14,7 +14,6 @@
 #include "engine/command/table.h"
 #include "engine/exec/admit/access_gate.h"
 #include "engine/exec/admit/gates.h"
-#include "engine/exec/admit/held_writes.h"
 #include "engine/exec/admit/redirect.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/admit/script_flags.h"
@@ -22,7 +21,6 @@
 #include "engine/exec/group/script_run.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/partition/lock_set.h"
-#include "engine/exec/partition/partition_prefetch.h"
 #include "engine/exec/run/key_prefetch.h"
 #include "engine/families/linked_keys.h"
 
@@ -193,44 +191,13 @@ bool FitsMemory(const std::vector<QueuedWords>& queue, CommandGroup& group, cons
   return runner.FitsMemory(*neediest, group.partitions());
 }
 
-// Takes the locks for EXEC. Returns false if an error was replied, or the client has left.
-bool CollectForExec(const CommandRef& command, const std::vector<uint32_t>& partitions,
-                    LockSet& locks, Session& session, ExecutorState& state, Runner& runner,
-                    ReplyWriter& reply) {
-  while (true) {
-    // A transaction with watches cannot be refused with BUSY, because ending the watches needs the
-    // locks too.
-    const bool refusable = !session.from_primary && session.watched.empty();
-    if (const std::string_view busy = AwaitLocks(locks, partitions, refusable, session);
-        !busy.empty()) {
-      CloseTransaction(session);
-      runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, busy), reply);
-      return false;
-    }
-    if (AwaitHeldValue(command, session, partitions, locks, state)) {
-      if (session.close_after_reply && !session.from_primary) return false;
-      continue;
-    }
-    // A pause or a handover waits only for the commands that held their locks when it began.
-    if (session.from_primary) return true;
-    const Pause pause = state.PauseInForce();
-    const bool paused = pause.mode != PauseMode::kNone &&
-                        HeldByPause(FlagsWithScripts(command, session, state), pause.mode);
-    const bool slot_held = command.has_slot() && state.routes.held.Contains(SlotId{command.slot});
-    if (!paused && !slot_held) return true;
-    locks.Release();
-    const bool stays = paused ? state.waits.Wait("pause", session, pause.until)
-                              : state.waits.Wait("slot", session);
-    if (!stays) return false;
-  }
-}
-
 // Takes the locks of the watched keys, the conditions and the queue. RENAME needs every partition
 // only for a value that links to other keys. So it gets only its own partitions, unless those may
 // have such a value or the queue may restore one.
-bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& queue,
-                     std::vector<uint32_t>* partitions, LockSet& locks, Session& session,
-                     ExecutorState& state, Runner& runner, ReplyWriter& reply) {
+GateResult LockForQueue(PreparedCommand& exec, const std::vector<QueuedWords>& queue,
+                        std::vector<uint32_t>* partitions, LockSet& locks, CommandGate& gate,
+                        Session& session, ExecutorState& state, WallTime now) {
+  const CommandRef& command = exec.ref;
   const auto may_restore = [](const QueuedWords& queued) {
     const CommandSpec& spec = *queued.Ref().spec;
     return spec.placement == Placement::kScript || spec.Has(kTakesPayload);
@@ -252,7 +219,7 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
       // A transaction cannot start again for lack of memory, so under a tight budget the script
       // lock makes such transactions take turns.
       const bool takes_turns = state.budget.tight && !session.from_primary;
-      if (takes_turns || !QueuedScriptKeepsToKeys(ref, state)) locks.AllowGrowth(runner.wall());
+      if (takes_turns || !QueuedScriptKeepsToKeys(ref, state)) locks.AllowGrowth(now);
     } else if (MayFollowLinks(*ref.spec, state.key_map) && ref.spec->Has(kRenamesKey)) {
       wanted.Add(OwnPartitionsOf(ref, state.view()));
       renames = true;
@@ -264,18 +231,18 @@ bool CollectForQueue(const CommandRef& command, const std::vector<QueuedWords>& 
   // Making room for the scripts takes a lock, and any will do.
   if (partitions->empty() && has_script && state.options().maxmemory != 0)
     partitions->push_back(state.index % state.shard_count);
-  PrefetchPartitions(*partitions, state);
-  if (!CollectForExec(command, *partitions, locks, session, state, runner, reply)) return false;
-  if (!renames || partitions->size() == state.shard_count) return true;
+  const GateResult result = gate.Lock(exec, *partitions, locks, session);
+  if (result != GateResult::kRun || !renames || partitions->size() == state.shard_count)
+    return result;
   const auto has_links = [&](uint32_t partition) {
     return MayHaveLinkedKeys(*state.keyspaces[partition]);
   };
   if (std::ranges::none_of(*partitions, has_links) && std::ranges::none_of(queue, may_restore)) {
-    return true;
+    return GateResult::kRun;
   }
   locks.Release();
   *partitions = EveryPartition(state.shard_count);
-  return CollectForExec(command, *partitions, locks, session, state, runner, reply);
+  return gate.Lock(exec, *partitions, locks, session);
 }
 
 // Prefetches the keys of the first queued commands. Requires the locks of `partitions`.
@@ -283,7 +250,6 @@ void PrefetchQueue(const std::vector<QueuedWords>& queue, std::span<const uint32
                    DbIndex db, ExecutorState& state) {
   constexpr size_t kPrefetchedCommandsMax = 32;
   if (partitions.size() < 2) return;
-  PrefetchTables(partitions, state, db);
   std::vector<CommandRef> first;
   first.reserve(std::min(queue.size(), kPrefetchedCommandsMax));
   for (size_t i = 0; i < queue.size() && i < kPrefetchedCommandsMax; ++i) {
@@ -381,8 +347,8 @@ void ExecLocked(const CommandRef& command, std::span<const ExecCondition> condit
   CountExec(command, runner.instant() - began, state);
 }
 
-void Exec(const CommandRef& command, Session& session, ExecutorState& state, Runner& runner,
-          ReplyWriter& reply) {
+void Exec(const CommandRef& command, CommandGate& gate, Session& session, ExecutorState& state,
+          Runner& runner, ReplyWriter& reply) {
   const auto conditions = ParseExecConditions(command.Words());
   if (!conditions) return RefuseMalformedExec(command, session, state, runner, reply);
   const Transaction& transaction = session.transaction;
@@ -392,12 +358,16 @@ void Exec(const CommandRef& command, Session& session, ExecutorState& state, Run
   for (const QueuedCommand& queued : transaction.queue) queue.emplace_back(queued);
   std::vector<uint32_t> partitions;
   LockSet locks(state.env.executor(), state.partitions);
-  if (!CollectForQueue(command, queue, &partitions, locks, session, state, runner, reply)) return;
+  PreparedCommand exec{.ref = command};
+  const GateResult result =
+      LockForQueue(exec, queue, &partitions, locks, gate, session, state, runner.wall());
+  if (result == GateResult::kRefused) return RefuseCommand(exec, session, state, runner, reply);
+  if (result == GateResult::kClosed) return;
   if (partitions.size() > 1) ++state.stats.multi_shard_commands;
   PrefetchQueue(queue, partitions, session.db, state);
   CommandGroup group(state, runner, locks, partitions, session);
   runner.Perform(
-      [&] { ExecLocked(command, *conditions, queue, group, session, state, runner, reply); });
+      [&] { ExecLocked(exec.ref, *conditions, queue, group, session, state, runner, reply); });
 }
 
 // Runs WATCH. Returns false if it has replied an error.
@@ -482,14 +452,16 @@ void AbandonTransaction(Session& session, ExecutorState& state) {
   CloseTransaction(session);
 }
 
+void RunExec(const CommandRef& command, CommandGate& gate, Session& session, ExecutorState& state,
+             Runner& runner, ReplyWriter& reply) {
+  Exec(command, gate, session, state, runner, reply);
+  if (state.monitored) runner.TellMonitors(command, session, session.db);
+}
+
 void RunTransactionCommand(const CommandRef& command, Session& session, ExecutorState& state,
                            Runner& runner, ReplyWriter& reply) {
   const CommandSpec& spec = *command.spec;
-  if (spec.Has(kRunsMulti)) {
-    Exec(command, session, state, runner, reply);
-    if (state.monitored) runner.TellMonitors(command, session, session.db);
-    return;
-  }
+  CHECK(!spec.Has(kRunsMulti));
   if (state.monitored) runner.TellMonitors(command, session, session.db);
   if (spec.Has(kDropsMulti) && !session.transaction.open) {
     return runner.Fail(spec, "ERR DISCARD without MULTI", reply);

@@ -31,8 +31,12 @@ void AbandonTransaction(Session& session, ExecutorState& state);
 void RefuseCommand(PreparedCommand& prepared, Session& session, ExecutorState& state,
                    Runner& runner, ReplyWriter& reply);
 
-// Runs one of the five commands, which its flags tell apart. Requires a fresh clock in `runner`.
-// Parks.
+// Runs EXEC, which takes its locks through `gate` as every other command does. Requires a fresh
+// clock in `runner`. Parks.
+void RunExec(const CommandRef& command, CommandGate& gate, Session& session, ExecutorState& state,
+             Runner& runner, ReplyWriter& reply);
+
+// Runs MULTI, DISCARD, WATCH or UNWATCH. Requires a fresh clock in `runner`. Parks.
 void RunTransactionCommand(const CommandRef& command, Session& session, ExecutorState& state,
                            Runner& runner, ReplyWriter& reply);
 
