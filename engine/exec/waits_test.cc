@@ -128,5 +128,26 @@ TEST_F(WaitingCommands, ShowOnlyTheOutermostReason) {
   EXPECT_EQ(session.wait_reason, nullptr);
 }
 
+TEST_F(WaitingCommands, AreWokenByTheEndOfACopyThatAnotherWriterEncodes) {
+  std::string value;
+  value.resize(100'000, 'v');
+  Start({"SET", "k", value});
+  Keyspace& keyspace = partition_.keyspace();
+  const auto held =
+      keyspace.held().Hold(*keyspace.db(DbIndex{0}).FindAny(keyspace.MakeKey("k")),
+                           [](const Entry&, ByteBuffer&, HeldValue::Step cut) { cut(); });
+  WaitQueue slow_writer(env_.executor());
+  SpawnFiber(env_.executor(),
+             [&] { held->ReadForWriter([&] { slow_writer.Wait(Instant::Never()); }); });
+  const Client& client = Start({"APPEND", "k", "v"});
+  env_.PassMillis(120);
+  EXPECT_EQ(client.waits_for(), "held_value");
+  EXPECT_LE(env_.parks, 5);
+
+  slow_writer.WakeAll();
+  env_.RunReady();
+  EXPECT_EQ(client.replies.view(), ":100001\r\n");
+}
+
 }  // namespace
 }  // namespace norn

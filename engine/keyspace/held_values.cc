@@ -63,6 +63,7 @@ bool HeldValue::ReadForWriter(Step pause) {
 void HeldValue::Abandon() {
   if (ended()) return;
   ++reader_;
+  for (const auto& call : std::exchange(at_end_, {})) call();
   std::exchange(owner_, nullptr)->Release(*this);
 }
 

@@ -23,6 +23,7 @@
 #include <functional>
 #include <memory>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -49,6 +50,8 @@ class HeldValue {
   bool ReadForWriter(Step pause);
   // Makes no more pieces.
   void Abandon();
+  // Calls `call`, which must not park, once no more pieces will be made. Requires !ended().
+  void CallAtEnd(std::function<void()> call) { at_end_.push_back(std::move(call)); }
 
   bool writer_reads() const { return writer_reads_; }
   // Returns the memory of the value. Requires !ended().
@@ -68,6 +71,7 @@ class HeldValue {
   std::unique_ptr<char[]> twin_;
   Encode encode_;
   std::deque<ByteBuffer> pieces_;
+  std::vector<std::function<void()>> at_end_;
   uint64_t made_ = 0;    // pieces, taken or not
   uint64_t reader_ = 0;  // the number of the only one that may go on
   bool writer_reads_ = false;

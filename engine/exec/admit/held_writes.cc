@@ -1,6 +1,8 @@
 #include "engine/exec/admit/held_writes.h"
 
 #include <algorithm>
+#include <exception>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,13 +13,15 @@
 #include "engine/exec/memory/admission.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/families/linked_keys.h"
+#include "engine/fiber/spawn.h"
 #include "engine/session/client_registry.h"
 
 namespace norn {
 namespace {
 
-// How often a writer checks a value that another fiber encodes.
-constexpr Duration kHeldValuePoll = Duration::Millis(2);
+// The end of a copy wakes its waiters. They also wake this often, to check their time limits and
+// the free memory.
+constexpr Duration kHeldValueRecheck = Duration::Millis(50);
 constexpr Duration kHeldValuePatience = Duration::Seconds(5);
 // Eviction is slow during a snapshot, which must first take what is evicted.
 constexpr Duration kSnapshotReliefWaitMax = Duration::Seconds(30);
@@ -110,6 +114,37 @@ bool AwaitSnapshotRoom(const CommandRef& command, Session& session, LockSet& loc
   return true;
 }
 
+// Parks a writer until another fiber, of any thread, has encoded a held value.
+class EncodingWaiter {
+ public:
+  EncodingWaiter(const AwaitedValue& awaited, LockSet& locks, ExecutorState& state)
+      : awaited_(awaited), locks_(locks), state_(state) {}
+
+  // Requires the value's lock, and that the value has not ended. Releases all locks while it is
+  // parked, and then takes that one again.
+  void Park() {
+    if (alive_ == nullptr) WakeAtEnd();
+    locks_.Release();
+    state_.waits.Of("held_value").Wait(state_.env.clock().Now() + kHeldValueRecheck);
+    locks_.Collect({awaited_.partition});
+  }
+
+ private:
+  void WakeAtEnd() {
+    alive_ = std::make_shared<bool>(true);
+    awaited_.value->CallAtEnd([&state = state_, alive = std::weak_ptr(alive_)] {
+      // A stopping node abandons its copies while it unwinds its fibers, and must post nothing.
+      if (alive.expired() || std::uncaught_exceptions() > 0) return;
+      PostCall(state.env.executor(), state.index, [&state] { state.waits.WakeAll("held_value"); });
+    });
+  }
+
+  const AwaitedValue& awaited_;
+  LockSet& locks_;
+  ExecutorState& state_;
+  std::shared_ptr<bool> alive_;  // null until the first Park
+};
+
 void CloseWaitingWriter(const Session& session, ExecutorState& state) {
   ++state.stats.memory_budget_disconnections;
   state.log.Warning(
@@ -121,7 +156,7 @@ void CloseWaitingWriter(const Session& session, ExecutorState& state) {
 
 // Waits until the snapshot's own reader has encoded a value that is too large to exist twice. That
 // reader may be disconnected if it takes too long. Returns false if the client is closed.
-bool AwaitTaken(const AwaitedValue& awaited, const Session& session, LockSet& locks,
+bool AwaitTaken(const AwaitedValue& awaited, const Session& session, EncodingWaiter& waiter,
                 ExecutorState& state) {
   const auto is_too_large = [&] {
     return !awaited.value->ended() &&
@@ -143,9 +178,7 @@ bool AwaitTaken(const AwaitedValue& awaited, const Session& session, LockSet& lo
       blocked_writers.Add(executor, 1);
       ReportShortage(state);
     }
-    locks.Release();
-    executor.Park(state.env.clock().Now() + kHeldValuePoll);
-    locks.Collect({awaited.partition});
+    waiter.Park();
   }
   if (is_overdue) blocked_writers.Add(executor, -1);
   CountMemoryWait(state, began);
@@ -169,12 +202,9 @@ void AwaitEncoded(const AwaitedValue& awaited, Session& session, LockSet& locks,
     locks.Collect({awaited.partition});
   };
   Wait("held_value", session, [&] {
-    if (!AwaitTaken(awaited, session, locks, state)) return;
-    while (!awaited.value->ended() && !awaited.value->ReadForWriter(pause)) {
-      locks.Release();
-      executor.Park(state.env.clock().Now() + kHeldValuePoll);
-      locks.Collect({awaited.partition});
-    }
+    EncodingWaiter waiter(awaited, locks, state);
+    if (!AwaitTaken(awaited, session, waiter, state)) return;
+    while (!awaited.value->ended() && !awaited.value->ReadForWriter(pause)) waiter.Park();
   });
   locks.Release();
 }
