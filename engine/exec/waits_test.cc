@@ -149,5 +149,33 @@ TEST_F(WaitingCommands, AreWokenByTheEndOfACopyThatAnotherWriterEncodes) {
   EXPECT_EQ(client.replies.view(), ":100001\r\n");
 }
 
+TEST_F(WaitingCommands, LetOneOfThemMeasureMemoryAndAreWokenByRelief) {
+  constexpr int kWaiters = 20;
+  state_.config.options.maxmemory = 100 << 20;
+  state_.config.options.memory_limit = 140 << 20;
+  SetBudgetFlag(state_, BudgetFlag::kPeerIsBehind, true);
+  RefreshBudget(state_);
+  ASSERT_TRUE(state_.budget.writes_wait);
+  int ended = 0;
+  for (int i = 0; i < kWaiters; ++i) {
+    SpawnFiber(env_.executor(), [&, i] {
+      Session session;
+      // The first waiter measures, and must pass that duty on when its time is up.
+      AwaitRelief("memory", state_, session,
+                  i == 0 ? env_.now + Duration::Millis(10) : Instant::Never(),
+                  [&] { return state_.budget.writes_wait; });
+      ++ended;
+    });
+  }
+  env_.RunReady();
+  env_.PassMillis(100);
+  EXPECT_EQ(ended, 1);
+  EXPECT_LE(env_.parks, 100 + kWaiters + 1);
+
+  SetBudgetFlag(state_, BudgetFlag::kPeerIsBehind, false);
+  env_.PassMillis(1);
+  EXPECT_EQ(ended, kWaiters);
+}
+
 }  // namespace
 }  // namespace norn

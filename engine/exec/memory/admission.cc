@@ -103,13 +103,9 @@ bool RequestsHoldMuch(ExecutorState& state) {
 // Delays a deletion briefly. During a snapshot even a deletion takes memory, so a series of
 // deletions is slowed as a last resort.
 void DelayDeletion(ExecutorState& state, Session& session) {
-  const Instant deadline = state.env.clock().Now() + kDeletionWaitMax;
-  while (state.budget.snapshot_is_behind && state.budget.pressure != MemoryPressure::kNone) {
-    const Instant now = state.env.clock().Now();
-    if (now >= deadline) return;
-    Wait("memory", session, [&] { state.env.executor().Park(now + kMemoryPoll); });
-    RefreshBudget(state);
-  }
+  const BudgetView& view = state.budget;
+  AwaitRelief("memory", state, session, state.env.clock().Now() + kDeletionWaitMax,
+              [&] { return view.snapshot_is_behind && view.pressure != MemoryPressure::kNone; });
 }
 
 }  // namespace
@@ -120,6 +116,24 @@ void CountMemoryWait(ExecutorState& state, Instant began) {
   ++state.stats.memory_budget_waits;
   state.stats.memory_budget_wait_us +=
       static_cast<uint64_t>((state.env.clock().Now() - began).micros());
+}
+
+// No event tells that the process has shrunk, so one of the waiters measures it. RefreshBudget
+// wakes the others.
+void AwaitRelief(WaitReason reason, ExecutorState& state, Session& session, Instant deadline,
+                 absl::FunctionRef<bool()> is_short, const bool& abandoned) {
+  env::Clock& clock = state.env.clock();
+  WaitQueue& queue = state.waits.Of("memory");
+  bool& is_measured = state.memory_queues.is_measured;
+  for (Instant now = clock.Now(); is_short() && !abandoned && now < deadline; now = clock.Now()) {
+    const bool measures = !std::exchange(is_measured, true);
+    const Instant until = measures ? std::min(deadline, now + kMemoryPoll) : deadline;
+    Wait(reason, session, [&] { queue.WaitUnless(abandoned, until); });
+    if (!measures) continue;
+    is_measured = false;
+    RefreshBudget(state);
+  }
+  if (!is_measured) queue.WakeOne();  // the next waiter measures
 }
 
 void AwaitWriteRoom(ExecutorState& state, Session& session, const CommandSpec& spec, uint64_t flags,
@@ -166,11 +180,8 @@ void PaceImport(ExecutorState& state, Session& session, size_t request_bytes) {
   constexpr Duration kImportWaitMax = Duration::Seconds(2);
   if (request_bytes <= kControlBytesMax) return;
   const Instant began = state.env.clock().Now();
-  for (Instant now = began; state.budget.writes_wait && now - began < kImportWaitMax;
-       now = state.env.clock().Now()) {
-    Wait("memory_import", session, [&] { state.env.executor().Park(now + kMemoryPoll); });
-    RefreshBudget(state);
-  }
+  AwaitRelief("memory_import", state, session, began + kImportWaitMax,
+              [&] { return state.budget.writes_wait; });
   CountMemoryWait(state, began);
 }
 

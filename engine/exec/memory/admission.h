@@ -34,6 +34,11 @@ bool OnlyDeletes(const CommandSpec& spec);
 // Adds a finished wait for memory, which started at `began`, to the statistics of INFO.
 void CountMemoryWait(ExecutorState& state, Instant began);
 
+// Parks while `is_short`, until the deadline at most. `is_short` may depend only on the signs of
+// shortage that RefreshBudget reports. A wake of the fiber ends the wait if `abandoned` is set.
+void AwaitRelief(WaitReason reason, ExecutorState& state, Session& session, Instant deadline,
+                 absl::FunctionRef<bool()> is_short, const bool& abandoned = false);
+
 // Parks while a client's command with the command flags `flags` must wait for memory. `batch_size`
 // is the number of the command's arguments plus the number of pipelined commands behind it.
 void AwaitWriteRoom(ExecutorState& state, Session& session, const CommandSpec& spec, uint64_t flags,
@@ -44,7 +49,8 @@ void AwaitWriteRoom(ExecutorState& state, Session& session, const CommandSpec& s
 // after a command that may have published. Requires that the node has a budget.
 void PacePublisher(ExecutorState& state, Session& session);
 
-// Delays a request with the data of a slot migration as a write is delayed, but for less than its source's timeout.
+// Delays a request with the data of a slot migration as a write is delayed, but for less than its
+// source's timeout.
 void PaceImport(ExecutorState& state, Session& session, size_t request_bytes);
 
 // Parks briefly if the process is short of memory. Call this after accepting a connection.

@@ -144,7 +144,15 @@ void ReportShortage(ExecutorState& state) {
   });
 }
 
-void RefreshBudget(ExecutorState& state) {
+namespace {
+
+// Returns one bit for each condition that AwaitRelief may wait for the end of.
+unsigned SignsOfShortage(const BudgetView& view) {
+  return (view.writes_wait ? 1U : 0U) | (view.awaits_relief ? 2U : 0U) |
+         (view.snapshot_is_behind ? 4U : 0U) | (view.pressure != MemoryPressure::kNone ? 8U : 0U);
+}
+
+void ReadBudget(ExecutorState& state) {
   const config::Options& options = state.options();
   BudgetView& view = state.budget;
   ReportClients(state);
@@ -186,6 +194,14 @@ void RefreshBudget(ExecutorState& state) {
   RefreshWaits(state, left);
   view.refreshed_at = state.stats.net_input_bytes;
   if (view.is_short() || view.writes_wait || view.exhausted) ReportShortage(state);
+}
+
+}  // namespace
+
+void RefreshBudget(ExecutorState& state) {
+  const unsigned before = SignsOfShortage(state.budget);
+  ReadBudget(state);
+  if ((before & ~SignsOfShortage(state.budget)) != 0) state.waits.WakeAll("memory");
 }
 
 void CountBuffer(ExecutorState& state, BufferKind kind, int64_t change_bytes) {

@@ -153,6 +153,7 @@ struct MemoryQueues {
   MemoryQueue replies;
   MemoryQueue reads;
   MemoryQueue requests;
+  bool is_measured = false;  // a fiber in AwaitRelief measures the process for all of them
 };
 
 }  // namespace norn

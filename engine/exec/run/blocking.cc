@@ -10,6 +10,7 @@
 #include "engine/command/errors.h"
 #include "engine/exec/admit/held_writes.h"
 #include "engine/exec/admit/redirect.h"
+#include "engine/exec/memory/admission.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/spawn.h"
@@ -30,13 +31,12 @@ bool HasRepliedMuch(ExecutorState& state, ValueType type) {
   return false;
 }
 
-void AwaitSentReplies(ExecutorState& state, const bool& ended, Instant timeout_at) {
+void AwaitSentReplies(ExecutorState& state, Session& session, const bool& ended,
+                      Instant timeout_at) {
   const Instant deadline = std::min(timeout_at, state.env.clock().Now() + Duration::Seconds(5));
-  for (RefreshBudget(state); state.budget.awaits_relief && !ended; RefreshBudget(state)) {
-    const Instant now = state.env.clock().Now();
-    if (now >= deadline) return;
-    state.env.executor().Park(now + Duration::Millis(1));
-  }
+  RefreshBudget(state);
+  AwaitRelief(
+      "memory", state, session, deadline, [&] { return state.budget.awaits_relief; }, ended);
 }
 
 // Most slots have moved sooner. Their waiters get -MOVED, as in Valkey.
@@ -306,7 +306,7 @@ void BlockedCommand::Retry() {
 
 void BlockedCommand::TryUnderAllLocks() {
   const bool waits = state_.budget.tight && type == ValueType::kStream;
-  if (waits) AwaitSentReplies(state_, ended_, deadline_);
+  if (waits) AwaitSentReplies(state_, session_, ended_, deadline_);
   if (ended_) return;
   LockSet locks(state_.env.executor(), state_.partitions);
   if (waits && command_.spec->Has(kWrite)) {

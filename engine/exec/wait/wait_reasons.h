@@ -36,7 +36,7 @@ inline constexpr WaitRow kWaitRows[] = {
     {"memory_input",  OnLeave::kUnnoticed,    0,                                 ""},       // room for a long request
     {"rate",          OnLeave::kEndsWait,     0,                                 ""},       // the user's rate
     {"memory",        OnLeave::kUnnoticed,    0,                                 ""},       // relief while memory is short
-    {"memory_import", OnLeave::kUnnoticed,    0,                                 ""},       // the same relief, for the data of a slot migration
+    {"memory_import", OnLeave::kUnnoticed,    0,                                 "memory"}, // the same relief, for the data of a slot migration
     {"pause",         OnLeave::kEndsWait,     kMayGiveUpFiber | kCountsAsPaused, ""},       // the end of CLIENT PAUSE, a failover or a shutdown
     {"slot",          OnLeave::kEndsWait,     0,                                 ""},       // the handover of its slot, the node's lease or its role
     {"memory_turn",   OnLeave::kUnnoticed,    0,                                 ""},       // the turn of a script or search to take memory
