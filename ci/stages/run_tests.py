@@ -29,7 +29,7 @@ from tiers import Tier
 
 SMOKE = "scenarios/smoke.toml"
 # The rungs where threads meet; ThreadSanitizer has nothing to find in the others.
-TSAN_RUNGS = ["engine/fiber", "engine/compression", "engine/shard", "engine/node", "net", "server"]
+TSAN_RUNGS = ["engine/fiber", "engine/compression", "engine/exec", "engine/node", "net", "server"]
 # Process tests that ThreadSanitizer watches besides the loads of stage_tsan: what endpoints, metering, defragmentation, slot moves and
 # persistence share between threads.
 TSAN_PROCESS_TESTS = ["scaling_test.py", "endpoint*_test.py", "metering_test.py", "large_memory_test.py", "open_slots_test.py", "saved_copies_test.py",
@@ -44,7 +44,7 @@ MINIMISED = (("B41", "scenarios/durability/aof_always.toml", "durable_prefix"),
              ("B45", "scenarios/replication/links.toml", "same_history_same_data or continue_along_history"),
              ("B28", "scenarios/cluster/manual_failover.toml", "backed_promotions"))
 # They need only Python, and no tool whose verdict depends on its version.
-QUICK_CHECKS = ("house", "includes", "sizes", "tests", "options", "citations", "plants", "abi", "version")
+QUICK_CHECKS = ("house", "includes", "sizes", "tests", "options", "citations", "plants", "old_lists", "abi", "version")
 
 
 def preset_dir(preset):

@@ -37,6 +37,7 @@
 #include "engine/pubsub/invalidations.h"
 #include "engine/pubsub/monitors.h"
 #include "engine/pubsub/pubsub.h"
+#include "engine/session/client_tally.h"
 
 namespace norn {
 
@@ -96,6 +97,7 @@ struct NodeStats {
   uint64_t endpoint_streams = 0;  // on those links; no part of connected_clients
   uint64_t paused_clients = 0;
   uint64_t blocked_clients = 0;
+  WaitingClients waiting_clients;  // has every reason
   uint64_t watching_clients = 0;
   uint64_t watched_keys = 0;
   uint64_t blocking_keys = 0;        // waited for
@@ -175,7 +177,7 @@ struct ChannelMessage {
 // What a caller of NodeControl::GatherSomeStats needs, and holds.
 struct StatsRequest {
   bool details = true;  // the counters of each command, the usage of each user, and hot keys
-  // The caller holds the guard of the node's summary alone, and has refreshed that (engine/shard/summary). Else it holds every token.
+  // The caller holds the guard of the node's summary alone, and has refreshed that (engine/exec/summary). Else it holds every token.
   bool from_summary = false;
 };
 

@@ -10,10 +10,10 @@
 
 #include "engine/base/plant.h"
 #include "engine/command/blocking.h"
+#include "engine/exec/group/transaction.h"
+#include "engine/exec/run/subscriptions.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
-#include "engine/shard/subscriptions.h"
-#include "engine/shard/transaction.h"
 
 namespace norn {
 namespace {
@@ -254,7 +254,7 @@ void NodeClients::EndSubscriptions(Session& session) { AbandonSubscriptions(sess
 void NodeClients::SetPause(Pause pause) {
   OnEach([&](uint32_t i) {
     states_[i]->pause = pause;
-    states_[i]->paused_fibers.WakeAll();
+    states_[i]->waits.WakeAll("pause");
   });
 }
 

@@ -7,15 +7,16 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/check.h"
 #include "engine/command/usage_control.h"
+#include "engine/exec/indexes/index_service.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/partition/copies/hot_copies.h"
+#include "engine/exec/partition/locks/shared_sum.h"
+#include "engine/exec/partition/partition.h"
+#include "engine/exec/partition/script_home.h"
+#include "engine/exec/summary/partition_summary.h"
+#include "engine/exec/wait/wait_reasons.h"
 #include "engine/fiber/gather.h"
 #include "engine/node/client_memory.h"
-#include "engine/shard/budget/memory_budget.h"
-#include "engine/shard/copies/hot_copies.h"
-#include "engine/shard/indexes/index_service.h"
-#include "engine/shard/locks/shared_sum.h"
-#include "engine/shard/state/script_home.h"
-#include "engine/shard/state/shard.h"
-#include "engine/shard/summary/shard_summary.h"
 
 namespace norn {
 namespace {
@@ -33,6 +34,7 @@ void AddExecutor(const NodeStats& part, NodeStats* sum) {
   sum->endpoint_streams += part.endpoint_streams;
   sum->paused_clients += part.paused_clients;
   sum->blocked_clients += part.blocked_clients;
+  for (const auto& [reason, count] : part.waiting_clients) sum->waiting_clients[reason] += count;
   sum->watching_clients += part.watching_clients;
   sum->pubsub_clients += part.pubsub_clients;
   sum->tracking_clients += part.tracking_clients;
@@ -121,7 +123,7 @@ NodeStatistics::NodeStatistics(std::vector<ExecutorState*> states, const Sources
     : states_(std::move(states)),
       env_(states_[0]->env),
       node_(states_[0]->node),
-      shards_(states_[0]->shards),
+      shards_(states_[0]->partitions),
       clients_(sources.clients),
       balancer_(sources.balancer),
       persistence_(sources.persistence),
@@ -175,6 +177,8 @@ void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
   part->connected_clients = counts.connected;
   part->paused_clients = counts.paused;
   part->blocked_clients = counts.blocked;
+  part->waiting_clients = clients.waiting();
+  for (const WaitRow& row : kWaitRows) part->waiting_clients.try_emplace(row.name, 0);
   part->watching_clients = counts.watching;
   part->pubsub_clients = counts.subscribed;
   part->tracking_clients = node_.invalidations().clients();
@@ -261,14 +265,14 @@ void NodeStatistics::AddShards(Looks looks, NodeStats* sum) {
   const ExecutorState& state = *states_[executor.Current()];
   const auto databases = static_cast<size_t>(state.options().databases);
   if (looks == Looks::kInSummary) {
-    CHECK(shards_[ShardSummary::kGuardShard]->token().IsHeld(executor));  // by the caller
+    CHECK(shards_[PartitionSummary::kGuardPartition]->lock().IsHeld(executor));  // by the caller
     sum->used_memory_bytes += state.indexes->UsedBytes();
     return state.summary->totals().AddTo(sum, databases);
   }
-  ShardTotals totals(state.shard_count);
-  ShardFigures figures;
+  PartitionTotals totals(state.shard_count);
+  PartitionFigures figures;
   for (uint32_t i = 0; i < state.shard_count; ++i) {
-    Token& token = shards_[i]->token();
+    PartitionLock& token = shards_[i]->lock();
     const auto look = [&] {
       figures.Read(state, i);
       if (i == 0) sum->used_memory_bytes += state.indexes->UsedBytes();
@@ -290,7 +294,7 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
   AddShards(looks, &sum);
   sum.keyspace.hits += sum.totals.hot_copy_hits;
   if (ScriptLock* const lock = shards_[0]->script_lock()) {
-    const TokenWaits waits = lock->Waits(env_.executor());
+    const LockWaits waits = lock->Waits(env_.executor());
     sum.shard_waits += waits.count;
     sum.shard_wait_us += waits.nanos / 1000;
   }

@@ -1,6 +1,7 @@
 #include "net/client/commit_wait.h"
 
 #include "engine/config/options.h"
+#include "engine/exec/wait/wait.h"
 
 namespace norn::net {
 
@@ -8,7 +9,7 @@ HeldReplies* CommitWait::held_replies(const ExecutorState& state) {
   if (state.options().target_sync_replicas == 0 && held_ == nullptr) return nullptr;
   const bool waits = durability_ == Durability::kSync ||
                      (durability_ == Durability::kDefault && state.waits_for_commits());
-  // Replies behind one that is held are noted too: they leave together.
+  // Replies that follow a held reply are recorded too, because they are all sent together.
   if (!waits && !HoldsReplies()) return nullptr;
   if (held_ == nullptr) held_ = std::make_unique<Held>();
   if (!held_->replies.waits()) held_->generation = gate_.generation();
@@ -23,7 +24,8 @@ bool CommitWait::AwaitHeld(Session& session, ByteBuffer& replies) {
                                       .whole_keyspace = held.whole_keyspace(),
                                       .generation = held_->generation,
                                       .client = &session};
-    committed = gate_.Await(request) == CommitGate::Outcome::kCommitted;
+    Wait("commit", session,
+         [&] { committed = gate_.Await(request) == CommitGate::Outcome::kCommitted; });
     if (!committed) held.Refuse(replies);
   }
   held.Clear();

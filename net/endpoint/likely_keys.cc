@@ -1,7 +1,7 @@
 #include "net/endpoint/likely_keys.h"
 
-#include "engine/shard/key_prefetch.h"
-#include "engine/shard/wave_tokens.h"
+#include "engine/exec/run/key_prefetch.h"
+#include "engine/exec/run/wave_locks.h"
 
 namespace norn::net::endpoint {
 namespace {
@@ -42,17 +42,17 @@ void LikelyKeys::Note(std::string_view data) {
   const Key key = state_.key_map.MakeKey(name);
   // PrefetchKeys would look at the args of a key that comes twice.
   if (!commands_.empty() && commands_.back().first_key_hash == key.hash) return;
-  commands_.push_back({.shard = state_.single() ? 0 : state_.key_map.ShardOf(key),
+  commands_.push_back({.partition = state_.single() ? 0 : state_.key_map.ShardOf(key),
                        .first_key_hash = key.hash,
                        .first_key_slot = key.slot,
                        .has_first_key_hash = true});
 }
 
 void LikelyKeys::Prefetch() {
-  WaveTokens tokens(state_);
+  WaveLocks tokens(state_);
   for (size_t begin = 0; begin + 1 < commands_.size();) {
     size_t end = begin;
-    while (end < commands_.size() && tokens.Take(commands_[end].shard)) ++end;
+    while (end < commands_.size() && tokens.Take(commands_[end].partition)) ++end;
     PrefetchKeys(&commands_[begin], end - begin, state_, DbIndex{});
     tokens.Release();
     begin = end == begin ? end + 1 : end;

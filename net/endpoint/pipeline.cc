@@ -3,10 +3,10 @@
 #include <memory>
 
 #include "engine/base/check.h"
-#include "engine/shard/access_gate.h"
-#include "engine/shard/billing.h"
-#include "engine/shard/gates.h"
-#include "engine/shard/transaction.h"
+#include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/gates.h"
+#include "engine/exec/group/transaction.h"
+#include "engine/exec/run/billing.h"
 #include "net/endpoint/read_position.h"
 
 namespace norn::net::endpoint {
@@ -130,12 +130,10 @@ void Pipeline::RunAdmitted() {
                      .word_count = raw.word_count,
                      .request_bytes = raw.request_bytes};
   command.rights = session_->rights;
-  runner_.RestartClock();
-  if (spec_->Has(kOpensMulti)) {
+  runner_.Perform([&] {
+    if (!spec_->Has(kOpensMulti)) return runner_.Run(command, *session_, own_reply_);
     RunTransactionCommand(command, *session_, state_, runner_, own_reply_);
-  } else {
-    runner_.Run(command, *session_, own_reply_);
-  }
+  });
   CountCommand();
   EmitOwnReply();
 }

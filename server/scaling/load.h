@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "engine/exec/dispatcher.h"
 #include "engine/node/node.h"
-#include "engine/shard/dispatcher.h"
 #include "net/wire/resp_parser.h"
 
 namespace norn::server {
@@ -56,6 +56,7 @@ class Client final : private ReplySink {
   std::string_view Run(std::string_view requests);
   // Loads the rows' scripts, and sets the first `keys` keys.
   void Fill(size_t keys);
+  Session& session() { return session_; }
 
  private:
   bool Drain() override { return true; }

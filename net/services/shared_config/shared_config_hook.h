@@ -4,8 +4,8 @@
 #include "engine/base/status.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/command/table.h"
+#include "engine/exec/run/runner.h"
 #include "engine/families/reach.h"
-#include "engine/shard/runner.h"
 #include "net/endpoint/hook.h"
 #include "net/endpoint/hub.h"
 #include "net/endpoint/whole/owner_rights.h"
@@ -41,7 +41,6 @@ class SharedConfigHook final : public endpoint::Hook {
                              .word_count = static_cast<uint32_t>(args.size()),
                              .rights = rights};
     Runner runner(request.hub().state());
-    runner.RestartClock();
     runner.Run(command, request.session(), request.reply());
   }
 };

@@ -1,0 +1,78 @@
+#pragma once
+// Keeps the node within maxmemory. A partition that grows draws on the node's account
+// (memory_account.h). When the account is used up, keys are evicted from whichever partitions have
+// the policy's best candidates.
+
+#include <cstdint>
+#include <span>
+
+#include "engine/exec/partition/executor_state.h"
+#include "engine/exec/partition/locks/script_lock.h"
+
+namespace norn {
+
+// What eviction needs from the layers above this one. Runner implements it.
+class EvictionHost {
+ public:
+  // Records the deletions of expired and evicted keys as effects, and publishes their
+  // notifications. Requires the locks.
+  virtual void RecordDeletions(std::span<const uint32_t> partitions) = 0;
+  // As RecordDeletions, but sends the deletions straight to the journal, because the partition's
+  // lock is about to be released.
+  virtual void PassOnDeletions(uint32_t partition) = 0;
+  // Queues the changed keys of these locked partitions for the search indexes.
+  virtual void PublishToIndexes(std::span<const uint32_t> partitions) = 0;
+  // Returns the memory that the search indexes will free when they have applied their queues.
+  virtual uint64_t IndexBytesToBeFreed() = 0;
+  virtual WallTime wall() const = 0;
+
+ protected:
+  ~EvictionHost() = default;
+};
+
+inline constexpr Duration kUntilItFits{INT64_MAX};
+
+// Returns how long a command may evict, for a value of maxmemory-eviction-tenacity.
+Duration EvictionLimit(int64_t tenacity);
+
+enum class RoomFor : uint8_t {
+  kGrowth,  // a command that may need more memory
+  kOther,   // any other command
+  kUpkeep,
+};
+
+struct Room {
+  enum Outcome : uint8_t {
+    kFits,    // or the keys to evict may be in a locked partition
+    kBehind,  // time ran out, and more keys can be evicted
+    kFull,    // no key can be evicted
+  };
+  Outcome outcome = kFits;
+  uint64_t units = 0;  // of work (engine/base/work.h)
+};
+
+// Evicts until the partitions of `held` may grow, for at most `limit`. Once a command has run out
+// of time, the backlog is left to upkeep.h, and commands evict only as much as the node grows.
+// Requires the locks of `held`, and that maxmemory is set.
+Room MakeRoom(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+              Duration limit, RoomFor purpose);
+
+// Tells whether the node is below its limits, so that nothing has to be evicted before a command
+// that does not grow. Requires no lock, and reads no partition.
+bool HasRoomToSpare(ExecutorState& state);
+
+// Updates the partition's share of the account: returns what it no longer needs, and adds what it
+// took unasked. Requires its lock.
+void ReturnRoom(ExecutorState& state, uint32_t partition);
+// As above, after a write of a script that holds the script lock (L5 of script_lock.h).
+void ReturnRoom(ExecutorState& state, uint32_t partition, ScriptLock& lock);
+
+// Sets the partition's share to its present size, so that it must draw on the account before it
+// grows. Requires its lock.
+void TakeBackRoom(ExecutorState& state, uint32_t partition);
+
+// TakeBackRoom for every partition, after maxmemory has changed or the data was replaced. Requires
+// every lock.
+void CountAnew(ExecutorState& state);
+
+}  // namespace norn
