@@ -173,7 +173,7 @@ set(NORN_PARTS_engine_search engine/search/text engine/search/dialect engine/sea
     engine/search/base engine/search/vectors)
 file(GLOB_RECURSE NORN_PARTS_net CONFIGURE_DEPENDS LIST_DIRECTORIES true RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/net/*.md)
 list(FILTER NORN_PARTS_net EXCLUDE REGEX "\\.md$|/module$|/testdata$")
-set(NORN_PARTS_server server/local server/main)
+set(NORN_PARTS_server server/env server/process server/tools server/local server/main)
 file(GLOB_RECURSE NORN_PARTS_scenarios CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/scenarios/*.cc)
 list(TRANSFORM NORN_PARTS_scenarios REPLACE "/[^/]+$" "")
 list(REMOVE_DUPLICATES NORN_PARTS_scenarios)
@@ -197,7 +197,7 @@ endif()
 set(NORN_OPTIONS_scenarios ${NORN_LESS_OPTIMISED})
 # Likewise the parts of the server that no command on keys runs through.
 set(NORN_RARELY_RUN "/engine/(config|elastic|shared_config|cluster/(commands|file))/"
-    "/net/(services/(archive|elastic|meter|sentinel|shared_config)|store|tools/compare)/")
+    "/net/(archive|services/(archive|elastic|meter|sentinel|shared_config)|status|store|tools)/" "/server/local/")
 list(JOIN NORN_RARELY_RUN "|" NORN_RARELY_RUN)
 set(NORN_GROUP_SOURCES_MAX 36)  # gcc needs about 1.5 GB for that many
 function(norn_rung FOLDER)

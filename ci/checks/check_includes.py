@@ -48,7 +48,7 @@ ORDER = {
             "services/*", "tools/*", "", "module"],
     "net/services/elastic": ["provider", "kubernetes", ""],
     "net/tools/backup": ["", "stored"],
-    "server": ["", "local", "main", "scaling"],
+    "server": ["env", "process", "tools", "local", "main", "scaling"],
     "scenarios": ["testbed/" + folder for folder in _TESTBED]
                  + ["tools/processes", "tools/failover", "tools/exhaustive", "tools/minimise", "tools/campaign", "tools/explain/entry",
                     "tools/explain", "tools/explain/check", "tools/explore", "tools/whatif", "tools/serve", "tools/replay", "tools"],

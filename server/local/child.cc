@@ -12,7 +12,7 @@
 #include <filesystem>
 #include <vector>
 
-#include "server/errno_status.h"
+#include "server/env/errno_status.h"
 #include "server/local/descriptor.h"
 
 namespace norn::server::local {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/errno_status.h"
+#include "server/env/errno_status.h"
 
 namespace norn::server::local {
 

@@ -21,7 +21,7 @@
 #include "engine/config/table.h"
 #include "engine/shared_config/codec.h"
 #include "net/services/elastic/provider/provider.h"
-#include "server/errno_status.h"
+#include "server/env/errno_status.h"
 #include "server/local/node_configs.h"
 
 namespace norn::server::local {

@@ -13,7 +13,7 @@
 #include "net/services/elastic/elastic.h"
 #include "net/services/elastic/provider/fleet_server.h"
 #include "net/services/prometheus/metrics_server.h"
-#include "server/container.h"
+#include "server/env/container.h"
 
 namespace norn::server::local {
 namespace {

@@ -13,8 +13,8 @@
 #include "absl/status/statusor.h"
 #include "engine/config/config.h"
 #include "net/node_host.h"
+#include "server/env/log_file.h"
 #include "server/local/supervisor.h"
-#include "server/log_file.h"
 
 namespace norn::server::local {
 

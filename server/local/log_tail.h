@@ -20,7 +20,7 @@ struct NodeLine {
   std::string message;
 };
 
-// `line` is in the legacy form of server/log_line.h. Any other is from standard error, and counts as a warning.
+// `line` is in the legacy form of server/env/log_line.h. Any other is from standard error, and counts as a warning.
 std::optional<NodeLine> LineToRepeat(std::string_view line);
 
 class LogTail {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "server/log_line.h"
+#include "server/env/log_line.h"
 
 namespace norn::server::local {
 namespace {

@@ -15,7 +15,7 @@
 #include "engine/base/check.h"
 #include "engine/base/prng.h"
 #include "engine/fiber/fiber_set.h"
-#include "server/real_env.h"
+#include "server/env/real_env.h"
 
 namespace norn::server {
 

@@ -44,7 +44,7 @@
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 #include "net/node_host.h"
-#include "server/real_env.h"
+#include "server/env/real_env.h"
 #include "server/scaling/core_model.h"
 #include "server/scaling/prediction.h"
 

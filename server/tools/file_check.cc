@@ -1,0 +1,103 @@
+#include "server/tools/file_check.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "engine/base/status.h"
+#include "engine/node/storage/file_check.h"
+#include "net/tools/backup/manifest.h"
+#include "net/tools/backup/shard_file.h"
+#include "net/tools/backup/stored/archive_check.h"
+#include "net/tools/backup/stored/bucket_backup.h"
+#include "server/process/signals.h"
+#include "server/tools/backup_tool.h"
+#include "server/tools/stored_source.h"
+#include "server/tools/tool_node.h"
+
+namespace norn::server {
+namespace {
+
+FileCheck::Result CheckBackup(env::Disk& disk, const std::string& folder,
+                              const FileCheckRequest& request) {
+  const auto backup = net::backup::VerifyBackup(disk, folder, PrintLine);
+  if (backup.ok()) {
+    const absl::Status complete = net::backup::CheckAllSlots(backup->manifest, request.path);
+    if (!complete.ok() && !request.partial) {
+      PrintLine(std::string(MessageOf(complete)));
+      return FileCheck::Result::kDamaged;
+    }
+    PrintLine(fmt::format("{}: a {} backup: {} keys of {} shards, as of Unix time {}", request.path,
+                          complete.ok() ? "whole" : "partial", backup->keys(),
+                          backup->manifest.shards.size(), backup->manifest.taken_unix_ms / 1000));
+    return FileCheck::Result::kWhole;
+  }
+  PrintLine(std::string(MessageOf(backup.status())));
+  if (request.repair)
+    PrintLine("A backup is not repaired as a whole; each of its snapshots can be.");
+  return absl::IsDataLoss(backup.status()) ? FileCheck::Result::kDamaged
+                                           : FileCheck::Result::kFailed;
+}
+
+FileCheck::Result ResultOfError(const absl::Status& status) {
+  PrintLine(std::string(MessageOf(status)));
+  return absl::IsDataLoss(status) ? FileCheck::Result::kDamaged : FileCheck::Result::kFailed;
+}
+
+FileCheck::Result CheckStored(Node& node, const FileCheckRequest& request) {
+  if (request.repair) {
+    return ResultOfError(absl::InvalidArgumentError("Archives and buckets cannot be repaired."));
+  }
+  const absl::StatusOr<StoredSource> source = OpenStoredSource(node, request.path);
+  if (!source.ok()) return ResultOfError(source.status());
+  if (source->kind == StoredSource::Kind::kBackup) {
+    const absl::StatusOr<ScratchDirectory> scratch = ScratchDirectory::Make();
+    if (!scratch.ok()) return ResultOfError(scratch.status());
+    const absl::Status status =
+        net::backup::DownloadBackup(*source->store, node.env(), scratch->path(), PrintLine);
+    if (!status.ok()) return ResultOfError(status);
+    return CheckBackup(node.env().disk(), scratch->path(), request);
+  }
+  const net::backup::Tell tell = PrintLine;
+  net::backup::ArchiveView view(node.env(), *source->store, tell);
+  const absl::Status status = net::backup::CheckArchive(view, request.owner, request.partial);
+  return status.ok() ? FileCheck::Result::kWhole : ResultOfError(status);
+}
+
+}  // namespace
+
+std::optional<FileCheckRequest> TakeFileCheck(std::vector<std::string>* args) {
+  if (args->size() < 2) return std::nullopt;
+  const bool repair = args->front() == "--repair";
+  if (!repair && args->front() != "--check") return std::nullopt;
+  const bool partial = args->size() > 2 && std::erase(*args, "--partial") > 0;
+  if (args->size() < 2) return std::nullopt;
+  FileCheckRequest request{.path = (*args)[1], .repair = repair, .partial = partial};
+  // A manifest stands for its backup.
+  if (const std::filesystem::path path = request.path;
+      path.filename() == net::backup::kManifestName) {
+    request.path = path.has_parent_path() ? path.parent_path().string() : ".";
+  }
+  args->erase(args->begin(), args->begin() + 2);
+  TakeFlagValue(args, "--owner", &request.owner);
+  return request;
+}
+
+int RunFileCheck(const FileCheckRequest& request, const config::Config& config) {
+  IgnoreNuisanceSignals();
+  return RunWithIdleNode(config, [&](Node& node) {
+    if (net::backup::LooksLikeBackup(node.env().disk(), request.path)) {
+      return static_cast<int>(CheckBackup(node.env().disk(), request.path, request));
+    }
+    if (IsStoredSource(node.env(), request.path))
+      return static_cast<int>(CheckStored(node, request));
+    const FileCheck::Result result =
+        FileCheck(node.states(), PrintLine).Run(request.path, request.repair);
+    if (result == FileCheck::Result::kDamaged && !request.repair) {
+      PrintLine("To repair it, with no server running on it: norn-server --repair " + request.path);
+    }
+    return static_cast<int>(result);
+  });
+}
+
+}  // namespace norn::server
