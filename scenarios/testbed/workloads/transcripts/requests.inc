@@ -162,7 +162,7 @@ LLEN taken => :1
 REPLICAOF <ip0> 1 => +OK
 0a: => -UNBLOCKED ...
 REPLICAOF NO ONE => +OK
-== readers of a stream take turns while memory is short
+== a large entry is copied for each reader of a stream
 !repeat 40 SETRANGE filler<n> 300000 x
 XGROUP CREATE s g $ MKSTREAM => +OK
 0a: XREAD BLOCK 0 STREAMS s $ &
