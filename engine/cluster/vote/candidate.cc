@@ -38,6 +38,7 @@ constexpr Duration kOutsiderBackoff = Duration::Seconds(1);
 
 // Returns the other replicas of this node's primary that are up.
 std::vector<const ClusterNode*> LiveSiblings(const Topology& view) {
+  if (NORN_PLANTED("any-replica")) return {};
   std::vector<const ClusterNode*> siblings;
   for (const ClusterNode* sibling : view.ReplicasOf(view.self().primary)) {
     if (sibling->id != view.self().id && sibling->health == Health::kUp)
@@ -47,11 +48,11 @@ std::vector<const ClusterNode*> LiveSiblings(const Topology& view) {
 }
 
 // Returns how many siblings should stand before this replica, by their latest reports.
-int64_t RankAmongSiblings(const Topology& view, const History& own) {
-  if (NORN_PLANTED("any-replica")) return 0;
-  return std::ranges::count_if(LiveSiblings(view), [&](const ClusterNode* sibling) {
+int64_t RankAmong(const std::vector<const ClusterNode*>& siblings, const NodeId& self,
+                  const History& own) {
+  return std::ranges::count_if(siblings, [&](const ClusterNode* sibling) {
     if (sibling->told.no_failover) return false;
-    return sibling->history == own ? sibling->id < view.self().id : sibling->history > own;
+    return sibling->history == own ? sibling->id < self : sibling->history > own;
   });
 }
 
@@ -83,9 +84,9 @@ Duration Candidate::Delay(Mission mission, const History& own, ElectionActions& 
     NORN_COVER("candidate_renews");
     return Duration::Millis(random_.Between(kBackoffMinMs, kBackoffMaxMs));
   }
-  if (NORN_PLANTED("any-replica")) return Duration{};
-  if (LiveSiblings(view_).empty()) return Duration{};
-  const int64_t rank = RankAmongSiblings(view_, own);
+  const std::vector<const ClusterNode*> siblings = LiveSiblings(view_);
+  if (siblings.empty()) return Duration{};
+  const int64_t rank = RankAmong(siblings, view_.self().id, own);
   if (rank > 0) NORN_COVER("candidate_ranked");
   actions.push_back(TellOffset{});
   return kNewsDelay + kRankDelay * rank;
@@ -168,10 +169,14 @@ ElectionActions Candidate::Step(Mission mission, const SelfFacts& facts, LeaseSt
     start_at_ = now + Delay(mission, facts.history, actions);
   }
   // Under load the reports from before the failure are stale, and each replica takes itself for the best. So it ranks again.
-  const int64_t rank =
-      mission == Mission::kReplaceFailed ? RankAmongSiblings(view_, facts.history) : 0;
-  if (phase_ == Phase::kWaiting && now >= start_at_ && rank > 0)
-    start_at_ = std::max(start_at_, asked_at_ + kNewsDelay + kRankDelay * rank);
+  const auto current_rank = [&]() -> int64_t {
+    if (mission != Mission::kReplaceFailed) return 0;
+    return RankAmong(LiveSiblings(view_), view_.self().id, facts.history);
+  };
+  if (phase_ == Phase::kWaiting && now >= start_at_) {
+    if (const int64_t rank = current_rank(); rank > 0)
+      start_at_ = std::max(start_at_, asked_at_ + kNewsDelay + kRankDelay * rank);
+  }
   if (phase_ == Phase::kWaiting && now >= start_at_) {
     const ElectionActions begun = Begin(mission, facts, released, seen, now);
     actions.insert(actions.end(), begun.begin(), begun.end());
@@ -190,7 +195,7 @@ ElectionActions Candidate::Step(Mission mission, const SelfFacts& facts, LeaseSt
   const Duration attempt = std::max(usual, saves) * (1 << std::min(timed_out_, kDoublingsMax));
   if (Hopeless()) {
     NORN_COVER("candidate_hopeless");
-    Retry(now + std::max(kRetryRankDelay, saves) * rank);
+    Retry(now + std::max(kRetryRankDelay, saves) * current_rank());
   } else if (now - asked_at_ > attempt) {
     NORN_COVER("candidate_timed_out");
     ++timed_out_;
