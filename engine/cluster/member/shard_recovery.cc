@@ -65,6 +65,30 @@ Duration TimeSince(const std::optional<Instant>& since, Instant now) {
   return now - since.value_or(now);
 }
 
+// Checks that the rules allow this wait. `awaited`: the member that the verdict names, or null. Each condition follows from the code
+// that chooses the wait, whatever other nodes report or files say.
+void CheckWait(const MemberContext& context, ShardRecovery::Wait wait, const ClusterNode* awaited,
+               bool in_set) {
+  using Wait = ShardRecovery::Wait;
+  const ElectionOptions& options = context.options.election;
+  CHECK((wait == Wait::kOwnLoad) == context.data.loading);
+  if (wait == Wait::kLoadingMember) {  // Y2
+    CHECK(!in_set);
+    CHECK(!awaited->starts.fails_to_start());
+    CHECK(!awaited->data.disk_stalled);
+  }
+  if (wait == Wait::kPrimary || wait == Wait::kDataTooOld) {  // Y3, Y4
+    CHECK(!in_set);
+    CHECK(options.validity_factor != 0);
+    CHECK((wait == Wait::kPrimary) == (context.data.data_age == kUnknownDataAge));
+  }
+  if (wait == Wait::kDisk) {  // Y5
+    CHECK(context.data.disk_stalled_for >= options.node_timeout);
+    CHECK(IsEligible(*awaited));
+    CHECK(!awaited->data.disk_stalled);
+  }
+}
+
 }  // namespace
 
 void ShardRecovery::Start(const std::optional<NodesFile>& file, bool was_leading) {
@@ -108,11 +132,24 @@ void ShardRecovery::Step(bool ends, Instant now) {
 
   const Verdict verdict = Judge(ends, now);
   const ClusterNode* const awaited = context_.view->Find(verdict.member);
-  CHECK(verdict.wait != Wait::kLoadingMember || !awaited->starts.fails_to_start());  // Y2
-  CHECK(!stands_empty_ || State().files() != KeptFiles::kCurrent);                   // Y3
-  CHECK(!stands_empty_ || !context_.election->KeepsSet());                           // Y3
+  CheckWait(context_, verdict.wait, awaited, InSet());
+  if (verdict.wait == Wait::kMemberAhead) {  // Y1
+    const Duration yield_max = std::max(context_.options.election.old_data_wait(), kElectionMax);
+    CHECK(IsAhead(*awaited));
+    CHECK(!Position().has_data || TimeSince(yields_since_, now) <= yield_max);
+  }
+  if (stands_empty_) {
+    const auto has_more = [&](const ClusterNode* member) {
+      return Answers(*member, now) && !member->data.loading && IsAhead(*member);
+    };
+    CHECK(std::ranges::none_of(Members(), has_more));  // Y1
+    CHECK(State().files() != KeptFiles::kCurrent);     // Y3
+    CHECK(!context_.election->KeepsSet());             // Y3
+  }
   Log(verdict, now);
   verdict_ = verdict;
+  const bool has_primary = !self.is_primary() && context_.view->Find(self.primary) != nullptr;
+  CHECK(!ends || !has_primary || AnnouncesNoFailover());  // Y7
   TrackSince(IsFurthestOfLostSet(now), furthest_since_, now);
 
   const bool gives_way =
