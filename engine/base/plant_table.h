@@ -304,6 +304,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"waitaof-early", "WAITAOF replies before the client's writes are on any disk"},
     {"release-unheard",
      "a manual failover waits for the end of the lease that the primary gave up"},
+    {"pause-keeps-offset",
+     "a primary that pauses for a failover tells the offset of its last step before the pause"},
     {"lease-unawaited", "a winner refuses clients until its first lease is granted"},
     {"fails-back", "a primary that handed its shard over asks to have it back"},
     {"no-failover", "a replica never stands for election unless an operator tells it to"},

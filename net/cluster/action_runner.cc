@@ -221,7 +221,7 @@ void ActionRunner::PauseWrites() {
 }
 
 void ActionRunner::TellWritesHeld() {
-  context_.member.Do(input::WritesHeld{.data = parts_.data(), .now = context_.Now()});
+  context_.member.Do(input::WritesHeld{.data = context_.wiring.Data(), .now = context_.Now()});
   for (cluster::MemberAction& more : context_.member.TakeActions())
     actions_.push_back(std::move(more));
 }

@@ -8,10 +8,8 @@
 
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <optional>
 #include <set>
-#include <utility>
 
 #include "engine/fiber/wait_queue.h"
 #include "net/cluster/bus_links.h"
@@ -37,10 +35,9 @@ class ActionRunner {
     TermRecorder& terms;
     WaitQueue& timer;  // woken when the member's next step is due within `tick`
     Duration tick;
-    std::function<cluster::DataFacts()> data;
   };
-  ActionRunner(const ClusterContext& context, Parts parts)
-      : context_(context), parts_(std::move(parts)) {}
+  ActionRunner(const ClusterContext& context, const Parts& parts)
+      : context_(context), parts_(parts) {}
 
   // Takes the member's new actions, and runs those that do not park. Never parks.
   void Pump();

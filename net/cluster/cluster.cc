@@ -8,7 +8,6 @@
 #include <array>
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
-#include "engine/cluster/member/current_data.h"
 #include "engine/command/errors.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/command/table.h"
@@ -55,25 +54,15 @@ bool HoldsTokens(std::span<const std::string_view> words, const Session& session
 }  // namespace
 
 Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
-    : node_(node),
+    : ShardWiring(replication.role()),
+      node_(node),
       replication_(replication),
       bus_(node.env(), node.state(0).log, tls, logins_, *this),
       flight_(node),
 
       migrations_(node, replication, tls, peers_, *this),
       saver_(node.state(0), member_, [this] { routes_.PublishRoutes(); }),
-      clock_(node.env().executor()) {
-  replication.SetCopyListener([this](const LoadedSnapshot& copy) {
-    StepSoon();
-    told_slots_.OnCopy(copy.open_slots, Now());
-    if (member_ != nullptr) Pump();
-  });
-  replication.SetResumeListener([this](bool new_id) {
-    StepSoon();
-    if (new_id) told_slots_.OnNewHistory(Now());
-    if (member_ != nullptr) Pump();
-  });
-}
+      clock_(node.env().executor()) {}
 
 Cluster::~Cluster() = default;
 
@@ -131,34 +120,9 @@ absl::Status Cluster::LoadFiles() {
   if (startup_.file()) logins_.SetRememberedId(startup_.file()->Myself().id.str());
   startup_.SetFirstPrimary(peers_);
   if (absl::Status loaded = terms_.Load(startup_.file()); !loaded.ok()) return loaded;
-  WireReplication();
   if (startup_.MayJoinWhileLoading())
     SpawnFiber(node_.env().executor(), [this] { JoinBusDuringLoad(); });
   return absl::OkStatus();
-}
-
-void Cluster::WireReplication() {
-  replication_.SetAdmission([this] { return loaded_ && Leads(); });
-  replication_.SetResetStatsListener([this] {
-    bus_.ResetStats();
-    if (member_ != nullptr) messages_at_reset_ = member_->counters();
-  });
-  replication_.SetKinship(
-      [this](const ReplicaFacts& replica) { return NornLevelOf(member_, replica) > 0; });
-  replication_.SetCopyPermission([this] { return terms_.MayGiveSync() && sync_.MayGiveCopy(); });
-  replication_.SetDropPermission([this] { return MayDropData(); });
-  replication_.SetResumePermission([this] { return terms_.MayGiveSync(); });
-  const auto on_gap = [this] {
-    ++replica_gaps_;
-    StepSoon();
-  };
-  const auto on_promoted = [this] {
-    terms_.Update();
-    // After a crash this node leads with its files, which must not be older than its predecessor's.
-    if (member_ != nullptr && member_->view().HoldsKeys(member_->view().self()))
-      node_.replication_host().persistence().RequestSave();
-  };
-  replication_.SetStreamListeners({.on_promoted = on_promoted, .on_gap = on_gap});
 }
 
 absl::Status Cluster::JoinBus() {
@@ -179,7 +143,7 @@ absl::Status Cluster::JoinBus() {
                                      .now = Now(),
                                      .wall = Wall()},
                                     &flight_.log());
-  member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
+  StepMember();
   env::Executor& executor = node_.env().executor();
   saver_.Start();
   SpawnFiber(executor, [this] { RunClock(); });
@@ -205,7 +169,7 @@ absl::Status Cluster::Start() {
   if (member_ == nullptr) startup_.HandleLostData(saver_);
   loaded_ = true;
   if (member_ != nullptr) {
-    member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
+    StepMember();
     StepSoon();
   } else if (absl::Status joined = JoinBus(); !joined.ok()) {
     loaded_ = false;
@@ -224,7 +188,7 @@ absl::Status Cluster::Start() {
 void Cluster::SettleFile() {
   if (member_ == nullptr) return;
   // The final snapshot may be the first with this shard's data, which the file must then say.
-  member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
+  StepMember();
   Pump();
   flight_.Settle();
   saver_.Settle();
@@ -248,7 +212,7 @@ void Cluster::OnOptions(const config::Options& options) {
   if (member_ == nullptr) return;  // it will begin with them
   member_.Do(input::Options{.options = OptionsFrom(options), .now = Now()});
   if (replication_.sync().enabled()) {
-    member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
+    StepMember();
   }
   flight_.OnOptions();
   Pump();
@@ -267,38 +231,31 @@ void Cluster::SetDuty(NodeDuty duty) {
 
 // ---- time ----
 
-cluster::DataFacts Cluster::Data() {
+void Cluster::StepMember(const cluster::DataFacts& data) {
+  member_.Do(input::Step{.data = data, .now = Now(), .wall = Wall()});
+}
+
+cluster::DataFacts Cluster::StorageFacts() {
   Persistence& persistence = node_.replication_host().persistence();
   if (!loaded_)
     return {.loading = true,
             .keeps_files = true,
             .disk_stalled_for = disk_watch_.StallOfLoad(persistence, Now()),
             .files_are_leftover = !persistence.keeps_files()};
-  terms_.Update();
-  const Replication::DataPosition data = replication_.Position();
-  // Until an order to follow is carried out, replication speaks of the primary before: its data is not the new shard's (copied_promotions).
-  const bool turns = actions_.ChangesPrimary();
   bool rebuilds = node_.state(0).indexes->Rebuilding();
   if (NORN_PLANTED("search-early-failover")) rebuilds = false;
   const bool exit_waits = member_ != nullptr && member_->view().self().is_primary() &&
                           member_->stop().phase() == cluster::StopPhase::kEnding;
-  return {
-      .has_data = !node_.replication_host().data_dropped(),
-      .offset = data.offset,
-      .data_age = data.age.value_or(cluster::kUnknownDataAge),
-      .synced_since = data.synced && !turns,
-      .link_up = data.link_up && !turns,
-      .files_are_current = persistence.data_is_kept(),
-      .sync = sync_.Facts(),
-      .may_join_set = MayJoinSyncSet(),
-      .rebuilds_indexes = rebuilds,
-      .position = cluster::ShardRecovery::PositionOf(replication_.stream().terms(), data.offset),
-      .keeps_files = persistence.has_files(),
-      .keeps_log = options().appendonly,
-      .disk_stalled_for = disk_watch_.StallOfWrites(persistence, options(), exit_waits, Now()),
-      .replica_gaps = replica_gaps_ + terms_.replica_lags() + persistence.saves_cut(),
-      .resume_target = replication_.link().resume_target(),
-      .files_are_leftover = !persistence.keeps_files()};
+  return {.has_data = !IsDataDropped(),
+          .files_are_current = persistence.data_is_kept(),
+          .sync = sync_.Facts(),
+          .may_join_set = MayJoinSyncSet(),
+          .rebuilds_indexes = rebuilds,
+          .keeps_files = persistence.has_files(),
+          .keeps_log = KeepsLog(),
+          .disk_stalled_for = disk_watch_.StallOfWrites(persistence, options(), exit_waits, Now()),
+          .replica_gaps = terms_.replica_lags() + persistence.saves_cut(),
+          .files_are_leftover = !persistence.keeps_files()};
 }
 
 void Cluster::StepSoon() {
@@ -313,12 +270,10 @@ void Cluster::RunClock() {
     if (std::exchange(step_due_, false) || now >= next || now >= member_->next_at()) {
       if (loaded_) told_slots_.Tick(now);
       bus_.GiveUpOldAddresses(member_->view());
-      member_.Do(input::Step{.data = Data(), .now = now, .wall = Wall()});
+      StepMember();
       Pump();
       if (loaded_) {
-        if (state().routes.is_primary &&
-            (TakesWrites() || cluster::LeaseProvesDataCurrent(*member_, now)))
-          replication_.NoteDataIsCurrent();
+        if (state().routes.is_primary) NoteLeading(TakesWrites());
         actions_.FollowAtOtherPort();
         slot_orders_.TellOpenSlots();
         terms_.Tick(now);
@@ -335,22 +290,20 @@ void Cluster::RunClock() {
 
 // ---- links ----
 
-// A primary that has restarted compares its files with the first offset that a replica reports on a new link. So that may not be the
-// offset of the last tick.
-static void RefreshReplicaOffset(cluster::RecordedMember& member, const input::Step& step) {
-  const cluster::ClusterNode& self = member->view().self();
-  if (!self.is_primary() && member->data().offset != step.data.offset) member.Do(step);
+void Cluster::StepBeforeNewLink() {
+  const cluster::DataFacts data = Data();
+  if (HasStaleOffset(*member_, data)) StepMember(data);
 }
 
 void Cluster::OnAccepted(cluster::LinkId link, const cluster::LinkFacts& facts) {
-  RefreshReplicaOffset(member_, {.data = Data(), .now = Now(), .wall = Wall()});
+  StepBeforeNewLink();
   member_.Do(input::Accepted{.link = link, .facts = facts, .now = Now()});
   Pump();
 }
 
 void Cluster::OnConnected(const cluster::NodeId& node, cluster::LinkId link,
                           const cluster::LinkFacts& facts) {
-  RefreshReplicaOffset(member_, {.data = Data(), .now = Now(), .wall = Wall()});
+  StepBeforeNewLink();
   member_.Do(input::LinkUp{.node = node, .link = link, .facts = facts, .now = Now()});
   Pump();
 }
@@ -385,7 +338,7 @@ void Cluster::Pump() {
 
 void Cluster::JoinSync() {
   replication_.sync().Join(member_->view().self().id, [this] { StepSoon(); });
-  replication_.sync().SetInfoSource([this] { return sync_.Info(routes_.fence()); });
+  replication_.sync().SetInfoSource([this] { return sync_.Info(fence()); });
 }
 
 bool Cluster::MayJoinSyncSet() { return replication_.sync().on() && options().sync_eligible; }
@@ -400,15 +353,40 @@ bool Cluster::IsChangingHands(SlotId slot) {
 bool Cluster::MayDropData() {
   if (member_ == nullptr) return true;
   // This step finds no data, and so ends a candidacy.
-  member_.Do(cluster::input::Step{.data = Data(), .now = Now(), .wall = Wall()});
+  StepMember();
   Pump();
   if (member_->view().self().is_primary()) return state().follows_outside;
   return !member_->election().manual_running();
 }
 
-bool Cluster::Leads() const {
-  const cluster::ClusterNode& self = member_->view().self();
-  return member_->view().HoldsSlots(self) || !member_->view().ReplicasOf(self.id).empty();
+bool Cluster::IsNorn(const ReplicaFacts& replica) { return NornLevelOf(member_, replica) > 0; }
+
+void Cluster::OnFullSync(const LoadedSnapshot& snapshot) {
+  ShardWiring::OnFullSync(snapshot);
+  told_slots_.OnCopy(snapshot.open_slots, Now());
+  if (member_ != nullptr) Pump();
+}
+
+void Cluster::OnResumed(bool new_id) {
+  ShardWiring::OnResumed(new_id);
+  if (new_id) told_slots_.OnNewHistory(Now());
+  if (member_ != nullptr) Pump();
+}
+
+void Cluster::OnResetStats() {
+  bus_.ResetStats();
+  if (member_ != nullptr) messages_at_reset_ = member_->counters();
+}
+
+void Cluster::ApplyCommitRule(cluster::WriteFence& fence) {
+  if (replication_.sync().enabled()) sync_.PublishCommitRule(fence);
+}
+
+ShardWiring::PrimaryFacts Cluster::Primary() const {
+  const ReplicaLink& link = replication_.link();
+  return {.id = link.expected_id(),
+          .has_terms = link.primary_has_terms(),
+          .resume_target = link.resume_target()};
 }
 
 // ---- commands ----
@@ -432,7 +410,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     // Whether a replica may take over, and who of two that do, is told by its data: not by what it had at its last step.
     if (order == ClusterOrder::kFailover) {
       if (node_.replication_host().data_dropped()) return writer.Error(kDataDropped);
-      member_.Do(input::Step{.data = Data(), .now = Now(), .wall = Wall()});
+      StepMember();
     }
     TakeVoteFirst(order, words);
     RunHere({.member = member_,

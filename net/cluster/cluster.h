@@ -1,6 +1,7 @@
 #pragma once
 // Cluster: wires a node's part in its cluster together. It gives the member (engine/cluster/member/member.h) the bus's messages, the
-// time and the CLUSTER commands; ActionRunner carries out what the member asks for.
+// time and the CLUSTER commands; ActionRunner carries out what the member asks for. As a ShardWiring it connects the member to the
+// node's real data, files and replication.
 //
 // Lives on executor 0; calls say where else they may come from.
 
@@ -17,12 +18,14 @@
 #include "net/cluster/bus_links.h"
 #include "net/cluster/cluster_extension.h"
 #include "net/cluster/cluster_peers.h"
+#include "net/cluster/cluster_sync.h"
 #include "net/cluster/cluster_view.h"
 #include "net/cluster/discovery.h"
 #include "net/cluster/disk_watch.h"
 #include "net/cluster/flight_recorder.h"
 #include "net/cluster/nodes_file_saver.h"
 #include "net/cluster/plain_clients.h"
+#include "net/cluster/shard_wiring.h"
 #include "net/cluster/startup_file.h"
 #include "net/cluster/term_recorder.h"
 #include "net/cluster/upstream.h"
@@ -35,7 +38,8 @@ namespace norn::net {
 class Cluster : public ClusterView,
                 private BusOwner,
                 private cluster::ClusterHost,
-                private SlotMigrationHost {
+                private SlotMigrationHost,
+                private ShardWiring {
  public:
   // Requires: executor 0; cluster-enabled.
   Cluster(Node& node, Replication& replication, TlsEndpoint& tls);
@@ -115,28 +119,46 @@ class Cluster : public ClusterView,
   }
   bool acting() const override { return actions_.acting(); }
 
+  // ---- ShardWiring ----
+  Instant Now() override { return node_.env().clock().Now(); }
+  void StepSoon() override;
+  bool ChangesPrimary() const override { return actions_.ChangesPrimary(); }
+  cluster::DataFacts StorageFacts() override;
+  bool IsDataDropped() override { return node_.replication_host().data_dropped(); }
+  bool KeepsLog() override { return options().appendonly; }
+  void RequestSave() override { node_.replication_host().persistence().RequestSave(); }
+  void BeforeTerm(const cluster::ShardRecovery::Term& term) override { terms_.BeforeTerm(term); }
+  void ApplyCommitRule(cluster::WriteFence& fence) override;
+  PrimaryFacts Primary() const override;
+  void RetryLinkSoon() override { replication_.RetryLinkSoon(); }
+  void DisconnectReplicas() override { replication_.DisconnectReplicas(); }
+
+  // ---- ClusterHooks, where ShardWiring does not decide ----
+  // True once this node can no longer be elected with the data that it is about to drop.
+  bool MayDropData() override;
+  bool IsNorn(const ReplicaFacts& replica) override;
+  void OnFullSync(const LoadedSnapshot& snapshot) override;
+  void OnResumed(bool new_id) override;
+  void OnResetStats() override;
+
   absl::Status Listen();
   cluster::MemberOptions OptionsFrom(const config::Options& options);
-  cluster::DataFacts Data();
+  // Gives the member a step, with the present time and these facts. Call Pump afterwards.
+  void StepMember(const cluster::DataFacts& data);
+  void StepMember() { StepMember(Data()); }
+  void StepBeforeNewLink();
   // Restores or creates the node's identity, opens the bus port and starts the timer. Never parks.
   absl::Status JoinBus();
   void JoinBusDuringLoad();
-  void WireReplication();
-  void StepSoon();
   void RunClock();
   void JoinSync();
   std::string EndpointOnlyInfo();
-  // A node that lost its disk comes back at its old address as a stranger, and its replicas must not copy its emptiness.
-  bool Leads() const;
   // Before FORGET or RESET: parks for a moment while the voters agree to go on without that node.
   void TakeVoteFirst(ClusterOrder order, std::span<const std::string_view> words);
-  // Tells whether this node can no longer be elected with the data that it is about to drop. Never parks.
-  bool MayDropData();
   void RunHere(const cluster::ClusterCall& call);
   uint16_t BusPort();
   ExecutorState& state() { return node_.state(0); }
   const config::Options& options() { return node_.state(0).options(); }
-  Instant Now() { return node_.env().clock().Now(); }
   WallTime Wall() { return node_.env().clock().Wall(); }
 
   Node& node_;
@@ -156,7 +178,6 @@ class Cluster : public ClusterView,
   ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;
   DiskWatch disk_watch_;
-  uint64_t replica_gaps_ = 0;
   PlainClients plain_clients_{node_};
   Upstream upstream_{node_, replication_, *this, [this] { OnOptions(options()); }};
   std::vector<ClusterExtension*> extensions_;
@@ -169,14 +190,14 @@ class Cluster : public ClusterView,
   bool loaded_ = false;
   bool step_due_ = false;  // replication has news for the member
   WaitQueue clock_;
-  const ClusterContext context_{node_,     replication_, member_, migrations_,
-                                upstream_, ended_,       loaded_};
+  const ClusterContext context_{node_,       replication_, *this,  member_,
+                                migrations_, upstream_,    ended_, loaded_};
   TermRecorder terms_{context_};
   StartupFile startup_{context_};
   SlotDropper dropper_{context_, keys_};
   SlotOrdersRelay slot_orders_{context_, told_slots_};
   ClusterSync sync_{context_, slot_orders_};
-  RoutePublisher routes_{context_, sync_, terms_, plain_clients_};
+  RoutePublisher routes_{context_, plain_clients_};
   ActionRunner actions_{context_,
                         {.bus = bus_,
                          .peers = peers_,
@@ -186,8 +207,7 @@ class Cluster : public ClusterView,
                          .slot_orders = slot_orders_,
                          .terms = terms_,
                          .timer = clock_,
-                         .tick = kTick,
-                         .data = [this] { return Data(); }}};
+                         .tick = kTick}};
 };
 
 }  // namespace norn::net

@@ -5,6 +5,7 @@
 
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/node/node.h"
+#include "net/cluster/shard_wiring.h"
 #include "net/cluster/upstream.h"
 #include "net/migration/slot_migration.h"
 #include "net/replication/replication.h"
@@ -19,6 +20,7 @@ struct ClusterContext {
 
   Node& node;
   Replication& replication;
+  ShardWiring& wiring;
   cluster::RecordedMember&
       member;  // null until the node joins the bus, which may be during the load
   SlotMigrations& migrations;

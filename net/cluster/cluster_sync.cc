@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "engine/base/plant.h"
 #include "engine/cluster/file/norn_memory.h"
 
 namespace norn::net {
@@ -81,14 +80,6 @@ void ClusterSync::PublishCommitRule(cluster::WriteFence& fence) {
   if (fence.StopsCommits()) fence.refusal = FenceRefusal::kNone;
   if (fence.refusal == FenceRefusal::kNone && sync.lagging())
     fence.refusal = FenceRefusal::kLagging;
-}
-
-// S6 of sync_keeper.h. A copy that is admitted still waits for the lease (FeedDirectory::CopyIsDue).
-bool ClusterSync::MayGiveCopy() {
-  if (NORN_PLANTED("sync-unfit-copy")) return true;
-  const cluster::Election& election = context_.member->election();
-
-  return !election.KeepsSet() || (context_.member->view().self().is_primary() && !election.unfit());
 }
 
 std::string_view ClusterSync::State(const cluster::WriteFence& fence) {

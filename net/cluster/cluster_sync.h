@@ -28,7 +28,6 @@ class ClusterSync {
   std::optional<cluster::SyncFacts> Facts();
   // Gives the data path the member's rule, and adds the data path's own refusal to `fence`.
   void PublishCommitRule(cluster::WriteFence& fence);
-  bool MayGiveCopy();
   // Returns lines of INFO replication. `fence` is the one in force.
   std::string Info(const cluster::WriteFence& fence);
 

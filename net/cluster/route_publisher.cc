@@ -36,16 +36,9 @@ void RoutePublisher::RouteByNow() {
   OnEveryExecutor(context_.node.env().executor(), context_.node.executor_count(), [](uint32_t) {});
 }
 
-// A lease that was given up for a failover by hand is taken back only once all writes are held: they wait, and are not refused.
-// What a replica thinks of leases is no matter: its routes refuse.
 void RoutePublisher::PublishFence() {
-  if (!context_.loaded) return;
-  terms_.Update();  // before the first write of a term
-  cluster::WriteFence fence = context_.member->Fence();
-  if (context_.replication.sync().enabled()) sync_.PublishCommitRule(fence);
-  if (fence == fence_ || !context_.member->view().self().is_primary()) return;
-  if (fence.until < fence_.until && context_.member->about_to_hold_writes()) return;
-  fence_ = fence;
+  if (!context_.loaded || !context_.wiring.UpdateFence()) return;
+  const cluster::WriteFence fence = context_.wiring.fence();
   context_.state().AdoptFence(fence);
   for (uint32_t i = 1; i < context_.node.executor_count(); ++i) {
     PostCall(context_.node.env().executor(), i,

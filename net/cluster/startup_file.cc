@@ -4,21 +4,13 @@
 
 #include <algorithm>
 
-#include "engine/base/plant.h"
 #include "engine/base/status.h"
-#include "engine/cluster/file/norn_memory.h"
-#include "engine/cluster/names/features.h"
 #include "engine/shard/routing.h"
 #include "engine/shard/state/token_set.h"
+#include "net/cluster/startup_rules.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
-namespace {
-
-// Since a node was missed: an election, with a margin.
-constexpr Duration kReplacedWithin = Duration::Seconds(2);
-
-}  // namespace
 
 // A file of its own holds the lock: the config file itself is replaced by each save.
 absl::Status StartupFile::Lock() {
@@ -56,16 +48,13 @@ void StartupFile::SetFirstPrimary(PeerDirectory& peers) {
     context_.replication.SetFirstPrimary(context_.upstream.server().host,
                                          context_.upstream.server().port);
   }
-  if (!file_ || file_->Myself().replica_of.empty()) return;
-  const cluster::NodeId& primary = file_->Myself().replica_of;
-  for (const cluster::NodeLine& line : file_->nodes) {
-    const bool reachable = (line.flags & cluster::node_flag::kNoAddress) == 0;
-    if (line.id != primary || !reachable || line.ip.empty()) continue;
-    const bool tls = context_.options().tls_replication;
-    context_.node.replication_host().SetStartsAsReplica();
-    context_.replication.ExpectPrimary(peers, primary.str());
-    context_.replication.SetFirstPrimary(line.ip.str(), tls ? line.tls_port : line.tcp_port);
-  }
+  const cluster::NodeLine* const primary = file_ ? FirstPrimaryOf(*file_) : nullptr;
+  if (primary == nullptr) return;
+  const bool tls = context_.options().tls_replication;
+  context_.node.replication_host().SetStartsAsReplica();
+  context_.replication.ExpectPrimary(peers, primary->id.str());
+  context_.replication.SetFirstPrimary(primary->ip.str(),
+                                       tls ? primary->tls_port : primary->tcp_port);
 }
 
 // A node that had a role must give it up first: its shard would lose a copy, or its slots their owner.
@@ -86,48 +75,23 @@ absl::Status StartupFile::CheckEndpointOnly(NodeSlotKeys& keys) {
   return absl::OkStatus();
 }
 
-// B50: a primary that comes back before anybody missed it, and without its data, would have its replicas copy that. Its process is
-// missed at once where all are norn nodes (their connections are refused), and after the timeout elsewhere. Staying away is the
-// quickest way to be replaced, and the only one among Valkey nodes; what is safe after that: engine/cluster/member/shard_recovery.h.
 void StartupFile::HandleLostData(NodesFileSaver& saver) {
-  if (!file_ || NORN_PLANTED("B50-cluster")) return;
-  const cluster::NodeLine& mine = file_->Myself();
-  const cluster::NornMemory memory =
-      cluster::ParseNornMemory(file_->norn).value_or(cluster::NornMemory());
-  if (!mine.replica_of.empty() || (mine.slots.empty() && mine.open_slots.empty())) return;
-  // Nor does it give way by a file that no life of a norn node wrote: a cluster begins, and has no data.
-  if (!cluster::IsOfEarlierLife(*file_)) return;
-  if (context_.replication.stream().terms().shard() == mine.shard_id.view()) return;
-  size_t replicas = 0;
-  bool all_norn = true;
-  for (const cluster::NodeLine& line : file_->nodes) {
-    replicas += line.replica_of == mine.id;
-    all_norn &= &line == &mine || memory.norn_nodes.contains(line.id);
-  }
-  if (replicas == 0) return;
-  const Duration missed =
-      all_norn ? Duration{} : Duration::Millis(context_.options().cluster_node_timeout);
-  const Duration wait = missed + kReplacedWithin;
-  const Instant until = context_.Now() + wait;
+  if (!file_) return;
+  const std::optional<TimeOffBus> away =
+      TimeOffBusOf(*file_, context_.replication.stream().terms(),
+                   Duration::Millis(context_.options().cluster_node_timeout));
+  if (!away) return;
+  const Instant until = context_.Now() + away->span;
   context_.state().log.Warning(
       "This primary starts without its data, which its {} replicas may have: staying out of the "
       "cluster for {:.1f} s so that one of them can take over",
-      replicas, static_cast<double>(wait.ns) / 1e9);
+      away->replicas, static_cast<double>(away->span.ns) / 1e9);
   while (!context_.ended && context_.Now() < until) saver.AwaitProgress(until);
 }
 
-// Earlier releases would take a primary that loads for an empty one.
 bool StartupFile::MayJoinWhileLoading() const {
-  if (!file_ || file_->nodes.size() == 1 || context_.options().cluster_old_bus ||
-      context_.options().endpoint_only)
-    return false;
-  const cluster::NornMemory memory =
-      cluster::ParseNornMemory(file_->norn).value_or(cluster::NornMemory());
-  const auto is_norn = [&](const cluster::NodeLine& line) {
-    return memory.norn_nodes.contains(line.id);
-  };
-  return memory.norn_level >= LevelOf(cluster::Feature::kRecovery) &&
-         std::ranges::all_of(file_->nodes, is_norn);
+  return file_ && file_->nodes.size() > 1 && !context_.options().cluster_old_bus &&
+         !context_.options().endpoint_only && PeersKnowLoading(*file_);
 }
 
 // The file has the address of the last life. If clients cannot reach this node there any more, it names none until a peer has

@@ -1,12 +1,10 @@
 #include "net/cluster/term_recorder.h"
 
 #include <fmt/format.h>
-#include <algorithm>
 #include <functional>
 #include <string>
 #include <utility>
 #include "engine/base/number.h"
-#include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/cluster/names/epoch_numbers.h"
 #include "engine/fiber/spawn.h"
@@ -15,20 +13,6 @@
 #include "engine/shard/state/token_set.h"
 
 namespace norn::net {
-namespace {
-
-// Tells whether a voter or an owner of slots answers this node as a stranger. It reads the heartbeats, not the result of the member's
-// last step: a full sync may end before the next step.
-bool IsStrangerToCluster(const cluster::Member& member) {
-  const cluster::Topology& view = member.view();
-  return std::ranges::any_of(member.forgotten().unaware(), [&view](const cluster::NodeId& id) {
-    const cluster::ClusterNode* const node = view.Find(id);
-    return node != nullptr &&
-           (view.voters().VotesOf(*node) > 0 || !cluster::ToSet(node->slots).empty());
-  });
-}
-
-}  // namespace
 
 absl::Status TermRecorder::Load(std::optional<cluster::NodesFile> file) {
   const auto text = origin_file_.Read();
@@ -42,103 +26,24 @@ absl::Status TermRecorder::Load(std::optional<cluster::NodesFile> file) {
   };
   context_.node.replication_host().SetTermHooks(
       {.of_files = std::move(of_files),
-       .of_copy = std::bind_front(&TermRecorder::HistoryOfCopy, this),
+       .of_copy = std::bind_front(&ShardWiring::HistoryOfCopy, &context_.wiring),
        .before_swap = std::bind_front(&TermRecorder::BeforeSwap, this)});
   return absl::OkStatus();
 }
 
-const cluster::ClusterNode* TermRecorder::Source() const {
-  const std::optional<cluster::NodeId> id =
-      cluster::NodeId::Parse(context_.replication.link().expected_id());
-  return id && stream().following() && context_.member != nullptr
-             ? context_.member->view().Find(*id)
-             : nullptr;
-}
-
-void TermRecorder::Update() {
-  if (!context_.loaded) return;
-  // The shard that was given this node's slots never had their keys. The node may rejoin before its full sync ends.
-  const std::string_view shard = stream().terms().shard();
-  follows_as_forgotten_ = !shard.empty() && shard != context_.member->view().self().shard.view() &&
-                          (follows_as_forgotten_ || IsStrangerToCluster(*context_.member));
-  const cluster::ShardRecovery& recovery = context_.member->recovery();
-  if (const auto& term = recovery.term(); term && !recovery.IsRecorded(stream().terms()))
-    return BeginOwnTerm(*term);
-  const ReplicaLink& link = context_.replication.link();
-  const bool streams = link.status().state == LinkState::kConnected;
-  const cluster::ClusterNode* const source =
-      streams && link.primary_has_terms() ? nullptr : Source();
-  if (source == nullptr) return;
-  // It has refused the link until it had won.
-  if (std::exchange(source_term_, source->history.reign) < source->history.reign)
-    context_.replication.RetryLinkSoon();
-  // Only a full sync makes data whole that has missed a write.
-  if (!streams || !context_.replication.Position().synced) return;
-  TermHistory history = stream().terms();
-  if (cluster::ShardRecovery::FollowHeartbeats(*source, history))
-    stream().SetTerms(std::move(history));
-}
-
-void TermRecorder::BeginOwnTerm(const cluster::ShardRecovery::Term& term) {
-  const bool follows_member =
-      stream().following() && !context_.replication.link().expected_id().empty();
-  if (follows_member || context_.node.replication_host().data_dropped()) return;
+void TermRecorder::BeforeTerm(const cluster::ShardRecovery::Term& term) {
   losses_.OnTermBegins(term);
-  context_.replication.BeginTerm(term.shard.view(), term.entry);
   kept_at_stream_.reset();
-  // Without a backlog or a log, writes do not move the offset. The term must count as one that has some.
-  const bool counts_writes = stream().active() || context_.options().appendonly;
-  if (!counts_writes && term.entry.unclean &&
-      context_.member->view().MembersOf(term.shard).size() > 1)
-    stream().AppendPing();
-}
-
-bool TermRecorder::MayGiveSync() const {
-  if (!context_.loaded) return false;
-  if (NORN_PLANTED("sync-unfit-copy")) return true;
-  if (Source() != nullptr) return true;
-  // A replaced primary that has raised its epoch unheard may make its successor follow it (T6 of topology.h). That one is elected
-  // again for its later term, unless a sync erases it first.
-  const cluster::Topology& view = context_.member->view();
-  const auto is_successor = [&view](const cluster::ClusterNode* member) {
-    return member->data.eligible && member->history.reign > view.self().term();
-  };
-  const bool has_lease = context_.Now() < context_.member->election().WritableUntil();
-  if (!has_lease && std::ranges::any_of(view.MembersOf(view.self().shard), is_successor))
-    return false;
-  return context_.member->recovery().IsRecorded(stream().terms());
-}
-
-TermHistory TermRecorder::HistoryOfCopy(const persist::RdbInfo& copy) const {
-  if (context_.replication.link().expected_id().empty()) {
-    // The data of a server outside the cluster becomes the shard's, at any offset.
-    TermHistory history;
-    const TermHistory& own = stream().terms();
-    if (context_.member != nullptr)
-      history.Append(context_.member->view().self().shard.view(), {.term = own.TermAt(INT64_MAX)});
-    return history;
-  }
-  if (std::optional<TermHistory> told = TermHistory::Parse(copy.terms)) return *std::move(told);
-  const cluster::ClusterNode* const source = Source();
-  return source == nullptr
-             ? TermHistory()
-             : cluster::ShardRecovery::HistoryOfHeartbeats(*source, copy.shard_origin);
 }
 
 absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
   // The outside server has all that the shard had. A full sync that broke off has kept the data already.
   const uint64_t streams = context_.replication.streams_followed();
   if (context_.upstream.is_set() || kept_at_stream_ == streams) return absl::OkStatus();
-  const TermHistory theirs = HistoryOfCopy(copy);
+  const TermHistory theirs = context_.wiring.HistoryOfCopy(copy);
   losses_.OnFullSync(theirs);
+  if (!context_.wiring.MustSetAside(copy, theirs)) return absl::OkStatus();
   const StreamOffset their_offset = copy.replication_offset.value_or(0);
-  // Redis and Valkey keep no history. One that this node has followed comes with another id after a restart.
-  const bool has_restarted = Source() != nullptr && Source()->told.norn_level == 0 &&
-                             context_.replication.Position().synced &&
-                             copy.replication_id != stream().lineage().id();
-  if (!has_restarted && !follows_as_forgotten_ &&
-      !stream().terms().WouldLoseWrites(stream().offset(), theirs, their_offset))
-    return absl::OkStatus();
   const cluster::DataPosition own =
       cluster::ShardRecovery::PositionOf(stream().terms(), stream().offset());
   const absl::StatusOr<std::string> path = SetAside();

@@ -1,6 +1,6 @@
 #pragma once
-// Keeps the term history with the data, as the member decides (engine/cluster/member/shard_recovery.h), and sets the data aside where
-// a full sync or the loss of slots would erase the last copy of writes.
+// TermRecorder: the files that go with the term history, which ShardWiring keeps. It gives loaded data its history, stores the origin
+// for earlier releases, and sets the data aside where a full sync or the loss of slots would erase the last copy of writes.
 //
 // Executor 0.
 
@@ -19,10 +19,8 @@ class TermRecorder {
 
   // Before the data is loaded. `file`: nodes.conf as the start has found it. Parks.
   absl::Status Load(std::optional<cluster::NodesFile> file);
-  // Appends the entry that is due: of this primary's term, or of a primary that keeps no history. Never parks.
-  void Update();
-  // A primary gives no sync before its term is in the history.
-  bool MayGiveSync() const;
+  // Call just before the term is appended to the history. Never parks.
+  void BeforeTerm(const cluster::ShardRecovery::Term& term);
   // Returns those of `slots` that another shard has taken without their keys: its primary has forgotten this node, or was forced while
   // it knew nothing of their move here. Never parks.
   cluster::SlotSet TakenWithoutKeys(const cluster::SlotSet& slots) const;
@@ -35,10 +33,6 @@ class TermRecorder {
 
  private:
   PrimaryStream& stream() const { return context_.replication.stream(); }
-  // The member that the link reaches, or null.
-  const cluster::ClusterNode* Source() const;
-  void BeginOwnTerm(const cluster::ShardRecovery::Term& term);
-  TermHistory HistoryOfCopy(const persist::RdbInfo& copy) const;
   absl::Status BeforeSwap(const persist::RdbInfo& copy);
   bool HasKeysIn(const cluster::SlotSet& slots);
   // Returns the path; "" if there is nothing to keep.
@@ -51,9 +45,6 @@ class TermRecorder {
   const persist::StateFile origin_file_{context_.node.env().disk(), context_.options(), ".origin"};
   uint64_t saved_origin_ = 0;
   bool saves_origin_ = false;
-  uint64_t source_term_ = 0;
-  // This node was forgotten when it began to follow another shard, and still has the data of its own.
-  bool follows_as_forgotten_ = false;
   std::optional<uint64_t>
       kept_at_stream_;  // Replication::streams_followed when the data was last set aside
 };

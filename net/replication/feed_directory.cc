@@ -17,6 +17,7 @@
 #include "engine/persist/file_sink.h"
 #include "engine/persist/file_source.h"
 #include "engine/persist/rdb_format.h"
+#include "net/replication/role_state.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {
@@ -425,9 +426,7 @@ size_t FeedDirectory::waiting_for_main_channel() const {
 // ---- full syncs ----
 
 bool FeedDirectory::CopyIsDue(Instant now) const {
-  // S6 of sync_keeper.h: a copy replaces what a replica acknowledged, so it waits until this primary is known to have all of that.
-  const cluster::WriteFence& fence = node_.state(0).fence;
-  if (fence.reads && now >= fence.until && !NORN_PLANTED("sync-unfit-copy")) return false;
+  if (!FenceAllowsFullSync(node_.state(0).fence, now)) return false;
   const config::Options& options = node_.state(0).options();
   Duration delay =
       options.repl_diskless_sync ? Duration::Seconds(options.repl_diskless_sync_delay) : Duration{};

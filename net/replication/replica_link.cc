@@ -200,7 +200,7 @@ bool ReplicaLink::Resume(const std::string& primary_id) {
     log().Notice("Primary replication ID changed to {}", primary_id);
     owner_.OnHistoryChanged();
   }
-  if (on_resume_ && expected_) on_resume_(new_id);
+  if (expected_) owner_.OnResumed(new_id);
   return true;
 }
 
@@ -375,7 +375,7 @@ bool ReplicaLink::LoadFrom(PrimaryConnection& link, const std::string& primary_i
   WatchedSource watched(*std::move(source), *this);
   const auto at_swap = [&](const LoadedSnapshot& loaded) {
     owner_.OnHistoryChanged();
-    if (on_copy_) on_copy_(loaded);
+    owner_.OnFullSync(loaded);
     const int64_t db = stream_db >= 0 ? stream_db : std::max<int64_t>(loaded.stream_db, 0);
     const DbIndex selected{static_cast<uint32_t>(db)};
     if (NORN_PLANTED("B45") && &link == copy_link_) {

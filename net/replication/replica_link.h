@@ -40,6 +40,9 @@ class LinkOwner {
   virtual void OnHistoryChanged() = 0;
   // The data here is no state of the primary's, until the next copy. Never parks.
   virtual void OnDataMissed() = 0;
+  // ClusterHooks::OnFullSync and OnResumed. Neither parks.
+  virtual void OnFullSync(const LoadedSnapshot& snapshot) = 0;
+  virtual void OnResumed(bool new_id) = 0;
   // How the target of FAILOVER answered; empty: it took over.
   virtual void OnFailoverAnswer(std::string_view refusal) = 0;
 };
@@ -67,14 +70,6 @@ class ReplicaLink {
   void SetUpstreamListener(std::function<bool(std::string_view)> listener) {
     on_upstream_ = std::move(listener);
   }
-  // `listener` is called at the moment when a full copy replaces the data, and must not park.
-  void SetCopyListener(std::function<void(const LoadedSnapshot&)> listener) {
-    on_copy_ = std::move(listener);
-  }
-  // `listener` is called when a member accepts a partial resync, and must not park.
-  // `new_id`: it has restarted or was promoted since this node's last byte.
-  using ResumeListener = std::function<void(bool new_id)>;
-  void SetResumeListener(ResumeListener listener) { on_resume_ = std::move(listener); }
   // While paused, the link stays up and begins no batch of commands. Never parks.
   void SetPaused(bool paused);
   // Counts how often a link began to apply the stream.
@@ -159,9 +154,7 @@ class ReplicaLink {
   LinkOwner& owner_;
   LinkStatus status_;
   std::optional<ExpectedNode> expected_;
-  std::function<void(const LoadedSnapshot&)> on_copy_;
   std::function<bool(std::string_view)> on_upstream_;
-  ResumeListener on_resume_;
   std::optional<TermHistory> told_terms_;  // in the last handshake
   std::string told_id_;                    // the replication id that they end with
   StreamOffset told_offset_ = 0;           // the end of that stream

@@ -70,11 +70,12 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
       following_(node.executor_count(), 0),
       role_turn_(node.env().executor()),
       orders_(
-          node, stream_, sync_, feeds_, [this] { return primary_host_.empty(); },
+          node, stream_, sync_, feeds_, [this] { return role_.is_primary(); },
           [this] { RequestAcks(); }) {
   stream_.SetWake([this] { WakeFeedsSoon(); });
+  feeds_.SetKinship([this](const ReplicaFacts& replica) { return role_.hooks().IsNorn(replica); });
   node.replication_host().SetDropHooks(
-      {.may_drop = [this] { return !changing_role_ && (may_drop_ == nullptr || may_drop_()); },
+      {.may_drop = [this] { return !changing_role_ && role_.hooks().MayDropData(); },
        .on_drop =
            [this] {
              OnHistoryChanged();
@@ -94,25 +95,6 @@ void Replication::Start() {
 
 void Replication::OnLogSynced() { waits_.Check(host_.LogSyncedOffset()); }
 
-Replication::DataPosition Replication::Position() {
-  DataPosition position{
-      .synced = synced_, .link_up = link_up_, .offset = stream_.offset(), .age = Duration()};
-
-  const Instant since = LastCurrent();
-  position.age = since == Instant::Past() ? std::nullopt : std::optional(Now() - since);
-  return position;
-}
-
-// Valkey: a link that is up is as old as its last byte, one that is down as the time since it broke. What was no replica's
-// before is as old as its end as a primary.
-Instant Replication::LastCurrent() {
-  if (current_at_ == Instant::Past()) return current_at_;
-  if (primary_host_.empty()) return Now();
-  const LinkStatus& status = link_.status();
-  if (link_up_) return status.last_io;
-  return status.was_up ? std::max(status.down_since, current_at_) : current_at_;
-}
-
 void Replication::OnBacklogSize(size_t bytes) { stream_.SetBacklogBytes(bytes); }
 
 // RefreshGates may meet a change of the role, which takes the tokens that CONFIG SET holds.
@@ -127,7 +109,7 @@ void Replication::OnMaxLag(int64_t seconds) {
 // All appends of a turn share one wake.
 void Replication::WakeFeedsSoon() {
   PostCall(node_.env().executor(), 0, [this] { feeds_.WakeStreams(); });
-  if (std::exchange(replica_left_, false) && !stream_.following()) listeners_.on_gap();
+  role_.OnStreamGrew();
 }
 
 // ---- feeds ----
@@ -136,18 +118,8 @@ Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncR
   if (failover_.active()) {
     return {false, "-NOMASTERLINK Can't SYNC while failing over\r\n"};
   }
-  if (!primary_host_.empty() && !link_up_) {
-    return {false, "-NOMASTERLINK Can't SYNC while not connected with my master\r\n"};
-  }
-  if (primary_host_.empty() && leads_ && !leads_()) {
-    return {false, "-NOMASTERLINK Can't SYNC while leading no shard\r\n"};
-  }
-  const bool resumes = stream_.Answer(request, facts).kind == SyncAnswer::Kind::kContinue;
-  // A primary that may yet give way lets no replica resume: its PINGs would make both seem further along.
-  const std::function<bool()>& permission = resumes ? may_resume_ : may_copy_;
-  if (permission != nullptr && !permission()) {
-    return {false, "-NOMASTERLINK Can't SYNC while this node may lack acknowledged writes\r\n"};
-  }
+  const std::string_view refusal = role_.SyncRefusal(request, facts);
+  if (!refusal.empty()) return {false, std::string(refusal)};
   return feeds_.Admit(id, facts, request);
 }
 
@@ -155,12 +127,12 @@ void Replication::Leave(ClientId id) {
   feeds_.Leave(id);
   sync_.OnLeave(id);
   throttle_.OnLeave(id);
-  replica_left_ = true;
+  role_.OnReplicaLeft();
   stream_.ArmWake();
 }
 
 void Replication::OnDataMissed() {
-  synced_ = false;
+  role_.OnDataMissed();
   sync_.data_id().Renew();
   sync_.OnOtherData();
 }
@@ -179,7 +151,7 @@ void Replication::OnAck(ClientId id, const Ack& ack) {
 }
 
 void Replication::UpdateThrottle(Instant now) {
-  const bool applies = state().options().repl_throttling_enabled && primary_host_.empty();
+  const bool applies = state().options().repl_throttling_enabled && role_.is_primary();
   const std::optional<double> limit = applies ? throttle_.Limit(now) : std::nullopt;
   node_.write_throttle().SetLimit(limit);
   if (!limit || now < next_throttle_notice_) return;
@@ -191,7 +163,7 @@ void Replication::UpdateThrottle(Instant now) {
 
 std::string Replication::TakeOver(const std::string& id) {
   state().log.Notice("Failover request received for replid {}.", id);
-  if (primary_host_.empty()) return "-ERR PSYNC FAILOVER can't be sent to a master.\r\n";
+  if (role_.is_primary()) return "-ERR PSYNC FAILOVER can't be sent to a master.\r\n";
   if (state().options().cluster_enabled && keeper_ == nullptr) {
     return "-ERR PSYNC FAILOVER is not allowed in cluster mode.\r\n";
   }
@@ -218,7 +190,7 @@ std::string Replication::ReplicaOf(const std::string& host, int64_t port, std::s
       return;
     }
     // It would exit as the primary, with files that lack the last writes. Valkey: answers nothing during its final save.
-    if (host.empty() && finishing_since_ && !primary_host_.empty()) {
+    if (host.empty() && finishing_since_ && !role_.is_primary()) {
       reply = "-ERR This replica is shutting down.";
       return;
     }
@@ -245,7 +217,7 @@ std::string Replication::FollowOutside(const std::string& host, int64_t port,
 
 void Replication::SuspendLink() {
   while (changing_role_) role_turn_.Wait(Instant::Never());
-  if (primary_host_.empty() || link_suspended_) return;
+  if (role_.is_primary() || link_suspended_) return;
   changing_role_ = true;
   link_.Stop();
   link_suspended_ = true;
@@ -255,7 +227,7 @@ void Replication::SuspendLink() {
 
 std::string Replication::ChangeRole(const std::string& host, int64_t port, std::string_view who) {
   while (changing_role_) role_turn_.Wait(Instant::Never());
-  if (host == primary_host_ && (host.empty() || port == primary_port_)) {
+  if (host == role_.primary_host() && (host.empty() || port == role_.primary_port())) {
     if (host.empty()) return "+OK";
     if (std::exchange(link_suspended_, false)) {
       link_.Follow(host, port, false);
@@ -287,13 +259,11 @@ std::string Replication::ChangeRole(const std::string& host, int64_t port, std::
 }
 
 void Replication::BecomeReplica(const std::string& host, int64_t port, bool failover) {
-  const bool was_primary = primary_host_.empty();
+  const bool was_primary = role_.is_primary();
 
-  current_at_ = LastCurrent();
+  role_.SaveDataAge(Now());
   if (!was_primary) link_.Stop();
-  primary_host_ = host;
-  primary_port_ = port;
-  link_up_ = synced_ = false;
+  role_.Follow(host, port);
   RefreshGates();  // writes that ran before are in the stream when it returns
   while (setting_gates_) role_turn_.Wait(Instant::Never());
   if (was_primary) {
@@ -313,12 +283,7 @@ void Replication::BecomePrimary() {
   }
   link_.Stop();
   node_.replication_host().AbandonDroppedData();
-  primary_host_.clear();
-  primary_port_ = 0;
-  link_up_ = false;
-  NoteDataIsCurrent();
-  stream_.Promote();
-  listeners_.on_promoted();
+  role_.Promote(Now());
   sync_.OnPromoted();
   host_.SetJournaling(true);
   // They may resume, and learn the new id by it.
@@ -330,16 +295,8 @@ void Replication::BecomePrimary() {
   if (!NORN_PLANTED("B50-role")) node_.NoteReplicaOf({});
 }
 
-void Replication::BeginTerm(std::string_view shard, const TermEntry& entry) {
-  stream_.BeginTerm(shard, entry);
-  feeds_.DropAll();
-}
-
 void Replication::OnLinkUp(bool up) {
-  link_up_ = up;
-  synced_ |= up;
-
-  if (up) NoteDataIsCurrent();
+  role_.OnLinkUp(up, Now());
   RefreshGates();
 }
 
@@ -358,7 +315,7 @@ std::string Replication::BeginFailover(const FailoverRequest& request) {
     return "+OK";
   }
   if (failover_.active()) return "-ERR FAILOVER already in progress.";
-  if (!primary_host_.empty()) return "-ERR FAILOVER is not valid when server is a replica.";
+  if (!role_.is_primary()) return "-ERR FAILOVER is not valid when server is a replica.";
   const std::string_view refusal = failover_.Begin(request, Now());
   if (!refusal.empty()) return std::string(refusal);
   if (request.host.empty()) {
@@ -450,13 +407,13 @@ void Replication::EverySecond(Instant now) {
   ++seconds_;
   link_.Tick();
   feeds_.SendKeepAlives();
-  const bool pinging = primary_host_.empty() && stream_.active() && !IsHeld(state()) &&
+  const bool pinging = role_.is_primary() && stream_.active() && !IsHeld(state()) &&
                        !finishing_since_ && !failover_.active() && !stream_.replicas().empty();
   if (pinging && seconds_ % options.repl_ping_replica_period == 0) stream_.AppendPing();
   const Duration ttl = Duration::Seconds(options.repl_backlog_ttl);
   // A backlog that was restored from a snapshot has been without replicas only since the start.
   if (std::cmp_less_equal(seconds_, options.repl_backlog_ttl)) return;
-  if (!primary_host_.empty() || sync_.enabled() || !stream_.BacklogExpired(ttl, now)) return;
+  if (!role_.is_primary() || sync_.enabled() || !stream_.BacklogExpired(ttl, now)) return;
   // From now on writes may not move the offset, so it must be ahead of every replica's.
   if (options.cluster_enabled) stream_.AppendPing();
   stream_.Deactivate();
@@ -466,7 +423,7 @@ void Replication::EverySecond(Instant now) {
 }
 
 void Replication::RequestAcks() {
-  if (!primary_host_.empty() || !stream_.active() || stream_.replicas().empty()) return;
+  if (!role_.is_primary() || !stream_.active() || stream_.replicas().empty()) return;
   if (acks_requested_at_ == stream_.offset()) return;
   stream_.AppendGetAck();
   acks_requested_at_ = stream_.offset();
@@ -475,16 +432,16 @@ void Replication::RequestAcks() {
 // Valkey: clients wait while a replica is taking over. Here they may read meanwhile, what they read is the same at both ends.
 std::string Replication::RedirectTarget() {
   const bool leads =
-      !primary_host_.empty() && !failover_.in_progress() && !state().options().cluster_enabled;
-  return leads ? fmt::format("{}:{}", primary_host_, primary_port_) : std::string();
+      !role_.is_primary() && !failover_.in_progress() && !state().options().cluster_enabled;
+  return leads ? fmt::format("{}:{}", role_.primary_host(), role_.primary_port()) : std::string();
 }
 
 void Replication::RefreshGates() {
   if (setting_gates_) return;  // whoever sets them now looks again
   setting_gates_ = true;
   for (;;) {
-    const ReplicationGates wanted{.following = !primary_host_.empty(),
-                                  .link_up = link_up_,
+    const ReplicationGates wanted{.following = !role_.is_primary(),
+                                  .link_up = role_.link_up(),
                                   .good_replicas = stream_.replicas().CountGood(max_lag_s_, Now()),
                                   .replicas = stream_.replicas().size(),
                                   .primary = RedirectTarget()};
@@ -499,7 +456,7 @@ void Replication::RefreshGates() {
 }
 
 void Replication::RunAsOrder(std::span<const StreamCommand> commands) {
-  if (!primary_host_.empty()) node_.NoteUnreplicatedChange();
+  if (!role_.is_primary()) node_.NoteUnreplicatedChange();
   host_.Apply(commands);
 }
 
@@ -543,7 +500,7 @@ void Replication::ResetStats() {
   AtZero(node_.env().executor(), [&] {
     feeds_.ResetCounters();
     link_.ResetReceivedBytes();
-    if (on_reset_stats_ != nullptr) on_reset_stats_();
+    role_.hooks().OnResetStats();
   });
 }
 
@@ -551,15 +508,15 @@ ReplicationView Replication::ViewHere() {
   const config::Options& options = state().options();
   const Instant now = Now();
   ReplicationView view;
-  view.following = !primary_host_.empty();
-  view.primary_host = primary_host_;
-  view.primary_port = primary_port_;
+  view.following = !role_.is_primary();
+  view.primary_host = role_.primary_host();
+  view.primary_port = role_.primary_port();
   if (keeper_ != nullptr) view.upstream = keeper_->UpstreamText();
   view.origin = fmt::format("{} {}", stream_.terms().Origin(), stream_.terms().OriginStart());
   view.terms =
       fmt::format("{} {} {}", stream_.lineage().id(), stream_.offset(), stream_.terms().text());
   view.link_state = link_.status().RoleName();
-  view.offset = view.following && !link_up_ ? -1 : stream_.offset();
+  view.offset = view.following && !role_.link_up() ? -1 : stream_.offset();
   for (const auto& [id, replica] : stream_.replicas().all()) {
     if (replica.state != ReplicaState::kOnline) continue;
     view.replicas.push_back({replica.facts.ip(), replica.facts.listening_port,
@@ -642,8 +599,8 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
 void Replication::FinishFeeds() {
   finishing_since_ = Now();
   // Without replicas of its own, a replica acknowledges writes for as long as it can. So does a primary that is demoted from here on.
-  if (!primary_host_.empty() && !stream_.replicas().empty()) link_.SetPaused(true);
-  if (sync_.on() && primary_host_.empty()) {
+  if (!role_.is_primary() && !stream_.replicas().empty()) link_.SetPaused(true);
+  if (sync_.on() && role_.is_primary()) {
     sync_.AwaitCommitted(Now() + kFarewell);
     node_.env().executor().Park(Now() + Duration::Millis(2));  // the held replies leave
   }
@@ -668,7 +625,7 @@ void Replication::FinishFeeds() {
 }
 
 void Replication::FinishLog() {
-  if (primary_host_.empty()) return;
+  if (role_.is_primary()) return;
   link_.SetPaused(true);
   node_.replication_host().SyncLogPosition(Now() + kFarewell);
 }

@@ -4,7 +4,6 @@
 //
 // Lives on executor 0; calls say where else they may come from.
 
-#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -23,6 +22,7 @@
 #include "net/replication/feed_directory.h"
 #include "net/replication/replica_link.h"
 #include "net/replication/replica_orders.h"
+#include "net/replication/role_state.h"
 #include "net/replication/sync_replication.h"
 
 namespace norn::net {
@@ -78,36 +78,16 @@ class Replication : public ReplicationControl, private LinkOwner {
   std::string TakeOver(const std::string& id);
 
   // ---- for the cluster, which decides about roles; on executor 0 ----
-  // Where the data here stands.
-  struct DataPosition {
-    bool synced = false;   // of a replica: the link to the present primary has been up
-    bool link_up = false;  // it is up now
-    StreamOffset offset = 0;
-    // Of a replica: since the primary's last word. Unknown for data from files.
-    std::optional<Duration> age;
-  };
-  DataPosition Position();
-  // This node serves as a primary, or has caught up with one. Until then, the data that it has loaded is of unknown age.
-  void NoteDataIsCurrent() { current_at_ = Now(); }
+  // RoleState::SetHooks is how the cluster gives its ClusterHooks.
+  RoleState& role() { return role_; }
+  using DataPosition = RoleState::DataPosition;
+  DataPosition Position() { return role_.Position(Now()); }
   // Park. Nothing happens when it is so already.
   void FollowOfShard(const std::string& host, int64_t port) { ChangeRole(host, port, kCluster); }
   void ExpectPrimary(PeerDirectory& peers, std::string id) { link_.Expect(peers, std::move(id)); }
-  void SetCopyListener(std::function<void(const LoadedSnapshot&)> listener) {
-    link_.SetCopyListener(std::move(listener));
-  }
-  void SetResumeListener(ReplicaLink::ResumeListener listener) {
-    link_.SetResumeListener(std::move(listener));
-  }
   uint64_t streams_followed() const { return link_.streams(); }
-  // PrimaryStream::BeginTerm. Never parks.
-  void BeginTerm(std::string_view shard, const TermEntry& entry);
+  void DisconnectReplicas() { feeds_.DropAll(); }
   void RetryLinkSoon() { link_.RetrySoon(); }
-  // Neither may park.
-  struct StreamListeners {
-    std::function<void()> on_promoted = [] {};  // before the first write as a primary
-    std::function<void()> on_gap = [] {};  // after the first write since a replica has disconnected
-  };
-  void SetStreamListeners(StreamListeners listeners) { listeners_ = std::move(listeners); }
   void BecomePrimaryOfShard() { ChangeRole("", 0, kCluster); }
   // Once, before Start. `keeper` outlives this.
   void SetRoleKeeper(RoleKeeper& keeper);
@@ -119,22 +99,6 @@ class Replication : public ReplicationControl, private LinkOwner {
   // goes on as a replica's. Before the data is read.
   void SetFirstPrimary(const std::string& host, int64_t port) {
     first_primary_ = {.host = host, .port = port};
-  }
-  // Called by CONFIG RESETSTAT.
-  void SetResetStatsListener(std::function<void()> listener) {
-    on_reset_stats_ = std::move(listener);
-  }
-  // Asked for each replica that comes: whether this node has data to give. Once, before the first.
-  void SetAdmission(std::function<bool()> leads) { leads_ = std::move(leads); }
-  // Asked for each replica that needs a full copy: whether that may replace its data.
-  void SetCopyPermission(std::function<bool()> may_copy) { may_copy_ = std::move(may_copy); }
-  // NodeReplication::DropHooks::may_drop.
-  void SetDropPermission(std::function<bool()> may_drop) { may_drop_ = std::move(may_drop); }
-  // Asked for each replica that could resume: whether it may.
-  void SetResumePermission(std::function<bool()> may) { may_resume_ = std::move(may); }
-  // FeedDirectory::SetKinship.
-  void SetKinship(std::function<bool(const ReplicaFacts&)> is_norn) {
-    feeds_.SetKinship(std::move(is_norn));
   }
   void ThrottleForMove(double threads) { throttle_.LimitForMove(threads, Now()); }
   void HoldWrites(bool on) { host_.HoldWrites(on); }
@@ -170,6 +134,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   void OnLinkUp(bool up) override;
   void OnHistoryChanged() override { feeds_.DropAll(); }
   void OnDataMissed() override;
+  void OnFullSync(const LoadedSnapshot& snapshot) override { role_.hooks().OnFullSync(snapshot); }
+  void OnResumed(bool new_id) override { role_.hooks().OnResumed(new_id); }
   void OnFailoverAnswer(std::string_view refusal) override;
 
   void RunCron();
@@ -183,8 +149,6 @@ class Replication : public ReplicationControl, private LinkOwner {
   // Role changes, one at a time. Park.
   void BecomeReplica(const std::string& host, int64_t port, bool failover);
   void BecomePrimary();
-  // Returns when the data here was last known to be current; Past(): not since the start.
-  Instant LastCurrent();
   std::string ChangeRole(const std::string& host, int64_t port, std::string_view who);
   std::string BeginFailover(const FailoverRequest& request);
   void StepFailover(Instant now);
@@ -200,34 +164,23 @@ class Replication : public ReplicationControl, private LinkOwner {
   AckWaits waits_;
   SyncReplication sync_;
   ReplicaLink link_;
+  RoleState role_{stream_, link_.status()};
   ThrottlePolicy throttle_{node_.executor_count()};
   Instant next_throttle_notice_ = Instant::Past();
   config::ReplicaOf first_primary_;
-  std::string primary_host_;  // empty: this node is a primary
-  int64_t primary_port_ = 0;
-  bool link_up_ = false;
-  bool synced_ = false;        // link_up_ was true since this primary is followed
-  bool replica_left_ = false;  // and nothing was written since
-  int64_t max_lag_s_;          // min-replicas-max-lag
+  int64_t max_lag_s_;  // min-replicas-max-lag
   ReplicationGates gates_;
   bool setting_gates_ = false;
   std::vector<char> following_;  // by executor, each touched there
   bool changing_role_ = false;
   bool link_suspended_ = false;
   RoleKeeper* keeper_ = nullptr;
-  std::function<bool()> may_drop_;    // null: it may
-  std::function<bool()> leads_;       // null: it does
-  std::function<bool()> may_copy_;    // null: it may
-  std::function<bool()> may_resume_;  // likewise
-  std::function<void()> on_reset_stats_;
-  StreamListeners listeners_;
   // When a shutdown began to write the final files. Replicas can resume only at their offset, so the stream stands still.
   std::optional<Instant> finishing_since_;
   WaitQueue role_turn_;
   ReplicaOrders orders_;
   StreamOffset acks_requested_at_ = -1;
   int64_t seconds_ = 0;
-  Instant current_at_ = Instant::Past();  // the data here was a primary's, or fresh from one
   Instant next_second_;
   CoordinatedFailover failover_{stream_.replicas()};
 };

@@ -188,13 +188,12 @@ class SyncPathWorld final : public DenseRoom<SyncPathProcess>, private sim::Tap 
                                {"appendfsync", seat.syncs ? "always" : "everysec"}};
     Start(at, settings, [this, at, primary_ip, cuts](SyncPathProcess& process) {
       if (cuts) CutLog(at);
-      process.replication().SetCopyListener([&life = seats_[at].life](const LoadedSnapshot&) {
+      process.on_full_sync = [&life = seats_[at].life] {
         life.end = -1;
         life.log_ends.clear();
-      });
+      };
       // S6 of sync_keeper.h
-      process.replication().SetCopyPermission(
-          [this, &process] { return process.keeper().term() == term_; });
+      process.may_give_full_sync = [this, &process] { return process.keeper().term() == term_; };
       return process.Start(NameOf(at), primary_ip);
     });
   }

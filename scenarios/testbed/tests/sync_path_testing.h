@@ -2,6 +2,7 @@
 // The data path of synchronous replication without a cluster: a node with its log, connections and replication, wired as in
 // net/node_host.cc. The test does what net/cluster would: it gives roles, and carries a keeper's sets to the voters.
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -20,13 +21,13 @@
 namespace norn::scenarios {
 
 // Executor 0.
-class SyncPathProcess {
+class SyncPathProcess : private net::ClusterHooks {
  public:
   SyncPathProcess(env::Env& env, config::Config config)
       : env_(env), node_(env, std::move(config), {}) {
     node_.replication_host().Attach(replication_.stream(), [this] { replication_.OnLogSynced(); });
     node_.SetReplication(replication_);
-    replication_.SetAdmission([this] { return leads(); });
+    replication_.role().SetHooks(*this);
     for (uint32_t i = 0; i < node_.executor_count(); ++i) {
       doors_.push_back(std::make_unique<Door>(node_, node_.state(i), attendances_));
       attendances_.push_back(&doors_.back()->attendance);
@@ -39,6 +40,10 @@ class SyncPathProcess {
   cluster::SyncKeeper& keeper() { return keeper_; }
   cluster::SyncMember member() { return {name_, sync().data_id().value()}; }
   bool leads() const { return keeper_.phase() != cluster::SyncKeeper::Phase::kIdle; }
+
+  // What the test does for ClusterHooks::OnFullSync and MayGiveFullSync.
+  std::function<void()> on_full_sync = [] {};
+  std::function<bool()> may_give_full_sync = [] { return true; };
 
   // `primary_ip` empty: starts as a primary without a term. Parks.
   absl::Status Start(const cluster::NodeId& name, const std::string& primary_ip) {
@@ -102,6 +107,10 @@ class SyncPathProcess {
     net::WorkAreaPool pool;
     net::ConnectionSet attendance;
   };
+
+  bool LeadsShard() override { return leads(); }
+  bool MayGiveFullSync() override { return may_give_full_sync(); }
+  void OnFullSync(const LoadedSnapshot& /*snapshot*/) override { on_full_sync(); }
 
   void Resign() {
     keeper_.Stop();
