@@ -1,9 +1,11 @@
 #pragma once
-// What a node of a ShardModel has besides its Member: files, and a process with the real PrimaryStream over abstract data.
+// What a node of a ShardModel has besides its Member: files, and a process with the real PrimaryStream, RoleState and
+// ShardWiring over abstract data.
 
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -13,6 +15,8 @@
 #include "engine/cluster/member/shard_recovery.h"
 #include "engine/cluster/names/sync_set.h"
 #include "engine/replication/primary.h"
+#include "net/cluster/shard_wiring.h"
+#include "net/replication/role_state.h"
 #include "scenarios/tools/exhaustive/fault_sequence.h"
 #include "scenarios/tools/exhaustive/write_tree.h"
 #include "scenarios/tools/failover/member_bus.h"
@@ -71,10 +75,15 @@ struct ModelProcess {
   std::vector<cluster::member_action::Follow> deferred;  // until the data is loaded
 
   PrimaryStream stream;
+  LinkStatus link_status;
+  net::RoleState role{stream, link_status};
+  std::unique_ptr<net::ShardWiring> wiring;
+
   WriteId data = 0;
   WriteId reported = 0;  // `data` when the member was last told
   uint64_t data_id = 0;
-  bool recovering = true;  // it has neither caught up nor won
+  bool recovering = true;    // it has neither caught up nor won
+  bool was_current = false;  // it has synced, been promoted or held a lease
 
   StreamOffset safe_offset = -1;    // what it may acknowledge
   std::optional<Instant> saved_at;  // until then the files hold what a full sync has replaced
@@ -82,14 +91,10 @@ struct ModelProcess {
 
   std::optional<size_t> primary;
   ModelLink link;
-  bool synced = false;
   StreamOffset resume_target = 0;
-  std::optional<Instant> current_at;  // for DataFacts::data_age
 
   std::map<size_t, ModelFeed> feeds;  // by replica
   StreamOffset committed = -1;
-  bool replica_left = false;
-  uint64_t replica_gaps = 0;
   bool holds_writes = false;
   std::optional<Instant> reports_hold_by;
 };

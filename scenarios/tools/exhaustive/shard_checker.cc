@@ -14,6 +14,16 @@ constexpr Duration kReconnectedWithin = Duration::Millis(1500);
 // A node that has just joined the bus has been heard by then, and an election that began before has ended.
 constexpr Duration kAnswerHeardWithin = Duration::Millis(500);
 constexpr StreamOffset kUnreportedBytesMax = 15 * kWriteBytes;  // three seconds
+// By then a shard that has no fault has its usual voters, and none of them still waits because it has restarted.
+constexpr Duration kSettledAfter = Duration::Seconds(7);
+// From the moment at which a fault can be noticed until the next acknowledged write.
+constexpr Duration kFailoverMax = Duration::Seconds(1);
+constexpr Duration kDiskPatience = Duration::Seconds(3);  // Y5 of shard_recovery.h
+
+bool IsPlanned(Fault fault) {
+  return fault == Fault::kFailover || fault == Fault::kStop || fault == Fault::kStart ||
+         fault == Fault::kSave;
+}
 
 }  // namespace
 
@@ -31,6 +41,20 @@ void ShardChecker::OnSetAgreed(const cluster::SyncSet& set) {
   if (set.IsAfter(agreed_set_)) agreed_set_ = set;
 }
 
+void ShardChecker::OnFault(Fault fault, size_t node) {
+  const bool is_settled = healthy_since_ && bus_.now() - *healthy_since_ >= kSettledAfter;
+  healthy_since_.reset();
+  outage_began_ = bus_.now();
+  outage_max_ = is_settled ? std::optional(OutageMax(fault, node)) : std::nullopt;
+  const bool keeps_data = fault != Fault::kStop || config_.keeps_files() || HasCopyInStep(node);
+  only_planned_ = (only_planned_ || is_settled) && IsPlanned(fault) && keeps_data;
+}
+
+void ShardChecker::OnAcknowledged(WriteId write) {
+  acknowledged_ = write;
+  outage_began_ = bus_.now();
+}
+
 void ShardChecker::CheckCommit(size_t node, WriteId write) {
   if (tree_.Holds(committed_, write)) return;
   if (!tree_.Holds(write, committed_)) Fail("committed_kept", node, "commits a second history");
@@ -43,6 +67,8 @@ void ShardChecker::CheckWriter(size_t node) {
   }
   if (!tree_.Holds(process(node).data, committed_))
     Fail("committed_kept", node, "serves without a committed write");
+  if (only_planned_ && !tree_.Holds(process(node).data, acknowledged_))
+    Fail("planned_loses_nothing", node, "serves without an acknowledged write");
 }
 
 void ShardChecker::CheckPosition(size_t node, std::string_view verb,
@@ -95,7 +121,7 @@ void ShardChecker::CheckReplacement(size_t node, size_t primary) {
   }
   // A cache's primary may have saved a snapshot of which no other node has heard.
   if (!config_.keeps_files()) return;
-  if (config_.sync || process(node).current_at || IsUp(primary) || !files) return;
+  if (config_.sync || process(node).was_current || IsUp(primary) || !files) return;
   for (size_t i = 0; i < bus_.size() && config_.keeps_log(); ++i) {
     // A log need only reach what the voters heard, and this one was cut off.
     if (i != node && i != primary && hosts_[i].repaired_at > tree_[process(node).data].at) return;
@@ -120,6 +146,40 @@ void ShardChecker::CheckErasure(size_t node, WriteId new_data, const TermHistory
         fmt::format("erases the acknowledged write of term {}, offset {} after an unclean election",
                     tree_[write].term, tree_[write].offset));
   }
+}
+
+void ShardChecker::AfterTick() {
+  healthy_since_ = IsHealthy() ? std::optional(healthy_since_.value_or(bus_.now())) : std::nullopt;
+  if (!outage_max_ || bus_.now() - outage_began_ <= *outage_max_) return;
+  Fail("bounded_outage", tree_.terms().back().primary,
+       fmt::format("has led last, and a single fault has stopped writes for more than {} ms",
+                   outage_max_->millis()));
+}
+
+// The peers of a process that ends notice that at once. They notice silence after a node timeout.
+Duration ShardChecker::OutageMax(Fault fault, size_t node) const {
+  const bool writes_need_node = node == writer_ || (config_.sync && IsInSet(node));
+  if (!writes_need_node || IsPlanned(fault) || fault == Fault::kKill) return kFailoverMax;
+  return kFailoverMax + (fault == Fault::kStall ? kDiskPatience : kNodeTimeout);
+}
+
+bool ShardChecker::IsHealthy() const {
+  for (size_t i = 0; i < bus_.size(); ++i) {
+    if (!Works(i) || bus_.IsIsolated(i)) return false;
+  }
+  return IsConverged();
+}
+
+// Tells whether another data node stays that has caught up, and leads or gets the stream.
+bool ShardChecker::HasCopyInStep(size_t leaving) const {
+  for (size_t i = 0; i < bus_.size(); ++i) {
+    if (i == leaving || !hosts_.IsDataNode(i) || !hosts_.IsLoaded(i)) continue;
+    const ModelProcess& other = process(i);
+    if (other.phase == ModelProcess::Phase::kRunning && !other.recovering &&
+        (!other.primary || other.link.up))
+      return true;
+  }
+  return false;
 }
 
 void ShardChecker::FailRecovery() {
@@ -171,7 +231,7 @@ bool ShardChecker::IsInSet(size_t node) const {
 // A restarted replica without save points or a log has loaded a snapshot, and has not synced since.
 bool ShardChecker::HasLeftoverSnapshot(size_t node) const {
   if (config_.sync || config_.keeps_files() || !hosts_[node].written.image) return false;
-  return hosts_[node].process && process(node).primary && !process(node).current_at;
+  return hosts_[node].process && process(node).primary && !process(node).was_current;
 }
 
 // No absent member has files, and those that are up are empty or have a leftover snapshot.

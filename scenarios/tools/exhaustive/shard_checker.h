@@ -33,7 +33,8 @@ class ShardChecker {
   // ---- safety: call each before the event takes effect ----
   void OnTick() { writer_.reset(); }
   void OnSetAgreed(const cluster::SyncSet& set);
-  void OnAcknowledged(WriteId write) { acknowledged_ = write; }
+  void OnFault(Fault fault, size_t node);
+  void OnAcknowledged(WriteId write);
   void OnSavedAside(WriteId data) { saved_aside_.push_back(data); }
   void CheckCommit(size_t node, WriteId write);
   void CheckWriter(size_t node);
@@ -43,6 +44,8 @@ class ShardChecker {
   void CheckErasure(size_t node, WriteId new_data, const TermHistory& new_terms);
 
   // ---- liveness ----
+  // Checks the outage that a single fault has caused.
+  void AfterTick();
   // Whether a primary acknowledges writes, and all replicas that can follow it do.
   bool IsConverged() const;
   // Whether a quorum and an eligible member work, so that the shard may not stay down.
@@ -60,6 +63,9 @@ class ShardChecker {
   bool IsUp(size_t node) const { return bus_.IsUp(node) && !hosts_[node].lost; }
   bool Works(size_t node) const { return IsUp(node) && !bus_.IsDiskStalled(node); }
   bool IsEmpty(size_t node) const { return process(node).Position().shard != hosts_.shard(); }
+  bool IsHealthy() const;
+  bool HasCopyInStep(size_t leaving) const;
+  Duration OutageMax(Fault fault, size_t node) const;
   bool HasLeftoverSnapshot(size_t node) const;
   bool IsCacheWithoutData() const;
   bool IsInSet(size_t node) const;
@@ -73,6 +79,10 @@ class ShardChecker {
 
   WriteId committed_ = 0;
   WriteId acknowledged_ = 0;
+  Instant outage_began_ = {};  // at the last acknowledgement or fault
+  std::optional<Instant> healthy_since_;
+  std::optional<Duration> outage_max_;  // while the last fault is the only one on a healthy shard
+  bool only_planned_ = false;           // all faults since the shard was healthy were planned
   cluster::SyncSet agreed_set_;
   std::vector<WriteId> saved_aside_;
   std::optional<size_t> writer_;

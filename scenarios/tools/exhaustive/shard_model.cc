@@ -4,11 +4,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 #include <variant>
 
 #include "engine/base/check.h"
 #include "engine/cluster/member/current_data.h"
+#include "net/cluster/startup_rules.h"
 
 namespace norn::scenarios::exhaustive {
 
@@ -23,7 +25,6 @@ constexpr Duration kShortFatalLoad = Duration::Millis(500);
 constexpr Duration kLongFatalLoad = Duration::Seconds(3);
 constexpr Duration kSupervisorPause = Duration::Seconds(3);
 constexpr Duration kJoinsWhileLoading = Duration::Millis(100);
-constexpr Duration kEmptyPrimaryAway = Duration::Seconds(2);
 constexpr Duration kPauseTime = Duration::Seconds(3);
 constexpr Duration kShutdownTimeout = Duration::Seconds(10);
 constexpr Duration kProtocolStepsWaitMax = Duration::Seconds(4);
@@ -36,6 +37,50 @@ constexpr Duration kLastCommitWait = Duration::Seconds(1);
 constexpr StreamOffset kBytesPerTick = 8 * kWriteBytes;
 
 }  // namespace
+
+// Connects the server's wiring to one process of the model, as Cluster does to a real one.
+class ShardModel::Wiring final : public net::ShardWiring {
+ public:
+  Wiring(ShardModel& model, size_t node)
+      : ShardWiring(model.process(node).role),
+        model_(model),
+        node_(node),
+        self_(model.process(node)) {}
+
+ private:
+  const cluster::Member* started_member() const override {
+    return model_.hosts_.IsLoaded(node_) ? &model_.member(node_) : nullptr;
+  }
+  Instant Now() override { return model_.now(); }
+  void StepSoon() override { model_.StepSoon(node_); }
+  bool ChangesPrimary() const override {
+    const auto follows = [](const auto& next) {
+      return std::holds_alternative<action::Follow>(next);
+    };
+    return !self_.deferred.empty() || std::ranges::any_of(model_.queued_actions(node_), follows);
+  }
+  cluster::DataFacts StorageFacts() override { return model_.StorageFacts(node_); }
+  bool IsDataDropped() override { return false; }
+  bool KeepsLog() override { return model_.config_.keeps_log(); }
+  void RequestSave() override {}  // only the fault `save` takes such a snapshot
+  void BeforeTerm(const cluster::ShardRecovery::Term& term) override {
+    model_.BeforeTerm(node_, term);
+  }
+  void ApplyCommitRule(cluster::WriteFence& /*fence*/) override {}  // Commit reads the rule itself
+  PrimaryFacts Primary() const override {
+    return {.id = self_.primary ? model_.IdOf(*self_.primary).view() : std::string_view(),
+            .has_terms = true,
+            .resume_target = self_.resume_target};
+  }
+  void RetryLinkSoon() override {
+    if (self_.link.id == 0) self_.link.due_at = model_.now();
+  }
+  void DisconnectReplicas() override { model_.DropFeeds(node_); }
+
+  ShardModel& model_;
+  const size_t node_;
+  ModelProcess& self_;
+};
 
 ShardModel::ShardModel(const ShardConfig& config, LogSink log)
     : MemberBus({.nodes = config.layout.size(),
@@ -102,11 +147,14 @@ void ShardModel::Tick() {
     }
     ReadAcks(i);
     if (process(i).primary) continue;
-    if (cluster::LeaseProvesDataCurrent(member(i), now())) process(i).current_at = now();
-    if (TakesWrites(i)) Serve(i);
+    const bool takes_writes = TakesWrites(i);
+    process(i).wiring->NoteLeading(takes_writes);
+    process(i).was_current |= takes_writes || cluster::LeaseProvesDataCurrent(member(i), now());
+    if (takes_writes) Serve(i);
     Persist(i);
     Commit(i);
   }
+  checker_.AfterTick();
 }
 
 void ShardModel::CountProtocolStep(size_t node, std::string_view what) {
@@ -181,6 +229,7 @@ bool ShardModel::CanHappen(Fault fault, size_t node) const {
 
 void ShardModel::Inject(Fault fault, size_t node) {
   ModelNode& host = hosts_[node];
+  checker_.OnFault(fault, node);
   switch (fault) {
     case Fault::kKill:
     case Fault::kPower:
@@ -252,6 +301,7 @@ void ShardModel::InjectAndWait(const FaultStep& step) {
 void ShardModel::StartProcess(size_t node, Duration load_time) {
   if (IsSilent(node)) Kill(node);  // the host resets the connections of its last boot
   ModelProcess& self = hosts_[node].process.emplace(entropy_.Fork());
+  self.wiring = std::make_unique<Wiring>(*this, node);
   self.started_at = now();
   self.first_file = SavedFile(node);
   self.phase_ends_at = now() + load_time;
@@ -281,7 +331,8 @@ void ShardModel::AdvancePhase(size_t node) {
   switch (self.phase) {
     case Phase::kLoading:
       if (is_over) return Load(node);
-      if (!IsUp(node) && now() >= self.started_at + kJoinsWhileLoading) JoinBus(node);
+      if (IsUp(node) || now() < self.started_at + kJoinsWhileLoading) return;
+      if (self.first_file && net::PeersKnowLoading(*self.first_file)) JoinBus(node);
       return;
     case Phase::kAway:
       if (is_over) BeginRunning(node);
@@ -298,13 +349,14 @@ void ShardModel::AdvancePhase(size_t node) {
   }
 }
 
-// As NodeReplication::RestoreHistory and RestoreTerms, DataId::Load, and StartupFile.
+// As NodeReplication::RestoreHistory and RestoreTerms, and DataId::Load.
 void ShardModel::Load(size_t node) {
   ModelProcess& self = process(node);
   const DataFiles& files = hosts_[node].written;
   const std::optional<cluster::NodesFile>& file = self.first_file;
-  for (size_t i = 0; file && i < size(); ++i) {
-    if (file->Myself().replica_of == IdOf(i)) self.primary = i;
+  if (const cluster::NodeLine* const first = file ? net::FirstPrimaryOf(*file) : nullptr) {
+    self.primary = NodeAt(first->ip.str());
+    self.role.Follow(first->ip.str(), first->tcp_port);
   }
   hosts_[node].has_files = files.image.has_value();
   LoadedFiles loaded;
@@ -321,13 +373,11 @@ void ShardModel::Load(size_t node) {
   self.stream.SetTerms(std::move(terms));
   self.data_id = files.data_id != 0 ? files.data_id : entropy_.Next() | 1;
 
-  const bool is_empty_primary =
-      file && !file->Myself().slots.empty() && process(node).Position().shard != hosts_.shard();
-  if (IsUp(node) || !is_empty_primary ||
-      std::ranges::count(file->nodes, IdOf(node), &cluster::NodeLine::replica_of) == 0)
-    return BeginRunning(node);
+  if (IsUp(node) || !file) return BeginRunning(node);
+  const auto away = net::TimeOffBusOf(*file, self.stream.terms(), kNodeTimeout);
+  if (!away) return BeginRunning(node);
   self.phase = Phase::kAway;
-  self.phase_ends_at = now() + kEmptyPrimaryAway;
+  self.phase_ends_at = now() + away->span;
 }
 
 void ShardModel::JoinBus(size_t node) {
@@ -375,7 +425,7 @@ void ShardModel::EndProcess(size_t node, bool loses_power) {
   if (loses_power) host.written = host.durable;
 }
 
-// ---- Cluster, TermRecorder and ActionRunner ----
+// ---- the facts and actions of a member ----
 
 std::vector<cluster::SyncAck> ShardModel::AcksAt(size_t node) const {
   std::vector<cluster::SyncAck> acks;
@@ -386,32 +436,24 @@ std::vector<cluster::SyncAck> ShardModel::AcksAt(size_t node) const {
 }
 
 cluster::DataFacts ShardModel::DataOf(size_t node) {
+  if (hosts_.IsLoaded(node)) process(node).reported = process(node).data;
+  return process(node).wiring->Data();
+}
+
+cluster::DataFacts ShardModel::StorageFacts(size_t node) const {
   if (!hosts_.IsLoaded(node))
     return {.loading = true, .keeps_files = true, .files_are_leftover = !config_.keeps_files()};
-  RecordTerm(node);
-  ModelProcess& self = process(node);
-  self.reported = self.data;
-  const bool changes_primary = std::ranges::any_of(queued_actions(node), [](const auto& next) {
-    return std::holds_alternative<action::Follow>(next);
-  });
+  const ModelProcess& self = process(node);
   cluster::DataFacts facts{.has_data = true,
-                           .offset = self.stream.offset(),
-                           .synced_since = self.synced && !changes_primary,
-                           .link_up = self.link.up && !changes_primary,
                            .files_are_current = !self.saved_at,
-                           .position = process(node).Position(),
                            .keeps_files = HasFiles(node),
                            .keeps_log = config_.keeps_log(),
                            .disk_stalled_for = now() - self.log_hangs_since.value_or(now()),
-                           .replica_gaps = self.replica_gaps,
-                           .resume_target = self.resume_target,
                            .files_are_leftover = !config_.keeps_files()};
-  if (self.primary || !self.current_at)
-    facts.data_age = self.current_at ? now() - *self.current_at : cluster::kUnknownDataAge;
   if (config_.sync) {
     facts.sync = cluster::SyncFacts{.data_id = self.data_id,
                                     .leads = !self.primary,
-                                    .offset = facts.offset,
+                                    .offset = self.stream.offset(),
                                     .committed = self.committed,
                                     .acks = AcksAt(node)};
   }
@@ -419,31 +461,34 @@ cluster::DataFacts ShardModel::DataOf(size_t node) {
 }
 
 void ShardModel::BeforeNewLink(size_t node) {
-  if (process(node).primary && process(node).reported != process(node).data) Step(node);
+  if (net::ShardWiring::HasStaleOffset(member(node), process(node).wiring->Data())) Step(node);
 }
 
-void ShardModel::RecordTerm(size_t node) {
-  ModelProcess& self = process(node);
-  const cluster::ShardRecovery& recovery = member(node).recovery();
-  const auto& term = recovery.term();
-  if (!hosts_.IsLoaded(node) || self.primary || !term || recovery.IsRecorded(self.stream.terms()))
-    return;
-  if (term->shard == hosts_.shard()) {
-    checker_.CheckWinner(node);
-    tree_.BeginTerm({.number = member(node).election().record().reign,
-                     .id = term->entry.id,
-                     .primary = node,
-                     .base = self.data,
-                     .base_term = process(node).Position().term,
-                     .newest = tree_.newest(),
-                     .recovering = self.recovering});
-    self.recovering = false;
-    Log(node, term->entry.unclean ? "begins an unclean term" : "begins a term");
+void ShardModel::BeforeActions(size_t node) {
+  if (!hosts_.IsLoaded(node)) return;
+  if (AreWritesHeld(node)) {
+    process(node).reports_hold_by.reset();
+    member(node).OnWritesHeld(DataOf(node), now());
   }
-  self.stream.BeginTerm(term->shard.view(), term->entry);
-  DropFeeds(node);
+  process(node).wiring->UpdateFence();
 }
 
+void ShardModel::BeforeTerm(size_t node, const cluster::ShardRecovery::Term& term) {
+  if (term.shard != hosts_.shard()) return;
+  ModelProcess& self = process(node);
+  checker_.CheckWinner(node);
+  tree_.BeginTerm({.number = member(node).election().record().reign,
+                   .id = term.entry.id,
+                   .primary = node,
+                   .base = self.data,
+                   .base_term = self.Position().term,
+                   .newest = tree_.newest(),
+                   .recovering = self.recovering});
+  self.recovering = false;
+  Log(node, term.entry.unclean ? "begins an unclean term" : "begins a term");
+}
+
+// As ActionRunner, whose waits need fibers.
 void ShardModel::Apply(size_t node, const cluster::MemberAction& next) {
   ModelProcess& self = process(node);
   if (const auto* log = std::get_if<action::Log>(&next)) {
@@ -455,6 +500,7 @@ void ShardModel::Apply(size_t node, const cluster::MemberAction& next) {
   } else if (std::holds_alternative<action::PauseWrites>(next)) {
     self.holds_writes = true;
     self.reports_hold_by = config_.sync ? now() + kLastCommitWait : now();
+    StepSoon(node);
     CountProtocolStep(node, "@ pauses writes");
   } else if (std::holds_alternative<action::ResumeWrites>(next)) {
     self.holds_writes = false;
@@ -464,8 +510,6 @@ void ShardModel::Apply(size_t node, const cluster::MemberAction& next) {
   }
 }
 
-// ---- Replication ----
-
 void ShardModel::Follow(size_t node, const action::Follow& follow) {
   ModelProcess& self = process(node);
   if (!follow.same_shard) {
@@ -473,13 +517,12 @@ void ShardModel::Follow(size_t node, const action::Follow& follow) {
     hosts_[node].written.data_id = hosts_[node].durable.data_id = 0;
   }
   if (self.primary == NodeAt(follow.ip)) return;
-  if (!self.primary) {
-    if (self.current_at) self.current_at = now();
-    self.stream.Demote();
-  }
+  self.role.SaveDataAge(now());
+  CloseLink(node);
+  self.link_status = {};
+  self.role.Follow(follow.ip, follow.port);
+  if (!self.primary) self.stream.Demote();
   self.primary = NodeAt(follow.ip);
-  self.link = {};
-  self.synced = false;
   self.resume_target = 0;
   CountProtocolStep(node, "@ follows n" + std::to_string(*self.primary));
 }
@@ -490,39 +533,41 @@ void ShardModel::Promote(size_t node) {
   ModelProcess& self = process(node);
   if (!self.primary) return;
   checker_.CheckReplacement(node, *self.primary);
+  CloseLink(node);
   self.primary.reset();
-  self.link = {};
-  self.current_at = now();
+  self.was_current = true;
   self.committed = -1;
-  self.stream.Promote();
-  RecordTerm(node);
+  self.role.Promote(now());
   DropFeeds(node);
   StepSoon(node);
   CountProtocolStep(node, "@ becomes a primary");
 }
 
+// ---- ReplicaLink, and FeedDirectory at its other end ----
+
 void ShardModel::DropFeeds(size_t node) {
-  process(node).replica_left |= !process(node).feeds.empty();
+  if (!process(node).feeds.empty()) process(node).role.OnReplicaLeft();
   process(node).feeds.clear();
 }
 
-// ---- ReplicaLink, and Replication::Admit at its other end ----
+void ShardModel::CloseLink(size_t node) {
+  ModelProcess& self = process(node);
+  if (!std::exchange(self.link, {}).up) return;
+  self.role.OnLinkUp(false, now());
+  self.link_status = {.state = LinkState::kConnect, .was_up = true, .down_since = now()};
+}
 
 void ShardModel::Replicate(size_t node, size_t source) {
   if (!hosts_.Reaches(node, source)) return;
   ModelProcess& self = process(node);
   if (self.link.id == 0) return RequestSync(node, source);
-  if (!hosts_.IsLoaded(source) || !process(source).feeds.contains(node)) {
-    if (self.link.up) self.current_at = now();
-    self.link = {};
-    return;
-  }
+  if (!hosts_.IsLoaded(source) || !process(source).feeds.contains(node)) return CloseLink(node);
   if (self.link.full_sync) return LoadFullSync(node, source);
   const WriteId next = tree_.Prefix(process(source).data, self.stream.offset() + kBytesPerTick);
   if (!tree_.Holds(next, self.data))
     return checker_.Fail("position_true", node, "follows a stream that lacks some of its writes");
   // A primary sends PINGs, and a replica only repeats its own primary.
-  if (next != self.data || !process(source).primary) self.current_at = now();
+  if (next != self.data || !process(source).primary) self.link_status.last_io = now();
   while (self.stream.offset() < tree_[next].offset) self.stream.AppendPing();
   self.data = next;
   self.recovering &= self.data < self.link.catch_up_to;
@@ -533,14 +578,11 @@ void ShardModel::RequestSync(size_t node, size_t source) {
   if (now() < self.link.due_at || !hosts_.IsLoaded(source)) return;
   self.link.due_at = now() + kReconnectDelay;
   ModelProcess& giver = process(source);
-  if (giver.primary ? !giver.link.up : !member(source).recovery().IsRecorded(giver.stream.terms()))
-    return;
   const SyncRequest request{
       .psync = true, .id = self.stream.lineage().id(), .at = self.stream.offset()};
+  if (!giver.role.SyncRefusal(request, {}).empty()) return;
   const bool resumes = giver.stream.Answer(request, {}).kind == SyncAnswer::Kind::kContinue;
-  const cluster::Election& election = member(source).election();
-  if (!resumes && election.KeepsSet() && (election.unfit() || now() >= election.Fence().until))
-    return;
+  if (!resumes && !net::FenceAllowsFullSync(giver.wiring->fence(), now())) return;
 
   self.link.id = entropy_.Next() | 1;
   giver.feeds[node] = {.link_id = self.link.id};
@@ -554,7 +596,9 @@ void ShardModel::RequestSync(size_t node, size_t source) {
   }
   self.stream.SetTerms(giver.stream.terms());
   self.resume_target = giver.stream.offset();
-  if (self.stream.AdoptContinue(giver.stream.lineage().id())) DropFeeds(node);
+  const bool new_id = self.stream.AdoptContinue(giver.stream.lineage().id());
+  if (new_id) DropFeeds(node);
+  self.role.hooks().OnResumed(new_id);
   CountProtocolStep(node, "@ resumes");
   BeginStream(node, source);
 }
@@ -563,19 +607,23 @@ void ShardModel::LoadFullSync(size_t node, size_t source) {
   ModelProcess& self = process(node);
   if (now() < self.link.due_at || (config_.keeps_files() && IsDiskStalled(node))) return;
   const DataImage image = *std::exchange(self.link.full_sync, std::nullopt);
-  const std::optional<TermHistory> terms = TermHistory::Parse(image.terms);
-  CHECK(terms.has_value());
+  persist::RdbInfo copy;
+  copy.replication_id = image.point.id;
+  copy.replication_offset = image.point.offset;
+  copy.terms = image.terms;
+  const TermHistory terms = self.wiring->HistoryOfCopy(copy);
   if (HasFiles(node)) {
-    if (self.stream.terms().WouldLoseWrites(self.stream.offset(), *terms, image.point.offset)) {
+    if (self.wiring->MustSetAside(copy, terms)) {
       checker_.OnSavedAside(self.data);
       Log(node, "saves its data aside");
     }
-    checker_.CheckErasure(node, image.data, *terms);
+    checker_.CheckErasure(node, image.data, terms);
   }
   DropFeeds(node);
+  self.role.hooks().OnFullSync({});
   self.data = image.data;
   self.stream.AdoptFullCopy(image.point.id, image.point.offset, image.point.db);
-  self.stream.SetTerms(*terms);
+  self.stream.SetTerms(terms);
   self.resume_target = 0;
   self.saved_at = config_.keeps_files() ? now() + kRewriteTime : Instant::Never();
   CountProtocolStep(node, "@ loaded a full sync");
@@ -584,13 +632,14 @@ void ShardModel::LoadFullSync(size_t node, size_t source) {
 
 void ShardModel::BeginStream(size_t node, size_t source) {
   ModelProcess& self = process(node);
-  self.link.up = self.synced = true;
+  self.link.up = self.was_current = true;
+  self.link_status.state = LinkState::kConnected;
+  self.link_status.last_io = now();
+  self.role.OnLinkUp(true, now());
   self.link.catch_up_to =
       std::max(process(source).reported, tree_.Prefix(process(source).data, self.resume_target));
   self.recovering &= self.data < self.link.catch_up_to;
-  self.current_at = now();
   self.safe_offset = -1;
-  Step(node);
 }
 
 // ---- Persistence, DataId and DiskWatch ----
@@ -644,7 +693,7 @@ void ShardModel::ReadAcks(size_t node) {
     return hosts_.Reaches(node, replica) &&
            (!hosts_.IsLoaded(replica) || process(replica).link.id != feed.link_id);
   });
-  self.replica_left |= left > 0;
+  if (left > 0) self.role.OnReplicaLeft();
   if (!config_.sync) return;
   if (left > 0) StepSoon(node);
   for (auto& [replica, feed] : self.feeds) {
@@ -666,12 +715,14 @@ void ShardModel::Commit(size_t node) {
     if (tree_.Acknowledge(write)) checker_.OnAcknowledged(write);
     if (config_.sync) checker_.CheckCommit(node, write);
   }
-  if (!self.reports_hold_by ||
-      (now() < *self.reports_hold_by && self.committed < self.stream.offset()))
-    return;
-  self.reports_hold_by.reset();
-  member(node).OnWritesHeld(DataOf(node), now());
-  AfterEvent(node);
+  if (AreWritesHeld(node)) AfterEvent(node);
+}
+
+// Tells whether a pause has taken effect that the member does not know of yet.
+bool ShardModel::AreWritesHeld(size_t node) const {
+  const ModelProcess& self = process(node);
+  return self.reports_hold_by &&
+         (now() >= *self.reports_hold_by || self.committed >= self.stream.offset());
 }
 
 bool ShardModel::TakesWrites(size_t node) const {
@@ -679,21 +730,18 @@ bool ShardModel::TakesWrites(size_t node) const {
   if (process(node).holds_writes || process(node).phase == Phase::kEnding ||
       !view.self().owns_slots() || !view.health().state().ok)
     return false;
-  const cluster::WriteFence fence = member(node).Fence();
+  const cluster::WriteFence& fence = process(node).wiring->fence();
   return now() < fence.until && fence.refusal == cluster::WriteFence::Refusal::kNone;
 }
 
 void ShardModel::Serve(size_t node) {
   ModelProcess& self = process(node);
   checker_.CheckWriter(node);
-  self.current_at = now();
   if (!IsDue(kWritePeriod)) return;
   self.data = tree_.Append(self.data, member(node).election().record().reign, now());
   self.stream.AppendPing();
   CHECK(self.stream.offset() == tree_[self.data].offset);
-  if (!std::exchange(self.replica_left, false)) return;
-  ++self.replica_gaps;
-  StepSoon(node);
+  self.role.OnStreamGrew();
 }
 
 }  // namespace norn::scenarios::exhaustive

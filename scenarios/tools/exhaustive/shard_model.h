@@ -1,9 +1,10 @@
 #pragma once
 // ShardModel: the nodes of one shard, with a client that writes five times a second.
 //
-// The decisions are the engine's: Member with ShardRecovery, PrimaryStream, TermHistory and CommitRule. What net/ and engine/node do
-// around them is modelled, in ticks of 50 ms: starts and stops, files, the data id, and the replication link. So confirm a finding
-// in the full simulator or on a server. scenarios/tools/explore/exhaustive.md lists the faults and the checks.
+// The decisions are the server's: Member with ShardRecovery, ShardWiring, RoleState, the rules of a start, PrimaryStream, TermHistory
+// and CommitRule. The model supplies processes, the data with its clients, the files with the data id, and the replication link, in
+// ticks of 50 ms. So confirm a finding in the full simulator or on a server. scenarios/tools/explore/exhaustive.md lists the faults
+// and the checks.
 //
 // Each part of shard_model.cc names the code of the server that it models.
 
@@ -46,6 +47,7 @@ class ShardModel final : private MemberBus {
 
  private:
   using Phase = ModelProcess::Phase;
+  class Wiring;
 
   ModelProcess& process(size_t node) { return *hosts_[node].process; }
   const ModelProcess& process(size_t node) const { return *hosts_[node].process; }
@@ -70,13 +72,16 @@ class ShardModel final : private MemberBus {
   // ---- roles, replication and files ----
   cluster::DataFacts DataOf(size_t node) override;
   void Apply(size_t node, const cluster::MemberAction& action) override;
-  void BeforeActions(size_t node) override { RecordTerm(node); }
+  void BeforeActions(size_t node) override;
   void BeforeNewLink(size_t node) override;
   std::vector<cluster::SyncAck> AcksAt(size_t node) const;
-  void RecordTerm(size_t node);
+  cluster::DataFacts StorageFacts(size_t node) const;
+  void BeforeTerm(size_t node, const cluster::ShardRecovery::Term& term);
+  bool AreWritesHeld(size_t node) const;
   void Follow(size_t node, const cluster::member_action::Follow& follow);
   void Promote(size_t node);
   void DropFeeds(size_t node);
+  void CloseLink(size_t node);
   void Replicate(size_t node, size_t source);
   void RequestSync(size_t node, size_t source);
   void LoadFullSync(size_t node, size_t source);

@@ -178,6 +178,9 @@ TEST(ShardWorldDeathTest, EachCheckFindsAPlantedBug) {
       {"nothing-aside", kAsyncLog, "kill0+0 kill1+0 wipe0+20000", "last_copy_kept"},
       {"hung-disk-leads", kSyncLog, "stall0+0", "shard_recovers"},
       {"waiting-ages-data", kAsyncLog, "kill2+0 kill0+12000 lose0+0", "shard_recovers"},
+      {"pause-keeps-offset", kAsyncLog, "failover1+700", "planned_loses_nothing"},
+      {"kill-unnoticed", kAsyncLog, "kill0+12000", "bounded_outage"},
+      {"slow-election", kAsyncLog, "power0+12000", "bounded_outage"},
   };
   for (const PlantedSequence& row : rows) {
     EXPECT_EQ(OutcomeOf(row.config, row.steps), "serves") << row.plant;
