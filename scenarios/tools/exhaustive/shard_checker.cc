@@ -85,6 +85,8 @@ void ShardChecker::CheckWinner(size_t node) {
   const WriteId data = process(node).data;
   // Only a member that answers can show that a data id was restored with older files.
   if (winner.restored) committed_ = tree_.Common(committed_, data);
+  if (only_planned_ && !tree_.Holds(data, acknowledged_))
+    Fail("planned_loses_nothing", node, "wins without an acknowledged write");
   if (!process(node).recovering) return;
   for (size_t i = 0; i < bus_.size(); ++i) {
     const ModelNode& other = hosts_[i];
@@ -160,7 +162,8 @@ void ShardChecker::AfterTick() {
 Duration ShardChecker::OutageMax(Fault fault, size_t node) const {
   const bool writes_need_node = node == writer_ || (config_.sync && IsInSet(node));
   if (!writes_need_node || IsPlanned(fault) || fault == Fault::kKill) return kFailoverMax;
-  return kFailoverMax + (fault == Fault::kStall ? kDiskPatience : kNodeTimeout);
+  // A primary whose disk stalls gives way first, and its lease then has to end.
+  return kFailoverMax + kNodeTimeout + (fault == Fault::kStall ? kDiskPatience : Duration());
 }
 
 bool ShardChecker::IsHealthy() const {
