@@ -9,7 +9,8 @@
 // The design. A ballot is a number for one shard: votes of different shards do not disturb each other. Numbers are also config
 // epochs, so candidates of shards that failed together choose different ones (by the order of their shards). The replica with
 // the best history begins at once, the next ones later, in case it cannot; that voters compare histories (voter.h, V4) makes it
-// right, the delay makes it quick. Requests are repeated to those who have not voted, since many denials are for a moment only.
+// right, the delay makes it quick. The reports of the other replicas may be stale, so a replica ranks itself again when its delay
+// ends, and after a lost ballot. Requests are repeated to those who have not voted, since many denials are for a moment only.
 // Both sides save before they speak: a ballot has as long as such saves take here, and each that ends without an answer gives the
 // next one twice the time.
 //

@@ -21,7 +21,8 @@ struct Takeover {
   std::vector<NodeNumber> members = {};           // the other nodes of its shard
   // Those of them that could have been elected, and reached a quorum at both ends of the election.
   std::vector<NodeNumber> candidates = {};
-  // Those of them that have only a leftover snapshot, if the node has restarted (cache_shard.h).
+  // The members whose data the node need not await: those that have died in a load before its election, and, if the node has
+  // restarted, those that have only a leftover snapshot (cache_shard.h).
   std::vector<NodeNumber> outranked = {};
   bool in_cache = false;      // an empty replica may be elected after the long wait
   bool was_empty = false;     // it was a replica without a copy of the shard
