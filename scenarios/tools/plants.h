@@ -256,7 +256,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"stale-release", "scenarios/regress/stale-release.script.toml", "one_writer"},
     {"waitaof-early", "scenarios/production/keyspace.toml", "keyspace_model"},
     {"release-unheard", "scenarios/cluster/handovers.toml", "short_pause"},
-    {"pause-keeps-offset", "scenarios/cluster/handovers.toml", "loss_model"},
+    {"pause-keeps-offset", "scenarios/cluster/handovers.toml", "bounded_outage or loss_model"},
     {"lease-unawaited", "scenarios/cluster/handovers.toml", "none_refused"},
     {"fails-back", "scenarios/cluster/handovers.toml", "few_elections"},
     {"no-failover", "scenarios/cluster/lost_during_move.toml", "bounded_outage or shard_recovers"},

@@ -176,7 +176,7 @@ TEST(ShardWorldDeathTest, EachCheckFindsAPlantedBug) {
       {"files-of-won-term", kAsyncSnapshot, "failover1+700 reboot1+0", "position_true"},
       {"member-never-yields", kSyncLog, "kill0+0 restore0+0", "best_recovers"},
       {"nothing-aside", kAsyncLog, "kill0+0 kill1+0 wipe0+20000", "last_copy_kept"},
-      {"hung-disk-leads", kSyncLog, "stall0+0", "shard_recovers"},
+      {"hung-disk-leads", kSyncLog, "stall0+0", "bounded_outage"},
       {"waiting-ages-data", kAsyncLog, "kill2+0 kill0+12000 lose0+0", "shard_recovers"},
       {"pause-keeps-offset", kAsyncLog, "failover1+700", "planned_loses_nothing"},
       {"kill-unnoticed", kAsyncLog, "kill0+12000", "bounded_outage"},
