@@ -32,6 +32,7 @@ Toll TollOf(const PlannedFault& fault, const Extent& extent) {
   switch (fault.kind) {
     case FaultKind::kCrash:
     case FaultKind::kPause:
+    case FaultKind::kBlockExecutor:
     case FaultKind::kWipe:
     case FaultKind::kHostDead:
       return Down(1, fault.lasts);

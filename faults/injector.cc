@@ -62,6 +62,7 @@ bool Injector::Fire(const PlannedFault& fault) {
     case FaultKind::kPrimaryAndReplica:
     case FaultKind::kAllReplicas:
     case FaultKind::kStop:
+    case FaultKind::kBlockExecutor:
       return machine_faults_.Fire(fault);
     case FaultKind::kIoError:
     case FaultKind::kFailingSync:

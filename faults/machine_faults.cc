@@ -46,6 +46,8 @@ bool MachineFaults::Fire(const PlannedFault& fault) {
       return FireCrash(fault);
     case FaultKind::kPause:
       return FirePause(fault);
+    case FaultKind::kBlockExecutor:
+      return FireBlockExecutor(fault);
     case FaultKind::kKill:
     case FaultKind::kPowerLoss:
     case FaultKind::kTornWrites:
@@ -139,6 +141,25 @@ void MachineFaults::EndPause(MachineState& state) {
   if (noticed || is_connected) tracker_.CountEffect(FaultKind::kPause);
   sim::Node* const node = state.machine->node;
   if (node->state() == sim::NodeState::kPaused) targets_.world->Resume(node);
+}
+
+// The fault has an effect if work waits for the executor at its end. The node stays available to other faults.
+bool MachineFaults::FireBlockExecutor(const PlannedFault& fault) {
+  MachineState& state = machines_.Aim(fault);
+  sim::ExecutorSet& executors = state.machine->node->executors();
+  bool& active = state.active(fault.kind);
+  if (active || state.unavailable() || !executors.running()) return false;
+  const size_t executor = static_cast<size_t>(fault.amount) % executors.Count();
+  active = true;
+  executors.SetBlocked(executor, true);
+  tracker_.Track(
+      fault.kind, fault.lasts,
+      [&executors, executor] { return executors.blocked(executor) && executors.HasWork(executor); },
+      [&executors, &active, executor] {
+        executors.SetBlocked(executor, false);
+        active = false;
+      });
+  return true;
 }
 
 bool MachineFaults::FireDeath(const PlannedFault& fault) {

@@ -1,5 +1,5 @@
 #pragma once
-// MachineFaults: processes and machines that pause, stop, crash or run short of memory, alone or many at once.
+// MachineFaults: processes and machines that pause, block an executor, stop, crash or run short of memory, alone or many at once.
 //
 // A process that dies leaves a kernel that refuses connects; a machine that dies says nothing, and loses what was not
 // synced. Faults of many do the one or the other to all of them. A node that is unavailable is passed over.
@@ -26,6 +26,7 @@ class MachineFaults {
  private:
   bool FireCrash(const PlannedFault& fault);
   bool FirePause(const PlannedFault& fault);
+  bool FireBlockExecutor(const PlannedFault& fault);
   bool FireDeath(const PlannedFault& fault);
   bool FireStop(const PlannedFault& fault);
   bool FireWipe(const PlannedFault& fault);

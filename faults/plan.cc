@@ -67,6 +67,7 @@ std::optional<size_t> MachineOf(const PlannedFault& fault, size_t machines) {
       break;
     case FaultKind::kCrash:
     case FaultKind::kPause:
+    case FaultKind::kBlockExecutor:
     case FaultKind::kWipe:
     case FaultKind::kHostDead:
     case FaultKind::kIsolate:

@@ -65,8 +65,9 @@ enum class FaultKind : uint8_t {
   kMemoryPressure,
   kAllReplicas,
   kStop,
+  kBlockExecutor,
 };
-inline constexpr size_t kFaultKinds = 45;
+inline constexpr size_t kFaultKinds = 46;
 
 // How often one kind happens, and within which bounds each is drawn; `every` 0: never.
 struct FaultRule {
@@ -190,6 +191,9 @@ inline constexpr std::array<FaultRow, kFaultKinds> kFaultRows = {{
      "a node (`other`: a primary) is told to end, as by SIGTERM, and starts again `lasts` after it "
      "did",
      true},
+    {FaultKind::kBlockExecutor, "block_executor",
+     "one executor of a node takes no steps for `lasts`; its other executors and its kernel go on",
+     true, false, "executor", 1000, "its number, modulo the node's threads"},
 }};
 
 inline std::string_view NameOf(FaultKind kind) {

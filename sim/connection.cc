@@ -71,6 +71,11 @@ void Connection::Note(TraceKind kind, End end, uint64_t a, uint64_t b) {
 
 // ---- calls of the ends ----
 
+void Connection::StartConnect() {
+  syn_sent_at_ = fabric_.scheduler().now();
+  Send(End::kClient, Segment::kSyn, 0);
+}
+
 bool Connection::AwaitConnect(Instant deadline) {
   ExecutorSet& executors = fabric_.executors(at(End::kClient).party.host);
   EndState& self = at(End::kClient);
@@ -285,6 +290,7 @@ void Connection::Send(End from, Segment segment, uint32_t value) {
 void Connection::Arrive(End from, Segment segment, uint32_t value) {
   EndState& self = at(from);
   if (self.held.empty() && !Blocked(from)) return Apply(from, segment, value);
+  if (self.held.empty()) self.held_since = fabric_.scheduler().now();
   self.held.push_back(Held{segment, value});  // N1
   ++fabric_.counters().segments_held;
   ++fabric_.LinkFrom(self.party.host, at(Other(from)).party.host).counters.held;
@@ -300,9 +306,33 @@ void Connection::LinkChanged(End from) {
   Link& link = fabric_.LinkFrom(self.party.host, at(Other(from)).party.host);
   if (link.options.blocked) return;
   self.release_pending = true;
-  const Instant open_at = std::max(fabric_.scheduler().now(), link.clogged_until);
+  Instant sent_at = std::max(fabric_.scheduler().now(), link.clogged_until);
+  if (fabric_.options().backoff) sent_at = ScheduleRetransmission(from, sent_at);
   const Duration latency = link.DrawLatency(fabric_.dice(self.party.host).latency);
-  Schedule(open_at + latency, What::kRelease, from, Segment::kData, 0);
+  Schedule(sent_at + latency, What::kRelease, from, Segment::kData, 0);
+}
+
+// Returns the time of the sender's first retransmission after `earliest` (RFC 6298, section 5).
+Instant Connection::ScheduleRetransmission(End from, Instant earliest) {
+  const FabricOptions& options = fabric_.options();
+  const bool connecting = connect_state_ == ConnectState::kConnecting;
+  Duration timeout = connecting ? options.syn_retry : options.rto_min;
+  Instant next = (connecting ? syn_sent_at_ : at(from).held_since) + timeout;
+  while (next <= earliest) {
+    timeout = std::min(timeout * 2, options.rto_max);
+    next = next + timeout;
+  }
+  at(from).retransmit_at = next;
+  fabric_.NoteBackoff(*this);
+  return next;
+}
+
+bool Connection::AwaitsRetransmission(End from) const {
+  const EndState& self = at(from);
+  if (self.retransmit_at <= fabric_.scheduler().now()) return false;
+  if (self.closed || self.reset || self.vanished) return false;
+  if (connect_state_ == ConnectState::kConnecting && at(End::kClient).closed) return false;
+  return !Blocked(from) && fabric_.host_state(at(Other(from)).party.host) != HostState::kDead;
 }
 
 void Connection::Release(End from) {
@@ -410,8 +440,10 @@ void Connection::Accepted(size_t executor) {
 void Connection::RetrySyn() {
   const EndState& client = at(End::kClient);
   if (client.closed || client.vanished || client.reset) return;
-  Schedule(fabric_.scheduler().now() + fabric_.options().syn_retry, What::kSegment, End::kClient,
-           Segment::kSyn, 0);
+  const Instant now = fabric_.scheduler().now();
+  const Instant again = fabric_.options().backoff ? ScheduleRetransmission(End::kClient, now)
+                                                  : now + fabric_.options().syn_retry;
+  Schedule(again, What::kSegment, End::kClient, Segment::kSyn, 0);
 }
 
 // ---- ends that go without a word, and how the other end finds out ----
@@ -432,7 +464,14 @@ void Connection::HostIsBack(End end) {
   self.vanished = false;
   self.closed = true;
   // The peer's kernel sends again what was never acknowledged, and is told then.
-  if (at(Other(end)).stalled_since == Instant::Never()) return;
+  EndState& peer = at(Other(end));
+  if (peer.stalled_since == Instant::Never()) return;
+  if (fabric_.options().backoff) {
+    // An empty segment stands for the swallowed ones, and later segments wait behind it (N1).
+    peer.held_since = peer.stalled_since;
+    peer.held.push_back(Held{Segment::kData, 0});
+    return LinkChanged(Other(end));
+  }
   Schedule(fabric_.scheduler().now() + fabric_.options().syn_retry, What::kSegment, end,
            Segment::kReset, 0);
 }

@@ -61,7 +61,7 @@ class Connection final : private EventTarget {
   void Unref();
 
   // ---- what the ends call (env::Stream's contract); Read, Write and AwaitConnect park ----
-  void StartConnect() { Send(End::kClient, Segment::kSyn, 0); }
+  void StartConnect();
   // Until connected or failed (connect_state() says which); false at the deadline.
   bool AwaitConnect(Instant deadline);
   env::IoResult Read(End end, std::span<char> buf, Instant deadline);
@@ -117,6 +117,8 @@ class Connection final : private EventTarget {
     size_t window_used = 0;
     Instant last_arrival{0};
     std::vector<Held> held;
+    Instant held_since;  // of the first of those
+    Instant retransmit_at = Instant::Past();
     Instant stalled_since = Instant::Never();
     bool fin_sent = false;
     bool release_pending = false;
@@ -144,6 +146,8 @@ class Connection final : private EventTarget {
   void Apply(End from, Segment segment, uint32_t value);
   void ApplyData(End to, uint32_t bytes);
   void ApplySynAck(End to);
+  Instant ScheduleRetransmission(End from, Instant earliest);
+  bool AwaitsRetransmission(End from) const;
   void Release(End from);
   void Stalled(End from);
   void StallCheck(End from);
@@ -160,6 +164,7 @@ class Connection final : private EventTarget {
   const uint64_t id_;
   const size_t window_bytes_;
   uint32_t refs_ = 1;
+  Instant syn_sent_at_;
   ConnectState connect_state_ = ConnectState::kConnecting;
   EndState ends_[2];
 };

@@ -278,6 +278,7 @@ void ExecutorSet::Kill() {
     lane.alarms_at_ns.clear();
     lane.waiting = false;
     lane.preempted = false;
+    lane.blocked = false;
   }
   sleeps_.clear();
   killing_ = false;
@@ -315,6 +316,16 @@ void ExecutorSet::Resume() {
   for (size_t i = 0; i < lanes_.size(); ++i) {
     if (lanes_[i].Runnable()) BecameRunnable(i);
   }
+}
+
+void ExecutorSet::SetBlocked(size_t executor, bool blocked) {
+  CHECK(!in_step());
+  CHECK(executor < lanes_.size());
+  if (!running_) return;
+  lanes_[executor].blocked = blocked;
+  trace_.Add(blocked ? TraceKind::kPause : TraceKind::kResume, node_,
+             static_cast<uint16_t>(executor), incarnation_, 1);
+  if (lanes_[executor].Runnable()) BecameRunnable(executor);  // X2
 }
 
 void ExecutorSet::RequestStop() {

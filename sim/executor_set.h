@@ -97,6 +97,9 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   // Steps stop; posts, wakes and alarms are kept for Resume.
   void Pause();
   void Resume();
+  // One executor takes no steps, as in a long command, until it is unblocked or the incarnation ends. The others go on. Requires: not
+  // within a step.
+  void SetBlocked(size_t executor, bool blocked);
   // Ends the incarnation when the step in progress is over; at once outside of a step.
   void RequestStop();
 
@@ -107,6 +110,9 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
 
   bool running() const { return running_; }
   bool paused() const { return paused_; }
+  bool blocked(size_t executor) const { return lanes_[executor].blocked; }
+  // Tells whether the executor has a task or a fiber to run, even if it is blocked.
+  bool HasWork(size_t executor) const { return running_ && lanes_[executor].HasWork(); }
   bool in_step() const { return current_ != kNone; }
   uint32_t incarnation() const { return incarnation_; }
   size_t FiberCount() const;
@@ -172,7 +178,9 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
     Duration busy;                // up to busy_until
     Instant busy_until;
     Duration owed;  // steps and charges that `busy` does not have yet
-    bool Runnable() const { return !inbox.empty() || fibers->HasReady(); }
+    bool blocked = false;
+    bool HasWork() const { return !inbox.empty() || fibers->HasReady(); }
+    bool Runnable() const { return !blocked && HasWork(); }
   };
   struct Core {
     std::vector<size_t> lanes;

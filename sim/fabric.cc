@@ -206,6 +206,20 @@ bool Fabric::HasHalfOpen(NodeIndex client, NodeIndex server) const {
   });
 }
 
+bool Fabric::AwaitsRetransmission(NodeIndex node, std::optional<NodeIndex> peer) const {
+  for (const auto& [id, connection] : backing_off_) {
+    const NodeIndex client = connection->party(End::kClient).host;
+    const NodeIndex server = connection->party(End::kServer).host;
+    if (client != node && server != node) continue;
+    if (peer && *peer != (client == node ? server : client)) continue;
+    if (connection->AwaitsRetransmission(End::kClient) ||
+        connection->AwaitsRetransmission(End::kServer)) {
+      return true;
+    }
+  }
+  return false;
+}
+
 Connection* Fabric::Find(uint64_t id) const {
   const auto found = connections_.find(id);
   return found == connections_.end() || !found->second->Alive() ? nullptr : found->second;
@@ -288,7 +302,18 @@ Connection* Fabric::NewConnection(NodeIndex from, size_t executor, const Address
   return connection;
 }
 
-void Fabric::Forget(Connection& connection) { connections_.erase(connection.id()); }
+void Fabric::NoteBackoff(Connection& connection) {
+  std::erase_if(backing_off_, [now = scheduler_.now()](const auto& entry) {
+    return entry.second->at(End::kClient).retransmit_at <= now &&
+           entry.second->at(End::kServer).retransmit_at <= now;
+  });
+  backing_off_.emplace(connection.id(), &connection);
+}
+
+void Fabric::Forget(Connection& connection) {
+  connections_.erase(connection.id());
+  backing_off_.erase(connection.id());
+}
 
 // ---- listening ----
 

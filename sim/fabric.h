@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,11 @@ struct FabricOptions {
   size_t window_bytes_max = 256 * 1024;
   Duration connect_timeout_max = Duration::Seconds(127);
   Duration syn_retry = Duration::Seconds(1);
+  // On: what a blocked link or a dead host has lost arrives at TCP's next retransmission. The timeout begins at rto_min, or at
+  // syn_retry in a handshake, and doubles up to rto_max. Off: it arrives as soon as the link opens.
+  bool backoff = false;
+  Duration rto_min = Duration::Millis(200);
+  Duration rto_max = Duration::Seconds(120);
   // A connection whose segments got nowhere for that long is given up by its sender.
   Duration retransmit_timeout = Duration::Seconds(900);
 };
@@ -138,6 +144,9 @@ class Fabric {
   std::vector<uint64_t> ConnectionsBetween(NodeIndex a, NodeIndex b) const;
   // One that `client` opened has lost its end at `server`: what the client writes there is dropped.
   bool HasHalfOpen(NodeIndex client, NodeIndex server) const;
+  // Tells whether a connection of `node` could deliver again, but its sender waits for the next retransmission. `peer`: only a
+  // connection with that host counts.
+  bool AwaitsRetransmission(NodeIndex node, std::optional<NodeIndex> peer = std::nullopt) const;
   // Both ends see a reset at once. False: no such open connection.
   bool Reset(uint64_t connection);
   // The number of connections reset.
@@ -189,7 +198,8 @@ class Fabric {
   Link& LinkFrom(NodeIndex from, NodeIndex to);
   HostState host_state(NodeIndex node) const { return hosts_[node.value].state; }
   void SynArrived(Connection& connection);
-  void Forget(Connection& connection);  // it is being deleted
+  void NoteBackoff(Connection& connection);  // it has scheduled a retransmission
+  void Forget(Connection& connection);       // it is being deleted
 
  private:
   struct Host {
@@ -220,6 +230,7 @@ class Fabric {
   std::vector<Host> hosts_;
   std::map<uint32_t, NodeIndex> by_ip_;
   std::map<uint64_t, Connection*> connections_;  // by id: oldest first
+  std::map<uint64_t, Connection*> backing_off_;  // those that may have a retransmission scheduled
   uint64_t next_id_ = 1;
   FabricCounters counters_;
   Tap* tap_ = nullptr;  // by SetTap: one of the next

@@ -16,8 +16,8 @@ struct LinkOptions {
   uint64_t tail_one_in = 0;  // that often a segment takes up to `tail` longer; 0: never
   Duration tail = Duration::Millis(5);
   uint64_t bytes_per_second = 0;  // of each connection; 0: no limit
-  // What arrives while blocked waits, in order, and goes on when the link heals (TCP would
-  // retransmit it).
+  // What arrives while blocked waits, in order, and goes on after the link has healed
+  // (FabricOptions::backoff says when).
   bool blocked = false;
 };
 

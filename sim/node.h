@@ -57,6 +57,7 @@ class Node final : public env::Env, public SimAllocator, private StopHandler {
 
   SimClock& sim_clock() { return clock_; }
   SimDisk& sim_disk() { return disk_; }
+  SimNetwork& sim_network() { return network_; }
   ExecutorSet& executors() { return executors_; }
 
   // ---- env::Env ----

@@ -48,7 +48,8 @@ absl::Status SimFile::RequireWritable() const {
 }
 
 absl::StatusOr<size_t> SimFile::Read(uint64_t offset, std::span<char> buf) {
-  absl::Status status = disk_.Begin(SimDisk::Op::kRead, path_, buf.size(), offset);
+  absl::Status status = disk_.Begin(SimDisk::Op::kRead, path_, buf.size(), offset,
+                                    disk_.DelayOf({.path = path_, .offset = offset}));
   if (!status.ok()) return status;
   const uint64_t one_in = disk_.short_read_one_in_;
   if (buf.size() > 1 && one_in != 0 && disk_.short_prng_.OneIn(one_in)) {
@@ -62,7 +63,8 @@ absl::Status SimFile::Write(uint64_t offset, std::span<const char> data) {
   absl::Status status = RequireWritable();
   if (!status.ok()) return status;
   const uint64_t hash = HashBytes(std::string_view(data.data(), data.size()), offset);
-  status = disk_.Begin(SimDisk::Op::kWrite, path_, data.size(), hash);
+  status = disk_.Begin(SimDisk::Op::kWrite, path_, data.size(), hash,
+                       disk_.DelayOf({.path = path_, .offset = offset, .writes = true}));
   if (!status.ok()) return status;
   const uint64_t end = offset + data.size();
   if (disk_.capacity_bytes_ != SimDisk::kUnlimited && end > file_->size()) {
@@ -337,17 +339,13 @@ absl::Status SimDisk::IoError(Op op, std::string_view path) {
   return absl::DataLossError(std::string(path) + ": Input/output error");
 }
 
-absl::Status SimDisk::Begin(Op op, std::string_view path, uint64_t bytes, uint64_t hash) {
+absl::Status SimDisk::Begin(Op op, std::string_view path, uint64_t bytes, uint64_t hash,
+                            Duration delay) {
   const bool sync = op == Op::kSync || op == Op::kSyncDir;
   const Duration latency =
       sync ? options_.sync_latency.Draw(latency_prng_) : options_.latency.Draw(latency_prng_);
-  const bool delayed =
-      op == Op::kRead && std::ranges::any_of(delayed_suffixes_, [path](const std::string& suffix) {
-        return path.ends_with(suffix);
-      });
   if (extra_latency_ > Duration{0}) ++counters_.slowed;
-  executors_.SleepWorld(latency + extra_latency_ +
-                        (delayed ? std::exchange(read_delay_, {}) : Duration()));
+  executors_.SleepWorld(latency + extra_latency_ + delay);
   if (hung_) ++counters_.slowed;
   while (hung_) executors_.SleepWorld(Duration::Millis(20));
   if (dying_ || die_after_) Die();

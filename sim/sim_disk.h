@@ -89,10 +89,14 @@ class SimDisk final : public env::Disk, public env::PageCache {
   // While the disk hangs, no operation returns.
   void SetHung(bool hung) { hung_ = hung; }
   bool hung() const { return hung_; }
-  // The next read of a file whose name ends in one of `suffixes` takes that much longer.
-  void DelayNextRead(std::vector<std::string> suffixes, Duration delay) {
-    delayed_suffixes_ = std::move(suffixes);
-    read_delay_ = delay;
+  // Each read and write of a file takes as much longer as `delay_of` returns when it begins.
+  struct Access {
+    std::string_view path;
+    uint64_t offset = 0;
+    bool writes = false;
+  };
+  void DelayAccesses(std::function<Duration(const Access&)> delay_of) {
+    delay_of_ = std::move(delay_of);
   }
   // The process dies at the operation that will be number `operation` by counters().operations.
   // `reached` is called once, in the step of that operation, and has the node crashed from outside
@@ -148,8 +152,10 @@ class SimDisk final : public env::Disk, public env::PageCache {
   static std::string Parent(const std::string& path);
   static void Apply(const NameChange& change, Names& names);
 
-  // Takes the time of one call; the error that a fault gives it.
-  absl::Status Begin(Op op, std::string_view path, uint64_t bytes, uint64_t hash);
+  // Takes the time of one call, and `delay`; the error that a fault gives it.
+  absl::Status Begin(Op op, std::string_view path, uint64_t bytes, uint64_t hash,
+                     Duration delay = {});
+  Duration DelayOf(const Access& access) { return delay_of_ ? delay_of_(access) : Duration{}; }
   absl::Status IoError(Op op, std::string_view path);
   // After the effect of an operation that changes something.
   void Done();
@@ -182,8 +188,7 @@ class SimDisk final : public env::Disk, public env::PageCache {
   uint64_t short_read_one_in_ = 0;
   Duration extra_latency_{0};
   bool hung_ = false;
-  std::vector<std::string> delayed_suffixes_;
-  Duration read_delay_{0};
+  std::function<Duration(const Access&)> delay_of_;
   uint64_t crash_at_ = UINT64_MAX;
   CrashSide crash_side_ = CrashSide::kBefore;
   std::function<void()> crash_reached_;

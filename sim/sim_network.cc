@@ -114,7 +114,10 @@ absl::StatusOr<std::unique_ptr<env::Stream>> SimNetwork::Connect(std::string_vie
   connection->StartConnect();
   const Instant give_up = executors.clock().Now() + fabric_.options().connect_timeout_max;
   const bool decided = connection->AwaitConnect(std::min(deadline, give_up));
-  if (connection->connect_state() == Connection::ConnectState::kOpen) return stream;
+  if (connection->connect_state() == Connection::ConnectState::kOpen) {
+    if (wrap_) return wrap_(std::move(stream));
+    return stream;
+  }
   if (decided) return absl::UnavailableError(std::string(text) + ": Connection refused");
   if (deadline < give_up) return absl::DeadlineExceededError(std::string(text) + ": timed out");
   return absl::UnavailableError(std::string(text) + ": Connection timed out");

@@ -61,6 +61,7 @@ Common kinds of faults. Each ends after `lasts`, and a node that died starts aga
   kill          the process dies and keeps its files; add operations = 0 to kill it at once
   stop          the process gets SIGTERM
   pause         the process hangs
+  block_executor  one thread hangs, the one that `executor` names; the others go on
   host_dead     the machine dies, and nothing answers
   wipe          the machine dies, and returns with an empty disk
   zone          all nodes in the target's zone die; with other = true nothing answers

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 #include "scenarios/testbed/nodes/commit_stalls.h"
+#include "scenarios/testbed/nodes/data_delays.h"
 
 namespace norn::scenarios {
 namespace {
@@ -14,9 +15,15 @@ constexpr Duration kLookEvery = Duration::Millis(2);
 
 ServerHost::ServerHost(sim::World& world, sim::Node* node, const ServerFactory& factory,
                        ServerOptions options)
-    : world_(world), node_(node), factory_(factory), options_(std::move(options)) {
+    : world_(world),
+      node_(node),
+      factory_(factory),
+      options_(std::move(options)),
+      delays_(std::make_unique<DataDelays>(world, *node)) {
   if (factory_.onlooker != nullptr) factory_.onlooker->Sees(world_, *node_);
 }
+
+ServerHost::~ServerHost() = default;
 
 void ServerHost::SetOption(const std::string& name, const std::string& value) {
   std::erase_if(options_, [&](const auto& option) { return option.first == name; });
@@ -39,7 +46,9 @@ void ServerHost::Start() {
     server_ = factory_(env, options_);
     if (!release_.empty() && release_ != server_->release()) ++release_changes_;
     release_ = server_->release();
+    delays_->SetStarting(true);
     const absl::Status status = server_->Start();
+    delays_->SetStarting(false);
     started_ = status.ok();
     if (!status.ok()) start_error_ = std::string(status.message());
   });
@@ -94,6 +103,7 @@ void ServerHost::NoteDeath(sim::UnsyncedFate fate, const sim::DiskCounters& befo
   started_ = false;
   told_ = Told::kNothing;
   start_error_.clear();
+  delays_->OnProcessEnd();
   ++deaths_;
   machine_died_ = machine;
   died_at_ = world_.now();

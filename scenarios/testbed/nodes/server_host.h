@@ -16,15 +16,19 @@
 
 namespace norn::scenarios {
 
+class DataDelays;
+
 class ServerHost {
  public:
   ServerHost(sim::World& world, sim::Node* node, const ServerFactory& factory,
              ServerOptions options);
+  ~ServerHost();
 
   sim::Node* node() const { return node_; }
   // Null while the node is down. It may still be starting.
   Server* server() const { return server_.get(); }
   sim::SimDisk& disk() const { return node_->sim_disk(); }
+  DataDelays& delays() const { return *delays_; }
 
   // An option of the next life; it replaces an earlier one of that name. Value "": no such option.
   void SetOption(const std::string& name, const std::string& value);
@@ -108,6 +112,7 @@ class ServerHost {
   const ServerFactory& factory_;
   ServerOptions options_;
   std::function<void(env::Env&)> prepare_;
+  const std::unique_ptr<DataDelays> delays_;
   std::unique_ptr<Server> server_;
   bool preparing_ = false;
   bool started_ = false;

@@ -169,7 +169,8 @@ class ModelEnv final : public WrappedEnv {
     if (stream.ok() && model_.valkey && address.ends_with(fmt::format(":{}", kBusPort)))
       return AsValkeyBusLink(*std::move(stream), plain_, model_.pings);  // V4
     if (!stream.ok() || !IsClientPort(address) || model_.data.bytes == 0) return stream;
-    return WithSlowFullSync(*std::move(stream), clock(), [this] {
+    return WithSlowFullSync(*std::move(stream), plain_, [this](SyncPhase phase) {
+      if (phase == SyncPhase::kTransfer) return Duration{};
       return std::exchange(formed_, true) ? model_.data.full_sync_time() : Duration{};
     });
   }

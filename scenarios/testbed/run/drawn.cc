@@ -157,6 +157,7 @@ sim::WorldOptions DrawWorld(const Scenario& scenario, uint64_t seed) {
   const int64_t jitter_ns = scenario.network.jitter_ns.Draw(prng);
   world.fabric.link.latency = Duration::Nanos(latency_ns);
   world.fabric.link.jitter = Duration::Nanos(jitter_ns);
+  world.fabric.backoff = scenario.network.backoff;
   return world;
 }
 

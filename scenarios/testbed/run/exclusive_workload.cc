@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include "engine/base/check.h"
+#include "scenarios/testbed/nodes/data_delays.h"
 #include "scenarios/testbed/nodes/tls_room.h"
 #include "scenarios/testbed/run/link.h"
 #include "scenarios/testbed/run/site_faults.h"
@@ -81,7 +82,10 @@ class ExclusiveWorkload final : public Workload {
                       run_, env);
     if (!scenario.fleet.enabled()) StartNodes(site);  // a fleet starts its own
     // With steps, each fault of the plan becomes a step.
-    if (!HasSteps(scenario) && !drawn.plan.empty()) workloads::StartFaults(site);
+    if (!HasSteps(scenario)) {
+      if (!drawn.plan.empty()) workloads::StartFaults(site);
+      for (ServerHost* const host : run_.hosts()) host->delays().Enable();
+    }
     row_.exclusive(site);
     done_ = true;
   }

@@ -81,6 +81,7 @@ inline constexpr auto kFaultCosts = [] {
       {kMemoryPressure, Scope::kStep},
       {kAllReplicas, Scope::kDeath},
       {kStop, Scope::kStep},
+      {kBlockExecutor, Scope::kNode, cost::kLate, 0},
   });
   // clang-format on
 }();

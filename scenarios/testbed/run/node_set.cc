@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 #include "engine/base/check.h"
+#include "scenarios/testbed/nodes/data_delays.h"
 #include "scenarios/testbed/run/site.h"
 
 namespace norn::scenarios {
@@ -50,6 +51,9 @@ void NodeSet::Create(const Scenario& scenario, const Drawn& drawn, const ServerF
   for (size_t node = 0; node < nodes; ++node) {
     hosts_.push_back(&owned_.emplace_back(world_, AddMachine(node, scenario, drawn), factory,
                                           OptionsOf(node, scenario, drawn)));
+    hosts_.back()->delays().SetTimes({.load_ns = scenario.node.load_time_ns,
+                                      .save_ns = scenario.node.save_time_ns,
+                                      .full_sync_ns = scenario.node.full_sync_time_ns});
   }
   if (scenario.drill.enabled() || scenario.cluster.seed_config) PrepareFiles(scenario, drawn);
 }

@@ -5,6 +5,7 @@
 #include "scenarios/testbed/checkers/cluster/agreement.h"
 #include "scenarios/testbed/checkers/error_judge.h"
 #include "scenarios/testbed/nodes/commit_stalls.h"
+#include "scenarios/testbed/nodes/data_delays.h"
 #include "scenarios/testbed/nodes/logged_in.h"
 #include "scenarios/testbed/nodes/tls_room.h"
 #include "scenarios/testbed/run/endpoint_clients.h"
@@ -331,6 +332,7 @@ void Run::AddFaultTargets() {
 
 void Run::StartFaults() {
   if (faults_ != nullptr) return;
+  for (ServerHost* const host : hosts()) host->delays().Enable();
   faults::Targets targets = fault_targets_;
   if (recorder_ != nullptr) recorder_->Watch(targets, drawn_.plan, drawn_.shards == 0);
   targets.told = [this, told = targets.told](size_t index, bool fired,

@@ -28,6 +28,12 @@ constexpr Duration kStartWithin = Duration::Seconds(10);
 // shutdown-timeout for replicas that lag, and as much again for a disk that fails.
 constexpr Duration kEndWithin = Duration::Seconds(20);
 
+// A node that returns loads its files, saves them aside, waits for its primary's snapshot, copies that, and rewrites its AOF.
+Duration DataDelayMax(const NodeSection& node) {
+  return Duration::Nanos(node.load_time_ns.high + 3 * node.save_time_ns.high +
+                         node.full_sync_time_ns.high);
+}
+
 // At its end a fault restores the link as it found it, which would undo a change by the workload.
 void EndFaults(Site& site) {
   if (HasFaults(site) && !site.run().faults()->quiet()) site.run().faults()->Heal();
@@ -119,7 +125,7 @@ void Site::Together(size_t count, const std::function<void(size_t)>& body) {
 }
 
 void Site::Await(CheckId check, Duration within, const std::function<std::string()>& obstacle) {
-  const Instant deadline = Now() + within + FaultDelayMax(*this);
+  const Instant deadline = Now() + within + FaultDelayMax(*this) + DataDelayMax(scenario_.node);
   Duration pause = Duration::Micros(200);
   for (std::string why = obstacle(); !why.empty(); why = obstacle()) {
     if (Now() >= deadline) Abort(check, fmt::format("after {} s: {}", within.seconds(), why));

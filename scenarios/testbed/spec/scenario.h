@@ -41,6 +41,10 @@ struct NodeSection {
   Range replicas{0, 0};                       // more nodes, which replicate the first
   std::vector<OptionChoice> replica_options;  // theirs, after `options`
   int64_t zones = 3;                          // nodes lie in them in turn; so do those of a shard
+  // How much longer these take (nodes/data_delays.h). Each load, save and sync draws anew.
+  Range load_time_ns{0, 0};
+  Range save_time_ns{0, 0};
+  Range full_sync_time_ns{0, 0};
 };
 
 struct ClientSection {
@@ -85,6 +89,7 @@ struct ResumeSection {
 struct NetworkSection {
   Range latency_ns{20'000, 100'000};
   Range jitter_ns{0, 100'000};
+  bool backoff = false;  // sim::FabricOptions::backoff
 };
 
 // A cluster instead of one primary with replicas (scenarios/cluster); `shards` 0: none.

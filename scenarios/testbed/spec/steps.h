@@ -41,6 +41,7 @@ enum class Act : uint8_t {
   kSplit,
   kRekey,
   kSwitch,
+  kBlockExecutor,
   kFault,
   kRemove,
   kJoin,
@@ -105,6 +106,7 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"split", false, true, 0, 0, "split ZONE LASTS"},
     {"rekey", false, true, 0, 0, "rekey FIRST-NODE LASTS"},
     {"switch", false, false, 0, 0, "switch NODE"},
+    {"block-executor", true, true, 0, 0, "block-executor NODE EXECUTOR LASTS"},
     {"fault", false, true, 0, 0, "fault KIND NODE LASTS"},
     {"remove", false, false, 0, 0, "remove NODE"},
     {"join", false, false, 0, 0, "join NODE"},
@@ -136,7 +138,7 @@ inline bool MayLastForever(Act act) {
 // A node is in the zone of its number modulo this.
 inline constexpr size_t kScriptZones = 3;
 
-// Numbers of nodes, zones and tags count modulo as many as there are.
+// Numbers of nodes, executors, zones and tags count modulo as many as there are.
 struct ScriptStep {
   Duration at = {};
   // From then on the step waits until its node has logged a line or changed its nodes.conf so often.

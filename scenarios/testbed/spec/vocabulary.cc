@@ -139,6 +139,16 @@ void AddNodeRows(std::vector<Row>& rows) {
                 "nodes lie in them in turn, in a cluster those of each shard; a fault may "
                 "strike all of one",
                 [](Scenario& s) -> int64_t& { return s.node.zones; }));
+  constexpr Range kDataTimes{0, 60 * kSecond};
+  rows.push_back(RangeRow("node", "load_time", Form::kDurationRange, kDataTimes,
+                          "how long a restart loads a snapshot or an AOF, drawn for each",
+                          [](Scenario& s) -> Range& { return s.node.load_time_ns; }));
+  rows.push_back(RangeRow("node", "save_time", Form::kDurationRange, kDataTimes,
+                          "how long a snapshot or an AOF rewrite takes, drawn for each",
+                          [](Scenario& s) -> Range& { return s.node.save_time_ns; }));
+  rows.push_back(RangeRow("node", "full_sync_time", Form::kDurationRange, kDataTimes,
+                          "how long a full sync without TLS takes, drawn for each",
+                          [](Scenario& s) -> Range& { return s.node.full_sync_time_ns; }));
 }
 
 void AddBudgetRows(std::vector<Row>& rows) {
@@ -201,6 +211,10 @@ void AddNetworkRows(std::vector<Row>& rows) {
   rows.push_back(RangeRow("network", "jitter", Form::kDurationRange, {0, 3600 * kSecond},
                           "on top, drawn anew for each segment",
                           [](Scenario& s) -> Range& { return s.network.jitter_ns; }));
+  rows.push_back(PlainRow("network", "backoff", Form::kFlag,
+                          "what a cut or a dead host has lost arrives at TCP's next retransmission "
+                          "(after 0.2 s, doubling up to 120 s); else when the fault ends",
+                          &Value::flag, [](Scenario& s) -> bool& { return s.network.backoff; }));
 }
 
 void AddReplicationRows(std::vector<Row>& rows) {

@@ -132,6 +132,7 @@ std::span<const FaultPattern> PatternsOf(PatternGroup group) {
     case PatternGroup::kCache:
       return kCachePatterns;
     case PatternGroup::kFailover:
+    case PatternGroup::kBlind:
       break;
   }
   return kFaultPatterns;
@@ -274,6 +275,7 @@ class PatternDrawer {
 }  // namespace
 
 PatternGroup PatternGroupOf(uint64_t seed) {
+  if (seed % 16 == 4 || seed % 16 == 13) return PatternGroup::kBlind;
   switch (seed % 32) {
     case 14:
       return PatternGroup::kCrashLoop;

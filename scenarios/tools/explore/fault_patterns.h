@@ -14,6 +14,7 @@ enum class PatternGroup : uint8_t {
   kCrashLoop,       // a node dies in every load. Needs files
   kForcedRecovery,  // the lost nodes return after TAKEOVER and FORGET
   kCache,           // only empty members answer. Needs asynchronous replication
+  kBlind,           // no pattern, but a sequence of blind_draw.h. Needs one shard of three nodes
 };
 
 // Returns the group of a seed that draws patterns for this release.

@@ -21,12 +21,15 @@
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/release_names.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/tools/explore/blind_draw.h"
 #include "scenarios/tools/explore/compression_draw.h"
+#include "scenarios/tools/explore/duration_draw.h"
 #include "scenarios/tools/explore/exact_draw.h"
 #include "scenarios/tools/explore/fault_patterns.h"
 #include "scenarios/tools/explore/plan_draw.h"
 #include "scenarios/tools/explore/release_faults.h"
 #include "scenarios/tools/explore/settings.h"
+#include "sim/seed.h"
 
 namespace norn::scenarios {
 namespace {
@@ -57,7 +60,7 @@ constexpr auto kActWeights = std::to_array<ActWeight>({
     {Act::kBlock, 3},     {Act::kSend, 36},  {Act::kSet, 8},      {Act::kSetAll, 6},
     {Act::kMove, 10},     {Act::kForget, 2}, {Act::kRestore, 3},  {Act::kRepair, 3},
     {Act::kReaddress, 2}, {Act::kSwap, 3},   {Act::kSlowDisk, 5}, {Act::kLag, 4},
-    {Act::kSplit, 4},     {Act::kRekey, 12}, {Act::kSwitch, 30},
+    {Act::kSplit, 4},     {Act::kRekey, 12}, {Act::kSwitch, 30},  {Act::kBlockExecutor, 5},
 });
 static_assert(kActWeights.size() == static_cast<size_t>(Act::kFault),
               "all but `fault`, and those of the sweep, of patterns and of a fleet");
@@ -130,7 +133,7 @@ Profile ProfileOf(uint64_t seed) {
   using enum Profile;
   constexpr std::array kCycle = {kLean,     kPatterns, kPhased,   kRich,     kPatterns,  kExclusive,
                                  kPatterns, kLean,     kPhased,   kPatterns, kExclusive, kRich,
-                                 kPatterns, kPhased,   kPatterns, kExclusive};
+                                 kPatterns, kPatterns, kPatterns, kExclusive};
   return kCycle[seed % kCycle.size()];
 }
 
@@ -176,6 +179,7 @@ class ScenarioDrawer {
     DrawLayout();
     DrawOptions();
     if (profile_ == Profile::kRich) DrawRichSettings();
+    if (group_ == PatternGroup::kBlind) scenario_.node.threads = {1, 2};
     if (profile_ != Profile::kRich && prng_.OneIn(2))
       scenario_.network.latency_ns = One(Span(Duration::Micros(300), Duration::Millis(8)).ns);
     if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
@@ -241,12 +245,15 @@ class ScenarioDrawer {
       return;
     }
     scenario_.drill.witness = shape < 4;
-    const int64_t shards = scenario_.drill.witness ? 1
-                           : patterns              ? Pick(std::array{1, 1, 2, 2, 3})
-                                                   : Pick(std::array{1, 2, 2, 3, 3, 3, 4});
+    const bool blind = group_ == PatternGroup::kBlind;
+    if (blind) scenario_.drill.witness = prng_.OneIn(2);
+    const int64_t shards = scenario_.drill.witness || blind ? 1
+                           : patterns                       ? Pick(std::array{1, 1, 2, 2, 3})
+                                                            : Pick(std::array{1, 2, 2, 3, 3, 3, 4});
     int64_t replicas = scenario_.drill.witness ? 2 : Pick(std::array{0, 1, 1, 1, 1, 2, 2});
     if (patterns && !scenario_.drill.witness)
       replicas = shards == 1 ? Pick(std::array{2, 2, 4}) : shards == 2 ? Pick(std::array{1, 2}) : 1;
+    if (blind) replicas = 2;
     scenario_.cluster.shards = One(shards);
     scenario_.cluster.replicas = One(replicas);
     scenario_.cluster.node_timeout_ns =
@@ -492,6 +499,7 @@ class ScenarioDrawer {
     if (row.other && step.other == step.node && nodes_ > 1) {
       step.other = (step.node + 1 + prng_.Below(nodes_ - 1)) % nodes_;
     }
+    if (kind.act == Act::kBlockExecutor) step.other = prng_.Below(3);
     if (row.lasts) step.lasts = Span(Duration::Millis(1), Duration::Seconds(4));
     if (kind.act == Act::kMove) {
       step.other = prng_.Below(workloads::kScriptTags);
@@ -625,8 +633,17 @@ class ScenarioDrawer {
     return steps;
   }
 
+  std::vector<ScriptStep> DrawBlindSteps() {
+    const Duration timeout = Duration::Nanos(scenario_.cluster.node_timeout_ns.low);
+    std::vector<ScriptStep> steps = DrawBlindSequence(timeout, scenario_.drill.witness, prng_);
+    scenario_.duration_ns = (steps.back().at + timeout * 3).ns;
+    return steps;
+  }
+
   void DrawSteps() {
-    std::vector<ScriptStep> steps = profile_ == Profile::kPatterns ? DrawPatterns() : DrawBursts();
+    std::vector<ScriptStep> steps = group_ == PatternGroup::kBlind   ? DrawBlindSteps()
+                                    : profile_ == Profile::kPatterns ? DrawPatterns()
+                                                                     : DrawBursts();
     // Releases before 0.6.0 count a time without a quorum as the age of a replica's data.
     const auto is_long = [](const ScriptStep& step) { return step.lasts > Duration::Seconds(10); };
     if (!has_term_history_ && std::ranges::count_if(steps, is_long) > 1)
@@ -657,14 +674,20 @@ class ScenarioDrawer {
   std::vector<const config::Row*> options_;  // that may be drawn
 };
 
-}  // namespace
-
-Scenario DrawScenario(uint64_t seed, std::string_view release) {
+Scenario DrawWithoutDurations(uint64_t seed, std::string_view release) {
   if (DrawsExactRun(seed, release))
     return WithoutKnownFaults(DrawExactRun(seed, MixesReleases(seed) ? MixedReleases() : ""));
   Scenario scenario = WithoutKnownFaults(ScenarioDrawer(seed, release).Draw());
   // Fault patterns are about elections, and their clients write lists.
   if (ProfileOf(seed) != Profile::kPatterns) DrawCompression(&scenario);
+  return scenario;
+}
+
+}  // namespace
+
+Scenario DrawScenario(uint64_t seed, std::string_view release) {
+  Scenario scenario = DrawWithoutDurations(seed, release);
+  DrawDurations(sim::PrngFor(seed, "durations"), &scenario);
   return scenario;
 }
 

@@ -14,6 +14,7 @@
 #include "scenarios/testbed/nodes/server.h"
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/tools/explore/duration_draw.h"
 #include "scenarios/tools/explore/scenario_draw.h"
 #include "scenarios/tools/explore/settings.h"
 #include "sim/seed.h"
@@ -149,6 +150,14 @@ void ApplySetup(const SweepOperation& operation, Scenario& scenario) {
   }
 }
 
+// Returns by how many nanoseconds slow saves, loads and syncs can postpone the last protocol step of an operation on a node.
+int64_t DelayOfOperation(const SweepOperation& operation, const NodeSection& node) {
+  const int64_t sync_ns = node.full_sync_time_ns.high;
+  if (operation.name == "stop") return node.save_time_ns.high;
+  if (operation.name == "start") return node.save_time_ns.high + node.load_time_ns.high + sync_ns;
+  return operation.name == "join" ? sync_ns : 0;
+}
+
 std::string StepOfFault(const SweepFault& fault, const SweepRun& run) {
   // Only here does the page cache hold acknowledged writes.
   if (fault.name == "restart" && run.variant->persistence == Persistence::kLog)
@@ -268,6 +277,8 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
     if (!line.empty()) scenario.drill.steps.emplace_back(line);
   }
   CompleteScript(&scenario);
+  DrawDurations(prng, &scenario);
+  scenario.duration_ns += DelayOfOperation(*operation, scenario.node);
   return scenario;
 }
 

@@ -110,7 +110,9 @@ uint64_t SeenCluster::MembersOf(SlotId slot) const {
 }
 
 bool SeenCluster::Runs(NodeNumber node) const {
-  return view(node) != nullptr && hosts_[node]->node()->state() == sim::NodeState::kRunning;
+  // Executor 0 runs the cluster bus.
+  return view(node) != nullptr && hosts_[node]->node()->state() == sim::NodeState::kRunning &&
+         !hosts_[node]->node()->executors().blocked(0);
 }
 
 std::optional<NodeNumber> SeenCluster::ReplicatedPrimaryOf(NodeNumber node) const {
@@ -144,7 +146,9 @@ bool SeenCluster::Passes(NodeNumber one, NodeNumber other, Duration latency_max)
         world_.fabric().GetLink(hosts_[from]->node()->index(), hosts_[to]->node()->index());
     return !link.blocked && link.latency <= latency_max;
   };
-  return one == other || (passes(one, other) && passes(other, one));
+  return one == other || (passes(one, other) && passes(other, one) &&
+                          !world_.fabric().AwaitsRetransmission(hosts_[one]->node()->index(),
+                                                                hosts_[other]->node()->index()));
 }
 
 bool SeenCluster::LacksBandwidth(NodeNumber replica, NodeNumber primary, Duration within) const {

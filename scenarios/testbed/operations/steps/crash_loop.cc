@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 
 #include "engine/base/check.h"
+#include "scenarios/testbed/nodes/data_delays.h"
 #include "scenarios/testbed/operations/steps/data_files.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 
@@ -52,12 +54,12 @@ class CrashLoop {
 
   // Returns false if the node's options have made it read none of its files.
   bool DieInLoad() {
-    host_.disk().DelayNextRead({".rdb", ".aof"}, load_max_ + Duration::Seconds(1));
+    host_.delays().SetNextLoadTime(load_max_ + Duration::Seconds(1));
     site_.Outside([this] { host_.Start(); });
     Wait(Draw(load_max_ / 2, load_max_));
     const bool loads = !host_.serving();
     site_.Kill(node_);
-    host_.disk().DelayNextRead({}, Duration());
+    host_.delays().SetNextLoadTime(std::nullopt);
     return loads;
   }
 

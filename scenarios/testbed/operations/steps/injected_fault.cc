@@ -38,6 +38,7 @@ std::optional<FaultKind> FaultKindOf(const ScriptStep& step) {
       {Act::kSplit, FaultKind::kSplit},
       {Act::kLag, FaultKind::kSlowLink},
       {Act::kSlowDisk, FaultKind::kSlowDisk},
+      {Act::kBlockExecutor, FaultKind::kBlockExecutor},
   });
   if (step.act == Act::kFault) return step.fault;
   const auto* const alias =
@@ -102,6 +103,7 @@ bool InjectedFault::PlayInjected() {
     stage_.stopped.erase(node);
   }
   lasts_ = false;
+  if (fired) EndDisruptions();
   return fired || stage_.Idle("the fault finds nothing to act upon");
 }
 
@@ -151,6 +153,7 @@ bool InjectedFault::Fire() {
       .lasts = step_.lasts,
       .latency = step_.lasts / (of_disk ? kLatencyShareOfDisk : kLatencyShareOfLink),
       .amount = row_.amount != 0 ? row_.amount : step_.lasts.millis()};
+  if (step_.act == Act::kBlockExecutor) fault.amount = static_cast<int64_t>(step_.other);
   if (planned_) {
     fault.other = planned_->other && row_.scope != FaultScope::kNodeLinks;
     fault.latency = planned_->latency;
@@ -328,7 +331,13 @@ void InjectedFault::End() {
   }
   if (connection_) site_.Outside([this] { site_.world().fabric().EndHalfOpen(*connection_); });
   for (const size_t node : claimed_) Recover(node);
+}
+
+// A cut or a dead host lasts until TCP has sent again what it has lost.
+void InjectedFault::EndDisruptions() {
+  const bool loses_segments = row_.scope != FaultScope::kNode && row_.scope != FaultScope::kDisk;
   for (const auto& [node, disruption] : disruptions_) {
+    if (loses_segments) AwaitRetransmissions(site_, node);
     // Outside a cluster a restart may undo the roles, until the operator restores them.
     if (site_.is_cluster() || (disruption->costs & cost::kMending) == 0)
       disruption->ended = site_.Now() + latency_;

@@ -48,6 +48,7 @@ class InjectedFault {
   void Restart(size_t node);
 
   void End();
+  void EndDisruptions();
   void Recover(size_t node);
 
   Stage& stage_;

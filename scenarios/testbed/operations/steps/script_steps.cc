@@ -9,6 +9,7 @@
 #include "engine/base/cover.h"
 #include "engine/base/words.h"
 #include "scenarios/testbed/checkers/error_judge.h"
+#include "scenarios/testbed/nodes/data_delays.h"
 #include "scenarios/testbed/operations/steps/crash_loop.h"
 #include "scenarios/testbed/operations/steps/fleet.h"
 #include "scenarios/testbed/operations/steps/forced_recovery.h"
@@ -17,6 +18,7 @@
 #include "scenarios/testbed/operations/steps/protocol_steps.h"
 #include "scenarios/testbed/operations/steps/slot_mover.h"
 #include "scenarios/testbed/operations/steps/step_targets.h"
+#include "scenarios/testbed/operations/steps/true_state.h"
 #include "scenarios/testbed/spec/exact_run.h"
 
 namespace norn::scenarios::workloads {
@@ -62,6 +64,7 @@ bool IsLastEndpoint(const Stage& stage, size_t node) {
 bool ScriptSteps::Perform(ScriptStep step, const std::optional<faults::PlannedFault>& planned) {
   const size_t finite = step.lasts == kForever ? 0 : 1;
   finite_steps_ += finite;
+  for (ServerHost* const host : site_.settings().hosts) host->delays().Enable();
   const bool had_effect = AimAndPerform(std::move(step), planned);
   finite_steps_ -= finite;
   return had_effect;
@@ -316,8 +319,11 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
     disruption.costs = cost::kOutage;
   }
   const bool undoes_roles = !site_.is_cluster() && (disruption.costs & cost::kMending) != 0;
-  if (!undoes_roles) disruption.ended = site_.Now();
+  // Another step may strike the node while it loads.
   stage_.stopped.erase(step.node);
+  AwaitSlowStart(site_, step.node);
+  if (step.act == Act::kPower) AwaitRetransmissions(site_, step.node);
+  if (!undoes_roles) disruption.ended = site_.Now();
   return ended;
 }
 
@@ -375,11 +381,16 @@ void ScriptSteps::KeepDown(Disruption& disruption) {
 void ScriptSteps::RestartNeededNodes() {
   // The manual's recipes that Repairer follows begin with "start the lost nodes if you can".
   if (!stage_.Awaits(cost::kMending) && stage_.WasAbleRecently()) return;
-  for (Disruption* const disruption : std::exchange(endless_, {})) {
+  const std::vector<Disruption*> restarted = std::exchange(endless_, {});
+  for (const Disruption* const disruption : restarted) {
     stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", disruption->node));
     site_.SetPresent(disruption->node, true);
     site_.Outside([&] { site_.host(disruption->node).Start(); });
     stage_.stopped.erase(disruption->node);
+  }
+  for (Disruption* const disruption : restarted) {
+    AwaitSlowStart(site_, disruption->node);
+    AwaitRetransmissions(site_, disruption->node);
     if (site_.is_cluster() || (disruption->costs & cost::kMending) == 0)
       disruption->ended = site_.Now();
   }
@@ -416,16 +427,22 @@ bool ScriptSteps::HangDisk(const ScriptStep& step) {
 }
 
 bool ScriptSteps::StartSlowly(const ScriptStep& step) {
-  sim::SimDisk& disk = site_.host(step.node).disk();
+  ServerHost& host = site_.host(step.node);
   const size_t death = stage_.disruptions.size();
-  const auto delay = [&] { disk.DelayNextRead({".rdb", ".aof"}, step.lasts); };
+  uint32_t life = 0;
+  const auto delay = [&] {
+    host.delays().SetNextLoadTime(step.lasts);
+    life = host.deaths();
+  };
   if (!Stop({.act = Act::kKill, .node = step.node}, delay)) return false;
-  // The node is away until it has loaded. One without files starts at once.
-  Disruption& disruption = stage_.disruptions[death];
-  const Instant until = site_.Now() + step.lasts;
-  disruption.ended = std::max(disruption.ended, until);
-  while (!site_.host(step.node).serving() && site_.Now() < until) site_.Sleep(kStopLook);
-  disk.DelayNextRead({}, Duration());
+  if (!host.serving() && host.deaths() == life) {
+    // The node is away until it has loaded. One without files starts at once.
+    Disruption& disruption = stage_.disruptions[death];
+    const Instant until = site_.Now() + step.lasts;
+    disruption.ended = std::max(disruption.ended, until);
+    while (!host.serving() && site_.Now() < until) site_.Sleep(kStopLook);
+  }
+  host.delays().SetNextLoadTime(std::nullopt);
   return true;
 }
 

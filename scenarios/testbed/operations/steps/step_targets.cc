@@ -102,7 +102,7 @@ class TargetChooser {
       fits = site_.is_cluster() ? FitClusterOrder(&step) : FitsOrderWithoutCluster(node);
     } else if (step.act == Act::kMove) {
       fits = FitMove(&step);
-    } else if (kActRows[static_cast<size_t>(step.act)].other) {
+    } else if (kActRows[static_cast<size_t>(step.act)].other && step.act != Act::kBlockExecutor) {
       const auto other = FirstFrom(step.other, [node](const TargetChooser* self, size_t next) {
         return next != node && self->Runs(next);
       });

@@ -4,6 +4,11 @@
 #include <utility>
 
 namespace norn::scenarios::workloads {
+namespace {
+
+constexpr Duration kReturnLook = Duration::Millis(5);
+
+}  // namespace
 
 const NodeView* RunningView(const Site& site, size_t node) {
   const ServerHost& host = site.host(node);
@@ -23,6 +28,20 @@ bool LinkPasses(Site& site, size_t from, size_t to) {
   const sim::NodeIndex sender = site.host(from).node()->index();
   return from == to ||
          !site.world().fabric().GetLink(sender, site.host(to).node()->index()).blocked;
+}
+
+void AwaitRetransmissions(Site& site, size_t node) {
+  const sim::NodeIndex machine = site.host(node).node()->index();
+  while (site.world().fabric().AwaitsRetransmission(machine)) site.Sleep(kReturnLook);
+}
+
+void AwaitSlowStart(Site& site, size_t node) {
+  const ServerHost& host = site.host(node);
+  const auto starts = [&host, life = host.deaths()] {
+    return host.deaths() == life && host.node()->state() != sim::NodeState::kDown &&
+           !host.serving() && !host.failed();
+  };
+  while (site.scenario().node.load_time_ns.high > 0 && starts()) site.Sleep(kReturnLook);
 }
 
 std::vector<size_t> ConnectedNodes(Site& site) {

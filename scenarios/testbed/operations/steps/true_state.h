@@ -29,4 +29,9 @@ std::vector<ReplicationPair> ReplicationPairs(const Site& site);
 // Tells whether the running primary owns or imports the slot.
 bool ServesSlot(const Site& site, size_t primary, SlotId slot);
 
+// Waits while a connection of the node could deliver again, but its sender has not retransmitted yet (network.backoff).
+void AwaitRetransmissions(Site& site, size_t node);
+// Waits until a node that has just been started serves or has died, if the scenario makes loads slow (node.load_time).
+void AwaitSlowStart(Site& site, size_t node);
+
 }  // namespace norn::scenarios::workloads
