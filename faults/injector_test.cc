@@ -224,6 +224,23 @@ TEST(Injector, APausedNodeAnswersLater) {
   EXPECT_GE(room.longest_gap, Duration::Millis(140));
 }
 
+TEST(Injector, ABlockedExecutorAnswersLaterWhileItsKernelAccepts) {
+  Room room;
+  room.Begin({{.at = Duration::Millis(100),
+               .kind = FaultKind::kBlockExecutor,
+               .lasts = Duration::Seconds(2),
+               .amount = 7}});
+  room.world().RunFor(Duration::Millis(110));
+  const uint64_t answers = room.answers;
+  const uint64_t accepted = room.world().fabric().counters().accepted;
+  room.world().RunFor(Duration::Millis(1900));
+  EXPECT_EQ(room.answers, answers);
+  EXPECT_GT(room.world().fabric().counters().accepted, accepted);
+  room.world().RunFor(Duration::Seconds(1));
+  EXPECT_GT(room.answers, answers);
+  ExpectOneEffect(room.injector().counts()[static_cast<size_t>(FaultKind::kBlockExecutor)]);
+}
+
 TEST(Injector, AKilledProcessLosesNothingThatItWrote) {
   Room room;
   ExpectOneEffect(

@@ -295,6 +295,37 @@ TEST_F(EndTest, APausedNodeTakesNoStepsAndCatchesUpLater) {
   EXPECT_EQ(ticks, 6);
 }
 
+TEST_F(EndTest, ABlockedExecutorTakesNoStepsWhileTheOthersGoOn) {
+  for (const size_t cores : {size_t{1}, size_t{2}}) {
+    Node* const node = world_.AddNode(
+        {.executors = {.executors = 2, .cores = cores, .meetings_per_overtaking = 1}});
+    int sent = 0;
+    int received = 0;
+    const auto body = [&](env::Env& env) {
+      for (;; ++sent) {
+        SleepFor(env, Duration::Millis(10));
+        PostCall(env.executor(), 1, [&received] { ++received; });
+      }
+    };
+    world_.Start(node, body);
+    node->executors().SetBlocked(1, true);
+    world_.RunFor(Duration::Millis(55));
+    EXPECT_EQ(sent, 5);
+    EXPECT_EQ(received, 0);
+    EXPECT_TRUE(node->executors().HasWork(1));
+    node->executors().SetBlocked(1, false);
+    world_.RunFor(Duration::Millis(1));
+    EXPECT_EQ(received, 5);
+
+    node->executors().SetBlocked(1, true);
+    world_.Crash(node);
+    world_.Start(node, body);
+    world_.RunFor(Duration::Millis(15));
+    EXPECT_EQ(received, 6) << "a new process is not blocked";
+    world_.Stop(node);
+  }
+}
+
 TEST_F(EndTest, ANewIncarnationHearsNothingOfTheOld) {
   int old_ticks = 0;
   int new_ticks = 0;

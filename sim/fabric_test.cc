@@ -79,6 +79,94 @@ TEST_F(FabricTest, APartitionOneWayHoldsThatWayOnlyUntilItHeals) {
   EXPECT_EQ(received_, "held back!");
 }
 
+struct BackoffTest : RoomTest {
+  BackoffTest() : RoomTest(1, WithBackoff()) {}
+  static FabricOptions WithBackoff() {
+    FabricOptions options = PlainFabric();
+    options.backoff = true;
+    return options;
+  }
+  void Cut(bool cut) { world_.fabric().SetPartitioned(a_->index(), b_->index(), cut); }
+  bool Awaits() { return world_.fabric().AwaitsRetransmission(b_->index(), a_->index()); }
+  // Returns how long after `since` the condition came to hold.
+  int64_t MillisUntil(const std::function<bool()>& holds, Instant since) {
+    world_.RunUntil(holds, since + Duration::Seconds(800));
+    return (world_.now() - since).millis();
+  }
+};
+
+TEST_F(BackoffTest, DataArrivesAtTheFirstRetransmissionAfterTheCut) {
+  ConnectAToB();
+  const std::pair<int64_t, int64_t> cuts_and_arrivals_ms[] = {
+      {10, 200}, {250, 600}, {3100, 6200}, {26'000, 51'000}, {330'000, 444'600}};
+  for (const auto& [cut_ms, arrival_ms] : cuts_and_arrivals_ms) {
+    received_.clear();
+    const Instant since = world_.now();
+    Cut(true);
+    SendFromA("lost ");
+    world_.RunFor(Duration::Millis(cut_ms));
+    EXPECT_FALSE(Awaits());
+    Cut(false);
+    EXPECT_TRUE(Awaits());
+    SendFromA("later");
+    EXPECT_EQ(MillisUntil([this] { return !received_.empty(); }, since), arrival_ms);
+    world_.RunFor(Duration::Millis(1));
+    EXPECT_EQ(received_, "lost later");
+    EXPECT_FALSE(Awaits());
+  }
+}
+
+TEST_F(BackoffTest, ASecondCutDoesNotResetTheTimeout) {
+  ConnectAToB();
+  const Instant since = world_.now();
+  Cut(true);
+  SendFromA("lost");
+  for (const bool cut : {false, true, false}) {
+    world_.RunFor(Duration::Millis(cut ? 100 : 700));
+    Cut(cut);
+  }
+  EXPECT_EQ(MillisUntil([this] { return !received_.empty(); }, since), 3000);
+}
+
+TEST_F(BackoffTest, AnIdleConnectionIsNotDelayed) {
+  ConnectAToB();
+  Cut(true);
+  world_.RunFor(Duration::Seconds(5));
+  Cut(false);
+  EXPECT_FALSE(Awaits());
+  SendFromA("now");
+  EXPECT_EQ(MillisUntil([this] { return !received_.empty(); }, world_.now()), 0);
+}
+
+TEST_F(BackoffTest, ASynIsSentAgainAfterOneThreeAndSevenSeconds) {
+  for (const bool host_is_dead : {false, true}) {
+    host_is_dead ? world_.Crash(b_, {.host_alive = false}) : Cut(true);
+    const Instant since = world_.now();
+    bool connected = false;
+    world_.Start(a_, [&connected](env::Env& env) {
+      connected = env.network().Connect(kAddressOfB, Instant::Never()).ok();
+    });
+    world_.RunFor(Duration::Millis(3500));
+    Cut(false);
+    world_.Start(b_, [this](env::Env& env) { ReceiveAll(env); });
+    EXPECT_TRUE(Awaits());
+    EXPECT_EQ(MillisUntil([&connected] { return connected; }, since), 7000);
+    world_.Stop(a_);
+  }
+}
+
+TEST_F(BackoffTest, ARestartedHostResetsAtTheNextRetransmission) {
+  ConnectAToB();
+  world_.Crash(b_, {.host_alive = false});
+  const Instant since = world_.now();
+  SendFromA("lost");
+  world_.RunFor(Duration::Seconds(4));
+  world_.Start(b_, [this](env::Env& env) { ReceiveAll(env); });
+  SendFromA("later");
+  EXPECT_EQ(MillisUntil([this] { return a_ended_.has_value(); }, since), 6200);
+  EXPECT_THAT(a_ended_, Optional(IoCode::kReset));
+}
+
 // What passed, in both directions.
 struct Listener final : Tap {
   void Sent(const Connection& connection, End end, std::string_view bytes) override {

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <set>
+#include <string>
+#include <utility>
 
 #include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/spec/scenario_file.h"
@@ -39,6 +41,39 @@ TEST(DrawScenario, DrawsFaultsThatOutlastTheRecoveryAndFaultsThatNeverEnd) {
   }
   EXPECT_EQ(lengths.erase(kForever), 1U);
   EXPECT_GT(*lengths.rbegin(), Duration::Seconds(20));
+}
+
+TEST(DrawScenario, DrawsBackoffAndDurationsFromInstantToBeyondTheNodeTimeout) {
+  for (const auto time :
+       {&NodeSection::load_time_ns, &NodeSection::save_time_ns, &NodeSection::full_sync_time_ns}) {
+    std::set<std::pair<bool, bool>> exact_and_long;
+    for (uint64_t seed = 1; seed <= 400; ++seed) {
+      const Scenario scenario = DrawScenario(seed);
+      EXPECT_TRUE(scenario.network.backoff);
+      const int64_t high_ns = (scenario.node.*time).high;
+      if (high_ns == 0 || high_ns > scenario.cluster.node_timeout_ns.high)
+        exact_and_long.emplace(IsExactRun(scenario), high_ns > 0);
+    }
+    EXPECT_EQ(exact_and_long.size(), 4U);
+  }
+}
+
+TEST(DrawScenario, DrawsBlindSequencesForBothLayoutsAndModesWithEachPersistence) {
+  std::set<std::string> setups;
+  for (uint64_t seed = 4; seed <= 8000; seed += 16) {
+    if (DrawsExactRun(seed)) continue;
+    const Scenario scenario = DrawScenario(seed);
+    EXPECT_EQ(scenario.cluster.shards.high, 1);
+    EXPECT_EQ(scenario.cluster.replicas.high, 2);
+    EXPECT_GE(scenario.drill.steps.size(), 3U);
+    EXPECT_LE(scenario.drill.steps.size(), 5U);
+    std::string setup = scenario.drill.witness ? "witness" : "";
+    const std::string text = ScenarioText(scenario);
+    for (const char* option : {"target-sync-replicas =", "\nsave = \"\"", "appendonly = \"yes\""})
+      setup += text.find(option) == std::string::npos ? " -" : " +";
+    setups.insert(setup);
+  }
+  EXPECT_EQ(setups.size(), 2U * 2U * 3U);
 }
 
 TEST(DrawScenario, CutsMegabytesIntoPiecesOfAKilobyteAtLeast) {

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "scenarios/testbed/nodes/data_delays.h"
 #include "scenarios/testbed/operations/node_roles.h"
 #include "scenarios/testbed/spec/release_names.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
@@ -18,6 +19,8 @@ constexpr int64_t kPauseDivisor = 3;
 // The pause before another attempt is this part of the time that the write has waited, which limits the error of the measured delay.
 constexpr int64_t kRetryDivisor = 16;
 constexpr Duration kRetryPauseMax = Duration::Millis(100);
+// A stopping node holds the requests of its endpoint's clients during the final save, and closes their connections after this time.
+constexpr Duration kDrainedClientsStay = Duration::Seconds(1);
 
 class ExactWriter {
  public:
@@ -63,8 +66,11 @@ class ExactWriter {
 
   void WriteUntilAcknowledged() {
     bool is_first = true;
-    for (const Instant since = site_.Now();;) {
+    for (Instant since = site_.Now();;) {
+      const Instant sent = site_.Now();
       const Answer answer = Attempt(std::exchange(is_first, false) ? DrawFirst() : PlainWrite());
+      if (WasHeldByFinalSave(answer))
+        since = since + std::min(site_.Now() - sent, kDrainedClientsStay);
       const Duration waited = site_.Now() - since;
       const bool acknowledged = FateOf(answer) == ListRecorder::Fate::kAcknowledged;
       site_.Judge(CheckId::kBoundedOutage,
@@ -80,6 +86,14 @@ class ExactWriter {
       if (acknowledged) return;
       site_.Sleep(std::min(waited / kRetryDivisor, kRetryPauseMax));
     }
+  }
+
+  bool WasHeldByFinalSave(const Answer& answer) const {
+    if (!UsesEndpoint() || answer.answered() || answer.node != bounds_.stopped_node) return false;
+    const ServerHost& host = site_.host(answer.node);
+    const bool has_exited =
+        !host.serving() && !host.machine_died() && host.node()->exit_code() == 0;
+    return host.delays().saves() || (has_exited && site_.scenario().node.save_time_ns.high > 0);
   }
 
   ListWrite DrawFirst() {
