@@ -29,12 +29,16 @@ Range DrawDuration(Duration timeout, Prng& prng) {
   }
 }
 
+// Only an exclusive workload can be intolerant.
+bool ToleratesFault(const Scenario& scenario, FaultKind kind) {
+  return !scenario.drill.enabled() || HasSteps(scenario) ||
+         HasKind(FindExclusiveWorkload(scenario.drill.kind)->tolerates, kind);
+}
+
 // Returns zero if the scenario's workload tolerates no slow disk.
 Duration TimeoutOf(const Scenario& scenario, Prng& prng) {
-  if (scenario.drill.enabled() && !HasSteps(scenario)) {
-    const FaultSet tolerated = FindExclusiveWorkload(scenario.drill.kind)->tolerates;
-    return HasKind(tolerated, FaultKind::kSlowDisk) ? kExclusiveTimeout : Duration();
-  }
+  if (!ToleratesFault(scenario, FaultKind::kSlowDisk)) return {};
+  if (scenario.drill.enabled() && !HasSteps(scenario)) return kExclusiveTimeout;
   if (!scenario.cluster.enabled()) return kStandaloneTimeout;
   if (IsExactRun(scenario) && !prng.OneIn(kLongExactOneIn)) return kExactTimeout;
   return Duration::Nanos(scenario.cluster.node_timeout_ns.low);
@@ -43,7 +47,8 @@ Duration TimeoutOf(const Scenario& scenario, Prng& prng) {
 }  // namespace
 
 void DrawDurations(Prng prng, Scenario* scenario) {
-  scenario->network.backoff = true;
+  // The other workloads block a link to hold messages back, and expect them as soon as they open it.
+  scenario->network.backoff = ToleratesFault(*scenario, FaultKind::kPartition);
   const Duration timeout = TimeoutOf(*scenario, prng);
   NodeSection& node = scenario->node;
   for (Range* const range : {&node.load_time_ns, &node.save_time_ns, &node.full_sync_time_ns})

@@ -5,6 +5,7 @@
 
 #include "scenarios/testbed/checkers/cluster/cache_shard.h"
 #include "scenarios/testbed/checkers/cluster/findable.h"
+#include "scenarios/testbed/nodes/data_delays.h"
 
 namespace norn::scenarios {
 namespace {
@@ -18,6 +19,14 @@ bool IsEmptyBesideSilentMember(const SeenCluster& seen, NodeNumber node) {
   for (NodeNumber i = 0; i < seen.size(); ++i) {
     if (i != node && seen[i].shard == seen[node].shard && !seen.Reaches(node, i, kLatencyMax))
       return true;
+  }
+  return false;
+}
+
+// A restarted primary waits for a member that loads (Y2 of shard_recovery.h).
+bool HasSlowlyLoadingMember(const SeenCluster& seen, NodeNumber node) {
+  for (NodeNumber i = 0; i < seen.size(); ++i) {
+    if (seen[i].shard == seen[node].shard && seen.host(i).delays().loads()) return true;
   }
   return false;
 }
@@ -100,7 +109,7 @@ SlotService Availability::ServiceOf(SlotId slot) const {
     service.wait = HasOldData(*owner) || IsEmptyBesideSilentMember(seen_, *owner)
                        ? SlotService::Wait::kLaterData
                        : SlotService::Wait::kComeback;
-    service.able = ReachesPrimaries(*owner);
+    service.able = ReachesPrimaries(*owner) && !HasSlowlyLoadingMember(seen_, *owner);
     service.node = *owner;
     return service;
   }
@@ -112,6 +121,7 @@ SlotService Availability::ServiceOf(SlotId slot) const {
 SlotService Availability::Shortage(NodeNumber primary) const {
   int64_t replicas = 0;
   for (NodeNumber i = 0; i < seen_.size(); ++i) {
+    if (seen_.host(i).delays().syncs()) continue;
     if (i != primary && seen_[i].shard == seen_[primary].shard && Reaches(primary, i)) ++replicas;
   }
   const bool enough = replicas >= seen_.view(primary)->min_sync_replicas();

@@ -13,6 +13,7 @@
 #include "scenarios/testbed/checkers/cluster/cache_shard.h"
 #include "scenarios/testbed/checkers/cluster/findable.h"
 #include "scenarios/testbed/checkers/recovery/recovery_tracker.h"
+#include "scenarios/testbed/nodes/data_delays.h"
 
 namespace norn::scenarios {
 namespace {
@@ -132,7 +133,7 @@ class ShardRecoversChecker final : public Checker {
       if (!Reaches(node, other)) return false;
       if (!CanFindEachOther(seen_, node, other)) continue;
       reached.insert(seen_[other].id);
-      members += seen_[other].shard == seen_[node].shard ? 1 : 0;
+      if (seen_[other].shard == seen_[node].shard && !seen_.host(other).delays().syncs()) ++members;
     }
     const NodeView& view = *seen_.view(node);
     return members > view.min_sync_replicas() &&

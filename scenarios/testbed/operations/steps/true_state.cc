@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "scenarios/testbed/nodes/data_delays.h"
+
 namespace norn::scenarios::workloads {
 namespace {
 
@@ -28,6 +30,20 @@ bool LinkPasses(Site& site, size_t from, size_t to) {
   const sim::NodeIndex sender = site.host(from).node()->index();
   return from == to ||
          !site.world().fabric().GetLink(sender, site.host(to).node()->index()).blocked;
+}
+
+bool AwaitsSlowSync(const Site& site) {
+  const std::vector<ReplicationPair> pairs = ReplicationPairs(site);
+  return std::ranges::any_of(site.PresentNodes(), [&](size_t node) {
+    const NodeView* const view = RunningView(site, node);
+    if (view == nullptr || !site.host(node).delays().syncs()) return false;
+    const std::optional<size_t> primary = RunningNodeWithId(site, view->self().primary);
+    const auto is_ready = [&](const ReplicationPair& pair) {
+      return pair.primary == primary && !site.host(pair.replica).delays().syncs();
+    };
+    return primary && std::ranges::count_if(pairs, is_ready) <
+                          RunningView(site, *primary)->min_sync_replicas();
+  });
 }
 
 void AwaitRetransmissions(Site& site, size_t node) {

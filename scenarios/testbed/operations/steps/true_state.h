@@ -29,6 +29,8 @@ std::vector<ReplicationPair> ReplicationPairs(const Site& site);
 // Tells whether the running primary owns or imports the slot.
 bool ServesSlot(const Site& site, size_t primary, SlotId slot);
 
+// Tells whether a primary lacks min-sync-replicas replicas that are ready, while one's full sync is slowed (node.full_sync_time).
+bool AwaitsSlowSync(const Site& site);
 // Waits while a connection of the node could deliver again, but its sender has not retransmitted yet (network.backoff).
 void AwaitRetransmissions(Site& site, size_t node);
 // Waits until a node that has just been started serves or has died, if the scenario makes loads slow (node.load_time).

@@ -32,6 +32,8 @@ constexpr Duration kStartDelay = Duration::Seconds(2);
 // A killed primary that is back within this time may not have been replaced. It then leads again, after kStartDelay.
 constexpr Duration kReplacedAfter = Duration::Millis(500);
 constexpr Duration kResumeDelayMax = kStartDelay + Duration::Millis(400);
+// kStartDelay counts from when the node joins the bus: after its load, or this long into it.
+constexpr Duration kJoinsBusWithin = Duration::Millis(100);
 
 bool IsCrash(const ScriptStep& step) { return step.act == Act::kKill || step.act == Act::kPower; }
 
@@ -92,8 +94,10 @@ class ExactSteps {
     if (crashes || step.act == Act::kTerm) bounds.stopped_node = step.node;
     // With synchronous replication, replies wait until a dead replica has left the in-sync set.
     if (crashes && (is_primary || stage_.promised)) bounds.delay_max = kFailoverDelayMax;
-    if (step.act == Act::kKill && is_primary && step.lasts < kReplacedAfter)
-      bounds.delay_max = step.lasts + kResumeDelayMax;
+    if (step.act == Act::kKill && is_primary && step.lasts < kReplacedAfter) {
+      const Duration load = Duration::Nanos(site_.scenario().node.load_time_ns.high);
+      bounds.delay_max = step.lasts + std::min(load, kJoinsBusWithin) + kResumeDelayMax;
+    }
     // A silent host is noticed only by timeouts: that of a client, and for a primary that of the cluster.
     if (step.act == Act::kPower) {
       bounds.delay_max = bounds.delay_max + kExactReplyTimeout +

@@ -15,6 +15,7 @@
 #include "scenarios/testbed/operations/steps/orders.h"
 #include "scenarios/testbed/operations/steps/repairer.h"
 #include "scenarios/testbed/operations/steps/script_steps.h"
+#include "scenarios/testbed/operations/steps/true_state.h"
 #include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/spec/workload_row.h"
@@ -181,6 +182,7 @@ class StepsWorkload {
       for (NodeNumber node = 0; site_.is_cluster() && node < site_.nodes(); ++node) {
         if (!site_.is_present(node)) stage_.writes.members().Set(node, {}, now);
       }
+      if (AwaitsSlowSync(site_)) std::ranges::fill(explained_at, now);
       for (size_t tag = 0; tag < kScriptTags; ++tag) {
         const Instant due = stage_.outages.DueAt([&](size_t node) {
           return stage_.writes.members().Was(static_cast<NodeNumber>(node),
