@@ -47,7 +47,7 @@ TEST(DrawScenario, DrawsBackoffAndDurationsFromInstantToBeyondTheNodeTimeout) {
   for (const auto time :
        {&NodeSection::load_time_ns, &NodeSection::save_time_ns, &NodeSection::full_sync_time_ns}) {
     std::set<std::pair<bool, bool>> exact_and_long;
-    for (uint64_t seed = 1; seed <= 400; ++seed) {
+    for (uint64_t seed = 1; seed <= 1000; ++seed) {
       const Scenario scenario = DrawScenario(seed);
       EXPECT_TRUE(scenario.network.backoff ||
                   (scenario.drill.enabled() && scenario.drill.kind != "script"));
