@@ -3,7 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "scenarios/testbed/nodes/data_delays.h"
+
 namespace norn::scenarios::workloads {
+namespace {
+
+constexpr Duration kReturnLook = Duration::Millis(5);
+
+}  // namespace
 
 const NodeView* RunningView(const Site& site, size_t node) {
   const ServerHost& host = site.host(node);
@@ -23,6 +30,34 @@ bool LinkPasses(Site& site, size_t from, size_t to) {
   const sim::NodeIndex sender = site.host(from).node()->index();
   return from == to ||
          !site.world().fabric().GetLink(sender, site.host(to).node()->index()).blocked;
+}
+
+bool AwaitsSlowSync(const Site& site) {
+  const std::vector<ReplicationPair> pairs = ReplicationPairs(site);
+  return std::ranges::any_of(site.PresentNodes(), [&](size_t node) {
+    const NodeView* const view = RunningView(site, node);
+    if (view == nullptr || !site.host(node).delays().syncs()) return false;
+    const std::optional<size_t> primary = RunningNodeWithId(site, view->self().primary);
+    const auto is_ready = [&](const ReplicationPair& pair) {
+      return pair.primary == primary && !site.host(pair.replica).delays().syncs();
+    };
+    return primary && std::ranges::count_if(pairs, is_ready) <
+                          RunningView(site, *primary)->min_sync_replicas();
+  });
+}
+
+void AwaitRetransmissions(Site& site, size_t node) {
+  const sim::NodeIndex machine = site.host(node).node()->index();
+  while (site.world().fabric().AwaitsRetransmission(machine)) site.Sleep(kReturnLook);
+}
+
+void AwaitSlowStart(Site& site, size_t node) {
+  const ServerHost& host = site.host(node);
+  const auto starts = [&host, life = host.deaths()] {
+    return host.deaths() == life && host.node()->state() != sim::NodeState::kDown &&
+           !host.serving() && !host.failed();
+  };
+  while (site.scenario().node.load_time_ns.high > 0 && starts()) site.Sleep(kReturnLook);
 }
 
 std::vector<size_t> ConnectedNodes(Site& site) {
