@@ -27,10 +27,6 @@ WriteChecker::Settings WriteSettingsOf(const Scenario& scenario, const Drawn& dr
   }
   // A start (2 s), a lease that must run out, an election, and a full sync.
   settings.recovery = drawn.node_timeout * 2 + Duration::Seconds(4);
-  // A sync a second, and one that is under way; else the kernel's own pace.
-  const std::string fsync = drawn.Option("appendfsync");
-  settings.unsynced =
-      fsync.empty() || fsync == "everysec" ? Duration::Millis(2500) : Duration::Seconds(3600);
   return settings;
 }
 

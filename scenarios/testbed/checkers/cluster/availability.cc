@@ -27,10 +27,7 @@ bool IsEmptyBesideSilentMember(const SeenCluster& seen, NodeNumber node) {
 void Availability::Look() {
   if (!begun_) return returned_.clear();
   if (returned_.empty() && seen_.now_ns() < watch_.next_ns()) return;
-  for (NodeNumber i = 0; i < seen_.size(); ++i) {
-    NoteDataId(i);
-    NoteSynced(i);
-  }
+  for (NodeNumber i = 0; i < seen_.size(); ++i) NoteDataId(i);
   std::vector<SlotService> services;
   bool all_able = true;
   bool some_old = false;
@@ -53,22 +50,12 @@ void Availability::Died(NodeNumber node, FilesKeep files) {
   NoteDataId(node);
   in_sync_.Died(node, files);
   records_[node].replicated_at = Instant::Past();
-  records_[node].restarted = true;
-  records_[node].first_offset.reset();
-}
-
-void Availability::NoteSynced(NodeNumber node) {
-  NodeRecord& record = records_[node];
-  if (!record.restarted || !seen_.ReplicatedPrimaryOf(node)) return;
-  const int64_t offset = seen_.host(node).data().offset;
-  if (!record.first_offset) record.first_offset = offset;
-  record.restarted = offset == *record.first_offset;
 }
 
 // A restarted replica outside an in-sync set may decline to replace a silent primary (election.h).
 bool Availability::AwaitsPrimary(NodeNumber node) const {
   const NodeView& view = *seen_.view(node);
-  return records_[node].restarted && view.self().told.no_failover &&
+  return seen_[node].followed_at == Instant::Past() && seen_.Declines(node) &&
          view.SyncSetOf(view.self().shard) == nullptr;
 }
 
@@ -240,10 +227,16 @@ void Availability::LookForClients() {
   was_fault_tolerant_ |= watch_.bounds().keeps_quorum && has_voter && spares_any &&
                          !AnyAppliesSince(disruptions_, cost::kFault, Instant::Past());
   const std::set<cluster::ClusterShardId> shards = ShardsThatNeedAPrimary();
-  watch_.NoteAble(
-      !shards.empty() && !MayBeRefusing() &&
-          std::ranges::all_of(shards, [this](const auto& shard) { return ShardIsAble(shard); }),
-      Instant{seen_.now_ns()});
+  std::set<cluster::ClusterShardId> able;
+  std::set<cluster::ClusterShardId> prompt;
+  for (NodeNumber node = 0; node < seen_.size(); ++node) {
+    if (!seen_.Runs(node) || !shards.contains(seen_[node].shard) || !MayLead(node)) continue;
+    able.insert(seen_[node].shard);
+    if (!MayAwaitMember(node)) prompt.insert(seen_[node].shard);
+  }
+  const Instant now{seen_.now_ns()};
+  watch_.NoteAble(!shards.empty() && !MayBeRefusing() && able == shards, now);
+  if (prompt != shards) watch_.NoteLongWait(now);
 }
 
 void Availability::Record(NodeNumber node) {
@@ -298,23 +291,36 @@ std::set<cluster::ClusterShardId> Availability::ShardsThatNeedAPrimary() const {
   return shards;
 }
 
-bool Availability::ShardIsAble(const cluster::ClusterShardId& shard) const {
-  std::vector<NodeNumber> members;
-  for (NodeNumber node = 0; node < seen_.size(); ++node) {
-    if (seen_.Runs(node) && seen_[node].shard == shard) members.push_back(node);
-  }
-  const auto is_primary = [this](NodeNumber node) { return seen_.view(node)->self().is_primary(); };
-  return std::ranges::any_of(members, [&](NodeNumber node) {
-    const auto reaches = [&](NodeNumber member) { return Reaches(node, member); };
+bool Availability::MayLead(NodeNumber node) const {
+  const auto is_primary = [this](NodeNumber one) { return seen_.view(one)->self().is_primary(); };
+  int64_t reached = 0;
+  for (NodeNumber member = 0; member < seen_.size(); ++member) {
+    if (!seen_.Runs(member) || seen_[member].shard != seen_[node].shard) continue;
+    reached += Reaches(node, member) ? 1 : 0;
     // A primary that the voters hear is replaced only if it gives way, because it may not lead.
-    const auto stands_in_way = [&](NodeNumber member) {
-      if (is_primary(node) || !is_primary(member) || Outvotes(node, member)) return false;
-      return IsEligible(member) || !Reaches(node, member) || !ReachesQuorum(member, Voters::kAll);
-    };
-    return IsEligible(node) && HearsOtherShards(node) &&
-           std::ranges::count_if(members, reaches) > seen_.view(node)->min_sync_replicas() &&
-           std::ranges::none_of(members, stands_in_way);
-  });
+    if (is_primary(node) || !is_primary(member) || Outvotes(node, member)) continue;
+    if (IsEligible(member) || !Reaches(node, member) || !ReachesQuorum(member, Voters::kAll))
+      return false;
+  }
+  return IsEligible(node) && HearsOtherShards(node) &&
+         reached > seen_.view(node)->min_sync_replicas();
+}
+
+// Tells whether the node may have to wait 10 s for a member with later data (Y1 and Y2 of shard_recovery.h, E2 of election.h).
+bool Availability::MayAwaitMember(NodeNumber node) const {
+  const NodeView& view = *seen_.view(node);
+  if (!view.self().history.has_data || HasOldData(node) || !view.electorate().norn_rules ||
+      !seen_.IsOfThisRelease())
+    return true;
+  const bool is_current =
+      view.self().is_primary() ? !view.needs_term() : seen_[node].followed_at != Instant::Past();
+  for (NodeNumber member = 0; member < seen_.size(); ++member) {
+    if (member == node || seen_[member].shard != seen_[node].shard) continue;
+    const bool loads = seen_.view(member) == nullptr && seen_.host(member).server() != nullptr;
+    if (loads || !(is_current || (Reaches(node, member) && ReachesQuorum(member, Voters::kAll))))
+      return true;
+  }
+  return false;
 }
 
 // A primary without a quorum is about to be replaced, so it need not be heard.
@@ -337,16 +343,12 @@ bool Availability::IsEligible(NodeNumber node) const {
   if (self.is_primary()) return true;
   const std::optional<NodeNumber> primary = seen_.LastNumberOf(self.primary);
   if (!primary || records_[*primary].led_at == Instant::Past()) return false;
-  // A replica also announces `nofailover` if it thinks its data too old, which a primary that dies in every load must not cause. So
-  // beside such a primary only the option makes a replica ineligible.
-  const bool dies_in_loads =
-      HappenedAt(disruptions_, *primary, cost::kLoadDeath, Instant{seen_.now_ns()});
-  if (dies_in_loads ? seen_.host(node).Option("cluster-replica-no-failover") == "yes"
-                    : self.told.no_failover)
-    return false;
   // Outside an in-sync set, a replica whose data is too old is not elected (cluster-replica-validity-factor).
   const Instant left = seen_[*primary].id == self.primary ? records_[*primary].led_at
                                                           : Instant{seen_[*primary].died_ns};
+  // With this release's voters, data ages only while its primary could take writes (Y4 of shard_recovery.h).
+  const bool stops_aging = view.electorate().norn_rules && seen_.IsOfThisRelease();
+  if (seen_.Declines(node, stops_aging ? left : Instant::Never())) return false;
   return view.SyncSetOf(self.shard) != nullptr ||
          records_[node].replicated_at >= left - view.node_timeout();
 }

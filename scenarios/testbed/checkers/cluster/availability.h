@@ -39,7 +39,8 @@ class Availability {
   void Refused(NodeNumber by, const std::string& error);
 
   // Tells the checker whether the cluster is able to serve clients: each shard has a member that may lead, and that reaches a quorum,
-  // the other primaries and min-sync-replicas further members. Where a setting or a slow node may stop writes, it is not.
+  // the other primaries and min-sync-replicas further members. Where a setting or a slow node may stop writes, it is not. Also tells it
+  // whether a shard may have to wait for a member with later data.
   void LookForClients();
 
  private:
@@ -47,8 +48,6 @@ class Availability {
     int64_t offset = 0;
     Instant replicated_at = Instant::Past();  // in this life
     Instant led_at = Instant::Past();         // as a primary that reached a quorum
-    bool restarted = false;                   // and has not replicated since
-    std::optional<int64_t> first_offset;      // in this life, as a replica
   };
 
   enum class Voters : uint8_t { kAll, kThatAdmitIt };
@@ -57,12 +56,12 @@ class Availability {
   bool MayBeRefusing() const;
   bool KnowEachOther() const;
   std::set<cluster::ClusterShardId> ShardsThatNeedAPrimary() const;
-  bool ShardIsAble(const cluster::ClusterShardId& shard) const;
+  bool MayLead(NodeNumber node) const;
+  bool MayAwaitMember(NodeNumber node) const;
   bool HearsOtherShards(NodeNumber node) const;
   bool IsEligible(NodeNumber node) const;
   bool IsQuorum(uint32_t votes, NodeNumber of) const;
   void NoteDataId(NodeNumber node);
-  void NoteSynced(NodeNumber node);
   bool AwaitsPrimary(NodeNumber node) const;
   SlotService ServiceOf(SlotId slot) const;
   // Of a primary that holds its lease and refuses writes.

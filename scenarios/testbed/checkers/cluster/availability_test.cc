@@ -50,6 +50,19 @@ TEST_F(SyncOutage, AMemberMustTakeOver) {
   EXPECT_TRUE(IsOverdueAfter(Duration::Millis(200)));
 }
 
+TEST_F(SyncOutage, AnAnnouncedNoFailoverCountsOnlyWithACause) {
+  Change(kReplica).told.no_failover = true;
+  EXPECT_TRUE(observer_->seen().Declines(kReplica));  // it has not had any of the stream
+  ++View(kReplica).offset;
+  Pass(Duration::Millis(100));
+  EXPECT_FALSE(observer_->seen().Declines(kReplica));
+  Host(kReplica).SetOption("cluster-replica-no-failover", "yes");
+  EXPECT_TRUE(observer_->seen().Declines(kReplica));
+  Host(kReplica).SetOption("cluster-replica-no-failover", "no");
+  Pass(PosedView::kNodeTimeout * 11);
+  EXPECT_TRUE(observer_->seen().Declines(kReplica));  // its data is too old
+}
+
 TEST_F(SyncOutage, NodesThatHaveAllMovedNeedOneKnownAddress) {
   const std::string address = View(2).self().endpoint.ip;
   for (NodeNumber node = 0; node < kNodes; ++node) Change(node).endpoint.ip = "10.9.9.9";

@@ -10,12 +10,11 @@ bool HasSnapshotFile(const ServerHost& host) { return host.disk().Exists("dump.r
 // Tells whether all nodes are of this release and replicate asynchronously, and no step has changed that or their persistence.
 bool CacheRulesApply(const SeenCluster& seen, const Disruptions& disruptions) {
   for (NodeNumber node = 0; node < seen.size(); ++node) {
-    const std::string release = seen.host(node).Option(kReleaseOption);
     const std::string sync_replicas = seen.host(node).Option("target-sync-replicas");
-    if (!release.empty() && release != kThisRelease) return false;
     if (!sync_replicas.empty() && sync_replicas != "0") return false;
   }
-  return !AnyAppliesSince(disruptions, cost::kPromise | cost::kFiles, Instant::Past());
+  return seen.IsOfThisRelease() &&
+         !AnyAppliesSince(disruptions, cost::kPromise | cost::kFiles, Instant::Past());
 }
 
 // The replica may follow a node that has since been demoted, or not have heard of a later primary.

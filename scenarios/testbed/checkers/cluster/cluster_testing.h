@@ -57,6 +57,7 @@ class PosedView final : public NodeView {
   std::map<cluster::ClusterShardId, uint64_t> terms;
   bool has_lease = false;
   uint64_t data_id = 1;
+  int64_t offset = 0;
   cluster::SyncSet set;
   int64_t minimum = 0;
   bool refuses = false;
@@ -145,7 +146,9 @@ class PosedCluster : public testing::Test {
     explicit Poser(const PosedView& view) : view_(view) {}
     absl::Status Start() override { return absl::OkStatus(); }
     const NodeView* view() override { return view_.up ? &view_ : nullptr; }
-    DataPlace data() override { return {.history = {}, .id = view_.data_id}; }
+    DataPlace data() override {
+      return {.history = {}, .offset = view_.offset, .id = view_.data_id};
+    }
 
    private:
     const PosedView& view_;

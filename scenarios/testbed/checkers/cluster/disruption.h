@@ -8,6 +8,7 @@
 
 #include "engine/base/time.h"
 #include "engine/cluster/names/node_id.h"
+#include "engine/cluster/names/slot_set.h"
 
 namespace norn::scenarios {
 
@@ -21,7 +22,7 @@ inline constexpr Costs kAway = 1U << 2;        // the node may be replaced witho
 inline constexpr Costs kStop = 1U << 3;        // the node ends in order
 inline constexpr Costs kCopy = 1U << 4;        // the node's copy
 inline constexpr Costs kOlderCopy = 1U << 5;   // what the node's files lack
-inline constexpr Costs kUnsynced = 1U << 6;    // limits kOlderCopy to the log's unsynced end
+inline constexpr Costs kUnsynced = 1U << 6;    // kOlderCopy is the unsynced end of its AOF
 inline constexpr Costs kOverrules = 1U << 7;   // what the node lacks; with a promise, if kWarned
 inline constexpr Costs kWarned = 1U << 8;      // the reply said that writes may be lost
 inline constexpr Costs kKeys = 1U << 9;        // all that the node's shard holds
@@ -41,6 +42,7 @@ inline constexpr Costs kOldDataId = 1U << 22;  // the node vouches for files tha
 inline constexpr Costs kOldLife = 1U << 23;    // it gets back files from before its last restart
 inline constexpr Costs kLoadDeath = 1U << 24;  // it has died in a load, so no node need wait for it
 inline constexpr Costs kApart = 1U << 25;      // the writes of a forgotten node that is cut off
+inline constexpr Costs kRefuses = 1U << 26;    // its live host refuses connections for a second
 
 // The others can do without the node, and the true state shows that it is gone.
 inline constexpr Costs kAbsence = kOutage | kAway | kFault;
@@ -63,7 +65,12 @@ struct Disruption {
   bool led = true;                     // the node may have been a primary when it began
   cluster::ClusterShardId shard = {};  // of the node, at that time
   Instant repaired = Instant::Never();
+  // The slots whose writes kKeys and kRuin may cost.
+  cluster::SlotRange slots = {SlotId{0}, SlotId{UINT16_MAX}};
 
+  bool Touches(SlotId slot) const {
+    return slots.first.value <= slot.value && slot.value <= slots.last.value;
+  }
   bool Has(Costs any) const { return (costs & any) != 0; }
   bool Overlaps(Costs any, Instant from, Instant to = Instant::Never()) const {
     return Has(any) && ended >= from && began <= to;

@@ -18,7 +18,7 @@ constexpr Duration kPromptLink = Duration::Millis(10);
 
 Observer::Observer(sim::World& world, std::vector<ServerHost*> hosts, std::vector<SlotId> watched,
                    const ServiceBounds& bounds, CheckTallies& tallies)
-    : seen_(world, std::move(hosts)),
+    : seen_(world, std::move(hosts), disruptions_),
       tallies_(tallies),
       epochs_never_fall_(seen_, tallies),
       vote_once_(seen_, tallies),
@@ -113,6 +113,7 @@ void Observer::Look() {
     rivals_ = FindRivals(seen_, commands_.AssignedSlots());
     ties_go_to_data_.See(returned_.ForTies(rivals_));
   }
+  seen_.NoteStreams();
   returned_.Look();
   if (!rivals_.empty()) one_writer_.Judge(returned_.ForOneWriter(rivals_));
   if (takeovers_) takeovers_->Look();
@@ -143,6 +144,7 @@ void Observer::Hear(NodeNumber node, std::string_view line) {
       commands_.AllowsTakeover(node))
     one_claimant_.TookOverWithoutVotes(node);
   copies_.Hear(node, line);
+  if (takeovers_ && node < seen_.size()) takeovers_->Hear(node, line);
   vote_once_.Hear(node, line);
   constexpr std::string_view kMarks = "Marking node ";
   constexpr std::string_view kClears = "Clear FAIL state for node ";
@@ -235,7 +237,7 @@ void Observer::SeeData() {
     const bool leads = seen_[i].primary_with_slots && !view->needs_term();
     if (leads) data_.Leads(seen_.host(i).data(), self.config_epoch);
     const bool able = seen_.Runs(i) && !self.is_primary() && self.history.has_data &&
-                      self.hears_quorum && !self.told.no_failover &&
+                      self.hears_quorum && !seen_.Declines(i) &&
                       !copies_.HasOthersData(i, self.shard);
     data_.See(i, seen_.host(i).data(), {self.history.reign, able, !self.is_primary()}, now_ns);
   }

@@ -121,9 +121,9 @@ class Observer {
   void SeeData();
   void SeeSuspicions(NodeNumber by);
 
+  Disruptions disruptions_;
   SeenCluster seen_;
   CheckTallies& tallies_;
-  Disruptions disruptions_;
   Reigns reigns_;
   LossBook losses_{seen_};
   OperatorCommands commands_{seen_};

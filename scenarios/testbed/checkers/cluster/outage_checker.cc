@@ -23,6 +23,8 @@ double Seconds(int64_t ns) { return static_cast<double>(ns) / 1e9; }
 
 // durability.md: a silent member is removed from the in-sync set within this.
 constexpr Duration kRemovalWithin = Duration::Seconds(1);
+// guarantees.md: a killed primary whose host is up is replaced within this, whatever the node timeout is.
+constexpr Duration kKillNoticedWithin = Duration::Seconds(1);
 
 Instant Later(Instant at, Duration by) { return at == Instant::Never() ? at : at + by; }
 
@@ -43,16 +45,21 @@ void OutageChecker::NoteAble(bool able, Instant now) {
 Instant OutageChecker::DueAt(absl::FunctionRef<bool(size_t node)> in_shard) const {
   Instant explained = Instant::Past();
   Instant steady_since = able_since_;
+  Instant waits_until = long_wait_at_;
   for (const Disruption& disruption : disruptions_) {
     if (disruption.costs == cost::kNothing) continue;
     // A short disruption may lie between two looks, and a manual failover begins a wait of its own.
     steady_since = std::max(steady_since, disruption.began);
     if (disruption.ended <= able_at_) steady_since = std::max(steady_since, disruption.ended);
+    // An order may begin a handover that times out.
+    if (!disruption.Has(cost::kFault))
+      waits_until = std::max(waits_until, Later(disruption.ended, kWaitOfSeveral));
     explained = std::max(explained, EndOfWaitForOperator(disruption));
     if (!disruption.Has(cost::kOutage)) continue;
     explained = std::max(explained, EndOfOutage(disruption, in_shard(disruption.node)));
   }
-  return std::min(explained, Later(steady_since, bounds_.recovery + kWaitOfSeveral));
+  waits_until = std::clamp(waits_until, steady_since, Later(steady_since, kWaitOfSeveral));
+  return std::min(explained, Later(waits_until, bounds_.recovery));
 }
 
 // Past(): the disruption needs no operator.
@@ -89,7 +96,9 @@ Instant OutageChecker::EndOfOutage(const Disruption& disruption, bool in_shard) 
   if (!IsAlone(disruption, Among::kAllShards))
     return Later(disruption.ended, bounds_.recovery + kWaitOfSeveral);
   if (!fault || !bounds_.survives_one) return Later(disruption.ended, bounds_.recovery);
-  if (disruption.led) return disruption.began + bounds_.recovery;
+  if (disruption.led)
+    return disruption.began +
+           (disruption.Has(cost::kRefuses) ? kKillNoticedWithin : bounds_.recovery);
   return bounds_.synchronous && in_shard ? disruption.began + kRemovalWithin : Instant::Past();
 }
 

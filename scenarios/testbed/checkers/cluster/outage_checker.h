@@ -73,6 +73,8 @@ class OutageChecker {
 
   // Whether the true state lets every shard serve. Call several times a second.
   void NoteAble(bool able, Instant now);
+  // Some shard may have to wait for a member with later data. Call after NoteAble.
+  void NoteLongWait(Instant now) { long_wait_at_ = now; }
   // The last time at which it did, and since when it has without a break (Never(): it does not).
   Instant able_at() const { return able_at_; }
   Instant able_since() const { return able_since_; }
@@ -123,6 +125,7 @@ class OutageChecker {
   CheckTallies& tallies_;
   Instant able_at_ = Instant::Past();
   Instant able_since_ = Instant::Never();
+  Instant long_wait_at_ = Instant::Past();
   std::map<const Disruption*, Instant> able_after_;  // the first time after the loss of a data id
   std::vector<Slot> slots_;
   std::optional<Overdue> overdue_;  // until it ends

@@ -190,6 +190,10 @@ class OutagesOfAShard {
     checker_.NoteAble(able, Instant{0} + Duration::Seconds(second));
     return *this;
   }
+  OutagesOfAShard& AwaitsMember(int64_t second) {
+    checker_.NoteLongWait(Instant{0} + Duration::Seconds(second));
+    return *this;
+  }
   int64_t Until() const {
     const Instant until = checker_.DueAt([](size_t node) { return node < 2; });
     if (until == Instant::Past()) return kNoOutage;
@@ -233,6 +237,17 @@ TEST(OutageOfClients, LostDataIdsExcuseNothingOnceTheClusterHasBeenAble) {
   const Costs lost = kAbsent | cost::kDataId;
   EXPECT_EQ(OutagesOfAShard(true).Did(0, lost).Did(1, lost).Able(true, 30).Able(false, 31).Until(),
             44);
+}
+
+TEST(OutageOfClients, AKilledPrimaryOnALiveHostNeedsNoNodeTimeout) {
+  EXPECT_EQ(OutagesOfAShard(false).Did(0, kAbsent | cost::kRefuses).Until(), 11);
+}
+
+TEST(OutageOfClients, TheLongWaitNeedsAMemberToWaitFor) {
+  OutagesOfAShard outages(false);
+  EXPECT_EQ(outages.Did(0, kAbsent).Did(1, kAbsent).Able(true, 21).Until(), 24);
+  EXPECT_EQ(outages.AwaitsMember(25).Until(), 28);
+  EXPECT_EQ(outages.Did(2, kAbsent, 11).AwaitsMember(60).Until(), 35);
 }
 
 TEST(OutageOfClients, AClusterThatIsAbleServesWhateverItMayCost) {

@@ -2,12 +2,21 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <string>
 #include <utility>
+
+#include "engine/base/number.h"
 
 namespace norn::scenarios {
 
-SeenCluster::SeenCluster(sim::World& world, std::vector<ServerHost*> hosts)
-    : world_(world), hosts_(std::move(hosts)), nodes_(hosts_.size()), lives_(hosts_.size()) {}
+SeenCluster::SeenCluster(sim::World& world, std::vector<ServerHost*> hosts,
+                         const Disruptions& disruptions)
+    : world_(world),
+      hosts_(std::move(hosts)),
+      disruptions_(disruptions),
+      nodes_(hosts_.size()),
+      lives_(hosts_.size()) {}
 
 std::optional<Sighting> SeenCluster::Refresh(NodeNumber node) {
   const NodeView* const view = hosts_[node]->view();
@@ -43,6 +52,10 @@ Sighting SeenCluster::Read(NodeNumber node, const NodeView& view) {
   seen.id = self.id;
   seen.shard = self.shard;
   numbers_[self.id] = node;
+  if (std::exchange(life.primary, self.primary) != self.primary || sighting.first) {
+    life.offset = hosts_[node]->data().offset;
+    if (!self.is_primary()) seen.followed_at = Instant::Past();
+  }
   const bool was_replica = std::exchange(life.was_replica, !self.is_primary());
   const bool ruled = std::exchange(seen.primary_with_slots, self.is_primary() && self.owns_slots());
   if (!seen.primary_with_slots) return sighting;
@@ -57,10 +70,23 @@ Sighting SeenCluster::Read(NodeNumber node, const NodeView& view) {
   return sighting;
 }
 
+void SeenCluster::NoteStreams() {
+  constexpr Duration kPeriod = Duration::Millis(20);
+  if (world_.now() < streams_due_at_) return;
+  streams_due_at_ = world_.now() + kPeriod;
+  for (NodeNumber node = 0; node < size(); ++node) {
+    if (!Runs(node) || view(node)->self().is_primary()) continue;
+    const int64_t offset = hosts_[node]->data().offset;
+    if (std::exchange(lives_[node].offset, offset) < offset)
+      nodes_[node].followed_at = world_.now();
+  }
+}
+
 void SeenCluster::Died(NodeNumber node, bool was_paused) {
   Life& life = lives_[node];
   nodes_[node].view = nullptr;
   nodes_[node].died_ns = now_ns();
+  nodes_[node].followed_at = Instant::Past();
   if (!std::exchange(life.unseen, true)) {
     life.heard_until_ns = now_ns();
     const bool late =
@@ -113,10 +139,42 @@ bool SeenCluster::Runs(NodeNumber node) const {
   return view(node) != nullptr && hosts_[node]->node()->state() == sim::NodeState::kRunning;
 }
 
+bool SeenCluster::Declines(NodeNumber node, Instant ages_until) const {
+  constexpr int64_t kDefaultValidityFactor = 10;
+  const cluster::ClusterNode& self = view(node)->self();
+  if (!self.told.no_failover) return false;
+  const ServerHost& host = *hosts_[node];
+  const Instant followed_at = nodes_[node].followed_at;
+  if (host.Option("cluster-replica-no-failover") == "yes" || host.is_told_to_end() ||
+      !self.history.has_data || followed_at == Instant::Past())
+    return true;
+  const int64_t factor =
+      ParseInt64(host.Option("cluster-replica-validity-factor")).value_or(kDefaultValidityFactor);
+  const Duration age = std::min(ages_until, world_.now()) - followed_at;
+  if (factor > 0 && age.ns / factor > view(node)->node_timeout().ns) return true;
+  for (NodeNumber other = 0; other < size(); ++other) {
+    if (view(other) != nullptr && nodes_[other].cluster_name == nodes_[node].cluster_name &&
+        view(other)->Find(self.id) == nullptr)
+      return true;  // it has been forgotten
+  }
+  // An action that is no fault may have changed the node's options or its clock.
+  return std::ranges::any_of(disruptions_, [&](const Disruption& one) {
+    return one.Has(cost::kMending | cost::kRuin | cost::kApart) ||
+           (one.node == node && !one.Has(cost::kFault) && one.Overlaps(cost::kOutage, followed_at));
+  });
+}
+
+bool SeenCluster::IsOfThisRelease() const {
+  return std::ranges::all_of(hosts_, [](const ServerHost* host) {
+    const std::string release = host->Option(kReleaseOption);
+    return release.empty() || release == kThisRelease;
+  });
+}
+
 std::optional<NodeNumber> SeenCluster::ReplicatedPrimaryOf(NodeNumber node) const {
   if (!Runs(node)) return std::nullopt;
   const cluster::ClusterNode& self = view(node)->self();
-  if (self.is_primary() || self.told.no_failover) return std::nullopt;
+  if (self.is_primary() || Declines(node)) return std::nullopt;
   const std::optional<NodeNumber> primary = NumberOf(self.primary);
   const bool has_copy = primary && Runs(*primary) && hosts_[node]->HasCopyFrom({hosts_[*primary]});
   return has_copy ? primary : std::nullopt;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <string>
+#include "scenarios/testbed/checkers/cluster/disruption.h"
 #include "scenarios/testbed/checkers/history/cluster_history.h"
 #include "scenarios/testbed/nodes/server_host.h"
 #include "scenarios/testbed/spec/checks.h"
@@ -32,6 +33,8 @@ struct SeenNode {
   int64_t born_ns = INT64_MIN / 2;  // this life, as a member
   int64_t born_offset = 0;          // of its data at that time
   int64_t died_ns = 0;              // the life before
+  // When the stream of its present or last primary last advanced its offset, in this life.
+  Instant followed_at = Instant::Past();
 };
 
 // A node has changed. Valid until its next step.
@@ -48,11 +51,13 @@ class SeenCluster {
   // A node tells what it promised when that is on disk, which may take this long unless a fault slows the disk.
   static constexpr int64_t kToldAfterNs = 300'000'000;
 
-  // `hosts`: by node number.
-  SeenCluster(sim::World& world, std::vector<ServerHost*> hosts);
+  // `hosts`: by node number. `disruptions` outlives this.
+  SeenCluster(sim::World& world, std::vector<ServerHost*> hosts, const Disruptions& disruptions);
 
   // Reads the node again. Returns nullopt if it is down or has not changed.
   std::optional<Sighting> Refresh(NodeNumber node);
+  // Updates `followed_at` of all nodes, if that is due.
+  void NoteStreams();
   // `was_paused`: until a moment ago, so that it could not finish a save.
   void Died(NodeNumber node, bool was_paused = false);
   void GiveUp(NodeNumber node) { nodes_[node].gone = true; }
@@ -84,6 +89,11 @@ class SeenCluster {
   // Tells whether the node has a term and a lease. MayWrite: and its cluster is up.
   bool HoldsLease(NodeNumber node) const;
   bool MayWrite(NodeNumber node) const;
+  // Tells whether a replica announces `nofailover`, and the true state gives it a cause. `ages_until`: the time that the age of its
+  // data is measured at; Never(): now.
+  bool Declines(NodeNumber node, Instant ages_until = Instant::Never()) const;
+  // Tells whether no node may start with the engine of an earlier release.
+  bool IsOfThisRelease() const;
   // Returns the running primary of a running replica that has its copy and may be elected.
   std::optional<NodeNumber> ReplicatedPrimaryOf(NodeNumber node) const;
   // Tells whether messages pass between the two machines in both directions.
@@ -107,6 +117,8 @@ class SeenCluster {
     uint64_t routes_version = UINT64_MAX;
     bool was_replica = false;
     bool unseen = true;
+    cluster::NodeId primary;  // at the last look
+    int64_t offset = 0;       // likewise
     // The file versions that are not on disk yet, each with the time when it was first seen.
     std::vector<std::pair<uint64_t, int64_t>> unsaved;
     // Of the last life that came as far as to be a member: its end, and since when it had not saved, if its disk was slowed.
@@ -118,6 +130,8 @@ class SeenCluster {
 
   sim::World& world_;
   const std::vector<ServerHost*> hosts_;
+  const Disruptions& disruptions_;
+  Instant streams_due_at_ = {};
   std::vector<SeenNode> nodes_;
   std::vector<Life> lives_;
   std::map<cluster::NodeId, NodeNumber> numbers_;

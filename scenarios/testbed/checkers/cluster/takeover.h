@@ -2,10 +2,12 @@
 // What the checker of writes knows of the true state: whose shard had which slots when, and each change of a primary.
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "engine/base/time.h"
+#include "engine/cluster/names/node_id.h"
 #include "engine/cluster/names/slot_set.h"
 #include "scenarios/testbed/checkers/history/cluster_history.h"
 
@@ -21,6 +23,8 @@ struct Takeover {
   std::vector<NodeNumber> members = {};           // the other nodes of its shard
   // Those of them that could have been elected, and reached a quorum at both ends of the election.
   std::vector<NodeNumber> candidates = {};
+  // Those of them that the node had to wait for, because they were loading their files within its reach.
+  std::vector<NodeNumber> loading = {};
   // Those of them that have only a leftover snapshot, if the node has restarted (cache_shard.h).
   std::vector<NodeNumber> outranked = {};
   bool in_cache = false;      // an empty replica may be elected after the long wait
@@ -35,11 +39,12 @@ class SlotMembers {
  public:
   explicit SlotMembers(size_t nodes) : periods_(nodes, std::vector<Period>(1)) {}
 
-  void Set(NodeNumber node, const cluster::SlotSet& slots, Instant now) {
+  void Set(NodeNumber node, const cluster::SlotSet& slots, Instant now,
+           const cluster::ClusterShardId& shard = {}) {
     std::vector<Period>& periods = periods_[node];
-    if (periods.back().slots == slots) return;
+    if (periods.back().slots == slots && periods.back().shard == shard) return;
     periods.back().until = now;
-    periods.push_back({.slots = slots});
+    periods.push_back({.slots = slots, .shard = shard});
   }
 
   bool Is(NodeNumber node, SlotId slot) const { return periods_[node].back().slots.Contains(slot); }
@@ -57,10 +62,26 @@ class SlotMembers {
     }
     return false;
   }
+  // Tells whether one shard alone has had the slot since then, and has lost no member.
+  bool StayedInOneShard(SlotId slot, Instant since) const {
+    std::optional<cluster::ClusterShardId> owner;
+    for (const std::vector<Period>& periods : periods_) {
+      bool was_member = false;
+      for (const Period& period : periods) {
+        if (period.until <= since) continue;
+        const bool is_member = period.slots.Contains(slot);
+        if (is_member ? owner.value_or(period.shard) != period.shard : was_member) return false;
+        if (is_member) owner = period.shard;
+        was_member = is_member;
+      }
+    }
+    return true;
+  }
 
  private:
   struct Period {
     cluster::SlotSet slots = {};
+    cluster::ClusterShardId shard = {};
     Instant until = Instant::Never();
   };
 

@@ -1,6 +1,7 @@
 #include "scenarios/testbed/checkers/cluster/takeover_tracker.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <string>
 
@@ -14,6 +15,9 @@ namespace {
 // News over a slower link may come too late for an election.
 constexpr Duration kElectionLatencyMax = Duration::Millis(10);
 constexpr Duration kFollowingPeriod = Duration::Millis(100);
+// The members of a shard hear of a load within the first time, and wait for one without progress at least for the second.
+constexpr Duration kLoadKnownAfter = Duration::Millis(400);
+constexpr Duration kLoadAwaitedMin = Duration::Seconds(9);
 
 }  // namespace
 
@@ -25,6 +29,7 @@ void TakeoverTracker::See(const Sighting& sighting) {
   const cluster::ClusterNode& self = sighting.view->self();
   NoteSlots(sighting.node, *sighting.view);
   NodeRecord& record = records_[sighting.node];
+  record.has_served = true;
   const bool stays_in_shard = self.owns_slots() || record.shard == self.shard;
   if (self.is_primary() && (sighting.first || !record.is_primary)) {
     if (stays_in_shard) Open(sighting.node, sighting.first);
@@ -52,7 +57,7 @@ void TakeoverTracker::NoteSlots(NodeNumber node, const NodeView& view) {
     for (const cluster::SlotRange& range : known.slots) slots.SetRange(range);
   }
   for (const auto& [slot, source] : view.importing()) slots.Set(slot);
-  checker_.members().Set(node, slots, Now());
+  checker_.members().Set(node, slots, Now(), self.shard);
 }
 
 void TakeoverTracker::Open(NodeNumber node, bool restarted) {
@@ -80,7 +85,9 @@ void TakeoverTracker::Open(NodeNumber node, bool restarted) {
 }
 
 void TakeoverTracker::Look() {
+  checker_.stored().SetTime(Now());
   for (NodeNumber node = 0; node < records_.size(); ++node) {
+    NoteLife(node);
     NodeRecord& record = records_[node];
     if (record.open != nullptr) Continue(node);
     if (record.is_empty_replica && seen_.view(node) != nullptr)
@@ -88,7 +95,78 @@ void TakeoverTracker::Look() {
   }
   if (Now() < following_due_at_) return;
   following_due_at_ = Now() + kFollowingPeriod;
-  for (NodeNumber node = 0; node < records_.size(); ++node) NoteFollowing(node);
+  for (NodeNumber node = 0; node < records_.size(); ++node) {
+    NoteFollowing(node);
+    NoteRecovery(node);
+  }
+}
+
+void TakeoverTracker::Hear(NodeNumber node, std::string_view line) {
+  StoredWrites& stored = checker_.stored();
+  stored.SetTime(Now());
+  const auto has_aof = [&] { return seen_.host(node).Option("appendonly") == "yes"; };
+  const bool saves =
+      line == "Background saving started" || line.starts_with("Saving the final RDB snapshot");
+  const bool rewrites = line == "Background append only file rewriting started";
+  const bool saved = line.starts_with("DB saved on disk");
+  const bool rewritten = line == "Background AOF rewrite finished successfully";
+  if ((saves || rewrites) && rewrites == has_aof()) {
+    NoteHeld(node);
+    stored.BeginSave(node);
+  }
+  if ((saved || rewritten) && rewritten == has_aof()) stored.CompleteSave(node);
+  if (line.starts_with("Full resync from primary") ||
+      line.starts_with("The primary sends the snapshot over a separate connection"))
+    stored.BeginFullSync(node);
+  if (line.starts_with("Done loading RDB") || line.starts_with("DB loaded from"))
+    checker_.NoteLoad(Now());
+}
+
+void TakeoverTracker::NoteLife(NodeNumber node) {
+  NodeRecord& record = records_[node];
+  const ServerHost& host = seen_.host(node);
+  const bool is_down = host.node()->state() == sim::NodeState::kDown;
+  const bool has_died = std::exchange(record.deaths, host.deaths()) != host.deaths();
+  if (std::exchange(record.is_down, is_down) == is_down && !has_died) return;
+  if (has_died) {
+    checker_.stored().NoteEnd(node, host.died_at(), AofPromiseOf(host), host.machine_died());
+    record.died_in_load = !std::exchange(record.has_served, false);
+    record.recovers = true;
+    record.loads_since = Instant::Never();
+  }
+  if (host.Unreliable() || host.disk().UsedBytes() == 0) checker_.stored().Restore(node, {});
+}
+
+void TakeoverTracker::NoteRecovery(NodeNumber node) {
+  NodeRecord& record = records_[node];
+  if (seen_[node].followed_at != Instant::Past() || seen_.ReplicatedPrimaryOf(node))
+    record.recovers = false;
+  const ServerHost& host = seen_.host(node);
+  bool loads = host.node()->state() == sim::NodeState::kRunning && !host.serving() &&
+               host.server() != nullptr && host.server()->view() != nullptr;
+  for (NodeNumber other = 0; loads && other < records_.size(); ++other)
+    loads = seen_[other].shard != seen_[node].shard ||
+            (seen_.Passes(node, other, kElectionLatencyMax) && !seen_.HasHalfOpen(other, node));
+  record.loads_since = loads ? std::min(record.loads_since, Now()) : Instant::Never();
+}
+
+// Y2 of shard_recovery.h: a node that has restarted waits for a member that loads.
+bool TakeoverTracker::MustAwait(NodeNumber member, const Takeover& takeover) const {
+  const NodeRecord& record = records_[member];
+  const ServerHost& host = seen_.host(member);
+  const NodeView& view = *seen_.view(takeover.node);
+  const Instant stood = takeover.is_restart() ? Now() : takeover.began;
+  const auto is_slow = [&](const Disruption& disruption) {
+    return disruption.Overlaps(cost::kOutage, record.loads_since) &&
+           !disruption.Has(cost::kDeath | cost::kStop) &&
+           (disruption.node == member || disruption.node == takeover.node);
+  };
+  return records_[takeover.node].recovers && !takeover.legacy_rules &&
+         view.SyncSetOf(view.self().shard) == nullptr && !host.serving() && !record.died_in_load &&
+         record.loads_since <= stood - kLoadKnownAfter &&
+         record.loads_since >= stood - kLoadAwaitedMin && KeepsFiles(host) &&
+         host.Option("cluster-replica-no-failover") != "yes" && seen_.IsOfThisRelease() &&
+         std::ranges::none_of(disruptions_, is_slow);
 }
 
 void TakeoverTracker::NoteFollowing(NodeNumber node) {
@@ -118,8 +196,10 @@ void TakeoverTracker::Continue(NodeNumber node) {
     // A crash loop gets its cost at the first death, so only a look before the election tells whether the node had to wait.
     const bool may_skip_waits = !record.elected && (!takeover.was_empty || takeover.in_cache);
     for (const NodeNumber member : takeover.members) {
-      if (may_skip_waits && std::ranges::count(takeover.outranked, member) == 0 &&
-          HappenedAt(disruptions_, member, cost::kLoadDeath, Now()))
+      if (!may_skip_waits || std::ranges::count(takeover.outranked, member) > 0) continue;
+      const ServerHost& host = seen_.host(member);
+      if (HappenedAt(disruptions_, member, cost::kLoadDeath, Now()) ||
+          (!records_[member].has_served && !KeepsFiles(host)))
         takeover.outranked.push_back(member);
     }
     if (!seen_.HoldsLease(node)) return;
@@ -133,6 +213,9 @@ void TakeoverTracker::Continue(NodeNumber node) {
       takeover.legacy_rules = !seen_.view(node)->electorate().norn_rules;
       std::erase_if(takeover.candidates,
                     [&](NodeNumber member) { return !IsCandidate(member, takeover); });
+      std::ranges::copy_if(takeover.members, std::back_inserter(takeover.loading),
+                           [&](NodeNumber member) { return MustAwait(member, takeover); });
+      record.recovers = false;
     }
     const auto is_rival = [this](NodeNumber member) {
       return seen_[member].primary_with_slots && seen_.HoldsLease(member);
@@ -149,7 +232,7 @@ bool TakeoverTracker::IsCandidate(NodeNumber node, const Takeover& takeover) con
   if (!seen_.Runs(node)) return false;
   const NodeView& view = *seen_.view(node);
   const cluster::ClusterNode& self = view.self();
-  if (self.is_primary() || self.told.no_failover || !view.electorate().norn_rules) return false;
+  if (self.is_primary() || seen_.Declines(node) || !view.electorate().norn_rules) return false;
   // Voters choose among the members of an in-sync set, whatever the others have.
   if (view.SyncSetOf(self.shard) != nullptr) return false;
   if (seen_[node].born_ns > takeover.began.ns - SeenCluster::kToldAfterNs) return false;
@@ -167,8 +250,11 @@ bool TakeoverTracker::IsCandidate(NodeNumber node, const Takeover& takeover) con
 
 void TakeoverTracker::BeforeDisruption() {
   const Disruption& disruption = disruptions_.back();
-  if (disruption.Has(cost::kDeath | cost::kOlderCopy | cost::kCopy)) {
-    NoteHeld(static_cast<NodeNumber>(disruption.node));
+  const bool changes_roles = disruption.Has(cost::kKeys) && disruption.costs != cost::kKeys;
+  const bool of_own_copy =
+      disruption.Has(cost::kDeath | cost::kOlderCopy | cost::kCopy | cost::kWarned);
+  for (NodeNumber node = 0; node < records_.size(); ++node) {
+    if (changes_roles || (of_own_copy && node == disruption.node)) NoteHeld(node);
   }
   if (!IsOnlyFault(disruptions_, disruptions_.size() - 1, checker_.settings().recovery)) return;
   for (NodeNumber node = 0; node < records_.size(); ++node) {

@@ -1,8 +1,10 @@
 #pragma once
 // Reads the true state of a cluster for the checker of writes: the slots of each node's shard, every takeover, and which writes the
-// nodes hold at the moments that matter. An engine of an earlier release does not show its data, so less is known of it.
+// nodes and their files hold at the moments that matter. An engine of an earlier release does not show its data, so less is known of it.
 
+#include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "scenarios/testbed/checkers/cluster/disruption.h"
@@ -20,6 +22,8 @@ class TakeoverTracker {
   void See(const Sighting& sighting);
   // Call before every event.
   void Look();
+  // A line of the node's log.
+  void Hear(NodeNumber node, std::string_view line);
   // The last disruption has just been added, and has not struck yet.
   void BeforeDisruption();
   // Returns the writes that the node has of a list of its shard.
@@ -36,6 +40,13 @@ class TakeoverTracker {
     bool is_empty_replica = false;
     std::optional<NodeNumber> undisturbed_primary = std::nullopt;
     Instant undisturbed_since = {};
+    uint32_t deaths = 0;
+    bool is_down = false;
+    bool has_served = false;    // in this life
+    bool died_in_load = false;  // in the last life
+    bool recovers = false;      // it has restarted, and has neither followed nor led since
+    // Since when it has been loading its files within reach of its shard.
+    Instant loads_since = Instant::Never();
   };
 
   Instant Now() const { return Instant{seen_.now_ns()}; }
@@ -43,6 +54,9 @@ class TakeoverTracker {
   void Open(NodeNumber node, bool restarted);
   void Continue(NodeNumber node);
   void NoteFollowing(NodeNumber node);
+  void NoteLife(NodeNumber node);
+  void NoteRecovery(NodeNumber node);
+  bool MustAwait(NodeNumber member, const Takeover& takeover) const;
   bool IsCandidate(NodeNumber node, const Takeover& takeover) const;
 
   void NoteHeld(NodeNumber node);

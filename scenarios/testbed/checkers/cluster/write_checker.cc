@@ -119,6 +119,7 @@ void WriteChecker::NoteHeld(NodeNumber node, std::span<const WriteId> writes, In
     std::vector<Instant>& held_at = StateOf(id).held_at;
     if (held_at.size() <= node) held_at.resize(size_t{node} + 1, Instant::Past());
     held_at[node] = std::max(held_at[node], at);
+    stored_.NoteHeld(node, id, at);
   }
 }
 
@@ -286,10 +287,12 @@ bool WriteChecker::IsSynchronous(WriteId id) const {
   return settings_.synchronous && !Allows(cost::kPromise, id);
 }
 
-bool WriteChecker::Keeps(NodeNumber node, WriteId id) const {
+// Tells whether the node has had the write, and still has it in memory or in its files. `at`: the time of those files.
+bool WriteChecker::Keeps(NodeNumber node, WriteId id, Instant at) const {
   const Instant held = HeldAt(id, node);
   return held != Instant::Past() && !members_.WasNot(node, SlotOf(id), held) &&
-         !HappenedAt(disruptions_, node, cost::kCopy | cost::kOlderCopy, held);
+         !HappenedAt(disruptions_, node, cost::kCopy, held) &&
+         (!HappenedAt(disruptions_, node, cost::kOlderCopy, held) || stored_.Has(node, id, at));
 }
 
 // Returns the last time before the takeover at which the new primary had to have the write; Past(): none.
@@ -306,7 +309,8 @@ Instant WriteChecker::DueAtReplica(const Takeover& takeover, WriteId id) const {
 
 bool WriteChecker::AnotherKeeps(const Takeover& takeover, WriteId id) const {
   return std::ranges::any_of(takeover.members, [&](NodeNumber member) {
-    return Keeps(member, id) && std::ranges::count(takeover.outranked, member) == 0 &&
+    return Keeps(member, id, takeover.ended) &&
+           std::ranges::count(takeover.outranked, member) == 0 &&
            !WaitedInVain(disruptions_, takeover, member);
   });
 }
@@ -319,12 +323,86 @@ bool WriteChecker::MayBeStale(WriteId id, const ListRead& read) const {
   if (ApartNodes(disruptions_, takeovers_, members_).MayHaveAnswered(read, SlotOf(id))) return true;
   if (IsSynchronous(id)) return false;
   const Instant since = Instant{read.invoke_ns} - settings_.recovery;
-  if (read.node == kUnknownNode) return AtMember(id, cost::kAway | cost::kOverrules, since);
-  if (HeldAt(id, read.node) != Instant::Past()) return false;
+  if (read.node != kUnknownNode) return MayBeStaleAt(read.node, id, since);
+  for (NodeNumber node = 0; node < settings_.nodes; ++node) {
+    if (members_.Was(node, SlotOf(id), since) && MayBeStaleAt(node, id, since)) return true;
+  }
+  return false;
+}
+
+bool WriteChecker::MayBeStaleAt(NodeNumber node, WriteId id, Instant since) const {
+  if (HeldAt(id, node) != Instant::Past()) return false;
   // M1 of net/migration/key_moves.h: the write went to the target's copy of a key in doubt.
   if (history_.Write(id).undeclared && AtMember(id, cost::kAway, since)) return true;
-  return HappenedAt(disruptions_, read.node, cost::kAway | cost::kSlow, since) ||
+  return HappenedAt(disruptions_, node, cost::kAway | cost::kSlow, since) ||
          AtMember(id, cost::kOverrules | cost::kNoWait, since);
+}
+
+// After a manual assignment of slots or a disk that lies, no rule chooses the copy that counts. But a write is still lost only when
+// another copy comes to count: the slot changes its shard, or a node takes over that lacks the write.
+bool WriteChecker::IsRuined(WriteId id) const {
+  const SlotId slot = SlotOf(id);
+  const Instant sent = SentAt(id);
+  return std::ranges::any_of(disruptions_, [&](const Disruption& ruin) {
+    const auto node = static_cast<NodeNumber>(ruin.node);
+    if (!ruin.Has(cost::kRuin) || !ruin.Touches(slot) || !members_.Was(node, slot, ruin.began))
+      return false;
+    const Instant since = std::max(sent, ruin.began);
+    const auto lacks = [&](const Takeover& takeover) {
+      return takeover.ended >= since && members_.Was(takeover.node, slot, sent) &&
+             (HeldAt(id, takeover.node) < takeover.began || sent >= takeover.began);
+    };
+    // Outside a cluster there are no takeovers.
+    const bool restarted = ruin.shard.empty() && AtMember(id, cost::kDeath | cost::kStop, since);
+    return restarted || !members_.StayedInOneShard(slot, since) ||
+           std::ranges::any_of(takeovers_, lacks);
+  });
+}
+
+std::string_view WriteChecker::WhyDeleted(WriteId id) const {
+  for (const Disruption& disruption : disruptions_) {
+    const auto node = static_cast<NodeNumber>(disruption.node);
+    if (!disruption.Overlaps(cost::kKeys, SentAt(id)) || !disruption.Touches(SlotOf(id)) ||
+        !members_.Was(node, SlotOf(id), SentAt(id)))
+      continue;
+    if (disruption.costs == cost::kKeys) return "deleted";
+    // The rest happens outside a cluster, where replicas copy a primary that restarts, whatever they had.
+    if (disruption.Has(cost::kOlderCopy | cost::kCopy) && !disruption.Has(cost::kMending)) {
+      if (!stored_.Has(node, id, disruption.ended)) return "older-copy";
+      continue;
+    }
+    // A change of roles makes the copy of any one node count.
+    for (NodeNumber other = 0; other < settings_.nodes; ++other) {
+      if (KnownAt(id) >= disruption.began || HeldAt(id, other) < disruption.began ||
+          !Keeps(other, id, disruption.ended))
+        return "deleted";
+    }
+  }
+  return "";
+}
+
+// With synchronous replication, tells whether an order that warned of a loss has made a node without the write the primary.
+bool WriteChecker::WasOverruled(WriteId id) const {
+  const Instant sent = SentAt(id);
+  const ApartNodes apart(disruptions_, takeovers_, members_);
+  const auto warned = [&](const Disruption& order) {
+    const auto node = static_cast<NodeNumber>(order.node);
+    // The former primary takes writes until it hears of the order, unless it is a lost node.
+    const Instant since = apart.HasAny(order.began) ? sent : sent - settings_.recovery;
+    const bool inherited =
+        sent < order.began && HeldAt(id, node) >= order.began && Keeps(node, id, order.ended);
+    return order.Overlaps(cost::kWarned, since) && members_.Was(node, SlotOf(id), sent) &&
+           !inherited;
+  };
+  // A node that took over behind a partition overrules the other side when that ends, however late.
+  const auto overrules = [&](const Takeover& takeover) {
+    return takeover.began <= sent && sent <= takeover.ended &&
+           takeover.node != history_.Write(id).node &&
+           members_.Was(takeover.node, SlotOf(id), takeover.began) &&
+           HeldAt(id, takeover.node) == Instant::Past() &&
+           HappenedAt(disruptions_, takeover.node, cost::kWarned, takeover.began, takeover.began);
+  };
+  return std::ranges::any_of(disruptions_, warned) || std::ranges::any_of(takeovers_, overrules);
 }
 
 // W4
@@ -342,11 +420,13 @@ bool WriteChecker::MustSurvive(WriteId id) const {
 // A volume that is put back with its data id equals one that crashed at that time. Only a member that answers can show the difference.
 bool WriteChecker::WasRolledBackUnseen(const Takeover& takeover, WriteId id) const {
   const auto could_show = [&](NodeNumber member) {
-    return Keeps(member, id) && !HappenedAt(disruptions_, member, cost::kAway | cost::kStop,
-                                            takeover.began - kGossipTime, takeover.ended);
+    return Keeps(member, id, takeover.ended) &&
+           !HappenedAt(disruptions_, member, cost::kAway | cost::kStop,
+                       takeover.began - kGossipTime, takeover.ended);
   };
   return takeover.counts && members_.Was(takeover.node, SlotOf(id), SentAt(id)) &&
          HeldAt(id, takeover.node) < takeover.began &&
+         !stored_.Has(takeover.node, id, takeover.began) &&
          HappenedAt(disruptions_, takeover.node, cost::kOldDataId, SentAt(id), takeover.began) &&
          std::ranges::none_of(takeover.members, could_show);
 }
@@ -354,8 +434,8 @@ bool WriteChecker::WasRolledBackUnseen(const Takeover& takeover, WriteId id) con
 std::string_view WriteChecker::WhyLost(WriteId id) const {
   const ListWrite& write = history_.Write(id);
   const Instant sent = SentAt(id);
-  if (Allows(cost::kRuin, id)) return "ruin";
-  if (AtMember(id, cost::kKeys, sent)) return "deleted";
+  if (IsRuined(id)) return "ruin";
+  if (const std::string_view reason = WhyDeleted(id); !reason.empty()) return reason;
   if (MustSurvive(id)) return "";
   // A forced recovery overrules what the lost nodes confirm while they are apart. A write that another node has had is not one of those.
   const ApartNodes apart(disruptions_, takeovers_, members_);
@@ -366,30 +446,18 @@ std::string_view WriteChecker::WhyLost(WriteId id) const {
     if (!was_held_outside) return "forced";
   }
   if (IsSynchronous(id)) {
-    // The former primary takes writes until it hears of the order, unless it is a lost node.
-    const auto warned = [&](const Disruption& order) {
-      const Instant since = apart.HasAny(order.began) ? sent : sent - settings_.recovery;
-      return order.Overlaps(cost::kWarned, since) &&
-             members_.Was(static_cast<NodeNumber>(order.node), SlotOf(id), sent);
-    };
-    if (std::ranges::any_of(disruptions_, warned)) return "forced";
-    // A node that took over behind a partition overrules the other side when that ends, however late.
-    const auto overrules = [&](const Takeover& takeover) {
-      return takeover.began <= sent && sent <= takeover.ended && takeover.node != write.node &&
-             members_.Was(takeover.node, SlotOf(id), takeover.began) &&
-             HeldAt(id, takeover.node) == Instant::Past() &&
-             HappenedAt(disruptions_, takeover.node, cost::kWarned, takeover.began, takeover.began);
-    };
-    if (std::ranges::any_of(takeovers_, overrules)) return "forced";
+    if (WasOverruled(id)) return "forced";
     const auto unseen = [&](const Takeover& takeover) { return WasRolledBackUnseen(takeover, id); };
     return std::ranges::any_of(takeovers_, unseen) ? "restored-id" : "";
   }
   // A read does not wait for the log.
-  if (write.outcome != Outcome::kAcked &&
-      HappenedAt(disruptions_, StateOf(id).shown_by, cost::kDeath, sent,
-                 sent + settings_.recovery)) {
+  const auto is_unlogged = [&](const Disruption& death) {
+    return death.node == StateOf(id).shown_by &&
+           death.Overlaps(cost::kDeath, sent, sent + settings_.recovery) &&
+           !stored_.Has(StateOf(id).shown_by, id, death.ended);
+  };
+  if (write.outcome != Outcome::kAcked && std::ranges::any_of(disruptions_, is_unlogged))
     return "unlogged";
-  }
   for (const Takeover& takeover : takeovers_) {
     // A restarted primary that is forced to keep its files serves reads before it has a lease.
     const bool counts = takeover.counts || HappenedAt(disruptions_, takeover.node, cost::kOverrules,
@@ -410,9 +478,9 @@ std::string_view WriteChecker::WhyLostAt(const Takeover& takeover, WriteId id) c
   };
   // This includes the writes of a node that takes over by force and then loses a tie of epochs.
   if (ordered(cost::kOverrules) && members_.Was(takeover.node, SlotOf(id), takeover.began)) {
-    const bool inherited =
-        HeldAt(id, takeover.node) >= takeover.began && SentAt(id) < takeover.began;
-    if (!inherited) return "forced";
+    const bool is_unseen = takeover.is_restart() && HeldAt(id, takeover.node) == Instant::Past();
+    if (SentAt(id) >= takeover.began || is_unseen || !WhyLacking(takeover, id).empty())
+      return "forced";
   }
   const bool forced = ordered(cost::kNoWait);
   if (!PrimaryFailed(takeover, id, forced)) return "";
@@ -430,7 +498,8 @@ std::string_view WriteChecker::WhyLostAt(const Takeover& takeover, WriteId id) c
     return "";
   }
   if (!forced && BetterReplicaHad(takeover, id)) return "";
-  return WhyLacking(takeover, id);
+  const std::string_view reason = WhyLacking(takeover, id);
+  return reason == "no-copy" && AnotherKeeps(takeover, id) ? "" : reason;
 }
 
 // W1. `forced`: the new primary did not wait for the last writes, so any trouble of either node counts.
@@ -468,24 +537,22 @@ std::string_view WriteChecker::WhyLacking(const Takeover& takeover, WriteId id) 
       std::max(HeldAt(id, node), takeover.is_restart() ? SentAt(id) : DueAtReplica(takeover, id));
   if (held >= takeover.began) return "";
   if (held == Instant::Past() || members_.WasNotBetween(node, SlotOf(id), held, takeover.ended)) {
-    if (!takeover.was_empty) return "unreplicated";
-    return AnotherKeeps(takeover, id) ? "" : "no-copy";
+    return takeover.was_empty ? "no-copy" : "unreplicated";
   }
+  std::string_view reason;
   for (const Disruption& disruption : disruptions_) {
     if (disruption.node != node ||
         !disruption.Overlaps(cost::kCopy | cost::kOlderCopy, held, takeover.began)) {
       continue;
     }
     if (disruption.Has(cost::kCopy)) {
-      if (!AnotherKeeps(takeover, id)) return "no-copy";
-      continue;
+      reason = "no-copy";
+    } else if (!stored_.Has(node, id, takeover.began)) {
+      return disruption.Has(cost::kUnsynced) ? "unsynced" : "older-copy";
     }
-    if (!disruption.Has(cost::kUnsynced) || history_.Write(id).node != node) return "older-copy";
-    // appendfsync: the log has the write after this time, unless something has held it up.
-    const Instant synced = KnownAt(id) + settings_.unsynced;
-    if (HappenedAt(disruptions_, node, cost::kOutage, SentAt(id), synced)) return "unsynced";
   }
-  return "";
+  // A replica may have dropped its data for a full sync.
+  return reason.empty() && takeover.was_empty ? "no-copy" : reason;
 }
 
 // W3. An election counts only if nothing was slow during it, and no link or candidate came or went.
@@ -493,6 +560,8 @@ bool WriteChecker::BetterReplicaHad(const Takeover& takeover, WriteId id) const 
   const Instant from = takeover.began - kGossipTime;
   // After CLUSTER FORGET and the like, the voters may not know a candidate.
   if (KnownAt(id) > from || allowances_.ForAnyShard(cost::kMending, from)) return false;
+  const auto loads_it = [&](NodeNumber member) { return stored_.Has(member, id, takeover.ended); };
+  if (std::ranges::any_of(takeover.loading, loads_it)) return true;
   const auto during = [&](Instant at) {
     return at != Instant::Never() && from <= at && at <= takeover.ended;
   };

@@ -7,9 +7,11 @@
 // With synchronous replication only an operator can lose a write. Otherwise a loss needs a takeover (takeover_tracker.h) at which
 //
 //   W1  the former primary had failed, or an operator forced the change;
-//   W2  the new primary never had the write, or lost it with files that did not have to keep it;
+//   W2  the new primary never had the write, or restarted from files that did not have to hold it (stored_writes.h);
 //       "never" is no excuse for a replica that followed undisturbed for a second after the write, nor for one without any copy;
-//   W3  no other eligible member had it that was connected to a quorum throughout the election.
+//   W3  no other eligible member had it that was connected to a quorum throughout the election, or was loading it from its files.
+//
+// An operator's order lifts W1 and W3, but not W2.
 //
 // Whatever these allow, a write that a primary and its replica both had survives the failure of one node (W4). With Valkey's
 // voters that excludes a primary which is back before its failover.
@@ -28,6 +30,7 @@
 
 #include "scenarios/testbed/checkers/cluster/allowances.h"
 #include "scenarios/testbed/checkers/cluster/disruption.h"
+#include "scenarios/testbed/checkers/cluster/stored_writes.h"
 #include "scenarios/testbed/checkers/cluster/takeover.h"
 #include "scenarios/testbed/checkers/cluster/write_order.h"
 #include "scenarios/testbed/checkers/history/cluster_history.h"
@@ -45,7 +48,6 @@ class WriteChecker {
     size_t nodes = 0;
     bool synchronous = false;    // replies wait for the in-sync set
     Duration recovery;           // from the end of a disruption until the nodes are in step again
-    Duration unsynced = {};      // the maximum age of a write that a log has not synced
     bool restarts_keep = false;  // a primary that restarts and leads on must have all its writes
   };
 
@@ -56,6 +58,9 @@ class WriteChecker {
   // ---- the true state ----
 
   SlotMembers& members() { return members_; }
+  StoredWrites& stored() { return stored_; }
+  // Some node has loaded a snapshot or an AOF.
+  void NoteLoad(Instant at) { loaded_at_ = at; }
   // The node had these writes at that time.
   void NoteHeld(NodeNumber node, std::span<const WriteId> writes, Instant at);
   // A primary and its replica both have the write, and the last disruption is a fault that has not struck yet.
@@ -78,9 +83,10 @@ class WriteChecker {
   // Returns why that read of a primary need not show the write, or "". For keys that are no lists.
   std::string_view WhyMissing(WriteId id, const ListRead& read);
 
-  // A disk of the key's shard has changed bytes of some file, so its reads are not checked any more.
+  // A disk of the key's shard has changed bytes of some file, and files have been loaded since. The key's reads are not checked any more.
   bool MayBeCorrupt(KeyNumber key) const {
-    return allowances_.ForSlot(cost::kCorrupt, history_.keys[key].slot, Instant{0});
+    return allowances_.StartForSlot(cost::kCorrupt, history_.keys[key].slot, Instant{0}) <
+           loaded_at_;
   }
   const Allowances& allowances() const { return allowances_; }
   const Settings& settings() const { return settings_; }
@@ -127,21 +133,27 @@ class WriteChecker {
   Instant DueAtReplica(const Takeover& takeover, WriteId id) const;
   bool AnotherKeeps(const Takeover& takeover, WriteId id) const;
   bool MayBeStale(WriteId id, const ListRead& read) const;
+  bool MayBeStaleAt(NodeNumber node, WriteId id, Instant since) const;
+  bool IsRuined(WriteId id) const;
+  bool WasOverruled(WriteId id) const;
   bool MustSurvive(WriteId id) const;
   bool WasRolledBackUnseen(const Takeover& takeover, WriteId id) const;
   // These return why the write may be missing, or "".
   std::string_view WhyLost(WriteId id) const;
+  std::string_view WhyDeleted(WriteId id) const;
   std::string_view WhyLostAt(const Takeover& takeover, WriteId id) const;
   std::string_view WhyLacking(const Takeover& takeover, WriteId id) const;
   bool PrimaryFailed(const Takeover& takeover, WriteId id, bool forced) const;
   bool BetterReplicaHad(const Takeover& takeover, WriteId id) const;
-  bool Keeps(NodeNumber node, WriteId id) const;
+  bool Keeps(NodeNumber node, WriteId id, Instant at) const;
 
   const Settings settings_;
   const ClusterHistory& history_;
   const Disruptions& disruptions_;
   CheckTallies& tallies_;
   SlotMembers members_;
+  StoredWrites stored_{settings_.nodes, history_, disruptions_};
+  Instant loaded_at_ = Instant::Past();
   Allowances allowances_{disruptions_, members_, settings_.recovery};
   std::vector<std::vector<Following>> following_{settings_.nodes};  // by replica
   std::deque<Takeover> takeovers_;

@@ -28,7 +28,6 @@ class OneWrite {
       : checker_({.nodes = 4,
                   .synchronous = synchronous,
                   .recovery = Duration::Seconds(3),
-                  .unsynced = Duration::Seconds(2),
                   .restarts_keep = restarts_keep},
                  history_, disruptions_, tallies_) {
     history_.keys.push_back({"k", SlotId{7}});
@@ -47,17 +46,37 @@ class OneWrite {
     return *this;
   }
   OneWrite& HasSlot(NodeNumber node, bool has, int64_t second) {
+    const auto other_shard =
+        *cluster::ClusterShardId::Parse(std::string(cluster::kNodeIdChars, 'b'));
     checker_.members().Set(node, has ? cluster::SlotSet::All() : cluster::SlotSet(),
-                           AtSecond(second));
+                           AtSecond(second), node == 3 ? other_shard : cluster::ClusterShardId());
     return *this;
   }
   OneWrite& Held(NodeNumber node, int64_t second = 11) {
+    checker_.stored().SetTime(AtSecond(second));
     checker_.NoteHeld(node, std::vector<WriteId>{1}, AtSecond(second));
     return *this;
   }
   OneWrite& Did(size_t node, Costs costs, int64_t second = 12, int64_t seconds = 1) {
     disruptions_.push_back({node, costs, AtSecond(second), AtSecond(second + seconds)});
     return *this;
+  }
+  // Limits the last disruption.
+  OneWrite& OfSlot(uint16_t slot) {
+    disruptions_.back().slots = {SlotId{slot}, SlotId{slot}};
+    return *this;
+  }
+  OneWrite& Saved(NodeNumber node) {
+    checker_.stored().BeginSave(node);
+    checker_.stored().CompleteSave(node);
+    return *this;
+  }
+  // The node's process ends, with an AOF that is synced every second or without one.
+  OneWrite& Died(NodeNumber node, Costs costs, int64_t second = 12) {
+    const bool power = (costs & cost::kUnsynced) != 0;
+    checker_.stored().NoteEnd(node, AtSecond(second),
+                              power ? AofPromise::kSyncedEverySecond : AofPromise::kNothing, power);
+    return Did(node, costs, second);
   }
   OneWrite& Replicated() {
     checker_.NoteReplicated(1);
@@ -246,12 +265,76 @@ TEST(WriteChecker, AcknowledgedWritesOfAPipelineKeepTheirOrder) {
 }
 
 TEST(WriteChecker, AnAllowanceCoversOneShardAndOneSpanOfTime) {
-  EXPECT_EQ(OneWrite().Did(2, cost::kRuin).Verdict(), "ruin");
-  EXPECT_EQ(OneWrite().Did(3, cost::kRuin).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(2, cost::kRuin).Leads(1).Verdict(), "ruin");
+  EXPECT_EQ(OneWrite().Did(3, cost::kRuin).Leads(1).Verdict(), "lost");
   EXPECT_EQ(OneWrite(true).Did(2, cost::kPromise, 9).Did(0, kWiped).Leads(1).Verdict(),
             "unreplicated");
   EXPECT_EQ(OneWrite(true).Did(3, cost::kPromise, 9).Did(0, kWiped).Leads(1).Verdict(), "lost");
   EXPECT_EQ(OneWrite(true).Did(2, cost::kPromise, 2).Did(0, kWiped).Leads(1).Verdict(), "lost");
+}
+
+TEST(WriteChecker, RuinLosesOnlyWhatAnotherCopyOfItsSlotsLacks) {
+  EXPECT_EQ(OneWrite().Did(0, cost::kRuin).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, cost::kRuin).Held(1, 15).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, cost::kRuin, 2).Leads(1, {}, 5).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, cost::kRuin).OfSlot(7).HasSlot(3, true, 13).Verdict(), "ruin");
+  EXPECT_EQ(OneWrite().Did(0, cost::kRuin).OfSlot(8).HasSlot(3, true, 13).Verdict(), "lost");
+}
+
+TEST(WriteChecker, AFlushDeletesOnlyItsSlots) {
+  EXPECT_EQ(OneWrite().Did(0, cost::kKeys).OfSlot(7).Verdict(), "deleted");
+  EXPECT_EQ(OneWrite().Did(0, cost::kKeys).OfSlot(8).Verdict(), "lost");
+}
+
+TEST(WriteChecker, ARestartLosesOnlyWhatCameAfterTheLastSave) {
+  EXPECT_EQ(OneWrite().Died(0, kKilledWithoutLog).Leads(0).Verdict(), "older-copy");
+  EXPECT_EQ(OneWrite().Saved(0).Died(0, kKilledWithoutLog).Leads(0).Verdict(), "lost");
+  const Costs standalone = kKilledWithoutLog | cost::kKeys;
+  EXPECT_EQ(OneWrite().Died(0, standalone).Verdict(), "older-copy");
+  EXPECT_EQ(OneWrite().Saved(0).Died(0, standalone).Verdict(), "lost");
+}
+
+TEST(WriteChecker, ARestartLosesNothingThatAMemberIsLoading) {
+  const auto verdict = [](bool has_saved, std::vector<NodeNumber> loading) {
+    OneWrite one;
+    one.Held(1);
+    if (has_saved) one.Saved(1);
+    one.Died(1, kKilledWithoutLog).Died(0, kKilledWithoutLog);
+    one.checker().Add({.began = AtSecond(15),
+                       .ended = AtSecond(15),
+                       .former_primaries = {0},
+                       .members = {1, 2},
+                       .loading = std::move(loading)});
+    return one.Verdict();
+  };
+  EXPECT_EQ(verdict(true, {1}), "lost");
+  EXPECT_EQ(verdict(true, {}), "older-copy");
+  EXPECT_EQ(verdict(false, {1}), "older-copy");
+}
+
+TEST(WriteChecker, AChangeOfRolesLosesNothingThatAllNodesHad) {
+  const Costs replicaof = cost::kKeys | cost::kRoles | cost::kMending;
+  const auto three_hold = [](OneWrite& one) -> OneWrite& {
+    return one.Held(0, 12).Held(1, 12).Held(2, 12);
+  };
+  OneWrite some;
+  EXPECT_EQ(three_hold(some).Did(1, replicaof).Verdict(), "deleted");
+  OneWrite all;
+  EXPECT_EQ(three_hold(all).HasSlot(3, true, 0).Held(3, 12).Did(1, replicaof).Verdict(), "lost");
+}
+
+TEST(WriteChecker, AForcedNodeKeepsWhatItHad) {
+  EXPECT_EQ(OneWrite(true).Held(1, 12).Did(1, cost::kWarned).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Held(1).Did(1, cost::kOverrules).Leads(1).Verdict(), "lost");
+  EXPECT_EQ(
+      OneWrite().Held(1).Died(1, kKilledWithoutLog).Did(1, cost::kOverrules).Leads(1).Verdict(),
+      "forced");
+}
+
+TEST(WriteChecker, AnEndpointIsStaleOnlyIfATroubledMemberNeverHadTheWrite) {
+  EXPECT_EQ(OneWrite().Did(1, cost::kAway, 28).Read({}, 30, kUnknownNode), "");
+  EXPECT_THAT(OneWrite().Held(1).Did(1, cost::kAway, 28).Read({}, 30, kUnknownNode),
+              StartsWith("lost"));
 }
 
 TEST(WriteChecker, OnlyARecentWriteIsUnreplicated) {
@@ -334,8 +417,8 @@ TEST(WriteChecker, AnEmptyPrimaryWaitsTenSecondsForASilentMember) {
 }
 
 TEST(WriteChecker, APowerFailureLosesOnlyWhatTheLogHadNotSynced) {
-  EXPECT_EQ(OneWrite().Did(0, kPowerFailed, 11).Leads(0).Verdict(), "unsynced");
-  EXPECT_EQ(OneWrite().Did(0, kPowerFailed, 13).Leads(0).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Died(0, kPowerFailed, 11).Leads(0).Verdict(), "unsynced");
+  EXPECT_EQ(OneWrite().Died(0, kPowerFailed, 13).Leads(0).Verdict(), "lost");
 }
 
 TEST(WriteChecker, AWriteThatTwoNodesHadSurvivesTheFailureOfOne) {

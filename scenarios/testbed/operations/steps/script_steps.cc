@@ -7,6 +7,7 @@
 
 #include <string_view>
 #include "engine/base/cover.h"
+#include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "scenarios/testbed/checkers/error_judge.h"
 #include "scenarios/testbed/operations/steps/crash_loop.h"
@@ -46,6 +47,20 @@ sim::CrashOptions CrashOfStep(const ScriptStep& step) {
   const bool power = step.act == Act::kPower;
   return {.host_alive = !power,
           .unsynced = power ? sim::UnsyncedFate::kNone : sim::UnsyncedFate::kAll};
+}
+
+// Returns the smallest range with all slots that the command names; nullopt: it names none.
+std::optional<cluster::SlotRange> SlotsNamedBy(const Words& command) {
+  const bool trims = WordIs(command[0], "trimslots");
+  if (command.size() < 3 || !(trims || WordIs(command[0], "cluster")) ||
+      WordIs(command[1], "set-config-epoch"))
+    return std::nullopt;
+  std::vector<uint16_t> slots;
+  for (size_t i = trims ? 3 : 2; i < command.size(); ++i) {
+    if (const auto slot = ParseUint64(command[i])) slots.push_back(static_cast<uint16_t>(*slot));
+  }
+  if (slots.empty()) return std::nullopt;
+  return cluster::SlotRange{SlotId{std::ranges::min(slots)}, SlotId{std::ranges::max(slots)}};
 }
 
 // Requires: the node is stopped.
@@ -110,7 +125,7 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
       return check != nullptr;
     }
     case Act::kWipe:
-      return Replace(step, {});
+      return Replace(step, {}, {});
     case Act::kHangDisk:
       return HangDisk(step);
     case Act::kSlowStart:
@@ -119,7 +134,10 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
     case Act::kRestoreVolume:
       return Restore(step);
     case Act::kRepair:
-      return Stop(step, [&] { DamageAndRepairLog(site_, step.node); });
+      return Stop(step, [&] {
+        DamageAndRepairLog(site_, step.node);
+        stage_.writes.stored().CutAof(static_cast<NodeNumber>(step.node));
+      });
     case Act::kReaddress:
     case Act::kSwap:
       return Readdress(step);
@@ -222,6 +240,10 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
     if (stage_.Awaits(cost::kRoles)) return costs | cost::kKeys | cost::kMending;
     return costs | (loses && step.node == 0 ? cost::kKeys : cost::kNothing);
   }
+  const NodeView* const view = site_.host(step.node).view();
+  if (step.act == Act::kKill && (step.lasts == kForever || step.lasts >= Duration::Seconds(1)) &&
+      view != nullptr && view->electorate().norn_rules && stage_.observer.seen().IsOfThisRelease())
+    costs |= cost::kRefuses;
   // A shard whose members have all lost their data ids waits for an operator. A node stores its id only with target-sync-replicas,
   // which a restart ends if only a step has set it.
   const bool cached = (step.act == Act::kKill || step.act == Act::kCrashLoop) && has_log &&
@@ -385,9 +407,13 @@ void ScriptSteps::RestartNeededNodes() {
   }
 }
 
-bool ScriptSteps::Replace(const ScriptStep& step, const DataFiles& files) {
+bool ScriptSteps::Replace(const ScriptStep& step, const DataFiles& files,
+                          const StoredWrites::Files& stored) {
   const auto put = [files](env::Env& env) { PutDataFiles(env, files); };
-  return Stop(step, [&] { site_.host(step.node).PrepareWith(put); });
+  return Stop(step, [&] {
+    site_.host(step.node).PrepareWith(put);
+    stage_.writes.stored().Restore(static_cast<NodeNumber>(step.node), stored);
+  });
 }
 
 bool ScriptSteps::Restore(ScriptStep step) {
@@ -397,11 +423,13 @@ bool ScriptSteps::Restore(ScriptStep step) {
   constexpr std::string_view kDataIdPath = "nodes.conf.data-id";
   if (step.act == Act::kRestoreVolume && disk.Exists(kDataIdPath))
     files.emplace_back(kDataIdPath, disk.Contents(kDataIdPath));
+  const StoredWrites::Files stored = stage_.writes.stored().Backup(
+      static_cast<NodeNumber>(step.node), AofPromiseOf(site_.host(step.node)));
   const uint32_t life = site_.host(step.node).deaths();
   site_.Sleep(std::exchange(step.lasts, kRestoreTakes));
   if (site_.host(step.node).deaths() != life)
     stage_.Begin(step.node, cost::kOldLife).ended = site_.Now() + kRestoreTakes;
-  return Replace(step, files);
+  return Replace(step, files, stored);
 }
 
 bool ScriptSteps::HangDisk(const ScriptStep& step) {
@@ -496,6 +524,7 @@ bool ScriptSteps::Send(size_t node, const Words& command) {
   // It may take effect before the reply is here.
   Disruption& disruption =
       stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
+  disruption.slots = SlotsNamedBy(words).value_or(disruption.slots);
   const Answer answer = stage_.Order(caller, node, words);
   stage_.Tell(StepOutcome(words, answer));
   const bool may_run =

@@ -58,7 +58,7 @@ class ScriptSteps {
   void AwaitOtherSteps();
   bool ServesWithout(size_t node);
   void KeepDown(Disruption& disruption);
-  bool Replace(const ScriptStep& step, const DataFiles& files);
+  bool Replace(const ScriptStep& step, const DataFiles& files, const StoredWrites::Files& stored);
   bool Restore(ScriptStep step);
   bool HangDisk(const ScriptStep& step);
   bool StartSlowly(const ScriptStep& step);
