@@ -9,6 +9,7 @@
 #include <functional>
 #include <string_view>
 #include "scenarios/testbed/operations/steps/true_state.h"
+#include "scenarios/testbed/workloads/concurrent/earlier_writes.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 
 namespace norn::scenarios::workloads {
@@ -157,7 +158,12 @@ void CheckInitialData(Stage& stage) {
   if (!HasInitialData(stage.site)) return;
   bool all = true;
   for (size_t tag = 0; tag < kScriptTags; ++tag) all &= MustKeep(stage, tag);
-  ReadInitialKeys(stage, "initial", [&stage](size_t tag) { return MustKeep(stage, tag); });
+  const auto& later_writes = stage.writes.history().writes;
+  ReadInitialKeys(stage, "initial", [&](size_t tag) {
+    return MustKeep(stage, tag) ||
+           (!later_writes.empty() &&
+            MustShowEarlierWrite(stage, tag, Instant{later_writes[0].invoke_ns}, stage.site.Now()));
+  });
   if (all && UnplannedCosts(stage).size() <= 1) ReadInitialLibrary(stage);
 }
 

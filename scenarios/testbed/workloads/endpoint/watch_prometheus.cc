@@ -4,11 +4,13 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "scenarios/testbed/workloads/concurrent/earlier_writes.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 #include "scenarios/testbed/workloads/models/remote_storage.h"
 
@@ -61,20 +63,24 @@ class PrometheusWatch {
     const auto value = static_cast<double>(site_.prng().Below(1000));
     sent_[tag][time_ms] = value;
     if (RemoteWrite(site_, DrawNode(), Prefix(tag), {{Job(tag), {{time_ms, value}}}})) {
-      acknowledged_[tag][time_ms] = value;
+      acknowledged_[tag][time_ms] = site_.Now();
     }
   }
 
   void Read(size_t tag) {
     const size_t node = DrawNode();
+    const Instant asked = site_.Now();
     std::optional<SamplesByJob> all =
         TryRemoteRead(site_, node, Prefix(tag), Job(tag), 0, INT32_MAX);
     if (!all) return;
     const SamplesByTime& read = (*all)[Job(tag)];
     std::string wrong;
-    if (!MayHaveLost() && !std::ranges::includes(read, acknowledged_[tag])) {
+    const auto missing = std::ranges::find_if(
+        acknowledged_[tag], [&read](const auto& sample) { return !read.contains(sample.first); });
+    if (missing != acknowledged_[tag].end() &&
+        (!MayHaveLost() ||
+         (site_.is_cluster() && MustShowEarlierWrite(stage_, tag, missing->second, asked))))
       wrong = "lacks samples that were acknowledged";
-    }
     if (!std::ranges::includes(sent_[tag], read)) wrong = "has samples that were not sent";
     site_.Judge(
         CheckId::kRepliesTrue,
@@ -94,7 +100,7 @@ class PrometheusWatch {
   Site& site_;
   int64_t clock_ms_ = 0;
   SamplesByTime sent_[kScriptTags];
-  SamplesByTime acknowledged_[kScriptTags];
+  std::map<int64_t, Instant> acknowledged_[kScriptTags];  // by the sample's time
 };
 
 }  // namespace
