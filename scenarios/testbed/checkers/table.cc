@@ -139,7 +139,7 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      MakeMovedKeysChecker},
     {CheckId::kKeyspaceModel, "keyspace_model", scope::kSteps,
      "a key that is overwritten and deleted has its last value; replicas and logs have what WAIT "
-     "and WAITAOF confirm"},
+     "and WAITAOF confirm; a drawn key has its type, database, TTLs and whole value"},
     {CheckId::kPositionTrue, "position_true", scope::kClusterSteps,
      "a node's term and offset describe its data", MakePositionChecker, kAllFaults, true},
     {CheckId::kBestRecovers, "best_recovers", scope::kClusterSteps,

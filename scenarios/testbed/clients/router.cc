@@ -25,6 +25,13 @@ bool IsOfData(std::string_view error) {
   });
 }
 
+// Returns the address of "-REDIRECT ip:port", which a replica replies after CLIENT CAPA redirect.
+std::optional<std::string> PrimaryNamedBy(std::string_view error) {
+  constexpr std::string_view kCode = "REDIRECT ";
+  if (!error.starts_with(kCode)) return std::nullopt;
+  return std::string(error.substr(kCode.size()));
+}
+
 }  // namespace
 
 std::string ErrorOf(const std::vector<net::Reply>& replies) {
@@ -70,14 +77,16 @@ Router::Target Router::Choose(SlotId slot, bool may_be_replica) {
 // Null: it cannot be had.
 Wire* Router::Reach(env::Env& env, const Target& target) {
   std::unique_ptr<Wire>& wire = wires_[target.address];
-  if (wire == nullptr) wire = std::make_unique<Wire>(target.address);
+  if (wire == nullptr) wire = std::make_unique<Wire>(target.address, settings_.profile);
   if (!wire->connected()) {
     if (!wire->Connect(env, settings_.timeout)) return nullptr;
     ++counts_.connections;
     if (!settings_.login.empty() && !wire->Call(env, {settings_.login}, settings_.timeout)) {
       return nullptr;
     }
+    if (!wire->Greet(env, settings_.timeout)) return nullptr;
   }
+  if (!wire->Select(env, target.database, settings_.timeout)) return nullptr;
   if (wire->readonly == target.replica) return wire.get();
   const auto said =
       wire->Call(env, {{target.replica ? "READONLY" : "READWRITE"}}, settings_.timeout);
@@ -130,16 +139,19 @@ RouterAttempt Router::Send(env::Env& env, const Target& target, std::vector<Word
 }
 
 RouterAttempt Router::Try(env::Env& env, SlotId slot, const std::set<std::string>& keys,
-                          const std::vector<Words>& commands) {
+                          const std::vector<Words>& commands, int64_t database) {
   const auto asked = asked_.extract(slot);
   const bool follows = asked && asked.mapped().keys == keys;
-  const Target target = follows ? Target{asked.mapped().address, false, true} : Choose(slot, false);
+  Target target = follows ? Target{asked.mapped().address, false, true} : Choose(slot, false);
+  target.database = database;
   int64_t sent_ns = 0;
   RouterAttempt attempt = Send(env, target, commands, &sent_ns);
   const std::string error = ErrorOf(attempt.replies);
   if (const std::optional<Redirect> redirect = Redirect::Parse(error)) {
     if (redirect->ask) asked_[slot] = {redirect->address, keys};
     if (!redirect->ask) map_.Moved(slot, redirect->address);
+  } else if (const std::optional<std::string> primary = PrimaryNamedBy(error)) {
+    map_.Moved(slot, *primary);
   } else if (attempt.replies.empty() || error.starts_with("UNCOMMITTED ") ||
              !(error.empty() || IsOfData(error))) {
     map_.Moved(slot, AnyNode());
@@ -184,6 +196,12 @@ Router::Turn Router::AskOnce(env::Env& env, const std::vector<Words>& commands, 
 
 Router::Turn Router::Judge(const std::string& error, Target& target, Answer& answer) {
   answer.refusal = error;
+  if (const std::optional<std::string> primary = PrimaryNamedBy(error)) {
+    ++counts_.redirects;
+    target = {*primary};
+    stale_ = true;
+    return Turn::kAgain;
+  }
   const std::optional<Redirect> redirect = Redirect::Parse(error);
   if (!redirect) {
     if (settings_.refused) settings_.refused(target.address, error);

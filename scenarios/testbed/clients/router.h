@@ -29,6 +29,7 @@ struct RouterSettings {
   std::function<void(const std::string& address, const std::string& error)> refused = nullptr;
   std::function<std::string()> draw_node = nullptr;  // in place of `nodes`, where addresses change
   Words login = {};                                  // the first command of each connection
+  ConnectionProfile profile = {};                    // of each connection, after the login
 };
 
 struct Answer {
@@ -70,7 +71,7 @@ class Router {
   // sent on to, or to any node if it was refused or not answered. An ASK is followed only if `keys` are the same again: the
   // source may still have other keys of the slot. Parks.
   RouterAttempt Try(env::Env& env, SlotId slot, const std::set<std::string>& keys,
-                    const std::vector<Words>& commands);
+                    const std::vector<Words>& commands, int64_t database = 0);
   // The next Try does not follow the last ASK.
   void ForgetAsk(SlotId slot) { asked_.erase(slot); }
   // Tells it where to begin.
@@ -90,6 +91,7 @@ class Router {
     std::string address;
     bool replica = false;
     bool asking = false;
+    int64_t database = 0;
   };
   struct PendingAsk {
     std::string address;

@@ -44,7 +44,7 @@ void SimClient::Turn(env::Env& env) {
   }
   if (stream_ == nullptr) {
     const bool resp3 = prng_.Between(0, 99) < settings_.resp3_percent;
-    if (!Connect(env, resp3 ? 3 : 2)) {
+    if (!Connect(env, resp3 ? 3 : 2) || !Greet(env)) {
       env.executor().Park(env.clock().Now() + kReconnectPause);
       return;
     }
@@ -79,6 +79,20 @@ bool SimClient::Connect(env::Env& env, uint8_t resp) {
   const bool welcome = hello[0].reply.starts_with('%');
   if (!welcome) Complain(CheckId::kReplyOrder, "HELLO 3 answered " + Describe(hello[0]));
   return welcome;
+}
+
+bool SimClient::Greet(env::Env& env) {
+  std::vector<Operation> greeting;
+  for (const Words& command : profile_.greeting()) {
+    greeting.emplace_back().kind = OperationKind::kToken;
+    greeting.back().commands = {command};
+  }
+  if (greeting.empty()) return true;
+  if (!Execute(env, &greeting)) return false;
+  if (profile_.is_resp3()) state_.resp = 3;
+  const auto is_refused = [](const Operation& one) { return one.reply.starts_with('-'); };
+  if (std::ranges::any_of(greeting, is_refused)) Disconnect();
+  return connected();
 }
 
 void SimClient::Disconnect() { stream_.reset(); }
@@ -134,9 +148,14 @@ bool SimClient::Exchange(env::Env& env) {
   ++Tally(CheckId::kConnection).examined;
   const Instant deadline = env.clock().Now() + settings_.timeout;
   size_t written_bytes = 0;
+  size_t until_bytes = profile_.DrawFirstPart(output_.size());
   while (answered_ < sent_.size()) {
+    if (written_bytes == until_bytes && until_bytes < output_.size()) {
+      profile_.AwaitGap(env);
+      until_bytes = output_.size();
+    }
     bool lost = false;
-    if (written_bytes < output_.size() && WriteSome(&written_bytes, &lost)) continue;
+    if (written_bytes < until_bytes && WriteSome(until_bytes, &written_bytes, &lost)) continue;
     if (lost) return Lose("reset while sending");
     const bool full = written_bytes < output_.size();
     const Instant until = full ? std::min(deadline, env.clock().Now() + kReadWhileFull) : deadline;
@@ -154,9 +173,8 @@ bool SimClient::Exchange(env::Env& env) {
   return true;
 }
 
-bool SimClient::WriteSome(size_t* written_bytes, bool* lost) {
-  const std::span<const char> rest(output_.data() + *written_bytes,
-                                   output_.size() - *written_bytes);
+bool SimClient::WriteSome(size_t until_bytes, size_t* written_bytes, bool* lost) {
+  const std::span<const char> rest(output_.data() + *written_bytes, until_bytes - *written_bytes);
   const env::IoResult write = stream_->Write(rest, Instant::Past());
   *lost = write.code == env::IoCode::kReset;
   if (!write.ok()) return false;
@@ -173,6 +191,7 @@ bool SimClient::TakeReplies() {
       Complain(CheckId::kNoExtraReply, fmt::format("malformed reply: {}", parser_.error()));
       return false;
     }
+    if (profile_.has_pushes() && parser_.bytes().starts_with('>')) continue;
     if (answered_ == sent_.size()) {
       Complain(CheckId::kNoExtraReply,
                "a reply that nobody asked for: " + net::DescribeReply(parser_.bytes()));
@@ -251,7 +270,7 @@ void SimClient::Think(env::Env& env) {
   parser_.Commit(read.bytes);
   if (!TakeReplies()) {
     Lose("what arrived is no reply");
-  } else if (parser_.unparsed_bytes() > 0) {
+  } else if (parser_.unparsed_bytes() > 0 && !profile_.has_pushes()) {
     Complain(CheckId::kNoExtraReply, "the beginning of a reply that nobody asked for");
   }
 }

@@ -16,6 +16,7 @@
 #include "net/wire/reply_parser.h"
 #include "scenarios/testbed/checkers/history/history.h"
 #include "scenarios/testbed/checkers/history/ledger.h"
+#include "scenarios/testbed/clients/connection_profile.h"
 #include "scenarios/testbed/clients/workload.h"
 #include "scenarios/testbed/spec/checks.h"
 #include "scenarios/testbed/spec/scenario.h"
@@ -60,6 +61,8 @@ struct SimClientSettings {
   Instant stop_at;  // of the world
   bool keep_history = true;
   bool ignores_gate = false;
+  // Requires: without a subscription, whose confirmation is no reply.
+  ConnectionProfile profile = {};
 };
 
 class SimClient {
@@ -97,11 +100,12 @@ class SimClient {
   };
 
   void Turn(env::Env& env);
+  bool Greet(env::Env& env);
   void BuildPipeline(int64_t depth);
   void Begin(Operation operation);
   bool Exchange(env::Env& env);
   // Writes what the stream takes at once; false: the stream takes no more for now (or is gone).
-  bool WriteSome(size_t* written_bytes, bool* lost);
+  bool WriteSome(size_t until_bytes, size_t* written_bytes, bool* lost);
   bool TakeReplies();
   void Complete(Sent& sent);
   void LearnFrom(const Operation& operation);
@@ -117,6 +121,7 @@ class SimClient {
   RunRecord& record_;
   Prng prng_;
   CommandMix workload_;
+  ConnectionProfile profile_ = settings_.profile;
   std::unique_ptr<env::Stream> stream_;
   net::ReplyParser parser_;
   ConnectionState state_;

@@ -8,6 +8,7 @@
 #include "engine/replication/handshake.h"
 #include "scenarios/testbed/run/run.h"
 #include "scenarios/testbed/run/site_faults.h"
+#include "scenarios/testbed/spec/workload_row.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -70,11 +71,23 @@ void Link::Connect() {
   }
   client_ = net::RespClient(*std::move(stream));
   if (logs_in_ && site_->settings().users) Call("AUTH admin admin-password");
+  if (logs_in_) Greet();
+}
+
+void Link::Greet() {
+  using namespace connection;
+  const Scenario& scenario = site_->scenario();
+  if (!scenario.clients.varied || !FindExclusiveWorkload(scenario.drill.kind)->varies_links) return;
+  // A link expects a replica to answer reads, and a reply to each command.
+  profile_ = site_->DrawProfile(kRedirect | kSubscription | kUser);
+  const Commands greeting = profile_.greeting();
+  if (!greeting.empty()) Pipeline(greeting);
 }
 
 void Link::SendBytes(std::string_view bytes) {
   Connect();
-  if (client_.connected() && client_.Send(bytes, site_->Now() + ReplyTimeout(*site_))) return;
+  const Instant deadline = site_->Now() + ReplyTimeout(*site_);
+  if (client_.connected() && profile_.Send(site_->env(), client_, bytes, deadline)) return;
   if (WasKilled(*site_, node_, deaths_)) return;
   site_->Abort(CheckId::kConnection, fmt::format("node{} does not take what is sent", node_));
 }
@@ -102,8 +115,10 @@ std::optional<Reply> Link::TryRead(Duration within) {
   // A machine without power does not close its connections.
   const auto next_poll = [&] { return std::min(deadline, site_->Now() + kDeathPollPeriod); };
   const auto waits = [&] { return site_->Now() < deadline && !WasKilled(*site_, node_, deaths_); };
-  std::optional<Reply> reply =
-      MayReload(*site_, node_) ? client_.Read(next_poll, waits) : client_.Read(deadline);
+  std::optional<Reply> reply;
+  do {
+    reply = MayReload(*site_, node_) ? client_.Read(next_poll, waits) : client_.Read(deadline);
+  } while (reply && profile_.has_pushes() && reply->type == net::ReplyType::kPush);
   if (!reply) return reply;
   site_->CountCommand();
   JudgeErrors(*reply);

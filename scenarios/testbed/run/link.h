@@ -69,6 +69,7 @@ class Link {
 
  private:
   void Connect();
+  void Greet();
   void Announce(const Words& command);
   void JudgeErrors(const Reply& reply);
 
@@ -78,6 +79,7 @@ class Link {
   bool logs_in_ = true;
   uint32_t deaths_ = 0;  // of the node, when it connected
   net::RespClient client_;
+  ConnectionProfile profile_;        // drawn for each connection
   std::vector<uint64_t> announced_;  // OperatorCommands::Id of the commands that await a reply
 };
 

@@ -35,6 +35,12 @@ void EndFaults(Site& site) {
 
 }  // namespace
 
+std::string AclTextOf(const Scenario& scenario) {
+  const bool has_writer =
+      scenario.clients.varied && HasSteps(scenario) && HasRecentCommands(scenario);
+  return fmt::format("{}{}", kAclText, has_writer ? kWriterAclLine : "");
+}
+
 Site::Site(SiteSettings settings, Run& run, env::Env& env)
     : settings_(std::move(settings)),
       run_(run),
@@ -80,12 +86,18 @@ std::string Site::AddressOf(size_t node) const {
   return fmt::format("{}:{}", host(node).node()->ip(), kServerPort);
 }
 
-RouterSettings Site::RouterSettingsWith(Duration timeout) {
+RouterSettings Site::RouterSettingsWith(Duration timeout, ConnectionStates fixed) {
   return {.nodes = {},
           .timeout = timeout,
           .patience = timeout * 4,
           .draw_node = [this] { return AddressOf(DrawNode()); },
-          .login = settings_.users ? Words{"AUTH", "admin", "admin-password"} : Words()};
+          .login = settings_.users ? Words{"AUTH", "admin", "admin-password"} : Words(),
+          .profile = DrawProfile(fixed)};
+}
+
+ConnectionProfile Site::DrawProfile(ConnectionStates fixed) {
+  if (!settings_.users) fixed |= connection::kUser;
+  return {scenario_, fixed, prng_};
 }
 
 std::string Site::TagOf(size_t shard) const {

@@ -22,6 +22,7 @@
 #include "engine/node/storage/file_check.h"
 #include "faults/injector.h"
 #include "scenarios/testbed/checkers/error_judge.h"
+#include "scenarios/testbed/clients/connection_profile.h"
 #include "scenarios/testbed/nodes/layout.h"
 #include "scenarios/testbed/nodes/server_host.h"
 #include "scenarios/testbed/spec/checks.h"
@@ -43,6 +44,8 @@ inline constexpr std::string_view kAclText =
     "user admin on >admin-password ~* &* +@all\n"
     "user link on >link-password +psync +sync +replconf +ping +cluster "
     "+ft._part +ft._define +ft._purge +ts._part (+ts._put +asking ~*prom:*)\n";
+// Returns that text, with the user that varied writers draw.
+std::string AclTextOf(const Scenario& scenario);
 
 // The endpoint of a proxy, where the story does not set `endpoint-port` for all nodes.
 inline constexpr std::string_view kProxyPort = "6380";
@@ -99,7 +102,9 @@ class Site {
   // Returns "ip:port" of the node, as it is now.
   std::string AddressOf(size_t node) const;
   // Returns the settings of a cluster client that logs in, and begins at any present node.
-  RouterSettings RouterSettingsWith(Duration timeout);
+  RouterSettings RouterSettingsWith(Duration timeout, ConnectionStates fixed = connection::kUser);
+  // Draws the state of a new client's connections.
+  ConnectionProfile DrawProfile(ConnectionStates fixed);
   // Returns a hash tag whose slot that shard has at the start.
   std::string TagOf(size_t shard) const;
   template <typename T>

@@ -55,6 +55,7 @@ struct ClientSection {
   int64_t resp3_percent = 50;
   bool newer_commands = true;   // typed commands that redis-server 7.0 does not know
   bool module_commands = true;  // typed commands of types that other servers have from modules
+  bool varied = false;          // clients draw their connections' state and their keys' attributes
 
   // What typed commands do without (DrawnFormFlag).
   uint8_t without() const {

@@ -192,6 +192,10 @@ void AddClientRows(std::vector<Row>& rows) {
   rows.push_back(PlainRow(at, "module_commands", Form::kFlag,
                           "workload.typed has JSON documents, Bloom filters and the like (default)",
                           &Value::flag, [](S s) -> bool& { return s.clients.module_commands; }));
+  rows.push_back(PlainRow(at, "varied", Form::kFlag,
+                          "clients draw the state of their connections; with steps, also the "
+                          "types, sizes, TTLs and databases of keys",
+                          &Value::flag, [](S s) -> bool& { return s.clients.varied; }));
 }
 
 void AddNetworkRows(std::vector<Row>& rows) {

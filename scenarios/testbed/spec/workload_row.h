@@ -56,6 +56,8 @@ struct WorkloadRow {
   FaultSet tolerates = kAllFaults;
   // The checks for which it must provide an occasion, beside `connection` and `short_turns`.
   std::string_view examines = {};
+  // With `clients.varied` the links of this exclusive workload draw their state too, since it checks nothing that depends on that.
+  bool varies_links = false;
 
   // How often `explore` draws it among the rows of its form; 0: never.
   int weight = 0;

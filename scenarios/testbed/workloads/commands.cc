@@ -125,6 +125,12 @@ class CommandsWorkload final : public Workload {
     settings.stop_at = stop_at_;
     settings.keep_history = KeepsHistory();
     settings.ignores_gate = index == run_.drawn().clients;
+    if (index != run_.drawn().clients) {
+      // The models expect a replica to answer reads.
+      using namespace connection;
+      Prng prng = run_.world().PrngOf(fmt::format("profile of client {}", index));
+      settings.profile = {run_.scenario(), kRedirect | kSubscription | kUser, prng};
+    }
     WorkloadSettings workload;
     workload.client = settings.index;
     workload.universe = run_.drawn().universe;

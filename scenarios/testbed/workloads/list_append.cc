@@ -107,6 +107,8 @@ class ListAppendWorkload final : public Workload {
     router.timeout = run_.drawn().timeout;
     router.patience = run_.drawn().timeout * 4;
     router.give_up_at = stop_at_;
+    Prng prng = run_.world().PrngOf(fmt::format("profile of client {}", index));
+    router.profile = {run_.scenario(), connection::kUser, prng};
     router.refused = [this](const std::string& address, const std::string& error) {
       // An endpoint passes on the errors of other nodes.
       if (ClientsUseEndpoints(run_.drawn())) return;

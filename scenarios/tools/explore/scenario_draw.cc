@@ -21,6 +21,7 @@
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/release_names.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/tools/explore/client_draw.h"
 #include "scenarios/tools/explore/compression_draw.h"
 #include "scenarios/tools/explore/exact_draw.h"
 #include "scenarios/tools/explore/fault_patterns.h"
@@ -660,9 +661,12 @@ class ScenarioDrawer {
 }  // namespace
 
 Scenario DrawScenario(uint64_t seed, std::string_view release) {
-  if (DrawsExactRun(seed, release))
-    return WithoutKnownFaults(DrawExactRun(seed, MixesReleases(seed) ? MixedReleases() : ""));
-  Scenario scenario = WithoutKnownFaults(ScenarioDrawer(seed, release).Draw());
+  const bool is_exact = DrawsExactRun(seed, release);
+  Scenario scenario =
+      WithoutKnownFaults(is_exact ? DrawExactRun(seed, MixesReleases(seed) ? MixedReleases() : "")
+                                  : ScenarioDrawer(seed, release).Draw());
+  VaryClients(&scenario);
+  if (is_exact) return scenario;
   // Fault patterns are about elections, and their clients write lists.
   if (ProfileOf(seed) != Profile::kPatterns) DrawCompression(&scenario);
   return scenario;

@@ -23,6 +23,7 @@ TEST(DrawScenario, WritesOrdinaryScenariosWithEveryKindOfStep) {
     EXPECT_EQ(read->drill.steps, DrawScenario(seed).drill.steps);
     for (const std::string& line : read->drill.steps) acts.insert(ParseStep(line)->act);
     EXPECT_TRUE(read->Checks(read->cluster.enabled() ? "one_writer" : "errors_justified")) << text;
+    EXPECT_TRUE(read->clients.varied) << text;
     shards.insert(read->cluster.shards.low);
   }
   acts.insert({Act::kProvide, Act::kAwait, Act::kHold});  // only for scenarios that are written

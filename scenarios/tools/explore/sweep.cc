@@ -14,6 +14,7 @@
 #include "scenarios/testbed/nodes/server.h"
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/tools/explore/client_draw.h"
 #include "scenarios/tools/explore/scenario_draw.h"
 #include "scenarios/tools/explore/settings.h"
 #include "sim/seed.h"
@@ -267,6 +268,7 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   for (const std::string_view line : operation->steps) {
     if (!line.empty()) scenario.drill.steps.emplace_back(line);
   }
+  VaryClients(&scenario);
   CompleteScript(&scenario);
   return scenario;
 }

@@ -71,24 +71,25 @@ std::optional<size_t> NodeAtAddress(const Site& site, std::string_view address) 
   return std::nullopt;
 }
 
-TagClient::TagClient(Site& site, Duration timeout)
-    : site_(site), router_(site.RouterSettingsWith(timeout), site.world(), Prng(0)) {}
+TagClient::TagClient(Site& site, Duration timeout, ConnectionStates fixed)
+    : site_(site), router_(site.RouterSettingsWith(timeout, fixed), site.world(), Prng(0)) {}
 
-Answer TagClient::Try(size_t tag, Commands commands) {
+Answer TagClient::Try(size_t tag, Commands commands, int64_t database) {
   // Try never reads the nodes' slot map, so any number can name a route.
   const SlotId route{static_cast<uint16_t>(tag)};
   if (router_.map().Find(route) == nullptr) router_.Prefer(route, site_.AddressOf(0));
   // The next attempt may come much later, and an ASK is valid only during its move.
   const uint64_t moves = site_.moves_of(tag);
   if (std::exchange(moves_seen_[tag], moves) != moves) router_.ForgetAsk(route);
-  RouterAttempt attempt = router_.Try(site_.env(), route, TaggedKeysOf(commands), commands);
+  RouterAttempt attempt =
+      router_.Try(site_.env(), route, TaggedKeysOf(commands), commands, database);
   // An address changes only while its node is down, so a node that has answered still has it.
   Answer answer{.node = NodeAtAddress(site_, attempt.node).value_or(0),
                 .sent = attempt.sent,
                 .replies = std::move(attempt.replies)};
   for (size_t i = 0; i < answer.replies.size(); ++i) site_.CountCommand();
   const std::string_view code = ErrorCode(answer.error());
-  if (code == "MOVED") {
+  if (code == "MOVED" || code == "REDIRECT") {
     site_.Sleep(kTagClientPause / 5);
   } else if (!answer.answered() || (code != "ASK" && IsRefusalCode(code))) {
     site_.Sleep(kTagClientPause);
@@ -96,10 +97,10 @@ Answer TagClient::Try(size_t tag, Commands commands) {
   return answer;
 }
 
-Answer TagClient::ReadAtPrimary(size_t tag, const Words& read) {
-  if (site_.is_cluster() && !site_.is_single_shard()) return Try(tag, {read});
+Answer TagClient::ReadAtPrimary(size_t tag, const Words& read, int64_t database) {
+  if (site_.is_cluster() && !site_.is_single_shard()) return Try(tag, {read}, database);
   // Where replicas answer reads, only a write tells a primary from them.
-  Answer answer = Try(tag, {{"MULTI"}, {"DEL", "none"}, read, {"EXEC"}});
+  Answer answer = Try(tag, {{"MULTI"}, {"DEL", "none"}, read, {"EXEC"}}, database);
   if (!answer.ok()) return answer;
   std::vector<Reply> results = std::move(answer.replies.back().elements);
   answer.replies.clear();

@@ -45,11 +45,11 @@ class Caller {
 // The cluster client (clients/router.h), by tags and node numbers. A call is one attempt: what it learns is for the next.
 class TagClient {
  public:
-  TagClient(Site& site, Duration timeout);
+  TagClient(Site& site, Duration timeout, ConnectionStates fixed = connection::kUser);
 
-  Answer Try(size_t tag, Commands commands);
+  Answer Try(size_t tag, Commands commands, int64_t database = 0);
   // Try for one read. Only a primary answers it, also where replicas serve reads without READONLY.
-  Answer ReadAtPrimary(size_t tag, const Words& read);
+  Answer ReadAtPrimary(size_t tag, const Words& read, int64_t database = 0);
 
  private:
   Site& site_;

@@ -45,9 +45,10 @@ void PutDataFiles(env::Env& env, const DataFiles& files) {
 }
 
 void PrepareEmptyDisk(Site& site, size_t node) {
-  site.host(node).PrepareWith([users = site.settings().users](env::Env& env) {
-    if (users) CHECK(env.disk().Replace(kAclFile, kAclText).ok());
-  });
+  site.host(node).PrepareWith(
+      [users = site.settings().users, text = AclTextOf(site.scenario())](env::Env& env) {
+        if (users) CHECK(env.disk().Replace(kAclFile, text).ok());
+      });
 }
 
 void DamageAndRepairLog(Site& site, size_t node) {

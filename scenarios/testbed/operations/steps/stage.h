@@ -32,6 +32,7 @@ inline bool HasWatcher(const Site& site, std::string_view name) {
   return std::ranges::count(site.scenario().drill.watchers, name) > 0;
 }
 
+class DrawnKeys;
 class Fleet;
 
 struct Stage {
@@ -85,6 +86,7 @@ struct Stage {
   std::set<size_t> joining;           // nodes that the step `join` has started
   std::vector<bool> user_changes;     // of the step `user`: whether each was acknowledged
   Fleet* fleet = nullptr;
+  DrawnKeys* drawn_keys = nullptr;  // null without `clients.varied`
   std::optional<size_t> witness;
   std::string secret;  // "": there is none, or it is being changed
   size_t steps_begun = 0;

@@ -10,6 +10,7 @@
 #include "scenarios/testbed/operations/node_roles.h"
 #include "scenarios/testbed/operations/steps/drawn_steps.h"
 #include "scenarios/testbed/operations/steps/true_state.h"
+#include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/exact_writer.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 
@@ -72,6 +73,9 @@ class ExactSteps {
       bounds.is_over = true;
     });
     for (size_t tag = 0; tag < kScriptTags; ++tag) CheckNothingLost(tag, bounds.name);
+    if (stage_.drawn_keys == nullptr) return;
+    site_.Together(kScriptTags,
+                   [&](size_t tag) { stage_.drawn_keys->CheckAfterStep(tag, bounds.name); });
   }
 
   // Returns a moment after the node has run a write, while the reply, the stream and the AOF race with each other.

@@ -8,6 +8,7 @@
 
 #include "scenarios/testbed/operations/node_roles.h"
 #include "scenarios/testbed/spec/release_names.h"
+#include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 
 namespace norn::scenarios::workloads {
@@ -18,6 +19,7 @@ constexpr int64_t kPauseDivisor = 3;
 // The pause before another attempt is this part of the time that the write has waited, which limits the error of the measured delay.
 constexpr int64_t kRetryDivisor = 16;
 constexpr Duration kRetryPauseMax = Duration::Millis(100);
+constexpr uint64_t kExactDrawnWriteOneIn = 4;
 
 class ExactWriter {
  public:
@@ -44,7 +46,7 @@ class ExactWriter {
   SlotId Slot() const { return SlotId{stage_.SlotOf(tag_)}; }
 
   RouterSettings Settings() {
-    RouterSettings settings = site_.RouterSettingsWith(kExactReplyTimeout);
+    RouterSettings settings = site_.RouterSettingsWith(kExactReplyTimeout, connection::kNothing);
     settings.draw_node = [this] { return NextAddress(); };
     return settings;
   }
@@ -63,6 +65,8 @@ class ExactWriter {
 
   void WriteUntilAcknowledged() {
     bool is_first = true;
+    const bool is_drawn = stage_.drawn_keys != nullptr && site_.prng().OneIn(kExactDrawnWriteOneIn);
+    drawn_key_ = is_drawn ? std::optional(stage_.drawn_keys->DrawKey(tag_)) : std::nullopt;
     for (const Instant since = site_.Now();;) {
       const Answer answer = Attempt(std::exchange(is_first, false) ? DrawFirst() : PlainWrite());
       const Duration waited = site_.Now() - since;
@@ -83,18 +87,21 @@ class ExactWriter {
   }
 
   ListWrite DrawFirst() {
-    return UsesEndpoint() && delays_scripts_ ? PlainWrite() : DrawListWrite(stage_, tag_);
+    if (UsesEndpoint() && delays_scripts_) return PlainWrite();
+    if (!drawn_key_) return DrawListWrite(stage_, tag_);
+    return stage_.drawn_keys->BeginWrite(*drawn_key_, stage_.drawn_keys->DrawForm());
   }
 
   // Further attempts search for the primary, so they reach replicas too. A synchronous replica would hold its refusal of a
   // transaction or a script like a read, until the data that it has is committed or replaced.
   ListWrite PlainWrite() {
+    if (drawn_key_) return stage_.drawn_keys->BeginWrite(*drawn_key_, DrawnKey::Form::kCommand);
     const size_t number = stage_.lists.Begin(tag_, site_.Now());
     return {{{"RPUSH", stage_.ListOf(tag_), std::to_string(number)}}, {number}};
   }
 
   Answer Attempt(const ListWrite& write) {
-    RouterAttempt attempt = router_.Try(site_.env(), Slot(), {}, write.commands);
+    RouterAttempt attempt = router_.Try(site_.env(), Slot(), {}, write.commands, write.database);
     Answer answer{.node = NodeAtAddress(site_, attempt.node).value_or(0),
                   .sent = attempt.sent,
                   .replies = std::move(attempt.replies)};
@@ -112,7 +119,7 @@ class ExactWriter {
     if (code == "MOVED" || code == "ASK") return !UsesEndpoint();
     if (bounds_.may_refuse) return true;
     const bool is_plain = site_.is_single_shard() && !UsesEndpoint();
-    if (answer.answered()) return is_plain && code == "READONLY";
+    if (answer.answered()) return is_plain && (code == "READONLY" || code == "REDIRECT");
     return answer.node == bounds_.stopped_node ||
            (is_plain && !site_.host(answer.node).TakesWrites());
   }
@@ -136,6 +143,7 @@ class ExactWriter {
                           [](const std::string& name) { return IsReleaseBefore(name, "0.7.0"); });
   size_t node_;  // the last that NextAddress returned
   Router router_;
+  std::optional<size_t> drawn_key_;  // of the present write; nullopt: it goes to the list
 };
 
 }  // namespace

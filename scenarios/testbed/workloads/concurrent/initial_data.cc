@@ -9,6 +9,7 @@
 #include <functional>
 #include <string_view>
 #include "scenarios/testbed/operations/steps/true_state.h"
+#include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 
 namespace norn::scenarios::workloads {
@@ -93,6 +94,7 @@ void ReadInitialKeys(Stage& stage, std::string_view label,
                       : fmt::format("{}: node{} lacks {}, which all copies had at the start", label,
                                     answer.node, InitialKey(stage, tag, i)));
     }
+    if (stage.drawn_keys != nullptr) stage.drawn_keys->CheckInitial(tag, label);
   }
 }
 
@@ -130,6 +132,7 @@ bool WriteInitialData(Stage& stage) {
     site.Await(CheckId::kOptionsHold, kRecoveredWithin,
                [&] { return refusal(tag_client.Try(tag, {write})); });
   }
+  if (stage.drawn_keys != nullptr) stage.drawn_keys->WriteInitial();
   Caller caller(site, kOrderTimeout);
   const Commands load = {{"FUNCTION", "LOAD", "REPLACE", std::string(kInitialLibrary)}};
   for (const size_t node : SlotOwners(site)) {

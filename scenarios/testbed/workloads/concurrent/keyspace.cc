@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 #include "engine/base/number.h"
+#include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 
@@ -35,18 +36,9 @@ class KeyspaceClient {
         caller_(site_, kKeyspaceTimeout) {}
 
   void Work() {
-    const std::string option = site_.is_cluster() ? site_.Option("cluster-databases", "1")
-                                                  : site_.Option("databases", "16");
-    // Other clients flush database 1.
-    const int64_t count = ParseInt64(option).value_or(1);
-    const auto draw_database = [&] {
-      return count < 2 + kKeyspaceDatabases
-                 ? 0
-                 : (count - site_.prng().Between(0, kKeyspaceDatabases)) % count;
-    };
     std::vector<KeyNumber> keys;
     for (size_t i = 0; i < 2 * kScriptTags; ++i)
-      keys.push_back(AddKey(i % kScriptTags, draw_database()));
+      keys.push_back(AddKey(i % kScriptTags, DrawKeptDatabase(site_)));
     for (; !stage_.calm; site_.Sleep(Duration::Millis(site_.prng().Between(1, 30)))) {
       const size_t index = site_.prng().Below(keys.size());
       KeyNumber& key = keys[index];

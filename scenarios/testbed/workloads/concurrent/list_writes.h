@@ -2,6 +2,7 @@
 // The writes to the tags' lists: their commands, and what a reply says of their fate.
 
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 #include <vector>
 
@@ -14,6 +15,7 @@ inline constexpr std::string_view kAppendScript = "return redis.call('RPUSH', KE
 struct ListWrite {
   Commands commands;
   std::vector<size_t> numbers;  // from ListRecorder::Begin
+  int64_t database = 0;
 };
 
 // A command, a script or a transaction that appends to the tag's list.

@@ -18,6 +18,7 @@
 #include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/spec/workload_row.h"
+#include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/exact_steps.h"
 #include "scenarios/testbed/workloads/concurrent/initial_data.h"
 #include "scenarios/testbed/workloads/concurrent/script_clients.h"
@@ -54,7 +55,9 @@ bool ShowsAbility(const Site& site) {
 class StepsWorkload {
  public:
   explicit StepsWorkload(Site& site)
-      : site_(site), stage_(site), clients_(stage_), steps_(stage_), caller_(site, kOrderTimeout) {}
+      : site_(site), stage_(site), clients_(stage_), steps_(stage_), caller_(site, kOrderTimeout) {
+    if (site.scenario().clients.varied) stage_.drawn_keys = &drawn_keys_.emplace(stage_);
+  }
 
   void Play() {
     if (!site_.scenario().fleet.enabled()) {
@@ -319,6 +322,7 @@ class StepsWorkload {
       });
     }
     clients_.AuditWorkload();
+    if (drawn_keys_) drawn_keys_->CheckAtEnd();
     steps_.CheckAtEnd();
     for (const WorkloadRow* const row : WorkloadsOf(site_.scenario())) {
       if (row->final_check != nullptr) row->final_check(stage_);
@@ -330,6 +334,7 @@ class StepsWorkload {
   ScriptClients clients_;
   ScriptSteps steps_;
   Caller caller_;
+  std::optional<DrawnKeys> drawn_keys_;
   // Some tag took no write for long: with the excuse of an operator's absence, and with that of an action.
   bool mended_ = false;
   bool interrupted_ = false;

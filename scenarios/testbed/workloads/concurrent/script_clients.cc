@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <vector>
 
 #include "engine/base/number.h"
 #include "engine/families/drawn/random_commands.h"
+#include "scenarios/testbed/spec/exact_run.h"
+#include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 
 namespace norn::scenarios::workloads {
@@ -15,13 +18,17 @@ using Fate = ListRecorder::Fate;
 
 constexpr Duration kSteadyPause = Duration::Millis(80);
 constexpr Duration kSteadyTimeout = Duration::Millis(400);
+// A varied writer makes up to so many writes without a pause before a step.
+constexpr int64_t kBurstWritesMax = 5;
+constexpr uint64_t kDrawnWriteOneIn = 3;
 constexpr Duration kProbePause = Duration::Millis(200);
 
 // For commands that are not tried again otherwise. ASKING covers only the first.
-void TryAndFollowAsk(TagClient& tag_client, size_t tag, const Commands& commands) {
-  const Answer answer = tag_client.Try(tag, commands);
+void TryAndFollowAsk(TagClient& tag_client, size_t tag, const Commands& commands,
+                     int64_t database) {
+  const Answer answer = tag_client.Try(tag, commands, database);
   const bool first_failed = answer.answered() && answer.replies[0].IsError();
-  if (first_failed && ErrorCode(answer.error()) == "ASK") tag_client.Try(tag, commands);
+  if (first_failed && ErrorCode(answer.error()) == "ASK") tag_client.Try(tag, commands, database);
 }
 
 }  // namespace
@@ -56,12 +63,38 @@ bool ScriptClients::Audit(TagClient& tag_client, size_t tag) {
   return true;
 }
 
+void ScriptClients::WriteDrawnKey(TagClient& tag_client, size_t tag) {
+  DrawnKeys& keys = *stage_.drawn_keys;
+  const size_t key = keys.DrawKey(tag);
+  const DrawnKey::Form form = keys.DrawForm();
+  // The second attempt follows an ASK, which is valid only for this key.
+  for (int attempts = 0; attempts < 2; ++attempts) {
+    const ListWrite write = keys.BeginWrite(key, form);
+    const Answer answer = tag_client.Try(tag, write.commands, write.database);
+    stage_.lists.End(write.numbers[0], FateOf(answer), answer.node, site_.Now());
+    if (ErrorCode(answer.error()) != "ASK") return;
+  }
+}
+
+Duration ScriptClients::SteadyPause() {
+  const std::optional<Duration> step = stage_.NextStepWithin(kSteadyPause);
+  if (!step || !site_.scenario().clients.varied) return kSteadyPause;
+  const sim::LinkOptions& link = site_.world().fabric().options().link;
+  const Duration round_trip = link.latency * 2 + link.jitter;
+  if (*step <= round_trip * kBurstWritesMax) return {};
+  return *step - Duration::Nanos(site_.prng().Between(0, round_trip.ns * kBurstWritesMax));
+}
+
 void ScriptClients::KeepWriting(size_t tag) {
-  TagClient tag_client(site_, kSteadyTimeout);
+  TagClient tag_client(site_, kSteadyTimeout, connection::kNothing);
+  // An exact run reads the drawn keys between its steps, so only its own writers may change them.
+  const bool writes_drawn_keys = stage_.drawn_keys != nullptr && !IsExactRun(site_.scenario());
   while (!stage_.ended) {
     const Instant before = stage_.served_at[tag];
     Write(tag_client, tag);
-    if (stage_.served_at[tag] != before) site_.Sleep(kSteadyPause);
+    if (stage_.served_at[tag] == before) continue;
+    if (writes_drawn_keys && site_.prng().OneIn(kDrawnWriteOneIn)) WriteDrawnKey(tag_client, tag);
+    site_.Sleep(SteadyPause());
   }
 }
 
@@ -135,6 +168,7 @@ void ScriptClients::Work(size_t number) {
                          .short_lives = false,
                          .without = site_.scenario().NotedForms()},
                         site_.prng().Fork());
+  const int64_t database = site_.scenario().clients.varied ? DrawKeptDatabase(site_) : 0;
   const int64_t think_ms = std::max<int64_t>(site_.scenario().clients.count.high * 2, 20);
   while (!stage_.calm) {
     switch (number % 4) {
@@ -146,7 +180,7 @@ void ScriptClients::Work(size_t number) {
         site_.Sleep(Duration::Millis(think_ms));
         break;
       case 2:
-        TryAndFollowAsk(tag_client, own_tag, {others.Next(), others.Next()});
+        TryAndFollowAsk(tag_client, own_tag, {others.Next(), others.Next()}, database);
         break;
       default:
         Chatter();

@@ -12,7 +12,8 @@ class ScriptClients {
  public:
   explicit ScriptClients(Stage& stage) : stage_(stage), site_(stage.site) {}
 
-  // Writes to one tag now and then, so that an outage shows; until the end.
+  // Writes to one tag now and then, so that an outage shows; until the end. A varied writer also writes drawn keys, and does not
+  // pause just before a step.
   void KeepWriting(size_t tag);
   // Asks one node which writes it holds; until the end.
   void Probe(size_t node);
@@ -30,6 +31,8 @@ class ScriptClients {
   bool HasWorkload() const;
   ClusterClient MakeClient(size_t number);
   void Write(TagClient& tag_client, size_t tag);
+  void WriteDrawnKey(TagClient& tag_client, size_t tag);
+  Duration SteadyPause();
   void Chatter();
   Duration Timeout();
 

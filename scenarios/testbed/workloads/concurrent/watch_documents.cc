@@ -34,7 +34,9 @@ constexpr auto kDocumentChanges = std::to_array<std::array<std::string_view, 2>>
 class DocumentWatch {
  public:
   explicit DocumentWatch(Stage& stage)
-      : stage_(stage), site_(stage.site), tag_client_(site_, kDocumentTimeout) {}
+      : stage_(stage),
+        site_(stage.site),
+        tag_client_(site_, kDocumentTimeout, connection::kProtocol | connection::kUser) {}
 
   void Round() {
     if (!defined_) return Define();

@@ -26,8 +26,8 @@ inline bool MayFlushLibraries(const Site& site) {
 // Waits until the workload `restore` has found the cluster empty. Other clients may write from then on.
 void AwaitRestoredKeys(Stage& stage);
 
-// The workload `keyspace` uses database 0, and so many of the last.
-inline constexpr int64_t kKeyspaceDatabases = 2;
+// Keys that must be kept are in database 0, and in so many of the last.
+inline constexpr int64_t kKeptDatabases = 2;
 
 // The user that the workload `shared` changes.
 inline constexpr std::string_view kSharedUserName = "rotated";

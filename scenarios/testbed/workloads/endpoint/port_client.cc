@@ -21,6 +21,17 @@ Door DoorOfAll(const Site& site, std::string port, bool logs_in) {
   return door;
 }
 
+ConnectionStates FixedStatesOf(const Door& door) {
+  ConnectionStates fixed = door.fixed;
+  for (const Words& command : door.greeting) {
+    if (command[0] == "HELLO") fixed |= connection::kProtocol;
+    // Such a user may lack the rights, or have its commands counted.
+    if (command[0] == "AUTH" && command[1] != "admin")
+      fixed |= connection::kAll & ~connection::kPackets;
+  }
+  return fixed;
+}
+
 }  // namespace
 
 Door EndpointDoor(const Site& site) {
@@ -38,14 +49,19 @@ Door ReadDoor(const Site& site) {
 Door NormalDoor(const Site& site) { return DoorOfAll(site, std::to_string(kServerPort), true); }
 
 Door SentinelDoor(const Site& site) {
-  return DoorOfAll(
+  Door door = DoorOfAll(
       site, site.Option(site.settings().tls ? "sentinel-tls-port" : "sentinel-port", ""), false);
+  door.fixed = connection::kAll & ~(connection::kProtocol | connection::kPackets);
+  return door;
 }
 
 std::string SentinelName(const Site& site) { return site.Option("sentinel-name", "mymaster"); }
 
 PortClient::PortClient(Site& site, Door door, Duration timeout)
-    : site_(site), door_(std::move(door)), timeout_(timeout) {
+    : site_(site),
+      door_(std::move(door)),
+      timeout_(timeout),
+      profile_(site.DrawProfile(FixedStatesOf(door_))) {
   CHECK(!door_.nodes.empty());
 }
 
@@ -60,11 +76,12 @@ bool PortClient::Connect() {
   silent_node_ = absl::IsDeadlineExceeded(stream.status()) ? std::optional(node_) : std::nullopt;
   if (!stream.ok()) return false;
   client_ = net::RespClient(*std::move(stream));
-  if (door_.greeting.empty()) return true;
-  const std::vector<Reply> replies =
-      Send(door_.greeting, {}) ? Read(door_.greeting) : std::vector<Reply>();
-  if (replies.empty() || std::ranges::any_of(replies, &Reply::IsError)) Close();
-  return connected();
+  if (!door_.greeting.empty()) {
+    const std::vector<Reply> replies =
+        Send(door_.greeting, {}) ? Read(door_.greeting) : std::vector<Reply>();
+    if (replies.empty() || std::ranges::any_of(replies, &Reply::IsError)) Close();
+  }
+  return connected() && profile_.Greet(site_.env(), client_, site_.Now() + timeout_);
 }
 
 bool PortClient::Send(const Commands& commands, Duration gap_max) {
@@ -73,7 +90,8 @@ bool PortClient::Send(const Commands& commands, Duration gap_max) {
     bytes += RespCommand(command);
     const bool last = &command == &commands.back();
     if (!last && (gap_max == Duration() || site_.prng().OneIn(2))) continue;
-    if (!client_.Send(std::exchange(bytes, ""), site_.Now() + timeout_)) return false;
+    if (!profile_.Send(site_.env(), client_, std::exchange(bytes, ""), site_.Now() + timeout_))
+      return false;
     if (!last) site_.Sleep(Duration::Nanos(site_.prng().Between(0, gap_max.ns)));
   }
   return true;
@@ -88,7 +106,7 @@ std::vector<Reply> PortClient::Read(const Commands& commands) {
                : client_.Read(deadline);
     if (!reply) return {};
     if (reply->type == net::ReplyType::kPush) {
-      pushes_.push_back(*std::move(reply));
+      if (!profile_.has_pushes()) pushes_.push_back(*std::move(reply));
       continue;
     }
     site_.CountCommand();

@@ -21,8 +21,10 @@ struct Door {
   std::vector<size_t> nodes = {};
   // Answered without an error before a connection is used.
   Commands greeting = {};
+  // What a varied client does not draw. A greeting with HELLO or with another login than the admin's fixes more.
+  ConnectionStates fixed = connection::kUser;
 
-  Door At(size_t node) const { return {port, {node}, greeting}; }
+  Door At(size_t node) const { return {port, {node}, greeting, fixed}; }
   Door With(const Commands& more) const {
     Door door = *this;
     door.greeting.insert(door.greeting.end(), more.begin(), more.end());
@@ -64,6 +66,7 @@ class PortClient {
   Site& site_;
   const Door door_;
   const Duration timeout_;
+  ConnectionProfile profile_;
   size_t node_ = 0;
   std::optional<size_t> silent_node_;  // the last attempt to connect to it timed out
   net::RespClient client_;

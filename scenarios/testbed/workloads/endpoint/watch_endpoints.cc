@@ -43,8 +43,9 @@ void ReadThrough(Stage& stage, PortClient& client, size_t tag, ListRecorder::Sou
 }
 
 // One that is not patient leaves its commands behind.
-void KeepWritingThrough(Stage& stage, const Door& door, bool patient) {
+void KeepWritingThrough(Stage& stage, Door door, bool patient) {
   Site& site = stage.site;
+  door.fixed = connection::kNothing;
   const Duration hasty = Duration::Millis(site.Pick<int64_t>({2, 20, 300}));
   PortClient client(site, door, patient ? kPatientTimeout : hasty);
   for (; !stage.calm; GuestThinks(site)) {

@@ -71,7 +71,8 @@ class ReplyGeneration {
     const uint64_t databases = ParseUint64(site_.Option("cluster-databases", "1")).value_or(1);
     constexpr uint64_t kDatabasesOfReference = 16;
     const uint64_t own = kFirstOwnDatabase + number;
-    const uint64_t reserved = HasWatcher(site_, "keyspace") ? kKeyspaceDatabases : 0;
+    const bool others_keep_keys = HasWatcher(site_, "keyspace") || site_.scenario().clients.varied;
+    const uint64_t reserved = others_keep_keys ? kKeptDatabases : 0;
     return own + reserved < std::min(databases, kDatabasesOfReference) ? own : 0;
   }
 

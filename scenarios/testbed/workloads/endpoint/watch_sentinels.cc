@@ -72,7 +72,7 @@ class SentinelWriter {
       const Answer answer = WriteTwoLists(stage_, client);
       if (answer.ok()) served_at_ = site_.Now();
       const std::string_view code = ErrorCode(answer.error());
-      if (code != "READONLY") led_at = site_.Now();
+      if (code != "READONLY" && code != "REDIRECT") led_at = site_.Now();
       const bool stuck = sent - led_at > kSentinelLagMax && !stage_.CannotHeal();
       site_.Judge(CheckId::kOptionsHold,
                   code == "CROSSSLOT" ? fmt::format("slots: node{} has rules for them", node)

@@ -28,8 +28,10 @@ MovingCluster::MovingCluster(Site& site, size_t tags) : site_(site) {
 
 MovingCluster::Links MovingCluster::NewLinks() {
   Links links;
-  links.router = std::make_unique<Router>(site_.RouterSettingsWith(kCallWithin), site_.world(),
-                                          site_.world().PrngOf("router"));
+  // The callers expect the RESP2 replies of searches and time series.
+  constexpr ConnectionStates kFixed = connection::kProtocol | connection::kUser;
+  links.router = std::make_unique<Router>(site_.RouterSettingsWith(kCallWithin, kFixed),
+                                          site_.world(), site_.world().PrngOf("router"));
   while (links.size() < site_.nodes())
     links.emplace_back(site_, links.size(), Link::Errors::kAllPass);
   return links;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 
 namespace norn::scenarios::workloads {
@@ -10,7 +11,8 @@ TaggedKeys::TaggedKeys(Stage& stage, const std::string& round, Words names)
     : stage_(stage),
       tag_(stage.site.prng().Below(kScriptTags)),
       prefix_(stage.tags[tag_] + round + ":"),
-      names_(std::move(names)) {
+      names_(std::move(names)),
+      database_(stage.site.scenario().clients.varied ? DrawKeptDatabase(stage.site) : 0) {
   if (stage.site.is_cluster()) window_.emplace(stage, tag_);
 }
 
@@ -24,14 +26,14 @@ Answer TaggedKeys::Ask(TagClient& tag_client, Commands commands) const {
   constexpr int kAttemptsMax = 4;
   for (Words& command : commands) PrefixNames(command);
   for (int attempt = 1;; ++attempt) {
-    Answer answer = tag_client.Try(tag_, commands);
+    Answer answer = tag_client.Try(tag_, commands, database_);
     if (FateOf(answer) != ListRecorder::Fate::kRefused || attempt == kAttemptsMax) return answer;
   }
 }
 
 Answer TaggedKeys::ReadAtPrimary(TagClient& tag_client, Words read) const {
   PrefixNames(read);
-  return tag_client.ReadAtPrimary(tag_, read);
+  return tag_client.ReadAtPrimary(tag_, read, database_);
 }
 
 void TaggedKeys::Delete(TagClient& tag_client) const {

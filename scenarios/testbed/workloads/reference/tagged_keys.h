@@ -1,7 +1,8 @@
 #pragma once
-// The keys of one round of a concurrent workload, all under one drawn hash tag. Each round has new names, so a command without a reply
+// The keys of one round of a concurrent workload, all under one drawn hash tag, and in one database. Each round has new names, so a command without a reply
 // cannot change the keys of a later round.
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include "scenarios/testbed/workloads/reference/loss_window.h"
@@ -29,6 +30,7 @@ class TaggedKeys {
   const size_t tag_;
   const std::string prefix_;
   const Words names_;
+  const int64_t database_;
   std::optional<LossWindow> window_;  // in a cluster
 };
 
