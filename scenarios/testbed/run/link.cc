@@ -78,8 +78,8 @@ void Link::Greet() {
   using namespace connection;
   const Scenario& scenario = site_->scenario();
   if (!scenario.clients.varied || !FindExclusiveWorkload(scenario.drill.kind)->varies_links) return;
-  // A link expects a replica to answer reads, and a reply to each command.
-  profile_ = site_->DrawProfile(kRedirect | kSubscription | kUser);
+  // Workloads compare the replies of different links, choose the protocol themselves, and read from replicas.
+  profile_ = site_->DrawProfile(kProtocol | kRedirect | kUser);
   const Commands greeting = profile_.greeting();
   if (!greeting.empty()) Pipeline(greeting);
 }
@@ -115,10 +115,8 @@ std::optional<Reply> Link::TryRead(Duration within) {
   // A machine without power does not close its connections.
   const auto next_poll = [&] { return std::min(deadline, site_->Now() + kDeathPollPeriod); };
   const auto waits = [&] { return site_->Now() < deadline && !WasKilled(*site_, node_, deaths_); };
-  std::optional<Reply> reply;
-  do {
-    reply = MayReload(*site_, node_) ? client_.Read(next_poll, waits) : client_.Read(deadline);
-  } while (reply && profile_.has_pushes() && reply->type == net::ReplyType::kPush);
+  std::optional<Reply> reply =
+      MayReload(*site_, node_) ? client_.Read(next_poll, waits) : client_.Read(deadline);
   if (!reply) return reply;
   site_->CountCommand();
   JudgeErrors(*reply);

@@ -51,8 +51,9 @@ class ForcedRecovery {
       std::set<WriteId> due(forced.held.begin(), forced.held.end());
       for (WriteId id = 1; id <= history.writes.size(); ++id) {
         const auto& write = history.Write(id);
+        // HeldWrites shows only lists.
         if (write.node == forced.node && write.outcome == Outcome::kAcked &&
-            Instant{write.invoke_ns} >= forced.order->began)
+            history.keys[write.key].is_list && Instant{write.invoke_ns} >= forced.order->began)
           due.insert(id);
       }
       for (const WriteId id : stage_.observer.HeldWrites(forced.node)) due.erase(id);
