@@ -266,6 +266,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"N13", "HINCRBY of a field with a deadline is propagated as HSET"},
     {"float-deadline", "INCRBYFLOAT is propagated as SET without KEEPTTL"},
     {"merge-deadline", "JSON.MERGE of a whole document takes its deadline away on replicas"},
+    {"migrate-binary-name", "MIGRATE cuts the name of a key at its first zero byte"},
+    {"migrate-db-ttl", "MIGRATE leaves out the TTL of a key outside database 0"},
     {"slot-other-db",
      "a key that MOVE takes to a database that is copied already is not sent again"},
     {"slot-skips-db",

@@ -208,6 +208,8 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"search-unawaited", "scenarios/regress/search-unawaited.script.toml", "replies_true"},
     {"search-undropped", "scenarios/search/definitions.toml", "replies_true"},
     {"slot-deadline", "scenarios/production/typed_slots.toml", "moved_keys_equal or copies_equal or replies_true"},
+    {"migrate-binary-name", "scenarios/cluster/varied_clients.toml", "keyspace_model", 2},
+    {"migrate-db-ttl", "scenarios/cluster/varied_clients.toml", "keyspace_model"},
     {"slot-other-db", "scenarios/production/big_slots.toml", "moved_keys_equal or replies_true"},
     {"slot-skips-db", "scenarios/production/big_slots.toml", "moved_keys_equal or replies_true"},
     {"import-meets-drop", "scenarios/production/big_slots.toml", "copies_equal"},

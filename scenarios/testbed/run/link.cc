@@ -8,6 +8,7 @@
 #include "engine/replication/handshake.h"
 #include "scenarios/testbed/run/run.h"
 #include "scenarios/testbed/run/site_faults.h"
+#include "scenarios/testbed/spec/workload_row.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -70,11 +71,23 @@ void Link::Connect() {
   }
   client_ = net::RespClient(*std::move(stream));
   if (logs_in_ && site_->settings().users) Call("AUTH admin admin-password");
+  if (logs_in_) Greet();
+}
+
+void Link::Greet() {
+  using namespace connection;
+  const Scenario& scenario = site_->scenario();
+  if (!scenario.clients.varied || !FindExclusiveWorkload(scenario.drill.kind)->varies_links) return;
+  // Workloads compare the replies of different links, choose the protocol themselves, and read from replicas.
+  profile_ = site_->DrawProfile(kProtocol | kRedirect | kUser);
+  const Commands greeting = profile_.greeting();
+  if (!greeting.empty()) Pipeline(greeting);
 }
 
 void Link::SendBytes(std::string_view bytes) {
   Connect();
-  if (client_.connected() && client_.Send(bytes, site_->Now() + ReplyTimeout(*site_))) return;
+  const Instant deadline = site_->Now() + ReplyTimeout(*site_);
+  if (client_.connected() && profile_.Send(site_->env(), client_, bytes, deadline)) return;
   if (WasKilled(*site_, node_, deaths_)) return;
   site_->Abort(CheckId::kConnection, fmt::format("node{} does not take what is sent", node_));
 }
