@@ -302,6 +302,18 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"single-first-slot", "scenarios/endpoint/sentinel.toml", "replies_true"},
     {"single-clients-stay", "scenarios/endpoint/sentinel.toml", "options_hold"},
     {"replies-never", "scenarios/smoke.toml", "reply_order"},
+    {"silent-member-lends", "", ""},
+    {"no-failover-outranks", "", ""},
+    {"loading-is-behind", "", ""},
+    {"full-sync-unselected", "", ""},
+    {"base-drops-expired", "", ""},
+    {"rewrite-retires-one", "", ""},
+    {"running-save-is-final", "", ""},
+    {"large-value-merged", "", ""},
+    {"endpoint-left-blocked", "", ""},
+    {"position-order", "", ""},
+    {"ack-order", "", ""},
+    {"manifest-word", "", ""},
 }};
 // clang-format on
 
