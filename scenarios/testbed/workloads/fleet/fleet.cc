@@ -93,10 +93,7 @@ class SimulatedFleet final : public Fleet {
     }
   }
 
-  void NoteReplicatedValues() override {
-    load_.NoteReplicated();
-    last_fault_ = stage_.disruptions.size();
-  }
+  void NoteReplicatedValues() override { load_.NoteCopies(); }
 
   void ReplaceMachine(size_t node) override { machines_.Lose(node, Duration()); }
 
@@ -523,19 +520,8 @@ class SimulatedFleet final : public Fleet {
   }
 
   void Audit() {
-    constexpr Costs kLosing = cost::kAway | cost::kStop | cost::kCopy | cost::kOverrules;
     const bool evicts = site_.Option("maxmemory-policy", "noeviction") != "noeviction";
-    // The load is in every shard, from the start on.
-    const auto allows = [this](Costs costs) {
-      return stage_.allowances.ForAnyShard(costs, Instant{0});
-    };
-    const bool excused = allows(cost::kKeys | cost::kWarned) ||
-                         ((!stage_.promised || allows(cost::kPromise)) && allows(kLosing));
-    const bool one_fault =
-        last_fault_ && IsOnlyFault(stage_.disruptions, *last_fault_, stage_.recovery);
-    if (evicts || (excused && !one_fault)) return;
-    site_.Judge(CheckId::kRepliesTrue,
-                load_.Audit(excused ? Load::Scope::kReplicated : Load::Scope::kAll));
+    if (!evicts) site_.Judge(CheckId::kRepliesTrue, load_.Audit());
   }
 
   Stage& stage_;
@@ -547,7 +533,6 @@ class SimulatedFleet final : public Fleet {
   std::vector<std::pair<uint32_t, uint64_t>> seen_;  // by node: its life, and a version of its view
   Disruptions stirs_;                                // this class's steps that change something
   Instant trouble_ended_at_;
-  std::optional<size_t> last_fault_;  // the index of its disruption
   // For each `await`, in the order of their ends.
   std::vector<double> awaited_s_;
   std::vector<size_t> owners_then_;

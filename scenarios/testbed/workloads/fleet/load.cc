@@ -75,6 +75,7 @@ void Load::PlanValues() {
   for (; next_ - first_ < wanted; ++next_) unwritten_[next_] = KeySlot(ValueKey(next_));
   for (; next_ - first_ > wanted; ++first_) {
     unwritten_.erase(first_);
+    acknowledged_.erase(first_);
     undeleted_[first_] = KeySlot(ValueKey(first_));
   }
 }
@@ -96,9 +97,15 @@ void Load::SendValues(Caller& caller, size_t node, const SlotSet& slots) {
       numbers.push_back(number);
     }
     if (commands.empty()) return;
+    const Instant sent = site_.Now();
     const Answer answer = caller.Ask(node, commands);
     for (size_t i = 0; i < answer.replies.size(); ++i) {
-      if (!answer.replies[i].IsError()) (i < deletions ? undeleted_ : unwritten_).erase(numbers[i]);
+      if (answer.replies[i].IsError()) continue;
+      if (i < deletions) {
+        undeleted_.erase(numbers[i]);
+      } else if (unwritten_.erase(numbers[i]) > 0) {
+        acknowledged_[numbers[i]] = {.held_at = sent};
+      }
     }
     if (ErrorCode(answer.error()) == "OOM") {
       // The load that the story asked for is then the cause of refusals to other clients.
@@ -110,24 +117,49 @@ void Load::SendValues(Caller& caller, size_t node, const SlotSet& slots) {
   }
 }
 
-void Load::NoteReplicated() {
-  replicated_.clear();
+void Load::NoteCopies() {
+  const Instant now = site_.Now();
   for (const ReplicationPair& pair : ReplicationPairs(site_)) {
-    for (uint64_t number = first_; number < next_; ++number) {
+    for (auto& [number, copies] : acknowledged_) {
       const std::string key = ValueKey(number);
+      if (!ServesSlot(site_, pair.primary, KeySlot(key))) continue;
       const auto has = [&](size_t node) { return site_.host(node).Peek(0, key) != KeyState{}; };
-      if (ServesSlot(site_, pair.primary, KeySlot(key)) && has(pair.primary) && has(pair.replica)) {
-        replicated_.insert(number);
+      if (!has(pair.primary)) {
+        copies.gone_at = std::min(copies.gone_at, now);
+      } else if (has(pair.replica)) {
+        copies = {.held_at = now, .next_fault = stage_.disruptions.size()};
       }
     }
   }
 }
 
-std::string Load::Audit(Scope scope) {
+// A loss needs a disruption of the value's shard, between the time when it was last known to be held and the time when it was
+// missed. A value that a primary and its replica both had survives a fault that no other disruption comes near.
+bool Load::MayBeLost(SlotId slot, const Copies& copies) const {
+  constexpr Costs kLosing = cost::kAway | cost::kStop | cost::kCopy | cost::kOverrules;
+  const Disruptions& all = stage_.disruptions;
+  const bool is_synchronous =
+      stage_.promised && !stage_.allowances.ForAnyShard(cost::kPromise, Instant{0});
+  const Costs costs = cost::kKeys | cost::kWarned | (is_synchronous ? cost::kNothing : kLosing);
+  const Instant since = copies.held_at - stage_.recovery;
+  for (size_t i = 0; i < all.size(); ++i) {
+    if (!all[i].AppliesSince(costs, since) || all[i].began > copies.gone_at ||
+        !stage_.writes.members().Was(static_cast<NodeNumber>(all[i].node), slot, since))
+      continue;
+    if (i != copies.next_fault) return true;
+    const Instant until = std::min(all[i].ended, site_.Now()) + stage_.recovery + kWaitOfSeveral;
+    const auto is_later = [until](const Disruption& one) { return one.began > until; };
+    const Disruptions until_then(all.begin(), std::ranges::find_if(all, is_later));
+    if (i >= until_then.size() || !IsOnlyFault(until_then, i, stage_.recovery)) return true;
+  }
+  return false;
+}
+
+std::string Load::Audit() {
   std::vector<std::string> keys;
-  for (uint64_t number = first_; number < next_; ++number) {
-    const bool wanted = scope == Scope::kAll || replicated_.contains(number);
-    if (wanted && !unwritten_.contains(number)) keys.push_back(ValueKey(number));
+  for (const auto& [number, copies] : acknowledged_) {
+    std::string key = ValueKey(number);
+    if (!MayBeLost(KeySlot(key), copies)) keys.push_back(std::move(key));
   }
   uint64_t read = 0;
   Caller caller(site_, kOrderTimeout);

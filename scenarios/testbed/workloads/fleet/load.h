@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <set>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,11 +30,11 @@ class Load {
   // Sends that node its share, until End.
   void Run(size_t node);
   void End() { ended_ = true; }
-  // Notes which values a primary and its replica both have at this moment.
-  void NoteReplicated();
-  enum class Scope : uint8_t { kAll, kReplicated };
-  // Reads the values that were acknowledged and not deleted. Returns what is wrong, or "". Requires: all nodes are well.
-  std::string Audit(Scope scope);
+  // Notes which nodes have each value. Call it just before a fault is added to the disruptions.
+  void NoteCopies();
+  // Reads the acknowledged values that were neither deleted nor allowed to be lost. Returns what is wrong, or "". Requires: all
+  // nodes are well.
+  std::string Audit();
 
   uint64_t oom_replies() const { return oom_replies_; }
   // Values that are still to be written or deleted.
@@ -49,6 +49,12 @@ class Load {
     int64_t At(Instant now) const;
   };
   using Values = std::map<uint64_t, SlotId>;  // by number
+  // The simulator's knowledge of an acknowledged value.
+  struct Copies {
+    Instant held_at;  // when it was acknowledged, or last seen at a primary and its replica
+    std::optional<size_t> next_fault = std::nullopt;  // the disruption that followed that sighting
+    Instant gone_at = Instant::Never();               // when its primary was seen without it
+  };
 
   void Aim(Ramp& ramp, uint64_t to, Duration lasts);
   void PlanValues();
@@ -56,6 +62,7 @@ class Load {
   void SendWork(Caller& caller, size_t node, const SlotSet& slots, Duration span);
   size_t DrawCount(int64_t percent, int64_t slots, Duration span);
   SlotSet SlotsOf(size_t node) const;
+  bool MayBeLost(SlotId slot, const Copies& copies) const;
 
   Stage& stage_;
   Site& site_;
@@ -69,7 +76,7 @@ class Load {
   uint64_t next_ = 0;
   Values unwritten_;
   Values undeleted_;
-  std::set<uint64_t> replicated_;
+  std::map<uint64_t, Copies> acknowledged_;  // by number
   uint64_t oom_replies_ = 0;
   bool ended_ = false;
 };
