@@ -253,7 +253,7 @@ GateResult CommandGate::Lock(PreparedCommand& prepared, const std::vector<uint32
       prepared.refusal = Refusal(std::string(busy));
       return GateResult::kRefused;
     }
-    PrefetchTables(partitions, state_, session.db);
+    if (is_client) PrefetchTables(partitions, state_, session.db);
     if (AwaitHeldValue(command, session, partitions, locks, state_)) {
       if (is_client && session.close_after_reply) return GateResult::kClosed;
       continue;
