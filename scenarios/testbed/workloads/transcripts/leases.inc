@@ -11,7 +11,7 @@ SET k 0 ~> +OK
 !sleep 1000
 0d: continue => [+<endsession>]
 0b: => :1
-== so does a transaction
+== a transaction that gets its locks without a lease waits for a new one
 SET k 0 ~> +OK
 0d: SCRIPT DEBUG SYNC => +OK
 0d: EVAL "return 1" 0 => [+* Stopped at 1...]
@@ -21,23 +21,9 @@ SET k 0 ~> +OK
 !sleep 10
 !isolate 0
 !sleep 4000
-0d: continue => [+<endsession>]
-!sleep 10
 !rejoin 0
-0b: => [:1]
-== so does a transaction
-SET k 0 ~> +OK
-0d: SCRIPT DEBUG SYNC => +OK
-0d: EVAL "return 1" 0 => [+* Stopped at 1...]
-0b: MULTI => +OK
-0b: INCR k => +QUEUED
-0b: EXEC &
-!sleep 10
-!isolate 0
-!sleep 4000
+!sleep 1000
 0d: continue => [+<endsession>]
-!sleep 10
-!rejoin 0
 0b: => [:1]
 == a write that gets its locks without a lease never runs if none comes
 SET k 0 ~> +OK
