@@ -224,6 +224,7 @@ void Dispatcher::AdmitAndRun(PreparedCommand& prepared, Session& session, ReplyW
   CHECK(!session.executing);              // W2
   CHECK(session.wait_reason == nullptr);  // W2
   CHECK(wave_locks_.Held().empty());      // A1 of memory/admission.h
+  CHECK(state_.effects.empty());          // U2 of run/runner.h
   bool clock_is_fresh = std::exchange(clock_is_fresh_, false);
   GateResult result = GateResult::kRefused;
   if (!prepared.refused) {

@@ -2,6 +2,7 @@
 
 #include <iterator>
 
+#include "absl/cleanup/cleanup.h"
 #include "engine/base/check.h"
 #include "engine/session/client_registry.h"
 #include "engine/session/watched_wait.h"
@@ -29,18 +30,16 @@ bool Wait(WaitReason reason, Session& session, absl::FunctionRef<void()> park) {
     return true;
   }
   ShowWait(row, session);
-  bool stays = true;
+  // The client outlives a read that throws std::bad_alloc, so the wait must end then too.
+  const absl::Cleanup end_wait = [&session] { ShowNoWait(session); };
   if (row.on_leave == OnLeave::kUnnoticed || session.handle == nullptr) {
     park();
-  } else if (row.on_leave == OnLeave::kEndsWait) {
-    stays = WaitWatched(session, park);
-  } else {
-    session.handle->BeginWait();
-    park();
-    stays = session.handle->EndWait();
+    return true;
   }
-  ShowNoWait(session);
-  return stays;
+  if (row.on_leave == OnLeave::kEndsWait) return WaitWatched(session, park);
+  session.handle->BeginWait();
+  park();
+  return session.handle->EndWait();
 }
 
 bool WaitInQueue(WaitReason reason, Session& session, WaitQueue& queue, Instant deadline) {
