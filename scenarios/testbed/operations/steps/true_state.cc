@@ -57,7 +57,9 @@ void AwaitSlowStart(Site& site, size_t node) {
     return host.deaths() == life && host.node()->state() != sim::NodeState::kDown &&
            !host.serving() && !host.failed();
   };
-  while (site.scenario().node.load_time_ns.high > 0 && starts()) site.Sleep(kReturnLook);
+  // Only the injected delay is excused, so a start that takes longer counts against the outage's bound.
+  const Instant deadline = site.Now() + Duration::Nanos(site.scenario().node.load_time_ns.high);
+  while (site.Now() < deadline && starts()) site.Sleep(kReturnLook);
 }
 
 std::vector<size_t> ConnectedNodes(Site& site) {

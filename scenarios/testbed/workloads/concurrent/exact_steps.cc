@@ -96,6 +96,7 @@ class ExactSteps {
                       .delay_max = kPlannedDelayMax,
                       .may_refuse = crashes && is_primary};
     if (crashes || step.act == Act::kTerm) bounds.stopped_node = step.node;
+    bounds.stops_in_order = step.act == Act::kTerm;
     // With synchronous replication, replies wait until a dead replica has left the in-sync set.
     if (crashes && (is_primary || stage_.promised)) bounds.delay_max = kFailoverDelayMax;
     if (step.act == Act::kKill && is_primary && step.lasts < kReplacedAfter) {

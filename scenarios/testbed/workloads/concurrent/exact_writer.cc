@@ -73,8 +73,7 @@ class ExactWriter {
     for (Instant since = site_.Now();;) {
       const Instant sent = site_.Now();
       const Answer answer = Attempt(std::exchange(is_first, false) ? DrawFirst() : PlainWrite());
-      if (WasHeldByFinalSave(answer))
-        since = since + std::min(site_.Now() - sent, kDrainedClientsStay);
+      since = since + std::min(site_.Now() - sent, HoldOfFinalSave(answer));
       const Duration waited = site_.Now() - since;
       const bool acknowledged = FateOf(answer) == ListRecorder::Fate::kAcknowledged;
       site_.Judge(CheckId::kBoundedOutage,
@@ -92,12 +91,12 @@ class ExactWriter {
     }
   }
 
-  bool WasHeldByFinalSave(const Answer& answer) const {
-    if (!UsesEndpoint() || answer.answered() || answer.node != bounds_.stopped_node) return false;
-    const ServerHost& host = site_.host(answer.node);
-    const bool has_exited =
-        !host.serving() && !host.machine_died() && host.node()->exit_code() == 0;
-    return host.delays().saves() || (has_exited && site_.scenario().node.save_time_ns.high > 0);
+  // Returns for how long the final save of a stopping node may have held this attempt at its endpoint.
+  Duration HoldOfFinalSave(const Answer& answer) const {
+    if (!bounds_.stops_in_order || !UsesEndpoint() || answer.answered() ||
+        answer.node != bounds_.stopped_node)
+      return {};
+    return std::min(Duration::Nanos(site_.scenario().node.save_time_ns.high), kDrainedClientsStay);
   }
 
   ListWrite DrawFirst() {

@@ -21,6 +21,7 @@ struct StepBounds {
   // False: redirects are the only errors, and only a node that stops, or the deposed primary of a single shard, closes connections.
   bool may_refuse = false;
   std::optional<size_t> stopped_node = std::nullopt;
+  bool stops_in_order = false;  // the stopped node gets SIGTERM, and saves before it ends
   bool is_over = false;
 };
 

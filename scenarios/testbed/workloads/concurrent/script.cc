@@ -185,8 +185,8 @@ class StepsWorkload {
       for (NodeNumber node = 0; site_.is_cluster() && node < site_.nodes(); ++node) {
         if (!site_.is_present(node)) stage_.writes.members().Set(node, {}, now);
       }
-      if (AwaitsSlowSync(site_)) std::ranges::fill(explained_at, now);
       for (size_t tag = 0; tag < kScriptTags; ++tag) {
+        if (MayAwaitSlowSync(tag)) explained_at[tag] = now;
         const Instant due = stage_.outages.DueAt([&](size_t node) {
           return stage_.writes.members().Was(static_cast<NodeNumber>(node),
                                              SlotId{stage_.SlotOf(tag)}, now - stage_.recovery);
@@ -199,6 +199,19 @@ class StepsWorkload {
         site_.Judge(CheckId::kBoundedOutage, gap <= kUnexplainedOutageMax ? "" : Outage(tag));
       }
     }
+  }
+
+  // Tells whether the tag's primary needs a replica for min-sync-replicas whose full sync the simulator slows. The wait counts
+  // against an allowance of two full syncs for each disruption, so that a loop of syncs is still an outage.
+  bool MayAwaitSlowSync(size_t tag) {
+    const auto syncs = [&](size_t node) {
+      return site_.host(node).delays().syncs() &&
+             stage_.writes.members().Is(static_cast<NodeNumber>(node), SlotId{stage_.SlotOf(tag)});
+    };
+    if (!AwaitsSlowSync(site_) || std::ranges::none_of(site_.PresentNodes(), syncs)) return false;
+    const Duration sync_max = Duration::Nanos(site_.scenario().node.full_sync_time_ns.high);
+    slow_sync_waits_[tag] = slow_sync_waits_[tag] + kWatchPause;
+    return slow_sync_waits_[tag] <= sync_max * 2 * std::ssize(stage_.disruptions);
   }
 
   std::string Outage(size_t tag) {
@@ -340,6 +353,7 @@ class StepsWorkload {
   // Some tag took no write for long: with the excuse of an operator's absence, and with that of an action.
   bool mended_ = false;
   bool interrupted_ = false;
+  std::vector<Duration> slow_sync_waits_ = std::vector<Duration>(kScriptTags);  // in sum, by tag
 };
 
 }  // namespace
