@@ -49,7 +49,13 @@ class ExactWriter {
   SlotId Slot() const { return SlotId{stage_.SlotOf(tag_)}; }
 
   RouterSettings Settings() {
-    RouterSettings settings = site_.RouterSettingsWith(kExactReplyTimeout, connection::kNothing);
+    // An endpoint confirms a subscription or tracking once all nodes know of it, so these commands wait for a slow load or final
+    // save (net/endpoint/push/feed_hub.h). That wait is no delay of a write.
+    const NodeSection& node = site_.scenario().node;
+    const bool awaits_nodes = UsesEndpoint() && node.load_time_ns.high + node.save_time_ns.high > 0;
+    RouterSettings settings = site_.RouterSettingsWith(
+        kExactReplyTimeout,
+        awaits_nodes ? connection::kTracking | connection::kSubscription : connection::kNothing);
     settings.draw_node = [this] { return NextAddress(); };
     return settings;
   }
