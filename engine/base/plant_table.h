@@ -369,6 +369,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"position-order", "the bus has a position's offset before its term, unlike 0.6.0"},
     {"ack-order", "REPLCONF ACK has the safe offset before the data id, unlike 0.6.0"},
     {"manifest-word", "a log's manifest names the format of its base in a word that 0.6.0 refuses"},
+    {"script-awaits-replicas", "an endpoint holds a new script until a loading replica has it"},
 });
 
 // Returns the row's index, or kPlants.size() if there is no such id.

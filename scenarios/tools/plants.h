@@ -314,6 +314,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"position-order", "", ""},
     {"ack-order", "", ""},
     {"manifest-word", "", ""},
+    {"script-awaits-replicas", "scenarios/regress/script_beside_a_loading_node.script.toml", "bounded_outage"},
 }};
 // clang-format on
 

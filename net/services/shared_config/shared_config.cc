@@ -20,6 +20,8 @@ namespace {
 constexpr size_t kRecentScriptsMax = 500;
 constexpr size_t kRecentScriptBytesMax = size_t{4} << 20;
 constexpr Duration kScriptSendWait = Duration::Seconds(1);
+// A node without slots runs no script that writes, and does not answer while it loads or saves at its start and end.
+constexpr Duration kScriptSendWaitWithoutSlots = Duration::Millis(50);
 
 }  // namespace
 
@@ -178,7 +180,8 @@ void SharedConfig::QueueScript(std::string_view body) {
   }
 }
 
-// Clients wait for this, so it does not wait for a node whose process has ended. That node gets the recent scripts when it is back.
+// Clients wait for this, so it does not wait for a node whose process has ended, and only briefly for a node without slots. Such a node
+// is asked again in the background, and gets the recent scripts after a restart.
 void SharedConfig::SendQueuedScripts() {
   DropFlushedScripts();
   if (queued_scripts_.empty()) return;
@@ -186,11 +189,20 @@ void SharedConfig::SendQueuedScripts() {
                                        .version = recent_floor_,
                                        .scripts = std::exchange(queued_scripts_, {})};
   const std::vector<std::string> nodes = exchange_.NodesUp();
-  const Instant deadline = Now() + kScriptSendWait;
+  const Instant began = Now();
   AskAll(node_.env().executor(), nodes.size(), [&](size_t i) {
+    const cluster::ClusterNode* const node = exchange_.Find(nodes[i]);
+    const bool has_slots = node != nullptr && node->owns_slots();
+    const Instant deadline = began + (has_slots ? kScriptSendWait : kScriptSendWaitWithoutSlots);
+    const auto is_unanswered = [&] {
+      return absl::IsUnavailable(exchange_.Ask(nodes[i], request, deadline).status());
+    };
     // The first attempt may take a pooled connection that has broken.
-    if (absl::IsUnavailable(exchange_.Ask(nodes[i], request, deadline).status()))
-      exchange_.Ask(nodes[i], request, deadline).IgnoreError();
+    if (!is_unanswered()) return;
+    if (!is_unanswered() || has_slots) return;
+    SpawnFiber(node_.env().executor(), [this, id = nodes[i], request] {
+      exchange_.AskAll({id}, request, Now() + kScriptSendWait);
+    });
   });
 }
 
