@@ -122,7 +122,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
                         (!command.spec->Has(kAdmin) || command.spec->Has(kWrite));  // PFDEBUG
   const DbIndex db = session.db;
   Effect effect = listened ? Effect(&state_.effect_scratch, db) : Effect();
-  const uint64_t changes_before = listened ? Changes(command) : 0;
+  const uint64_t changes_before = listened && command.spec->Has(kWrite) ? Changes(command) : 0;
   CommandContext context{
       .words = command.Words(),
       .spec = command.spec,
@@ -150,6 +150,10 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
   Handle(context, command);
   if (listened) Record(command, db, effect, changes_before);
   TellOthers(command, session, db);
+  // A transaction or script tells trackers and serves blocked clients when it ends.
+  const bool is_alone = !session.executing;
+  const std::span<const uint32_t> held = is_alone ? HeldBy(command) : std::span<const uint32_t>();
+  TellTrackers(held, TrackedId(session));
   Duration took = LapOf(command, time_) + std::exchange(worked_, Duration());
   // A command that blocks is counted when it ends.
   if (__builtin_expect(options_.key_wait != nullptr, 0) && options_.key_wait->asked) return;
@@ -163,10 +167,9 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
   if (__builtin_expect(state_.options().maxmemory != 0, 0) && command.spec->Has(kWrite)) {
     CountWrite(state_, TouchedBy(command), options_.script_lock);
   }
-  if (!session.executing) ServeReady(HeldBy(command));
-  if (__builtin_expect(session.executing, 0)) PauseTransaction(took, session);
-  if (__builtin_expect(TimeOfWork(evicted_units_) >= kTurn, 0) && !session.executing)
-    PauseAfterEviction();
+  if (__builtin_expect(!is_alone, 0)) return PauseTransaction(took, session);
+  ServeReady(held);
+  if (__builtin_expect(TimeOfWork(evicted_units_) >= kTurn, 0)) PauseAfterEviction();
 }
 
 void Runner::Run(const CommandRef& command, const RunOptions& options, Session& session,
@@ -327,8 +330,6 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
   if (__builtin_expect(session.from_primary && !state_.routes.importing.empty(), 0)) {
     NoteReplicatedImports(command, db, state_);
   }
-  // A transaction or script does this when it ends.
-  if (!session.executing) TellTrackers(HeldBy(command), TrackedId(session));
 }
 
 [[gnu::noinline]] void Runner::RememberReads(const CommandRef& command, const Session& session) {

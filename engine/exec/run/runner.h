@@ -257,7 +257,7 @@ class Runner final : private ReplyPace, public EvictionHost {
 
   uint64_t Changes(const CommandRef& command) const;
   void Record(const CommandRef& command, DbIndex db, const Effect& effect, uint64_t changes_before);
-  // Notifies subscribers of keyspace events, monitors, and clients that cache keys.
+  // Notifies subscribers of keyspace events and monitors, and notes the reads of a client that caches.
   void TellOthers(const CommandRef& command, const Session& session, DbIndex db);
   void TellEvents(std::span<const uint32_t> partitions);
   void RememberReads(const CommandRef& command, const Session& session);
