@@ -112,8 +112,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
       state_.node.NoteUnreplicatedChange();
     }
   }
-  // EXEC has checked the memory for its whole queue.
-  if (!session.executing && !HasMemory(command, reply)) return;
+  if (!session.executing && !HasMemory(command, reply)) return;  // EXEC checks its whole queue
   touched_.reset();
   if (__builtin_expect(session.executing, 0)) FindTouched(command);
   const WallTime now = stopped_ && command.spec->placement == Placement::kHome ? told_ : wall();
@@ -151,8 +150,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
   if (listened) Record(command, db, effect, changes_before);
   TellOthers(command, session, db);
   // A transaction or script tells trackers and serves blocked clients when it ends.
-  const bool is_alone = !session.executing;
-  const std::span<const uint32_t> held = is_alone ? HeldBy(command) : std::span<const uint32_t>();
+  const auto held = session.executing ? std::span<const uint32_t>() : HeldBy(command);
   TellTrackers(held, TrackedId(session));
   Duration took = LapOf(command, time_) + std::exchange(worked_, Duration());
   // A command that blocks is counted when it ends.
@@ -164,10 +162,9 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
     if (next->asked) return;
   }
   Account(command, session, took, reply_bytes, reply);
-  if (__builtin_expect(state_.options().maxmemory != 0, 0) && command.spec->Has(kWrite)) {
-    CountWrite(state_, TouchedBy(command), options_.script_lock);
-  }
-  if (__builtin_expect(!is_alone, 0)) return PauseTransaction(took, session);
+  if (__builtin_expect(state_.options().maxmemory != 0, 0) && command.spec->Has(kWrite))
+    CountWrite(state_, session.executing ? TouchedBy(command) : held, options_.script_lock);
+  if (__builtin_expect(session.executing, 0)) return PauseTransaction(took, session);
   ServeReady(held);
   if (__builtin_expect(TimeOfWork(evicted_units_) >= kTurn, 0)) PauseAfterEviction();
 }
