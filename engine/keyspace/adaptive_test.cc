@@ -59,7 +59,9 @@ class SmallCache final : public EvictionSource {
       const std::string name = std::to_string(number);
       if (keyspace.db({0}).Find(keyspace.MakeKey(name), now_)) continue;
       ++misses;
-      if (keyspace.KeyCount() == 500) EvictOne(*this, pool, policy_, 5, prng_, now_.now_ms);
+      if (keyspace.KeyCount() == 500) {
+        evictor.Evict(*this, {.policy = policy_, .now_ms = now_.now_ms}, prng_);
+      }
       keyspace.db({0}).SetString(keyspace.MakeKey(name), "v", {}, now_);
     }
     return misses;
@@ -67,10 +69,11 @@ class SmallCache final : public EvictionSource {
 
   uint32_t Count() const override { return 1; }
   Keyspace* Enter(uint32_t) override { return &keyspace; }
-  void Leave(uint32_t) override {}
+  size_t KeysIn(uint32_t) override { return keyspace.KeyCount(); }
+  void Leave(uint32_t, bool) override {}
 
   Keyspace keyspace{{.hash_seed = 5, .prng_seed = 6}};
-  EvictionPool pool;
+  Evictor evictor;
 
  private:
   const EvictionPolicy policy_;
@@ -97,7 +100,7 @@ TEST(AdaptivePolicy, KeepsHotKeysThroughAScan) {
   const std::vector<uint64_t> trace = HotKeysAndAScan();
   SmallCache cache(EvictionPolicy::kAllkeysAdaptive);
   EXPECT_LT(cache.Misses(trace), 0.8 * SmallCache(EvictionPolicy::kAllkeysLru).Misses(trace));
-  EXPECT_GT(cache.pool.judge().weight(), 4);
+  EXPECT_GT(cache.evictor.use_weight(), 4);
 }
 
 TEST(AdaptivePolicy, ReturnsToRecencyWhenUsesMislead) {
@@ -105,7 +108,7 @@ TEST(AdaptivePolicy, ReturnsToRecencyWhenUsesMislead) {
   cache.Misses(HotKeysAndAScan());
   const std::vector<uint64_t> trace = ShortLivedKeys();
   EXPECT_LT(cache.Misses(trace), 1.3 * 10'000);
-  EXPECT_LT(cache.pool.judge().weight(), 1);
+  EXPECT_LT(cache.evictor.use_weight(), 1);
 }
 
 TEST(AdaptivePolicy, GivesItsMemoryBackUnderAnotherPolicy) {

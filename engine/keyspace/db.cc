@@ -41,6 +41,12 @@ EntryRef Db::FindAny(const Key& key) const {
   return EntryRef(found.item, found.at);
 }
 
+EntryRef Db::FindByHash(SlotId slot, uint64_t hash) const {
+  const EntryTables::Found found =
+      contents_.tables.FindByHash(slot, hash, [](const Entry&) { return true; });
+  return EntryRef(found.item, found.at);
+}
+
 EntryRef Db::Lookup(const Key& key, const Moment& moment) {
   const EntryRef ref = FindAny(key);
   if (!ref || !ref->ExpiredAt(moment.expired_up_to_ms())) return ref;

@@ -188,8 +188,16 @@ class Db {
   EntryRef Random(Prng& prng, const Moment& moment);
   // Any entry for eviction to look at, expired or not; only those with a deadline if `volatile_only`. Touches nothing.
   EntryRef Sample(Prng& prng, bool volatile_only) const;
+  // Visits `count` such entries on average, or all if there are no more, each with the same chance. Reads no entry, so that visit can
+  // prefetch them. visit must not change the database.
+  template <typename Visit>
+  void SampleMany(Prng& prng, bool volatile_only, size_t count, Visit&& visit) const {
+    contents_.tables.Sample(prng, volatile_only, count, [&](const Entry& entry) { visit(entry); });
+  }
   // The entry, expired or not; nothing is counted, touched or deleted.
   EntryRef FindAny(const Key& key) const;
+  // As FindAny, for any key with this slot and hash.
+  EntryRef FindByHash(SlotId slot, uint64_t hash) const;
   // Calls visit(entry) for at least `count` entries, or all that are left, beginning at `cursor` (0: the start), and returns
   // the cursor to go on from, 0 at the end. Every entry present from the first to the last call is visited exactly once,
   // whatever happens between (I4 of hash_table.h). Cursors use the low kScanCursorBits bits; in slot mode those above them

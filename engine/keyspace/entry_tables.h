@@ -89,6 +89,11 @@ class EntryTables {
     return only_marked ? one_.RandomMarked(prng) : one_.Random(prng);
   }
   template <typename Visit>
+  void Sample(Prng& prng, bool only_marked, size_t count, Visit&& visit) const {
+    if (one()) return one_.Sample(prng, only_marked, count, visit);
+    slots_->Sample(prng, only_marked, count, visit);
+  }
+  template <typename Visit>
   size_t VisitMarked(MarkedWalk* walk, size_t lines, Visit&& visit) {
     if (one()) return one_.VisitMarked(&walk->point, lines, visit);
     return slots_->VisitMarked(walk, lines, visit);

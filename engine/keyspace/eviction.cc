@@ -1,178 +1,374 @@
 #include "engine/keyspace/eviction.h"
 
-#include <utility>
+#include <algorithm>
+#include <cstdlib>
+#include <string>
+#include <vector>
 
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/keyspace/access.h"
+#include "engine/keyspace/adaptive.h"
+#include "engine/keyspace/eviction_pool.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/structs/prefetch.h"
 
 namespace norn {
 namespace {
 
-// What is drawn may belong to slots that are on their way here: then others are looked for that often.
-constexpr int kRoundsMax = 100;
-constexpr int kDrawsMax = 500;
-// Once there is a candidate, at most so many shards are visited for each sample.
-constexpr size_t kShardsPerSampleMax = 16;
+// One visit to a partition takes the samples for so many evictions.
+constexpr size_t kEvictionsPerVisit = 8;
+// The most partitions that one search draws before it settles for the candidates that it has.
+constexpr int kDrawsMax = 64;
+// After so many locked partitions in a row, most keys are taken to be out of reach.
+constexpr int kLockedDrawsMax = 8;
+// The attempts to find a key outside the hidden slots of a partition.
+constexpr int kHiddenAttemptsMax = 500;
+// The partitions' key counts are read again after this time, or after evicting this part of all keys.
+constexpr int64_t kCountsAgeMaxMs = 100;
+constexpr size_t kCountsPerTurnover = 32;
 
 bool IsAdaptive(EvictionPolicy policy) {
   return policy == EvictionPolicy::kAllkeysAdaptive || policy == EvictionPolicy::kVolatileAdaptive;
+}
+
+bool IsLfu(EvictionPolicy policy) {
+  return policy == EvictionPolicy::kAllkeysLfu || policy == EvictionPolicy::kVolatileLfu;
 }
 
 bool IsRandom(EvictionPolicy policy) {
   return policy == EvictionPolicy::kAllkeysRandom || policy == EvictionPolicy::kVolatileRandom;
 }
 
-uint64_t ScoreOf(const Entry& entry, EvictionPolicy policy, const AccessPolicy& access,
-                 const AdaptiveJudge& judge, int64_t now_ms) {
-  switch (policy) {
-    case EvictionPolicy::kAllkeysAdaptive:
-    case EvictionPolicy::kVolatileAdaptive:
-      return judge.Score(entry.access(), now_ms);
-    case EvictionPolicy::kAllkeysLru:
-    case EvictionPolicy::kVolatileLru:
-      return LruIdleMs(entry.access(), now_ms);
-    case EvictionPolicy::kAllkeysLfu:
-    case EvictionPolicy::kVolatileLfu:
-      return 255 - LfuCount(entry.access(), now_ms, access);
-    case EvictionPolicy::kVolatileTtl:
-      if (NORN_PLANTED("evicts-latest")) return static_cast<uint64_t>(entry.deadline_ms());
-      return UINT64_MAX - static_cast<uint64_t>(entry.deadline_ms());
-    default:
-      return 0;
-  }
+size_t SamplesPerEviction(const EvictionRequest& request) {
+  // Keys without uses may be a small part of all, and have to be found early.
+  return IsAdaptive(request.policy) ? 2 * request.samples : request.samples;
 }
 
-size_t CandidateCount(const Db* db, bool volatile_only) {
+size_t SamplesPerVisit(const EvictionRequest& request) {
+  return IsRandom(request.policy) ? 1 : kEvictionsPerVisit * SamplesPerEviction(request);
+}
+
+size_t CountEvictableIn(const Db* db, bool volatile_only) {
   if (db == nullptr) return 0;
   return volatile_only ? db->DeadlineCount() : db->Size();
 }
 
-size_t CandidateCount(const Keyspace& keyspace, bool volatile_only) {
-  size_t count = 0;
-  for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
-    count += CandidateCount(keyspace.FindDb({i}), volatile_only);
-  }
-  return count;
+// Another thread may have read the clock later, so a use up to a minute ahead counts as one of now.
+uint64_t LruScore(uint32_t access, int64_t now_ms) {
+  const uint64_t idle_ms = LruIdleMs(access, now_ms);
+  return idle_ms > uint64_t{kLruClockMax - 60} * 1000 ? 0 : idle_ms;
 }
 
-// Returns how many keys it looked at.
-size_t Populate(Keyspace& keyspace, uint32_t shard, EvictionPool& pool, EvictionPolicy policy,
-                size_t samples, Prng& prng, int64_t now_ms) {
-  // Keys without uses may be a small part of all, and have to be found early.
-  if (IsAdaptive(policy)) samples *= 2;
-  size_t sampled = 0;
-  for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
-    Db* db = keyspace.FindDb({i});
-    for (size_t s = 0; db != nullptr && s < samples; ++s) {
-      const EntryRef entry = db->Sample(prng, VolatileOnly(policy));
-      if (!entry) break;
-      ++sampled;
-      if (keyspace.Hides(entry->key())) continue;
-      pool.Offer(ScoreOf(*entry, policy, keyspace.access_policy(), pool.judge(), now_ms), shard,
-                 {i}, entry->key(), entry->access());
+// Draws partitions so that each key is sampled with the same chance (E1).
+class PartitionWeights {
+ public:
+  // A visit samples `visit_samples` keys, or all keys of a smaller partition. All those smaller
+  // partitions must therefore be drawn equally often.
+  void Read(EvictionSource& source, size_t visit_samples) {
+    ends_.resize(source.Count());
+    keys_ = 0;
+    uint64_t sum = 0;
+    for (uint32_t partition = 0; partition < ends_.size(); ++partition) {
+      const size_t keys = source.KeysIn(partition);
+      keys_ += keys;
+      if (keys > 0) sum += std::max(keys, visit_samples);
+      ends_[partition] = sum;
     }
   }
-  return sampled;
-}
 
-Eviction Evict(Keyspace& keyspace, Db& db, std::string key, EntryRef found) {
-  Eviction eviction;
-  const uint64_t before = keyspace.UsedBytes();
-  const Key made = keyspace.MakeKey(key);
-  const uint32_t uses = UsesOf(found->access());
-  db.Evict(made, found);
-  if (keyspace.access_policy().adaptive) {
-    keyspace.evicted_keys().Remember(db.index(), made.hash, uses, keyspace.KeyCount());
-  }
-  const uint64_t after = keyspace.UsedBytes();
-  eviction.freed_bytes = before > after ? before - after : 0;
-  eviction.evicted = true;
-  eviction.db = db.index();
-  eviction.key = std::move(key);
-  return eviction;
-}
+  size_t keys() const { return keys_; }
 
-// Any key, of each database in proportion to its candidates. None: there is no candidate, or the one drawn is hidden.
-Eviction EvictDrawn(Keyspace& keyspace, bool volatile_only, Prng& prng) {
-  const size_t total = CandidateCount(keyspace, volatile_only);
-  if (total == 0) return {};
-  size_t draw = prng.Below(total);
-  for (uint32_t i = 0; i < keyspace.database_count(); ++i) {
-    Db* db = keyspace.FindDb({i});
-    const size_t here = CandidateCount(db, volatile_only);
-    if (draw >= here) {
-      draw -= here;
-      continue;
-    }
-    const EntryRef found = db->Sample(prng, volatile_only);
-    CHECK(found);
-    if (keyspace.Hides(found->key())) return {};
-    return Evict(keyspace, *db, std::string(found->key()), found);
+  uint32_t Draw(Prng& prng) const {
+    CHECK(keys_ > 0);
+    return static_cast<uint32_t>(std::ranges::upper_bound(ends_, prng.Below(ends_.back())) -
+                                 ends_.begin());
   }
-  CHECK(false);
-}
 
-Eviction EvictRandom(Keyspace& keyspace, bool volatile_only, Prng& prng) {
-  const int draws = keyspace.hides_some() ? kDrawsMax : 1;
-  Eviction eviction;
-  for (int i = 0; i < draws && !eviction.evicted; ++i) {
-    eviction = EvictDrawn(keyspace, volatile_only, prng);
-  }
-  return eviction;
-}
+ private:
+  std::vector<uint64_t> ends_;  // the running sums of the weights
+  size_t keys_ = 0;
+};
 
-// The best candidate, if it is still there.
-Eviction EvictBest(EvictionSource& source, EvictionPool& pool, EvictionPolicy policy) {
-  EvictionPool::Candidate best = pool.TakeBest();
-  Eviction eviction;
-  Keyspace* const keyspace = source.Enter(best.shard);
-  if (keyspace == nullptr) {
-    eviction.missed_some = true;
-    return eviction;
-  }
-  Db* const db = keyspace->FindDb(best.db);
-  const EntryRef found = db == nullptr ? EntryRef() : db->FindAny(keyspace->MakeKey(best.key));
-  const bool fits = found && (!VolatileOnly(policy) || found->has_deadline());
-  const bool used_since = fits && IsAdaptive(policy) && found->access() != best.access;
-  if (fits && !used_since && !keyspace->Hides(best.key)) {
-    eviction = Evict(*keyspace, *db, std::move(best.key), found);
-  }
-  source.Leave(best.shard);
-  return eviction;
-}
+struct ScoredEntry {
+  const Entry* entry = nullptr;
+  uint64_t score = 0;
+};
 
 }  // namespace
 
-void EvictionPool::Offer(uint64_t score, uint32_t shard, DbIndex db, std::string_view key,
-                         uint32_t access) {
-  if (candidates_.size() == kSize && score <= candidates_.front().score) return;
-  for (const Candidate& candidate : candidates_) {
-    if (candidate.shard == shard && candidate.db == db && candidate.key == key) return;
-  }
-  if (candidates_.size() == kSize) candidates_.erase(candidates_.begin());
-  auto place = candidates_.begin();
-  while (place != candidates_.end() && place->score < score) ++place;
-  candidates_.insert(place, Candidate{score, shard, db, std::string(key), access});
-}
+struct Evictor::State {
+  // The settings for which the pool and the weights were made.
+  EvictionPolicy policy = EvictionPolicy::kNoEviction;
+  size_t samples = 0;
 
-void EvictionPool::Rescore(int64_t now_ms) {
-  // An insertion sort: the order is nearly right, and ties keep theirs.
-  for (size_t i = 0; i < candidates_.size(); ++i) {
-    candidates_[i].score = judge_.Score(candidates_[i].access, now_ms);
-    for (size_t at = i; at > 0 && candidates_[at].score < candidates_[at - 1].score; --at) {
-      std::swap(candidates_[at], candidates_[at - 1]);
+  PartitionWeights weights;
+  int64_t weights_read_ms = 0;
+  size_t evictions_until_read = 0;
+
+  EvictionPool pool;
+  size_t unspent_samples = 0;  // E2
+  AdaptiveJudge judge;
+  // The clock and the weight of uses with which the pool's scores were computed.
+  uint32_t scored_clock = 0;
+  double scored_weight = 0;
+
+  // Buffers that keep their capacity between calls.
+  std::vector<ScoredEntry> sampled;
+  std::string evicted_key;
+};
+
+// One call of Evictor::Evict.
+class Evictor::Search {
+ public:
+  Search(State& state, EvictionSource& source, const EvictionRequest& request, Prng& prng)
+      : state_(state),
+        pool_(state.pool),
+        source_(source),
+        request_(request),
+        prng_(prng),
+        volatile_only_(VolatileOnly(request.policy)) {}
+
+  Eviction Run() {
+    RefreshWeights();
+    if (IsRandom(request_.policy)) {
+      VisitPartitions([this] { return result_.evicted == 0; });
+      return result_;
+    }
+    while (result_.evicted == 0 && !deferred_) {
+      VisitPartitions([this] { return NeedsSamples(); });
+      if (pool_.empty() || deferred_) break;
+      EvictBestInReach();
+    }
+    return result_;
+  }
+
+ private:
+  void RefreshWeights() {
+    if (state_.policy != request_.policy || state_.samples != request_.samples) {
+      state_.policy = request_.policy;
+      state_.samples = request_.samples;
+      state_.evictions_until_read = 0;
+      pool_.Clear();
+    }
+    const bool is_recent = std::abs(request_.now_ms - state_.weights_read_ms) < kCountsAgeMaxMs;
+    if (is_recent && state_.evictions_until_read > 0) return;
+    state_.weights.Read(source_, SamplesPerVisit(request_));
+    state_.weights_read_ms = request_.now_ms;
+    state_.evictions_until_read = state_.weights.keys() / kCountsPerTurnover;
+    state_.unspent_samples = 0;  // the keys that came meanwhile may be better candidates
+  }
+
+  // ---- sampling ----
+
+  bool NeedsSamples() const {
+    const size_t keys = state_.weights.keys();
+    return pool_.size() <= std::min(EvictionPool::kSize, keys) / 2 ||
+           state_.unspent_samples < std::min(SamplesPerEviction(request_), keys);
+  }
+
+  // Visits drawn partitions while wanted() holds. If they have no evictable key, the weights may be
+  // out of date, so it goes on through all partitions.
+  template <typename Wanted>
+  void VisitPartitions(const Wanted& wanted) {
+    int locked = 0;
+    for (int draws = 0; draws < kDrawsMax && state_.weights.keys() > 0 && wanted(); ++draws) {
+      locked = Visit(state_.weights.Draw(prng_), 1) ? 0 : locked + 1;
+      deferred_ = locked >= kLockedDrawsMax && request_.may_defer;
+      if (deferred_) return;
+    }
+    if (HasFound()) return;
+    const uint32_t count = source_.Count();
+    const auto first = static_cast<uint32_t>(prng_.Below(count));
+    for (uint32_t i = 0; i < count && !HasFound(); ++i) {
+      Visit((first + i) % count, kHiddenAttemptsMax);
+    }
+    state_.evictions_until_read = 0;
+  }
+
+  bool HasFound() const { return result_.evicted > 0 || !pool_.empty(); }
+
+  Keyspace* Enter(uint32_t partition) {
+    Keyspace* const keyspace = source_.Enter(partition);
+    if (keyspace == nullptr) {
+      result_.missed_some = true;
+    } else if (IsAdaptive(request_.policy)) {
+      state_.judge.Meet(keyspace->evicted_keys(), state_.weights.keys());
+    }
+    return keyspace;
+  }
+
+  // Samples the partition, or under a random policy evicts one of its keys. Returns false if the
+  // partition is locked.
+  bool Visit(uint32_t partition, int attempts) {
+    Keyspace* const keyspace = Enter(partition);
+    if (keyspace == nullptr) return false;
+    const size_t keys = CountEvictable(*keyspace, request_.policy);
+    const size_t per_visit = SamplesPerVisit(request_);
+    for (size_t tried = 0; tried < static_cast<size_t>(attempts) && keys > 0; ++tried) {
+      SampleDatabases(*keyspace, partition, keys);
+      if (HasFound() || (per_visit >= keys && !IsRandom(request_.policy))) break;
+    }
+    source_.Leave(partition, result_.evicted > 0);
+    return true;
+  }
+
+  // Divides a visit's samples among the databases in proportion to their keys, rounding at random.
+  void SampleDatabases(Keyspace& keyspace, uint32_t partition, size_t keys) {
+    const size_t samples = std::min(SamplesPerVisit(request_), keys);
+    uint64_t remainder = prng_.Below(keys);
+    for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
+      Db* const db = keyspace.FindDb({i});
+      remainder += CountEvictableIn(db, volatile_only_) * samples;
+      if (remainder < keys) continue;
+      if (IsRandom(request_.policy)) {
+        EvictAny(keyspace, *db);
+        return;
+      }
+      Sample(keyspace, partition, *db, remainder / keys);
+      remainder %= keys;
     }
   }
-}
 
-EvictionPool::Candidate EvictionPool::TakeBest() {
-  CHECK(!candidates_.empty());
-  Candidate best = std::move(candidates_.back());
-  candidates_.pop_back();
-  return best;
-}
+  void Sample(const Keyspace& keyspace, uint32_t partition, const Db& db, size_t count) {
+    std::vector<ScoredEntry>& sampled = state_.sampled;
+    sampled.clear();
+    db.SampleMany(prng_, volatile_only_, count, [&](const Entry& entry) {
+      Prefetch(&entry);
+      sampled.push_back({.entry = &entry});
+    });
+    result_.sampled += sampled.size();
+    if (keyspace.hides_some()) {
+      std::erase_if(sampled, [&](ScoredEntry one) { return keyspace.Hides(one.entry->key()); });
+    }
+    state_.unspent_samples =
+        std::min(state_.unspent_samples + sampled.size(), 2 * SamplesPerVisit(request_));
+    const AccessPolicy& access = keyspace.access_policy();
+    RescorePool(access);
+    for (ScoredEntry& one : sampled) one.score = ScoreOf(*one.entry, access);
+    OfferSampled(keyspace, partition, db.index());
+  }
+
+  // Offers the best first, so that no sample enters the pool only to be displaced by the next.
+  void OfferSampled(const Keyspace& keyspace, uint32_t partition, DbIndex db) {
+    std::vector<ScoredEntry>& sampled = state_.sampled;
+    while (!sampled.empty()) {
+      const auto best = std::ranges::max_element(sampled, {}, &ScoredEntry::score);
+      if (!pool_.Admits(best->score)) return;
+      const Key key = keyspace.MakeKey(best->entry->key());
+      pool_.Offer({.score = best->score,
+                   .hash = key.hash,
+                   .stamp = StampOf(*best->entry),
+                   .partition = partition,
+                   .db = db,
+                   .slot = key.slot});
+      *best = sampled.back();
+      sampled.pop_back();
+    }
+  }
+
+  // ---- scores ----
+
+  uint32_t StampOf(const Entry& entry) const {
+    if (request_.policy != EvictionPolicy::kVolatileTtl) return entry.access();
+    return static_cast<uint32_t>(entry.deadline_ms());
+  }
+
+  uint64_t ScoreOfAccess(uint32_t bits, const AccessPolicy& access) const {
+    if (IsAdaptive(request_.policy)) return state_.judge.Score(bits, request_.now_ms);
+    if (IsLfu(request_.policy)) return 255 - LfuCount(bits, request_.now_ms, access);
+    return LruScore(bits, request_.now_ms);
+  }
+
+  uint64_t ScoreOf(const Entry& entry, const AccessPolicy& access) const {
+    if (request_.policy != EvictionPolicy::kVolatileTtl) {
+      return ScoreOfAccess(entry.access(), access);
+    }
+    if (NORN_PLANTED("evicts-latest")) return static_cast<uint64_t>(entry.deadline_ms());
+    return UINT64_MAX - static_cast<uint64_t>(entry.deadline_ms());
+  }
+
+  // Scores grow with time, so those in the pool are computed again before new ones join them.
+  void RescorePool(const AccessPolicy& access) {
+    if (request_.policy == EvictionPolicy::kVolatileTtl) return;
+    const uint32_t clock = AdaptiveClock(request_.now_ms);
+    if (clock == state_.scored_clock && state_.judge.weight() == state_.scored_weight) return;
+    state_.scored_clock = clock;
+    state_.scored_weight = state_.judge.weight();
+    pool_.Rescore([&](uint32_t bits) { return ScoreOfAccess(bits, access); });
+  }
+
+  // ---- evicting ----
+
+  // Uses up at least one candidate, unless it defers. Candidates in locked partitions stay in the
+  // pool while they are less than half of it.
+  void EvictBestInReach() {
+    const size_t ranks = (pool_.size() + 1) / 2;
+    for (size_t rank = 0; rank < ranks; ++rank) {
+      const uint32_t partition = pool_.At(rank).partition;
+      if (rank > 0 && pool_.At(rank - 1).partition == partition) continue;
+      Keyspace* const keyspace = Enter(partition);
+      if (keyspace == nullptr) continue;
+      do {
+        EvictCandidate(*keyspace, pool_.Take(rank));
+      } while (rank < pool_.size() && pool_.At(rank).partition == partition &&
+               ExtendsBatch(*keyspace));
+      source_.Leave(partition, result_.evicted > 0);
+      return;
+    }
+    deferred_ = request_.may_defer;
+    if (!deferred_) pool_.DropBest(ranks);
+  }
+
+  // A value that is freed later, or that a snapshot needs, does not show in freed_bytes.
+  bool ExtendsBatch(Keyspace& keyspace) const {
+    return result_.freed_bytes < request_.batch_bytes && !NeedsSamples() &&
+           keyspace.reclaimer().empty() && !keyspace.MayHoldValues();
+  }
+
+  void EvictCandidate(Keyspace& keyspace, const EvictionPool::Candidate& candidate) {
+    state_.unspent_samples -= std::min(state_.unspent_samples, SamplesPerEviction(request_));
+    Db* const db = keyspace.FindDb(candidate.db);
+    if (db == nullptr) return;
+    const EntryRef found = db->FindByHash(candidate.slot, candidate.hash);
+    if (!found || (volatile_only_ && !found->has_deadline())) return;
+    if (StampOf(*found) != candidate.stamp) return;  // E3
+    if (keyspace.Hides(found->key())) return;
+    Delete(keyspace, *db, found, {.bytes = {}, .hash = candidate.hash, .slot = candidate.slot});
+  }
+
+  void EvictAny(Keyspace& keyspace, Db& db) {
+    const EntryRef found = db.Sample(prng_, volatile_only_);
+    CHECK(found);
+    if (!keyspace.Hides(found->key())) Delete(keyspace, db, found, keyspace.MakeKey(found->key()));
+  }
+
+  // Takes only the hash and the slot from `key`.
+  void Delete(Keyspace& keyspace, Db& db, EntryRef found, Key key) {
+    state_.evicted_key = found->key();
+    key.bytes = state_.evicted_key;
+    const uint64_t before = keyspace.UsedBytes();
+    const uint32_t uses = UsesOf(found->access());
+    db.Evict(key, found);
+    if (keyspace.access_policy().adaptive) {
+      keyspace.evicted_keys().Remember(db.index(), key.hash, uses, keyspace.KeyCount());
+    }
+    result_.freed_bytes += before - std::min(before, keyspace.UsedBytes());
+    ++result_.evicted;
+    result_.db = db.index();
+    result_.key = key.bytes;
+    if (state_.evictions_until_read > 0) --state_.evictions_until_read;
+  }
+
+  State& state_;
+  EvictionPool& pool_;
+  EvictionSource& source_;
+  const EvictionRequest& request_;
+  Prng& prng_;
+  const bool volatile_only_;
+  Eviction result_;
+  bool deferred_ = false;
+};
 
 bool VolatileOnly(EvictionPolicy policy) {
   if (policy == EvictionPolicy::kVolatileLfu && NORN_PLANTED("evicts-lasting")) return false;
@@ -181,50 +377,26 @@ bool VolatileOnly(EvictionPolicy policy) {
          policy == EvictionPolicy::kVolatileAdaptive;
 }
 
-Eviction EvictOne(EvictionSource& source, EvictionPool& pool, EvictionPolicy policy, size_t samples,
-                  Prng& prng, int64_t now_ms) {
-  Eviction none;
-  if (policy == EvictionPolicy::kNoEviction) return none;
-  const uint32_t count = source.Count();
-  const auto first = static_cast<uint32_t>(count == 1 ? 0 : prng.Below(count));
-  for (;;) {
-    // With long values a shard has fewer keys than `samples`, and its samples repeat them.
-    size_t candidates = 0;
-    for (uint32_t i = 0; i < count; ++i) {
-      const bool has_enough = candidates >= samples || i >= samples * kShardsPerSampleMax;
-      if (has_enough && !pool.empty() && !IsRandom(policy)) break;
-      const uint32_t shard = (first + i) % count;
-      Keyspace* const keyspace = source.Enter(shard);
-      if (keyspace == nullptr) {
-        none.missed_some = true;
-        continue;
-      }
-      if (IsRandom(policy)) {
-        Eviction eviction = EvictRandom(*keyspace, VolatileOnly(policy), prng);
-        source.Leave(shard);
-        if (eviction.evicted) return eviction;
-        continue;
-      }
-      if (IsAdaptive(policy)) {
-        pool.judge().Meet(keyspace->evicted_keys(), keyspace->KeyCount() * count);
-        pool.Rescore(now_ms);
-      }
-      int rounds = keyspace->hides_some() ? kRoundsMax : 1;
-      do {
-        none.sampled += Populate(*keyspace, shard, pool, policy, samples, prng, now_ms);
-      } while (pool.empty() && --rounds > 0);
-      candidates += CandidateCount(*keyspace, VolatileOnly(policy));
-      source.Leave(shard);
-    }
-    if (pool.empty() || IsRandom(policy)) return none;
-    // If all candidates have gone, they have displaced the new samples, so the search starts again.
-    while (!pool.empty()) {
-      Eviction eviction = EvictBest(source, pool, policy);
-      eviction.sampled = none.sampled;
-      if (eviction.evicted) return eviction;
-      none.missed_some |= eviction.missed_some;
-    }
+size_t CountEvictable(const Keyspace& keyspace, EvictionPolicy policy) {
+  if (policy == EvictionPolicy::kNoEviction) return 0;
+  const bool volatile_only = VolatileOnly(policy);
+  size_t count = 0;
+  for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
+    count += CountEvictableIn(keyspace.FindDb({i}), volatile_only);
   }
+  return count;
 }
+
+Evictor::Evictor() : state_(std::make_unique<State>()) {}
+
+Evictor::~Evictor() = default;
+
+Eviction Evictor::Evict(EvictionSource& source, const EvictionRequest& request, Prng& prng) {
+  CHECK(request.samples > 0);
+  if (request.policy == EvictionPolicy::kNoEviction) return {};
+  return Search(*state_, source, request, prng).Run();
+}
+
+double Evictor::use_weight() const { return state_->judge.weight(); }
 
 }  // namespace norn

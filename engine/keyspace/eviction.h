@@ -1,23 +1,29 @@
 #pragma once
-// maxmemory: which key to give up. Valkey's approximation: sample a few keys, keep the best candidates of all samples in a
-// small pool, evict the best that still is there. The samples come from all shards in turn, so that the node gives up what it needs
-// least, wherever that is. Deterministic: samples come from the generator passed in, ties fall to the one met first.
+// Evictor: chooses and deletes the keys that a node gives up at maxmemory.
 //
-// Never parks.
+// Like Valkey, it samples keys, keeps the best candidates in a pool, and evicts the best one. Unlike
+// Valkey, it takes the samples for several evictions in one visit to a partition, from neighbouring
+// lines of a table, so that their cache misses overlap.
+//
+//   E1  Every evictable key is sampled with the same chance, whatever its partition, database and
+//       slot. The exceptions are locked partitions, and the error of EvictionSource::KeysIn.
+//   E2  On average, at least `samples` keys are sampled for each evicted key, if there are so many.
+//   E3  A candidate whose access bits (under volatile-ttl, whose expiry) have changed since it was
+//       sampled is not evicted.
+//
+// Deterministic for a given generator. Belongs to one executor, and never parks.
 
 #include <cstddef>
 #include <cstdint>
-#include <string>
-#include <vector>
+#include <memory>
+#include <string_view>
 
 #include "engine/base/ids.h"
 #include "engine/base/prng.h"
-#include "engine/keyspace/adaptive.h"
 
 namespace norn {
 
 class Keyspace;
-class Entry;
 
 enum class EvictionPolicy : uint8_t {
   kNoEviction,
@@ -32,60 +38,65 @@ enum class EvictionPolicy : uint8_t {
   kVolatileAdaptive,
 };
 
-// Whether it evicts only keys with a deadline.
+// Tells whether the policy evicts only keys with a TTL.
 bool VolatileOnly(EvictionPolicy policy);
 
-// Candidates of earlier samples, worst first. Keys may have gone meanwhile.
-class EvictionPool {
- public:
-  static constexpr size_t kSize = 16;
+// Returns the number of keys that the policy may evict, including those of hidden slots.
+size_t CountEvictable(const Keyspace& keyspace, EvictionPolicy policy);
 
-  struct Candidate {
-    uint64_t score;  // higher: rather evict
-    uint32_t shard;
-    DbIndex db;
-    std::string key;
-    uint32_t access;  // its bits when it was sampled
-  };
-
-  void Offer(uint64_t score, uint32_t shard, DbIndex db, std::string_view key, uint32_t access = 0);
-  bool empty() const { return candidates_.empty(); }
-  Candidate TakeBest();
-  void Clear() { candidates_.clear(); }
-
-  // ---- adaptive policies ----
-  AdaptiveJudge& judge() { return judge_; }
-  // Their scores grow at different speeds, so those of earlier samples are computed again.
-  void Rescore(int64_t now_ms);
-
- private:
-  std::vector<Candidate> candidates_;  // ascending by score
-  AdaptiveJudge judge_;
-};
-
-struct Eviction {
-  size_t freed_bytes = 0;  // 0 with an empty key: nothing to evict under this policy
-  bool evicted = false;
-  bool missed_some = false;  // a shard could not be looked at
-  size_t sampled = 0;        // keys that were looked at
-  DbIndex db;
-  std::string key;
-};
-
-// The shards of a node, one at a time.
+// The partitions of a node. An evictor enters one at a time.
 class EvictionSource {
  public:
   virtual ~EvictionSource() = default;
   virtual uint32_t Count() const = 0;
-  // Null: others are at work there. Else it may be touched until Leave.
-  virtual Keyspace* Enter(uint32_t shard) = 0;
-  virtual void Leave(uint32_t shard) = 0;
+  // Returns an estimate of the partition's CountEvictable, without entering it.
+  virtual size_t KeysIn(uint32_t partition) = 0;
+  // Returns the keyspace, which may be used until Leave, or null if the partition is locked.
+  virtual Keyspace* Enter(uint32_t partition) = 0;
+  // `changed` tells whether keys were evicted since Enter.
+  virtual void Leave(uint32_t partition, bool changed) = 0;
 };
 
-// Deletes one key as `policy` says, looking at `samples` keys of each database of a drawn shard, and of others while these have
-// too few; counts it in evicted_keys. Call again while memory is short. The pool of candidates belongs to one policy: clear it when
-// the policy changes.
-Eviction EvictOne(EvictionSource& source, EvictionPool& pool, EvictionPolicy policy, size_t samples,
-                  Prng& prng, int64_t now_ms);
+struct EvictionRequest {
+  EvictionPolicy policy = EvictionPolicy::kNoEviction;
+  size_t samples = 5;  // maxmemory-samples
+  int64_t now_ms = 0;  // unix
+  // Until so many bytes are freed, the next best candidates are evicted too, if they are in the
+  // partition of the first. With 0, one key is evicted.
+  size_t batch_bytes = 0;
+  // Allows evicting nothing while most keys, or most candidates, are in locked partitions.
+  bool may_defer = false;
+};
+
+struct Eviction {
+  size_t evicted = 0;  // keys
+  size_t freed_bytes = 0;
+  size_t sampled = 0;        // keys
+  bool missed_some = false;  // a partition was locked
+  // The last evicted key. The view is valid until the evictor's next call.
+  DbIndex db;
+  std::string_view key;
+};
+
+class Evictor {
+ public:
+  Evictor();
+  ~Evictor();
+  Evictor(const Evictor&) = delete;
+  Evictor& operator=(const Evictor&) = delete;
+
+  // Deletes the policy's best candidate, and counts it in evicted_keys. Call it again while memory
+  // is short.
+  Eviction Evict(EvictionSource& source, const EvictionRequest& request, Prng& prng);
+
+  // Returns the weight of uses that the adaptive policies have learned (adaptive.h).
+  double use_weight() const;
+
+ private:
+  struct State;
+  class Search;
+
+  std::unique_ptr<State> state_;
+};
 
 }  // namespace norn

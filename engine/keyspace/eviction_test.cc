@@ -3,26 +3,69 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "engine/keyspace/eviction_pool.h"
 #include "engine/keyspace/keyspace.h"
 
 namespace norn {
 namespace {
 
-class OneKeyspace : public EvictionSource {
+// A node's partitions, of which one may be locked.
+class Partitions : public EvictionSource {
  public:
-  explicit OneKeyspace(Keyspace& keyspace) : keyspace_(keyspace) {}
-  uint32_t Count() const override { return 1; }
-  Keyspace* Enter(uint32_t) override { return &keyspace_; }
-  void Leave(uint32_t) override {}
+  explicit Partitions(uint32_t count, bool slots = false) {
+    for (uint32_t i = 0; i < count; ++i) {
+      keyspaces_.push_back(std::make_unique<Keyspace>(
+          KeyspaceOptions{.hash_seed = 5, .prng_seed = 6 + i, .slots = slots}));
+    }
+  }
+  uint32_t Count() const override { return static_cast<uint32_t>(keyspaces_.size()); }
+  size_t KeysIn(uint32_t partition) override {
+    return has_counts ? CountEvictable(keyspace(partition), policy_) : 0;
+  }
+  Keyspace* Enter(uint32_t partition) override {
+    EXPECT_EQ(entered_, std::nullopt) << "one at a time";
+    if (partition == locked) return nullptr;
+    entered_ = partition;
+    return &keyspace(partition);
+  }
+  void Leave(uint32_t partition, bool /*changed*/) override {
+    EXPECT_EQ(entered_, partition);
+    entered_.reset();
+  }
+
+  Keyspace& keyspace(uint32_t partition) { return *keyspaces_[partition]; }
+  void Set(uint32_t partition, std::string_view key, int64_t now_ms,
+           int64_t deadline_ms = kNoDeadline, DbIndex db = {0}) {
+    keyspace(partition).db(db).SetString(keyspace(partition).MakeKey(key), "value",
+                                         {.deadline_ms = deadline_ms}, {.now_ms = now_ms});
+  }
+  Eviction Evict(const EvictionRequest& request) {
+    policy_ = request.policy;
+    return evictor_.Evict(*this, request, prng_);
+  }
+
+  std::optional<uint32_t> locked;
+  bool has_counts = true;
 
  private:
-  Keyspace& keyspace_;
+  std::vector<std::unique_ptr<Keyspace>> keyspaces_;
+  std::optional<uint32_t> entered_;
+  EvictionPolicy policy_ = EvictionPolicy::kNoEviction;
+  Evictor evictor_;
+  Prng prng_{7};
 };
+
+constexpr int64_t kEvictionNowMs = 1'700'000'000'000;
+constexpr int64_t kLongAgoMs = kEvictionNowMs - 1'000'000;
+constexpr EvictionRequest kLruRequest{.policy = EvictionPolicy::kAllkeysLru,
+                                      .now_ms = kEvictionNowMs};
 
 // With one table, and with one a slot.
 class EvictionTest : public testing::TestWithParam<bool> {
@@ -34,7 +77,7 @@ class EvictionTest : public testing::TestWithParam<bool> {
     db().SetString(K(Name(i)), "value", {.deadline_ms = deadline_ms}, now_);
   }
   Eviction Evict(EvictionPolicy policy) {
-    return EvictOne(source_, pool_, policy, 5, prng_, now_.now_ms);
+    return source_.Evict({.policy = policy, .now_ms = now_.now_ms});
   }
   // The mean number of the first `count` evicted keys.
   double MeanEvicted(EvictionPolicy policy, int count) {
@@ -44,16 +87,14 @@ class EvictionTest : public testing::TestWithParam<bool> {
       EXPECT_TRUE(eviction.evicted);
       EXPECT_GT(eviction.freed_bytes, 0u);
       EXPECT_FALSE(db().FindAny(K(eviction.key)));
-      sum += std::stoi(eviction.key.substr(3));
+      sum += std::stoi(std::string(eviction.key.substr(3)));
     }
     return sum / count;
   }
 
-  Moment now_{.now_ms = 1'700'000'000'000};
-  Keyspace keyspace_{{.hash_seed = 5, .prng_seed = 6, .slots = GetParam()}};
-  OneKeyspace source_{keyspace_};
-  EvictionPool pool_;
-  Prng prng_{7};
+  Moment now_{.now_ms = kEvictionNowMs};
+  Partitions source_{1, GetParam()};
+  Keyspace& keyspace_ = source_.keyspace(0);
 };
 
 INSTANTIATE_TEST_SUITE_P(Modes, EvictionTest, testing::Bool(),
@@ -104,9 +145,8 @@ TEST_P(EvictionTest, VolatilePoliciesSpareKeysWithoutDeadline) {
   for (EvictionPolicy policy : {EvictionPolicy::kVolatileLru, EvictionPolicy::kVolatileLfu,
                                 EvictionPolicy::kVolatileRandom, EvictionPolicy::kVolatileTtl}) {
     for (int i = 0; i < 300; ++i) Set(i, i % 10 == 0 ? now_.now_ms + 1000 : kNoDeadline);
-    pool_.Clear();
     for (int i = 0; i < 30; ++i) {
-      EXPECT_EQ(std::stoi(Evict(policy).key.substr(3)) % 10, 0);
+      EXPECT_EQ(std::stoi(std::string(Evict(policy).key.substr(3))) % 10, 0);
     }
     EXPECT_FALSE(Evict(policy).evicted);
     EXPECT_EQ(db().Size(), 270u);
@@ -138,14 +178,9 @@ TEST_P(EvictionTest, HiddenKeysAreNeverEvicted) {
 TEST_P(EvictionTest, EqualSeedsEvictEqualKeys) {
   std::vector<std::string> runs[2];
   for (auto& run : runs) {
-    keyspace_.Flush(Db::Free::kNow);
-    pool_.Clear();
-    for (int i = 0; i < 500; ++i) Set(i);
-    Prng prng(99);
-    for (int i = 0; i < 100; ++i) {
-      run.push_back(
-          EvictOne(source_, pool_, EvictionPolicy::kAllkeysLru, 5, prng, now_.now_ms).key);
-    }
+    Partitions node(1, GetParam());
+    for (int i = 0; i < 500; ++i) node.Set(0, Name(i), kEvictionNowMs);
+    for (int i = 0; i < 100; ++i) run.emplace_back(node.Evict(kLruRequest).key);
   }
   EXPECT_EQ(runs[0], runs[1]);
 }
@@ -159,95 +194,170 @@ TEST_P(EvictionTest, EveryDatabaseGivesItsShare) {
   EXPECT_EQ(seen, (std::set<uint32_t>{0, 1, 2}));
 }
 
-// Keyspaces that take turns at being busy.
-class Keyspaces : public EvictionSource {
- public:
-  explicit Keyspaces(uint32_t count) {
-    for (uint32_t i = 0; i < count; ++i) {
-      keyspaces_.push_back(
-          std::make_unique<Keyspace>(KeyspaceOptions{.hash_seed = 5, .prng_seed = i}));
+TEST_P(EvictionTest, ACandidateThatWasUsedSinceStays) {
+  for (int i = 0; i < 40; ++i) Set(i);
+  now_.now_ms += 10'000;
+  for (int i = 40; i < 80; ++i) Set(i);
+  EXPECT_LT(MeanEvicted(EvictionPolicy::kAllkeysLru, 5), 40);
+  now_.now_ms += 10'000;
+  for (int i = 0; i < 40; ++i) db().Find(K(Name(i)), now_);
+  for (int i = 0; i < 20; ++i) EXPECT_GE(MeanEvicted(EvictionPolicy::kAllkeysLru, 1), 40);
+}
+
+TEST_P(EvictionTest, AKeyThatALaterClockHasTouchedIsRecent) {
+  for (int i = 0; i < 100; ++i)
+    source_.Set(0, Name(i), i < 50 ? kLongAgoMs : kEvictionNowMs + 1000);
+  for (int i = 0; i < 25; ++i) EXPECT_LT(MeanEvicted(EvictionPolicy::kAllkeysLru, 1), 50);
+}
+
+TEST_P(EvictionTest, EachEvictionOfABatchHasItsSamples) {
+  for (int i = 0; i < 4000; ++i) Set(i);
+  for (const size_t samples : {size_t{5}, size_t{10}}) {
+    EvictionRequest request = kLruRequest;
+    request.samples = samples;
+    request.batch_bytes = 100;
+    size_t evicted = 0;
+    size_t sampled = 0;
+    for (int i = 0; i < 200; ++i) {
+      const Eviction eviction = source_.Evict(request);
+      EXPECT_LE(eviction.evicted, 5U);  // an entry has 24 bytes
+      evicted += eviction.evicted;
+      sampled += eviction.sampled;
+    }
+    EXPECT_GT(evicted, 400U);
+    EXPECT_GE(sampled, samples * evicted);  // E2
+    EXPECT_LT(sampled, 2 * samples * evicted);
+  }
+}
+
+// Half of the keys share a slot, and one in 50 has a TTL.
+TEST_P(EvictionTest, SamplesAreUniformOverUnevenSlots) {
+  constexpr int kKeys = 3000;
+  for (int i = 0; i < kKeys; ++i) {
+    source_.Set(0, (i < kKeys / 2 ? "{tag}" : "") + Name(i), kEvictionNowMs,
+                i % 50 == 0 ? INT64_MAX : kNoDeadline);
+  }
+  Prng prng(1);
+  for (const bool volatile_only : {false, true}) {
+    const size_t keys = volatile_only ? kKeys / 50 : kKeys;
+    const size_t count = volatile_only ? 10 : 40;
+    std::map<const Entry*, int> times;
+    for (size_t i = 0; i < 100 * keys / count; ++i) {
+      db().SampleMany(prng, volatile_only, count, [&](const Entry& entry) { ++times[&entry]; });
+    }
+    EXPECT_EQ(times.size(), keys);
+    for (const auto& [entry, sampled] : times) ASSERT_NEAR(sampled, 100, 45) << entry->key();
+  }
+}
+
+// Under a random policy, the victims show what is sampled. The keys
+// of kind "a" fill one partition, "b" are in its second database, and "c" are spread thinly.
+TEST(EvictionOfPartitions, EveryKeyHasTheSameChance) {
+  for (const EvictionPolicy policy :
+       {EvictionPolicy::kAllkeysRandom, EvictionPolicy::kVolatileRandom}) {
+    Partitions node(101);
+    const auto set = [&](std::string_view key) {
+      const int number = std::stoi(std::string(key.substr(1)));
+      node.Set(key[0] == 'c' ? 1 + static_cast<uint32_t>(number % 100) : 0, key, kEvictionNowMs,
+               INT64_MAX, {key[0] == 'b' ? 1U : 0U});
+    };
+    for (int i = 0; i < 1000; ++i) set((i < 700 ? "a" : i < 800 ? "b" : "c") + std::to_string(i));
+    std::map<char, int> victims;
+    for (int i = 0; i < 3000; ++i) {
+      const std::string key(node.Evict({.policy = policy, .now_ms = kEvictionNowMs}).key);
+      ++victims[key[0]];
+      set(key);
+    }
+    EXPECT_NEAR(victims['a'], 2100, 100);
+    EXPECT_NEAR(victims['b'], 300, 65);
+    EXPECT_NEAR(victims['c'], 600, 90);
+  }
+}
+
+TEST(EvictionOfPartitions, HotKeysInSparsePartitionsStay) {
+  for (const EvictionPolicy policy :
+       {EvictionPolicy::kAllkeysLru, EvictionPolicy::kVolatileLru, EvictionPolicy::kVolatileTtl,
+        EvictionPolicy::kAllkeysAdaptive}) {
+    Partitions node(128);
+    for (uint32_t i = 0; i < 3000; ++i) {
+      node.Set(i % 2, "cold" + std::to_string(i), kLongAgoMs, INT64_MAX - 1);
+    }
+    for (uint32_t i = 0; i < 400; ++i) {
+      node.Set(i % 128, "hot" + std::to_string(i), kEvictionNowMs, INT64_MAX);
+    }
+    for (int i = 0; i < 2000; ++i) {
+      ASSERT_TRUE(node.Evict({.policy = policy, .now_ms = kEvictionNowMs}).key.starts_with("cold"))
+          << i;
     }
   }
-  uint32_t Count() const override { return static_cast<uint32_t>(keyspaces_.size()); }
-  Keyspace* Enter(uint32_t shard) override {
-    EXPECT_EQ(entered_, -1) << "one at a time";
-    if (static_cast<int>(shard) == busy) return nullptr;
-    entered_ = static_cast<int>(shard);
-    return keyspaces_[shard].get();
+}
+
+TEST(EvictionOfPartitions, TheOldestKeysGoWhereverTheyAre) {
+  Partitions node(3);
+  for (int i = 0; i < 300; ++i) {
+    node.Set(1, "old" + std::to_string(i), kLongAgoMs);
+    node.Set(i % 2 == 0 ? 0 : 2, "new" + std::to_string(i), kEvictionNowMs);
   }
-  void Leave(uint32_t shard) override {
-    EXPECT_EQ(entered_, static_cast<int>(shard));
-    entered_ = -1;
-  }
-  Db& db(uint32_t shard) { return keyspaces_[shard]->db({0}); }
-
-  int busy = -1;
-
- private:
-  std::vector<std::unique_ptr<Keyspace>> keyspaces_;
-  int entered_ = -1;
-};
-
-TEST(EvictionOfShards, TheOldestKeysGoWhereverTheyAre) {
-  Keyspaces source(3);
-  Moment now{.now_ms = 1'700'000'000'000};
-  const auto set = [&](uint32_t shard, const std::string& name) {
-    Db& db = source.db(shard);
-    db.SetString(Key{.bytes = name, .hash = HashBytes(name, 5)}, "value", {}, now);
-  };
-  for (int i = 0; i < 300; ++i) set(1, "old" + std::to_string(i));
-  now.now_ms += 1'000'000;
-  for (int i = 0; i < 300; ++i) set(i % 2 == 0 ? 0 : 2, "new" + std::to_string(i));
-  EvictionPool pool;
-  Prng prng(3);
   int old = 0;
-  for (int i = 0; i < 200; ++i) {
-    const Eviction eviction =
-        EvictOne(source, pool, EvictionPolicy::kAllkeysLru, 5, prng, now.now_ms);
-    ASSERT_TRUE(eviction.evicted);
-    old += eviction.key.starts_with("old") ? 1 : 0;
-  }
+  for (int i = 0; i < 200; ++i) old += node.Evict(kLruRequest).key.starts_with("old") ? 1 : 0;
   EXPECT_GT(old, 190);
 }
 
-TEST(EvictionOfShards, RecentKeysStayWhenShardsHaveFewerKeysThanSamples) {
-  Keyspaces source(400);
-  const int64_t now_ms = 1'700'000'000'000;
-  for (uint32_t shard = 0; shard < source.Count(); ++shard) {
-    const bool is_old = shard % 2 == 0;
-    const std::string_view name = is_old ? "old" : "new";
-    source.db(shard).SetString(Key{.bytes = name, .hash = HashBytes(name, 5)}, "value", {},
-                               {.now_ms = is_old ? now_ms - 1'000'000 : now_ms});
+TEST(EvictionOfPartitions, RecentKeysStayWhenPartitionsHaveFewerKeysThanSamples) {
+  Partitions node(400);
+  for (uint32_t i = 0; i < node.Count(); ++i) {
+    const bool is_old = i % 2 == 0;
+    node.Set(i, (is_old ? "old" : "new") + std::to_string(i), is_old ? kLongAgoMs : kEvictionNowMs);
   }
-  EvictionPool pool;
-  Prng prng(3);
-  for (int i = 0; i < 100; ++i) {
-    ASSERT_EQ(EvictOne(source, pool, EvictionPolicy::kAllkeysLru, 5, prng, now_ms).key, "old") << i;
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(node.Evict(kLruRequest).key.starts_with("old")) << i;
+}
+
+TEST(EvictionOfPartitions, AKeyIsFoundThoughItsCountIsMissing) {
+  Partitions node(50);
+  node.has_counts = false;
+  node.Set(17, "k", kEvictionNowMs);
+  EXPECT_EQ(node.Evict(kLruRequest).key, "k");
+}
+
+TEST(EvictionOfPartitions, ALockedPartitionIsSkippedAndReported) {
+  for (const EvictionPolicy policy :
+       {EvictionPolicy::kAllkeysRandom, EvictionPolicy::kAllkeysLru}) {
+    Partitions node(3);
+    node.Set(1, "k", kEvictionNowMs);
+    node.locked = 1;
+    const Eviction eviction = node.Evict({.policy = policy, .now_ms = kEvictionNowMs});
+    EXPECT_EQ(eviction.evicted, 0U);
+    EXPECT_TRUE(eviction.missed_some);
+    node.locked = 0;
+    EXPECT_EQ(node.Evict({.policy = policy, .now_ms = kEvictionNowMs}).key, "k");
   }
 }
 
-TEST(EvictionOfShards, WhatIsBusyIsPassedByAndSaidToBe) {
-  Keyspaces source(3);
-  const Moment now{.now_ms = 1'700'000'000'000};
-  source.db(1).SetString(Key{.bytes = "k", .hash = HashBytes("k", 5)}, "value", {}, now);
-  EvictionPool pool;
-  Prng prng(3);
-  source.busy = 1;
-  Eviction eviction = EvictOne(source, pool, EvictionPolicy::kAllkeysRandom, 5, prng, now.now_ms);
-  EXPECT_FALSE(eviction.evicted);
-  EXPECT_TRUE(eviction.missed_some);
-  source.busy = 0;
-  eviction = EvictOne(source, pool, EvictionPolicy::kAllkeysRandom, 5, prng, now.now_ms);
-  EXPECT_EQ(eviction.key, "k");
+TEST(EvictionOfPartitions, HotKeysGoInPlaceOfLockedOnesOnlyIfEvictionCannotWait) {
+  Partitions node(2);
+  for (int i = 0; i < 2000; ++i) node.Set(0, "cold" + std::to_string(i), kLongAgoMs);
+  for (int i = 0; i < 20; ++i) node.Set(1, "hot" + std::to_string(i), kEvictionNowMs);
+  ASSERT_TRUE(node.Evict(kLruRequest).key.starts_with("cold"));
+  node.locked = 0;
+  EvictionRequest patient = kLruRequest;
+  patient.may_defer = true;
+  for (int i = 0; i < 10; ++i) {
+    const Eviction eviction = node.Evict(patient);
+    EXPECT_EQ(eviction.evicted, 0U);
+    EXPECT_TRUE(eviction.missed_some);
+  }
+  EXPECT_TRUE(node.Evict(kLruRequest).key.starts_with("hot"));
 }
 
-TEST(EvictionPool, KeepsTheBestSixteenInOrder) {
+TEST(EvictionPool, KeepsTheBestInOrder) {
+  constexpr uint64_t kOffered = 300;
   EvictionPool pool;
-  for (uint64_t score = 0; score < 40; ++score) {
-    pool.Offer(score * 7 % 40, 0, {0}, "k" + std::to_string(score * 7 % 40));
-  }
-  pool.Offer(39, 0, {0}, "k39");  // is in there already
-  for (uint64_t score = 39; score >= 24; --score) EXPECT_EQ(pool.TakeBest().score, score);
+  const auto offer = [&](uint64_t score) {
+    pool.Offer({.score = score, .hash = score, .db = {}, .slot = {}});
+  };
+  for (uint64_t i = 0; i < kOffered; ++i) offer(i * 7 % kOffered);
+  offer(kOffered - 1);  // is in the pool already
+  for (uint64_t i = 1; i <= EvictionPool::kSize; ++i) EXPECT_EQ(pool.Take(0).score, kOffered - i);
   EXPECT_TRUE(pool.empty());
 }
 

@@ -185,6 +185,32 @@ SlotTables::Found SlotTables::Random(Prng& prng, bool only_marked) const {
   CHECK(false);  // I2
 }
 
+// Numbers the entries of all tables in order, and draws a run of `count` numbers that wraps around.
+// Each table gives as many samples as it has numbers in the run.
+void SlotTables::Sample(Prng& prng, bool only_marked, size_t count, VisitEntry visit) const {
+  const PrefixSums& sums = only_marked ? marked_ : keys_;
+  if (sums.total() == 0) return;
+  uint64_t next = count < sums.total() ? prng.Below(sums.total()) : 0;
+  uint64_t left = std::min<uint64_t>(count, sums.total());
+  while (left > 0) {
+    uint64_t skipped = next;
+    for (const EntryTable& table : pages_[sums.Find(&skipped)]->tables) {
+      const size_t here = only_marked ? table.marked_size() : table.size();
+      if (skipped >= here) {
+        skipped -= here;
+        continue;
+      }
+      const uint64_t taken = std::min(left, here - skipped);
+      table.Sample(prng, only_marked, taken, visit);
+      skipped = 0;
+      next += taken;
+      left -= taken;
+      if (left == 0) return;
+    }
+    if (next == sums.total()) next = 0;
+  }
+}
+
 size_t SlotTables::VisitMarked(MarkedWalk* walk, size_t lines,
                                absl::FunctionRef<void(Entry&, Position)> visit) {
   const size_t place = NextWithMarked(walk->place);

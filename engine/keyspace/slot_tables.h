@@ -107,6 +107,7 @@ class SlotTables {
   void ForEach(VisitEntry visit) const;
   // Each entry equally likely, or each marked one.
   Found Random(Prng& prng, bool only_marked) const;
+  void Sample(Prng& prng, bool only_marked, size_t count, VisitEntry visit) const;
   // Passes over any number of tables without marked entries in a few steps.
   size_t VisitMarked(MarkedWalk* walk, size_t lines,
                      absl::FunctionRef<void(Entry&, Position)> visit);

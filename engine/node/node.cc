@@ -167,6 +167,7 @@ void Node::MakeHousekeeping() {
 Node::~Node() = default;
 
 void Node::MakeExecutors(const config::Config& config, const KeyMap& key_map) {
+  memory_.SetPartitionCount(key_map.shard_count);
   for (uint32_t i = 0; i < env_.executor().Count(); ++i) {
     executors_.push_back(std::make_unique<PerExecutor>(
         env_, *this, i, config, shard_pointers_.data(), keyspace_pointers_.data(), key_map));
@@ -294,8 +295,6 @@ void Node::AdoptConfig(const config::Config& config) {
 void Node::ApplyToEngine(PerExecutor& here) {
   here.state.AdoptLogLevel();
   const config::Options& options = here.state.options();
-  if (options.maxmemory_policy != here.adopted_policy) here.state.eviction_pool.Clear();
-  here.adopted_policy = options.maxmemory_policy;
   here.state.key_events.set_wanted(options.notify_keyspace_events);
   here.state.scripts->SetInsecureApi(options.lua_enable_insecure_api);
   here.state.scripts->SetEvictableBytesMax(ScriptBytesMax(options));

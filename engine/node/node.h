@@ -196,7 +196,6 @@ class Node : public NodeControl {
 
     ExecutorState state;
     ClientRegistry clients;
-    config::MaxmemoryPolicy adopted_policy = config::MaxmemoryPolicy::kNoEviction;
   };
 
   PerExecutor& Here() { return *executors_[env_.executor().Current()]; }

@@ -143,10 +143,17 @@ class HashTable : private HashTableCore {
   void ForEach(Visitor&& visit) const {
     ForEachItem([&](void* item) { visit(*static_cast<Item*>(item)); });
   }
-  // Each item equally likely, or each marked one; none when there is none. (In a table much emptier or more unevenly
-  // hashed than normal the item behind a random point, so that items behind gaps are favoured.)
+  // Each item equally likely, or each marked one; none when there is none. (Not quite so in a table that is hashed
+  // very unevenly.)
   Found Random(Prng& prng) const { return RandomOf(prng, false); }
   Found RandomMarked(Prng& prng) const { return RandomOf(prng, true); }
+  // Visits the items, or the marked items, of a random run of neighbouring lines: `count` items on average, and all if there are no
+  // more. Each is visited at most once, and with the same chance. Reads no item. visit(Item&) must not change the table.
+  template <typename Visitor>
+  void Sample(Prng& prng, bool only_marked, size_t count, Visitor&& visit) const {
+    SampleItems(prng, only_marked, count,
+                [&](void* item, Position) { visit(*static_cast<Item*>(item)); });
+  }
 
   // Visits marked items from hash-order point *point on; passes segments without any at 8 bytes each. At most one segment
   // or about `lines` lines of work; returns the work done (at least 1) and moves *point, to 0 at the end.

@@ -73,8 +73,13 @@ class HashTableCore {
   }
   void ForEachItem(Visit visit) const { hash_walk::ForEachItem(directory_, visit); }
   void* RandomItem(Prng& prng, bool only_marked, Position* at) const {
-    if ((only_marked ? marked_ : size_) == 0) return nullptr;
-    return hash_walk::RandomItem(directory_, prng, only_marked, at);
+    const hash_walk::Population population = PopulationOf(only_marked);
+    if (population.items == 0) return nullptr;
+    return hash_walk::RandomItem(directory_, prng, population, at);
+  }
+  void SampleItems(Prng& prng, bool only_marked, size_t count, VisitAt visit) const {
+    const hash_walk::Population population = PopulationOf(only_marked);
+    if (population.items > 0) hash_walk::SampleItems(directory_, prng, population, count, visit);
   }
   size_t WalkMarked(uint64_t* point, size_t lines, VisitAt visit) {
     return hash_walk::WalkMarked(directory_, point, lines, visit);
@@ -115,6 +120,9 @@ class HashTableCore {
   };
 
   void Swap(HashTableCore& other) noexcept;
+  hash_walk::Population PopulationOf(bool only_marked) const {
+    return {.only_marked = only_marked, .items = only_marked ? marked_ : size_};
+  }
 
   // ---- segments ----
   Segment* NewSegment(uint32_t lines, uint32_t depth, uint64_t prefix);

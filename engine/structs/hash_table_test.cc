@@ -264,6 +264,15 @@ TEST_F(HashTableTest, RandomIsUniform) {
   for (int i = 0; i < 1000; ++i) EXPECT_LT(table_.RandomMarked(prng).item->key, 100u);
 }
 
+TEST_F(HashTableTest, RandomIsUniformOverFewMarkedItems) {
+  constexpr uint64_t kMarked = 20;
+  for (uint64_t key = 0; key < 10000; ++key) Insert(key, key < kMarked);
+  Prng prng(42);
+  std::vector<int> counts(kMarked);
+  for (uint64_t i = 0; i < 200 * kMarked; ++i) ++counts[table_.RandomMarked(prng).item->key];
+  for (const int count : counts) EXPECT_NEAR(count, 200, 55);
+}
+
 TEST_F(HashTableTest, RandomFindsTheLastItemOfAnEmptiedTable) {
   for (uint64_t key = 0; key < 30000; ++key) Insert(key);
   for (uint64_t key = 0; key < 30000; ++key) {

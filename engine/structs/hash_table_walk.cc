@@ -5,6 +5,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
+#include "engine/structs/prefetch.h"
 #include "engine/structs/tag_match.h"
 
 namespace norn::hash_walk {
@@ -38,27 +39,51 @@ uint64_t PointBehindLine(const Segment* segment, uint32_t line) {
   return segment->prefix | (next << (64 - kPositionBits - segment->depth));
 }
 
-void* NextItem(const HashDirectory& directory, uint64_t point, bool only_marked, CellRef* at) {
-  uint32_t first =
-      HomeOf(PositionIn(point, DepthOf(directory.WordAt(point))), LinesOf(directory.WordAt(point)));
-  // Once round and the first segment a second time, for its lines before the point.
-  for (size_t words = 0; words <= directory.size(); ++words) {
+// Returns a hash-order point whose segment is drawn in proportion to its lines, by rejection.
+uint64_t RandomSegmentPoint(const HashDirectory& directory, Prng& prng) {
+  uint64_t point = 0;
+  for (int draws = 0; draws < 128 && directory.depth() > 0; ++draws) {
+    point = prng.Next();
     const DirectoryWord word = directory.WordAt(point);
-    Segment* segment = SegmentOf(word);
-    const bool wanted = only_marked ? AnyMarked(word) : segment->items > 0;
-    for (uint32_t l = first; wanted && l < segment->lines; ++l) {
-      const Line* line = segment->line(l);
-      for (uint32_t used = MatchUsed(line->meta); used != 0; used &= used - 1) {
-        const unsigned slot = static_cast<unsigned>(std::countr_zero(used));
-        if (only_marked && !IsMarked(line->cells[slot])) continue;
-        *at = CellRef(segment, l, slot);
-        return ItemOf(line->cells[slot]);
-      }
-    }
-    point = PointBehind(point, DepthOf(word));
-    first = 0;
+    const uint64_t words = uint64_t{1} << (directory.depth() - DepthOf(word));
+    if (prng.Below(words * kLinesNormalMax) < LinesOf(word)) break;
   }
-  return nullptr;
+  return point;
+}
+
+// Visits the items, or the marked items, of lines `first` to `end` - 1.
+void VisitLines(Segment* segment, uint32_t first, uint32_t end, bool only_marked,
+                const VisitAt& visit) {
+  const auto is_wanted = [&](uint32_t index) {
+    return !only_marked || (segment->marked_groups >> segment->GroupOf(index) & 1) != 0;
+  };
+  for (uint32_t index = first; index < end; ++index) {
+    if (is_wanted(index)) Prefetch(segment->line(index));
+  }
+  for (uint32_t index = first; index < end; ++index) {
+    if (!is_wanted(index)) continue;
+    const Line* line = segment->line(index);
+    for (uint32_t used = MatchUsed(line->meta); used != 0; used &= used - 1) {
+      const auto slot = static_cast<unsigned>(std::countr_zero(used));
+      if (only_marked && !IsMarked(line->cells[slot])) continue;
+      visit(ItemOf(line->cells[slot]), CellRef(segment, index, slot));
+    }
+  }
+}
+
+// Draws an item where few slots hold one. It takes one item of a sample, and accepts the sample in
+// proportion to its size, so that items without neighbours are not favoured.
+void* RandomSparseItem(const HashDirectory& directory, Prng& prng, Population population,
+                       CellRef* at) {
+  constexpr size_t kSampleItemsMax = 8;  // a sample of 2 has more once in 4,000 times
+  const size_t count = population.items <= kSampleItemsMax ? population.items : 2;
+  for (;;) {
+    size_t met = 0;
+    SampleItems(directory, prng, population, count, [&](void*, CellRef cell) {
+      if (prng.OneIn(++met)) *at = cell;
+    });
+    if (met == population.items || prng.Below(kSampleItemsMax) < met) return ItemOf(at->cell());
+  }
 }
 
 void CheckSegment(Segment* segment, ItemHasher hasher) {
@@ -134,8 +159,9 @@ void ForEachItem(const HashDirectory& directory, Visit visit) {
 
 // Uniform by rejection: every directory word stands for kWordSlots virtual slots, and a segment's real slots are dealt to
 // its words in order, so each real slot is drawn equally often. A table too sparse or too piled up for that within some
-// draws takes the nearest item behind a random point instead, which favours items behind gaps.
-void* RandomItem(const HashDirectory& directory, Prng& prng, bool only_marked, CellRef* at) {
+// draws is left to RandomSparseItem.
+void* RandomItem(const HashDirectory& directory, Prng& prng, Population population, CellRef* at) {
+  const bool only_marked = population.only_marked;
   const uint64_t word_slots =
       (directory.depth() == 0 ? LinesOf(directory[0]) : kLinesNormalMax) * kSlotsPerLine;
   for (int draws = 0; draws < 128; ++draws) {
@@ -157,7 +183,30 @@ void* RandomItem(const HashDirectory& directory, Prng& prng, bool only_marked, C
     *at = CellRef(segment, index, cell_slot);
     return ItemOf(cell);
   }
-  return NextItem(directory, prng.Next(), only_marked, at);
+  return RandomSparseItem(directory, prng, population, at);
+}
+
+// The run begins at any line with the same chance and wraps around the table's end, so it covers each
+// line with the same chance. Its length is rounded at random.
+void SampleItems(const HashDirectory& directory, Prng& prng, Population population, size_t count,
+                 VisitAt visit) {
+  CHECK(population.items > 0);
+  uint64_t lines = directory.lines();
+  if (count < population.items) {
+    lines = (lines * count + prng.Below(population.items)) / population.items;
+  }
+  uint64_t point = RandomSegmentPoint(directory, prng);
+  auto first = static_cast<uint32_t>(prng.Below(LinesOf(directory.WordAt(point))));
+  while (lines > 0) {
+    const DirectoryWord word = directory.WordAt(point);
+    const auto end = static_cast<uint32_t>(std::min<uint64_t>(LinesOf(word), first + lines));
+    if (!population.only_marked || AnyMarked(word)) {
+      VisitLines(SegmentOf(word), first, end, population.only_marked, visit);
+    }
+    lines -= end - first;
+    point = PointBehind(point, DepthOf(word));
+    first = 0;
+  }
 }
 
 size_t WalkMarked(HashDirectory& directory, uint64_t* point, size_t lines, VisitAt visit) {

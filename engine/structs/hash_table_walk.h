@@ -30,9 +30,16 @@ using VisitAt = absl::FunctionRef<void(void* item, hash_layout::CellRef at)>;
 uint64_t ScanItems(const HashDirectory& directory, uint64_t cursor, size_t count,
                    hash_layout::ItemHasher hasher, Visit visit);
 void ForEachItem(const HashDirectory& directory, Visit visit);
-// Requires: the table has such an item.
-void* RandomItem(const HashDirectory& directory, Prng& prng, bool only_marked,
+// The items to draw from, all or the marked ones, and their number, which must not be 0.
+struct Population {
+  bool only_marked = false;
+  size_t items = 0;
+};
+// As HashTable::Random and HashTable::Sample.
+void* RandomItem(const HashDirectory& directory, Prng& prng, Population population,
                  hash_layout::CellRef* at);
+void SampleItems(const HashDirectory& directory, Prng& prng, Population population, size_t count,
+                 VisitAt visit);
 // Visits marked items in segments from hash-order point *point on, until about `lines` lines of work are done or one
 // segment that has any is through or the end is met; moves *point behind what was looked at (0: the end, begin
 // again). Returns the work in lines, at least 1. Clears outdated bits of Segment::marked_groups.

@@ -15,6 +15,11 @@ constexpr int kStepsBetweenLooks = 16;
 constexpr size_t kFreedBytesPerStep = 256 * 1024;  // a long value counts for several
 constexpr size_t kReclaimEffort = 250;             // allocations, a step
 constexpr uint64_t kUnitsPerEviction = 8;          // beside its samples
+// One step may evict this fraction of the limit beyond what is needed, which saves later steps.
+constexpr uint64_t kBatchesPerLimit = 16384;
+// A command whose best candidates are locked leaves them to the commands that hold those locks,
+// while the node exceeds its limit by less than this fraction.
+constexpr uint64_t kDeferralsPerLimit = 256;
 // The limit of the default tenacity. A longer limit is the operator's choice, and excuses a long
 // stall.
 constexpr Duration kUsualLimitMax = Duration::Micros(500);
@@ -51,15 +56,8 @@ EvictionPolicy PolicyOf(const ExecutorState& state) {
 bool HasGarbage(Keyspace& keyspace) { return keyspace.reclaimer().PendingCount() != 0; }
 
 void NoteVictims(ExecutorState& state, uint32_t partition) {
-  if (!VolatileOnly(PolicyOf(state))) return;
-  const Keyspace& keyspace = *state.keyspaces[partition];
-  bool has_victims = false;
-  for (uint32_t i = 0; i < keyspace.databases_used() && !has_victims; ++i) {
-    const Db* const db = keyspace.FindDb(DbIndex{i});
-    has_victims = db != nullptr && db->DeadlineCount() > 0;
-  }
-  state.memory->NoteVictims(state.env.executor(), state.partitions[partition]->memory(),
-                            has_victims);
+  state.memory->NoteVictims(state.env.executor(), partition, state.partitions[partition]->memory(),
+                            CountEvictable(*state.keyspaces[partition], PolicyOf(state)));
 }
 
 // Tells whether a key may be evictable. Under an allkeys policy, each write adds a key that the
@@ -120,6 +118,10 @@ class ReachablePartitions final : public EvictionSource {
 
   uint32_t Count() const override { return state_.shard_count; }
 
+  size_t KeysIn(uint32_t partition) override {
+    return state_.memory->VictimsIn(state_.env.executor(), partition);
+  }
+
   Keyspace* Enter(uint32_t partition) override {
     if (!IsHeld(partition) &&
         !state_.partitions[partition]->lock().TryTake(state_.env.executor())) {
@@ -144,7 +146,7 @@ class ReachablePartitions final : public EvictionSource {
       const bool freed = more || reclaimer.PendingCount() < before;  // a snapshot may need the rest
       // Housekeeping has freed the values, but the node's account learns that only now.
       const bool was_freed = before == 0 && state_.partitions[partition]->memory().has_garbage;
-      Leave(partition);
+      Leave(partition, /*changed=*/true);
       if (freed || was_freed) return true;
     }
     return false;
@@ -153,7 +155,11 @@ class ReachablePartitions final : public EvictionSource {
   // Tells whether Reclaim has skipped a locked partition.
   bool missed_some() const { return missed_some_; }
 
-  void Leave(uint32_t partition) override {
+  void Leave(uint32_t partition, bool changed) override {
+    if (!changed) {
+      if (!IsHeld(partition)) state_.partitions[partition]->lock().Release(state_.env.executor());
+      return;
+    }
     if (HasGarbage(*state_.keyspaces[partition])) unsearched_ = std::min(unsearched_, partition);
     ReturnRoom(state_, partition);
     if (IsHeld(partition)) return host_.RecordDeletions({&partition, 1});
@@ -174,11 +180,20 @@ class ReachablePartitions final : public EvictionSource {
   bool missed_some_ = false;
 };
 
+EvictionRequest RequestOf(ExecutorState& state, EvictionHost& host, RoomFor purpose) {
+  const uint64_t limit = DataLimit(state);
+  return {.policy = PolicyOf(state),
+          .samples = static_cast<size_t>(state.options().maxmemory_samples),
+          .now_ms = host.wall().unix_ms(),
+          .batch_bytes = limit / kBatchesPerLimit,
+          .may_defer =
+              purpose != RoomFor::kUpkeep && NodeBytes(state) < limit + limit / kDeferralsPerLimit};
+}
+
 // Evicts for the partitions of `held` from index `first` on.
 Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
               size_t first, Duration limit, RoomFor purpose) {
   ReachablePartitions partitions(state, host, held);
-  const auto samples = static_cast<size_t>(state.options().maxmemory_samples);
   const Instant began = state.env.clock().Now();
   uint64_t units = 0;
   int steps = 0;  // since the last look at the clock
@@ -210,12 +225,14 @@ Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t
       if (state.condition.replica && PolicyOf(state) != EvictionPolicy::kNoEviction) {
         state.node.NoteUnreplicatedChange();
       }
-      const Eviction eviction = EvictOne(partitions, state.eviction_pool, PolicyOf(state), samples,
-                                         state.eviction_random, host.wall().unix_ms());
-      NoteWork(kUnitsPerEviction + eviction.sampled);
-      units += kUnitsPerEviction + eviction.sampled;
-      steps += static_cast<int>(eviction.freed_bytes / kFreedBytesPerStep);
-      if (!eviction.evicted) {
+      const Eviction eviction =
+          state.evictor.Evict(partitions, RequestOf(state, host, purpose), state.eviction_random);
+      const uint64_t work =
+          kUnitsPerEviction * std::max<size_t>(eviction.evicted, 1) + eviction.sampled;
+      NoteWork(work);
+      units += work;
+      steps += static_cast<int>(eviction.evicted / 2 + eviction.freed_bytes / kFreedBytesPerStep);
+      if (eviction.evicted == 0) {
         // A locked partition excuses the failure only if the node has evictable keys, because
         // pipelines always hold some locks.
         const bool out_of_reach =

@@ -47,6 +47,7 @@ ExecutorState::ExecutorState(env::Env& env, NodeControl& node, uint32_t index,
       single_server(cluster_mode && !slot_rules),
       eviction_random(env.entropy().Next()) {
   stats.commands.resize(CommandIdCount());
+  own_memory.SetPartitionCount(shard_count);
 }
 
 ExecutorState::~ExecutorState() = default;

@@ -199,7 +199,7 @@ struct ExecutorState {
   bool monitored = false;                       // a client is in MONITOR mode
   bool decodes_payload = false;                 // long_payload.h
   Prng eviction_random;
-  EvictionPool eviction_pool;
+  Evictor evictor;
   // While the node is far above maxmemory: the size that commands keep it to (room.h). Otherwise 0.
   uint64_t eviction_ceiling = 0;
   BudgetView budget;

@@ -6,7 +6,10 @@
 //   M1  A partition that uses less than its `granted` bytes cannot push the node above maxmemory,
 //       because the total already includes that many bytes for the partition.
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "engine/base/check.h"
 #include "engine/env/executor.h"
@@ -20,13 +23,16 @@ namespace norn {
 struct MemoryShare {
   uint64_t counted = 0;  // the bytes that the total includes for this share
   uint64_t granted = 0;  // the size up to which the partition may grow unchecked; at most `counted`
-  // The values last passed to NoteGarbage and NoteVictims.
+  // The values last published by NoteVictims and NoteGarbage.
+  uint32_t victims = 0;
   bool has_garbage = false;
-  bool has_victims = false;
 };
 
 class MemoryAccount {
  public:
+  // Required before NoteVictims and VictimsIn, and before several executors use the account.
+  void SetPartitionCount(uint32_t count) { victims_.assign(count, {kVictimsBias}); }
+
   // Sets the share's contribution to `bytes`, resets its `granted` to 0, and returns the node's new
   // total. Requires the lock that guards `share`.
   uint64_t Count(env::Executor& executor, MemoryShare& share, uint64_t bytes) {
@@ -51,12 +57,23 @@ class MemoryAccount {
     return partitions_with_garbage_.Add(executor, 0) != 0;
   }
 
-  // Records whether the partition has keys with a TTL. This information is maintained only under a
-  // volatile eviction policy. Requires the partition's lock.
-  void NoteVictims(env::Executor& executor, MemoryShare& share, bool has_victims) {
-    if (__builtin_expect(has_victims == share.has_victims, 1)) return;
-    share.has_victims = has_victims;
-    partitions_with_victims_.Add(executor, has_victims ? 1 : -1);
+  // Publishes the number of the partition's keys that the eviction policy may evict, if it has
+  // changed by more than 1/32. Requires the partition's lock.
+  void NoteVictims(env::Executor& executor, uint32_t partition, MemoryShare& share, size_t keys) {
+    const auto now = static_cast<uint32_t>(std::min<size_t>(keys, UINT32_MAX));
+    const uint32_t before = share.victims;
+    if (__builtin_expect(std::max(now, before) - std::min(now, before) <= before / 32, 1)) return;
+    share.victims = now;
+    CHECK(partition < victims_.size());
+    const uint64_t found =
+        executor.CompareAndSwap(&victims_[partition], before + kVictimsBias, now + kVictimsBias);
+    CHECK(found == before + kVictimsBias);
+    if (before == 0 || now == 0) partitions_with_victims_.Add(executor, now == 0 ? -1 : 1);
+  }
+  // Returns the number that NoteVictims has published. Requires no lock.
+  size_t VictimsIn(env::Executor& executor, uint32_t partition) {
+    CHECK(partition < victims_.size());
+    return LoadWord(executor, &victims_[partition]) - kVictimsBias;
   }
   bool HasVictims(env::Executor& executor) { return partitions_with_victims_.Load(executor) != 0; }
 
@@ -70,6 +87,9 @@ class MemoryAccount {
   BufferAccount& buffers() { return buffers_; }
 
  private:
+  // Keeps the words of victims_ above 0, for the reason given at SharedSum::NeverZero.
+  static constexpr uint64_t kVictimsBias = 1;
+
   // These three counters are NeverZero because Lua's allocator and destructors add to them.
   SharedSum sum_{SharedSum::NeverZero()};
   SharedSum requests_{SharedSum::NeverZero()};
@@ -77,6 +97,7 @@ class MemoryAccount {
   SharedSum partitions_with_garbage_;
   SharedSum partitions_with_victims_;
   BufferAccount buffers_;
+  std::vector<env::SharedWord> victims_;  // by partition
 };
 
 }  // namespace norn

@@ -1,0 +1,88 @@
+#pragma once
+// EvictionPool: the best candidates for eviction among the keys sampled so far, ordered by score.
+// A candidate names its key by hash, and the key may have been used or deleted since.
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "engine/base/check.h"
+#include "engine/base/ids.h"
+#include "engine/base/key_slot.h"
+
+namespace norn {
+
+class EvictionPool {
+ public:
+  // The samples of one visit come from one partition, and may all be hot keys. The pool holds enough
+  // candidates for 16 such visits in a row.
+  static constexpr size_t kSize = 128;
+
+  struct Candidate {
+    uint64_t score = 0;  // the highest is evicted first
+    uint64_t hash = 0;
+    uint32_t stamp = 0;  // the bits of the entry from which the score was computed
+    uint32_t partition = 0;
+    DbIndex db;
+    SlotId slot;
+  };
+
+  size_t size() const { return candidates_.size(); }
+  bool empty() const { return candidates_.empty(); }
+  void Clear() { candidates_.clear(); }
+
+  // Tells whether a candidate with this score would enter the pool.
+  bool Admits(uint64_t score) const { return size() < kSize || score > candidates_.front().score; }
+
+  // Adds the candidate, unless the pool has it already or is full of better ones. Among equal
+  // scores the latest ranks first, because its memory is the likeliest to be in the CPU's cache.
+  void Offer(const Candidate& candidate) {
+    if (!Admits(candidate.score)) return;
+    const auto equal =
+        std::ranges::equal_range(candidates_, candidate.score, {}, &Candidate::score);
+    for (const Candidate& other : equal) {
+      if (other.hash == candidate.hash && other.db == candidate.db) return;
+    }
+    if (size() < kSize) {
+      candidates_.insert(equal.end(), candidate);
+      return;
+    }
+    *std::move(candidates_.begin() + 1, equal.end(), candidates_.begin()) = candidate;
+  }
+
+  // Returns the candidate of this rank; the best has rank 0. Requires rank < size().
+  const Candidate& At(size_t rank) const {
+    CHECK(rank < size());
+    return candidates_[size() - 1 - rank];
+  }
+  // Removes the candidate of this rank, and returns it. Requires rank < size().
+  Candidate Take(size_t rank) {
+    const Candidate taken = At(rank);
+    candidates_.erase(candidates_.end() - 1 - static_cast<ptrdiff_t>(rank));
+    return taken;
+  }
+  // Removes the `count` best candidates. Requires count <= size().
+  void DropBest(size_t count) {
+    CHECK(count <= size());
+    candidates_.resize(size() - count);
+  }
+
+  // Sets each candidate's score to score_of(stamp).
+  template <typename ScoreOf>
+  void Rescore(const ScoreOf& score_of) {
+    // An insertion sort, because the order is nearly right, and ties must keep theirs.
+    for (size_t i = 0; i < size(); ++i) {
+      candidates_[i].score = score_of(candidates_[i].stamp);
+      for (size_t at = i; at > 0 && candidates_[at].score < candidates_[at - 1].score; --at) {
+        std::swap(candidates_[at], candidates_[at - 1]);
+      }
+    }
+  }
+
+ private:
+  std::vector<Candidate> candidates_;  // ascending by score
+};
+
+}  // namespace norn
