@@ -73,6 +73,14 @@ std::optional<long double> ParseLongDouble(std::string_view text) {
 }
 
 std::optional<double> ParseDouble(std::string_view text) {
+  // from_chars is several times faster than strtod, and rounds the same way. It rejects "+1" and
+  // hexadecimal, and libraries differ in how it reports underflow, so strtod decides those cases.
+  if (text.size() <= kDoubleCharsMax) {
+    double value = 0;
+    const char* const end = text.data() + text.size();
+    const auto [stop, error] = std::from_chars(text.data(), end, value);
+    if (error == std::errc() && stop == end && std::isnormal(value)) return value;
+  }
   return ParseFloating<double, std::strtod>(text);
 }
 
