@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "engine/base/check.h"
 #include "engine/structs/block_mover.h"
@@ -97,6 +98,55 @@ void SortedMembers::CheckInvariants() const {
     bytes += at->AllocatedBytes();
   }
   CHECK(bytes == member_bytes_);
+}
+
+// ---- Builder ----
+
+SortedMembers::Builder::~Builder() {
+  if (members_.empty()) return;  // Finish may have moved result_
+  for (size_t i = result_.size(); i < members_.size(); ++i) ScoredMember::Free(members_[i]);
+}
+
+size_t SortedMembers::Builder::PeakBytes() const {
+  constexpr size_t kTableAndTreeBytes = 32;  // for each member
+  return result_.member_bytes_ + members_.size() * kTableAndTreeBytes +
+         members_.capacity() * sizeof(void*);
+}
+
+void SortedMembers::Builder::Add(std::string_view name, double score) {
+  members_.push_back(ScoredMember::New(score, name));
+  result_.member_bytes_ += members_.back()->AllocatedBytes();
+}
+
+double* SortedMembers::Builder::FindScore(std::string_view name) {
+  FillTable();
+  ScoredMember* const member = result_.table_.Find(name, result_.HashOf(name)).item;
+  return member == nullptr ? nullptr : &member->score;
+}
+
+void SortedMembers::Builder::FillTable() {
+  Table& table = result_.table_;
+  if (table.size() == 0) table.Reserve(members_.size());
+  for (size_t i = table.size(); i < members_.size(); ++i) {
+    table.Insert(members_[i], table.traits().Hash(*members_[i]), false);
+  }
+}
+
+SortedMembers SortedMembers::Builder::Finish() && {
+  FillTable();
+  for (ScoredMember* member : members_) {
+    CHECK(!std::isnan(member->score));
+    member->score += 0.0;
+  }
+  const auto is_before = [](const ScoredMember* a, const ScoredMember* b) {
+    return a->score != b->score ? a->score < b->score : a->name() < b->name();
+  };
+  if (!std::is_sorted(members_.begin(), members_.end(), is_before)) {
+    std::sort(members_.begin(), members_.end(), is_before);
+  }
+  for (ScoredMember* member : members_) result_.tree_.Insert(member);
+  members_.clear();
+  return std::move(result_);
 }
 
 }  // namespace norn

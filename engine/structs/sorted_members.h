@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/prng.h"
 #include "engine/structs/by_name.h"
@@ -20,6 +21,8 @@ class MoveCursor;
 
 class SortedMembers {
  public:
+  class Builder;
+
   explicit SortedMembers(uint64_t hash_seed) : table_(ByName<ScoredMember>{hash_seed}) {}
   SortedMembers(const SortedMembers& other);
   // Leaves `other` good for its destructor only.
@@ -67,6 +70,34 @@ class SortedMembers {
   Table table_;
   ScoreTree tree_;
   size_t member_bytes_ = 0;
+};
+
+// Collects members in any order, and sorts them once at the end. Until then a change of a score
+// costs nothing, and the table is filled only when a member is looked up.
+class SortedMembers::Builder {
+ public:
+  explicit Builder(uint64_t hash_seed) : result_(hash_seed) {}
+  Builder(const Builder&) = delete;
+  Builder& operator=(const Builder&) = delete;
+  ~Builder();
+
+  // Returns an estimate of the peak memory use, if Finish were called now.
+  size_t PeakBytes() const;
+
+  // Requires that no member has this name.
+  void Add(std::string_view name, double score);
+  // Returns the member's score, which the caller may change, or null if there is no such member.
+  double* FindScore(std::string_view name);
+
+  // Returns the members, with 0 in place of a score of -0. Requires that no score is NaN.
+  SortedMembers Finish() &&;
+
+ private:
+  // Inserts the members that are not in the table yet.
+  void FillTable();
+
+  SortedMembers result_;  // its table owns a prefix of members_; its tree is empty
+  std::vector<ScoredMember*> members_;
 };
 
 }  // namespace norn

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <optional>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -183,19 +184,22 @@ void VisitCommon(Query& query, VisitScored visit) {
   });
 }
 
-// `set` adds to `place`.
-void AddUnion(Query& query, ValuePlace& place, VisitScored set) {
+// `add` adds a new member to `result`.
+void AddUnion(Query& query, SortedMembers::Builder& result, VisitScored add) {
   SortBySize(query);
   bool enough = false;
+  bool may_repeat = false;  // the members of the first source that has any are all new
   for (const Source& source : query.sources) {
     source.ForEach([&](std::string_view name, double score) {
       if (enough) return;
-      double combined = source.Weighted(query.Counted(score));
-      const std::optional<double> before =
-          place.exists() ? ZsetReader(place).Score(name) : std::nullopt;
-      if (before) combined = Combine(query.aggregate, *before, combined);
-      if (before != combined) enough = !set(name, combined);
+      const double weighted = source.Weighted(query.Counted(score));
+      if (double* const combined = may_repeat ? result.FindScore(name) : nullptr) {
+        *combined = Combine(query.aggregate, *combined, weighted);
+      } else {
+        enough = !add(name, weighted);
+      }
     });
+    may_repeat |= source.size() > 0;
   }
 }
 
@@ -210,42 +214,42 @@ void VisitDifference(const Query& query, VisitScored visit) {
   });
 }
 
-// Returns the number of members. nullopt: the result does not fit, and the error is replied.
-std::optional<size_t> Build(CommandContext& c, Operation operation, Query& query,
-                            LoosePlace& result) {
+// Returns the members of the result. nullopt: the result does not fit, and the error is replied.
+std::optional<SortedMembers> Build(CommandContext& c, Operation operation, Query& query) {
   GrowthCheck growth = GrowthCheckOf(c);
-  ZsetWriter writer(result, c.rules());
-  const auto set = [&](std::string_view name, double score) {
-    if (!growth.Allows(UsedBytesOf(result) + name.size())) return false;
-    writer.Set(name, score);
+  SortedMembers::Builder result(c.rules().hash_seed);
+  const auto add = [&](std::string_view name, double score) {
+    if (!growth.Allows(result.PeakBytes() + name.size())) return false;
+    result.Add(name, score);
     return true;
   };
   switch (operation) {
     case Operation::kInter:
-      VisitCommon(query, set);
+      VisitCommon(query, add);
       break;
     case Operation::kUnion:
-      AddUnion(query, result, set);
+      AddUnion(query, result, add);
       break;
     case Operation::kDiff:
-      VisitDifference(query, set);
+      VisitDifference(query, add);
       break;
   }
   if (growth.refused()) return c.reply.Error(kNoRoomInProcess), std::nullopt;
-  return writer.size();
+  return std::move(result).Finish();
 }
 
 void ReplyResult(CommandContext& c, Operation operation) {
   std::optional<Query> query =
       ReadQuery(c, 1, {.weights = operation != Operation::kDiff, .scores = true});
   if (!query) return;
-  LoosePlace result;
-  const std::optional<size_t> members = Build(c, operation, *query, result);
+  const std::optional<SortedMembers> members = Build(c, operation, *query);
   if (!members) return;
   MemberReply reply(c, query->with_scores);
-  reply.Begin(*members);
-  if (!result.exists()) return;
-  ZsetReader(result).ForEach([&](const ZsetMember& member) { reply.Add(member); });
+  reply.Begin(members->size());
+  const ScoreTree& tree = members->tree();
+  for (auto at = tree.AtRank(0); at; at = tree.Next(at)) {
+    reply.Add({PackedValue::Text(at->name()), at->score});
+  }
 }
 
 // For servers that lack the command's args.
@@ -260,14 +264,16 @@ void PropagateStored(CommandContext& c, const Key& key) {
 void StoreOf(CommandContext& c, Operation operation) {
   std::optional<Query> query = ReadQuery(c, 2, {.weights = operation != Operation::kDiff});
   if (!query) return;
-  LoosePlace result;
-  const std::optional<size_t> members = Build(c, operation, *query, result);
+  std::optional<SortedMembers> members = Build(c, operation, *query);
   if (!members) return;
+  const size_t count = members->size();
+  LoosePlace result;
+  ZsetWriter(result, c.rules()).TakeMembers(*std::move(members));
   constexpr std::string_view kEvents[] = {"zinterstore", "zunionstore", "zdiffstore"};
   StoreResult(c, c.KeyAt(1), result, ValueType::kZset, config::kNotifyZset,
               kEvents[static_cast<size_t>(operation)]);
   if (query->aggregate == Aggregate::kCount) PropagateStored(c, c.KeyAt(1));
-  c.reply.Integer(static_cast<int64_t>(*members));
+  c.reply.Integer(static_cast<int64_t>(count));
 }
 
 }  // namespace

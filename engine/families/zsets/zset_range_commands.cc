@@ -230,8 +230,7 @@ void ZRangeStore(CommandContext& c) {
   const std::optional<EntryRef> found = FindOfType(c, c.KeyAt(2), kType);
   if (!found) return;
   GrowthCheck growth = GrowthCheckOf(c);
-  LoosePlace result;
-  ZsetWriter writer(result, c.rules());
+  SortedMembers::Builder builder(c.rules().hash_seed);
   if (*found) {
     const ZsetReader reader(**found);
     const RankRange range = Limited(RanksOf(reader, *query), *query);
@@ -239,12 +238,15 @@ void ZRangeStore(CommandContext& c) {
     reader.Visit(range, Direction::kUp, [&](const ZsetMember& member) {
       PackedScratch scratch;
       const std::string_view name = member.name.View(scratch);
-      if (!growth.Allows(UsedBytesOf(result) + name.size())) return false;
-      writer.Set(name, member.score);
+      if (!growth.Allows(builder.PeakBytes() + name.size())) return false;
+      builder.Add(name, member.score);
       return true;
     });
   }
   if (growth.refused()) return c.reply.Error(kNoRoomInProcess);
+  LoosePlace result;
+  ZsetWriter writer(result, c.rules());
+  writer.TakeMembers(std::move(builder).Finish());
   const size_t members = writer.size();
   StoreResult(c, c.KeyAt(1), result, kType, config::kNotifyZset, "zrangestore");
   c.reply.Integer(static_cast<int64_t>(members));

@@ -37,6 +37,30 @@ int CompareNames(const PackedValue& a, std::string_view b) {
   return a.View(scratch).compare(b);
 }
 
+// Returns the position of the first member that sorts after the given one, or the end.
+ListpackView::Position InsertPosition(const ListpackView& view, std::string_view name,
+                                      double score) {
+  const auto sorts_after = [&](ListpackView::Position at) {
+    const ZsetMember member = MemberAt(view, at);
+    return member.score != score ? member.score > score : CompareNames(member.name, name) > 0;
+  };
+  // Scores are often timestamps, so a new member is often the last one.
+  if (view.empty() || !sorts_after(view.Previous(view.Previous(view.end())))) return view.end();
+  auto at = view.first();
+  while (!sorts_after(at)) at = view.Next(view.Next(at));
+  return at;
+}
+
+// Returns the members as a listpack.
+std::string ListpackOf(const ScoreTree& tree) {
+  PackedBlock bytes(Listpack::Empty());
+  Listpack listpack(bytes);
+  for (auto at = tree.AtRank(0); at; at = tree.Next(at)) {
+    listpack.Append({PackedValue(at->name()), ScoreText(at->score).value()});
+  }
+  return std::string(bytes.bytes());
+}
+
 bool IsBeforeLex(const PackedValue& name, const LexBound& bound, bool or_equal) {
   switch (bound.kind) {
     case LexBound::Kind::kBelowAll:
@@ -158,8 +182,14 @@ RankRange ZsetReader::InScores(const ScoreRange& range) const {
         tree.CountWhile([&](double score, const ScoredMember&) { return below(score); }),
         tree.CountWhile([&](double score, const ScoredMember&) { return within(score); }));
   }
-  return Between(CountWhile([&](const ZsetMember& member) { return below(member.score); }),
-                 CountWhile([&](const ZsetMember& member) { return within(member.score); }));
+  // One pass finds both ends, so each score is parsed once.
+  size_t first = 0;
+  const size_t end = CountWhile([&](const ZsetMember& member) {
+    if (!below(member.score)) return within(member.score);
+    ++first;
+    return true;
+  });
+  return Between(first, end);
 }
 
 RankRange ZsetReader::InLex(const LexRange& range) const {
@@ -292,15 +322,8 @@ bool ZsetWriter::SetPacked(std::string_view name, double score) {
   ListpackInPlace bytes(*place_);
   Listpack listpack(bytes);
   if (!added) listpack.Erase(old, 2);
-  const ListpackView view = listpack.view();
-  auto at = view.first();
-  for (; at != view.end(); at = view.Skip(at, 2)) {
-    const ZsetMember member = MemberAt(view, at);
-    if (member.score > score) break;
-    if (member.score == score && CompareNames(member.name, name) > 0) break;
-  }
   const ScoreText text(score);
-  listpack.Insert(at, {PackedValue(name), text.value()});
+  listpack.Insert(InsertPosition(listpack.view(), name, score), {PackedValue(name), text.value()});
   return added;
 }
 
@@ -354,6 +377,25 @@ void ZsetWriter::TakePacked(std::string_view bytes) {
     longest_bytes = std::max(longest_bytes, member.name.Length());
   });
   if (!Fits(size(), longest_bytes)) Unpack();
+}
+
+void ZsetWriter::TakeMembers(SortedMembers members) {
+  CHECK(!place_->exists());
+  const size_t count = members.size();
+  if (count == 0) return;
+  if (Fits(count, 0)) {
+    const ScoreTree& tree = members.tree();
+    size_t longest_bytes = 0;
+    for (auto at = tree.AtRank(0); at; at = tree.Next(at)) {
+      longest_bytes = std::max(longest_bytes, at->name().size());
+    }
+    if (Fits(count, longest_bytes)) return place_->Create(ListpackOf(tree));
+    if (FitsCompact(count, longest_bytes)) {
+      const std::string bytes = ListpackOf(tree);
+      if (FitsCompact(count, bytes.size())) return place_->Create(TimedListpack::Encode(bytes, {}));
+    }
+  }
+  place_->Unpack(std::make_unique<SortedObject>(std::move(members)));
 }
 
 }  // namespace norn

@@ -148,6 +148,9 @@ class ZsetWriter {
   // A listpack from elsewhere; becomes a tree if it is beyond the limits. Requires an empty place, valid bytes in order, with
   // members, none twice.
   void TakePacked(std::string_view bytes);
+  // Stores `members` in the smallest form that holds them. Requires an empty place, which stays
+  // empty if there are no members.
+  void TakeMembers(SortedMembers members);
 
  private:
   bool SetPacked(std::string_view name, double score);

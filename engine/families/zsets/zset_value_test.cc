@@ -150,6 +150,43 @@ TEST(ZsetValue, ASortedSetWithALongMemberIsCompactWhileItIsSmall) {
   EXPECT_EQ(ZsetReader(place).Rank(std::string(3000, 'a')), 1u);
 }
 
+RC_GTEST_PROP(ZsetValueProperty, ABuilderGivesWhatSingleWritesGive, (uint64_t seed)) {
+  Prng prng(seed);
+  TypeRoom room(ValueType::kZset);
+  room.options().zset_max_listpack_entries = static_cast<int64_t>(prng.Below(60));
+  LoosePlace written;
+  ZsetWriter writer(written, room.rules());
+  SortedMembers::Builder builder(room.rules().hash_seed);
+  const uint64_t names = 1 + prng.Below(prng.OneIn(2) ? 60 : 600);
+  for (uint64_t left = prng.Below(2 * names); left > 0; --left) {
+    std::string name = std::to_string(prng.Below(names));
+    if (name.size() == 1) name.append(seed % 3 * 400, 'l');
+    const double score = -(static_cast<double>(prng.Below(20)) / 4 - 2);  // can be -0
+    if (writer.Set(name, score)) {
+      if (prng.OneIn(20)) RC_ASSERT(builder.FindScore(name) == nullptr);
+      builder.Add(name, score);
+    } else {
+      *builder.FindScore(name) = score;
+    }
+  }
+  if (prng.OneIn(10)) return;  // the sanitizer checks that an unfinished builder frees its members
+  const size_t peak_bytes = builder.PeakBytes();
+  SortedMembers members = std::move(builder).Finish();
+  members.CheckInvariants();
+  RC_ASSERT(members.UsedBytes() <= peak_bytes + 4 * ScoreTree::kNodeBytes);
+  LoosePlace built;
+  ZsetWriter(built, room.rules()).TakeMembers(std::move(members));
+  RC_ASSERT(built.exists() == written.exists());
+  if (!built.exists()) return;
+  const ZsetReader actual(built);
+  const ZsetReader expected(written);
+  constexpr auto kUp = ZsetReader::Direction::kUp;
+  RC_ASSERT(actual.EncodingName() == expected.EncodingName());
+  RC_ASSERT(PairsOf(actual, {0, actual.size()}, kUp) ==
+            PairsOf(expected, {0, expected.size()}, kUp));
+  if (actual.is_packed() && expected.is_packed()) RC_ASSERT(built.bytes() == written.bytes());
+}
+
 RC_GTEST_PROP(ZsetValueProperty, DoesWhatAMapOfScoresDoes, (uint64_t seed)) {
   Prng prng(seed);
   TypeRoom room(ValueType::kZset);
