@@ -55,7 +55,7 @@ size_t HeadBytes(uint8_t first) {
 }
 
 // Requires the head's bytes to be there.
-Head ReadHead(std::string_view bytes, size_t at) {
+inline Head ReadHead(std::string_view bytes, size_t at) {
   const uint8_t first = ByteAt(bytes, at);
   Head head{.head_bytes = HeadBytes(first)};
   if (first >= 0x80 && first < 0xc0) {
@@ -153,6 +153,11 @@ Back ReadBack(std::string_view bytes, size_t end) {
 }
 
 // ---- elements ----
+
+// Compares the last bytes first. Names often share a prefix, so this avoids most calls of memcmp.
+bool SameText(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && (a.empty() || a.back() == b.back()) && a == b;
+}
 
 size_t ElementBytes(const Head& head) {
   const size_t bytes = head.head_bytes + head.text_bytes;
@@ -282,9 +287,9 @@ ListpackView::Position ListpackView::Find(const PackedValue& value, Position fro
     // Text equals an integer only if that is canonical, and then `value` is an integer too.
     const bool equal = element.is_integer()
                            ? value.is_integer() && element.integer() == value.integer()
-                           : element.text() == text;
+                           : SameText(element.text(), text);
     if (equal) return at;
-    at = Skip(next, skipped);
+    at = skipped == 0 ? next : Skip(next, skipped);
   }
   return end();
 }

@@ -76,6 +76,14 @@ void VisitAll(const Sets& sets, Visit visit) {
   }
 }
 
+size_t LargestSize(const Sets& sets) {
+  size_t largest = 0;
+  for (const std::optional<SetReader>& set : sets) {
+    if (set) largest = std::max(largest, set->size());
+  }
+  return largest;
+}
+
 enum class Operation { kInter, kUnion, kDiff };
 
 // Returns the number of members. nullopt: the result does not fit, and the error is replied.
@@ -83,8 +91,12 @@ std::optional<size_t> Build(CommandContext& c, Operation operation, const Sets& 
                             LoosePlace& result) {
   GrowthCheck growth = GrowthCheckOf(c);
   SetWriter writer(result, c.rules());
+  // A result that is too large for a listpack does not begin as one: each addition would search it.
+  const size_t members_min = operation == Operation::kUnion ? LargestSize(sets) : 0;
+  const bool is_large = members_min > static_cast<size_t>(c.options.set_max_listpack_entries);
   const auto add = [&](std::string_view member) {
     if (!growth.Allows(UsedBytesOf(result) + member.size())) return false;
+    if (is_large && !result.exists()) writer.Expect(member, members_min);
     writer.Add(member);
     return true;
   };
