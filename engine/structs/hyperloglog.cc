@@ -2,6 +2,10 @@
 
 #include <fmt/format.h>
 
+#if defined(__x86_64__)
+#include <immintrin.h>
+#endif
+
 #include <algorithm>
 #include <bit>
 #include <cmath>
@@ -73,11 +77,12 @@ void SetDense(char* bytes, size_t at, uint8_t value) {
   bytes[place.byte + 1] = static_cast<char>((bytes[place.byte + 1] & ~(mask >> 8)) | (set >> 8));
 }
 
-// Four registers lie in three bytes. Calls visit(number of the first, the four as bytes of a word, the first the lowest).
+// Four registers lie in three bytes. Calls visit(number of the first, the four as bytes of a word, the first the lowest) for the
+// registers from `first` on, which is a multiple of 4.
 template <typename Visit>
-void VisitDense(std::string_view bytes, Visit&& visit) {
-  const char* from = bytes.data() + kHeaderBytes;
-  for (size_t at = 0; at < kRegisters; at += 4, from += 3) {
+void VisitDense(std::string_view bytes, size_t first, Visit&& visit) {
+  const char* from = bytes.data() + DensePlace(first).byte;
+  for (size_t at = first; at < kRegisters; at += 4, from += 3) {
     // Not by LoadBytes: the compiler would put them together in memory, and wait for that.
     const auto byte = [from](size_t i) { return uint32_t{static_cast<uint8_t>(from[i])} << 8 * i; };
     const uint32_t three = byte(0) | byte(1) | byte(2);
@@ -98,6 +103,82 @@ uint32_t MaxOfBytes(uint32_t a, uint32_t b) {
   const uint32_t take_a = a_is_greater * 0xff;
   return (a & take_a) | (b & ~take_a);
 }
+
+#if defined(__x86_64__)
+
+bool HasAvx2() { return __builtin_cpu_supports("avx2"); }
+
+// A vector holds 32 registers, which take 24 bytes in the dense form. Loads and stores of that form
+// touch 4 bytes more, so the last 32 registers are left to the portable code.
+constexpr size_t kVectorRegisters = 32;
+constexpr size_t kVectorsEnd = kRegisters - kVectorRegisters;
+
+[[gnu::target("avx2")]] __m256i LoadRegisters(const uint8_t* registers) {
+  return _mm256_loadu_si256(reinterpret_cast<const __m256i*>(registers));
+}
+
+// Moves the register `index` of each 32-bit word from its 6 bits to its own byte.
+[[gnu::target("avx2")]] __m256i WidenRegister(__m256i words, int index) {
+  return _mm256_slli_epi32(words, 2 * index) & _mm256_set1_epi32(kRegisterMax << (8 * index));
+}
+
+// Raises the registers below kVectorsEnd to their values in the dense form `bytes`.
+[[gnu::target("avx2")]] void MergeDenseByAvx2(Registers* registers, std::string_view bytes) {
+  const __m256i three_bytes_to_word = _mm256_broadcastsi128_si256(
+      _mm_setr_epi8(0, 1, 2, -1, 3, 4, 5, -1, 6, 7, 8, -1, 9, 10, 11, -1));
+  const char* from = bytes.data() + kHeaderBytes;
+  for (size_t at = 0; at < kVectorsEnd; at += kVectorRegisters, from += 24) {
+    const __m256i packed = _mm256_loadu2_m128i(reinterpret_cast<const __m128i*>(from + 12),
+                                               reinterpret_cast<const __m128i*>(from));
+    const __m256i words = _mm256_shuffle_epi8(packed, three_bytes_to_word);
+    const __m256i values = WidenRegister(words, 0) | WidenRegister(words, 1) |
+                           WidenRegister(words, 2) | WidenRegister(words, 3);
+    uint8_t* const to = &(*registers)[at];
+    _mm256_storeu_si256(reinterpret_cast<__m256i*>(to), _mm256_max_epu8(LoadRegisters(to), values));
+  }
+}
+
+// Writes the registers below kVectorsEnd into the dense form `bytes`, and overwrites 4 more bytes.
+[[gnu::target("avx2")]] void SetRegistersByAvx2(std::span<char> bytes, const Registers& registers) {
+  const __m256i word_to_three_bytes = _mm256_broadcastsi128_si256(
+      _mm_setr_epi8(0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, -1, -1, -1, -1));
+  char* to = bytes.data() + kHeaderBytes;
+  for (size_t at = 0; at < kVectorsEnd; at += kVectorRegisters, to += 24) {
+    // Neighbours are joined as a + 64 * b, and then those pairs as a + 4096 * b.
+    const __m256i pairs =
+        _mm256_maddubs_epi16(LoadRegisters(&registers[at]), _mm256_set1_epi16(64 << 8 | 1));
+    const __m256i words = _mm256_madd_epi16(pairs, _mm256_set1_epi32(4096 << 16 | 1));
+    const __m256i packed = _mm256_shuffle_epi8(words, word_to_three_bytes);
+    _mm_storeu_si128(reinterpret_cast<__m128i*>(to), _mm256_castsi256_si128(packed));
+    _mm_storeu_si128(reinterpret_cast<__m128i*>(to + 12), _mm256_extracti128_si256(packed, 1));
+  }
+}
+
+// Counts one value in each pass over a block, until all its registers are counted. The registers of
+// a block rarely have more than 15 different values.
+[[gnu::target("avx2")]] Histogram HistogramByAvx2(const Registers& registers) {
+  constexpr size_t kBlockRegisters = 64 * kVectorRegisters;  // so an 8-bit count cannot overflow
+  Histogram histogram = {};
+  for (size_t block = 0; block < kRegisters; block += kBlockRegisters) {
+    size_t left = kBlockRegisters;
+    for (size_t value = 0; value <= kRegisterMax && left > 0; ++value) {
+      const __m256i wanted = _mm256_set1_epi8(static_cast<char>(value));
+      __m256i counts = _mm256_setzero_si256();
+#pragma GCC unroll 8
+      for (size_t i = 0; i < kBlockRegisters; i += kVectorRegisters) {
+        const __m256i values = LoadRegisters(&registers[block + i]);
+        counts = _mm256_sub_epi8(counts, _mm256_cmpeq_epi8(values, wanted));  // equal is -1
+      }
+      const __m256i sums = _mm256_sad_epu8(counts, _mm256_setzero_si256());
+      const auto count = static_cast<uint32_t>(sums[0] + sums[1] + sums[2] + sums[3]);
+      histogram[value] += count;
+      left -= count;
+    }
+  }
+  return histogram;
+}
+
+#endif
 
 std::string WithHeader(char form, size_t size_bytes) {
   std::string bytes(size_bytes, '\0');
@@ -336,8 +417,15 @@ void DropCachedCount(std::span<char> bytes) {
 
 std::optional<uint64_t> Count(std::string_view bytes) {
   if (IsDense(bytes)) {
+#if defined(__x86_64__)
+    if (HasAvx2()) {
+      Registers registers = {};
+      MergeInto(&registers, bytes);
+      return Count(registers);
+    }
+#endif
     Histograms histograms = {};
-    VisitDense(bytes, [&](size_t, uint32_t four) {
+    VisitDense(bytes, 0, [&](size_t, uint32_t four) {
       for (size_t i = 0; i < 4; ++i) ++histograms[i][four >> (8 * i) & 0xff];
     });
     return Estimate(Sum(histograms));
@@ -352,7 +440,14 @@ std::optional<uint64_t> Count(std::string_view bytes) {
 
 bool MergeInto(Registers* registers, std::string_view bytes) {
   if (IsDense(bytes)) {
-    VisitDense(bytes, [&](size_t at, uint32_t four) {
+    size_t first = 0;
+#if defined(__x86_64__)
+    if (HasAvx2()) {
+      MergeDenseByAvx2(registers, bytes);
+      first = kVectorsEnd;
+    }
+#endif
+    VisitDense(bytes, first, [&](size_t at, uint32_t four) {
       const uint32_t greater = MaxOfBytes(LoadFour(&(*registers)[at]), four);
       std::memcpy(&(*registers)[at], &greater, sizeof(greater));
     });
@@ -367,6 +462,9 @@ bool MergeInto(Registers* registers, std::string_view bytes) {
 }
 
 uint64_t Count(const Registers& registers) {
+#if defined(__x86_64__)
+  if (HasAvx2()) return Estimate(HistogramByAvx2(registers));
+#endif
   Histograms histograms = {};
   for (size_t at = 0; at < kRegisters; at += 4) {
     for (size_t i = 0; i < 4; ++i) ++histograms[i][registers[at + i]];
@@ -376,8 +474,15 @@ uint64_t Count(const Registers& registers) {
 
 void SetRegisters(std::span<char> bytes, const Registers& registers) {
   CHECK(bytes.size() == kDenseBytes);
-  char* to = bytes.data() + kHeaderBytes;
-  for (size_t at = 0; at < kRegisters; at += 4, to += 3) {
+  size_t first = 0;
+#if defined(__x86_64__)
+  if (HasAvx2()) {
+    SetRegistersByAvx2(bytes, registers);
+    first = kVectorsEnd;
+  }
+#endif
+  char* to = bytes.data() + DensePlace(first).byte;
+  for (size_t at = first; at < kRegisters; at += 4, to += 3) {
     uint32_t four = 0;
     for (size_t i = 0; i < 4; ++i) four |= static_cast<uint32_t>(registers[at + i]) << (6 * i);
     for (size_t i = 0; i < 3; ++i) to[i] = static_cast<char>(four >> (8 * i));

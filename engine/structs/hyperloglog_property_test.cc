@@ -56,6 +56,43 @@ RC_GTEST_PROP(HyperLogLogProperty, BothFormsHoldTheRegisters, (uint64_t seed)) {
   RC_ASSERT(other == bytes);
 }
 
+RC_GTEST_PROP(HyperLogLogProperty, DenseFormsMergeRegisterByRegister, (uint64_t seed)) {
+  Prng prng(seed);
+  hll::Registers stored = {};
+  hll::Registers merged = {};
+  hll::Registers expected = {};
+  for (size_t i = 0; i < hll::kRegisters; ++i) {
+    stored[i] = static_cast<uint8_t>(prng.Below(64));
+    merged[i] = static_cast<uint8_t>(prng.Below(64));
+    expected[i] = std::max(stored[i], merged[i]);
+  }
+  std::string bytes = hll::Empty();
+  RC_ASSERT(hll::MakeDense(&bytes));
+  const Exact exact(bytes);
+  hll::SetRegisters({exact.copy.get(), exact.size}, stored);
+  for (size_t i = 0; i < hll::kRegisters; ++i) {
+    if (hll::DenseRegister(exact.view(), i) != stored[i]) RC_FAIL("a register differs");
+  }
+  RC_ASSERT(hll::MergeInto(&merged, exact.view()));
+  RC_ASSERT(merged == expected);
+}
+
+// The sparse form is counted by separate code, run by run.
+RC_GTEST_PROP(HyperLogLogProperty, FullRegistersCountAsTheirRunsDo, (uint64_t seed)) {
+  Prng prng(seed);
+  const uint64_t lowest = 1 + prng.Below(32);
+  hll::Registers registers = {};
+  std::string runs = hll::Empty().substr(0, hll::kHeaderBytes);
+  for (uint8_t& value : registers) {
+    value = static_cast<uint8_t>(lowest + prng.Below(33 - lowest));
+    runs += static_cast<char>(0x80 | (value - 1) << 2);
+  }
+  const std::optional<uint64_t> expected = hll::Count(runs);
+  RC_ASSERT(expected == hll::Count(registers));
+  RC_ASSERT(hll::MakeDense(&runs));
+  RC_ASSERT(expected == hll::Count(runs));
+}
+
 // Random runs, or the runs of a good one with a few bytes changed.
 std::string DrawRuns(Prng& prng) {
   std::string bytes = hll::Empty();
