@@ -19,7 +19,6 @@ uint64_t LoadWord(const char* at) {
   std::memcpy(&word, at, sizeof(word));
   return word;
 }
-void StoreWord(char* at, uint64_t word) { std::memcpy(at, &word, sizeof(word)); }
 
 uint64_t CountPlain(std::string_view bytes) {
   uint64_t sum = 0;
@@ -69,9 +68,10 @@ template <typename CombineWords>
 void CombineInto(std::span<char> to, std::string_view with, CombineWords combine) {
   size_t at = 0;
   for (; at + 32 <= with.size(); at += 32) {
-    for (size_t i = at; i < at + 32; i += 8) {
-      StoreWord(&to[i], combine(LoadWord(&to[i]), LoadWord(&with[i])));
-    }
+    // All loads precede the stores, which lets the compiler use vector instructions.
+    const auto word = [&](size_t i) { return combine(LoadWord(&to[i]), LoadWord(&with[i])); };
+    const uint64_t words[] = {word(at), word(at + 8), word(at + 16), word(at + 24)};
+    std::memcpy(&to[at], words, sizeof(words));
   }
   for (; at < with.size(); ++at) {
     to[at] =
