@@ -46,6 +46,7 @@ std::string_view ModuleOf(const CommandSpec& spec) {
 }
 
 std::string ModuleFigures(const SumsByType& sums, std::span<const std::string_view> words) {
+  if (words.empty()) return {};
   const auto wants = [words](std::string_view name) {
     return std::any_of(words.begin(), words.end(),
                        [name](std::string_view word) { return WordIs(word, name); });
@@ -55,7 +56,7 @@ std::string ModuleFigures(const SumsByType& sums, std::span<const std::string_vi
   for (const Family* family : Families()) {
     std::string_view section;
     for (const InfoField& field : family->info) {
-      const std::string title = fmt::format("{}_{}", family->module, field.section);
+      const std::string title = std::string(family->module).append("_").append(field.section);
       if (!wants_all && !wants(family->module) && !wants(title)) continue;
       if (field.section != section) {
         text += fmt::format("{}# {}\r\n", text.empty() ? "" : "\r\n", title);

@@ -34,7 +34,9 @@ void AddExecutor(const NodeStats& part, NodeStats* sum) {
   sum->endpoint_streams += part.endpoint_streams;
   sum->paused_clients += part.paused_clients;
   sum->blocked_clients += part.blocked_clients;
-  for (const auto& [reason, count] : part.waiting_clients) sum->waiting_clients[reason] += count;
+  for (const auto& [reason, count] : part.waiting_clients) {
+    if (count != 0) sum->waiting_clients[reason] += count;
+  }
   sum->watching_clients += part.watching_clients;
   sum->pubsub_clients += part.pubsub_clients;
   sum->tracking_clients += part.tracking_clients;
@@ -178,7 +180,6 @@ void NodeStatistics::DescribeExecutor(uint32_t executor, NodeStats* part) {
   part->paused_clients = counts.paused;
   part->blocked_clients = counts.blocked;
   part->waiting_clients = clients.waiting();
-  for (const WaitRow& row : kWaitRows) part->waiting_clients.try_emplace(row.name, 0);
   part->watching_clients = counts.watching;
   part->pubsub_clients = counts.subscribed;
   part->tracking_clients = node_.invalidations().clients();
@@ -256,6 +257,7 @@ NodeStats NodeStatistics::GatherExecutors(bool details) {
   });
   MakeReport(here, details, &reports.back());
   for (const Report& report : reports) sum.Add(report, details);
+  for (const WaitRow& row : kWaitRows) sum.stats.waiting_clients.try_emplace(row.name, 0);
   sum.stats.used_memory_peak_bytes += sum.request_peak_bytes;
   return std::move(sum.stats);
 }

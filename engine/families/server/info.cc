@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
+#include <limits>
 
+#include "engine/base/number.h"
 #include "engine/command/command.h"
 
 #include <fmt/format.h>
@@ -57,6 +60,14 @@ InfoSections SectionsOf(std::string_view word) {
   return 0;
 }
 
+// Returns the same text as "{:.2f}", several times faster.
+std::string TwoDecimals(double value) {
+  std::array<char, std::numeric_limits<double>::max_exponent10 + 8> text;
+  char* const end =
+      std::to_chars(text.data(), text.data() + text.size(), value, std::chars_format::fixed, 2).ptr;
+  return {text.data(), end};
+}
+
 }  // namespace
 
 InfoSections SectionsByName(std::span<const std::string_view> words) {
@@ -79,7 +90,7 @@ std::string InfoText(const InfoFacts& facts, InfoSections sections) {
 
 std::string HumanBytes(uint64_t bytes) {
   constexpr std::string_view kUnits = "KMGTP";
-  if (bytes < 1024) return fmt::format("{}B", bytes);
+  if (bytes < 1024) return std::to_string(bytes) + 'B';
   double value = static_cast<double>(bytes) / 1024;
   size_t unit = 0;
   uint64_t left = bytes / 1024;  // the unit is chosen by the exact number, before rounding
@@ -88,20 +99,42 @@ std::string HumanBytes(uint64_t bytes) {
     value /= 1024;
     ++unit;
   }
-  return fmt::format("{:.2f}{}", value, kUnits[unit]);
+  return TwoDecimals(value) + kUnits[unit];
 }
 
-InfoLines::InfoLines(std::string_view title) : text_(fmt::format("# {}\r\n", title)) {}
+InfoLines::InfoLines(std::string_view title) {
+  text_.reserve(2048);  // enough for most sections
+  text_.append("# ").append(title).append("\r\n");
+}
+
+InfoLines& InfoLines::Add(std::string_view name, std::string_view value) {
+  const size_t old_bytes = text_.size();
+  text_.resize(old_bytes + name.size() + value.size() + 3);
+  char* to = std::ranges::copy(name, &text_[old_bytes]).out;
+  *to++ = ':';
+  to = std::ranges::copy(value, to).out;
+  *to++ = '\r';
+  *to = '\n';
+  return *this;
+}
+
+InfoLines& InfoLines::AddSigned(std::string_view name, int64_t value) {
+  return Add(name, Int64Text(value).view());
+}
+
+InfoLines& InfoLines::AddUnsigned(std::string_view name, uint64_t value) {
+  const fmt::format_int digits(value);
+  return Add(name, std::string_view(digits.data(), digits.size()));
+}
 
 InfoLines& InfoLines::AddDecimal(std::string_view name, double value, std::string_view unit) {
-  text_ += fmt::format("{}:{:.2f}{}\r\n", name, value, unit);
-  return *this;
+  return Add(name, TwoDecimals(value).append(unit));
 }
 
 InfoLines& InfoLines::AddBytes(std::string_view name, uint64_t bytes) {
   Add(name, bytes);
-  text_ += fmt::format("{}_human:{}\r\n", name, HumanBytes(bytes));
-  return *this;
+  text_.append(name);
+  return Add("_human", HumanBytes(bytes));
 }
 
 }  // namespace norn

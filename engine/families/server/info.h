@@ -2,6 +2,7 @@
 // The text of INFO: sections of name:value lines. Names and their order are Valkey's as far as norn has what they tell; a
 // line that would be a guess is left out, and so is one about what norn does not have, unless dashboards expect it.
 
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <span>
@@ -97,13 +98,14 @@ std::string HumanBytes(uint64_t bytes);
 class InfoLines {
  public:
   explicit InfoLines(std::string_view title);
-  template <typename Value>
-  InfoLines& Add(std::string_view name, const Value& value) {
-    text_.append(name);
-    text_ += ':';
-    AppendValue(value);
-    text_ += "\r\n";
-    return *this;
+  InfoLines& Add(std::string_view name, std::string_view value);
+  template <std::integral Number>
+  InfoLines& Add(std::string_view name, Number value) {
+    if constexpr (std::is_signed_v<Number>) {
+      return AddSigned(name, value);
+    } else {
+      return AddUnsigned(name, value);
+    }
   }
   // With two decimals, and something behind.
   InfoLines& AddDecimal(std::string_view name, double value, std::string_view unit = {});
@@ -112,12 +114,8 @@ class InfoLines {
   std::string Take() { return std::move(text_); }
 
  private:
-  void AppendValue(std::string_view value) { text_.append(value); }
-  void AppendValue(const char* value) { text_.append(value); }
-  void AppendValue(const std::string& value) { text_.append(value); }
-  template <typename Number>
-  requires std::is_integral_v<Number>
-  void AppendValue(Number value) { text_ += std::to_string(value); }
+  InfoLines& AddSigned(std::string_view name, int64_t value);
+  InfoLines& AddUnsigned(std::string_view name, uint64_t value);
 
   std::string text_;
 };

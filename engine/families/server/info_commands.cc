@@ -48,8 +48,15 @@ void Info(CommandContext& c) {
                                     Bit(InfoSection::kHotKeys);
   const auto words = c.words.subspan(1);
   const InfoSections sections = SectionsByName(words);
-  const NodeStats stats = c.node.GatherSomeStats(
-      {.details = (sections & kDetails) != 0, .from_summary = c.next != nullptr});
+  // Health checks poll these two sections. They use no statistics, so no other thread is asked.
+  const auto needs_no_stats = [](std::string_view word) {
+    return WordIs(word, "replication") || WordIs(word, "cluster");
+  };
+  const StatsRequest request{.details = (sections & kDetails) != 0,
+                             .from_summary = c.next != nullptr};
+  const NodeStats stats = !words.empty() && std::ranges::all_of(words, needs_no_stats)
+                              ? NodeStats()
+                              : c.node.GatherSomeStats(request);
   UseInfo(c.node, stats, c.now, c.instant, [&](const InfoFacts& facts) {
     std::string text = InfoText(facts, sections);
     for (const std::string& more : {ModuleFigures(facts.stats.named, words), search}) {

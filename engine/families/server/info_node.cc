@@ -99,7 +99,8 @@ std::string InfoClients(const InfoFacts& facts) {
                                                                         : "write";
   std::string waiting;
   for (const auto& [reason, count] : stats.waiting_clients) {
-    waiting += fmt::format("{}{}={}", waiting.empty() ? "" : ",", reason, count);
+    waiting.append(waiting.empty() ? "" : ",").append(reason).append("=");
+    waiting += std::to_string(count);
   }
   return InfoLines("Clients")
       .Add("connected_clients", stats.connected_clients)
