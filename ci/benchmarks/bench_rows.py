@@ -31,7 +31,9 @@ import bench_threads
 import bench_types
 import bench_wide
 import bench_writes
+import ordinary_rows
 from bench_server import IdleConnections, Server
+from ordinary_servers import LIMIT
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.append(os.path.join(ROOT, "ci", "process"))
@@ -53,7 +55,7 @@ MEMORY_SIZES = (1_000_000, 3_000_000, 5_000_000, 10_000_000)
 IDLE_CONNECTIONS, IDLE_TARGET = 10_000, 4 * 1024
 ROWS = [*CPU_ROWS, *TLS_ROWS, *bench_threads.ROWS, *MEMORY_ROWS, "idle", "connect", *bench_data.ROWS, *bench_types.ROWS, *bench_access.ROWS, *bench_bloom.ROWS,
         *bench_json.ROWS, *bench_sync.ROWS, *bench_search.ROWS, *bench_text.ROWS, *bench_series.ROWS, *bench_wide.ROWS, *bench_writes.ROWS, *bench_scaling.ROWS,
-        *bench_endpoint.ROWS, *bench_sizes.ROWS, *bench_thread_cost.ROWS, *bench_compression.ROWS]
+        *bench_endpoint.ROWS, *bench_sizes.ROWS, *bench_thread_cost.ROWS, *bench_compression.ROWS, *ordinary_rows.ROWS]
 
 
 def say(text):
@@ -196,7 +198,7 @@ def parse_arguments():
     parser.add_argument("--quick", action="store_true", help="fewer requests, repetitions and keys; a hint, not a figure")
     parser.add_argument("--row", action="append", choices=[*ROWS, *bench_hits.ROWS], help="run this row only (repeatable)")
     parser.add_argument("--norn", default=os.path.join(ROOT, "build/release/norn-server"), help="norn-server to measure")
-    parser.add_argument("--redis", default="redis-server", help="the server to compare with")
+    parser.add_argument("--redis", default="redis-server", help="the server to compare with; for the row `ordinary` also another norn-server")
     parser.add_argument("--peer", help="a further server (valkey-server) to measure beside them")
     parser.add_argument("--tls", action="store_true", help="the row over TLS alone; the servers must speak it")
     parser.add_argument("--wide", action="store_true", help="many kinds of work, long values, default threads, the log, start and full copy")
@@ -219,6 +221,7 @@ def main():
     wide = [*bench_wide.ROWS, *bench_threads.WIDE_ROWS, *bench_writes.ROWS, *bench_scaling.ROWS, *bench_thread_cost.ROWS]
     usual = TLS_ROWS if arguments.tls else [*wide, "connect"] if arguments.wide else set(ROWS) - {*TLS_ROWS, *wide, "sizes"}
     bench, wanted, started = Bench(contestants, arguments.quick), set(arguments.row or usual), time.monotonic()
+    ordinary_rows.run(bench, wanted)
     for part in (bench.cpu, bench.tls, bench.memory, bench.idle, bench.connect):
         part(wanted)
     for part in (bench_data.snapshot, bench_data.replica):
@@ -242,7 +245,8 @@ def main():
     bench_series.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_sync.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_endpoint.run(bench, wanted, SERVER_CORES, LOAD_CORES)
-    print(table(bench.rows, list(contestants)))
+    has_limit = any(LIMIT in row["figures"] for row in bench.rows)
+    print(table(bench.rows, [*contestants, LIMIT] if has_limit else list(contestants)))
     print(f"bench: {sum(row['ok'] for row in bench.rows)} of {len(bench.rows)} targets met, {time.monotonic() - started:.0f} s"
           + (" (quick)" if arguments.quick else ""))
     os.makedirs(os.path.dirname(arguments.json), exist_ok=True)

@@ -3,21 +3,19 @@
 import contextlib
 import functools
 import os
-import resource
-import time
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 import bench_compression
 import bench_thread_cost
 import bench_wide
-from bench_server import IdleConnections, Server
+from bench_server import Server
 from compare_defaults import Defaults, config_of
 
 import records
 
 THREADS = 16
-KEYS, RECORDS, IDLE_CLIENTS = 1_000_000, 200_000, 5000
+KEYS, RECORDS = 1_000_000, 200_000
 TURNS, QUICK_TURNS, QUICK_DIVISOR = 11, 3, 10
 
 
@@ -38,13 +36,6 @@ def _bytes_per_key(keys: int, server: Server) -> float:
     return float(server.settled_rss_bytes() - empty) / keys
 
 
-def _bytes_per_client(clients: int, server: Server) -> float:
-    empty = server.settled_rss_bytes()
-    with contextlib.closing(IdleConnections(server.port, clients)):
-        time.sleep(6)  # both servers shrink a client's buffers only after some idle seconds
-        return float(server.settled_rss_bytes() - empty) / clients
-
-
 class Costs:
     def __init__(self, programs: dict[str, Defaults], quick: bool) -> None:
         self._programs, self._cores = programs, os.sched_getaffinity(0)
@@ -52,12 +43,11 @@ class Costs:
 
     def cpu(self) -> Iterator[Row]:
         keys = KEYS // self._divisor
-        for how, pipeline, requests in (("without a pipeline", 1, 10_000), ("in pipelines of 16", 16, 80_000)):
-            with self._servers() as servers:
-                for server in servers:
-                    server.load(0, keys)
-                for test in ("get", "set"):
-                    yield self._benchmark(f"a {test.upper()} {how}", servers, bench_wide.Kind(["-t", test], requests, pipeline, keys))
+        with self._servers() as servers:
+            for server in servers:
+                server.load(0, keys)
+            for test in ("get", "set"):
+                yield self._benchmark(f"a {test.upper()} in pipelines of 16", servers, bench_wide.Kind(["-t", test], 80_000, 16, keys))
         with self._servers() as servers:
             batches = bench_thread_cost.batches_of(bench_thread_cost.WORK["multi2"])[::self._divisor]
 
@@ -68,13 +58,9 @@ class Costs:
             yield self._benchmark("a SET of 1 MiB", servers, bench_wide.KINDS["set-1m"])
 
     def memory(self) -> Iterator[Row]:
-        _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-        keys, clients = KEYS // self._divisor, IDLE_CLIENTS // self._divisor
+        keys = KEYS // self._divisor
         with self._servers() as servers:
             yield _once("memory of an empty server", "MiB", servers, lambda server: server.settled_rss_bytes() / 2**20)
-            yield _once(f"memory of an idle client, of {clients:,}", "bytes", servers, functools.partial(_bytes_per_client, clients))
-        with self._servers() as servers:
             yield _once(f"memory of a key of 16 bytes with a value of 16, of {keys:,}", "bytes", servers, functools.partial(_bytes_per_key, keys))
 
     def records(self) -> Iterator[Row]:
