@@ -1,11 +1,12 @@
-"""The rows of ci/bench about eviction: the misses of a cache-aside client, with room for a tenth of the keys. The replay is paced, because
-LRU counts whole seconds.
+"""The rows of ci/bench about eviction: the misses of a cache-aside client. The replay is paced, because LRU counts whole seconds.
 
-`misses` compares norn's allkeys-adaptive with allkeys-lru of the other servers. It plays three drawn traces, and each *.trace.xz in the
-folder that --traces names: keys of 32 bits, big-endian (64 bits where the file's name has "scarab"), as the simulator of the Caffeine
-cache keeps them.
+`misses` compares norn's allkeys-adaptive with allkeys-lru of the other servers, with room for a tenth of the keys. It plays three drawn
+traces, and each *.trace.xz in the folder that --traces names: keys of 32 bits, big-endian (64 bits where the file's name has "scarab"), as the
+simulator of the Caffeine cache keeps them.
 
-`misses-tags` compares allkeys-lru on a cluster node that owns all slots. norn has 16 threads, and half of the keys share a few hash tags."""
+`misses-tags` compares allkeys-lru on a cluster node that owns all slots. norn has 16 threads, and half of the keys share a few hash tags.
+The cache has room for a quarter of the keys, and --quick does not shorten the trace: a smaller cache turns over within a second, where LRU
+cannot tell keys apart."""
 
 import contextlib
 import glob
@@ -53,7 +54,7 @@ def drawn(requests: int) -> Iterator[tuple[str, Sequence[int]]]:
 
 
 def zipf(requests: int) -> Sequence[int]:
-    keys = range(requests // 2)
+    keys = range(requests // 10)
     return random.Random(1).choices(keys, [(rank + 1) ** -0.99 for rank in keys], k=requests)
 
 
@@ -107,15 +108,16 @@ def limit_to(conn: Connection, keys: Sequence[bytes]) -> None:
     conn.command("CONFIG", "SET", "maxmemory", used)
 
 
-def miss_ratios(contestants: dict[str, str], trace: Sequence[int], cores: set[int],
+def miss_ratios(contestants: dict[str, str], trace: Sequence[int], cores: set[int], room: float = 0.1,
                 start: Callable[[str, str, set[int]], Server] = start_standalone, key_of: Callable[[int], bytes] = plain_key) -> dict[str, float]:
+    """room: the share of the trace's keys that fit."""
     keys = [key_of(number) for number in trace]
     with contextlib.ExitStack() as stack:
         conns = {}
         for kind, path in contestants.items():
             server = stack.enter_context(start(path, kind, cores))
             conns[kind] = stack.enter_context(server.connect())
-            limit_to(conns[kind], [key_of(-2 - number) for number in range(len(set(trace)) // 10)])
+            limit_to(conns[kind], [key_of(-2 - number) for number in range(int(len(set(trace)) * room))])
         misses, began = dict.fromkeys(conns, 0), time.monotonic()
         for first in range(0, len(trace), TURN):
             time.sleep(max(0.0, began + first / REQUESTS_PER_SECOND - time.monotonic()))
@@ -129,7 +131,7 @@ def run(bench: Any, wanted: Collection[str], cores: set[int], folder: Optional[s
     requests = REQUESTS // (4 if bench.quick else 1)
     rival = "valkey" if "valkey" in bench.contestants else "redis"
     if "misses-tags" in wanted:
-        ratios = miss_ratios(bench.contestants, zipf(requests), cores, start_cluster_node, tenant_key)
+        ratios = miss_ratios(bench.contestants, zipf(REQUESTS), cores, 0.25, start_cluster_node, tenant_key)
         bench.add("misses-tags", f"misses in 1,000 reads; a cluster, {CLUSTER_THREADS} threads, uneven hash tags",
                   {kind: 1000 * ratio for kind, ratio in ratios.items()}, ratios["norn"] / ratios[rival], TAGS_TARGET)
     if "misses" not in wanted:

@@ -1,8 +1,8 @@
-"""Measures norn beside Valkey, both with default settings, and prints Markdown tables. A failed measurement ends it without a table.
+"""Measures norn beside Valkey, with default settings unless stated, and prints Markdown tables. A failed measurement ends it without a table.
 
 The ordinary case: 50 connections stay open and send no pipelines, and a row names the settings of norn. For CPU time the clients share a core
 with the server, 16 requests arrive for each wake-up, and the servers take 41 turns each. For latency the clients poll on a core of their own,
-in 11 turns. The limit is a server that only answers, on the same event loop. Snapshots are off. A full cache has 64 MB and allkeys-lru.
+in 9 turns. The limit is a server that only answers, on the same event loop. Snapshots are off. A full cache has 64 MB and allkeys-lru.
 
 Other CPU times and resident memory: norn has 16 threads, as on a machine with 16 cores. The servers take 11 turns each. The table has the medians,
 and the median of the ratios of neighbouring turns. Small keys get 50 clients of redis-benchmark. No snapshot runs during a measurement.

@@ -37,7 +37,7 @@ class Size(NamedTuple):
     latency_turns: int
 
 
-FULL, QUICK = Size(1_000_000, 5000, 41, 11), Size(100_000, 500, 7, 3)
+FULL, QUICK = Size(1_000_000, 3000, 41, 9), Size(100_000, 500, 7, 3)
 
 
 class Result(NamedTuple):
@@ -134,7 +134,8 @@ def _cpu_us(server: Server, turn: Callable[[], int]) -> float:
 def _cpu(what: str, load: Load, servers: list[Server], size: Size) -> list[Result]:
     with contextlib.ExitStack() as stack, placed(servers, share_core=True):
         turns = {server.kind: functools.partial(_cpu_us, server, load(stack, server, size)) for server in servers}
-        return [Result("", f"CPU time of {what}", "µs", alternate(turns, size.cpu_turns, WARM_UP_S))]
+        samples = alternate(turns, size.cpu_turns, WARM_UP_S)
+    return [Result("", f"CPU time of {what}", "µs", samples)]
 
 
 def _latency(servers: list[Server], size: Size) -> list[Result]:
@@ -153,8 +154,8 @@ def _idle_memory(servers: list[Server], size: Size) -> list[Result]:
     def bytes_per_client(server: Server) -> list[float]:
         empty = server.settled_rss_bytes()
         with contextlib.closing(IdleConnections(server.port, size.idle_clients)):
-            time.sleep(6)  # servers shrink a client's buffers only after some idle seconds
-            return [(server.settled_rss_bytes() - empty) / size.idle_clients]
+            time.sleep(8)  # servers shrink a client's buffers only after some idle seconds
+            return [(server.rss_bytes() - empty) / size.idle_clients]
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with ThreadPoolExecutor(len(servers)) as pool:
