@@ -323,31 +323,54 @@ absl::Status NodeHost::ApplyTls(const config::Options& after) {
   return absl::OkStatus();
 }
 
-void NodeHost::Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port) {
+void NodeHost::Admit(std::unique_ptr<env::Stream> stream, PortKind port) {
+  Balancer::Placement placement = node_.balancer().Place(node_.state(0), port.tls);
+  env::QuietStream* const quiet = placement.executor == 0 ? nullptr : env::QuietStream::Of(*stream);
+  if (quiet == nullptr || !quiet->Detach()) {
+    placement.executor = 0;
+    return StartClient(placement, std::move(stream), port);
+  }
+  PostCall(env_.executor(), placement.executor,
+           [this, placement, quiet, stream = std::move(stream), port]() mutable {
+             quiet->Attach();
+             StartClient(placement, std::move(stream), port);
+           });
+}
+
+void NodeHost::StartClient(Balancer::Placement placement, std::unique_ptr<env::Stream> stream,
+                           PortKind port) {
   // Shared, so that the client can be told when there is no memory for its fiber.
   const auto held = std::make_shared<std::unique_ptr<env::Stream>>(std::move(stream));
-  ExecutorState& state = node_.state(executor);
+  const auto note_refusal = [this, placement] {
+    node_.balancer().NoteClosed(placement.executor, placement.home, env_.clock().Now());
+  };
+  ExecutorState& state = node_.state(placement.executor);
   try {
     // A fiber, because asking executor 0 parks and the next connection must not wait for it.
-    SpawnFiber(env_.executor(),
-               [this, executor, held, port] { Welcome(executor, std::move(*held), port); });
+    SpawnFiber(env_.executor(), [this, placement, held, port, note_refusal] {
+      if (!Welcome(placement, std::move(*held), port)) note_refusal();
+    });
   } catch (const std::bad_alloc&) {
+    note_refusal();
     ++state.stats.connections_rejected;
     if (!port.tls) SendLastWords(**held, kTooManyClients);
     state.log.Warning("Client refused: no memory for its stack (fiber-stack-size)");
   }
 }
 
-void NodeHost::Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port) {
+bool NodeHost::Welcome(Balancer::Placement placement, std::unique_ptr<env::Stream> stream,
+                       PortKind port) {
   const bool tls = port.tls;
-  ExecutorState& state = node_.state(executor);
-  if (!tls && !DefersLogin(port) && RefusedByProtectedMode(state, *stream)) return;
+  ExecutorState& state = node_.state(placement.executor);
+  if (port.kind != PortKind::Kind::kNode) endpoint_->AwaitHub();
+  if (!tls && !DefersLogin(port) && RefusedByProtectedMode(state, *stream)) return false;
   const std::optional<ClientId> id = TakeClientId(state, *stream, tls);
-  if (!id) return;
+  if (!id) return false;
   std::vector<std::string> names;
-  if (tls) stream = Secure(executor, std::move(stream), port, &names);
-  if (stream == nullptr) return node_.clients().Release();
-  Attend(executor, std::move(stream), *id, port, names);
+  if (tls) stream = Secure(placement.executor, std::move(stream), port, &names);
+  if (stream != nullptr) return Attend(placement, std::move(stream), *id, port, names);
+  node_.clients().Release();
+  return false;
 }
 
 std::optional<ClientId> NodeHost::TakeClientId(ExecutorState& state, env::Stream& stream,
@@ -375,16 +398,21 @@ ClientEntrance NodeHost::MakeEntrance() {
       ExecutorState& state = node_.state(0);
       if (!ports_.accepting() || RefusedByProtectedMode(state, **held)) return held->reset();
       const std::optional<ClientId> id = TakeClientId(state, **held, /*tls=*/false);
-      if (id) Attend(0, std::move(*held), *id, {.tls = tls_ports}, names);
+      if (!id) return;
+      const uint32_t home = node_.balancer().Place(state, /*tls=*/false).home;
+      if (!Attend({.home = home}, std::move(*held), *id, {.tls = tls_ports}, names))
+        node_.balancer().NoteClosed(0, home, env_.clock().Now());
     });
   };
   return {secure, admit};
 }
 
-void NodeHost::Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id,
-                      PortKind port, const std::vector<std::string>& names) {
+bool NodeHost::Attend(Balancer::Placement placement, std::unique_ptr<env::Stream> stream,
+                      ClientId id, PortKind port, const std::vector<std::string>& names) {
+  const uint32_t executor = placement.executor;
   ExecutorState& state = node_.state(executor);
   std::unique_ptr<Connection> connection = Connect(executor, std::move(stream), id, port);
+  connection->set_home(placement.home);
   connection->login().certificate_names = names;
   if (Session& session = connection->session(); DefersLogin(port)) {
     connection->login().kind = ClientLogin::Kind::kPending;
@@ -393,10 +421,12 @@ void NodeHost::Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, Cl
   } else if (const std::string_view refusal = DecideLogin(session); !refusal.empty()) {
     connection->Refuse(refusal);
     connection.reset();
-    return node_.clients().Release();
+    node_.clients().Release();
+    return false;
   }
   state.log.Verbose("Accepted {}", connection->session().peer_address);
   executors_[executor]->connections.Serve(std::move(connection));
+  return true;
 }
 
 std::unique_ptr<env::Stream> NodeHost::Secure(uint32_t executor,

@@ -57,7 +57,7 @@ class NodeHost {
   // Before Start.
   void SetProcessHooks(ProcessHooks hooks) { process_ = std::move(hooks); }
 
-  // Listens on every executor and starts the node's cron. Requires: called from a fiber on executor 0. Parks. An error names
+  // Listens, and starts the node's cron. Requires: called from a fiber on executor 0. Parks. An error names
   // the address that could not be had.
   absl::Status Start();
 
@@ -99,11 +99,16 @@ class NodeHost {
   void StopListening();
   absl::Status ApplyEffect(config::Effect effect, const config::Config& after);
   absl::Status ApplyTls(const config::Options& after);
-  void Admit(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port);
-  void Welcome(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port);
+  // Passes a new connection from executor 0 to the executor that the balancer chooses.
+  void Admit(std::unique_ptr<env::Stream> stream, PortKind port);
+  // Serves it there on a fiber of its own. Never parks.
+  void StartClient(Balancer::Placement placement, std::unique_ptr<env::Stream> stream,
+                   PortKind port);
+  // These two return false if the client is refused.
+  bool Welcome(Balancer::Placement placement, std::unique_ptr<env::Stream> stream, PortKind port);
   // Serves a client that has its id, until it rests or leaves.
-  void Attend(uint32_t executor, std::unique_ptr<env::Stream> stream, ClientId id, PortKind port,
-              const std::vector<std::string>& names);
+  bool Attend(Balancer::Placement placement, std::unique_ptr<env::Stream> stream, ClientId id,
+              PortKind port, const std::vector<std::string>& names);
   // Returns nullopt if there are too many clients; one without TLS is told so.
   std::optional<ClientId> TakeClientId(ExecutorState& state, env::Stream& stream, bool tls);
   // For the clients of `metrics-port`, on executor 0.

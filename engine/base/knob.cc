@@ -47,6 +47,8 @@ constexpr auto kKnobs = std::to_array<KnobRow>({
     {"client-batch-commands", 1, "commands of a connection that run as one batch"},
     {"client-placed-bytes", 4, "length from which an arg is read into a block of its own"},
     {"client-unanswered-bytes", 64, "input with long args after which the replies so far leave"},
+    {"client-fibers", 1, "clients of a thread above which they give up their fibers between requests, and are served in batches"},
+    {"batch-clients", 1, "clients whose requests are read before the first of them runs"},
     {"blocked-fibers", 1, "blocked commands of an executor from which on a further one gives up its fiber"},
     {"endpoint-wave-commands", 1, "commands of a pipeline that an endpoint has under way at once"},
     {"endpoint-frame-bytes", 16, "data of one stream in one frame of an endpoint's link"},

@@ -72,6 +72,8 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   args_read_in_place += other.args_read_in_place;
   writes_processed += other.writes_processed;
   connections_moved += other.connections_moved;
+  request_batches += other.request_batches;
+  batched_requests += other.batched_requests;
   multi_shard_commands += other.multi_shard_commands;
   serialized_scripts += other.serialized_scripts;
   hot_copy_hits += other.hot_copy_hits;

@@ -66,6 +66,8 @@ struct ExecutorStats {
   uint64_t connections_received = 0;
   uint64_t connections_rejected = 0;
   uint64_t connections_moved = 0;        // to another executor
+  uint64_t request_batches = 0;          // in which the requests of several clients ran together
+  uint64_t batched_requests = 0;         // in those batches
   uint64_t tls_handshakes_failed = 0;    // of clients
   uint64_t tls_certificates_denied = 0;  // that named no user who is on
   uint64_t net_input_bytes = 0;

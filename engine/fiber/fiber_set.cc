@@ -190,7 +190,11 @@ void FiberSet::RunOne(size_t position) {
   CHECK(running_ == nullptr);
   CHECK(position < ready_.size());
   Fiber* fiber = ready_[position];
-  ready_.erase(ready_.begin() + static_cast<std::ptrdiff_t>(position));
+  if (position == 0) {
+    ready_.pop_front();
+  } else {
+    ready_.erase(ready_.begin() + static_cast<std::ptrdiff_t>(position));
+  }
   fiber->ready_ = false;
   SwitchTo(fiber);
 }

@@ -30,6 +30,7 @@ void KeyWaits::TouchRow(Rows::iterator row) {
   if (row == rows_.end() || row->second.ready) return;
   row->second.ready = true;
   ready_.push_back(row->first);
+  *has_ready_ = true;
 }
 
 void KeyWaits::TouchAll(DbIndex db) {
@@ -43,6 +44,7 @@ std::optional<DbKey> KeyWaits::TakeReady() {
   if (ready_.empty()) return std::nullopt;
   DbKey key = std::move(ready_.front());
   ready_.pop_front();
+  *has_ready_ = !ready_.empty();
   const auto row = rows_.find(key);
   if (row != rows_.end()) row->second.ready = false;
   return key;

@@ -30,6 +30,10 @@ class KeyWaits {
  public:
   using Queue = std::list<KeyWaiter*>;
 
+  KeyWaits() = default;
+  KeyWaits(const KeyWaits&) = delete;
+  KeyWaits& operator=(const KeyWaits&) = delete;
+
  private:
   struct Row {
     Queue queue;
@@ -61,7 +65,12 @@ class KeyWaits {
   // As if every key of the database had.
   void TouchAll(DbIndex db);
 
-  bool has_ready() const { return !ready_.empty(); }
+  bool has_ready() const { return *has_ready_; }
+  // Keeps the result of has_ready in `place` from now on. `place` outlives this object.
+  void MoveFlagTo(bool& place) {
+    place = *has_ready_;
+    has_ready_ = &place;
+  }
   // The key touched first since it was last taken; nobody may wait for it any more.
   std::optional<DbKey> TakeReady();
 
@@ -75,6 +84,8 @@ class KeyWaits {
   Rows rows_;
   std::deque<DbKey> ready_;
   size_t on_any_change_rows_ = 0;
+  bool own_flag_ = false;
+  bool* has_ready_ = &own_flag_;
 };
 
 }  // namespace norn

@@ -14,17 +14,22 @@ Keyspace::Keyspace(const KeyspaceOptions& options)
       prng_(options.prng_seed),
       shard_index_(options.shard_index),
       tracking_(options.hash_seed),
-      dbs_(options.databases) {}
+      dbs_(options.databases) {
+  waits_.MoveFlagTo(has_ready_waiters_);
+  tracking_.MoveFlagTo(has_tracked_changes_);
+}
 
 Keyspace::~Keyspace() = default;
 
 Db& Keyspace::MakeDb(DbIndex index) {
   dbs_[index.value] = std::make_unique<Db>(*this, index);
+  first_db_ = dbs_[0].get();
   databases_used_ = std::max(databases_used_, index.value + 1);
   return *dbs_[index.value];
 }
 
 Db* Keyspace::FindDb(DbIndex index) {
+  if (index.value == 0) return first_db_;
   CHECK(index.value < dbs_.size());
   return dbs_[index.value].get();
 }
@@ -56,6 +61,7 @@ void Keyspace::SwapDb(DbIndex a, DbIndex b, const Moment& moment) {
   NoteDbChange(b);
   std::swap(db(a).index_, db(b).index_);
   std::swap(dbs_[a.value], dbs_[b.value]);
+  first_db_ = dbs_[0].get();
   ++stats_->changes;
 }
 
@@ -83,6 +89,8 @@ void Keyspace::Adopt(Keyspace& staged) {
     if (dbs_[i] == nullptr && staged.dbs_[i] != nullptr) NoteDbChange(DbIndex{i});
     if (staged.dbs_[i] == nullptr) continue;
     dbs_[i] = std::move(staged.dbs_[i]);
+    first_db_ = dbs_[0].get();
+    staged.first_db_ = staged.dbs_[0].get();
     dbs_[i]->keyspace_ = this;
     dbs_[i]->expiry_.DiscardPass();
     databases_used_ = std::max(databases_used_, i + 1);

@@ -77,6 +77,7 @@ class Keyspace {
   uint32_t databases_used() const { return databases_used_; }
   // The database, made on first use. Requires index < database_count().
   Db& db(DbIndex index) {
+    if (__builtin_expect(index.value == 0 && first_db_ != nullptr, 1)) return *first_db_;
     CHECK(index.value < dbs_.size());
     Db* db = dbs_[index.value].get();
     return __builtin_expect(db != nullptr, 1) ? *db : MakeDb(index);
@@ -125,6 +126,9 @@ class Keyspace {
   KeyWaits& waits() { return waits_; }
   const KeyWaits& waits() const { return waits_; }
   TrackingTable& tracking() { return tracking_; }
+  // These two equal waits().has_ready() and tracking().has_changes(), and read only the keyspace's first cache line.
+  bool has_ready_waiters() const { return has_ready_waiters_; }
+  bool has_tracked_changes() const { return has_tracked_changes_; }
   OpenReads& open_reads() { return open_reads_; }
   HeldValues& held() { return held_; }
   // Whether a value is held, or a write would make it so.
@@ -216,12 +220,18 @@ class Keyspace {
   std::span<const std::unique_ptr<Db>> UsedDbs() const { return {dbs_.data(), databases_used_}; }
   size_t HiddenSum(absl::FunctionRef<size_t(SlotId)> count) const;
 
-  const KeyMap key_map_;
-  const std::optional<SlotShare> slot_share_;
-  Prng prng_;
-  AccessPolicy access_policy_;
+  // The first cache line has all that a read needs of the keyspace. It seldom changes, so every core keeps a copy.
+  alignas(64) const KeyMap key_map_;
+  Db* first_db_ = nullptr;  // dbs_[0], or null
   KeyspaceStats* stats_ = &own_stats_;
   KeyCountListener* count_listener_ = nullptr;
+  AccessPolicy access_policy_;
+  uint32_t databases_used_ = 0;
+  bool has_ready_waiters_ = false;
+  bool has_tracked_changes_ = false;
+
+  const std::optional<SlotShare> slot_share_;
+  Prng prng_;
   const uint32_t shard_index_;
   compression::CompressionPolicy compression_;
   WatchTable watch_;
@@ -240,7 +250,6 @@ class Keyspace {
   std::set<SlotId> duplicated_slots_;
   std::unique_ptr<SnapshotVisit> snapshot_visit_;
   std::vector<std::unique_ptr<Db>> dbs_;
-  uint32_t databases_used_ = 0;
   EvictedKeys evicted_keys_;
   KeyspaceStats own_stats_;
 };

@@ -61,7 +61,7 @@ void TrackingTable::Invalidate(std::string_view key) {
   if (listeners_ == 0) return;
   // A command may change a key in several steps.
   if (!changes_.empty() && !changes_.back().everything && changes_.back().key == key) return;
-  changes_.push_back({.key = std::string(key)});
+  AddChange({.key = std::string(key)});
 }
 
 void TrackingTable::GiveUpRow(Rows::iterator row) {
@@ -71,7 +71,7 @@ void TrackingTable::GiveUpRow(Rows::iterator row) {
   readers_ -= readers.size();
   used_bytes_ -= kTrackedRowBytes + row->first.size() + readers.size() * sizeof(Reader);
   auto node = rows_.extract(row);
-  changes_.push_back({.key = std::move(node.key()), .readers = std::move(node.mapped().readers)});
+  AddChange({.key = std::move(node.key()), .readers = std::move(node.mapped().readers)});
 }
 
 // Valkey: one at random. Here the buckets take turns, whose keys the hash has mixed.
@@ -98,7 +98,7 @@ void TrackingTable::Flushed() {
   readers_ = 0;
   used_bytes_ = 0;
   if (!changes_.empty() && changes_.back().everything) return;
-  changes_.push_back({.everything = true});
+  AddChange({.everything = true});
 }
 
 }  // namespace norn

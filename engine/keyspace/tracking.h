@@ -33,7 +33,7 @@ class TrackingTable {
 
   struct Reader {
     ClientId client;
-    uint32_t executor = 0;  // of its connection
+    uint32_t executor = 0;  // on which its connection began to track
   };
   struct Change {
     bool everything = false;  // all keys went
@@ -43,6 +43,8 @@ class TrackingTable {
   };
 
   explicit TrackingTable(uint64_t hash_seed) : rows_(0, Hash{hash_seed}) {}
+  TrackingTable(const TrackingTable&) = delete;
+  TrackingTable& operator=(const TrackingTable&) = delete;
 
   // The client read the key. At more than `keys_max` keys (0: no limit) the row of some other is given up, and told of.
   void Remember(std::string_view key, Reader reader, size_t keys_max);
@@ -81,8 +83,16 @@ class TrackingTable {
   // The keys of the slot, at most `keys_max` of them. Returns how many. The first call builds an index by slot.
   size_t ChangedSlot(SlotId slot, size_t keys_max = SIZE_MAX);
 
-  bool has_changes() const { return !changes_.empty(); }
-  std::vector<Change> Take() { return std::exchange(changes_, {}); }
+  bool has_changes() const { return *has_changes_; }
+  // Keeps the result of has_changes in `place` from now on. `place` outlives this object.
+  void MoveFlagTo(bool& place) {
+    place = *has_changes_;
+    has_changes_ = &place;
+  }
+  std::vector<Change> Take() {
+    *has_changes_ = false;
+    return std::exchange(changes_, {});
+  }
 
   size_t keys() const { return rows_.size(); }
   size_t readers() const { return readers_; }  // of all keys
@@ -105,6 +115,10 @@ class TrackingTable {
   using Rows = std::unordered_map<std::string, Row, Hash, std::equal_to<>>;
   using SlotIndex = std::unordered_map<uint16_t, KeyedRow*>;
 
+  void AddChange(Change change) {
+    changes_.push_back(std::move(change));
+    *has_changes_ = true;
+  }
   void AddToIndex(KeyedRow& row);
   void Invalidate(std::string_view key);
   void GiveUpRow(Rows::iterator row);
@@ -117,6 +131,8 @@ class TrackingTable {
   size_t next_bucket_ = 0;  // where GiveUpOne looks next
   std::vector<Change> changes_;
   std::unique_ptr<SlotIndex> first_of_slot_;
+  bool own_flag_ = false;
+  bool* has_changes_ = &own_flag_;
 };
 
 }  // namespace norn

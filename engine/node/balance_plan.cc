@@ -46,4 +46,18 @@ MovePlan PlanMoves(std::span<const ExecutorLoad> loads, uint32_t self) {
   return IsOverloaded(loads[self]) ? PlanSpreading(loads, self) : PlanGathering(loads, self);
 }
 
+uint32_t PlanPlacement(std::span<const ExecutorLoad> loads) {
+  const auto load_of = [](const ExecutorLoad& load) {
+    return std::max(load.now, load.recent) + load.expected;
+  };
+  const auto has_room = [&](const ExecutorLoad& load) { return load_of(load) < kPlacementLoadMax; };
+  // Executor 0 accepts the connection, so it is awake.
+  if (has_room(loads[0])) return 0;
+  auto found = std::ranges::find_if(
+      loads, [&](const ExecutorLoad& load) { return load.steady && has_room(load); });
+  if (found == loads.end()) found = std::ranges::find_if(loads, has_room);
+  if (found == loads.end()) found = std::ranges::min_element(loads, {}, load_of);
+  return static_cast<uint32_t>(found - loads.begin());
+}
+
 }  // namespace norn

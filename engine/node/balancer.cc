@@ -3,14 +3,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/knob.h"
-#include "engine/exec/partition/locks/shared_sum.h"
 
 namespace norn {
 namespace {
 
-// With fewer reads in a period there is nothing to save.
-constexpr uint64_t kSteadyReadsMin = 5;
+// With fewer reads and writes in a period there is nothing to save.
+constexpr uint64_t kSteadyTransfersMin = 10;
+// The load that is expected of a new connection, so that a burst spreads before any sample shows it. A TLS handshake takes about
+// two milliseconds of a period.
+constexpr uint32_t kConnectionLoad = 4;
+constexpr uint32_t kHandshakeLoad = 20;
 // The recent load follows a rise by a half in each period, and a fall by a tenth, so that load which comes in bursts keeps its threads.
 constexpr uint32_t kRiseDivisor = 2;
 constexpr uint32_t kFallDivisor = 10;
@@ -34,28 +38,70 @@ uint64_t ShownTime(Instant at) {
   return static_cast<uint64_t>(std::max<int64_t>(at.ns, 0) / 1000000);
 }
 
+// Returns the time before which a shown load is outdated.
+Instant FreshFrom(const ExecutorState& state, Instant now) {
+  const Duration round = Duration::Seconds(1) / state.options().hz;
+  return now - std::max(round, Balancer::kSamplePeriod) * 3;
+}
+
 }  // namespace
 
 Balancer::Balancer(env::Executor& executor)
     : executor_(executor), meter_(env::MeteredExecutor::Of(executor)), lanes_(executor.Count()) {}
 
-void Balancer::Sample(const ExecutorState& state, Instant now, Duration period) {
+void Balancer::Sample(const ExecutorState& state, Instant now) {
   Lane& lane = lanes_[state.index];
-  const uint64_t reads = state.stats.reads_processed;
-  const bool has_requests = reads >= std::exchange(lane.reads, reads) + kSteadyReadsMin;
+  const uint64_t transfers = state.stats.reads_processed + state.stats.writes_processed;
+  const bool has_requests =
+      transfers >= std::exchange(lane.transfers, transfers) + kSteadyTransfersMin;
   lane.load.steady = std::exchange(lane.had_requests, has_requests) && has_requests;
   lane.plan = {};
-  if (meter_ == nullptr || lanes_.size() == 1 || state.options().io_threads_always_active) return;
+  if (!Balances(state)) return;
   Measure(lane, now);
   Show(lane, now);
-  if (state.index == 0) DecideOffload(now - Duration{3 * period.ns});
-  if (!lane.load.steady && lane.load.now < kOverload) return;
-  std::vector<ExecutorLoad> loads;
-  loads.reserve(lanes_.size());
-  for (Lane& other : lanes_) loads.push_back(LoadOf(other, now - Duration{3 * period.ns}));
-  lane.plan = PlanMoves(loads, state.index);
+  const uint64_t expected = lane.expected.Load(executor_);
+  if (expected != 0) lane.expected.Add(executor_, -static_cast<int64_t>(expected - expected / 2));
+  if (state.index == 0) DecideOffload(FreshFrom(state, now));
   lane.plan_id = static_cast<uint64_t>(now.ns) * lanes_.size() + state.index;
   lane.credit = kFirstCredit;
+  if (lane.load.steady || lane.load.now >= kOverload)
+    lane.plan = PlanMoves(AllLoads(FreshFrom(state, now)), state.index);
+}
+
+std::vector<ExecutorLoad> Balancer::AllLoads(Instant fresh_from) {
+  std::vector<ExecutorLoad> loads;
+  loads.reserve(lanes_.size());
+  for (Lane& lane : lanes_) loads.push_back(LoadOf(lane, fresh_from));
+  return loads;
+}
+
+Balancer::Placement Balancer::Place(const ExecutorState& state, bool tls) {
+  CHECK(state.index == 0);
+  const uint32_t home = ChooseHome();
+  lanes_[home].residents.Add(executor_, 1);
+  if (!Balances(state)) return {.executor = home, .home = home};
+  const uint32_t executor = PlanPlacement(AllLoads(FreshFrom(state, state.env.clock().Now())));
+  lanes_[executor].expected.Add(executor_, kConnectionLoad + (tls ? kHandshakeLoad : 0));
+  return {.executor = executor, .home = home};
+}
+
+uint32_t Balancer::ChooseHome() {
+  uint32_t home = 0;
+  uint64_t fewest = UINT64_MAX;
+  for (uint32_t i = 0; i < lanes_.size(); ++i) {
+    const uint64_t residents = lanes_[i].residents.Load(executor_);
+    if (residents < fewest) home = i;
+    fewest = std::min(fewest, residents);
+  }
+  return home;
+}
+
+// Short connections must not add up to a load that none of them will bring.
+void Balancer::NoteClosed(uint32_t executor, uint32_t home, Instant created) {
+  lanes_[home].residents.Add(executor_, -1);
+  Lane& lane = lanes_[executor];
+  if (created < lane.sampled_at || lane.expected.Load(executor_) < kConnectionLoad) return;
+  lane.expected.Add(executor_, -int64_t{kConnectionLoad});
 }
 
 void Balancer::DecideOffload(Instant fresh_from) {
@@ -120,16 +166,24 @@ void Balancer::Show(Lane& lane, Instant now) {
 // An executor that has shown nothing for long is inside a long command, and has no room.
 ExecutorLoad Balancer::LoadOf(Lane& lane, Instant fresh_from) {
   const uint64_t bits = LoadWord(executor_, &lane.shown);
-  if (bits >> kShownAtShift < ShownTime(fresh_from)) return {.now = kPermille, .recent = kPermille};
+  const auto expected = static_cast<uint32_t>(lane.expected.Load(executor_));
+  const bool has_sampled = bits != 0;
+  if (has_sampled && bits >> kShownAtShift < ShownTime(fresh_from))
+    return {.now = kPermille, .recent = kPermille, .expected = expected};
   return {.now = static_cast<uint32_t>(bits & kLoadMask),
           .recent = static_cast<uint32_t>(bits >> kLoadBits & kLoadMask),
           .steady = (bits >> kSteadyShift & 1) != 0,
-          .wary = (bits >> kWaryShift & 1) != 0};
+          .wary = (bits >> kWaryShift & 1) != 0,
+          .expected = expected};
 }
 
-std::optional<uint32_t> Balancer::Judge(uint32_t executor, uint64_t* judged_by) {
+std::optional<uint32_t> Balancer::Judge(uint32_t executor, Instant created, Record* record) {
   Lane& lane = lanes_[executor];
-  if (std::exchange(*judged_by, lane.plan_id) == lane.plan_id) return std::nullopt;
+  if (std::exchange(record->judged_by, lane.plan_id) == lane.plan_id) return std::nullopt;
+  // A plan only halves a load in each period, which is too slow for a burst that needs many executors.
+  if (lane.last_load >= kOverload && lane.sampled_at - created < kTrial) {
+    return record->home == executor ? std::nullopt : std::optional(record->home);
+  }
   lane.credit += lane.plan.share;
   if (lane.credit < kPermille) return std::nullopt;
   lane.credit -= kPermille;

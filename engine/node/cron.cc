@@ -18,7 +18,6 @@
 namespace norn {
 namespace {
 
-constexpr Duration kSamplePeriod = Duration::Millis(100);
 constexpr Duration kTickPeriod = Duration::Seconds(1);
 constexpr Duration kPersistencePeriod = Duration::Millis(100);
 // So many clients can be looked through at each sample.
@@ -55,6 +54,7 @@ Cron::Cron(ExecutorState& state, ClientRegistry& clients, const Parts& parts)
   for (const uint32_t shard : state.KeptPartitions()) kept_.push_back({.shard = shard});
   const auto count = static_cast<uint32_t>(kept_.size());
   used_shards_ = std::make_unique<PartitionFlags>(env_.executor(), count);
+  triaged_ = std::make_unique<PartitionFlags>(env_.executor(), count);
   for (uint32_t i = 0; i < count; ++i) {
     UseWatch& uses = state.partitions[kept_[i].shard]->lock().uses();
     uses.Connect(PartitionWatcher::kHousekeeping, *used_shards_, i);
@@ -76,9 +76,9 @@ void Cron::Run() {
     VisitShards();
     has_sampled = now >= next_sample;
     if (has_sampled) {
-      next_sample = now + kSamplePeriod;
+      next_sample = now + Balancer::kSamplePeriod;
       parts_.statistics.Sample(state_, now);
-      parts_.balancer.Sample(state_, env_.clock().Now(), std::max(period, kSamplePeriod));
+      parts_.balancer.Sample(state_, env_.clock().Now());
       CountClientMemory();
       TickBlocked(clients_);
     }
@@ -138,12 +138,13 @@ void Cron::AwaitRound(Duration period, Instant next_tick) {
 
 void Cron::WakeUsedCrons() {
   env::Executor& executor = env_.executor();
+  const int64_t now_ms = env_.clock().Wall().unix_ms();
   for (const auto& other : parts_.all) {
     const uint64_t resting = LoadWord(executor, &other->rests_at_step_);
     if (resting == kNotResting) continue;
     const uint32_t index = other->state_.index;
     const bool has_run = metered_->StepsOf(index) != resting - kRestingBias;
-    if (!has_run && !other->used_shards_->Next(0)) continue;
+    if (!has_run && !other->TriageUsedPartitions(now_ms)) continue;
     if (executor.CompareAndSwap(&other->rests_at_step_, resting, kNotResting) != resting) continue;
     PostCall(executor, index, [&executor, &there = *other] {
       if (there.rests_) executor.Wake(there.fiber_);
@@ -151,11 +152,43 @@ void Cron::WakeUsedCrons() {
   }
 }
 
+bool Cron::TriageUsedPartitions(int64_t now_ms) {
+  // After a larger change, the peak of used memory and the node's total must be brought up to date.
+  constexpr uint64_t kQuietBytes = uint64_t{16} * 1024;
+  env::Executor& executor = env_.executor();
+  for (auto at = used_shards_->Next(0); at; at = used_shards_->Next(*at + 1)) {
+    const KeptShard& kept = kept_[*at];
+    Partition& partition = *state_.partitions[kept.shard];
+    if (!partition.lock().TryTake(executor)) continue;
+    Keyspace& keyspace = partition.keyspace();
+    const uint64_t used_bytes = keyspace.UsedBytes();
+    const bool is_urgent =
+        keyspace.NextExpiryMs() < std::min(kept.next_expiry_ms, now_ms + kTickPeriod.millis()) ||
+        std::max(used_bytes, kept.used_bytes) - std::min(used_bytes, kept.used_bytes) >
+            kQuietBytes ||
+        keyspace.tracking().keys() > kept.tracked_keys || keyspace.has_tracked_changes() ||
+        !partition.local_keys().empty() || HasWorkLeft(keyspace);
+    UseWatch& uses = partition.lock().uses();
+    if (!is_urgent) {
+      triaged_->Set(*at);
+      uses.Rearm(PartitionWatcher::kHousekeeping);
+    }
+    uses.NoteUnchanged();
+    partition.lock().Release(executor);
+    if (is_urgent) return true;
+  }
+  return false;
+}
+
 void Cron::VisitShards() {
   const size_t count = kept_.size();
   // One shard is visited in any case: the node may be over maxmemory though none was used.
   kept_[rounds_ % count].wants_visit = true;
   used_shards_->ForEach([this](uint32_t at) { kept_[at].wants_visit = true; });
+  triaged_->ForEach([this](uint32_t at) {
+    kept_[at].wants_visit = true;
+    triaged_->Clear(at);
+  });
   Upkeep upkeep(state_, active_expire_, rounds_++);
   size_t tracked_excess = parts_.tracking_limit.Excess(tracked_keys_);
   const int64_t due_ms = upkeep.LooksForExpired() ? env_.clock().Wall().unix_ms() : INT64_MIN;

@@ -3,7 +3,8 @@
 // sample rates, look after silent clients. Each round is bounded so that commands never wait long behind it.
 //
 // A round visits the shards that were used since the last one, those with work left, and one other. An executor with nothing to do
-// rests: it has one round a second. Executor 0 never rests, and wakes one that has run anything since, or whose shards were used.
+// rests: it has one round a second. Executor 0 never rests. It wakes an executor that has run anything since, or one of whose
+// partitions has got work that cannot wait for that round.
 
 #include <cstdint>
 #include <memory>
@@ -44,7 +45,7 @@ class Cron {
   void set_active_expire(bool on) { active_expire_ = on; }
 
  private:
-  // A shard that an executor keeps, as it was when it was last looked after.
+  // A shard that an executor keeps, as it was when it was last looked after. The figures change under the partition's lock.
   struct KeptShard {
     uint32_t shard;
     uint64_t changes = 0;
@@ -62,6 +63,9 @@ class Cron {
   Instant IdleUntil(Instant next_tick);
   void AwaitRound(Duration period, Instant next_tick);
   void WakeUsedCrons();
+  // Runs on executor 0 while this cron rests. Looks at the partitions that were used, and leaves them to this cron's next round.
+  // Returns true, and stops, if one of them needs a round now.
+  bool TriageUsedPartitions(int64_t now_ms);
   void TickClients();
   void TellChanges();
   void TellUsage();
@@ -74,7 +78,9 @@ class Cron {
   env::MeteredExecutor* const metered_ = env::MeteredExecutor::Of(env_.executor());
   std::vector<KeptShard> kept_;
   std::unique_ptr<PartitionFlags> used_shards_;  // by position in kept_; shared with all executors
-  size_t first_kept_ = 0;                        // where the next round begins
+  std::unique_ptr<PartitionFlags>
+      triaged_;            // the flags that TriageUsedPartitions has taken from used_shards_
+  size_t first_kept_ = 0;  // where the next round begins
   env::FiberId fiber_;
   bool rests_ = false;  // it is parked for longer than a period
   // Shared with executor 0: while it rests, the executor's steps when it began to.

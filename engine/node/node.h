@@ -164,6 +164,10 @@ class Node : public NodeControl {
   }
   // The same for a client's replies, which also wait until the replicas' sockets have it. Those of many clients share a write.
   void AwaitAnswerableInBatch(Session& session);
+  // Tells whether AwaitAnswerableInBatch has anything to wait for on the thread of `state`.
+  bool HoldsRepliesToWrites(const ExecutorState& state) const {
+    return state.logs_writes || answers_->has_replicas(state.index);
+  }
   AnswerGate& answer_gate() { return *answers_; }
   NodeAccess& access() override { return *access_; }
   SharedConfigControl* shared_config() override { return parts_.shared_config; }

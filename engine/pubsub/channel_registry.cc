@@ -9,18 +9,21 @@ namespace norn {
 namespace {
 
 template <typename Map>
-void AddTo(Map& map, std::string_view name, ClientHandle& client) {
+void AddTo(Map& map, std::string_view name, ClientHandle& client,
+           std::shared_ptr<const acl::User> user) {
   auto at = map.find(name);
   if (at == map.end()) at = map.emplace(std::string(name), typename Map::mapped_type()).first;
-  const Session& session = client.session();
-  CHECK(at->second.insert({session.id.value, {&client, session.user}}).second);
+  CHECK(at->second.insert({client.session().id.value, {&client, std::move(user)}}).second);
 }
 
 template <typename Map>
-void RemoveFrom(Map& map, std::string_view name, uint64_t id) {
+std::shared_ptr<const acl::User> RemoveFrom(Map& map, std::string_view name, uint64_t id) {
   const auto at = map.find(name);
-  CHECK(at != map.end() && at->second.erase(id) == 1);
+  CHECK(at != map.end());
+  auto removed = at->second.extract(id);
+  CHECK(!removed.empty());
   if (at->second.empty()) map.erase(at);
+  return std::move(removed.mapped().user);
 }
 
 }  // namespace
@@ -30,21 +33,23 @@ ChannelRegistry::ChannelRegistry(env::Executor& executor, uint32_t index)
   env::Task::run = [](env::Task* task) { static_cast<ChannelRegistry*>(task)->FlushAll(); };
 }
 
-void ChannelRegistry::Add(ChannelKind kind, std::string_view name, ClientHandle& client) {
+void ChannelRegistry::Add(ChannelKind kind, std::string_view name, ClientHandle& client,
+                          std::shared_ptr<const acl::User> user) {
   ++subscriptions_;
-  if (kind != ChannelKind::kPattern) return AddTo(ChannelsOf(kind), name, client);
-  AddTo(patterns_, name, client);
+  if (kind != ChannelKind::kPattern) return AddTo(ChannelsOf(kind), name, client, std::move(user));
+  AddTo(patterns_, name, client, std::move(user));
   const auto& [pattern, clients] = *patterns_.find(name);
   if (clients.size() == 1) pattern_index_.Add(pattern, clients);
 }
 
-void ChannelRegistry::Remove(ChannelKind kind, std::string_view name, const ClientHandle& client) {
+std::shared_ptr<const acl::User> ChannelRegistry::Remove(ChannelKind kind, std::string_view name,
+                                                         const ClientHandle& client) {
   --subscriptions_;
   const uint64_t id = const_cast<ClientHandle&>(client).session().id.value;
   if (kind != ChannelKind::kPattern) return RemoveFrom(ChannelsOf(kind), name, id);
   const auto at = patterns_.find(name);
   if (at != patterns_.end() && at->second.size() == 1) pattern_index_.Remove(name);
-  RemoveFrom(patterns_, name, id);
+  return RemoveFrom(patterns_, name, id);
 }
 
 void ChannelRegistry::Forget(const ClientHandle& client) { std::erase(unflushed_, &client); }

@@ -29,9 +29,11 @@ class ChannelRegistry : private env::Task {
   ChannelRegistry& operator=(const ChannelRegistry&) = delete;
 
   // Requires: the client does not listen to it.
-  void Add(ChannelKind kind, std::string_view name, ClientHandle& client);
-  // Requires: it does.
-  void Remove(ChannelKind kind, std::string_view name, const ClientHandle& client);
+  void Add(ChannelKind kind, std::string_view name, ClientHandle& client,
+           std::shared_ptr<const acl::User> user);
+  // Requires: it does. Returns the user that Add was given.
+  std::shared_ptr<const acl::User> Remove(ChannelKind kind, std::string_view name,
+                                          const ClientHandle& client);
   // The client is about to go and listens to nothing any more.
   void Forget(const ClientHandle& client);
 

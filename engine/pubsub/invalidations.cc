@@ -86,9 +86,10 @@ void Invalidations::Begin(Session& session, ClientTracking tracking) {
   AddListener(session.id, tracking);
   if (tracking.broadcast) ForgetEndedPrefixes();
   session.tracking = std::make_shared<ClientTracking>(std::move(tracking));
-  session.pinned = true;  // rows of the tracking tables outlive CLIENT TRACKING OFF
+  session.tracked_at = session.ReaderExecutor();  // rows of the tables outlive CLIENT TRACKING OFF
   Here()[session.id.value] = session.handle;
   if (!IsEndpointClient(session)) return;
+  session.pinned = true;  // the changes of other nodes reach it without a lock
   own_tags_.insert(TagOfId(session.id.value));
   PostCall(executor_, 0, [this, id = session.id.value, executor = session.executor] {
     endpoint_clients_[id] = executor;
@@ -146,6 +147,40 @@ void Invalidations::ForgetEndedPrefixes() {
     CHECK(clients > 0);
     if (--clients == 0) listening_executors_.Remove(prefix, here);
   }
+  for (const uint64_t id : std::exchange(listeners_[here].closed, {})) moved_readers_.erase(id);
+}
+
+void Invalidations::Depart(Session& session) {
+  if (session.tracking != nullptr) {
+    RemoveListener(session.id, *session.tracking);
+    Here().erase(session.id.value);
+  }
+  ForgetEndedPrefixes();
+}
+
+void Invalidations::Arrive(Session& session) {
+  ForgetEndedPrefixes();
+  if (session.ReaderExecutor() == session.executor) {
+    moved_readers_.erase(session.id.value);
+  } else {
+    moved_readers_[session.id.value] = session.executor;
+  }
+  if (session.tracking == nullptr) return;
+  AddListener(session.id, *session.tracking);
+  Here()[session.id.value] = session.handle;
+}
+
+void Invalidations::Forget(const Session& session) {
+  if (session.ReaderExecutor() != session.executor)
+    listeners_[session.executor].closed.push_back(session.id.value);
+}
+
+void Invalidations::FollowMoves(TrackingTable::Change& change) const {
+  if (NORN_PLANTED("moved-reader")) return;
+  for (TrackingTable::Reader& reader : change.readers) {
+    const auto moved = moved_readers_.find(reader.client.value);
+    if (moved != moved_readers_.end()) reader.executor = moved->second;
+  }
 }
 
 void Invalidations::Tell(std::span<TrackingTable* const> tables, ClientId cause, bool at_replica) {
@@ -154,6 +189,7 @@ void Invalidations::Tell(std::span<TrackingTable* const> tables, ClientId cause,
   for (TrackingTable* const table : tables) {
     for (TrackingTable::Change& change : table->Take()) {
       if (change.everything && std::exchange(everything, true)) continue;
+      FollowMoves(change);
       changes.push_back(std::move(change));
     }
   }

@@ -60,6 +60,12 @@ class Invalidations {
   bool End(Session& session);
   // Requires every token.
   void ForgetEndedPrefixes();
+  // Depart takes a client that moves from the current executor, and Arrive gives it to the current executor. Both require every
+  // lock, and that no change is on its way to an executor.
+  void Depart(Session& session);
+  void Arrive(Session& session);
+  // Must be called when the connection of a client ends.
+  void Forget(const Session& session);
   // Clients of this executor that track, and the prefixes that they listen to.
   size_t clients() const { return Here().size(); }
   size_t prefixes() const { return listeners_[executor_.Current()].prefixes; }
@@ -101,12 +107,15 @@ class Invalidations {
     PrefixIndex<uint64_t, bool> by_prefix;  // their ids
     size_t prefixes = 0;
     std::vector<std::string> ended;  // prefixes that listening_executors_ still counts
+    std::vector<uint64_t> closed;    // clients that moved_readers_ still has
   };
 
   void AddListener(ClientId client, const ClientTracking& tracking);
   void RemoveListener(ClientId client, const ClientTracking& tracking);
   Clients& Here() { return clients_[executor_.Current()]; }
   const Clients& Here() const { return clients_[executor_.Current()]; }
+  // Gives the readers that have moved their present executor.
+  void FollowMoves(TrackingTable::Change& change) const;
   void CountWants(Session& session, const ClientTracking& tracking, int change);
   void PassToEndpoints(const std::shared_ptr<const KeyChanges>& batch);
   void Deliver(const KeyChanges& batch, Hearers hearers);
@@ -128,6 +137,8 @@ class Invalidations {
   // For each prefix, how many clients each executor has. Changes under every token.
   PrefixIndex<uint32_t, uint32_t> listening_executors_;
   std::set<uint64_t> own_tags_;  // of the endpoint's clients; changes under every token
+  // By id, the executor of each client that is not at its Session::tracked_at. Changes under every lock.
+  std::map<uint64_t, uint32_t> moved_readers_;
   // ---- executor 0's own ----
   std::map<uint64_t, uint32_t> endpoint_clients_;  // that track: their executors, by id
   std::function<void(const Relayed&)> relay_;

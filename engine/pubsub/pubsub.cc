@@ -48,7 +48,7 @@ bool PubSub::Subscribe(ChannelKind kind, std::string_view name, Session& session
   if (session.subscriptions == nullptr) session.subscriptions = std::make_shared<Subscriptions>();
   if (!NamesOf(*session.subscriptions, kind).emplace(name).second) return false;
   const auto here = static_cast<uint32_t>(executor_.Current());
-  registries_[here]->Add(kind, name, *session.handle);
+  registries_[here]->Add(kind, name, *session.handle, session.user);
   wants_.CountSubscription(session, kind, name, 1);
   if (registries_[here]->subscriptions() == 1) TellInterest(true);
   DirectoryOf(kind, name).Add(kind, name, here);
@@ -116,6 +116,30 @@ void PubSub::Forget(const NameList& names) {
   for (const auto& [kind, name] : names) DirectoryOf(kind, name).Remove(kind, name, here);
 }
 
+std::vector<PubSub::MovedSubscription> PubSub::Depart(Session& session) {
+  std::vector<MovedSubscription> moved;
+  if (session.subscriptions == nullptr) return moved;
+  const auto here = static_cast<uint32_t>(executor_.Current());
+  for (const ChannelKind kind :
+       {ChannelKind::kChannel, ChannelKind::kPattern, ChannelKind::kShardChannel}) {
+    for (const std::string& name : NamesOf(*session.subscriptions, kind)) {
+      moved.push_back({kind, name, Here().Remove(kind, name, *session.handle)});
+      DirectoryOf(kind, name).Remove(kind, name, here);
+    }
+  }
+  if (!moved.empty() && Here().subscriptions() == 0) TellInterest(false);
+  return moved;
+}
+
+void PubSub::Arrive(Session& session, std::vector<MovedSubscription> subscriptions) {
+  const auto here = static_cast<uint32_t>(executor_.Current());
+  if (!subscriptions.empty() && Here().subscriptions() == 0) TellInterest(true);
+  for (auto& [kind, name, user] : subscriptions) {
+    Here().Add(kind, name, *session.handle, std::move(user));
+    DirectoryOf(kind, name).Add(kind, name, here);
+  }
+}
+
 void PubSub::TellInterest(bool any) {
   const size_t from = executor_.Current();
   if (from == 0) {
@@ -174,9 +198,26 @@ void PubSub::DeliverAt(uint32_t executor, const Message& message) {
 
 // Not by the directories: their shards would each pass it on in their own time, and the order of its sender would be lost.
 void PubSub::DeliverEverywhere(const Message& message) {
+  if (held_) {
+    held_->push_back(
+        {message.kind, std::string(message.channel), std::string(message.text), message.hearers});
+    return;
+  }
   for (uint32_t i = 0; i < interested_.size(); ++i) {
     if (interested_[i]) DeliverAt(i, message);
   }
+}
+
+void PubSub::HoldRemoteMessages() {
+  CHECK(!held_);
+  held_.emplace();
+}
+
+void PubSub::ReleaseRemoteMessages() {
+  CHECK(held_);
+  const std::vector<HeldMessage> held = *std::exchange(held_, std::nullopt);
+  for (const auto& [kind, channel, text, hearers] : held)
+    DeliverEverywhere({kind, channel, text, hearers});
 }
 
 void PubSub::DeliverFromBus(bool sharded, std::string_view channel, std::string_view message) {

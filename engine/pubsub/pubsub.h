@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -62,6 +63,17 @@ class PubSub {
   // Takes them out of the directories. Requires the tokens of the names' shards.
   void Forget(const NameList& names);
 
+  // ---- a client that moves to another executor; both require every lock, and that no message is on its way ----
+  struct MovedSubscription {
+    ChannelKind kind;
+    std::string_view name;                  // in the client's own list
+    std::shared_ptr<const acl::User> user;  // who had the right to it when it began
+  };
+  // Takes the client's subscriptions from the current executor.
+  std::vector<MovedSubscription> Depart(Session& session);
+  // Gives them to the current executor.
+  void Arrive(Session& session, std::vector<MovedSubscription> subscriptions);
+
   // ---- any executor, with the token of the channel's shard ----
   // Returns how many times clients hear of it; of a shard channel, also those of other endpoints.
   uint64_t Publish(bool sharded, std::string_view channel, std::string_view message);
@@ -82,9 +94,18 @@ class PubSub {
   void DeliverFromBus(bool sharded, std::string_view channel, std::string_view message);
   // What another node pushed for the clients of this node's endpoint.
   void DeliverFromFeed(ChannelKind kind, std::string_view channel, std::string_view message);
+  // Between these two calls the messages of other nodes wait. They take no lock, so they could miss a client that moves.
+  void HoldRemoteMessages();
+  void ReleaseRemoteMessages();
 
  private:
   struct Delivery;
+  struct HeldMessage {
+    ChannelKind kind;
+    std::string channel;
+    std::string text;
+    Hearers hearers;
+  };
   struct Message {
     ChannelKind kind;
     std::string_view channel;
@@ -109,6 +130,7 @@ class PubSub {
   std::vector<std::unique_ptr<ChannelDirectory>> directories_;  // by shard
   ChannelDirectory shared_directory_;  // changes under every token, and is read under any
   std::vector<char> interested_;       // executor 0's: which executors have subscribers at all
+  std::optional<std::vector<HeldMessage>> held_;  // executor 0's; set by HoldRemoteMessages
   Feeds feeds_{executor_, registries_};
   Wants wants_{executor_};
 };

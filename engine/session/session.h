@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -161,6 +162,11 @@ struct Session {
   ClientClass client_class = ClientClass::kNormal;
   uint32_t executor = 0;
   bool pinned = false;  // others remember its executor, so it never moves to another
+  // The executor of its first CLIENT TRACKING ON. The tracking tables name that one, wherever the client is now.
+  std::optional<uint32_t> tracked_at;
+  uint32_t ReaderExecutor() const { return tracked_at.value_or(executor); }
+  // Tells whether other threads send it messages or invalidations, and must learn of its moves.
+  bool IsListener() const { return subscriptions != nullptr || tracked_at.has_value(); }
   std::string name;
   std::string library_name;
   ClientLibrary library = ClientLibrary::kUnnamed;  // by that name, or as an endpoint tells it

@@ -19,6 +19,14 @@ namespace norn::net {
 // memory only if it is the largest holder.
 inline constexpr uint64_t kSmallClientBytes = uint64_t{32} * 1024;
 
+// A request or reply of at most this length may be served in a batch with those of other clients.
+inline constexpr size_t kBatchedBytesMax = 4096;
+
+// Tells whether the memory budget leaves room to keep work areas that no connection uses.
+inline bool KeepsWorkAreas(const ExecutorState& state) {
+  return state.budget.free_bytes > state.budget.budget_bytes / 4;
+}
+
 struct ClientContext {
   // Begins the session as the default user. The caller must then set session.handle.
   ClientContext(Node& own_node, ExecutorState& first_state, std::unique_ptr<env::Stream> accepted,
@@ -38,7 +46,7 @@ struct ClientContext {
   const std::unique_ptr<env::Stream> stream;
   Session session;
   std::unique_ptr<ClientExtension> extension;  // null unless it is a client of the endpoint
-  WorkArea* area = nullptr;                    // set only while commands are read and run
+  std::unique_ptr<WorkArea> area;              // set only while commands are read and run
   bool closing = false;                        // if set, nothing more is read or sent
 };
 

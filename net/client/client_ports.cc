@@ -9,7 +9,6 @@
 #include "engine/base/line_pace.h"
 #include "engine/base/status.h"
 #include "engine/exec/memory/admission.h"
-#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 #include "net/wire/accept_loop.h"
 
@@ -68,10 +67,7 @@ std::vector<BindAddress> PlacesOf(const config::Options& options) {
 }  // namespace
 
 ClientPorts::ClientPorts(Node& node, Hooks hooks)
-    : env_(node.env()), node_(node), hooks_(std::move(hooks)) {
-  for (uint32_t i = 0; i < node_.executor_count(); ++i)
-    executors_.push_back(std::make_unique<PerExecutor>(env_.executor()));
-}
+    : env_(node.env()), node_(node), hooks_(std::move(hooks)), awaiting_start_(env_.executor()) {}
 
 absl::Status ClientPorts::Listen(const config::Options& options) {
   const env::ListenOptions listen{.backlog = static_cast<int>(options.tcp_backlog),
@@ -113,7 +109,7 @@ absl::Status ClientPorts::ListenAnew(const std::vector<BindAddress>& places,
   if (!listening.ok()) {
     CloseAddresses(Without(addresses_, before));
     for (const std::string& address : Without(before, addresses_)) {
-      const absl::Status again = ListenOnEvery(address, listen);
+      const absl::Status again = ListenAt(address, listen);
       if (again.ok()) continue;
       node_.state(0).log.Warning("Lost the listening socket {}: {}", address, MessageOf(again));
     }
@@ -132,7 +128,7 @@ absl::Status ClientPorts::ListenOnAll(std::vector<BindAddress> places,
   };
   for (const BindAddress& place : places) {
     if (listens(place)) continue;
-    const absl::Status status = ListenOnEvery(place.address, options);
+    const absl::Status status = ListenAt(place.address, options);
     if (status.ok() || place.optional) continue;
     if (place.address.starts_with("unix:")) {
       return absl::UnavailableError(
@@ -154,65 +150,44 @@ absl::Status ClientPorts::ListenOnAll(std::vector<BindAddress> places,
   return absl::OkStatus();
 }
 
-absl::Status ClientPorts::ListenOnEvery(const std::string& address,
-                                        const env::ListenOptions& options) {
-  std::vector<absl::Status> results(node_.executor_count());
+absl::Status ClientPorts::ListenAt(const std::string& address, const env::ListenOptions& options) {
   PortKind port{.tls = address.starts_with(kTlsPrefix)};
   const std::string_view kind = std::string_view(address).substr(port.tls ? kTlsPrefix.size() : 0);
   if (kind.starts_with(kEndpointPrefix)) port.kind = PortKind::Kind::kEndpoint;
   if (kind.starts_with(kReadsPrefix)) port.kind = PortKind::Kind::kEndpointReads;
-  const std::string_view place = WithoutPrefixes(address);
-  const auto listen = [&](uint32_t i) {
-    auto listener = env_.network().Listen(place, options);
-    results[i] = listener.status();
-    if (!listener.ok()) return;
-    env::Listener* raw = listener->get();
-    executors_[i]->listeners.push_back({address, *std::move(listener)});
-    SpawnFiber(env_.executor(), [this, i, raw, port] { AcceptLoop(i, raw, port); });
-  };
-  // Thread 0 listens first, to find out whether the address is available at all.
-  listen(0);
-  if (!results[0].ok()) return results[0];
-  for (uint32_t i = 1; i < node_.executor_count(); ++i) {
-    OnExecutor(env_.executor(), i, [&] { listen(i); });
-  }
+  auto listener = env_.network().Listen(WithoutPrefixes(address), options);
+  if (!listener.ok()) return listener.status();
+  env::Listener* const raw = listener->get();
+  listeners_.push_back({address, *std::move(listener)});
   addresses_.push_back(address);
-  for (const absl::Status& result : results) {
-    if (!result.ok()) return result;
-  }
+  SpawnFiber(env_.executor(), [this, raw, port] { AcceptLoop(raw, port); });
   return absl::OkStatus();
 }
 
 void ClientPorts::StartAccepting() {
-  if (accepting()) return;
-  for (uint32_t i = 0; i < node_.executor_count(); ++i) {
-    PostCall(env_.executor(), i, [this, i] {
-      executors_[i]->open = true;
-      executors_[i]->opening.WakeAll();
-    });
-  }
+  accepting_ = true;
+  awaiting_start_.WakeAll();
 }
 
-void ClientPorts::AcceptLoop(uint32_t executor, env::Listener* listener, PortKind port) {
-  PerExecutor& here = *executors_[executor];
-  while (!here.open) here.opening.Wait(Instant::Never());
+void ClientPorts::AcceptLoop(env::Listener* listener, PortKind port) {
+  while (!accepting_) awaiting_start_.Wait(Instant::Never());
   if (port.kind != PortKind::Kind::kNode) hooks_.await_endpoint();
-  const config::Options& options = node_.state(executor).options();
+  ExecutorState& state = node_.state(0);
+  const config::Options& options = state.options();
   LinePace pace;
   int64_t accepted = 0;
   const auto admit = [&](std::unique_ptr<env::Stream> stream) {
-    hooks_.admit(executor, std::move(stream), port);
+    hooks_.admit(std::move(stream), port);
     const int64_t at_once = port.tls ? options.max_new_tls_connections_per_cycle
                                      : options.max_new_connections_per_cycle;
     if (++accepted % at_once == 0) env_.executor().Yield();
-    PaceAccepts(node_.state(executor));
+    PaceAccepts(state);
   };
   RunAcceptLoop(env_, *listener, admit, [&](const absl::Status& why) {
     if (!pace.Due(MessageOf(why), env_.clock().Now())) return;
-    node_.state(executor).log.Warning("Error accepting a client connection: {}", MessageOf(why));
+    state.log.Warning("Error accepting a client connection: {}", MessageOf(why));
   });
-  std::erase_if(here.listeners,
-                [listener](const auto& own) { return own.listener.get() == listener; });
+  std::erase_if(listeners_, [listener](const auto& own) { return own.listener.get() == listener; });
 }
 
 void ClientPorts::CloseAddresses(const std::vector<std::string>& addresses) {
@@ -220,11 +195,9 @@ void ClientPorts::CloseAddresses(const std::vector<std::string>& addresses) {
   const auto named = [&](const std::string& address) {
     return std::ranges::find(addresses, address) != addresses.end();
   };
-  OnEveryExecutor(env_.executor(), node_.executor_count(), [&](uint32_t i) {
-    for (const OpenAddress& open : executors_[i]->listeners) {
-      if (named(open.address)) open.listener->Close();
-    }
-  });
+  for (const OpenAddress& open : listeners_) {
+    if (named(open.address)) open.listener->Close();
+  }
   std::erase_if(addresses_, named);
 }
 
@@ -239,7 +212,7 @@ void ClientPorts::Close(bool only_endpoint) {
 }
 
 void ClientPorts::Reopen() {
-  const config::Options options = node_.config().options;  // CONFIG SET may run while this parks
+  const config::Options& options = node_.config().options;
   if (options.endpoint_port == 0 && options.endpoint_read_port == 0) return;
   if (const absl::Status status = Listen(options); !status.ok()) {
     node_.state(0).log.Warning("The endpoint stays closed after the shutdown was called off: {}",
@@ -248,11 +221,9 @@ void ClientPorts::Reopen() {
 }
 
 void ClientPorts::Stop() {
-  for (uint32_t i = 0; i < node_.executor_count(); ++i) {
-    PostCall(env_.executor(), i, [this, i] {
-      for (const OpenAddress& open : executors_[i]->listeners) open.listener->Close();
-    });
-  }
+  PostCall(env_.executor(), 0, [this] {
+    for (const OpenAddress& open : listeners_) open.listener->Close();
+  });
 }
 
 // The listeners of one node may share an address, so the transport would not report a duplicate

@@ -1,6 +1,6 @@
 #pragma once
-// ClientPorts: listens for clients on every thread, at the addresses that the options name, and
-// accepts their connections.
+// ClientPorts: listens for clients at the addresses that the options name, and accepts their
+// connections.
 //
 // Used only on thread 0, unless a function's comment says otherwise.
 
@@ -27,30 +27,28 @@ struct PortKind {
 
 class ClientPorts {
  public:
-  // Both hooks are called on the thread that accepts the connection.
   struct Hooks {
     // Parks until a port of the endpoint may accept its first client.
     std::function<void()> await_endpoint;
     // Takes ownership of a new connection. Must not park.
-    std::function<void(uint32_t executor, std::unique_ptr<env::Stream> stream, PortKind port)>
-        admit;
+    std::function<void(std::unique_ptr<env::Stream> stream, PortKind port)> admit;
   };
 
   ClientPorts(Node& node, Hooks hooks);
 
   // Listens at the addresses in `options`, and closes all other listeners. After an error, the
-  // previous addresses are restored. Parks.
+  // previous addresses are restored.
   absl::Status Listen(const config::Options& options);
   // Starts accepting connections. Until this call they wait in the listeners' backlogs. Never
   // parks.
   void StartAccepting();
-  bool accepting() const { return executors_[0]->open; }
+  bool accepting() const { return accepting_; }
 
   // Close closes the listeners for a shutdown, and Reopen opens them again if that shutdown is
-  // aborted. Both park.
+  // aborted.
   void Close(bool only_endpoint);
   void Reopen();
-  // Asks every thread to close its listeners, because the node ends. Runs on any thread, and never
+  // Asks thread 0 to close the listeners, because the node ends. Runs on any thread, and never
   // parks.
   void Stop();
 
@@ -59,25 +57,21 @@ class ClientPorts {
     std::string address;
     std::unique_ptr<env::Listener> listener;
   };
-  struct PerExecutor {
-    explicit PerExecutor(env::Executor& executor) : opening(executor) {}
-    std::vector<OpenAddress> listeners;
-    bool open = false;  // set by StartAccepting
-    WaitQueue opening;
-  };
 
   absl::Status ListenAnew(const std::vector<BindAddress>& places,
                           const env::ListenOptions& options);
   absl::Status ListenOnAll(std::vector<BindAddress> places, const env::ListenOptions& options);
-  absl::Status ListenOnEvery(const std::string& address, const env::ListenOptions& options);
+  absl::Status ListenAt(const std::string& address, const env::ListenOptions& options);
   void CloseAddresses(const std::vector<std::string>& addresses);
-  void AcceptLoop(uint32_t executor, env::Listener* listener, PortKind port);
+  void AcceptLoop(env::Listener* listener, PortKind port);
 
   env::Env& env_;
   Node& node_;
   const Hooks hooks_;
-  std::vector<std::unique_ptr<PerExecutor>> executors_;
-  std::vector<std::string> addresses_;  // the addresses on which every thread listens
+  std::vector<OpenAddress> listeners_;  // a closed one stays until its AcceptLoop has ended
+  std::vector<std::string> addresses_;  // of the listeners that are not closed
+  bool accepting_ = false;
+  WaitQueue awaiting_start_;
 };
 
 // Returns InvalidArgument if a port of the endpoint is set without a cluster, or has the same

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/knob.h"
 #include "engine/exec/group/transaction.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/run/subscriptions.h"
@@ -21,6 +22,11 @@ static_assert(sizeof(Connection) <= kConnectionBytes + kConnectionBytes / 10);
 constexpr Duration kLastRepliesTimeout = Duration::Seconds(30);
 // A connection with fewer commands is too short to be worth the cost of a move.
 constexpr uint64_t kCommandsBeforeMove = 8;
+// A client with more subscriptions and prefixes stays on its thread, because all commands would
+// wait for its move.
+constexpr size_t kMovedNamesMax = 1000;
+// The stacks of this many clients stay in the processor's caches, so each may keep its own.
+constexpr Knob kClientsWithFibers("client-fibers", 24);
 // A client that has been idle for this long is likely to stay idle, and gives up its fiber.
 constexpr Duration kIdleTimeWithFiber = Duration::Seconds(1);
 
@@ -32,6 +38,11 @@ bool LacksRoomForStacks(Node& node, const ExecutorState& state) {
   return clients * kResidentStackBytes > state.budget.free_bytes + state.budget.budget_bytes / 8;
 }
 
+size_t CountListenedNames(const Session& session) {
+  return (session.subscriptions == nullptr ? 0 : session.subscriptions->total()) +
+         (session.tracking == nullptr ? 0 : session.tracking->prefixes.size());
+}
+
 }  // namespace
 
 Connection::Connection(Node& node, Replication& replication, ExecutorState& state,
@@ -39,7 +50,7 @@ Connection::Connection(Node& node, Replication& replication, ExecutorState& stat
     : client_(node, state, std::move(stream), id),
       replication_(replication),
       pool_(&pool),
-      home_(state.index),
+      balance_{.home = state.index},
       quiet_(env::QuietStream::Of(*client_.stream)),
       commit_(replication.sync().gate()) {
   session().handle = this;
@@ -51,6 +62,7 @@ Connection::Connection(Node& node, Replication& replication, ExecutorState& stat
 }
 
 Connection::~Connection() {
+  client_.area.reset();  // its service may refer to the other members
   if (!lifecycle_.Is(Phase::kMoving)) Unregister();
 }
 
@@ -62,17 +74,14 @@ void Connection::Unregister() {
 
 Connection::Outcome Connection::Run(ConnectionOwner& owner) {
   NoteChange();
-  // Only the first Run continues on the fiber that has created the connection.
-  if (std::exchange(owner_, &owner) != nullptr) lifecycle_.TakeFiber();
+  owner_ = &owner;
+  if (lifecycle_.Is(Phase::kNoFiber)) lifecycle_.TakeFiber();
   if (feed_ != nullptr) return RunFeed();
   for (;;) {
     const bool was_deferred = IsDeferred();
-    if (IsSuspendedOrDeferred()) {
-      if (!AwaitPendingRequest()) break;
-    } else if (client_.closing || session().close_after_reply || !AwaitInput()) {
-      break;
-    }
-    const bool alive = ServeInput(was_deferred);
+    const bool ran_in_batch = runs_commands();
+    if (!ran_in_batch && !AwaitWork()) break;
+    const bool alive = ran_in_batch ? ServeAfterBatch() : ServeInput(was_deferred);
     if (IsSuspendedOrDeferred()) {
       if (!alive) Kill(false);  // the next round ends the command, or releases the ticket
       continue;
@@ -80,11 +89,22 @@ Connection::Outcome Connection::Run(ConnectionOwner& owner) {
     if (!alive) break;
     if (WantsHandover() && !HandOver()) break;
     if (feed_ != nullptr) return RunFeed();
-    if (TryBeginMove()) return Outcome::kMoving;
+    const std::optional<uint32_t> to = ChooseMove();
+    if (!to) continue;
+    if (session().IsListener()) {
+      AwaitMove(*to);
+      break;
+    }
+    if (TryBeginMove(*to)) return Outcome::kMoving;
   }
   if (lifecycle_.Is(Phase::kNoFiber)) return Outcome::kNoFiber;
   Finish();
   return Outcome::kClosed;
+}
+
+bool Connection::AwaitWork() {
+  if (IsSuspendedOrDeferred()) return AwaitPendingRequest();
+  return !client_.closing && !session().close_after_reply && AwaitInput();
 }
 
 void Connection::Refuse(std::string_view error) {
@@ -119,6 +139,7 @@ void Connection::Finish() {
   sender_.output().AwaitEnd();
   AbandonTransaction(session(), state());
   AbandonSubscriptions(session(), state());
+  client_.node.invalidations().Forget(session());
 }
 
 void Connection::Tick() {
@@ -136,10 +157,6 @@ void Connection::Tick() {
     if (client_.closing) return;
   }
   if (sender_.IsOverLimit()) return limiter_.CloseOverLimit();
-  if (lifecycle_.waker() == Waker::kRetry) {
-    lifecycle_.ClearWaker(Waker::kRetry);
-    RequestFiber();
-  }
   if (lifecycle_.LacksFiberBecause(NoFiberReason::kIdle)) CloseIfTimedOut();
   if (lifecycle_.Is(Phase::kAwaitingInput)) InterruptLongInputWait();
 }
@@ -152,8 +169,7 @@ bool Connection::IsSettled() const {
 }
 
 bool Connection::NeedsPolling() {
-  const Waker waker = lifecycle_.waker();
-  return session().blocked_call != nullptr && waker != Waker::kSocket && waker != Waker::kRetry;
+  return session().blocked_call != nullptr && lifecycle_.waker() != Waker::kSocket;
 }
 
 Duration Connection::StalledFor() {
@@ -164,6 +180,8 @@ Duration Connection::StalledFor() {
 // ---- an idle client ----
 
 bool Connection::AwaitInput() {
+  const size_t clients = client_.node.clients().registry(state().index).size();
+  if (clients > kClientsWithFibers.value() && SuitsBatches() && TryGiveUpIdleFiber()) return false;
   if (state().budget.tight && CanGiveUpFiber() && LacksRoomForStacks(client_.node, state()) &&
       IsSilent()) {
     // Another fiber may have closed the connection during IsSilent.
@@ -214,29 +232,62 @@ void Connection::CloseIfTimedOut() {
 
 // ---- a move to another thread ----
 
-// Other threads find a subscriber, a monitor or a tracking client by its thread, so these clients
-// stay. A replica may move until it asks for the stream, and when its feed says so.
+// Threads that hold no lock send to monitors and pinned clients, so these clients stay. A replica
+// may move until it asks for the stream, and when its feed says so.
 bool Connection::MayMove() const {
-  const bool is_known = session().pinned || session().subscriptions != nullptr ||
-                        session().monitors || state().HoldsMessageOf(session());
-  const bool ends = client_.closing || session().close_after_reply;
-  return CanGiveUpFiber() && !is_known && !ends && sender_.UnsentBytes() == 0 &&
-         (session().commands_processed >= kCommandsBeforeMove || session().replica != nullptr) &&
-         (client_.extension == nullptr || client_.extension->MayMove());
+  const Session& client = session();
+  if (client.pinned || client.monitors || state().HoldsMessageOf(client)) return false;
+  if (client_.closing || client.close_after_reply || sender_.UnsentBytes() != 0) return false;
+  if (!CanGiveUpFiber() || (client_.extension != nullptr && !client_.extension->MayMove()))
+    return false;
+  if (client.replica != nullptr) return !client.IsListener();
+  return CountListenedNames(client) <= kMovedNamesMax &&
+         (client.commands_processed >= kCommandsBeforeMove || client.subscriptions != nullptr);
 }
 
-bool Connection::TryBeginMove() {
+std::optional<uint32_t> Connection::ChooseMove() {
+  Balancer& balancer = client_.node.balancer();
   const uint32_t here = state().index;
-  const bool spreads = state().options().io_threads_always_active;
-  const bool is_fixed = spreads || session().replica != nullptr;
-  const uint32_t fixed = session().replica != nullptr
-                             ? client_.node.balancer().FeedExecutor(state(), session().id)
-                             : home_;
-  const bool is_due = is_fixed ? here != fixed : client_.node.balancer().has_plan(here);
-  if (__builtin_expect(!is_due, 1) || !MayMove()) return false;
-  const std::optional<uint32_t> to =
-      is_fixed ? fixed : client_.node.balancer().Judge(here, &judged_by_);
-  if (!to || !client_.node.clients().BeginMove()) return false;
+  if (session().replica == nullptr && !state().options().io_threads_always_active) {
+    if (__builtin_expect(!balancer.has_plan(here), 1) || !MayMove()) return std::nullopt;
+    return balancer.Judge(here, session().created, &balance_);
+  }
+  const uint32_t fixed =
+      session().replica != nullptr ? balancer.FeedExecutor(state(), session().id) : home();
+  return fixed != here && MayMove() ? std::optional(fixed) : std::nullopt;
+}
+
+void Connection::AwaitMove(uint32_t to) {
+  lifecycle_.GiveUpFiber(NoFiberReason::kDeparting);
+  owner_->MoveListener(*this, to);
+}
+
+void Connection::MoveIdleListener() {
+  if (!lifecycle_.LacksFiberBecause(NoFiberReason::kIdle)) return;
+  if (lifecycle_.waker() != Waker::kSocket || !session().IsListener()) return;
+  const std::optional<uint32_t> to = ChooseMove();
+  if (!to || !quiet_->CancelPost()) return;
+  lifecycle_.ClearWaker(Waker::kSocket);
+  lifecycle_.TakeFiber();
+  AwaitMove(*to);
+}
+
+bool Connection::TryDepart(uint32_t to) {
+  lifecycle_.ClearWaker(Waker::kMover);
+  lifecycle_.TakeFiber();
+  if (MayMove() && TryBeginMove(to)) return true;
+  lifecycle_.GiveUpFiber(NoFiberReason::kDeparting);
+  CancelMove();
+  return false;
+}
+
+void Connection::CancelMove() {
+  lifecycle_.ClearWaker(Waker::kMover);
+  RequestFiber();
+}
+
+bool Connection::TryBeginMove(uint32_t to) {
+  if (!client_.node.clients().BeginMove()) return false;
   if (!quiet_->Detach()) {
     client_.node.clients().EndMove();
     return false;
@@ -246,7 +297,7 @@ bool Connection::TryBeginMove() {
   Unregister();
   commit_.Reset();
   session().held_message = 0;
-  session().executor = *to;
+  session().executor = to;
   lifecycle_.BeginMove();
   return true;
 }
@@ -294,7 +345,8 @@ bool Connection::HandOver() {
 
 Connection::Outcome Connection::RunFeed() {
   while (feed_->Run(state()) == ReplicaFeed::Outcome::kMoves) {
-    if (TryBeginMove()) return Outcome::kMoving;
+    const std::optional<uint32_t> to = ChooseMove();
+    if (to && TryBeginMove(*to)) return Outcome::kMoving;
   }
   Finish();
   return Outcome::kClosed;

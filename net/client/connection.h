@@ -3,12 +3,14 @@
 // sent, and when the client needs a fiber. A RequestReader and a ReplySender hold its bytes, and a
 // BufferLimiter bounds their memory. connection_lifecycle.h draws its states.
 //
-// An active client has a fiber, which is parked in a read of zero bytes between requests. The
-// connection gives the fiber up, and stays in its ConnectionSet, in three cases:
-//   idle       The client has sent nothing for a second, or has no input while memory is short.
+// One of a few active clients has a fiber, which is parked in a read of zero bytes between requests.
+// The connection gives the fiber up, and stays in its ConnectionSet, in four cases:
+//   idle       The client has no input. It shares its thread with many others and is served in
+//              batches (request_batch.h), or it has sent nothing for a second, or memory is short.
 //   suspended  The client's command is blocked. The commands behind it stay in the input, and are
 //              parsed again when the blocked command has ended.
 //   deferred   The client's request waits at the RequestGate, and stays in the input meanwhile.
+//   departing  The client gets messages, and waits for its move (listener_mover.h).
 //
 // Whatever bytes a client sends, it gets replies, or an error and a closed connection, or a closed
 // connection. Its memory stays within client-query-buffer-limit, the output limits and the memory
@@ -18,6 +20,8 @@
 
 #include <list>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -44,9 +48,10 @@ class Connection;
 // The services that a connection needs from the ConnectionSet of its thread.
 class ConnectionOwner {
  public:
-  // Arranges for a new fiber to call Connection::Run. Returns false if there is no memory for a
-  // stack now. Never parks.
-  virtual bool AssignFiber(Connection& connection) = 0;
+  // Arranges for a fiber to call Connection::Run. Never parks.
+  virtual void AssignFiber(Connection& connection) = 0;
+  // Arranges for a call of Connection::TryDepart or Connection::CancelMove. Never parks.
+  virtual void MoveListener(Connection& connection, uint32_t to) = 0;
   // Serves the frames that another node's endpoint sends, until the link ends. `first` holds the
   // bytes that were read already. Parks.
   virtual void ServeFrames(env::Stream& stream, const Session& link, std::string_view first) = 0;
@@ -71,6 +76,9 @@ class Connection final : public LoginHandle, private ReplySink {
     client_.extension = std::move(extension);
     session().endpoint.client = client_.extension.get();
   }
+  // The thread that Balancer::Place has chosen as the client's home. Must be set before Run.
+  void set_home(uint32_t home) { balance_.home = home; }
+  uint32_t home() const { return balance_.home; }
   // Sends an error and closes the connection. Called in place of Run. Parks.
   void Refuse(std::string_view error);
 
@@ -89,10 +97,27 @@ class Connection final : public LoginHandle, private ReplySink {
   Instant wake_at() const { return wake_at_; }
   // Requests a fiber, because the suspended command is due or the gate has decided. Never parks.
   void WakeSuspended() override;
-  // The connection's position in the owner's list, while it has no fiber.
+  // The connection's position in the owner's list.
   using Place = std::list<std::unique_ptr<Connection>>::iterator;
   void set_place(Place place) { place_ = place; }
   Place place() const { return place_; }
+
+  // ---- for a RequestBatch; ReadRequest, RunRequest and Run follow in this order, and may park ----
+  // Requires that the connection has asked for a fiber.
+  bool MayJoinBatch() const;
+  // Reads once and parses. Returns the arguments of the first command, or none. They are valid until
+  // the fiber parks.
+  std::span<const std::string_view> ReadRequest();
+  // Runs the parsed commands. Returns false if Run must follow at once.
+  bool RunRequest();
+  // Reports that Node::AwaitAnswerableInBatch has been called since RunRequest, and has returned.
+  void NoteAnswerable() { is_answerable_ = true; }
+
+  // ---- for a ListenerMover; neither parks ----
+  // Begins the move, after which the thread `to` must call EndMove. Returns false, after
+  // CancelMove, if the connection cannot move now.
+  bool TryDepart(uint32_t to);
+  void CancelMove();
 
   // ---- for an endpoint that drains its clients ----
   // Returns true while the connection reads or runs commands.
@@ -152,6 +177,9 @@ class Connection final : public LoginHandle, private ReplySink {
 
   // ==== connection.cc: the main loop, idle clients, moves, handovers and the end ====
 
+  // Decides whether the connection has something to serve, and parks until then. Returns false if
+  // the connection must close, or has given up its fiber.
+  bool AwaitWork();
   // Parks until the client sends. Returns false if the connection must close, or has given up its
   // fiber.
   bool AwaitInput();
@@ -166,8 +194,14 @@ class Connection final : public LoginHandle, private ReplySink {
   void Unregister();
 
   bool MayMove() const;
-  // Begins a move to another thread if one is due and possible, and then returns true.
-  bool TryBeginMove();
+  // Returns the thread to which the connection should move now, if there is one.
+  std::optional<uint32_t> ChooseMove();
+  // Returns false if the connection cannot leave its thread now.
+  bool TryBeginMove(uint32_t to);
+  // Gives up the fiber, and leaves the move to the owner.
+  void AwaitMove(uint32_t to);
+  // Moves a subscriber or tracking client without a fiber, if that is due.
+  void MoveIdleListener();
 
   // Returns true if the last command has turned the client into a replica (PSYNC, SYNC), or into
   // the link of another node's endpoint. The connection then parses no further commands.
@@ -187,14 +221,24 @@ class Connection final : public LoginHandle, private ReplySink {
   // Takes a work area, and serves the client until its socket is empty, or its request is suspended
   // or deferred. `was_deferred` says that the buffered input may hold complete commands.
   bool ServeInput(bool was_deferred);
-  // Reads once, and sets *more if the socket may hold more. Also returns false if the request is
-  // deferred.
-  bool ReadOnce(WorkArea& area, bool* more);
+  // Sends the reply of a request that has run in a batch, and goes on as ServeInput does.
+  bool ServeAfterBatch();
+  // Reads and runs requests while area.read_was_full, and gives the work area back.
+  bool ServeRest(WorkArea& area, bool alive);
+  WorkArea& TakeArea();
+  // Tells whether the client's requests are of the kind that batches serve.
+  bool SuitsBatches() const;
+  // Reads once, and sets area.read_was_full. Also returns false if the request is deferred.
+  bool ReadOnce(WorkArea& area);
   // Parks until the memory budget has room for the request. Replies an error to a request that can
   // never fit.
   bool ReserveInput(WorkArea& area);
-  // Runs the complete commands in the area's input. `more` says that another read follows at once.
+  // Parses and runs the complete commands in the area's input, and replies. `more` says that
+  // another read follows at once.
   bool Process(WorkArea& area, bool more);
+  // The second and third part of Process.
+  bool RunParsed(WorkArea& area);
+  bool SendReplies(bool more);
   // Runs the commands that ReadAhead has read.
   bool ProcessAhead(WorkArea& area);
   bool RunBatch(WorkArea& area);
@@ -233,7 +277,7 @@ class Connection final : public LoginHandle, private ReplySink {
   // Yields until a readable_task_ that is posted has run.
   void AwaitReadableTask();
   void OnReadable();
-  void RequestFiber();
+  void RequestFiber() { owner_->AssignFiber(*this); }
   // Frees the unused memory of the buffers.
   void ShrinkBuffers();
 
@@ -262,8 +306,7 @@ class Connection final : public LoginHandle, private ReplySink {
   ClientContext client_;
   Replication& replication_;
   WorkAreaPool* pool_;
-  const uint32_t home_;            // the thread that accepted the connection
-  uint64_t judged_by_ = 0;         // the state that Balancer::Judge keeps for this connection
+  Balancer::Record balance_;
   env::QuietStream* const quiet_;  // the client's stream; null if it always needs a fiber
   ClientLogin login_;
   std::unique_ptr<ReplicaFeed> feed_;  // set while the client is a replica that gets the stream
@@ -282,6 +325,8 @@ class Connection final : public LoginHandle, private ReplySink {
   env::FiberId parked_fiber_;  // meaningful only in Phase::kCommandParked
   ConnectionLifecycle lifecycle_;
   bool has_keepalive_ = false;  // the first Tick sets TCP keepalive, which short connections skip
+  bool was_long_ = false;       // the last request and its reply exceeded kBatchedBytesMax
+  bool is_answerable_ = false;  // the writes of the unsent replies need no wait for the AOF
 };
 
 }  // namespace norn::net

@@ -21,7 +21,7 @@
 //   kSuspended   kSocket           the client sends or closes; the command is due (WakeSuspended)
 //   kDeferred    kSocket           the client sends or closes; the gate decides (WakeSuspended)
 //   kDeferred    kGate             the gate decides (WakeSuspended); the connection is killed
-//   any          kRetry            the next Tick
+//   kDeparting   kMover            the ListenerMover moves the connection, or cancels the move
 //   any          kNone             none: the fiber has been requested, and has not run yet
 //
 //   L1  The stream holds or has posted the connection's task exactly while the waker is kSocket.
@@ -38,7 +38,7 @@ namespace norn::net {
 class ConnectionLifecycle {
  public:
   enum class Phase : uint8_t {
-    kRunning,        // the fiber reads, runs or replies; it may park, for a lock for instance
+    kRunning,        // a fiber reads, runs or replies, or a RequestBatch is between two such steps
     kAwaitingInput,  // the fiber is parked until the client sends its next request
     kCommandParked,  // the fiber is parked in a command, and the client's departure ends that wait
     kNoFiber,        // the ConnectionSet holds the connection
@@ -48,12 +48,13 @@ class ConnectionLifecycle {
     kIdle,       // no request is under way
     kSuspended,  // a blocked command waits
     kDeferred,   // a request, or a suspended command that is due, waits at the RequestGate
+    kDeparting,  // a subscriber or tracking client waits for its move to another thread
   };
   enum class Waker : uint8_t {
     kNone,
     kSocket,  // the stream posts a task when it is readable; the connection may still have a fiber
     kGate,    // only the RequestGate, because the stream is not watched
-    kRetry,   // the next Tick, because there was no memory for a stack
+    kMover,   // only the ListenerMover
   };
 
   bool Is(Phase phase) const { return phase_ == phase; }
@@ -67,10 +68,11 @@ class ConnectionLifecycle {
   void EndInputWait() { Transition(Phase::kAwaitingInput, Phase::kRunning); }
   void ParkCommand() { TransitionWithoutWaker(Phase::kRunning, Phase::kCommandParked); }
   void UnparkCommand() { Transition(Phase::kCommandParked, Phase::kRunning); }
-  // Requires WatchSocket first, unless the request is deferred.
+  // Requires WatchSocket first if the client is idle or its command is suspended.
   void GiveUpFiber(NoFiberReason reason) {
     Transition(Phase::kRunning, Phase::kNoFiber);
     reason_ = reason;
+    if (reason == NoFiberReason::kDeparting) return ReplaceWaker(Waker::kNone, Waker::kMover);
     if (waker_ == Waker::kSocket) return;
     CHECK(reason == NoFiberReason::kDeferred);  // L2
     waker_ = Waker::kGate;
@@ -92,11 +94,6 @@ class ConnectionLifecycle {
   }
   // Records that `waker`, which must be the current one, has fired or was cancelled.
   void ClearWaker(Waker waker) { ReplaceWaker(waker, Waker::kNone); }
-  // Records that the request for a fiber has failed.
-  void RetryAtNextTick() {
-    CHECK(Is(Phase::kNoFiber));
-    ReplaceWaker(Waker::kNone, Waker::kRetry);
-  }
 
  private:
   void Transition(Phase from, Phase to) {

@@ -14,7 +14,7 @@ class ConnectionLifecycleTest : public testing::Test {
   ConnectionLifecycle lifecycle_;
 };
 
-TEST_F(ConnectionLifecycleTest, AnIdleClientGetsAFiberAfterAFailedAttempt) {
+TEST_F(ConnectionLifecycleTest, AnIdleClientGetsAFiberWhenItSends) {
   lifecycle_.BeginInputWait();
   lifecycle_.WatchSocket();
   lifecycle_.EndInputWait();
@@ -22,8 +22,6 @@ TEST_F(ConnectionLifecycleTest, AnIdleClientGetsAFiberAfterAFailedAttempt) {
   EXPECT_TRUE(lifecycle_.LacksFiberBecause(Reason::kIdle));
   EXPECT_EQ(lifecycle_.waker(), Waker::kSocket);
   lifecycle_.ClearWaker(Waker::kSocket);
-  lifecycle_.RetryAtNextTick();
-  lifecycle_.ClearWaker(Waker::kRetry);
   lifecycle_.TakeFiber();
   EXPECT_TRUE(lifecycle_.Is(Phase::kRunning));
   EXPECT_FALSE(lifecycle_.LacksFiberBecause(Reason::kIdle));
@@ -43,6 +41,15 @@ TEST_F(ConnectionLifecycleTest, AMovedConnectionIsIdleWhateverItWaitedForBefore)
   lifecycle_.BeginMove();
   lifecycle_.EndMove();
   EXPECT_TRUE(lifecycle_.LacksFiberBecause(Reason::kIdle));
+}
+
+TEST_F(ConnectionLifecycleTest, OnlyTheMoverWakesADepartingClient) {
+  lifecycle_.GiveUpFiber(Reason::kDeparting);
+  EXPECT_EQ(lifecycle_.waker(), Waker::kMover);
+  lifecycle_.ClearWaker(Waker::kMover);
+  lifecycle_.TakeFiber();
+  lifecycle_.WatchSocket();
+  EXPECT_DEATH(lifecycle_.GiveUpFiber(Reason::kDeparting), "waker_ == from");
 }
 
 TEST_F(ConnectionLifecycleTest, WaitsDoNotNest) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/run/runner.h"
@@ -28,42 +29,93 @@ constexpr Knob kPushedBytesMax("push-bytes", 64 * 1024);
 
 // ---- requests ----
 
-bool Connection::ServeInput(bool was_deferred) {
+WorkArea& Connection::TakeArea() {
   owner_->gate().BeginService();
-  std::unique_ptr<WorkArea> area = pool_->Take();
-  client_.area = area.get();
-  area->reply_limit = {};  // the limit belonged to the area's previous client
-  const bool resumes = suspended_ != nullptr;
-  if (!resumes) reader_.MoveToArea(*area);
-  bool alive = !resumes || (ResumeSuspended(*area) && ProcessAhead(*area));
-  bool more = !resumes;
-  if (was_deferred && !resumes) {
-    alive = Process(*area, /*more=*/false) && ProcessAhead(*area);
-    more = !session().close_after_reply;
+  client_.area = pool_->Take();
+  WorkArea& area = *client_.area;
+  area.reply_limit = {};  // the limit belonged to the area's previous client
+  area.traffic_before = session().net_input_bytes + session().net_output_bytes;
+  return area;
+}
+
+bool Connection::ServeInput(bool was_deferred) {
+  WorkArea& area = TakeArea();
+  if (suspended_ != nullptr) {
+    area.read_was_full = false;
+    return ServeRest(area, ResumeSuspended(area) && ProcessAhead(area));
   }
+  reader_.MoveToArea(area);
+  const bool alive = !was_deferred || (Process(area, /*more=*/false) && ProcessAhead(area));
+  area.read_was_full = !was_deferred || !session().close_after_reply;
+  return ServeRest(area, alive);
+}
+
+bool Connection::ServeRest(WorkArea& area, bool alive) {
   uint64_t slot_ends_at = session().net_input_bytes + kBytesPerSlot;
-  while (alive && more && !WantsHandover() && !IsSuspendedOrDeferred()) {
+  while (alive && area.read_was_full && !WantsHandover() && !IsSuspendedOrDeferred()) {
     if (ticket_.held() && session().net_input_bytes >= slot_ends_at && MayDefer()) {
       ReleaseSlot();
       slot_ends_at = session().net_input_bytes + kBytesPerSlot;
     }
-    const bool has_read = ReadOnce(*area, &more);
-    if (!has_read && !client_.closing && !area->replies.empty()) Drain();  // delayed replies
-    alive = (has_read ? Process(*area, more) : IsDeferred()) && ProcessAhead(*area);
-    if (alive && more && !IsDeferred()) state().env.executor().Yield();
+    const bool has_read = ReadOnce(area);
+    if (!has_read && !client_.closing && !area.replies.empty()) Drain();  // delayed replies
+    alive = (has_read ? Process(area, area.read_was_full) : IsDeferred()) && ProcessAhead(area);
+    if (alive && area.read_was_full && !IsDeferred()) state().env.executor().Yield();
   }
   owner_->gate().EndService();
   ReleaseSlot();
-  client_.area = nullptr;
-  reader_.TakeFromArea(*area);
+  was_long_ = session().net_input_bytes + session().net_output_bytes - area.traffic_before >
+              kBatchedBytesMax;
+  std::unique_ptr<WorkArea> used = std::move(client_.area);
+  reader_.TakeFromArea(*used);
   FlushPushes();
-  pool_->Give(std::move(area),
-              /*keeps_memory=*/state().budget.free_bytes > state().budget.budget_bytes / 4);
+  pool_->Give(std::move(used), KeepsWorkAreas(state()));
   limiter_.CountMemory();
   return alive;
 }
 
-bool Connection::ReadOnce(WorkArea& area, bool* more) {
+// A request of an endpoint's client, or one that waits for a commit, usually parks. It then needs a
+// fiber of its own anyway.
+bool Connection::SuitsBatches() const {
+  return !was_long_ && CanGiveUpFiber() && client_.extension == nullptr &&
+         !session().endpoint.forwarded && session().replica == nullptr &&
+         !state().waits_for_commits() && !AsksForCommits();
+}
+
+bool Connection::MayJoinBatch() const {
+  return lifecycle_.LacksFiberBecause(NoFiberReason::kIdle) && SuitsBatches() && !client_.closing &&
+         !session().close_after_reply && reader_.buffered().empty() && !session().transaction.open;
+}
+
+std::span<const std::string_view> Connection::ReadRequest() {
+  lifecycle_.TakeFiber();
+  NoteChange();
+  WorkArea& area = TakeArea();
+  if (!ReadOnce(area)) {
+    CHECK(!IsDeferred());  // only a request that has begun passes the gate before it is read
+    client_.closing = true;
+    return {};
+  }
+  reader_.Parse(area);
+  if (area.batch.commands.empty()) return {};
+  return std::span(area.batch.words).first(area.batch.commands[0].word_count);
+}
+
+bool Connection::RunRequest() {
+  WorkArea& area = *client_.area;
+  if (client_.closing || !RunParsed(area)) return false;
+  return !IsSuspendedOrDeferred() && !WantsHandover() &&
+         area.replies.whole_bytes() <= kBatchedBytesMax;
+}
+
+bool Connection::ServeAfterBatch() {
+  WorkArea& area = *client_.area;
+  const bool alive = !client_.closing && SendReplies(area.read_was_full) && ProcessAhead(area);
+  if (alive && area.read_was_full && !IsDeferred()) state().env.executor().Yield();
+  return ServeRest(area, alive);
+}
+
+bool Connection::ReadOnce(WorkArea& area) {
   const bool has_begun = !area.input.empty() || session().transaction.open;
   if (has_begun && IsGated() &&
       !Admit(RequestClass::OfStart(area.input.view(), session(), state())))
@@ -74,7 +126,7 @@ bool Connection::ReadOnce(WorkArea& area, bool* more) {
   const bool may_be_deferred = !fills_arg && IsGated() && !ticket_.held();
   const std::span<char> room = reader_.RoomToRead(area, reserved_bytes, may_be_deferred);
   const env::IoResult result = client_.stream->Read(room, Instant::Past());
-  *more = result.ok() && result.bytes == room.size();
+  area.read_was_full = result.ok() && result.bytes == room.size();
   if (result.code == env::IoCode::kDeadline) return true;
   if (!result.ok()) return false;
   reader_.Commit(area, result.bytes);
@@ -96,24 +148,31 @@ bool Connection::ReserveInput(WorkArea& area) {
 }
 
 bool Connection::Process(WorkArea& area, bool more) {
-  for (;;) {
-    size_t consumed = 0;
-    const auto outcome = reader_.Parse(area, &consumed);
+  reader_.Parse(area);
+  return RunParsed(area) && SendReplies(more);
+}
+
+bool Connection::RunParsed(WorkArea& area) {
+  for (;; reader_.Parse(area)) {
     if (IsGated() && !area.batch.commands.empty() &&
         !Admit(RequestClass::OfBatch(area.batch, session(), state()))) {
       reader_.Rewind();
       break;
     }
-    reader_.BeginBatch(consumed);
+    reader_.BeginBatch(area.batch_bytes);
     const bool alive = area.batch.commands.empty() || RunBatch(area);
-    consumed = reader_.EndBatch();  // excludes the commands behind a suspended command
+    const size_t consumed = reader_.EndBatch();  // excludes the commands behind a suspended command
     if (!alive) return false;
     area.input.Consume(consumed);
     if (suspended_ != nullptr) break;
-    if (outcome == RespParser::Outcome::kError) reader_.FailProtocol(area);
-    if (outcome != RespParser::Outcome::kFull || session().close_after_reply) break;
+    if (area.parse_outcome == RespParser::Outcome::kError) reader_.FailProtocol(area);
+    if (area.parse_outcome != RespParser::Outcome::kFull || session().close_after_reply) break;
     if (WantsHandover()) break;
   }
+  return true;
+}
+
+bool Connection::SendReplies(bool more) {
   if (more && MayDelayReplies()) return true;
   const bool wrote = session().wrote;
   if (!Drain()) return false;
@@ -132,6 +191,7 @@ bool Connection::ProcessAhead(WorkArea& area) {
 }
 
 bool Connection::RunBatch(WorkArea& area) {
+  is_answerable_ = false;
   limiter_.BeginBatch();
   limiter_.EndRequest();
   sender_.NoteLogin();
@@ -218,7 +278,7 @@ bool Connection::Drain() {
   if (session().wrote) {
     session().wrote = false;
     session().wrote_before = true;
-    client_.node.AwaitAnswerableInBatch(session());
+    if (!std::exchange(is_answerable_, false)) client_.node.AwaitAnswerableInBatch(session());
     PaceWrites(state(), session());
   }
   const bool committed = commit_.Await(session(), client_.area->replies);
@@ -275,6 +335,7 @@ void Connection::FlushPushes() {
     Tick();  // applies the output limits, because messages pile up while a command waits
   }
   limiter_.EvictIfOverLimit();
+  MoveIdleListener();
 }
 
 }  // namespace norn::net

@@ -1,14 +1,19 @@
 #pragma once
-// ConnectionSet: owns the connections of one thread that have no fiber, and gives them a fiber when
-// they ask for one (connection_lifecycle.h). A connection with a fiber is owned by that fiber.
+// ConnectionSet: holds the connections of one thread, and serves those that ask for a fiber
+// (connection_lifecycle.h) on worker fibers.
 //
-//   Serve -> Connection::Run -> kNoFiber -> Keep -> AssignFiber -> a new fiber -> Serve
-//                            -> kMoving  -> Keep on the new thread -> AssignFiber -> ...
+//   Serve -> Connection::Run -> kNoFiber -> AssignFiber -> RequestBatch -> Connection::Run ...
+//                            -> kMoving  -> Receive on the new thread -> AssignFiber -> ...
 //                            -> kClosed  -> the connection is destroyed
+//
+// One worker serves one connection after another, so its stack stays in the cache. A connection
+// that parks keeps that worker for itself.
+//
+//   S1  While connections wait behind a step that may park, another worker is about to run. Only a
+//       lack of memory for its stack delays it.
 //
 // Used only on its own thread.
 
-#include <deque>
 #include <functional>
 #include <list>
 #include <map>
@@ -17,12 +22,15 @@
 #include <utility>
 #include <vector>
 
+#include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
 #include "net/client/connection.h"
+#include "net/client/listener_mover.h"
+#include "net/client/request_batch.h"
 
 namespace norn::net {
 
-class ConnectionSet final : private ConnectionOwner {
+class ConnectionSet final : private ConnectionOwner, private ListenerMover::Host {
  public:
   // `all` holds the set of each thread by its index, and must be complete before the first client
   // connects. The arguments must outlive this object.
@@ -41,10 +49,10 @@ class ConnectionSet final : private ConnectionOwner {
   };
   void SetEndpoint(EndpointParts parts) { endpoint_ = std::move(parts); }
 
-  // Serves a client on the calling fiber, until its connection is closed, gives up the fiber or
-  // moves. When the connection is closed, a client that is not forwarded is released in
-  // NodeClients. Parks.
-  void Serve(std::unique_ptr<Connection> connection);
+  // Serves a new client on the calling fiber, until its connection is closed, gives up the fiber or
+  // moves. When the connection is closed, a client that is not forwarded is released in NodeClients
+  // and in the Balancer. Parks.
+  void Serve(std::unique_ptr<Connection> connection) { Run(Keep(std::move(connection))); }
 
   // Parks until the node stops, and then destroys the connections without a fiber while the objects
   // that they refer to still exist. Meanwhile this function wakes the connections whose suspended
@@ -53,32 +61,59 @@ class ConnectionSet final : private ConnectionOwner {
   void KeepUntilTheEnd();
 
  private:
-  // Spawns a fiber for the connection. Returns false if there is no memory for a stack.
-  bool Start(Connection& connection);
-  void StartQueued();
-  bool AssignFiber(Connection& connection) override;
-  void ServeFrames(env::Stream& stream, const Session& link, std::string_view first) override {
-    endpoint_.serve_frames(stream, link, first);
-  }
+  // The state that fibers use while they unwind, which may be after this object has been destroyed.
+  struct Shared {
+    explicit Shared(env::Executor& executor) : idle_workers(executor) {}
+    // An element is null while Connection::Run has its connection.
+    std::list<std::unique_ptr<Connection>> connections;
+    WaitQueue idle_workers;
+  };
+
   Connection& Keep(std::unique_ptr<Connection> connection);
+  // Calls Connection::Run, and acts on its outcome. Parks.
+  void Run(Connection& connection);
+
+  // ---- workers ----
+  // Makes sure that `count` workers are about to run. Never parks.
+  void CallWorkers(size_t count);
+  // Returns false if there is no memory for a stack.
+  bool SpawnWorker();
+  // The body of a worker.
+  void Work();
+  void ServeBatch();
+
   using TimerKey = std::pair<Instant, uint64_t>;  // the due time and the client's id
   static TimerKey TimerOf(Connection& connection) {
     return {connection.wake_at(), connection.session().id.value};
   }
   void StartTimer(Connection& connection);
+  // Makes KeepUntilTheEnd run no later than `at`.
+  void WakeTimerFiberBy(Instant at);
+
+  // ConnectionOwner
+  void AssignFiber(Connection& connection) override;
+  void MoveListener(Connection& connection, uint32_t to) override { mover_.Add(connection, to); }
+  void ServeFrames(env::Stream& stream, const Session& link, std::string_view first) override {
+    endpoint_.serve_frames(stream, link, first);
+  }
+  // ListenerMover::Host
+  std::unique_ptr<Connection> Release(Connection& connection) override;
+  void Receive(std::unique_ptr<Connection> connection) override;
 
   Node& node_;
   ExecutorState& state_;
   WorkAreaPool& pool_;
   const std::vector<ConnectionSet*>& all_;
   EndpointParts endpoint_;
-  using Connections = std::list<std::unique_ptr<Connection>>;
-  const std::shared_ptr<Connections> fiberless_ = std::make_shared<Connections>();
+  const std::shared_ptr<Shared> shared_ = std::make_shared<Shared>(state_.env.executor());
+  RequestBatch batch_{node_, state_, gate()};
+  ListenerMover mover_{node_, state_, *this};
+  size_t called_workers_ = 0;  // spawned or woken, and not yet running
+  size_t idle_worker_count_ = 0;
+  bool worker_yields_ = false;              // a worker has ended its turn, and will go on
   std::map<TimerKey, Connection*> timers_;  // connections with a suspended command
   std::optional<env::FiberId> timer_fiber_;
   Instant timer_fiber_wakes_at_ = Instant::Never();
-  size_t starting_ = 0;             // spawned fibers that have not run yet
-  std::deque<Connection*> queued_;  // connections that wait for starting_ to fall
 };
 
 }  // namespace norn::net

@@ -43,10 +43,6 @@ void Connection::WakeSuspended() {
   }
 }
 
-void Connection::RequestFiber() {
-  if (!owner_->AssignFiber(*this)) lifecycle_.RetryAtNextTick();
-}
-
 void Connection::ShrinkBuffers() {
   NoteChange();
   if (sender_.pushes().empty()) sender_.pushes().Release();

@@ -44,6 +44,7 @@ constexpr Duration kDiscardMax = Duration::Seconds(5);
 // Moves an incomplete command to an empty buffer. A short command is copied, so that the work area
 // keeps its memory.
 void MoveInput(ByteBuffer& from, ByteBuffer& to) {
+  if (from.empty()) return from.Clear();
   if (from.size() > kReadBytes) return to.Swap(from);
   to.Append(from.view());
   from.Clear();
@@ -99,7 +100,7 @@ void RequestReader::TakeFromArea(WorkArea& area) {
 
 void RequestReader::Shrink() {
   if (!HasPlacedArgs()) placed_.reset();
-  if (input_.capacity() >= 2 * input_.size()) ShrinkToFit(input_);
+  if (input_.capacity() > 0 && input_.capacity() >= 2 * input_.size()) ShrinkToFit(input_);
 }
 
 env::IoCode RequestReader::ReadAhead() {
@@ -210,14 +211,15 @@ bool RequestReader::WithinQueryLimit(const WorkArea& area) {
 
 // ---- batches ----
 
-RespParser::Outcome RequestReader::Parse(WorkArea& area, size_t* bytes) {
+void RequestReader::Parse(WorkArea& area) {
   const ParseLimits limits{.bulk_bytes_max = state().options().proto_max_bulk_len,
                            .authenticated = session().authenticated};
   // An unauthenticated client's commands are parsed one at a time, because AUTH may lift the limits
   // for the next command.
   const size_t commands_max = limits.authenticated ? kCommandsAtOnce.value() : 1;
   area.batch.Clear();
-  return parser_.Parse(area.input.view(), limits, commands_max, area.batch, bytes);
+  area.parse_outcome =
+      parser_.Parse(area.input.view(), limits, commands_max, area.batch, &area.batch_bytes);
 }
 
 void RequestReader::ListCommands(WorkArea& area) {

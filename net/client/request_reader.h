@@ -58,8 +58,8 @@ class RequestReader {
   bool WithinQueryLimit(const WorkArea& area);
 
   // ---- the steps of a batch, in the order of their calls ----
-  // Parses complete commands into area.batch, and sets *bytes to their length in the input.
-  RespParser::Outcome Parse(WorkArea& area, size_t* bytes);
+  // Parses complete commands into area.batch, and sets area.batch_bytes and area.parse_outcome.
+  void Parse(WorkArea& area);
   void BeginBatch(size_t bytes) { running_bytes_ = bytes; }
   // Fills area.commands from area.batch. Requires that the batch has a command.
   void ListCommands(WorkArea& area);

@@ -33,7 +33,7 @@ struct CommandBatch {
   void Clear() {
     words.clear();
     commands.clear();
-    unquoted.clear();
+    if (!unquoted.empty()) unquoted.clear();
   }
 };
 

@@ -24,6 +24,11 @@ struct WorkArea {
   ByteBuffer replies;
   ByteLimit reply_limit;  // what its client may have unsent, less what it has
   CommandBatch batch;
+  size_t batch_bytes = 0;  // the length of the batch's commands in the input
+  RespParser::Outcome parse_outcome = RespParser::Outcome::kNeedMore;
+  uint64_t traffic_before =
+      0;  // the bytes that the client had sent and received when it took the area
+  bool read_was_full = false;  // the last read filled its buffer, so the socket may hold more
   std::vector<RawCommand> commands;
   const std::unique_ptr<CommandService> service;
 };

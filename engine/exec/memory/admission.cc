@@ -190,10 +190,9 @@ void PaceAccepts(ExecutorState& state) {
   if (!state.budget.tight) return;
   RefreshBudget(state);
   if (!state.budget.awaits_relief) return;
-  const auto executors = static_cast<int64_t>(state.env.executor().Count());
   const Instant deadline = state.env.clock().Now() + kTurnPatience;
   do {
-    state.env.executor().Park(state.env.clock().Now() + kAcceptPause * executors);
+    state.env.executor().Park(state.env.clock().Now() + kAcceptPause);
     RefreshBudget(state);
     // The wait continues while IsInDanger, because during a snapshot, eviction frees less than new
     // connections take.

@@ -14,10 +14,8 @@ namespace norn {
 // Prefetches the lock of `partition`, and what every command reads of its keyspace. Requires no
 // lock.
 inline void PrefetchPartition(uint32_t partition, const ExecutorState& state) {
-  Keyspace& keyspace = *state.keyspaces[partition];
   Prefetch(&state.partitions[partition]->lock());
-  Prefetch(&keyspace.evicted_keys());  // beside the list of databases
-  Prefetch(&keyspace.access_policy());
+  Prefetch(state.keyspaces[partition]);
 }
 
 // Tells whether there are several partitions, but so few that the cache keeps their lines until
@@ -41,7 +39,6 @@ inline void PrefetchTables(std::span<const uint32_t> partitions, const ExecutorS
   for (const uint32_t partition : partitions) {
     Keyspace& keyspace = *state.keyspaces[partition];
     Prefetch(&keyspace.deletions());
-    Prefetch(&keyspace.tracking());
     if (db.value < keyspace.databases_used() && !keyspace.slots())
       keyspace.db(db).PrefetchBucket(Key{});
   }

@@ -281,7 +281,7 @@ void Runner::ServeVisits(std::span<const uint32_t> partitions) {
 void Runner::ServeReady(std::span<const uint32_t> partitions) {
   bool ready = false;
   for (const uint32_t partition : partitions)
-    ready |= state_.keyspaces[partition]->waits().has_ready();
+    ready |= state_.keyspaces[partition]->has_ready_waiters();
   if (__builtin_expect(ready, 0)) ServeWaitersOf(partitions);
 }
 
@@ -334,7 +334,7 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
   // The limit is for all partitions together. engine/node/tracking_limit.h removes the excess.
   const auto keys_max = static_cast<size_t>(state_.options().tracking_table_max_keys);
   const uint32_t executor =
-      session.tracking->stands_in() ? TrackingTable::kAtEndpoint : session.executor;
+      session.tracking->stands_in() ? TrackingTable::kAtEndpoint : session.ReaderExecutor();
   for (const KeyPosition& position : FindKeysForAccess(*command.spec, command.Words())) {
     const std::string_view key = command.words[position.word];
     state_.view()

@@ -151,7 +151,7 @@ class Runner final : private ReplyPace, public EvictionHost {
   void TellTrackers(std::span<const uint32_t> partitions, ClientId cause) {
     bool any = false;
     for (const uint32_t partition : partitions)
-      any |= state_.keyspaces[partition]->tracking().has_changes();
+      any |= state_.keyspaces[partition]->has_tracked_changes();
     if (__builtin_expect(any, 0)) PassOnChanges(partitions, cause);
     if (partitions.empty() || state_.indexes == nullptr) return;
     if (__builtin_expect(state_.indexes->active(), 0))

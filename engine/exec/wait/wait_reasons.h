@@ -52,7 +52,7 @@ inline constexpr WaitRow kWaitRows[] = {
     {"lease",         OnLeave::kEndsWait,     0,                                 "slot"},   // the lease, which ended while its transaction or script wrote
     {"subscribers",   OnLeave::kUnnoticed,    0,                                 ""},       // the delivery of its messages, while memory is short
     {"indexes",       OnLeave::kUnnoticed,    0,                                 ""},       // search indexes to apply its writes
-    {"aof",           OnLeave::kUnnoticed,    0,                                 ""},       // the AOF and the replicas' sockets to have its writes
+    {"aof",           OnLeave::kUnnoticed,    kMayGiveUpFiber,                   ""},       // the AOF and the replicas' sockets to have its writes
     {"journal",       OnLeave::kUnnoticed,    0,                                 ""},       // thread 0 to count its writes in the memory budget
     {"commit",        OnLeave::kUnnoticed,    0,                                 ""},       // the in-sync set; CommitGate watches the client after 100 ms
     {"output",        OnLeave::kUnnoticed,    0,                                 ""},       // the client to read its replies, while memory is short

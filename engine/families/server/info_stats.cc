@@ -128,6 +128,8 @@ std::string InfoStats(const InfoFacts& facts) {
       .Add("total_writes_processed", totals.writes_processed)
       .Add("args_read_in_place", totals.args_read_in_place)
       .Add("connections_moved", totals.connections_moved)
+      .Add("request_batches", totals.request_batches)
+      .Add("batched_requests", totals.batched_requests)
       .Add("multi_shard_commands", totals.multi_shard_commands)
       .Add("serialized_scripts", totals.serialized_scripts)
       .Add("shard_waits", facts.stats.shard_waits)
