@@ -151,13 +151,25 @@ class CommandsWorkload final : public Workload {
     return run_.scenario().Checks("linearizability") || run_.scenario().Checks("exact_model");
   }
 
+  int64_t RotTailBytes() const {
+    const Scenario& scenario = run_.scenario();
+    if (!scenario.HasFault(FaultKind::kBitRot)) return 0;
+    if (!scenario.plan) return scenario.faults[static_cast<size_t>(FaultKind::kBitRot)].amount.high;
+    int64_t bytes = 1;
+    for (const faults::PlannedFault& fault : *scenario.plan) {
+      if (fault.kind == FaultKind::kBitRot) bytes = std::max(bytes, fault.amount);
+    }
+    return bytes;
+  }
+
   void AddAuditor() {
     if (!run_.scenario().Checks("durable_prefix")) return;
     const bool slow = run_.scenario().HasFault(FaultKind::kSlowDisk);
     sim::Node* const node = AddClient(run_.drawn().clients);
-    audit_ =
-        std::make_unique<Audit>(DurabilityPromise::Of(run_.drawn().options, slow), *run_.hosts()[0],
-                                *sim_clients_.back(), run_.drawn().universe.databases, record_);
+    DurabilityPromise promise = DurabilityPromise::Of(run_.drawn().options, slow);
+    promise.rot_tail_bytes = RotTailBytes();
+    audit_ = std::make_unique<Audit>(promise, *run_.hosts()[0], *sim_clients_.back(),
+                                     run_.drawn().universe.databases, record_);
     run_.world().Start(node, run_.AsClient([this](env::Env& env) { audit_->Run(env); }));
   }
 

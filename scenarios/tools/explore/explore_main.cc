@@ -75,7 +75,11 @@ class Explorer {
       fmt::print("{} seeds left out, which mix this release with {}: ci/releases builds it\n",
                  left_out_, kLastRelease);
     }
-    if (!mixed_releases_) fmt::print("no upgrade was checked: no scenario mixed two releases\n");
+    if (!mixed_releases_) {
+      fmt::print(
+          "no upgrade was checked: no scenario mixed two releases (ci/releases builds the earlier "
+          "ones)\n");
+    }
     if (with_later_option_ > 0) {
       fmt::print("{} scenarios left out, which set an option that the release lacks\n",
                  with_later_option_);

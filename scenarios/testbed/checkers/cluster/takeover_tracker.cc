@@ -118,7 +118,8 @@ void TakeoverTracker::Hear(NodeNumber node, std::string_view line) {
   if (line.starts_with("Full resync from primary") ||
       line.starts_with("The primary sends the snapshot over a separate connection"))
     stored.BeginFullSync(node);
-  if (line.starts_with("Done loading RDB") || line.starts_with("DB loaded from"))
+  const bool loaded = line.starts_with("Done loading RDB") || line.starts_with("DB loaded from");
+  if (loaded && HappenedAt(disruptions_, node, cost::kRuin, Instant::Past()))
     checker_.NoteLoad(Now());
 }
 

@@ -77,10 +77,10 @@ class ApartNodes {
 
 }  // namespace
 
-bool IsOnlyFault(const Disruptions& disruptions, size_t index, Duration recovery) {
+bool IsOnlyFault(const Disruptions& disruptions, size_t index, Duration recovery, Instant until) {
   const Disruption& fault = disruptions[index];
   return fault.Has(cost::kFault) && std::ranges::all_of(disruptions, [&](const Disruption& other) {
-           if (&other == &fault || !other.Has(~cost::kHandOver)) return true;
+           if (&other == &fault || other.began > until || !other.Has(~cost::kHandOver)) return true;
            if (other.Has(cost::kFiles | cost::kMending)) return false;
            if (other.node == fault.node && other.Has(cost::kStop)) return true;
            return other.ended < fault.began - recovery;
@@ -146,11 +146,18 @@ void WriteChecker::CheckNewReads() {
   while (reads_checked_ < history_.reads.size()) {
     CatchUp();
     const ListRead& read = history_.reads[reads_checked_++];
-    if (MayBeCorrupt(read.key)) continue;
     const auto fail = [&](CheckId check, const std::string& wrong) {
       if (wrong.empty()) return;
       At(tallies_, check).Fail(fmt::format("{} (key {})", wrong, history_.keys[read.key].name));
     };
+    if (MayBeCorrupt(read.key)) {
+      // A flipped bit can turn one element into any other, so only the absence of a write means something.
+      for (const WriteId id : read.list) StateOf(id).read = reads_checked_;
+      for (const WriteId id : writes_of_[read.key]) {
+        if (!read.of_replica && !IsInRead(id)) fail(CheckId::kLossModel, CheckPresence(read, id));
+      }
+      continue;
+    }
     fail(CheckId::kOneOrder, CheckElements(read));
     fail(CheckId::kOneOrder, CheckSequence(read));
     if (read.of_replica) continue;

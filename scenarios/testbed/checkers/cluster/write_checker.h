@@ -38,9 +38,10 @@
 
 namespace norn::scenarios {
 
-// Tells whether that disruption is a fault of one node that no other has come near, from `recovery` before it until now. Manual
+// Tells whether that disruption is a fault of one node that no other has come near, from `recovery` before it until `until`. Manual
 // failovers, slot moves and an orderly stop of the same node do not count.
-bool IsOnlyFault(const Disruptions& disruptions, size_t index, Duration recovery);
+bool IsOnlyFault(const Disruptions& disruptions, size_t index, Duration recovery,
+                 Instant until = Instant::Never());
 
 class WriteChecker {
  public:
@@ -59,7 +60,7 @@ class WriteChecker {
 
   SlotMembers& members() { return members_; }
   StoredWrites& stored() { return stored_; }
-  // Some node has loaded a snapshot or an AOF.
+  // A node whose disk may be damaged has loaded a snapshot or an AOF.
   void NoteLoad(Instant at) { loaded_at_ = at; }
   // The node had these writes at that time.
   void NoteHeld(NodeNumber node, std::span<const WriteId> writes, Instant at);
@@ -83,7 +84,8 @@ class WriteChecker {
   // Returns why that read of a primary need not show the write, or "". For keys that are no lists.
   std::string_view WhyMissing(WriteId id, const ListRead& read);
 
-  // A disk of the key's shard has changed bytes of some file, and files have been loaded since. The key's reads are not checked any more.
+  // A disk of the key's shard has changed bytes of some file, and such files have been loaded since. The key's values may then be wrong,
+  // but a write may be missing only for a reason.
   bool MayBeCorrupt(KeyNumber key) const {
     return allowances_.StartForSlot(cost::kCorrupt, history_.keys[key].slot, Instant{0}) <
            loaded_at_;

@@ -281,6 +281,20 @@ TEST(WriteChecker, RuinLosesOnlyWhatAnotherCopyOfItsSlotsLacks) {
   EXPECT_EQ(OneWrite().Did(0, cost::kRuin).OfSlot(8).HasSlot(3, true, 13).Verdict(), "lost");
 }
 
+TEST(WriteChecker, BitRotLosesOnlyWhatANewPrimaryLacks) {
+  const auto rot = [](OneWrite& one) -> OneWrite& {
+    one.Did(2, cost::kRuin | cost::kCorrupt).checker().NoteLoad(AtSecond(14));
+    return one;
+  };
+  OneWrite stays;
+  EXPECT_EQ(rot(stays).Read({1, 1}), "") << "a value may change";
+  EXPECT_EQ(stays.Verdict(), "lost");
+  OneWrite had;
+  EXPECT_EQ(rot(had).Held(2, 15).Leads(2).Verdict(), "lost");
+  OneWrite lacked;
+  EXPECT_EQ(rot(lacked).Leads(2).Verdict(), "ruin");
+}
+
 TEST(WriteChecker, AFlushDeletesOnlyItsSlots) {
   EXPECT_EQ(OneWrite().Did(0, cost::kKeys).OfSlot(7).Verdict(), "deleted");
   EXPECT_EQ(OneWrite().Did(0, cost::kKeys).OfSlot(8).Verdict(), "lost");

@@ -74,6 +74,15 @@ std::string PrefixChecker::Complete(size_t number, std::string_view replies, int
   return "";
 }
 
+std::map<uint32_t, int64_t> PrefixChecker::TicksBefore(int64_t before_ns) const {
+  std::map<uint32_t, int64_t> ticks;
+  for (const Entry& entry : entries_) {
+    if (!Counts(entry) || entry.complete_ns >= before_ns) continue;
+    ticks[entry.write.db] = std::max(ticks[entry.write.db], entry.tick);
+  }
+  return ticks;
+}
+
 std::map<uint32_t, std::vector<std::string>> PrefixChecker::Keys() const {
   std::map<uint32_t, std::vector<std::string>> keys;
   for (const auto& [key, entries] : by_key_) keys[key.first].push_back(key.second);

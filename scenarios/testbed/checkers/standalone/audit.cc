@@ -1,5 +1,7 @@
 #include "scenarios/testbed/checkers/standalone/audit.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -17,6 +19,10 @@ constexpr size_t kKeysAtOnce = 100;
 constexpr Duration kEverySecond = Duration::Millis(1000);
 constexpr Duration kStuckSync = Duration::Millis(1000);
 constexpr Duration kTurn = Duration::Millis(200);
+// A write that ticks takes at least this much of an AOF: MULTI, INCR and EXEC.
+constexpr int64_t kTickBytesMin = 50;
+constexpr std::string_view kAuditedAofDirectory = "appendonlydir";
+constexpr std::string_view kAuditedManifest = "appendonlydir/appendonly.aof.manifest";
 
 Operation Ask(uint32_t db, Words words) {
   Operation operation;
@@ -79,10 +85,31 @@ void Audit::NoteDeath(bool in_order) {
         keeps_all ? kNeverNs : promise_.PromisedBefore(died_at, true, record_.ledger);
   }
   if (server_.machine_died()) promised_before_ns_ = promised_by_machine_ns_;
+  const auto is_incremental = [](const std::string& path) { return path.ends_with(".incr.aof"); };
+  had_several_aofs_ |=
+      std::ranges::count_if(server_.disk().FilesIn(kAuditedAofDirectory), is_incremental) > 1;
+}
+
+void Audit::WatchDisk() {
+  const sim::SimDisk& disk = server_.disk();
+  const sim::DiskCounters& faults = disk.counters();
+  if (!due_ && server_.serving() && faults.lies + faults.failed_syncs + faults.bits_flipped == 0) {
+    const Instant now = server_.now();
+    durable_before_ns_ = std::min(now.ns, promise_.PromisedBefore(now, true, record_.ledger));
+  }
+  if (promise_.rot_tail_bytes == 0 || !disk.Exists(kAuditedManifest)) return;
+  const std::string previous = std::exchange(manifest_, disk.Contents(kAuditedManifest));
+  const bool has_flipped = std::exchange(bits_flipped_, faults.bits_flipped) != faults.bits_flipped;
+  // The manifest has no checksum, and one bit of it can take any file out of the AOF.
+  if (has_flipped && previous != manifest_) {
+    durable_before_ns_ = 0;
+    durable_ticks_.clear();
+  }
 }
 
 void Audit::Run(env::Env& env) {
   for (;;) {
+    WatchDisk();
     const uint32_t deaths = server_.deaths();
     LedgerReading reading;
     if (due_ && server_.serving() && Read(env, &reading) && server_.deaths() == deaths) {
@@ -134,14 +161,45 @@ bool Audit::ReadDatabase(env::Env& env, uint32_t db, const std::vector<std::stri
   return true;
 }
 
+// A snapshot has a checksum. A sync that did nothing costs only the end of a file, but another file may follow that one.
+bool Audit::MayHaveGap() const {
+  const sim::DiskCounters& faults = server_.disk().counters();
+  return server_.Unreliable() && promise_.log != DurabilityPromise::Log::kOff &&
+         (faults.bits_flipped + faults.failed_syncs > 0 || had_several_aofs_);
+}
+
+// Each flipped bit may cost the writes from there to the end that its file had.
+std::string Audit::CheckDurableTicks(const LedgerReading& reading) const {
+  const int64_t excused = static_cast<int64_t>(server_.disk().counters().bits_flipped) *
+                          ((promise_.rot_tail_bytes / kTickBytesMin) + 1);
+  for (const auto& [db, durable] : durable_ticks_) {
+    const int64_t left = reading.ticks.contains(db) ? reading.ticks.at(db) : 0;
+    if (left + excused >= durable) continue;
+    return fmt::format(
+        "L5: the counter of database {} stands at {}, but {} was durable before the disk's first "
+        "fault",
+        db, left, durable);
+  }
+  return "";
+}
+
 void Audit::Judge(const LedgerReading& reading, Instant now) {
-  blind_ = blind_ || server_.Unreliable();
-  if (blind_) return;
-  const uint64_t before = record_.ledger.examined();
   CheckTally& tally = At(record_.checks, CheckId::kDurablePrefix);
-  const std::string wrong =
-      record_.ledger.Judge(reading, {.read_ns = now.ns, .promised_before_ns = promised_before_ns_});
-  tally.examined += record_.ledger.examined() - before;
+  PrefixChecker& ledger = record_.ledger;
+  WatchDisk();
+  std::string wrong;
+  if (!has_gap_) {
+    int64_t promised_ns = promised_before_ns_;
+    if (server_.Unreliable()) {
+      promised_ns = std::min(promised_ns, durable_before_ns_);
+      durable_ticks_ = ledger.TicksBefore(promised_ns);
+    }
+    const uint64_t before = ledger.examined();
+    wrong = ledger.Judge(reading, {.read_ns = now.ns, .promised_before_ns = promised_ns});
+    tally.examined += ledger.examined() - before;
+    has_gap_ = !wrong.empty() && MayHaveGap();
+  }
+  if (has_gap_) wrong = CheckDurableTicks(reading);
   if (wrong.empty()) return;
   tally.Fail("read back at " + std::to_string(static_cast<double>(now.ns) / 1e9) +
              " s after a death at " +

@@ -1,7 +1,11 @@
 #pragma once
 // Reads a node back after each of its deaths, before any client may write again, and has the ledger judge it.
+//
+// A disk that lies, rots or fails a sync must still keep what was durable before its first such fault. The data must also remain a
+// prefix, unless the damage can lie before the end of an AOF. Then the tick counters show how many of the durable writes are left.
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "engine/env/env.h"
@@ -27,6 +31,8 @@ struct DurabilityPromise {
   int64_t PromisedBefore(Instant died_at, bool machine, const PrefixChecker& ledger) const;
   // It was told to end, and has a log or save points: everything that was answered is kept.
   bool orderly_end_keeps = false;
+  // The maximum distance of a flipped bit from the end of its file.
+  int64_t rot_tail_bytes = 0;
 };
 
 class Audit {
@@ -51,6 +57,9 @@ class Audit {
   bool Read(env::Env& env, LedgerReading* reading);
   bool ReadDatabase(env::Env& env, uint32_t db, const std::vector<std::string>& keys,
                     LedgerReading* reading);
+  void WatchDisk();
+  bool MayHaveGap() const;
+  std::string CheckDurableTicks(const LedgerReading& reading) const;
   void Judge(const LedgerReading& reading, Instant now);
 
   const DurabilityPromise promise_;
@@ -59,9 +68,15 @@ class Audit {
   const uint32_t databases_;
   RunRecord& record_;
   bool due_ = false;
-  bool blind_ = false;  // the disk broke its word: no more judging
   int64_t promised_before_ns_ = 0;
   int64_t promised_by_machine_ns_ = 0;  // if the machine dies too before the reading
+  int64_t durable_before_ns_ =
+      0;  // writes answered before this were synced when the disk last had no fault
+  std::map<uint32_t, int64_t> durable_ticks_;  // of those writes, by database
+  uint64_t bits_flipped_ = 0;                  // at the last look
+  std::string manifest_;                       // at the last look
+  bool had_several_aofs_ = false;              // incremental files, at some death
+  bool has_gap_ = false;  // the data is no prefix any more, and the disk is the cause
 };
 
 }  // namespace norn::scenarios

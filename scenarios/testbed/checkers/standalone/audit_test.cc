@@ -92,7 +92,7 @@ FaultCounts HonestRuns(const std::string& toml, uint64_t seeds) {
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     const RunResult result = RunOne(toml, LogMistake::kNone, seed);
     EXPECT_EQ(result.failed_check, "") << seed << ": " << result.message << "\n" << result.drawn;
-    EXPECT_GT(result.writes_survived + result.disk.lies, 0u) << "judged, unless the disk lied";
+    EXPECT_GT(result.writes_survived + result.disk.lies + result.disk.bits_flipped, 0u);
     for (size_t i = 0; i < kFaultKinds; ++i) total[i].effect += result.faults[i].effect;
   }
   return total;
@@ -118,10 +118,24 @@ TEST(Durability, AnHonestLogSurvivesABrokenDisk) {
   }
 }
 
-TEST(Durability, ALyingDiskIsADeclaredException) {
+TEST(Durability, ALyingDiskKeepsAPrefixWithWhatWasDurable) {
   const std::string lies = "[faults.lying_sync]\nevery = \"500ms\"\nlasts = \"300ms\"\n";
   const FaultCounts total = HonestRuns(std::string(kLog) + kDeaths + lies, 20);
   EXPECT_GT(EffectOf(total, FaultKind::kLyingSync), 0u);
+  // Each death follows a lie.
+  const std::string late_deaths =
+      kLog + lies + "[faults.torn_writes]\nevery = \"700ms\"\nlasts = \"1ms\"\n";
+  EXPECT_THAT(WhatFails(late_deaths, LogMistake::kDropsDamagedLog), HasSubstr("L5"));
+  EXPECT_THAT(WhatFails(late_deaths, LogMistake::kForgetsOneInHundred),
+              HasSubstr("durable_prefix"));
+}
+
+TEST(Durability, AFlippedBitCostsNoEarlierWrites) {
+  const std::string rot = std::string(kLog) +
+                          "[faults.bit_rot]\nevery = \"500ms\"\ntail = 200\n"
+                          "[faults.kill]\nevery = \"700ms\"\nlasts = \"1ms\"\n";
+  EXPECT_GT(EffectOf(HonestRuns(rot, 5), FaultKind::kBitRot), 0u);
+  EXPECT_THAT(WhatFails(rot, LogMistake::kDropsDamagedLog), HasSubstr("was durable before"));
 }
 
 TEST(Durability, EveryMistakeIsFound) {

@@ -29,6 +29,7 @@ enum class LogMistake : uint8_t {
   kServesAfterLostSync,  // a sync that failed is taken for one that did not
   kSkipsDamage,          // never syncs, and reads on behind a record that is not whole
   kDiesSilently,         // cannot read its log, and does not say which file
+  kDropsDamagedLog,      // starts empty if a record is not whole
 };
 
 class LogStandIn : public Server {
@@ -67,6 +68,7 @@ class LogStandIn : public Server {
         rest.remove_prefix(1);
         continue;
       }
+      if (!whole && mistake_ == LogMistake::kDropsDamagedLog) dbs_.clear();
       if (!whole) break;
       last = rest.substr(kHeaderBytes, length);
       Replay(last);

@@ -63,7 +63,7 @@ void ListRecorder::Check(ListRead read, std::span<const size_t> list, Instant as
                          std::string_view origin) {
   for (const size_t number : list) {
     if (number == 0 || number > history_.writes.size()) {
-      if (checker_.MayBeCorrupt(read.key)) return;
+      if (checker_.MayBeCorrupt(read.key)) continue;
       return site_.Judge(CheckId::kOneOrder, fmt::format("{}invented: nobody wrote {} to tag {}",
                                                          origin, number, read.key));
     }

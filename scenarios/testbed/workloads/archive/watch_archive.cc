@@ -69,8 +69,12 @@ class ArchiveWatcher {
 
   bool Add(size_t number) {
     const size_t tag = number % kScriptTags;
+    LossWindow window(stage_, tag);
     for (int tries = 0; tries < kAddTriesMax && !stage_.calm; ++tries) {
-      if (tag_client_.Try(tag, {{"SADD", SetOf(tag), std::to_string(number)}}).ok()) return true;
+      if (!tag_client_.Try(tag, {{"SADD", SetOf(tag), std::to_string(number)}}).ok()) continue;
+      window.EndWrites();
+      added_.emplace(number, window);
+      return true;
     }
     return false;
   }
@@ -120,7 +124,7 @@ class ArchiveWatcher {
   }
 
   void MarkDuringWrites(size_t round) {
-    const LossWindow window(stage_);
+    added_.clear();
     const size_t first = std::exchange(next_, next_ + kNumbersInRound);
     const size_t end = next_;
     size_t added = first;
@@ -135,18 +139,20 @@ class ArchiveWatcher {
       site_.Sleep(Duration::Micros(site_.prng().Between(0, 3000)));
       while (added < end && Add(added)) ++added;
     });
-    const bool may_have_lost = window.MayHaveLostWrites();
     net::archive::SealedStore store = CopyOfStore();
     const std::optional<ArchivedNumbers> restored = marked ? Restored(store, name) : std::nullopt;
-    if (!restored || may_have_lost) return;
-    size_t whole = first;
-    while (restored->contains(whole)) ++whole;
-    const bool is_prefix =
-        whole >= first + kNumbersBeforeMark && restored->upper_bound(whole) == restored->end();
-    site_.Judge(CheckId::kRepliesTrue,
-                is_prefix ? ""
-                          : fmt::format("archive: {} lacks the number {}, which was added before",
-                                        name, whole));
+    if (!restored) return;
+    const size_t due =
+        std::max(first + kNumbersBeforeMark, restored->empty() ? 0 : *restored->rbegin());
+    for (const auto& [number, window] : added_) {
+      const bool is_lacking =
+          number < due && !restored->contains(number) && !window.MayHaveLostWrites();
+      site_.Judge(
+          CheckId::kRepliesTrue,
+          is_lacking
+              ? fmt::format("archive: {} lacks the number {}, which was added before", name, number)
+              : "");
+    }
   }
 
   void MarkAtRest(size_t round) {
@@ -227,6 +233,7 @@ class ArchiveWatcher {
   TagClient tag_client_;
   Caller caller_;
   size_t next_ = 0;
+  std::map<size_t, LossWindow> added_;            // the acknowledged numbers of this round
   std::map<std::string, ArchivedNumbers> shown_;  // by the name of a mark
 };
 

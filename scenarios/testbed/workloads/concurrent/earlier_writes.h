@@ -8,8 +8,13 @@
 
 namespace norn::scenarios::workloads {
 
-// Tells whether a read that began at `asked` must show a write to the tag's slot that was acknowledged at `acknowledged`. False: the
-// write may be missing, or no later write of the tag's list tells.
-bool MustShowEarlierWrite(Stage& stage, size_t tag, Instant acknowledged, Instant asked);
+struct WriteTimes {
+  Instant sent;
+  Instant acknowledged = Instant::Never();
+};
+
+// Tells whether a read that began at `asked` must show a write to the tag's slot. False: the write may be missing, or no later write
+// of the tag's list is in the same history.
+bool MustShowEarlierWrite(Stage& stage, size_t tag, WriteTimes earlier, Instant asked);
 
 }  // namespace norn::scenarios::workloads

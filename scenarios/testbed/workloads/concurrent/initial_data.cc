@@ -162,10 +162,12 @@ void CheckInitialData(Stage& stage) {
   bool all = true;
   for (size_t tag = 0; tag < kScriptTags; ++tag) all &= MustKeep(stage, tag);
   const auto& later_writes = stage.writes.history().writes;
+  const Instant written =
+      later_writes.empty() ? stage.site.Now() : Instant{later_writes[0].invoke_ns};
   ReadInitialKeys(stage, "initial", [&](size_t tag) {
     return MustKeep(stage, tag) ||
-           (!later_writes.empty() &&
-            MustShowEarlierWrite(stage, tag, Instant{later_writes[0].invoke_ns}, stage.site.Now()));
+           MustShowEarlierWrite(stage, tag, {.sent = written, .acknowledged = written},
+                                stage.site.Now());
   });
   if (all && UnplannedCosts(stage).size() <= 1) ReadInitialLibrary(stage);
 }

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/testbed/workloads/concurrent/earlier_writes.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 #include "scenarios/testbed/workloads/models/remote_storage.h"
+#include "scenarios/testbed/workloads/reference/loss_window.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -51,35 +51,28 @@ class PrometheusWatch {
   // A query looks at the labels of all keys, whatever their prefix.
   static std::string Job(size_t tag) { return fmt::format("job{}", tag); }
 
-  bool MayHaveLost() const {
-    return std::ranges::any_of(stage_.disruptions, [this](const Disruption& disruption) {
-      const bool survived = stage_.promised && (disruption.costs & cost::kFault) != 0;
-      return (disruption.costs & ~cost::kHandOver) != 0 && !survived;
-    });
-  }
-
   void Write(size_t tag) {
     const int64_t time_ms = ++clock_ms_;
     const auto value = static_cast<double>(site_.prng().Below(1000));
     sent_[tag][time_ms] = value;
-    if (RemoteWrite(site_, DrawNode(), Prefix(tag), {{Job(tag), {{time_ms, value}}}})) {
-      acknowledged_[tag][time_ms] = site_.Now();
-    }
+    LossWindow window(stage_, tag);
+    if (!RemoteWrite(site_, DrawNode(), Prefix(tag), {{Job(tag), {{time_ms, value}}}})) return;
+    window.EndWrites();
+    acknowledged_[tag].emplace(time_ms, window);
   }
 
   void Read(size_t tag) {
     const size_t node = DrawNode();
-    const Instant asked = site_.Now();
     std::optional<SamplesByJob> all =
         TryRemoteRead(site_, node, Prefix(tag), Job(tag), 0, INT32_MAX);
     if (!all) return;
     const SamplesByTime& read = (*all)[Job(tag)];
     std::string wrong;
-    const auto missing = std::ranges::find_if(
-        acknowledged_[tag], [&read](const auto& sample) { return !read.contains(sample.first); });
-    if (missing != acknowledged_[tag].end() &&
-        (!MayHaveLost() ||
-         (site_.is_cluster() && MustShowEarlierWrite(stage_, tag, missing->second, asked))))
+    const auto is_lacking = [&read](const auto& sample) {
+      return !read.contains(sample.first) && !sample.second.MayHaveLostWrites();
+    };
+    const bool may_be_replica = !site_.is_cluster() && stage_.Awaits(cost::kRoles);
+    if (!may_be_replica && std::ranges::any_of(acknowledged_[tag], is_lacking))
       wrong = "lacks samples that were acknowledged";
     if (!std::ranges::includes(sent_[tag], read)) wrong = "has samples that were not sent";
     site_.Judge(
@@ -100,7 +93,7 @@ class PrometheusWatch {
   Site& site_;
   int64_t clock_ms_ = 0;
   SamplesByTime sent_[kScriptTags];
-  std::map<int64_t, Instant> acknowledged_[kScriptTags];  // by the sample's time
+  std::map<int64_t, LossWindow> acknowledged_[kScriptTags];  // by the sample's time
 };
 
 }  // namespace

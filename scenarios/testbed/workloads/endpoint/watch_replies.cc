@@ -2,16 +2,19 @@
 // refuses is not sent to the single server, so it must have had no effect.
 //
 // The two may differ once the outcome of a write is unknown, or the cluster was allowed to lose one. The client then begins a new
-// generation of keys, in a database of its own while `cluster-databases` has one left.
+// generation of keys, in a database of its own while `cluster-databases` has one left. After healing, the string keys of each
+// earlier generation must still have their values, unless their last use may have been lost.
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/base/number.h"
@@ -31,6 +34,35 @@ constexpr Duration kComparePause = Duration::Millis(40);
 constexpr int kRoundsAfterHealing = 6;
 constexpr int kComparedScanCallsMax = 5000;
 constexpr size_t kShownReplyBytes = 300;
+
+// The string keys that a generation has left behind.
+struct RetiredKeys {
+  Commands greeting;
+  Words read = {"MGET"};
+  std::vector<Reply> values = {};
+  std::vector<LossWindow> last_uses = {};
+};
+
+void CheckRetiredKeys(Site& site, const Door& door, const RetiredKeys& keys) {
+  if (keys.values.empty()) return;
+  PortClient client(site, door.With(keys.greeting), kPatientTimeout);
+  Answer answer;
+  site.Await(CheckId::kOptionsHold, kRecoveredWithin, [&] {
+    answer = client.Ask({keys.read});
+    const bool is_whole = answer.ok() && answer.replies[0].elements.size() == keys.values.size();
+    return is_whole ? "" : "unserved: MGET gets " + answer.text();
+  });
+  for (size_t i = 0; i < keys.values.size(); ++i) {
+    const std::string got = ComparableText(answer.replies[0].elements[i], false);
+    const std::string expected = ComparableText(keys.values[i], false);
+    site.Judge(CheckId::kRepliesTrue,
+               got == expected || keys.last_uses[i].MayHaveLostWrites()
+                   ? ""
+                   : fmt::format("lost: {} is [{}] in the cluster, and [{}] on one server",
+                                 keys.read[i + 1], got.substr(0, kShownReplyBytes),
+                                 expected.substr(0, kShownReplyBytes)));
+  }
+}
 
 class ReplyGeneration {
  public:
@@ -58,7 +90,24 @@ class ReplyGeneration {
     if (kind == 2) CompareWatch();
     if (kind == 3 && database_ != 0) CompareRandomKey();
     if (kind == 4 && database_ != 0) CompareKeyspaceInfo();
-    return in_step_ && !window_.MayHaveLostWrites();
+    const bool goes_on = in_step_ && !window_.MayHaveLostWrites();
+    // The last round may have changed a key in only one of the two.
+    for (auto& [key, window] : std::exchange(used_in_round_, {})) {
+      window.EndWrites();
+      last_uses_.erase(key);
+      if (goes_on) last_uses_.emplace(key, window);
+    }
+    return goes_on;
+  }
+
+  RetiredKeys Retire() {
+    RetiredKeys keys{.greeting = greeting_};
+    for (const auto& [key, window] : last_uses_) {
+      keys.read.push_back(key);
+      keys.last_uses.push_back(window);
+    }
+    if (!last_uses_.empty()) keys.values = reference_.AskOne(keys.read).elements;
+    return keys;
   }
 
   void Disconnect() { client_.Close(); }
@@ -76,7 +125,18 @@ class ReplyGeneration {
     return own + reserved < std::min(databases, kDatabasesOfReference) ? own : 0;
   }
 
+  void NoteUses(const Words& command) {
+    if (command[0] == "FLUSHDB") last_uses_.clear();
+    for (size_t tag = 0; tag < kScriptTags; ++tag) {
+      const std::string prefix = drawer_.StringKeyPrefix(tag);
+      for (const std::string& argument : command) {
+        if (argument.starts_with(prefix)) used_in_round_.try_emplace(argument, stage_, tag);
+      }
+    }
+  }
+
   Answer Ask(const Commands& commands) {
+    for (const Words& command : commands) NoteUses(command);
     met_open_slot_ = !stage_.open_moves.empty();
     Answer answer = client_.Ask(commands);
     node_ = answer.node;
@@ -270,7 +330,9 @@ class ReplyGeneration {
   PortClient client_;
   RequestDrawer drawer_;
   const LossWindow window_;
-  bool in_step_ = true;  // both have run the same writes
+  std::map<std::string, LossWindow> used_in_round_;  // by string key
+  std::map<std::string, LossWindow> last_uses_;      // by string key, in earlier rounds
+  bool in_step_ = true;                              // both have run the same writes
   bool met_open_slot_ = false;
   size_t node_ = 0;  // of the latest request
   std::string refusal_;
@@ -284,14 +346,16 @@ void WatchReplies(Stage& stage) {
   if (door.nodes.empty() || site.settings().tls) return;
   ReferenceServer reference(site);
   std::optional<ReplyGeneration> generation;
-  uint64_t generations = 0;
+  std::vector<RetiredKeys> retired;
   // Returns why the round was not compared in full, or "".
   const auto round = [&]() -> std::string {
     if (!generation && LossWindow(stage).MayHaveLostWrites()) return "a slot has no single owner";
-    if (!generation) generation.emplace(stage, reference, door, generations++);
+    if (!generation) generation.emplace(stage, reference, door, retired.size());
     const bool goes_on = generation->Round();
     std::string refusal = generation->TakeRefusal();
-    if (!goes_on) generation.reset();
+    if (goes_on) return refusal;
+    retired.push_back(generation->Retire());
+    generation.reset();
     return refusal;
   };
   for (; !stage.calm; site.Sleep(kComparePause)) round();
@@ -304,6 +368,7 @@ void WatchReplies(Stage& stage) {
       return why.empty() ? why : "unserved: " + why;
     });
   }
+  for (const RetiredKeys& keys : retired) CheckRetiredKeys(site, door, keys);
 }
 
 }  // namespace norn::scenarios::workloads

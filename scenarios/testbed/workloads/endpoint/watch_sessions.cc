@@ -142,6 +142,7 @@ class QueueRound {
       site_.Sleep(Duration::Millis(stage_.calm ? 5 : site_.prng().Between(0, kWorkerWaitMsMax)));
     }
     while (after_healing && !stage_.ended && !returned_) site_.Sleep(kQueueLook * 5);
+    if (!aims) window_ = LossWindow(stage_, tag_);
     for (uint64_t job = aims ? 1 : 0; !returned_; ++job) {
       if (job == 0 || AskUndisturbed(stage_, producer_, {{"LLEN", key_}}).text() == "0") {
         NotePush(AskUndisturbed(stage_, producer_, {{"RPUSH", key_, std::to_string(job)}}), job);
@@ -181,7 +182,7 @@ class QueueRound {
   Site& site_;
   const size_t tag_;
   const std::string key_;
-  const LossWindow window_;
+  LossWindow window_;  // begins before the first push
   const Instant began_ = site_.Now();
   const size_t node_;    // of the worker's endpoint
   const uint32_t life_;  // of that node
@@ -229,7 +230,7 @@ void KeepCounting(Stage& stage, const Door& door) {
   const auto raise = [&](PortClient& client) -> std::string {
     const size_t tag = site.prng().Below(2);
     const std::string key = stage.tags[tag] + "counter";
-    const LossWindow window(stage, tag);
+    LossWindow window(stage, tag);
     const Answer read = AskUndisturbed(stage, client, {{"WATCH", key}, {"GET", key}});
     const std::string next = std::to_string(ParseUint64(read.text()).value_or(0) + 1);
     site.Sleep(Duration::Millis(site.prng().Between(1, 3 * kSessionPause.millis())));
@@ -241,6 +242,7 @@ void KeepCounting(Stage& stage, const Door& door) {
         done.replies.back().IsNull()) {
       return fmt::format("unserved: node{} runs no transaction after WATCH", done.node);
     }
+    window.EndWrites();
     const auto [earlier, is_first] = raised.try_emplace(key + next, window);
     const bool is_twice = !is_first && !earlier->second.MayHaveLostWrites();
     earlier->second = window;

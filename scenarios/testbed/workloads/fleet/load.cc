@@ -148,9 +148,7 @@ bool Load::MayBeLost(SlotId slot, const Copies& copies) const {
       continue;
     if (i != copies.next_fault) return true;
     const Instant until = std::min(all[i].ended, site_.Now()) + stage_.recovery + kWaitOfSeveral;
-    const auto is_later = [until](const Disruption& one) { return one.began > until; };
-    const Disruptions until_then(all.begin(), std::ranges::find_if(all, is_later));
-    if (i >= until_then.size() || !IsOnlyFault(until_then, i, stage_.recovery)) return true;
+    if (!IsOnlyFault(all, i, stage_.recovery, until)) return true;
   }
   return false;
 }

@@ -3,13 +3,16 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "scenarios/testbed/workloads/concurrent/earlier_writes.h"
 
 namespace norn::scenarios::workloads {
 
-LossWindow::LossWindow(const Stage& stage, std::optional<size_t> tag)
-    : stage_(&stage), tag_(tag), began_(stage.site.Now()) {
-  CHECK(stage.site.is_cluster());
-  owners_ = Owners();
+LossWindow::LossWindow(Stage& stage, std::optional<size_t> tag)
+    : stage_(&stage), tag_(tag), began_(stage.site.Now()), owners_(Owners()) {}
+
+void LossWindow::EndWrites() {
+  CHECK(tag_.has_value());
+  writes_ended_ = stage_->site.Now();
 }
 
 std::optional<LossWindow::Owner> LossWindow::OwnerOf(size_t tag) const {
@@ -48,7 +51,15 @@ bool LossWindow::Allows(Costs costs, Instant since) const {
 bool LossWindow::OwnersChanged() const { return owners_.empty() || owners_ != Owners(); }
 
 bool LossWindow::MayHaveLostWrites() const {
+  if (!HasCauseOfLoss()) return false;
+  return !tag_ ||
+         !MustShowEarlierWrite(*stage_, *tag_, {.sent = began_, .acknowledged = writes_ended_},
+                               writes_ended_);
+}
+
+bool LossWindow::HasCauseOfLoss() const {
   const Stage& stage = *stage_;
+  if (!stage.site.is_cluster()) return Allows(~cost::kNothing, began_);
   // A flush needs no time to recover from.
   if (Allows(cost::kRuin | cost::kKeys, began_ + stage.recovery)) return true;
   if (!OwnersChanged()) return false;

@@ -3,6 +3,7 @@
 //
 // It reads the true owners of the hash tags at both ends of the span. While a tag stays with one process, its writes are lost only by a
 // command that deletes them, whatever happens to other nodes and to links. With synchronous replication that also holds for a failover.
+// Where a loss has such a cause, the checker of writes bounds its amount (concurrent/earlier_writes.h).
 
 #include <cstddef>
 #include <cstdint>
@@ -16,8 +17,11 @@ namespace norn::scenarios::workloads {
 
 class LossWindow {
  public:
-  // The span begins now, and ends at each call below. It covers one hash tag, or all. Requires a cluster.
-  explicit LossWindow(const Stage& stage, std::optional<size_t> tag = std::nullopt);
+  // The span begins now, and ends at each call below. It covers one hash tag, or all.
+  explicit LossWindow(Stage& stage, std::optional<size_t> tag = std::nullopt);
+
+  // Limits MayHaveLostWrites to the writes that have been acknowledged by now. Requires a window of one tag.
+  void EndWrites();
 
   // Also true if a tag has no owner, has two, or moves key by key at either end.
   bool OwnersChanged() const;
@@ -39,10 +43,12 @@ class LossWindow {
   // Returns none unless each tag has exactly one.
   std::vector<Owner> Owners() const;
   bool Allows(Costs costs, Instant since) const;
+  bool HasCauseOfLoss() const;
 
-  const Stage* stage_;
+  Stage* stage_;
   std::optional<size_t> tag_;
   Instant began_;
+  Instant writes_ended_ = Instant::Never();
   std::vector<Owner> owners_;
 };
 

@@ -53,7 +53,7 @@ RequestDrawer::RequestDrawer(Stage& stage, std::string infix, bool own_database)
 }
 
 std::string RequestDrawer::Key(size_t tag) {
-  return fmt::format("{}{}k{}", stage_.tags[tag], infix_, prng_.Below(kStringKeysOfTag));
+  return StringKeyPrefix(tag) + std::to_string(prng_.Below(kStringKeysOfTag));
 }
 
 DrawnRequest RequestDrawer::Next() {

@@ -24,6 +24,7 @@ class RequestDrawer {
   DrawnRequest Next();
   // Returns a string key of that tag.
   std::string Key(size_t tag);
+  std::string StringKeyPrefix(size_t tag) const { return stage_.tags[tag] + infix_ + "k"; }
   // Matches all of its keys, and no others.
   std::string pattern() const { return "*" + infix_ + "*"; }
 

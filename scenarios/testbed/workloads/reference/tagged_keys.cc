@@ -12,9 +12,8 @@ TaggedKeys::TaggedKeys(Stage& stage, const std::string& round, Words names)
       tag_(stage.site.prng().Below(kScriptTags)),
       prefix_(stage.tags[tag_] + round + ":"),
       names_(std::move(names)),
-      database_(stage.site.scenario().clients.varied ? DrawKeptDatabase(stage.site) : 0) {
-  if (stage.site.is_cluster()) window_.emplace(stage, tag_);
-}
+      database_(stage.site.scenario().clients.varied ? DrawKeptDatabase(stage.site) : 0),
+      window_(stage, tag_) {}
 
 void TaggedKeys::PrefixNames(Words& command) const {
   for (std::string& arg : command) {
@@ -43,8 +42,7 @@ void TaggedKeys::Delete(TagClient& tag_client) const {
 }
 
 bool TaggedKeys::MayBeLost() const {
-  if (!window_) return !stage_.disruptions.empty();
-  return window_->MayHaveLostWrites() || window_->MayHaveHadTwoWriters();
+  return window_.MayHaveLostWrites() || window_.MayHaveHadTwoWriters();
 }
 
 }  // namespace norn::scenarios::workloads

@@ -3,7 +3,6 @@
 // cannot change the keys of a later round.
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include "scenarios/testbed/workloads/reference/loss_window.h"
 
@@ -20,6 +19,8 @@ class TaggedKeys {
   Answer ReadAtPrimary(TagClient& tag_client, Words read) const;
   // A key that cannot be reached stays.
   void Delete(TagClient& tag_client) const;
+  // Limits MayBeLost to the writes that have been acknowledged by now.
+  void EndWrites() { window_.EndWrites(); }
   // Tells whether an allowance excuses a lost write or a stale read since the round began.
   bool MayBeLost() const;
 
@@ -31,7 +32,7 @@ class TaggedKeys {
   const std::string prefix_;
   const Words names_;
   const int64_t database_;
-  std::optional<LossWindow> window_;  // in a cluster
+  LossWindow window_;
 };
 
 }  // namespace norn::scenarios::workloads

@@ -50,7 +50,6 @@ class BackupRound {
       : stage_(stage), site_(stage.site), tag_client_(tag_client), target_(target), round_(round) {}
 
   void Run() {
-    const LossWindow window(stage_);
     if (!WriteChain(0, kChainKeysBefore)) return;
     const Instant began = site_.Now();
     absl::Status taken;
@@ -65,7 +64,7 @@ class BackupRound {
     }
     if (taken.ok() && !stage_.CannotHeal()) {
       RestoreIntoReference(site_, target_, Folder());
-      if (!window.MayHaveLostWrites()) site_.Judge(CheckId::kRepliesTrue, WhatIsWrongWithChain());
+      site_.Judge(CheckId::kRepliesTrue, WhatIsWrongWithChain());
       CheckLists(began);
     }
     for (size_t i = 0; i < kChainKeys; ++i) tag_client_.Try(i % kScriptTags, {{"DEL", KeyOf(i)}});
@@ -79,10 +78,13 @@ class BackupRound {
 
   bool WriteChain(size_t from, size_t to) {
     for (size_t i = from; i < to; ++i) {
+      LossWindow window(stage_, i % kScriptTags);
       int tries = 1;
       while (!tag_client_.Try(i % kScriptTags, {{"SET", KeyOf(i), std::to_string(i)}}).ok()) {
         if (++tries > kChainTriesMax || stage_.calm) return false;
       }
+      window.EndWrites();
+      written_.push_back(window);
     }
     return true;
   }
@@ -91,13 +93,15 @@ class BackupRound {
     Words read = {"MGET"};
     for (size_t i = 0; i < kChainKeys; ++i) read.push_back(KeyOf(i));
     const std::vector<Reply> values = target_.AskOne(read).elements;
-    size_t whole = 0;
-    while (whole < kChainKeys && values.at(whole).text == std::to_string(whole)) ++whole;
-    const auto present = static_cast<size_t>(
-        std::ranges::count_if(values, [](const Reply& value) { return !value.IsNull(); }));
-    if (whole >= kChainKeysBefore && whole == present) return "";
-    return fmt::format("backup: {} lacks the value of {}, which was written before", Folder(),
-                       KeyOf(whole));
+    size_t due = kChainKeys;
+    while (due > kChainKeysBefore && values.at(due - 1).IsNull()) --due;
+    for (size_t i = 0; i < due; ++i) {
+      if (values[i].text == std::to_string(i)) continue;
+      if (i < written_.size() && written_[i].MayHaveLostWrites()) continue;
+      return fmt::format("backup: {} lacks the value of {}, which was written before", Folder(),
+                         KeyOf(i));
+    }
+    return "";
   }
 
   // A backup is a read of all lists.
@@ -114,6 +118,7 @@ class BackupRound {
   TagClient& tag_client_;
   ReferenceServer& target_;
   const int round_;
+  std::vector<LossWindow> written_;  // by the number of the key
 };
 
 }  // namespace

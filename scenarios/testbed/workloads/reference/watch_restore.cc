@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "engine/base/status.h"
 #include "engine/families/drawn/random_commands.h"
@@ -50,7 +51,33 @@ void FillSource(Stage& stage, ReferenceServer& source) {
   source.Ask(commands);
 }
 
-std::string WhatTheClusterLacks(Stage& stage, const Dataset& expected) {
+// The writes of one restore.
+class RestoredWrites {
+ public:
+  explicit RestoredWrites(Stage& stage) : stage_(stage), of_all_(stage) {
+    for (size_t tag = 0; tag < kScriptTags; ++tag) of_tag_.emplace_back(stage, tag);
+  }
+
+  void End() {
+    for (LossWindow& window : of_tag_) window.EndWrites();
+  }
+  bool MayHaveLostAny() const { return of_all_.MayHaveLostWrites(); }
+  // `name`: of an entry of a Dataset. The library and the index belong to no tag.
+  bool MayHaveLost(const std::string& name) const {
+    for (size_t tag = 0; tag < kScriptTags; ++tag) {
+      if (name.find(stage_.tags[tag]) != std::string::npos) return of_tag_[tag].MayHaveLostWrites();
+    }
+    return MayHaveLostAny();
+  }
+
+ private:
+  const Stage& stage_;
+  const LossWindow of_all_;
+  std::vector<LossWindow> of_tag_;
+};
+
+std::string WhatTheClusterLacks(Stage& stage, const Dataset& expected,
+                                const RestoredWrites& writes) {
   const std::optional<Dataset> got = ReadClusterDataset(stage.site);
   if (!got) return "restore: a primary does not show its keys";
   for (const auto& [name, value] : expected) {
@@ -59,6 +86,7 @@ std::string WhatTheClusterLacks(Stage& stage, const Dataset& expected) {
     // Only the digest is compared, since MIGRATE shifts an expiry by the time that it takes.
     if (found != got->end() && found->second.starts_with(value.substr(0, value.find(' '))))
       continue;
+    if (writes.MayHaveLost(name)) continue;
     return fmt::format("restore: it succeeded, and the cluster {} the {}",
                        found == got->end() ? "lacks" : "has another value for", name);
   }
@@ -77,10 +105,11 @@ void WatchRestore(Stage& stage) {
   absl::Status status =
       net::backup::TakeBackup(site.env(), AccessToReference(site, source), folder, tell);
   if (!status.ok()) site.Abort(CheckId::kRepliesTrue, fmt::format("backup: {}", MessageOf(status)));
-  const LossWindow window(stage);
+  RestoredWrites writes(stage);
   const Instant began = site.Now();
   status =
       net::backup::RestoreBackup(site.env(), AccessToNode(site, 0, kRestorePatience), folder, tell);
+  writes.End();
   if (!status.ok()) {
     tell(std::string(MessageOf(status)));
     const bool met_clients = site.Now() - began >= kClientsHeldMax / 2 &&
@@ -88,15 +117,14 @@ void WatchRestore(Stage& stage) {
     // A node that dies before its first reply cannot be told from a port of another kind.
     const bool met_silence = MessageOf(status).find(" does not answer. ") != std::string::npos;
     const bool has_cause = absl::IsUnavailable(status) || met_clients || met_silence ||
-                           (absl::IsDataLoss(status) && window.MayHaveLostWrites());
+                           (absl::IsDataLoss(status) && writes.MayHaveLostAny());
     if (has_cause && !stage.only_planned) return;
     return site.Judge(CheckId::kRepliesTrue, fmt::format("restore: {}", MessageOf(status)));
   }
   if (!AwaitHealing(stage)) return;
   const Dataset expected = ReadReferenceDataset(site, source);
-  site.Await(CheckId::kRepliesTrue, kRecoveredWithin, [&] {
-    return window.MayHaveLostWrites() ? "" : WhatTheClusterLacks(stage, expected);
-  });
+  site.Await(CheckId::kRepliesTrue, kRecoveredWithin,
+             [&] { return WhatTheClusterLacks(stage, expected, writes); });
 }
 
 void AwaitRestoredKeys(Stage& stage) {

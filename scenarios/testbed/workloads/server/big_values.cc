@@ -204,7 +204,7 @@ std::string DigestAtOwner(const Site& site, const TaggedKeys& keys, TagClient& t
   return answer.ok() && ErrorOf(answer.replies).empty() ? FlatText(answer.replies.back()) : "";
 }
 
-void BuildAndObserve(Stage& stage, const TaggedKeys& keys, TagClient& tag_client) {
+void BuildAndObserve(Stage& stage, TaggedKeys& keys, TagClient& tag_client) {
   constexpr int kChanges = 3;
   Site& site = stage.site;
   bool answered = true;  // otherwise a write may still run
@@ -213,6 +213,7 @@ void BuildAndObserve(Stage& stage, const TaggedKeys& keys, TagClient& tag_client
   });
   value.Build();
   for (int i = 0; i < kChanges && answered && !stage.calm; ++i) {
+    keys.EndWrites();
     const std::string before = DigestAtOwner(site, keys, tag_client, value.key());
     site.Sleep(Duration::Millis(site.prng().Between(10, 600)));
     const std::string after = DigestAtOwner(site, keys, tag_client, value.key());
@@ -266,7 +267,7 @@ void RunBigValuesClient(Stage& stage) {
     names.insert(names.end(), {std::string(type.key), Replaced(type.key, '0', "1")});
   TagClient tag_client(stage.site, Duration::Seconds(1));
   for (uint64_t round = 0; !stage.calm; ++round) {
-    const TaggedKeys keys(stage, fmt::format("big{}", round), names);
+    TaggedKeys keys(stage, fmt::format("big{}", round), names);
     BuildAndObserve(stage, keys, tag_client);
     // The last value stays for the final comparison of the replicas.
     if (!stage.calm) keys.Delete(tag_client);

@@ -5,6 +5,7 @@
 // A SCAN takes its cursor from one endpoint to another. While slots move, primaries hand over and nodes fail, it must return every
 // key that is there throughout.
 
+#include <map>
 #include <set>
 #include <string>
 
@@ -21,6 +22,7 @@ namespace {
 class ScanProgress {
  public:
   void Expect(std::string element) { unseen_.insert(std::move(element)); }
+  void Excuse(const std::string& element) { unseen_.erase(element); }
   const std::string& cursor() const { return cursor_; }
   bool ended() const { return cursor_ == "0"; }
 
@@ -134,8 +136,11 @@ constexpr int kScanCallsMax = 2000;
 constexpr Duration kScanPause = Duration::Millis(100);
 
 // Returns "" also if the scan was broken off.
-std::string MissedByScan(Stage& stage, PortClient& client, ScanProgress scan) {
+std::string MissedByScan(Stage& stage, PortClient& client,
+                         const std::map<std::string, LossWindow>& written) {
   Site& site = stage.site;
+  ScanProgress scan;
+  for (const auto& [key, window] : written) scan.Expect(key);
   const std::string count = site.Pick<std::string>({"5", "30", "1000"});
   for (int calls = 0; calls < kScanCallsMax; ++calls) {
     const Commands commands = {{"SCAN", scan.cursor(), "MATCH", "*scanned*", "COUNT", count}};
@@ -143,7 +148,12 @@ std::string MissedByScan(Stage& stage, PortClient& client, ScanProgress scan) {
     JudgeUndisturbed(stage, commands, answer);
     if (!answer.ok() || answer.replies[0].elements.size() != 2) return {};
     scan.Advance(answer.replies[0], 1);
-    if (scan.ended()) return scan.WhatIsMissed("SCAN");
+    if (scan.ended()) {
+      for (const auto& [key, window] : written) {
+        if (!stage.only_planned && window.MayHaveLostWrites()) scan.Excuse(key);
+      }
+      return scan.WhatIsMissed("SCAN");
+    }
     if (site.prng().OneIn(4)) client.Close();
     site.Sleep(Duration::Micros(site.prng().Between(0, 10'000)));
   }
@@ -162,17 +172,16 @@ void WatchScans(Stage& stage) {
   const Door door = EndpointDoor(site);
   if (door.nodes.empty()) return;
   PortClient client(site, door, kPatientTimeout);
-  const LossWindow window(stage);
-  ScanProgress scan;
+  std::map<std::string, LossWindow> written;
   for (size_t i = 0; i < kScriptTags * kScannedKeysOfTag; ++i) {
     const std::string key = fmt::format("{}scanned{}", stage.tags[i % kScriptTags], i);
-    if (client.Ask({{"SET", key, "x"}}).ok()) scan.Expect(key);
+    LossWindow window(stage, i % kScriptTags);
+    if (!client.Ask({{"SET", key, "x"}}).ok()) continue;
+    window.EndWrites();
+    written.emplace(key, window);
   }
-  for (; !stage.calm; site.Sleep(kScanPause)) {
-    const std::string missed = MissedByScan(stage, client, scan);
-    if (!stage.only_planned && window.MayHaveLostWrites()) continue;
-    site.Judge(CheckId::kRepliesTrue, missed);
-  }
+  for (; !stage.calm; site.Sleep(kScanPause))
+    site.Judge(CheckId::kRepliesTrue, MissedByScan(stage, client, written));
 }
 
 }  // namespace norn::scenarios::workloads

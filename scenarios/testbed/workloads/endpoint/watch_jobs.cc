@@ -1,12 +1,15 @@
-// A worker waits for a job and leaves. A job that is pushed a moment later must stay in its list.
+// A worker waits for a job, at the owner or at an endpoint, and leaves. A job that is pushed a moment later must stay in its list.
 
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
+#include "scenarios/testbed/workloads/endpoint/port_client.h"
 
 namespace norn::scenarios::workloads {
 namespace {
 
 constexpr Duration kJobTimeout = Duration::Seconds(1);
 constexpr Duration kLeftSince = Duration::Millis(10);
+// An endpoint has told the owner of the end within this time.
+constexpr Duration kLeftEndpointSince = Duration::Millis(50);
 constexpr Duration kJobPause = Duration::Millis(100);
 
 Commands DrawWaitForJob(Site& site, const std::string& key) {
@@ -25,8 +28,15 @@ void OfferJob(Stage& stage, TagClient& tag_client, const std::string& key) {
   const Answer found = tag_client.Try(kWatchedTag, {{"DEL", key}});
   if (!found.ok()) return;
   const Commands wait = DrawWaitForJob(site, key);
-  Caller(site, Duration::Millis(site.prng().Between(1, 30))).Ask(found.node, wait);
-  site.Sleep(kLeftSince);
+  const Duration patience = Duration::Millis(site.prng().Between(1, 30));
+  const Door door = EndpointDoor(site);
+  const bool at_endpoint = !door.nodes.empty() && site.prng().OneIn(2);
+  if (at_endpoint) {
+    PortClient(site, door, patience).Ask(wait);
+  } else {
+    Caller(site, patience).Ask(found.node, wait);
+  }
+  site.Sleep(at_endpoint ? kLeftEndpointSince : kLeftSince);
   const bool migrates = !stage.open_moves.empty();
   const Instant push_sent = site.Now();
   const Answer pushed = tag_client.Try(kWatchedTag, {{"RPUSH", key, "job"}});
@@ -38,6 +48,8 @@ void OfferJob(Stage& stage, TagClient& tag_client, const std::string& key) {
     return;
   // A node that stood still learns of the end and of the job at once.
   if (stage.HappenedAt(found.node, cost::kKeys | cost::kAway | cost::kStop, began)) return;
+  // A fault of the endpoint or of its link delays the news of the end.
+  if (at_endpoint && !stage.only_planned) return;
   site.Judge(CheckId::kRepliesTrue,
              left.text() == "job"
                  ? ""
