@@ -232,14 +232,15 @@ void Connection::CloseIfTimedOut() {
 
 // ---- a move to another thread ----
 
-// Threads that hold no lock send to monitors and pinned clients, so these clients stay. A replica
-// may move until it asks for the stream, and when its feed says so.
+// Threads that hold no lock send to monitors, to pinned clients and to both sides of a tracking
+// redirect, so these clients stay. A replica may move until it asks for the stream, and when its feed says so.
 bool Connection::MayMove() const {
   const Session& client = session();
   if (client.pinned || client.monitors || state().HoldsMessageOf(client)) return false;
   if (client_.closing || client.close_after_reply || sender_.UnsentBytes() != 0) return false;
   if (!CanGiveUpFiber() || (client_.extension != nullptr && !client_.extension->MayMove()))
     return false;
+  if (client.tracking != nullptr && client.tracking->redirect.value != 0) return false;
   if (client.replica != nullptr) return !client.IsListener();
   return CountListenedNames(client) <= kMovedNamesMax &&
          (client.commands_processed >= kCommandsBeforeMove || client.subscriptions != nullptr);

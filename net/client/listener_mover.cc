@@ -1,5 +1,6 @@
 #include "net/client/listener_mover.h"
 
+#include <array>
 #include <new>
 #include <utility>
 
@@ -15,14 +16,20 @@ namespace {
 // These limits keep the wait of other commands near a millisecond.
 constexpr size_t kGroupClientsMax = 64;
 constexpr size_t kGroupSubscriptionsMax = 1000;
+// Other commands run for this time between two groups.
+constexpr Duration kGroupPause = Duration::Millis(1);
+// A client that could not leave may ask again with its next message, and would stop the node each time.
+constexpr Duration kRefusalAfterFailure = Duration::Millis(100);
 
 }  // namespace
 
 void ListenerMover::Add(Connection& connection, uint32_t to) {
+  if (state_.env.clock().Now() < refuses_until_) return connection.CancelMove();
   if (!has_fiber_) {
     try {
       SpawnFiber(state_.env.executor(), [this] {
-        for (; !waiting_.empty(); state_.env.executor().Yield()) MoveGroup();
+        for (MoveGroup(); !waiting_.empty(); MoveGroup())
+          state_.env.executor().Park(state_.env.clock().Now() + kGroupPause);
         has_fiber_ = false;
       });
     } catch (const std::bad_alloc&) {
@@ -36,6 +43,9 @@ void ListenerMover::Add(Connection& connection, uint32_t to) {
 void ListenerMover::MoveGroup() {
   env::Executor& executor = state_.env.executor();
   PubSub& pubsub = node_.pubsub();
+  const uint32_t to = waiting_.begin()->first;
+  // The locks are held until both threads have answered, so their long steps must end first.
+  OnExecutors(executor, std::array{0U, to}, [](uint32_t) {});
   LockSet locks(executor, state_.partitions);
   if (locks.TryCollect(EveryPartition(state_.shard_count)) != BusyWith::kNothing) {
     for (const auto& [to, queue] : std::exchange(waiting_, {})) {
@@ -44,9 +54,12 @@ void ListenerMover::MoveGroup() {
     return;
   }
   OnExecutor(executor, 0, [&pubsub] { pubsub.HoldRemoteMessages(); });
-  const uint32_t to = waiting_.begin()->first;
   std::vector<Departure> group = Depart(to);
-  OnExecutor(executor, to, [&] { Arrive(to, group); });
+  if (group.empty()) {
+    refuses_until_ = state_.env.clock().Now() + kRefusalAfterFailure;
+  } else {
+    OnExecutor(executor, to, [&] { Arrive(to, group); });
+  }
   OnExecutor(executor, 0, [&pubsub] { pubsub.ReleaseRemoteMessages(); });
 }
 

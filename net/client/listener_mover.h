@@ -65,6 +65,7 @@ class ListenerMover {
   Host& host_;
   std::map<uint32_t, std::deque<Connection*>> waiting_;  // by new thread; no queue is empty
   bool has_fiber_ = false;
+  Instant refuses_until_ = Instant::Past();  // after a group in which no client could leave
 };
 
 }  // namespace norn::net

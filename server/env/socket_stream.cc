@@ -3,7 +3,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -25,15 +24,6 @@ namespace {
 
 constexpr Duration kUnixRetry = Duration::Millis(1);
 constexpr size_t kPartsAtOnce = 64;
-
-// The C library's recv and send are cancellation points, which costs two atomic instructions a call. No thread is ever cancelled.
-ssize_t Receive(int fd, std::span<char> bytes) {
-  return syscall(SYS_recvfrom, fd, bytes.data(), bytes.size(), 0, nullptr, nullptr);
-}
-
-ssize_t Transmit(int fd, std::span<const char> bytes) {
-  return syscall(SYS_sendto, fd, bytes.data(), bytes.size(), MSG_NOSIGNAL, nullptr, 0);
-}
 
 // Closes a descriptor that nobody owns yet, if the fiber is killed in between.
 class FdGuard {
@@ -131,7 +121,7 @@ IoResult SocketStream::Read(std::span<char> buf, Instant deadline) {
   for (;;) {
     if (!AwaitReadable(deadline, &ended)) return ended;
     if (!watch_.received.empty()) return ReadReceived(buf);
-    const ssize_t n = Receive(watch_.fd, buf);
+    const ssize_t n = recv(watch_.fd, buf.data(), buf.size(), 0);
     if (n > 0) {
       const size_t bytes = static_cast<size_t>(n);
       // Fewer than asked for: all is read, epoll will tell of more. Unless the end of the stream
@@ -228,7 +218,7 @@ IoResult SocketStream::Write(std::span<const char> buf, Instant deadline) {
   CHECK(!buf.empty());
   if (!reset_ && !write_ended_ && !writes_through_ && loop_->QueueSend(watch_, buf))
     return IoResult{IoCode::kOk, buf.size()};
-  return WriteBy([&] { return Transmit(watch_.fd, buf); }, deadline);
+  return WriteBy([&] { return send(watch_.fd, buf.data(), buf.size(), MSG_NOSIGNAL); }, deadline);
 }
 
 IoResult SocketStream::WriteParts(std::span<const std::span<const char>> parts, Instant deadline) {
