@@ -44,6 +44,31 @@ TEST(BalancePlan, AnOverloadedExecutorSharesWithTheLeastLoaded) {
   EXPECT_EQ(PlanMoves(SteadyLoads({1000, 850}), 0).share, 0U);
 }
 
+TEST(BalancePlan, ANewConnectionStaysOnTheFirstExecutorWhileThatHasRoom) {
+  EXPECT_EQ(PlanPlacement(SteadyLoads({0, 100, 0})), 0U);
+  EXPECT_EQ(PlanPlacement(SteadyLoads({kPlacementLoadMax - 1, 0, 0})), 0U);
+  EXPECT_EQ(PlanPlacement(SteadyLoads({kPlacementLoadMax, 0, 0})), 1U);
+  EXPECT_EQ(PlanPlacement(SteadyLoads({1000})), 0U);
+}
+
+TEST(BalancePlan, ANewConnectionPrefersAnExecutorThatIsAwake) {
+  EXPECT_EQ(PlanPlacement(SteadyLoads({800, 0, 600, 100})), 2U);
+  EXPECT_EQ(PlanPlacement(SteadyLoads({800, 750, 0, 0})), 2U);
+}
+
+TEST(BalancePlan, ANewConnectionTakesTheLeastLoadedExecutorIfNoneHasRoom) {
+  EXPECT_EQ(PlanPlacement(SteadyLoads({900, 950, 750, 800})), 2U);
+}
+
+TEST(BalancePlan, PlacementCountsRecentAndExpectedLoad) {
+  std::vector<ExecutorLoad> loads = SteadyLoads({100, 0, 0});
+  loads[0].recent = 800;
+  EXPECT_EQ(PlanPlacement(loads), 1U);
+  std::vector<ExecutorLoad> burst(4);
+  for (int i = 0; i < 1000; ++i) burst[PlanPlacement(burst)].expected += 4;
+  for (const ExecutorLoad& load : burst) EXPECT_EQ(load.expected, 1000U);
+}
+
 TEST(BalancePlan, ThePlansOfAllExecutorsFitTogether) {
   Prng prng(1);
   for (int round = 0; round < 2000; ++round) {

@@ -152,6 +152,36 @@ TEST_P(ThreadCostTest, KeysOfARestingThreadExpireInTime) {
        }});
 }
 
+TEST_P(ThreadCostTest, ReadsAndPlainWritesLetOtherThreadsRest) {
+  constexpr uint64_t kThreads = 16;
+  constexpr uint64_t kRounds = 30;
+  const size_t server = StartServer(kThreads, {});
+  std::vector<Words> requests;
+  for (int i = 0; i < 100; ++i) {
+    requests.push_back({"SET", fmt::format("k{}", i), "v"});
+    requests.push_back({"GET", fmt::format("k{}", i)});
+  }
+  Play(server, {[&](CostClient& client) {
+         const auto count_posts = [&](const std::vector<Words>& of_round) {
+           const auto& shared = hosts_[server]->node()->executors().shared_writes();
+           const uint64_t before = shared.posts;
+           for (uint64_t round = 0; round < kRounds; ++round) {
+             client.Call(of_round);
+             client.Sleep(Duration::Millis(100));
+           }
+           return shared.posts - before;
+         };
+         client.Call(requests);
+         client.Sleep(Duration::Seconds(3));
+         const uint64_t without_keys = count_posts({{"PING"}});
+         // To wake the other threads takes a post for each of them in each round.
+         EXPECT_LT(count_posts(requests), without_keys + kRounds * kThreads / 4);
+         for (int i = 0; i < 100; ++i) client.One({"PEXPIRE", fmt::format("k{}", i), "50"});
+         client.Sleep(Duration::Millis(400));
+         EXPECT_EQ(client.One({"DBSIZE"}).text, "0");
+       }});
+}
+
 TEST_P(ThreadCostTest, KeyCountsNeverShowHalfOfACommand) {
   const size_t server = StartServer(4, {});
   Play(server, {[](CostClient& client) { client.One({"MSET", "x0", "1", "y0", "1"}); }});

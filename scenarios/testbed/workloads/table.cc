@@ -23,7 +23,8 @@ ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Propagation
     ClusterSessions, SyncWindows, SyncChanges, SyncMassLoss, SyncMinimum, SyncOldNodes, SyncForced,
     SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff, SearchUpgrade, SearchCluster,
     SearchDefinitions, SearchFailover, SearchGraph, SearchQueries, SearchLongQueries, SeriesCluster,
-    SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script;
+    SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script, Batches,
+    MovingListeners;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,
@@ -140,6 +141,10 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "drill.rounds=14 node.threads=1..3 busy-reply-threshold=1 drill.knobs=|blocked-fibers~1"},
     {.name = "moving_clients", .exclusive = MovingClients, .needs = kStandalone, .tolerates = kNoFaults, .examines = "replies_true options_hold", .weight = 1,
      .settings = "drill.rounds=100 node.threads=2..4 io-threads-always-active=no maxmemory-clients=0|64mb"},
+    {.name = "moving_listeners", .exclusive = MovingListeners, .needs = kCluster, .shards_min = 1, .replicas_min = 1, .tolerates = kNoFaults, .examines = "replies_true options_hold", .weight = 1,
+     .settings = "drill.rounds=3 node.threads=2..4 cluster.shards=1 cluster.replicas=1 drill.knobs=|client-fibers~1 network.latency=10us..30us network.jitter=0s..20us"},
+    {.name = "batches", .exclusive = Batches, .needs = kStandalone, .tolerates = kNoFaults, .examines = "replies_true options_hold", .weight = 3,
+     .settings = "drill.rounds=6 node.threads=1..3 node.replicas=0|1 appendonly=yes|no appendfsync=always drill.knobs=|client-fibers~1|client-fibers~1 drill.knobs=||batch-clients~2|batch-clients~5 drill.knobs=|blocked-fibers~1 network.latency=10us..30us network.jitter=0s"},
     {.name = "users", .exclusive = Users, .needs = kStandalone, .replicas_min = 1, .tolerates = kNoFaults, .examines = "options_hold copies_equal", .weight = 10,
      .settings = "drill.rounds=20 node.threads=1..3 dual-channel-replication-enabled=yes|no appendonly=yes|yes|no"},
     {.name = "certificates", .exclusive = Certificates, .needs = kStandalone, .replicas_min = 1, .tolerates = kNoFaults, .examines = "options_hold copies_equal", .weight = 1,

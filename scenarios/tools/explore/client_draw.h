@@ -5,7 +5,8 @@
 
 namespace norn::scenarios {
 
-// Sets `clients.varied`, and gives some clusters several databases. Draws by the seed alone, so that the other draws stay as they are.
+// Sets `clients.varied`, gives some clusters several databases, and lets some nodes serve batches or
+// move connections. Draws by the seed alone, so that the other draws stay as they are.
 void VaryClients(Scenario* scenario);
 
 }  // namespace norn::scenarios
