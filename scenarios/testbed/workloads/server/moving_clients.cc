@@ -151,9 +151,7 @@ class MovingClientsDrill {
 class MovingListenersWorkload {
  public:
   explicit MovingListenersWorkload(Site& site)
-      : site_(site),
-        operator_(site, 0),
-        prefix_(site.is_cluster() ? fmt::format("{{{}}}", site.TagOf(0)) : "cached") {
+      : site_(site), operator_(site, 0), prefix_(site.TagOf(0)) {
     operator_.Call("CONFIG SET io-threads-always-active yes");
     Pin(operator_);
     senders_ = LinksToEveryThread(site, 0);
