@@ -450,7 +450,6 @@ std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp re
     written_bytes_ += command.request_bytes;
   }
   if (wrote) memory_.Insist();
-  session_.resp = resp;
   runner_.Run(command, session_, reply);
   if (__builtin_expect(reply_limit_.exceeded || reply_limit_.bytes_max == 0, 0)) RefuseReply(resp);
   return Reply();

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -194,6 +195,22 @@ TEST(ClientTracking, ModesDecideWhatIsHeard) {
                           no_loop.Listen();
                           EXPECT_THAT(no_loop.heard(), ElementsAre("b"));
                         }});
+}
+
+// A script gets its replies in RESP2. A push in that protocol would be taken for the reply to the next command.
+TEST(ClientTracking, AScriptDoesNotChangeTheProtocolOfPushes) {
+  const auto client = [](env::Env& env) {
+    scenarios::Wire wire("10.0.0.1:6379");
+    const Duration timeout = Duration::Seconds(5);
+    ASSERT_TRUE(wire.Connect(env, timeout));
+    ASSERT_TRUE(wire.Call(env, {{"HELLO", "3"}, {"SUBSCRIBE", "news"}}, timeout));
+    const auto replies = wire.Call(
+        env, {{"EVAL", "return redis.call('PUBLISH', 'news', 'x')", "0"}, {"PING"}, {"PING"}},
+        timeout);
+    ASSERT_TRUE(replies);
+    EXPECT_EQ(std::ranges::count(*replies, net::ReplyType::kPush, &net::Reply::type), 1);
+  };
+  scenarios::RunClients({.threads = 1}, {client});
 }
 
 TEST(ClientTracking, AnotherClientMayHearInItsPlace) {
