@@ -373,6 +373,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
      "a slot move adds a large value to what the target has of that key, and does not replace it"},
     {"endpoint-left-blocked",
      "an owner is not told that an endpoint's client has left while its command is blocked"},
+    {"bound-to-former-process",
+     "a voter stays bound to a killed primary that is back as a replica"},
     {"position-order", "the bus has a position's offset before its term, unlike 0.6.0"},
     {"ack-order", "REPLCONF ACK has the safe offset before the data id, unlike 0.6.0"},
     {"manifest-word", "a log's manifest names the format of its base in a word that 0.6.0 refuses"},

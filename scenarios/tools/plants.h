@@ -311,6 +311,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"running-save-is-final", "scenarios/durability/planned_ends.toml", "durable_prefix", 3},
     {"large-value-merged", "scenarios/regress/large-value-merged.script.toml", "moved_keys_equal", 2},
     {"endpoint-left-blocked", "scenarios/endpoint/jobs.toml", "replies_true"},
+    {"bound-to-former-process", "scenarios/regress/bound-to-former-process.script.toml", "bounded_outage"},
     {"position-order", "scenarios/upgrade/positions.toml", "shard_recovers", 2},
     {"ack-order", "scenarios/upgrade/acknowledgements.toml", "copies_equal"},
     {"manifest-word", "scenarios/upgrade/manifests.toml", "start"},

@@ -229,8 +229,8 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
     claim.data = facts->data;
     // What comes on a link of this node's was said after the link was made.
     const Link& link = *links_.Find(arrival.link);
-    if (facts->data.never_led && link.outgoing && known.is_primary())
-      context_.election->OnNeverLed(known.id, link.since);
+    // A restarted primary may be a replica by now, while this node's voter is still bound to its former process.
+    if (facts->data.never_led && link.outgoing) context_.election->OnNeverLed(known.id, link.since);
     claim.hears_quorum = facts->hears_quorum;
     claim.description.witness = facts->witness;
     claim.description.endpoint_only = facts->endpoint_only;
