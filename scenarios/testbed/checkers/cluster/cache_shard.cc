@@ -1,5 +1,6 @@
 #include "scenarios/testbed/checkers/cluster/cache_shard.h"
 
+#include <algorithm>
 #include <string>
 
 namespace norn::scenarios {
@@ -8,13 +9,19 @@ namespace {
 bool HasSnapshotFile(const ServerHost& host) { return host.disk().Exists("dump.rdb"); }
 
 // Tells whether all nodes are of this release and replicate asynchronously, and no step has changed that or their persistence.
-bool CacheRulesApply(const SeenCluster& seen, const Disruptions& disruptions) {
+// The fault of a disk counts only in the shard of `member`.
+bool CacheRulesApply(const SeenCluster& seen, const Disruptions& disruptions, NodeNumber member) {
   for (NodeNumber node = 0; node < seen.size(); ++node) {
     const std::string sync_replicas = seen.host(node).Option("target-sync-replicas");
     if (!sync_replicas.empty() && sync_replicas != "0") return false;
   }
-  return seen.IsOfThisRelease() &&
-         !AnyAppliesSince(disruptions, cost::kPromise | cost::kFiles, Instant::Past());
+  const auto changes_rules = [&](const Disruption& one) {
+    const bool is_foreign_disk =
+        one.Has(cost::kSlow) && one.shard != seen[member].shard &&
+        seen[static_cast<NodeNumber>(one.node)].shard != seen[member].shard;
+    return one.Has(cost::kPromise) || (one.Has(cost::kFiles) && !is_foreign_disk);
+  };
+  return seen.IsOfThisRelease() && std::ranges::none_of(disruptions, changes_rules);
 }
 
 // The replica may follow a node that has since been demoted, or not have heard of a later primary.
@@ -35,7 +42,7 @@ bool KeepsFiles(const ServerHost& host) {
 }
 
 bool IsInCache(const SeenCluster& seen, const Disruptions& disruptions, NodeNumber node) {
-  if (!CacheRulesApply(seen, disruptions)) return false;
+  if (!CacheRulesApply(seen, disruptions, node)) return false;
   for (NodeNumber member = 0; member < seen.size(); ++member) {
     if (seen[member].shard == seen[node].shard && KeepsFiles(seen.host(member))) return false;
   }
@@ -51,7 +58,7 @@ bool MustLeadEmpty(const SeenCluster& seen, const Disruptions& disruptions, Node
   // After CLUSTER REPLICATE, FORGET or RESET, a node may never have heard the members of its shard.
   if (AnyAppliesSince(disruptions, cost::kMending | cost::kRuin, Instant::Past())) return false;
   const cluster::ClusterNode& self = seen.view(node)->self();
-  if (self.is_primary()) return self.owns_slots() && CacheRulesApply(seen, disruptions);
+  if (self.is_primary()) return self.owns_slots() && CacheRulesApply(seen, disruptions, node);
   const ServerHost& host = seen.host(node);
   return host.Option("cluster-replica-no-failover") != "yes" &&
          IsInCache(seen, disruptions, node) &&
@@ -63,7 +70,7 @@ bool HasLeftoverSnapshot(const SeenCluster& seen, const Disruptions& disruptions
   const NodeView* const view = seen.view(node);
   if (view == nullptr || view->self().is_primary() || host.deaths() == 0) return false;
   return host.data().offset == seen[node].born_offset && !KeepsFiles(host) &&
-         HasSnapshotFile(host) && CacheRulesApply(seen, disruptions);
+         HasSnapshotFile(host) && CacheRulesApply(seen, disruptions, node);
 }
 
 }  // namespace norn::scenarios

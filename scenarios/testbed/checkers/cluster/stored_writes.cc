@@ -123,6 +123,10 @@ void StoredWrites::Replace(NodeNumber node, Instant at, Files files) {
   record.has_synced = record.awaits_rewrite = false;
 }
 
+Instant StoredWrites::LastEnd(NodeNumber node) const {
+  return nodes_[node].endings.empty() ? Instant::Past() : nodes_[node].data_since;
+}
+
 bool StoredWrites::Has(NodeNumber node, WriteId id, Instant at) const {
   const std::vector<Ending>& endings = nodes_[node].endings;
   const auto later = std::ranges::upper_bound(endings, at, {}, &Ending::at);

@@ -52,6 +52,8 @@ class StoredWrites {
 
   // Tells whether the files had to hold the write when the node last ended before `at`.
   bool Has(NodeNumber node, WriteId id, Instant at) const;
+  // Returns when the node last ended, began a full sync, or had its files replaced; Past(): never.
+  Instant LastEnd(NodeNumber node) const;
 
  private:
   struct Ending {

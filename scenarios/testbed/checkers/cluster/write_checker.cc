@@ -345,8 +345,17 @@ bool WriteChecker::MayBeStaleAt(NodeNumber node, WriteId id, Instant since) cons
          AtMember(id, cost::kOverrules | cost::kNoWait, since);
 }
 
+// Returns a time at or after which each present member of the write's slot was seen with it; Past(): one never was.
+Instant WriteChecker::HeldByAllAt(WriteId id) const {
+  Instant held = Instant::Never();
+  for (NodeNumber node = 0; node < settings_.nodes; ++node) {
+    if (members_.Is(node, SlotOf(id))) held = std::min(held, HeldAt(id, node));
+  }
+  return held == Instant::Never() ? Instant::Past() : held;
+}
+
 // After a manual assignment of slots or a disk that lies, no rule chooses the copy that counts. But a write is still lost only when
-// another copy comes to count: the slot changes its shard, or a node takes over that lacks the write.
+// a copy without it comes to count: that of another shard, of a node that takes over, or outside a cluster of the damaged node.
 bool WriteChecker::IsRuined(WriteId id) const {
   const SlotId slot = SlotOf(id);
   const Instant sent = SentAt(id);
@@ -359,10 +368,14 @@ bool WriteChecker::IsRuined(WriteId id) const {
       return takeover.ended >= since && members_.Was(takeover.node, slot, sent) &&
              (HeldAt(id, takeover.node) < takeover.began || sent >= takeover.began);
     };
-    // Outside a cluster there are no takeovers.
-    const bool restarted = ruin.shard.empty() && AtMember(id, cost::kDeath | cost::kStop, since);
-    return restarted || !members_.StayedInOneShard(slot, since) ||
-           std::ranges::any_of(takeovers_, lacks);
+    const Instant ended = stored_.LastEnd(node);
+    const bool may_lead = ruin.led || AnyAppliesSince(disruptions_, cost::kRoles, since);
+    const bool restarted =
+        ruin.shard.empty() && may_lead && ended >= since && HeldAt(id, node) <= ended;
+    // A damaged disk changes the slots of a node only at a start.
+    const bool may_reassign = !ruin.Has(cost::kDeath) || ended >= ruin.began;
+    return restarted || std::ranges::any_of(takeovers_, lacks) ||
+           (may_reassign && !members_.StayedInOneShard(slot, std::max(since, HeldByAllAt(id))));
   });
 }
 
@@ -375,7 +388,9 @@ std::string_view WriteChecker::WhyDeleted(WriteId id) const {
     if (disruption.costs == cost::kKeys) return "deleted";
     // The rest happens outside a cluster, where replicas copy a primary that restarts, whatever they had.
     if (disruption.Has(cost::kOlderCopy | cost::kCopy) && !disruption.Has(cost::kMending)) {
-      if (!stored_.Has(node, id, disruption.ended)) return "older-copy";
+      // A fault of a disk has these costs, but the process may survive it.
+      const bool has_ended = stored_.LastEnd(node) >= std::max(disruption.began, SentAt(id));
+      if (has_ended && !stored_.Has(node, id, disruption.ended)) return "older-copy";
       continue;
     }
     // A change of roles makes the copy of any one node count.

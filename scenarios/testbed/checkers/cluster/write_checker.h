@@ -84,11 +84,12 @@ class WriteChecker {
   // Returns why that read of a primary need not show the write, or "". For keys that are no lists.
   std::string_view WhyMissing(WriteId id, const ListRead& read);
 
-  // A disk of the key's shard has changed bytes of some file, and such files have been loaded since. The key's values may then be wrong,
-  // but a write may be missing only for a reason.
-  bool MayBeCorrupt(KeyNumber key) const {
-    return allowances_.StartForSlot(cost::kCorrupt, history_.keys[key].slot, Instant{0}) <
-           loaded_at_;
+  // Tells whether a disk of the key's shard has changed bytes of some file, and such files have been loaded after `written`. Values
+  // from before that load may then be wrong, but a write may be missing only for a reason.
+  bool MayBeCorrupt(KeyNumber key, Instant written = Instant::Past()) const {
+    const SlotId slot = history_.keys[key].slot;
+    return written <= loaded_at_ &&
+           allowances_.StartForSlot(cost::kCorrupt, slot, Instant{0}) < loaded_at_;
   }
   const Allowances& allowances() const { return allowances_; }
   const Settings& settings() const { return settings_; }
@@ -136,6 +137,7 @@ class WriteChecker {
   bool AnotherKeeps(const Takeover& takeover, WriteId id) const;
   bool MayBeStale(WriteId id, const ListRead& read) const;
   bool MayBeStaleAt(NodeNumber node, WriteId id, Instant since) const;
+  Instant HeldByAllAt(WriteId id) const;
   bool IsRuined(WriteId id) const;
   bool WasOverruled(WriteId id) const;
   bool MustSurvive(WriteId id) const;

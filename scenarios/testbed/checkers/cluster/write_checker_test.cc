@@ -281,6 +281,33 @@ TEST(WriteChecker, RuinLosesOnlyWhatAnotherCopyOfItsSlotsLacks) {
   EXPECT_EQ(OneWrite().Did(0, cost::kRuin).OfSlot(8).HasSlot(3, true, 13).Verdict(), "lost");
 }
 
+TEST(WriteChecker, RuinLosesNothingThatTheSlotsNewShardHasHad) {
+  const auto verdict = [](int64_t held_in) {
+    OneWrite one;
+    one.Did(0, cost::kRuin).HasSlot(3, true, 13);
+    for (const NodeNumber node : {0U, 1U, 2U}) one.HasSlot(node, false, 14);
+    return one.Held(3, held_in).Verdict();
+  };
+  EXPECT_EQ(verdict(13), "ruin");
+  EXPECT_EQ(verdict(15), "lost");
+}
+
+TEST(WriteChecker, ADamagedDiskLosesNothingUntilItsNodeRestarts) {
+  constexpr Costs kLies = cost::kRuin | kKilledWithoutLog;
+  EXPECT_EQ(OneWrite().Did(0, kLies).HasSlot(3, true, 13).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, kLies | cost::kKeys).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, kLies).Died(0, kKilledWithLog, 14).Verdict(), "ruin");
+  EXPECT_EQ(OneWrite().Did(0, kLies).Died(1, kKilledWithLog, 14).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, kLies).Died(0, kKilledWithLog, 14).Held(0, 16).Verdict(), "lost");
+}
+
+TEST(WriteChecker, BitRotChangesOnlyWhatWasWrittenBeforeALoad) {
+  OneWrite one;
+  one.Did(2, cost::kRuin | cost::kCorrupt).checker().NoteLoad(AtSecond(14));
+  EXPECT_TRUE(one.checker().MayBeCorrupt(0, AtSecond(13)));
+  EXPECT_FALSE(one.checker().MayBeCorrupt(0, AtSecond(15)));
+}
+
 TEST(WriteChecker, BitRotLosesOnlyWhatANewPrimaryLacks) {
   const auto rot = [](OneWrite& one) -> OneWrite& {
     one.Did(2, cost::kRuin | cost::kCorrupt).checker().NoteLoad(AtSecond(14));

@@ -74,10 +74,10 @@ std::string PrefixChecker::Complete(size_t number, std::string_view replies, int
   return "";
 }
 
-std::map<uint32_t, int64_t> PrefixChecker::TicksBefore(int64_t before_ns) const {
+std::map<uint32_t, int64_t> PrefixChecker::TicksBetween(int64_t from_ns, int64_t before_ns) const {
   std::map<uint32_t, int64_t> ticks;
   for (const Entry& entry : entries_) {
-    if (!Counts(entry) || entry.complete_ns >= before_ns) continue;
+    if (!Counts(entry) || entry.complete_ns < from_ns || entry.complete_ns >= before_ns) continue;
     ticks[entry.write.db] = std::max(ticks[entry.write.db], entry.tick);
   }
   return ticks;

@@ -57,8 +57,8 @@ class PrefixChecker {
   // When a write was last answered, and not with an error.
   int64_t last_answer_ns() const { return last_answer_ns_; }
 
-  // Returns the highest tick of each database among the writes that were answered before that time, and are not lost.
-  std::map<uint32_t, int64_t> TicksBefore(int64_t before_ns) const;
+  // Returns the highest tick of each database among the writes that were answered in that span, and are not lost.
+  std::map<uint32_t, int64_t> TicksBetween(int64_t from_ns, int64_t before_ns) const;
 
   // Every key that was ever written, by database.
   std::map<uint32_t, std::vector<std::string>> Keys() const;

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_split.h"
 #include "engine/base/number.h"
 #include "net/wire/reply_parser.h"
 
@@ -85,26 +86,45 @@ void Audit::NoteDeath(bool in_order) {
         keeps_all ? kNeverNs : promise_.PromisedBefore(died_at, true, record_.ledger);
   }
   if (server_.machine_died()) promised_before_ns_ = promised_by_machine_ns_;
+  faults_at_death_ = DiskFaults();
   const auto is_incremental = [](const std::string& path) { return path.ends_with(".incr.aof"); };
   had_several_aofs_ |=
       std::ranges::count_if(server_.disk().FilesIn(kAuditedAofDirectory), is_incremental) > 1;
 }
 
+uint64_t Audit::DiskFaults() const {
+  const sim::DiskCounters& faults = server_.disk().counters();
+  return faults.lies + faults.failed_syncs + faults.bits_flipped;
+}
+
 void Audit::WatchDisk() {
-  const sim::SimDisk& disk = server_.disk();
-  const sim::DiskCounters& faults = disk.counters();
-  if (!due_ && server_.serving() && faults.lies + faults.failed_syncs + faults.bits_flipped == 0) {
+  if (!due_ && server_.serving() && DiskFaults() == 0) {
     const Instant now = server_.now();
     durable_before_ns_ = std::min(now.ns, promise_.PromisedBefore(now, true, record_.ledger));
   }
-  if (promise_.rot_tail_bytes == 0 || !disk.Exists(kAuditedManifest)) return;
+  if (promise_.rot_tail_bytes != 0) WatchManifest();
+}
+
+// The manifest has no checksum, and one bit turns an incremental file into a history file. The writes from before that file remain.
+void Audit::WatchManifest() {
+  const sim::SimDisk& disk = server_.disk();
+  const int64_t previous_ns = std::exchange(watched_ns_, server_.now().ns);
+  const uint64_t flips = disk.counters().bits_flipped;
+  const bool has_flipped = std::exchange(bits_flipped_, flips) != flips;
+  if (!disk.Exists(kAuditedManifest)) return;
   const std::string previous = std::exchange(manifest_, disk.Contents(kAuditedManifest));
-  const bool has_flipped = std::exchange(bits_flipped_, faults.bits_flipped) != faults.bits_flipped;
-  // The manifest has no checksum, and one bit of it can take any file out of the AOF.
-  if (has_flipped && previous != manifest_) {
-    durable_before_ns_ = 0;
-    durable_ticks_.clear();
+  if (previous == manifest_) return;
+  const Words lines = absl::StrSplit(manifest_, '\n');
+  for (const std::string& line : lines) unlisted_ns_.try_emplace(line, previous_ns);
+  if (!has_flipped) return;
+  const Words previous_lines = absl::StrSplit(previous, '\n');
+  for (const std::string& line : previous_lines) {
+    if (!line.ends_with("type i") || std::ranges::count(lines, line) > 0) continue;
+    durable_before_ns_ = std::min(durable_before_ns_, unlisted_ns_.at(line));
   }
+  const std::map<uint32_t, int64_t> left = record_.ledger.TicksBetween(0, durable_before_ns_);
+  for (auto& [db, ticks] : durable_ticks_)
+    ticks = std::min(ticks, left.contains(db) ? left.at(db) : 0);
 }
 
 void Audit::Run(env::Env& env) {
@@ -183,16 +203,37 @@ std::string Audit::CheckDurableTicks(const LedgerReading& reading) const {
   return "";
 }
 
+// Damage that a start has already read cannot cost later writes. But a power failure can still undo a sync that did nothing.
+std::string Audit::CheckLaterTicks(const LedgerReading& reading) const {
+  const sim::DiskCounters& faults = server_.disk().counters();
+  if (DiskFaults() != faults_before_life_ ||
+      (server_.machine_died() && faults.lies + faults.failed_syncs > 0))
+    return "";
+  for (const auto& [db, promised] : record_.ledger.TicksBetween(read_ns_, promised_before_ns_)) {
+    const int64_t left = reading.ticks.contains(db) ? reading.ticks.at(db) : 0;
+    if (left >= promised) continue;
+    return fmt::format(
+        "L5: the counter of database {} stands at {}, but {} was promised after the disk's last "
+        "fault",
+        db, left, promised);
+  }
+  return "";
+}
+
 void Audit::Judge(const LedgerReading& reading, Instant now) {
   CheckTally& tally = At(record_.checks, CheckId::kDurablePrefix);
   PrefixChecker& ledger = record_.ledger;
   WatchDisk();
+  // The ledger forgets the writes that a reading lacks, so this check comes first.
+  const std::string later_wrong = server_.Unreliable() ? CheckLaterTicks(reading) : "";
+  read_ns_ = now.ns;
+  faults_before_life_ = faults_at_death_;
   std::string wrong;
   if (!has_gap_) {
     int64_t promised_ns = promised_before_ns_;
     if (server_.Unreliable()) {
       promised_ns = std::min(promised_ns, durable_before_ns_);
-      durable_ticks_ = ledger.TicksBefore(promised_ns);
+      durable_ticks_ = ledger.TicksBetween(0, promised_ns);
     }
     const uint64_t before = ledger.examined();
     wrong = ledger.Judge(reading, {.read_ns = now.ns, .promised_before_ns = promised_ns});
@@ -200,6 +241,7 @@ void Audit::Judge(const LedgerReading& reading, Instant now) {
     has_gap_ = !wrong.empty() && MayHaveGap();
   }
   if (has_gap_) wrong = CheckDurableTicks(reading);
+  if (wrong.empty()) wrong = later_wrong;
   if (wrong.empty()) return;
   tally.Fail("read back at " + std::to_string(static_cast<double>(now.ns) / 1e9) +
              " s after a death at " +

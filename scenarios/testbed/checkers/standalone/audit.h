@@ -3,6 +3,8 @@
 //
 // A disk that lies, rots or fails a sync must still keep what was durable before its first such fault. The data must also remain a
 // prefix, unless the damage can lie before the end of an AOF. Then the tick counters show how many of the durable writes are left.
+// A flipped bit in the manifest may also cost the incremental file that its line names. The writes of a later life count again if the
+// disk has had no fault since that life began.
 
 #include <cstdint>
 #include <map>
@@ -58,8 +60,11 @@ class Audit {
   bool ReadDatabase(env::Env& env, uint32_t db, const std::vector<std::string>& keys,
                     LedgerReading* reading);
   void WatchDisk();
+  void WatchManifest();
+  uint64_t DiskFaults() const;
   bool MayHaveGap() const;
   std::string CheckDurableTicks(const LedgerReading& reading) const;
+  std::string CheckLaterTicks(const LedgerReading& reading) const;
   void Judge(const LedgerReading& reading, Instant now);
 
   const DurabilityPromise promise_;
@@ -70,12 +75,19 @@ class Audit {
   bool due_ = false;
   int64_t promised_before_ns_ = 0;
   int64_t promised_by_machine_ns_ = 0;  // if the machine dies too before the reading
-  int64_t durable_before_ns_ =
-      0;  // writes answered before this were synced when the disk last had no fault
+  // Writes that were answered before this time were synced before the disk's first fault.
+  int64_t durable_before_ns_ = 0;
   std::map<uint32_t, int64_t> durable_ticks_;  // of those writes, by database
-  uint64_t bits_flipped_ = 0;                  // at the last look
-  std::string manifest_;                       // at the last look
-  bool had_several_aofs_ = false;              // incremental files, at some death
+  // The disk at the previous call of WatchManifest.
+  int64_t watched_ns_ = 0;
+  uint64_t bits_flipped_ = 0;
+  std::string manifest_;
+  // By line of the manifest: a time at which the manifest did not have the line yet.
+  std::map<std::string, int64_t> unlisted_ns_;
+  int64_t read_ns_ = 0;              // the time of the previous reading
+  uint64_t faults_at_death_ = 0;     // DiskFaults at the latest death
+  uint64_t faults_before_life_ = 0;  // DiskFaults at the death before the previous reading
+  bool had_several_aofs_ = false;    // incremental files, at some death
   bool has_gap_ = false;  // the data is no prefix any more, and the disk is the cause
 };
 

@@ -108,6 +108,10 @@ std::string DrawnKeys::WhatIsWrong(const Entry& entry, std::span<const Reply> re
   const DrawnKey::Content content = entry.key.Verify(replies, slack_ms);
   const std::string key =
       fmt::format("{} in database {} of node{}", entry.key.Describe(), entry.database, read.node);
+  // A flipped bit can change only a key that has come through the damaged files, and those may also lack its first write.
+  if (!content.wrong.empty() && stage_.writes.MayBeCorrupt(entry.number) && !entry.writes.empty() &&
+      may_lack(entry.writes.front(), read))
+    return "";
   if (!content.wrong.empty()) return fmt::format("changed: {} {}", key, content.wrong);
   for (const WriteId id : entry.writes) {
     const auto& write = stage_.record.history.Write(id);
@@ -125,8 +129,7 @@ std::string DrawnKeys::WhatIsWrong(const Entry& entry, std::span<const Reply> re
 void DrawnKeys::Check(size_t tag, std::string_view occasion, const MayLack& may_lack) {
   std::map<int64_t, std::vector<const Entry*>> by_database;
   for (const Entry& entry : entries_) {
-    if (entry.tag == tag && !stage_.writes.MayBeCorrupt(entry.number))
-      by_database[entry.database].push_back(&entry);
+    if (entry.tag == tag) by_database[entry.database].push_back(&entry);
   }
   TagClient tag_client(site_, kOrderTimeout);
   for (const auto& of_database : by_database) {

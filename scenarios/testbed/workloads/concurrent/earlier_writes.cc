@@ -40,7 +40,8 @@ bool MustShowEarlierWrite(Stage& stage, size_t tag, WriteTimes earlier, Instant 
                       .invoke_ns = asked.ns,
                       .complete_ns = stage.site.Now().ns};
   const auto id = static_cast<WriteId>(later - history.writes.begin() + 1);
-  return !stage.writes.MayBeCorrupt(read.key) && stage.writes.WhyMissing(id, read).empty();
+  return !stage.writes.MayBeCorrupt(read.key, earlier.sent) &&
+         stage.writes.WhyMissing(id, read).empty();
 }
 
 }  // namespace norn::scenarios::workloads

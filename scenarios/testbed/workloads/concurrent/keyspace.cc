@@ -59,8 +59,7 @@ class KeyspaceClient {
                         .node = static_cast<NodeNumber>(answer.node),
                         .invoke_ns = asked.ns,
                         .complete_ns = site_.Now().ns};
-    if (!stage_.writes.MayBeCorrupt(key))
-      site_.Judge(CheckId::kKeyspaceModel, WhatIsWrong(read, answer.text()));
+    site_.Judge(CheckId::kKeyspaceModel, WhatIsWrong(read, answer.text()));
     return true;
   }
 
@@ -112,7 +111,9 @@ class KeyspaceClient {
                    fmt::format("but node{} confirmed write {} at {:.6f} s", write.node, id,
                                Duration::Nanos(write.complete_ns).seconds()));
     }
-    return shown.empty() ? "" : wrong("invented", "which no write of it has set");
+    // Every write may be missing, so a flipped bit may also have changed one.
+    if (shown.empty() || stage_.writes.MayBeCorrupt(read.key)) return "";
+    return wrong("invented", "which no write of it has set");
   }
 
   ListRecorder::Fate Write(KeyNumber key) {

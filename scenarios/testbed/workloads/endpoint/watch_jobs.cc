@@ -30,7 +30,7 @@ void OfferJob(Stage& stage, TagClient& tag_client, const std::string& key) {
   const Commands wait = DrawWaitForJob(site, key);
   const Duration patience = Duration::Millis(site.prng().Between(1, 30));
   const Door door = EndpointDoor(site);
-  const bool at_endpoint = !door.nodes.empty() && site.prng().OneIn(2);
+  const bool at_endpoint = !door.nodes.empty() && stage.only_planned && site.prng().OneIn(2);
   if (at_endpoint) {
     PortClient(site, door, patience).Ask(wait);
   } else {

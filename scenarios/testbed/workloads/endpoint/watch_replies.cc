@@ -2,7 +2,7 @@
 // refuses is not sent to the single server, so it must have had no effect.
 //
 // The two may differ once the outcome of a write is unknown, or the cluster was allowed to lose one. The client then begins a new
-// generation of keys, in a database of its own while `cluster-databases` has one left. After healing, the string keys of each
+// generation of keys, in a database of its own while `cluster-databases` has one left. After healing, the keys of each
 // earlier generation must still have their values, unless their last use may have been lost.
 
 #include <fmt/format.h>
@@ -17,7 +17,9 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/key_slot.h"
 #include "engine/base/number.h"
+#include "scenarios/testbed/operations/steps/true_state.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 #include "scenarios/testbed/workloads/endpoint/port_client.h"
 #include "scenarios/testbed/workloads/reference/loss_window.h"
@@ -35,15 +37,40 @@ constexpr int kRoundsAfterHealing = 6;
 constexpr int kComparedScanCallsMax = 5000;
 constexpr size_t kShownReplyBytes = 300;
 
-// The string keys that a generation has left behind.
+// A key that a generation has left behind, with its state on the single server.
+struct RetiredDigest {
+  std::string key;
+  uint64_t digest = 0;
+  LossWindow last_use;
+};
+
+// The keys that a generation has left behind. An endpoint reads the plain strings, and the simulator reads the others in the nodes.
 struct RetiredKeys {
   Commands greeting;
+  int64_t database = 0;
   Words read = {"MGET"};
   std::vector<Reply> values = {};
   std::vector<LossWindow> last_uses = {};
+  std::vector<RetiredDigest> digests = {};
 };
 
-void CheckRetiredKeys(Site& site, const Door& door, const RetiredKeys& keys) {
+void CheckRetiredDigests(Site& site, const RetiredKeys& keys) {
+  for (const auto& [key, digest, last_use] : keys.digests) {
+    for (size_t node = 0; node < site.nodes(); ++node) {
+      if (!ServesSlot(site, node, KeySlot(key))) continue;
+      // The engine of an earlier release does not show its data.
+      const std::optional<KeyState> state = site.host(node).Peek(keys.database, key);
+      if (!state) continue;
+      site.Judge(CheckId::kRepliesTrue,
+                 state->digest == digest || last_use.MayHaveLostWrites()
+                     ? ""
+                     : fmt::format("lost: {} has the digest {:x} at node{}, and {:x} on one server",
+                                   key, state->digest, node, digest));
+    }
+  }
+}
+
+void CheckRetiredStrings(Site& site, const Door& door, const RetiredKeys& keys) {
   if (keys.values.empty()) return;
   PortClient client(site, door.With(keys.greeting), kPatientTimeout);
   Answer answer;
@@ -101,12 +128,17 @@ class ReplyGeneration {
   }
 
   RetiredKeys Retire() {
-    RetiredKeys keys{.greeting = greeting_};
+    RetiredKeys keys{.greeting = greeting_, .database = static_cast<int64_t>(database_)};
     for (const auto& [key, window] : last_uses_) {
-      keys.read.push_back(key);
-      keys.last_uses.push_back(window);
+      if (IsStringKey(key)) {
+        keys.read.push_back(key);
+        keys.last_uses.push_back(window);
+      } else {
+        keys.digests.push_back(
+            {key, reference_.host().Peek(keys.database, key).value().digest, window});
+      }
     }
-    if (!last_uses_.empty()) keys.values = reference_.AskOne(keys.read).elements;
+    if (!keys.last_uses.empty()) keys.values = reference_.AskOne(keys.read).elements;
     return keys;
   }
 
@@ -125,10 +157,17 @@ class ReplyGeneration {
     return own + reserved < std::min(databases, kDatabasesOfReference) ? own : 0;
   }
 
+  bool IsStringKey(const std::string& key) const {
+    for (size_t tag = 0; tag < kScriptTags; ++tag) {
+      if (key.starts_with(drawer_.StringKeyPrefix(tag))) return true;
+    }
+    return false;
+  }
+
   void NoteUses(const Words& command) {
     if (command[0] == "FLUSHDB") last_uses_.clear();
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
-      const std::string prefix = drawer_.StringKeyPrefix(tag);
+      const std::string prefix = drawer_.KeyPrefix(tag);
       for (const std::string& argument : command) {
         if (argument.starts_with(prefix)) used_in_round_.try_emplace(argument, stage_, tag);
       }
@@ -330,8 +369,8 @@ class ReplyGeneration {
   PortClient client_;
   RequestDrawer drawer_;
   const LossWindow window_;
-  std::map<std::string, LossWindow> used_in_round_;  // by string key
-  std::map<std::string, LossWindow> last_uses_;      // by string key, in earlier rounds
+  std::map<std::string, LossWindow> used_in_round_;  // by key
+  std::map<std::string, LossWindow> last_uses_;      // by key, in earlier rounds
   bool in_step_ = true;                              // both have run the same writes
   bool met_open_slot_ = false;
   size_t node_ = 0;  // of the latest request
@@ -368,7 +407,10 @@ void WatchReplies(Stage& stage) {
       return why.empty() ? why : "unserved: " + why;
     });
   }
-  for (const RetiredKeys& keys : retired) CheckRetiredKeys(site, door, keys);
+  for (const RetiredKeys& keys : retired) {
+    CheckRetiredStrings(site, door, keys);
+    CheckRetiredDigests(site, keys);
+  }
 }
 
 }  // namespace norn::scenarios::workloads

@@ -127,10 +127,32 @@ void Load::NoteCopies() {
       if (!has(pair.primary)) {
         copies.gone_at = std::min(copies.gone_at, now);
       } else if (has(pair.replica)) {
-        copies = {.held_at = now, .next_fault = stage_.disruptions.size()};
+        if (copies.held_at != now || copies.next_fault != stage_.disruptions.size())
+          copies = {
+              .held_at = now, .next_fault = stage_.disruptions.size(), .holders = {pair.primary}};
+        if (site_.host(pair.replica).Peek(0, key)) copies.holders.push_back(pair.replica);
       }
     }
   }
+}
+
+// However many faults overlap, a value survives if one of its holders stays undisturbed, or if every member holds it and keeps its data.
+bool Load::HasSafeCopy(SlotId slot, const Copies& copies) const {
+  if (stage_.allowances.ForSlot(cost::kBreaksTerms | cost::kWarned, slot, copies.held_at))
+    return false;
+  const SlotMembers& members = stage_.writes.members();
+  const auto holds_without = [&](size_t node, Costs costs) {
+    return std::ranges::count(copies.holders, node) > 0 &&
+           !members.WasNot(static_cast<NodeNumber>(node), slot, copies.held_at) &&
+           !stage_.allowances.ForNode(costs, node, copies.held_at);
+  };
+  bool all_keep = !copies.holders.empty();
+  for (size_t node = 0; node < site_.nodes(); ++node) {
+    if (holds_without(node, ~cost::kHandOver)) return true;
+    if (members.Was(static_cast<NodeNumber>(node), slot, copies.held_at))
+      all_keep &= holds_without(node, cost::kCopy | cost::kOlderCopy);
+  }
+  return all_keep;
 }
 
 // A loss needs a disruption of the value's shard, between the time when it was last known to be held and the time when it was
@@ -157,7 +179,8 @@ std::string Load::Audit() {
   std::vector<std::string> keys;
   for (const auto& [number, copies] : acknowledged_) {
     std::string key = ValueKey(number);
-    if (!MayBeLost(KeySlot(key), copies)) keys.push_back(std::move(key));
+    const SlotId slot = KeySlot(key);
+    if (HasSafeCopy(slot, copies) || !MayBeLost(slot, copies)) keys.push_back(std::move(key));
   }
   uint64_t read = 0;
   Caller caller(site_, kOrderTimeout);

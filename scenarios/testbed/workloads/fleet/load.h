@@ -54,6 +54,7 @@ class Load {
     Instant held_at;  // when it was acknowledged, or last seen at a primary and its replica
     std::optional<size_t> next_fault = std::nullopt;  // the disruption that followed that sighting
     Instant gone_at = Instant::Never();               // when its primary was seen without it
+    std::vector<size_t> holders = {};                 // the nodes that had it at that sighting
   };
 
   void Aim(Ramp& ramp, uint64_t to, Duration lasts);
@@ -62,6 +63,7 @@ class Load {
   void SendWork(Caller& caller, size_t node, const SlotSet& slots, Duration span);
   size_t DrawCount(int64_t percent, int64_t slots, Duration span);
   SlotSet SlotsOf(size_t node) const;
+  bool HasSafeCopy(SlotId slot, const Copies& copies) const;
   bool MayBeLost(SlotId slot, const Copies& copies) const;
 
   Stage& stage_;

@@ -41,7 +41,7 @@ RequestDrawer::RequestDrawer(Stage& stage, std::string infix, bool own_database)
       only_strings_(ChangesOptions(stage.site.scenario())) {
   for (size_t tag = 0; tag < kScriptTags; ++tag) {
     RandomCommandSettings settings{
-        .prefix = stage.tags[tag] + infix_,
+        .prefix = KeyPrefix(tag),
         .keys_of_type = 2,
         .modules = true,
         .short_lives = false,

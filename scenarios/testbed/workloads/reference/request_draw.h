@@ -24,7 +24,9 @@ class RequestDrawer {
   DrawnRequest Next();
   // Returns a string key of that tag.
   std::string Key(size_t tag);
-  std::string StringKeyPrefix(size_t tag) const { return stage_.tags[tag] + infix_ + "k"; }
+  // These return the beginning of all its keys of that tag, and of those that Key returns.
+  std::string KeyPrefix(size_t tag) const { return stage_.tags[tag] + infix_; }
+  std::string StringKeyPrefix(size_t tag) const { return KeyPrefix(tag) + "k"; }
   // Matches all of its keys, and no others.
   std::string pattern() const { return "*" + infix_ + "*"; }
 
