@@ -326,13 +326,12 @@ absl::Status NodeHost::ApplyTls(const config::Options& after) {
 void NodeHost::Admit(std::unique_ptr<env::Stream> stream, PortKind port) {
   Balancer::Placement placement = node_.balancer().Place(node_.state(0), port.tls);
   env::QuietStream* const quiet = placement.executor == 0 ? nullptr : env::QuietStream::Of(*stream);
-  if (quiet == nullptr || !quiet->Detach()) {
-    placement.executor = 0;
-    return StartClient(placement, std::move(stream), port);
-  }
+  // A stream without Detach follows its first reader (engine/env/abi/world_calls.cc).
+  if (quiet != nullptr && !quiet->Detach()) placement.executor = 0;
+  if (placement.executor == 0) return StartClient(placement, std::move(stream), port);
   PostCall(env_.executor(), placement.executor,
            [this, placement, quiet, stream = std::move(stream), port]() mutable {
-             quiet->Attach();
+             if (quiet != nullptr) quiet->Attach();
              StartClient(placement, std::move(stream), port);
            });
 }

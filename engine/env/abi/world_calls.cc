@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "engine/env/quiet_stream.h"
 
 namespace norn::abi {
 namespace {
@@ -38,6 +39,12 @@ int32_t Give(absl::StatusOr<std::unique_ptr<T>> made, void** to, TextSink why) {
 
 env::Env& EnvOf(void* self) { return *static_cast<env::Env*>(self); }
 env::Stream& StreamOf(void* stream) { return *static_cast<env::Stream*>(stream); }
+// The ABI has no Detach and Attach. A loaded engine may pass a new stream to another executor, so a stream belongs to the executor
+// that reads or writes it.
+env::Stream& AttachedStream(void* stream) {
+  if (env::QuietStream* const quiet = env::QuietStream::Of(StreamOf(stream))) quiet->Attach();
+  return StreamOf(stream);
+}
 env::Listener& ListenerOf(void* listener) { return *static_cast<env::Listener*>(listener); }
 env::File& FileOf(void* file) { return *static_cast<env::File*>(file); }
 
@@ -88,17 +95,17 @@ void AddNetwork(World& world) {
   };
   world.listener_free = [](void* listener) { delete &ListenerOf(listener); };
   world.read = [](void* stream, char* to, uint64_t size, int64_t deadline_ns, uint64_t* bytes) {
-    return ResultOf(StreamOf(stream).Read({to, size}, Instant{deadline_ns}), bytes);
+    return ResultOf(AttachedStream(stream).Read({to, size}, Instant{deadline_ns}), bytes);
   };
   world.write = [](void* stream, const char* from, uint64_t size, int64_t deadline_ns,
                    uint64_t* bytes) {
-    return ResultOf(StreamOf(stream).Write({from, size}, Instant{deadline_ns}), bytes);
+    return ResultOf(AttachedStream(stream).Write({from, size}, Instant{deadline_ns}), bytes);
   };
   world.write_parts = [](void* stream, const Text* parts, uint64_t count, int64_t deadline_ns,
                          uint64_t* bytes) {
     std::vector<std::span<const char>> spans;
     for (uint64_t i = 0; i < count; ++i) spans.emplace_back(parts[i].data, parts[i].size);
-    return ResultOf(StreamOf(stream).WriteParts(spans, Instant{deadline_ns}), bytes);
+    return ResultOf(AttachedStream(stream).WriteParts(spans, Instant{deadline_ns}), bytes);
   };
   world.shutdown_write = [](void* stream) { StreamOf(stream).ShutdownWrite(); };
   world.close = [](void* stream) { StreamOf(stream).Close(); };

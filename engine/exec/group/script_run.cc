@@ -56,16 +56,15 @@ struct Fenced {
   std::string text;
 };
 
-// Restores the session after a script, which may choose its own database and protocol.
+// Restores the session after a script, which may choose its own database.
 class BorrowedSession {
  public:
   explicit BorrowedSession(Session& session)
-      : session_(session), db_(session.db), resp_(session.resp), executing_(session.executing) {
+      : session_(session), db_(session.db), executing_(session.executing) {
     session.executing = session.in_script = true;
   }
   ~BorrowedSession() {
     session_.db = db_;
-    session_.resp = resp_;
     session_.executing = executing_;
     session_.in_script = false;
   }
@@ -75,7 +74,6 @@ class BorrowedSession {
  private:
   Session& session_;
   const DbIndex db_;
-  const Resp resp_;
   const bool executing_;
 };
 
