@@ -65,17 +65,20 @@ class BatchesWorkload {
 
   // Requires `appendfsync always`.
   void CutPowerAfterWrites() {
-    WriteAll();
+    WriteUntilSomeReplies();
     site_.CutPower(0);
     site_.Start(0);
     site_.Judge(CheckId::kCopiesEqual, LostWrite(0));
-    for (Client& client : clients_) Connect(client);
+    for (Client& client : clients_) {
+      Connect(client);
+      client.count = std::stoll(client.link.Call(Args("INCR count{}", client.name)).text);
+    }
   }
 
   // Without an AOF the primary restarts empty, so no round may follow.
   void KillPrimaryAfterWrites() {
     AwaitReplica(site_, 0, 1);
-    WriteAll();
+    WriteUntilSomeReplies();
     site_.Kill(0);
     site_.Await(CheckId::kCopiesEqual, Duration::Seconds(10), [this] { return LostWrite(1); });
     site_.Start(0);
@@ -183,13 +186,16 @@ class BatchesWorkload {
     }
   }
 
+  void ReadRepliesOf(Client& client) {
+    for (const std::string& expected : std::exchange(client.due, {})) {
+      Expect("a reply to client " + client.name, client.link.Read({"client", client.name}),
+             expected);
+    }
+  }
+
   void ReadReplies(const std::function<bool(Kind)>& is_due) {
     for (Client& client : clients_) {
-      if (!is_due(client.kind)) continue;
-      for (const std::string& expected : std::exchange(client.due, {})) {
-        Expect("a reply to client " + client.name, client.link.Read({"client", client.name}),
-               expected);
-      }
+      if (is_due(client.kind)) ReadRepliesOf(client);
     }
   }
 
@@ -209,14 +215,26 @@ class BatchesWorkload {
     ReadReplies([](Kind) { return true; });
   }
 
-  // Describes the first counter of `node` that differs from its last acknowledged value, or
-  // returns "".
+  // A client outside a batch waits for the AOF by itself, and thereby for the writes of all others.
+  // So the last reply may hide that earlier ones left too soon, and some calls read only a few.
+  void WriteUntilSomeReplies() {
+    WriteAll();
+    for (Client& client : clients_) AddWrite(client);
+    SendAll();
+    const size_t count = site_.Pick<size_t>({1, 4, clients_.size()});
+    const size_t first = site_.prng().Below(clients_.size());
+    for (size_t i = 0; i < count; ++i) ReadRepliesOf(clients_[(first + i) % clients_.size()]);
+  }
+
+  // Describes the first counter of `node` that is wrong, or returns "". A counter may lack a write
+  // whose reply has not been read.
   std::string LostWrite(size_t node) {
     Commands reads;
     for (const Client& client : clients_) reads.push_back(Args("GET count{}", client.name));
     const std::vector<Reply> counts = Link(site_, node).Pipeline(reads);
     for (size_t i = 0; i < clients_.size(); ++i) {
       if (counts[i].text == CountText(clients_[i].count)) continue;
+      if (!clients_[i].due.empty() && counts[i].text == CountText(clients_[i].count - 1)) continue;
       return fmt::format("after the primary's crash, count{} of node{} is {:?}, not {}", i, node,
                          counts[i].text, clients_[i].count);
     }

@@ -163,12 +163,16 @@ class MovingListenersWorkload {
     for (size_t i = 0; i < 2 * kKinds; ++i) AddListener(static_cast<Kind>(i % kKinds));
   }
 
-  // The listeners gather on one thread, and then return to their homes.
+  // The listeners gather on one thread, and then return to their homes. New connections that
+  // overload a thread go home by themselves, so an attempt may find none away.
   void Round() {
-    operator_.Call("CONFIG SET io-threads-always-active no");
-    MoveDuringBursts("gathers with the others");
-    operator_.Call("CONFIG SET io-threads-always-active yes");
-    MoveDuringBursts("returns to its home");
+    const Instant deadline = site_.Now() + kFirstMoveWithin;
+    bool has_returned = false;
+    while (!has_returned && site_.Now() < deadline) {
+      MoveDuringBursts("no", deadline);
+      has_returned = MoveDuringBursts("yes", site_.Now() + Duration::Millis(200));
+    }
+    site_.Judge(CheckId::kOptionsHold, has_returned ? "" : "no listener gathers and returns");
   }
 
  private:
@@ -216,14 +220,23 @@ class MovingListenersWorkload {
     listener.link.Call(command);
   }
 
-  void MoveDuringBursts(std::string_view what) {
-    const auto moves = [this] { return operator_.Info("stats", "connections_moved"); };
-    const std::string before = moves();
-    const Instant deadline = site_.Now() + kFirstMoveWithin;
+  // Returns false if no listener has moved by `deadline`.
+  bool MoveDuringBursts(std::string_view always_active, Instant deadline) {
+    const auto moves = [this] { return std::stoll(operator_.Info("stats", "connections_moved")); };
+    const int64_t before = moves();
+    const Instant start = site_.Now();
+    operator_.Call(Args("CONFIG SET io-threads-always-active {}", always_active));
     while (moves() == before && site_.Now() < deadline) Burst();
-    site_.Judge(CheckId::kOptionsHold,
-                moves() == before ? fmt::format("no listener {}", what) : "");
     Burst();
+    const int64_t count = moves() - before;
+    // Each thread makes a plan every 100 ms, and a plan moves a connection at most once.
+    const int64_t plans = ((site_.Now() - start).millis() / 100 + 2) *
+                          static_cast<int64_t>(site_.host(0).node()->executors().Count());
+    site_.Judge(CheckId::kOptionsHold,
+                count <= plans * std::ssize(listeners_)
+                    ? ""
+                    : fmt::format("listeners move {} times under {} plans", count, plans));
+    return count > 0;
   }
 
   // A listener moves after a reply or a message, so the first of these in a burst starts the move.
