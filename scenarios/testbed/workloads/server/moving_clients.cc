@@ -41,6 +41,13 @@ class MovingClientsDrill {
     site_.Sleep(kMoversPace);
   }
 
+  // Sends the connections to their home threads while they are listed. They gather again later.
+  void Spread() {
+    operator_.Call("CONFIG SET io-threads-always-active yes");
+    List();
+    operator_.Call("CONFIG SET io-threads-always-active no");
+  }
+
   void AwaitMove() {
     const Instant deadline = site_.Now() + kFirstMoveWithin;
     while (Moves() == "0" && site_.Now() < deadline) Round();
@@ -320,7 +327,10 @@ class MovingListenersWorkload {
 void MovingClients(Site& site) {
   {
     MovingClientsDrill drill(site);
-    for (int64_t round = 0; round < site.settings().rounds; ++round) drill.Round();
+    for (int64_t round = 0; round < site.settings().rounds; ++round) {
+      if (round % 16 == 2) drill.Spread();
+      drill.Round();
+    }
     drill.AwaitMove();
     drill.StopMoves();
   }
