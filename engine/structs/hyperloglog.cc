@@ -201,7 +201,7 @@ struct Run {
   size_t bytes = 0;  // 0: no run begins there
 };
 
-Run RunAt(std::string_view bytes, size_t at) {
+[[gnu::always_inline]] inline Run RunAt(std::string_view bytes, size_t at) {
   if (at >= bytes.size()) return {};
   const auto first = static_cast<uint8_t>(bytes[at]);
   if ((first & kValues) != 0) {
