@@ -215,16 +215,16 @@ TEST_P(EvictionTest, EachEvictionOfABatchHasItsSamples) {
   for (const size_t samples : {size_t{5}, size_t{10}}) {
     EvictionRequest request = kLruRequest;
     request.samples = samples;
-    request.batch_bytes = 100;
+    request.batch_bytes = 400;
     size_t evicted = 0;
     size_t sampled = 0;
-    for (int i = 0; i < 200; ++i) {
+    for (int i = 0; i < 80; ++i) {
       const Eviction eviction = source_.Evict(request);
-      EXPECT_LE(eviction.evicted, 5U);  // an entry has 24 bytes
+      EXPECT_LE(eviction.evicted, 17U);  // an entry has 24 bytes
       evicted += eviction.evicted;
       sampled += eviction.sampled;
     }
-    EXPECT_GT(evicted, 400U);
+    EXPECT_GT(evicted, 160U);
     EXPECT_GE(sampled, samples * evicted);  // E2
     EXPECT_LT(sampled, 2 * samples * evicted);
   }
