@@ -92,7 +92,7 @@ class PartitionWeights {
 
 struct ScoredEntry {
   const Entry* entry = nullptr;
-  uint64_t score = 0;
+  EvictionPool::Priority priority = {};
 };
 
 }  // namespace
@@ -245,7 +245,9 @@ class Evictor::Search {
         std::min(state_.unspent_samples + sampled.size(), 2 * SamplesPerVisit(request_));
     const AccessPolicy& access = keyspace.access_policy();
     RescorePool(access);
-    for (ScoredEntry& one : sampled) one.score = ScoreOf(*one.entry, access);
+    for (ScoredEntry& one : sampled) {
+      one.priority = {ScoreOf(*one.entry, access), static_cast<uint16_t>(prng_.Next())};
+    }
     OfferSampled(keyspace, partition, db.index());
   }
 
@@ -253,15 +255,16 @@ class Evictor::Search {
   void OfferSampled(const Keyspace& keyspace, uint32_t partition, DbIndex db) {
     std::vector<ScoredEntry>& sampled = state_.sampled;
     while (!sampled.empty()) {
-      const auto best = std::ranges::max_element(sampled, {}, &ScoredEntry::score);
-      if (!pool_.Admits(best->score)) return;
+      const auto best = std::ranges::max_element(sampled, {}, &ScoredEntry::priority);
+      if (!pool_.Admits(best->priority)) return;
       const Key key = keyspace.MakeKey(best->entry->key());
-      pool_.Offer({.score = best->score,
+      pool_.Offer({.score = best->priority.first,
                    .hash = key.hash,
                    .stamp = StampOf(*best->entry),
                    .partition = partition,
                    .db = db,
-                   .slot = key.slot});
+                   .slot = key.slot,
+                   .tie_break = best->priority.second});
       *best = sampled.back();
       sampled.pop_back();
     }

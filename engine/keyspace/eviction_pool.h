@@ -20,6 +20,8 @@ class EvictionPool {
   // candidates for 16 such visits in a row.
   static constexpr size_t kSize = 128;
 
+  using Priority = std::pair<uint64_t, uint16_t>;
+
   struct Candidate {
     uint64_t score = 0;  // the highest is evicted first
     uint64_t hash = 0;
@@ -27,29 +29,38 @@ class EvictionPool {
     uint32_t partition = 0;
     DbIndex db;
     SlotId slot;
+    // A random number that orders equal scores. With any fixed order, a visit with few samples
+    // would place more of them in the pool than a visit with many.
+    uint16_t tie_break = 0;
+
+    Priority priority() const { return {score, tie_break}; }
   };
 
   size_t size() const { return candidates_.size(); }
   bool empty() const { return candidates_.empty(); }
   void Clear() { candidates_.clear(); }
 
-  // Tells whether a candidate with this score would enter the pool.
-  bool Admits(uint64_t score) const { return size() < kSize || score > candidates_.front().score; }
+  // Tells whether a candidate with this priority would enter the pool.
+  bool Admits(Priority priority) const {
+    return size() < kSize || priority > candidates_.front().priority();
+  }
 
-  // Adds the candidate, unless the pool has it already or is full of better ones. Among equal
-  // scores the latest ranks first, because its memory is the likeliest to be in the CPU's cache.
+  // Adds the candidate, unless the pool has it already or is full of better ones.
   void Offer(const Candidate& candidate) {
-    if (!Admits(candidate.score)) return;
-    const auto equal =
-        std::ranges::equal_range(candidates_, candidate.score, {}, &Candidate::score);
-    for (const Candidate& other : equal) {
-      if (other.hash == candidate.hash && other.db == candidate.db) return;
-    }
+    if (!Admits(candidate.priority())) return;
+    // The search begins at the best, because most candidates that enter are evicted soon.
+    auto place = candidates_.end();
+    while (place != candidates_.begin() && (place - 1)->priority() > candidate.priority()) --place;
+    const auto is_same = [&](const Candidate& other) {
+      return other.hash == candidate.hash && other.db == candidate.db &&
+             other.stamp == candidate.stamp;
+    };
+    if (std::ranges::any_of(candidates_, is_same)) return;
     if (size() < kSize) {
-      candidates_.insert(equal.end(), candidate);
+      candidates_.insert(place, candidate);
       return;
     }
-    *std::move(candidates_.begin() + 1, equal.end(), candidates_.begin()) = candidate;
+    *std::move(candidates_.begin() + 1, place, candidates_.begin()) = candidate;
   }
 
   // Returns the candidate of this rank; the best has rank 0. Requires rank < size().
@@ -72,10 +83,11 @@ class EvictionPool {
   // Sets each candidate's score to score_of(stamp).
   template <typename ScoreOf>
   void Rescore(const ScoreOf& score_of) {
-    // An insertion sort, because the order is nearly right, and ties must keep theirs.
+    // An insertion sort, because the order is nearly right.
     for (size_t i = 0; i < size(); ++i) {
       candidates_[i].score = score_of(candidates_[i].stamp);
-      for (size_t at = i; at > 0 && candidates_[at].score < candidates_[at - 1].score; --at) {
+      for (size_t at = i; at > 0 && candidates_[at].priority() < candidates_[at - 1].priority();
+           --at) {
         std::swap(candidates_[at], candidates_[at - 1]);
       }
     }

@@ -250,11 +250,12 @@ TEST_P(EvictionTest, SamplesAreUniformOverUnevenSlots) {
   }
 }
 
-// Under a random policy, the victims show what is sampled. The keys
+// Under a random policy, or with equal scores, the victims show what is sampled. The keys
 // of kind "a" fill one partition, "b" are in its second database, and "c" are spread thinly.
 TEST(EvictionOfPartitions, EveryKeyHasTheSameChance) {
   for (const EvictionPolicy policy :
-       {EvictionPolicy::kAllkeysRandom, EvictionPolicy::kVolatileRandom}) {
+       {EvictionPolicy::kAllkeysRandom, EvictionPolicy::kVolatileRandom,
+        EvictionPolicy::kAllkeysLru}) {
     Partitions node(101);
     const auto set = [&](std::string_view key) {
       const int number = std::stoi(std::string(key.substr(1)));
