@@ -27,6 +27,8 @@ constexpr int kHiddenAttemptsMax = 500;
 // The partitions' key counts are read again after this time, or after evicting this part of all keys.
 constexpr int64_t kCountsAgeMaxMs = 100;
 constexpr size_t kCountsPerTurnover = 32;
+// With more keys than this, a key enters the pool twice so rarely that looking for it costs more.
+constexpr size_t kRepeatingKeysMax = 64 * EvictionPool::kSize;
 
 bool IsAdaptive(EvictionPolicy policy) {
   return policy == EvictionPolicy::kAllkeysAdaptive || policy == EvictionPolicy::kVolatileAdaptive;
@@ -254,18 +256,23 @@ class Evictor::Search {
   // Offers the best first, so that no sample enters the pool only to be displaced by the next.
   void OfferSampled(const Keyspace& keyspace, uint32_t partition, DbIndex db) {
     std::vector<ScoredEntry>& sampled = state_.sampled;
-    while (!sampled.empty()) {
-      const auto best = std::ranges::max_element(sampled, {}, &ScoredEntry::priority);
-      if (!pool_.Admits(best->priority)) return;
-      const Key key = keyspace.MakeKey(best->entry->key());
-      pool_.Offer({.score = best->priority.first,
-                   .hash = key.hash,
-                   .stamp = StampOf(*best->entry),
-                   .partition = partition,
-                   .db = db,
-                   .slot = key.slot,
-                   .tie_break = best->priority.second});
-      *best = sampled.back();
+    const auto is_worse = [](const ScoredEntry& a, const ScoredEntry& b) {
+      return a.priority < b.priority;
+    };
+    std::make_heap(sampled.begin(), sampled.end(), is_worse);
+    const bool may_repeat = state_.weights.keys() < kRepeatingKeysMax;
+    while (!sampled.empty() && pool_.Admits(sampled.front().priority)) {
+      const ScoredEntry& best = sampled.front();
+      const Key key = keyspace.MakeKey(best.entry->key());
+      const EvictionPool::Candidate candidate{.score = best.priority.first,
+                                              .hash = key.hash,
+                                              .stamp = StampOf(*best.entry),
+                                              .partition = partition,
+                                              .db = db,
+                                              .slot = key.slot,
+                                              .tie_break = best.priority.second};
+      if (!may_repeat || !pool_.Has(candidate)) pool_.Offer(candidate);
+      std::pop_heap(sampled.begin(), sampled.end(), is_worse);
       sampled.pop_back();
     }
   }

@@ -45,17 +45,19 @@ class EvictionPool {
     return size() < kSize || priority > candidates_.front().priority();
   }
 
-  // Adds the candidate, unless the pool has it already or is full of better ones.
-  void Offer(const Candidate& candidate) {
-    if (!Admits(candidate.priority())) return;
-    // The search begins at the best, because most candidates that enter are evicted soon.
-    auto place = candidates_.end();
-    while (place != candidates_.begin() && (place - 1)->priority() > candidate.priority()) --place;
-    const auto is_same = [&](const Candidate& other) {
+  // Tells whether the pool has the same key with the same stamp. Reads the whole pool.
+  bool Has(const Candidate& candidate) const {
+    return std::ranges::any_of(candidates_, [&](const Candidate& other) {
       return other.hash == candidate.hash && other.db == candidate.db &&
              other.stamp == candidate.stamp;
-    };
-    if (std::ranges::any_of(candidates_, is_same)) return;
+    });
+  }
+
+  // Adds the candidate, unless the pool is full of better ones.
+  void Offer(const Candidate& candidate) {
+    if (!Admits(candidate.priority())) return;
+    const auto place =
+        std::ranges::upper_bound(candidates_, candidate.priority(), {}, &Candidate::priority);
     if (size() < kSize) {
       candidates_.insert(place, candidate);
       return;

@@ -357,7 +357,8 @@ TEST(EvictionPool, KeepsTheBestInOrder) {
     pool.Offer({.score = score, .hash = score, .db = {}, .slot = {}});
   };
   for (uint64_t i = 0; i < kOffered; ++i) offer(i * 7 % kOffered);
-  offer(kOffered - 1);  // is in the pool already
+  EXPECT_TRUE(pool.Has({.hash = kOffered - 1, .db = {}, .slot = {}}));
+  EXPECT_FALSE(pool.Has({.hash = 0, .db = {}, .slot = {}}));
   for (uint64_t i = 1; i <= EvictionPool::kSize; ++i) EXPECT_EQ(pool.Take(0).score, kOffered - i);
   EXPECT_TRUE(pool.empty());
 }
