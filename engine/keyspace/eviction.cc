@@ -27,6 +27,8 @@ constexpr int kHiddenAttemptsMax = 500;
 // The partitions' key counts are read again after this time, or after evicting this part of all keys.
 constexpr int64_t kCountsAgeMaxMs = 100;
 constexpr size_t kCountsPerTurnover = 32;
+// With more keys than this, a key enters the pool twice so rarely that looking for it costs more.
+constexpr size_t kRepeatingKeysMax = 64 * EvictionPool::kSize;
 
 bool IsAdaptive(EvictionPolicy policy) {
   return policy == EvictionPolicy::kAllkeysAdaptive || policy == EvictionPolicy::kVolatileAdaptive;
@@ -92,7 +94,7 @@ class PartitionWeights {
 
 struct ScoredEntry {
   const Entry* entry = nullptr;
-  uint64_t score = 0;
+  EvictionPool::Priority priority = {};
 };
 
 }  // namespace
@@ -245,24 +247,32 @@ class Evictor::Search {
         std::min(state_.unspent_samples + sampled.size(), 2 * SamplesPerVisit(request_));
     const AccessPolicy& access = keyspace.access_policy();
     RescorePool(access);
-    for (ScoredEntry& one : sampled) one.score = ScoreOf(*one.entry, access);
+    for (ScoredEntry& one : sampled) {
+      one.priority = {ScoreOf(*one.entry, access), static_cast<uint16_t>(prng_.Next())};
+    }
     OfferSampled(keyspace, partition, db.index());
   }
 
   // Offers the best first, so that no sample enters the pool only to be displaced by the next.
   void OfferSampled(const Keyspace& keyspace, uint32_t partition, DbIndex db) {
     std::vector<ScoredEntry>& sampled = state_.sampled;
-    while (!sampled.empty()) {
-      const auto best = std::ranges::max_element(sampled, {}, &ScoredEntry::score);
-      if (!pool_.Admits(best->score)) return;
-      const Key key = keyspace.MakeKey(best->entry->key());
-      pool_.Offer({.score = best->score,
-                   .hash = key.hash,
-                   .stamp = StampOf(*best->entry),
-                   .partition = partition,
-                   .db = db,
-                   .slot = key.slot});
-      *best = sampled.back();
+    const auto is_worse = [](const ScoredEntry& a, const ScoredEntry& b) {
+      return a.priority < b.priority;
+    };
+    std::make_heap(sampled.begin(), sampled.end(), is_worse);
+    const bool may_repeat = state_.weights.keys() < kRepeatingKeysMax;
+    while (!sampled.empty() && pool_.Admits(sampled.front().priority)) {
+      const ScoredEntry& best = sampled.front();
+      const Key key = keyspace.MakeKey(best.entry->key());
+      const EvictionPool::Candidate candidate{.score = best.priority.first,
+                                              .hash = key.hash,
+                                              .stamp = StampOf(*best.entry),
+                                              .partition = partition,
+                                              .db = db,
+                                              .slot = key.slot,
+                                              .tie_break = best.priority.second};
+      if (!may_repeat || !pool_.Has(candidate)) pool_.Offer(candidate);
+      std::pop_heap(sampled.begin(), sampled.end(), is_worse);
       sampled.pop_back();
     }
   }
