@@ -179,7 +179,9 @@ ExecutorLoad Balancer::LoadOf(Lane& lane, Instant fresh_from) {
 
 std::optional<uint32_t> Balancer::Judge(uint32_t executor, Instant created, Record* record) {
   Lane& lane = lanes_[executor];
-  if (std::exchange(record->judged_by, lane.plan_id) == lane.plan_id) return std::nullopt;
+  // Plan ids grow with time. An older plan must not judge, or two executors could pass a connection back and forth.
+  if (record->judged_by >= lane.plan_id) return std::nullopt;
+  record->judged_by = lane.plan_id;
   // A plan only halves a load in each period, which is too slow for a burst that needs many executors.
   if (lane.last_load >= kOverload && lane.sampled_at - created < kTrial) {
     return record->home == executor ? std::nullopt : std::optional(record->home);
