@@ -70,10 +70,18 @@ class MemoryDrill {
   void Favour(const std::vector<std::string>& keys) {
     site_.Sleep(Duration::Seconds(3));
     for (size_t i = 0; i < keys.size(); ++i) {
-      if (IsLasting(i)) AnyLink().Call(Words{"PERSIST", keys[i]});
+      if (IsLasting(i)) RemoveTtl(keys[i]);
       if (!IsFavoured(i)) continue;
       AnyLink().Pipeline({{"EXPIRE", keys[i], "999999"}, {"TOUCH", keys[i]}, {"STRLEN", keys[i]}});
     }
+  }
+
+  // PERSIST counts as a use, after which LFU would spare the key for that reason alone.
+  void RemoveTtl(const std::string& key) {
+    AnyLink().Call(Words{"PERSIST", key});
+    if (policy_ != "volatile-lfu") return;
+    const std::string payload = AnyLink().Call(Words{"DUMP", key}).text;
+    AnyLink().Call(Words{"RESTORE", key, "0", payload, "REPLACE", "FREQ", "0"});
   }
 
   // Policies sample, so single favoured keys may go; their share must be clearly the smaller one.
