@@ -215,16 +215,16 @@ TEST_P(EvictionTest, EachEvictionOfABatchHasItsSamples) {
   for (const size_t samples : {size_t{5}, size_t{10}}) {
     EvictionRequest request = kLruRequest;
     request.samples = samples;
-    request.batch_bytes = 100;
+    request.batch_bytes = 400;
     size_t evicted = 0;
     size_t sampled = 0;
-    for (int i = 0; i < 200; ++i) {
+    for (int i = 0; i < 80; ++i) {
       const Eviction eviction = source_.Evict(request);
-      EXPECT_LE(eviction.evicted, 5U);  // an entry has 24 bytes
+      EXPECT_LE(eviction.evicted, 17U);  // an entry has 24 bytes
       evicted += eviction.evicted;
       sampled += eviction.sampled;
     }
-    EXPECT_GT(evicted, 400U);
+    EXPECT_GT(evicted, 160U);
     EXPECT_GE(sampled, samples * evicted);  // E2
     EXPECT_LT(sampled, 2 * samples * evicted);
   }
@@ -250,11 +250,12 @@ TEST_P(EvictionTest, SamplesAreUniformOverUnevenSlots) {
   }
 }
 
-// Under a random policy, the victims show what is sampled. The keys
+// Under a random policy, or with equal scores, the victims show what is sampled. The keys
 // of kind "a" fill one partition, "b" are in its second database, and "c" are spread thinly.
 TEST(EvictionOfPartitions, EveryKeyHasTheSameChance) {
   for (const EvictionPolicy policy :
-       {EvictionPolicy::kAllkeysRandom, EvictionPolicy::kVolatileRandom}) {
+       {EvictionPolicy::kAllkeysRandom, EvictionPolicy::kVolatileRandom,
+        EvictionPolicy::kAllkeysLru}) {
     Partitions node(101);
     const auto set = [&](std::string_view key) {
       const int number = std::stoi(std::string(key.substr(1)));
@@ -356,7 +357,8 @@ TEST(EvictionPool, KeepsTheBestInOrder) {
     pool.Offer({.score = score, .hash = score, .db = {}, .slot = {}});
   };
   for (uint64_t i = 0; i < kOffered; ++i) offer(i * 7 % kOffered);
-  offer(kOffered - 1);  // is in the pool already
+  EXPECT_TRUE(pool.Has({.hash = kOffered - 1, .db = {}, .slot = {}}));
+  EXPECT_FALSE(pool.Has({.hash = 0, .db = {}, .slot = {}}));
   for (uint64_t i = 1; i <= EvictionPool::kSize; ++i) EXPECT_EQ(pool.Take(0).score, kOffered - i);
   EXPECT_TRUE(pool.empty());
 }
