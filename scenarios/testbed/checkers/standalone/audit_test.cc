@@ -138,6 +138,57 @@ TEST(Durability, AFlippedBitCostsNoEarlierWrites) {
   EXPECT_THAT(WhatFails(rot, LogMistake::kDropsDamagedLog), HasSubstr("was durable before"));
 }
 
+// One bit flips early, and the node dies twice afterwards.
+constexpr const char* kOneFlip = R"(
+[[plan]]
+at = "600ms"
+kind = "bit_rot"
+tail = 200
+[[plan]]
+at = "700ms"
+kind = "kill"
+lasts = "1ms"
+[[plan]]
+at = "2s"
+kind = "kill"
+lasts = "1ms"
+)";
+
+TEST(Durability, AFlippedBitCostsNoWritesOfALaterLife) {
+  const std::string rot = std::string(kLog) + kOneFlip;
+  HonestRuns(rot, 2);
+  EXPECT_THAT(WhatFails(rot, LogMistake::kForgetsOneInHundred),
+              HasSubstr("after the disk's last fault"));
+}
+
+// Returns a stand-in that has a manifest with that line, and that starts empty if the manifest has changed.
+ServerFactory StandInWithManifest(const std::string& line) {
+  return [line](env::Env& env, const ServerOptions&) {
+    const std::string path = "appendonlydir/appendonly.aof.manifest";
+    if (const auto file = env.disk().Open(path, env::OpenMode::kRead); file.ok()) {
+      std::string found(line.size(), '\0');
+      EXPECT_TRUE((*file)->Read(0, found).ok());
+      if (found != line) env.disk().Remove("stand-in.aof").IgnoreError();
+    }
+    EXPECT_TRUE(env.disk().MakeDir("appendonlydir").ok());
+    EXPECT_TRUE(env.disk().Replace(path, line).ok());
+    return std::make_unique<LogStandIn>(env, LogMistake::kNone);
+  };
+}
+
+TEST(Durability, AFlippedBitInTheManifestCostsOnlyAnIncrementalFile) {
+  const Scenario scenario = ParseScenario(std::string(kLog) + kOneFlip, "test.toml").value();
+  const auto failures = [&](const std::string& line) {
+    std::string messages;
+    RunOptions options;
+    for (options.seed = 1; options.seed <= 6; ++options.seed)
+      messages += RunScenario(scenario, StandInWithManifest(line), options).message;
+    return messages;
+  };
+  EXPECT_EQ(failures("file stand-in.aof seq 1 type i\n"), "");
+  EXPECT_THAT(failures("file stand-in.aof seq 1 type b\n"), HasSubstr("was durable before"));
+}
+
 TEST(Durability, EveryMistakeIsFound) {
   const std::string deaths = std::string(kLog) + kDeaths;
   EXPECT_THAT(WhatFails(deaths, LogMistake::kRepliesBeforeSync), HasSubstr("durable_prefix"));
