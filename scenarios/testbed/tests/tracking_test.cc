@@ -5,7 +5,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -203,12 +202,17 @@ TEST(ClientTracking, AScriptDoesNotChangeTheProtocolOfPushes) {
     scenarios::Wire wire("10.0.0.1:6379");
     const Duration timeout = Duration::Seconds(5);
     ASSERT_TRUE(wire.Connect(env, timeout));
-    ASSERT_TRUE(wire.Call(env, {{"HELLO", "3"}, {"SUBSCRIBE", "news"}}, timeout));
-    const auto replies = wire.Call(
-        env, {{"EVAL", "return redis.call('PUBLISH', 'news', 'x')", "0"}, {"PING"}, {"PING"}},
-        timeout);
-    ASSERT_TRUE(replies);
-    EXPECT_EQ(std::ranges::count(*replies, net::ReplyType::kPush, &net::Reply::type), 1);
+    ASSERT_TRUE(wire.Call(env,
+                          {{"CONFIG", "SET", "notify-keyspace-events", "KEA"},
+                           {"HELLO", "3"},
+                           {"SUBSCRIBE", "__keyevent@0__:set"}},
+                          timeout));
+    ASSERT_TRUE(
+        wire.Call(env, {{"EVAL", "return redis.call('SET', KEYS[1], 'x')", "1", "k"}}, timeout));
+    // The notification follows the script's reply, so Call reads it in place of PONG.
+    const auto next = wire.Call(env, {{"PING"}}, timeout);
+    ASSERT_TRUE(next);
+    EXPECT_EQ(next->front().type, net::ReplyType::kPush);
   };
   scenarios::RunClients({.threads = 1}, {client});
 }
