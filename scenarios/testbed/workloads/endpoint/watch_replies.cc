@@ -19,7 +19,6 @@
 
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
-#include "scenarios/testbed/operations/steps/true_state.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 #include "scenarios/testbed/workloads/endpoint/port_client.h"
 #include "scenarios/testbed/workloads/reference/loss_window.h"
@@ -56,8 +55,11 @@ struct RetiredKeys {
 
 void CheckRetiredDigests(Site& site, const RetiredKeys& keys) {
   for (const auto& [key, digest, last_use] : keys.digests) {
-    for (size_t node = 0; node < site.nodes(); ++node) {
-      if (!ServesSlot(site, node, KeySlot(key))) continue;
+    for (const size_t node : site.PresentNodes()) {
+      const NodeView* const view = site.host(node).view();
+      const cluster::ClusterNode* const owner =
+          view == nullptr ? nullptr : view->OwnerOf(KeySlot(key));
+      if (owner == nullptr || owner->id != view->self().id) continue;
       // The engine of an earlier release does not show its data.
       const std::optional<KeyState> state = site.host(node).Peek(keys.database, key);
       if (!state) continue;
