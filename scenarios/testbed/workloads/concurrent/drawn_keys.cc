@@ -44,7 +44,10 @@ DrawnKeys::DrawnKeys(Stage& stage) : stage_(stage), site_(stage.site) {
   // Knobs cut values into pieces of a few bytes, and make small values take the paths of large ones.
   choices_.large_values =
       scenario.drill.knobs.empty() && !scenario.fleet.enabled() && site_.prng().OneIn(4);
-  choices_.recent_types = HasRecentCommands(scenario);
+  // A limit on documents would refuse the writes to a JSON key.
+  choices_.recent_types =
+      HasRecentCommands(scenario) &&
+      ScenarioText(scenario).find("json.max-document-size") == std::string::npos;
 }
 
 size_t DrawnKeys::AddKey(size_t tag) {
