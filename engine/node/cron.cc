@@ -161,13 +161,17 @@ bool Cron::TriageUsedPartitions(int64_t now_ms) {
     Partition& partition = *state_.partitions[kept.shard];
     if (!partition.lock().TryTake(executor)) continue;
     Keyspace& keyspace = partition.keyspace();
-    const uint64_t used_bytes = keyspace.UsedBytes();
-    const bool is_urgent =
-        keyspace.NextExpiryMs() < std::min(kept.next_expiry_ms, now_ms + kTickPeriod.millis()) ||
-        std::max(used_bytes, kept.used_bytes) - std::min(used_bytes, kept.used_bytes) >
-            kQuietBytes ||
-        keyspace.tracking().keys() > kept.tracked_keys || keyspace.has_tracked_changes() ||
-        !partition.local_keys().empty() || HasWorkLeft(keyspace);
+    const auto has_urgent_writes = [&] {
+      const uint64_t used_bytes = keyspace.UsedBytes();
+      const int64_t next_round_ms = now_ms + kTickPeriod.millis();
+      return keyspace.NextExpiryMs() < std::min(kept.next_expiry_ms, next_round_ms) ||
+             used_bytes > kept.used_bytes + kQuietBytes ||
+             used_bytes + kQuietBytes < kept.used_bytes || !partition.local_keys().empty() ||
+             HasWorkLeft(keyspace);
+    };
+    const bool is_urgent = keyspace.tracking().keys() > kept.tracked_keys ||
+                           keyspace.has_tracked_changes() ||
+                           (keyspace.stats().changes != kept.changes && has_urgent_writes());
     UseWatch& uses = partition.lock().uses();
     if (!is_urgent) {
       triaged_->Set(*at);

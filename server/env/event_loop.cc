@@ -28,6 +28,9 @@ constexpr Duration kSleepMax = Duration::Seconds(3600);
 // The kernel may end a sleep so much later than asked, and usually does (prctl(2), PR_SET_TIMERSLACK).
 constexpr Duration kTimerSlack = Duration::Micros(50);
 
+// A socket in the ring keeps a buffer of this size between two requests, which saves an allocation for each.
+constexpr size_t kKeptReceiveBytes = 256;
+
 // Remembers who is parked for a descriptor, and forgets it however the park ends: a fiber that was
 // killed must not be woken.
 class ParkedFor {
@@ -293,7 +296,7 @@ bool EventLoop::PostWhenReadable(FdWatch& watch, env::Task* task) {
   CHECK(watch.arrival == nullptr);
   if (watch.has_news()) return false;
   watch.arrival = task;
-  watch.received.Release();
+  watch.received.Release(watch.in_ring() ? kKeptReceiveBytes : 0);
   if (watch.reader.fiber != nullptr) fibers_.Wake(watch.reader);
   return true;
 }
