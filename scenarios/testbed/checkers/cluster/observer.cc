@@ -143,6 +143,15 @@ void Observer::Hear(NodeNumber node, std::string_view line) {
   if (line.starts_with("Leading without a quorum") && seen_[node].view == nullptr &&
       commands_.AllowsTakeover(node))
     one_claimant_.TookOverWithoutVotes(node);
+  // A replica goes on applying writes during its final snapshot, which need hold only the earlier ones (F1 of stored_writes.h).
+  // Valkey keeps no more: its replica reads nothing meanwhile.
+  if (line.starts_with("Saving the final RDB snapshot") && seen_.view(node) != nullptr &&
+      !seen_.view(node)->self().is_primary() && seen_.host(node).Option("appendonly") != "yes") {
+    const auto stop = std::find_if(
+        disruptions_.rbegin(), disruptions_.rend(),
+        [&](const auto& one) { return one.node == node && one.Has(cost::kStop | cost::kAway); });
+    if (stop != disruptions_.rend()) stop->costs |= cost::kOlderCopy;
+  }
   copies_.Hear(node, line);
   if (takeovers_ && node < seen_.size()) takeovers_->Hear(node, line);
   vote_once_.Hear(node, line);
