@@ -23,8 +23,7 @@ ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Propagation
     ClusterSessions, SyncWindows, SyncChanges, SyncMassLoss, SyncMinimum, SyncOldNodes, SyncForced,
     SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff, SearchUpgrade, SearchCluster,
     SearchDefinitions, SearchFailover, SearchGraph, SearchQueries, SearchLongQueries, SeriesCluster,
-    SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script, Batches,
-    MovingListeners;
+    SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script, Batches, MovingListeners;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,

@@ -88,7 +88,7 @@ class Audit {
   uint64_t faults_at_death_ = 0;     // DiskFaults at the latest death
   uint64_t faults_before_life_ = 0;  // DiskFaults at the death before the previous reading
   bool had_several_aofs_ = false;    // incremental files, at some death
-  bool has_gap_ = false;  // the data is no prefix any more, and the disk is the cause
+  bool has_gap_ = false;             // the data is no prefix any more, and the disk is the cause
 };
 
 }  // namespace norn::scenarios
