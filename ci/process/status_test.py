@@ -3,8 +3,10 @@
 import http.client
 import os
 import pathlib
+import re
 import shutil
 import subprocess
+import time
 import unittest
 
 from browser import Browser
@@ -63,10 +65,14 @@ class Status(StatusCase):
         servers[0].ask("EVAL", "redis.log(redis.LOG_WARNING, redis.call('GET', KEYS[1]))", "1", "b")
         self.assertIn("PRIVATE", servers[0].log())
         # A kill resets a connection that has unread input. Then only a replica that has just heard the stream is known to have all of it.
+        written_at = time.monotonic()
         self.assertEqual(servers[1].ask("SET", "c", "PRIVATE"), "OK")
         servers[1].kill()
         status = self.await_status(servers[0], lambda status: status["failovers"] and codes(status) == ["silent"])
         self.assertEqual(status["failovers"][0]["cause"], "process-ended")
+        heard = re.compile(r"stream was last heard (\d+) milliseconds ago")
+        heard_ms, = wait_for(lambda: heard.findall("".join(server.log() for server in servers[3:])), "the successor logs its term")
+        self.assertLessEqual(int(heard_ms), 1000 * (time.monotonic() - written_at))
         bundle = self.path("bundle")
         self.assertEqual(run_status(address(servers[0]), "--bundle", bundle).returncode, 1)
         files = [path for path in pathlib.Path(bundle).rglob("*") if path.is_file()]

@@ -71,7 +71,9 @@ void LossLog::OnTermBegins(const cluster::ShardRecovery::Term& term) {
 
 void LossLog::Tick(Instant now) {
   const LinkStatus& link = context_.replication.link().status();
-  if (link.state == LinkState::kConnected) heard_ = link.last_io;
+  // The stream's last bytes and the end of the link may both have arrived since the previous tick.
+  const bool is_silent_since_loss = link.was_up && link.last_io <= link.down_since;
+  if (link.state == LinkState::kConnected || is_silent_since_loss) heard_ = link.last_io;
   if (shard_.empty()) return;
   if (!context_.member->view().self().is_primary() && stream().following()) return LogDemotion();
   if (stream().following()) return;  // a server outside the cluster

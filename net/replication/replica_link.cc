@@ -86,7 +86,6 @@ void ReplicaLink::Run(uint64_t generation) {
 
 void ReplicaLink::RunOnce(uint64_t generation, Course* course) {
   status_.state = LinkState::kConnecting;
-  status_.last_io = Now();
   log().Notice("Connecting to PRIMARY {}:{}", status_.host, status_.port);
   std::unique_ptr<env::Stream> stream = Connect();
   if (stream == nullptr || Stopped(generation)) return;
