@@ -117,6 +117,42 @@ class Adaptive(unittest.TestCase):
                 self.assertAlmostEqual(wire.run("OBJECT", "IDLETIME", "old"), 5000, delta=60)
 
 
+class UnevenHashTags(unittest.TestCase):
+    """Three tags have 60%, 20% and 10% of the keys of a cluster node. The other keys have none."""
+    TAGS = ["{a}"] * 6 + ["{b}"] * 2 + ["{c}", ""]
+    VALUE = "v" * 1000
+
+    def start(self, policy):
+        server = self.enterContext(Server({"save": "", "cluster-enabled": "yes", "maxmemory-policy": policy}, threads=16))
+        wire = self.enterContext(server.wire())
+        wire.run("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        wait_for(lambda: wire.run("GET", "k") is None, "the cluster serves")
+        return server, wire
+
+    def write(self, wire, name, count, *options):
+        pipeline(wire, [("SET", f"{self.TAGS[i % 10]}{name}{i}", self.VALUE, *options) for i in range(count)])
+
+    def surviving_shares(self, wire, name, count):
+        return {tag: len(wire.run("KEYS", f"{tag}{name}*")) / (count * self.TAGS.count(tag) / 10) for tag in self.TAGS}
+
+    def test_a_lowered_limit_evicts_by_the_policy_in_every_tag(self):
+        server, wire = self.start("volatile-ttl")
+        limit = int(server.info("memory")["used_memory"]) + 8_000_000
+        self.write(wire, "lasting", 2000, "EX", 100_000)
+        self.write(wire, "brief", 30_000, "EX", 1000)
+        wire.run("CONFIG", "SET", "maxmemory", limit)
+        wait_for(lambda: int(server.info("memory")["used_memory"]) < limit * 1.02, "the node is within its limit")
+        shares = self.surviving_shares(wire, "lasting", 2000)
+        self.assertGreater(min(shares.values()), 0.9, shares)
+
+    def test_pipelined_writes_evict_from_every_tag_alike(self):
+        server, wire = self.start("allkeys-random")
+        wire.run("CONFIG", "SET", "maxmemory", int(server.info("memory")["used_memory"]) + 20_000_000)
+        self.write(wire, "k", 50_000)
+        shares = self.surviving_shares(wire, "k", 50_000)
+        self.assertLess(max(shares.values()) - min(shares.values()), 0.1, shares)
+
+
 class Keys(unittest.TestCase):
     def test_a_key_that_is_renamed_all_the_time_shows_once(self):
         cluster = {"cluster-enabled": "yes"}

@@ -294,6 +294,8 @@ void Upkeep::Evict(Job& job, Runner& runner) {
   runner.Settle();
   Charge(began, room.units);
   job.evicts = room.outcome == Room::kBehind;
+  // A slice that ended at a locked partition was short, but the next attempt must follow a pause.
+  if (job.evicts) unyielded_ = std::max(unyielded_, UpkeepSlice());
   nothing_to_evict_ = room.outcome == Room::kFull;
 }
 

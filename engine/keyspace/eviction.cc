@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,8 +21,6 @@ namespace {
 constexpr size_t kEvictionsPerVisit = 8;
 // The most partitions that one search draws before it settles for the candidates that it has.
 constexpr int kDrawsMax = 64;
-// After so many locked partitions in a row, most keys are taken to be out of reach.
-constexpr int kLockedDrawsMax = 8;
 // The attempts to find a key outside the hidden slots of a partition.
 constexpr int kHiddenAttemptsMax = 500;
 // The partitions' key counts are read again after this time, or after evicting this part of all keys.
@@ -108,6 +107,10 @@ struct Evictor::State {
   int64_t weights_read_ms = 0;
   size_t evictions_until_read = 0;
 
+  // E4: a partition that has been locked at every attempt since that time.
+  std::optional<uint32_t> awaited;
+  int64_t awaited_since_ms = 0;
+
   EvictionPool pool;
   size_t unspent_samples = 0;  // E2
   AdaptiveJudge judge;
@@ -137,9 +140,9 @@ class Evictor::Search {
       VisitPartitions([this] { return result_.evicted == 0; });
       return result_;
     }
-    while (result_.evicted == 0 && !deferred_) {
+    while (result_.evicted == 0 && !result_.deferred) {
       VisitPartitions([this] { return NeedsSamples(); });
-      if (pool_.empty() || deferred_) break;
+      if (pool_.empty() || result_.deferred) break;
       EvictBestInReach();
     }
     return result_;
@@ -173,11 +176,10 @@ class Evictor::Search {
   // out of date, so it goes on through all partitions.
   template <typename Wanted>
   void VisitPartitions(const Wanted& wanted) {
-    int locked = 0;
     for (int draws = 0; draws < kDrawsMax && state_.weights.keys() > 0 && wanted(); ++draws) {
-      locked = Visit(state_.weights.Draw(prng_), 1) ? 0 : locked + 1;
-      deferred_ = locked >= kLockedDrawsMax && request_.may_defer;
-      if (deferred_) return;
+      const uint32_t partition =
+          draws == 0 && state_.awaited ? *state_.awaited : state_.weights.Draw(prng_);
+      if (!Visit(partition, 1) && Defer(partition)) return;
     }
     if (HasFound()) return;
     const uint32_t count = source_.Count();
@@ -194,10 +196,24 @@ class Evictor::Search {
     Keyspace* const keyspace = source_.Enter(partition);
     if (keyspace == nullptr) {
       result_.missed_some = true;
-    } else if (IsAdaptive(request_.policy)) {
+      return nullptr;
+    }
+    if (state_.awaited == partition) state_.awaited.reset();
+    if (IsAdaptive(request_.policy)) {
       state_.judge.Meet(keyspace->evicted_keys(), state_.weights.keys());
     }
     return keyspace;
+  }
+
+  // Decides whether this call ends because the partition is locked (E4).
+  bool Defer(uint32_t partition) {
+    if (request_.patience_ms == 0) return false;
+    if (!state_.awaited) {
+      state_.awaited = partition;
+      state_.awaited_since_ms = request_.now_ms;
+    }
+    result_.deferred = std::abs(request_.now_ms - state_.awaited_since_ms) < request_.patience_ms;
+    return result_.deferred;
   }
 
   // Samples the partition, or under a random policy evicts one of its keys. Returns false if the
@@ -326,8 +342,7 @@ class Evictor::Search {
       source_.Leave(partition, result_.evicted > 0);
       return;
     }
-    deferred_ = request_.may_defer;
-    if (!deferred_) pool_.DropBest(ranks);
+    if (!Defer(pool_.At(0).partition)) pool_.DropBest(ranks);
   }
 
   // A value that is freed later, or that a snapshot needs, does not show in freed_bytes.
@@ -377,7 +392,6 @@ class Evictor::Search {
   Prng& prng_;
   const bool volatile_only_;
   Eviction result_;
-  bool deferred_ = false;
 };
 
 bool VolatileOnly(EvictionPolicy policy) {

@@ -6,10 +6,12 @@
 // lines of a table, so that their cache misses overlap.
 //
 //   E1  Every evictable key is sampled with the same chance, whatever its partition, database and
-//       slot. The exceptions are locked partitions, and the error of EvictionSource::KeysIn.
+//       slot. The exceptions are skipped partitions (E4), and the error of EvictionSource::KeysIn.
 //   E2  On average, at least `samples` keys are sampled for each evicted key, if there are so many.
 //   E3  A candidate whose access bits (under volatile-ttl, whose expiry) have changed since it was
 //       sampled is not evicted.
+//   E4  A call that needs a locked partition evicts nothing, and the next call begins with that
+//       partition. Locked partitions are skipped only after EvictionRequest::patience_ms.
 //
 // Deterministic for a given generator. Belongs to one executor, and never parks.
 
@@ -64,8 +66,8 @@ struct EvictionRequest {
   // Until so many bytes are freed, the next best candidates are evicted too, if they are in the
   // partition of the first. With 0, one key is evicted.
   size_t batch_bytes = 0;
-  // Allows evicting nothing while most keys, or most candidates, are in locked partitions.
-  bool may_defer = false;
+  // How long calls may evict nothing because one partition stays locked (E4).
+  int64_t patience_ms = 0;
 };
 
 struct Eviction {
@@ -73,6 +75,7 @@ struct Eviction {
   size_t freed_bytes = 0;
   size_t sampled = 0;        // keys
   bool missed_some = false;  // a partition was locked
+  bool deferred = false;     // nothing was evicted, by E4
   // The last evicted key. The view is valid until the evictor's next call.
   DbIndex db;
   std::string_view key;

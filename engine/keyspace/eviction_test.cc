@@ -341,13 +341,37 @@ TEST(EvictionOfPartitions, HotKeysGoInPlaceOfLockedOnesOnlyIfEvictionCannotWait)
   ASSERT_TRUE(node.Evict(kLruRequest).key.starts_with("cold"));
   node.locked = 0;
   EvictionRequest patient = kLruRequest;
-  patient.may_defer = true;
+  patient.patience_ms = 100;
   for (int i = 0; i < 10; ++i) {
     const Eviction eviction = node.Evict(patient);
     EXPECT_EQ(eviction.evicted, 0U);
     EXPECT_TRUE(eviction.missed_some);
   }
+  patient.now_ms += patient.patience_ms;
+  EXPECT_TRUE(node.Evict(patient).key.starts_with("hot"));
   EXPECT_TRUE(node.Evict(kLruRequest).key.starts_with("hot"));
+}
+
+TEST(EvictionOfPartitions, APartitionThatIsUsuallyLockedGivesItsShare) {
+  for (const EvictionPolicy policy :
+       {EvictionPolicy::kAllkeysRandom, EvictionPolicy::kAllkeysLru}) {
+    Partitions node(2);
+    const auto set = [&](std::string_view key) {
+      node.Set(key[0] == 'a' ? 0 : 1, key, kEvictionNowMs);
+    };
+    for (int i = 0; i < 2000; ++i) set((i < 1000 ? "a" : "b") + std::to_string(i));
+    std::map<char, int> victims;
+    for (int call = 0; victims['a'] + victims['b'] < 4000; ++call) {
+      node.locked = call % 5 == 0 ? std::nullopt : std::optional<uint32_t>(0);
+      const Eviction eviction =
+          node.Evict({.policy = policy, .now_ms = kEvictionNowMs, .patience_ms = 100});
+      ASSERT_EQ(eviction.deferred, eviction.evicted == 0);
+      if (eviction.deferred) continue;
+      ++victims[eviction.key[0]];
+      set(std::string(eviction.key));
+    }
+    EXPECT_NEAR(victims['a'], 2000, 300);
+  }
 }
 
 TEST(EvictionPool, KeepsTheBestInOrder) {

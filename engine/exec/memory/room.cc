@@ -17,9 +17,11 @@ constexpr size_t kReclaimEffort = 250;             // allocations, a step
 constexpr uint64_t kUnitsPerEviction = 8;          // beside its samples
 // One step may evict this fraction of the limit beyond what is needed, which saves later steps.
 constexpr uint64_t kBatchesPerLimit = 16384;
-// A command whose best candidates are locked leaves them to the commands that hold those locks,
-// while the node exceeds its limit by less than this fraction.
+// A command leaves eviction from a locked partition to later commands, while the node exceeds its
+// limit by less than this fraction.
 constexpr uint64_t kDeferralsPerLimit = 256;
+// Upkeep evicts other keys in place of those of a partition that stays locked for this long.
+constexpr int64_t kUpkeepPatienceMs = 100;
 // The limit of the default tenacity. A longer limit is the operator's choice, and excuses a long
 // stall.
 constexpr Duration kUsualLimitMax = Duration::Micros(500);
@@ -113,8 +115,9 @@ bool LeavesBacklog(ExecutorState& state, RoomFor purpose) {
 // free.
 class ReachablePartitions final : public EvictionSource {
  public:
-  ReachablePartitions(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held)
-      : state_(state), host_(host), held_(held) {}
+  ReachablePartitions(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+                      RoomFor purpose)
+      : state_(state), host_(host), held_(held), purpose_(purpose) {}
 
   uint32_t Count() const override { return state_.shard_count; }
 
@@ -123,11 +126,8 @@ class ReachablePartitions final : public EvictionSource {
   }
 
   Keyspace* Enter(uint32_t partition) override {
-    if (!IsHeld(partition) &&
-        !state_.partitions[partition]->lock().TryTake(state_.env.executor())) {
-      return nullptr;
-    }
-    return state_.keyspaces[partition];
+    has_taken_lock_ = !IsHeld(partition) && !host_.IsLockedByWave(partition);
+    return !has_taken_lock_ || TryLock(partition) ? state_.keyspaces[partition] : nullptr;
   }
 
   // Frees some deleted values. Returns false if no partition within reach has any.
@@ -156,19 +156,26 @@ class ReachablePartitions final : public EvictionSource {
   bool missed_some() const { return missed_some_; }
 
   void Leave(uint32_t partition, bool changed) override {
-    if (!changed) {
-      if (!IsHeld(partition)) state_.partitions[partition]->lock().Release(state_.env.executor());
-      return;
-    }
+    if (changed) PublishChanges(partition);
+    if (has_taken_lock_) state_.partitions[partition]->lock().Release(state_.env.executor());
+  }
+
+ private:
+  // Upkeep spins, because it waits for a locked partition, and a busy one is rarely free.
+  bool TryLock(uint32_t partition) {
+    PartitionLock& lock = state_.partitions[partition]->lock();
+    env::Executor& executor = state_.env.executor();
+    return purpose_ == RoomFor::kUpkeep ? lock.TakeSpinning(executor) : lock.TryTake(executor);
+  }
+
+  void PublishChanges(uint32_t partition) {
     if (HasGarbage(*state_.keyspaces[partition])) unsearched_ = std::min(unsearched_, partition);
     ReturnRoom(state_, partition);
     if (IsHeld(partition)) return host_.RecordDeletions({&partition, 1});
     if (NORN_PLANTED("evicted-untold")) state_.keyspaces[partition]->deletions().Clear();
     host_.PassOnDeletions(partition);
-    state_.partitions[partition]->lock().Release(state_.env.executor());
   }
 
- private:
   bool IsHeld(uint32_t partition) const {
     return std::ranges::find(held_, partition) != held_.end();
   }
@@ -176,24 +183,31 @@ class ReachablePartitions final : public EvictionSource {
   ExecutorState& state_;
   EvictionHost& host_;
   const std::span<const uint32_t> held_;
-  uint32_t unsearched_ = 0;  // no partition before it has garbage
+  const RoomFor purpose_;
+  bool has_taken_lock_ = false;  // by the last Enter
+  uint32_t unsearched_ = 0;      // no partition before it has garbage
   bool missed_some_ = false;
 };
 
-EvictionRequest RequestOf(ExecutorState& state, EvictionHost& host, RoomFor purpose) {
+// Returns how long eviction may wait for a locked partition (E4 of eviction.h).
+int64_t PatienceMs(ExecutorState& state, RoomFor purpose) {
+  if (purpose == RoomFor::kUpkeep) return state.budget.writes_wait ? 0 : kUpkeepPatienceMs;
   const uint64_t limit = DataLimit(state);
+  return NodeBytes(state) < limit + limit / kDeferralsPerLimit ? INT64_MAX : 0;
+}
+
+EvictionRequest RequestOf(ExecutorState& state, EvictionHost& host, RoomFor purpose) {
   return {.policy = PolicyOf(state),
           .samples = static_cast<size_t>(state.options().maxmemory_samples),
           .now_ms = host.wall().unix_ms(),
-          .batch_bytes = limit / kBatchesPerLimit,
-          .may_defer =
-              purpose != RoomFor::kUpkeep && NodeBytes(state) < limit + limit / kDeferralsPerLimit};
+          .batch_bytes = DataLimit(state) / kBatchesPerLimit,
+          .patience_ms = PatienceMs(state, purpose)};
 }
 
 // Evicts for the partitions of `held` from index `first` on.
 Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
               size_t first, Duration limit, RoomFor purpose) {
-  ReachablePartitions partitions(state, host, held);
+  ReachablePartitions partitions(state, host, held, purpose);
   const Instant began = state.env.clock().Now();
   uint64_t units = 0;
   int steps = 0;  // since the last look at the clock
@@ -232,6 +246,7 @@ Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t
       NoteWork(work);
       units += work;
       steps += static_cast<int>(eviction.evicted / 2 + eviction.freed_bytes / kFreedBytesPerStep);
+      if (eviction.deferred && purpose == RoomFor::kUpkeep) return {Room::kBehind, units};
       if (eviction.evicted == 0) {
         // A locked partition excuses the failure only if the node has evictable keys, because
         // pipelines always hold some locks.

@@ -17,9 +17,11 @@ class EvictionHost {
   // Records the deletions of expired and evicted keys as effects, and publishes their
   // notifications. Requires the locks.
   virtual void RecordDeletions(std::span<const uint32_t> partitions) = 0;
-  // As RecordDeletions, but sends the deletions straight to the journal, because the partition's
-  // lock is about to be released.
+  // As RecordDeletions, for a partition that the command does not use. Also tells tracking clients.
+  // Afterwards the lock may be released, unless IsLockedByWave.
   virtual void PassOnDeletions(uint32_t partition) = 0;
+  // Tells whether this fiber holds the partition's lock for a command of its wave (wave.h).
+  virtual bool IsLockedByWave(uint32_t partition) const = 0;
   // Queues the changed keys of these locked partitions for the search indexes.
   virtual void PublishToIndexes(std::span<const uint32_t> partitions) = 0;
   // Returns the memory that the search indexes will free when they have applied their queues.
@@ -44,7 +46,7 @@ enum class RoomFor : uint8_t {
 struct Room {
   enum Outcome : uint8_t {
     kFits,    // or the keys to evict may be in a locked partition
-    kBehind,  // time ran out, and more keys can be evicted
+    kBehind,  // more keys can be evicted, but time ran out, or upkeep awaits a locked partition
     kFull,    // no key can be evicted
   };
   Outcome outcome = kFits;

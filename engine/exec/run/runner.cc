@@ -418,7 +418,12 @@ void Runner::PublishToIndexes(std::span<const uint32_t> partitions) {
   if (state_.indexes != nullptr && state_.indexes->active()) state_.indexes->Publish(partitions);
 }
 
+bool Runner::IsLockedByWave(uint32_t partition) const {
+  return wave_locks_ != nullptr && std::ranges::count(wave_locks_->Held(), partition) != 0;
+}
+
 void Runner::PassOnDeletions(uint32_t partition) {
+  if (IsLockedByWave(partition)) Settle();  // the wave's earlier writes precede the deletions
   EffectLog& deletions = state_.keyspaces[partition]->deletions();
   if (!deletions.empty()) state_.effect_sink->Accept(deletions);
   if (state_.options().notify_keyspace_events != 0) TellEvents({&partition, 1});

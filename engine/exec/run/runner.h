@@ -246,6 +246,7 @@ class Runner final : private ReplyPace, public EvictionHost {
   void OnStep() override;
   void PublishToIndexes(std::span<const uint32_t> partitions) override;
   uint64_t IndexBytesToBeFreed() override;
+  bool IsLockedByWave(uint32_t partition) const override;
   void PauseTransaction(Duration took, Session& session);
   void PauseAfterEviction();
   // Returns the partitions whose locks the command runs under.
