@@ -294,7 +294,6 @@ void ReturnRoom(ExecutorState& state, uint32_t partition) {
   state.memory->NoteGarbage(state.env.executor(), share, HasGarbage(keyspace));
   NoteVictims(state, partition);
   const uint64_t used = keyspace.UsedBytes();
-  if (NORN_PLANTED("N14") && used <= share.counted) return;
   if (used <= share.counted && used + 2 * PieceOf(state) >= share.counted) return;
   state.memory->Count(state.env.executor(), share, used);
 }
