@@ -23,7 +23,7 @@ import tree
 # The sum of each list's counts. Lower it when you remove a line.
 SIZES = {
     "ci/checks/lint_old.txt": 972,
-    "ci/checks/plants_old.txt": 113,
+    "ci/checks/plants_old.txt": 112,
 }
 
 
