@@ -7,7 +7,7 @@ import threading
 import time
 import unittest
 
-from harness import Server, wait_for
+from harness import HOST, Server, wait_for
 from wire import ErrorReply, encode
 
 
@@ -151,6 +151,17 @@ class UnevenHashTags(unittest.TestCase):
         self.write(wire, "k", 50_000)
         shares = self.surviving_shares(wire, "k", 50_000)
         self.assertLess(max(shares.values()) - min(shares.values()), 0.1, shares)
+
+
+class Replication(unittest.TestCase):
+    def test_a_replica_loses_the_keys_that_a_pipeline_writes_and_evicts(self):
+        flags = {"save": "", "maxmemory": "8mb", "maxmemory-policy": "allkeys-random", "repl-diskless-sync-delay": "0"}
+        with Server(flags, threads=16) as primary, Server({"save": ""}) as replica, primary.wire() as wire, replica.wire() as copy:
+            copy.run("REPLICAOF", HOST, primary.port)
+            wait_for(lambda: replica.info("replication")["master_link_status"] == "up", "the replica has synced")
+            pipeline(wire, [("SETRANGE", f"k{i}", 500_000, "x") for i in range(300)])
+            self.assertGreater(int(primary.info("stats")["evicted_keys"]), 250)
+            wait_for(lambda: sorted(copy.run("KEYS", "*")) == sorted(wire.run("KEYS", "*")), "both have the same keys", 10)
 
 
 class Keys(unittest.TestCase):
