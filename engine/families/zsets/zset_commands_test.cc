@@ -98,6 +98,8 @@ TEST_F(ZsetCommands, RangesOfScores) {
            {"ZRANGE z (1 3 BYSCORE", "[$b, $c]"},
            {"ZRANGE z 3 (1 BYSCORE REV LIMIT 0 1", "[$c]"},
            {"ZCOUNT z 2 (4", ":2"},
+           {"ZCOUNT z 1e-400 1e309", ":4"},
+           {"ZCOUNT z -1e309 (2", ":1"},
            {"ZCOUNT z x 4", "-ERR min or max is not a float"},
            {"ZREMRANGEBYSCORE z 2 3", ":2"},
            {"ZRANGE z 0 -1", "[$a, $d]"}});

@@ -20,7 +20,9 @@ std::optional<ScoreBound> ParseScoreBound(std::string_view text) {
     text.remove_prefix(1);
   }
   // Valkey: no number at all is 0, here as behind a parenthesis.
-  const std::optional<double> score = text.empty() ? 0.0 : ParseDouble(text);
+  std::optional<double> score = text.empty() ? 0.0 : ParseDouble(text);
+  // Unlike a score, a bound beyond the range of a double rounds to infinity or to 0.
+  if (!score) score = ParseLongDouble(text);
   if (!score) return std::nullopt;
   bound.score = *score;
   return bound;
