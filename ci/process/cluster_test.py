@@ -2,7 +2,6 @@
 """Clusters of real processes: redis-cli --cluster runs them, clients live through failovers."""
 
 import os
-import signal
 import subprocess
 import threading
 import time
@@ -140,8 +139,9 @@ class Tools(ClusterCase):
         primary, replica = self.node(), self.node()
         primary.ask("CLUSTER", "ADDSLOTS", *slots)
         self.follow(replica, primary)
-        self.await_replicas([primary, replica])
-        replica.process.send_signal(signal.SIGSTOP)
+        wait_for(lambda: "state=online" in primary.info("replication").get("slave0", ""), "the primary sends the stream")
+        wait_for(lambda: any(node.primary == me(primary).id for node in nodes_of(primary)), "the primary lists the replica")
+        replica.suspend()
         answers = []
         order = threading.Thread(target=lambda: answers.append(
             primary.ask("CLUSTER", "SETSLOT", slots[0], "NODE", me(primary).id, "TIMEOUT", "20000")))

@@ -336,7 +336,7 @@ class Caching(PushCase):
             self.assertGreater(self.high.ask("CLIENT", "KILL", "TYPE", "pubsub"), 0)
 
         def stall():
-            self.high.process.send_signal(signal.SIGSTOP)
+            self.high.suspend()
             self.addCleanup(self.high.process.send_signal, signal.SIGCONT)
 
         def take_over():

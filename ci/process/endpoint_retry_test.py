@@ -25,7 +25,7 @@ class BlockedReads(EndpointCase):
         return wires
 
     def while_frozen(self, server, act):
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         try:
             act()
         finally:

@@ -272,7 +272,7 @@ class Forwarding(EndpointCase):
         writer, reader = self.connect(proxy), self.connect(proxy)
         self.assertEqual(reader.run("SET", LOW, "committed"), "OK")
         changes = count(primary, "rdb_changes_since_last_save")
-        replica.process.send_signal(signal.SIGSTOP)
+        replica.suspend()
         self.addCleanup(replica.process.send_signal, signal.SIGCONT)
         writer.send(encode(("SET", HIGH, "held")))
         wait_for(lambda: count(primary, "rdb_changes_since_last_save") > changes, "the write has run")

@@ -57,7 +57,7 @@ class Losses(ClusterCase):
         primaries, replicas, keys = self.six()
         left = list(zip(primaries, keys))
         for server in [*replicas, primaries[2], primaries[1]]:
-            server.process.send_signal(signal.SIGSTOP)
+            server.suspend()
             self.addCleanup(server.process.send_signal, signal.SIGCONT)
             left = [(other, key) for other, key in left if other is not server]
             self.writes_for(SETTLED_S, left)

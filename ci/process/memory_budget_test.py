@@ -241,7 +241,7 @@ class Replicas(ReplicationCase):
     def test_a_stalled_replica_is_disconnected(self):
         primary, replica = self.serve({**LIMITED, "repl-timeout": "600"}), self.serve()
         self.attach(replica, primary.port)
-        replica.process.send_signal(signal.SIGSTOP)
+        replica.suspend()
         try:
             for _ in range(3):
                 write(primary, 4000)

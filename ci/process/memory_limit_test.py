@@ -91,7 +91,7 @@ class FullNodesInCgroups(cgroups.CgroupCase, ClusterCase):
 
     def leave_replica_behind(self):
         before = disconnections(self.primary)
-        self.replica.process.send_signal(signal.SIGSTOP)
+        self.replica.suspend()
         self.addCleanup(self.replica.process.send_signal, signal.SIGCONT)
         self.write(KEYS // 2, waits=False)
         self.assertGreater(disconnections(self.primary), before)

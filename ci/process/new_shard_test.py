@@ -22,7 +22,7 @@ class NewShard(EndpointCase):
         return [self.member({"cluster-node-timeout": "30000"}) for _ in range(count)]
 
     def stop(self, server):
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         self.addCleanup(server.process.send_signal, signal.SIGCONT)
 
     def load(self, server, *codes):

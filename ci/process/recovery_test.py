@@ -179,7 +179,7 @@ class Recovery(ClusterCase):
     def test_a_member_that_returns_late_saves_its_keys_aside_once(self):
         flags = {**QUICK, "appendonly": "yes"}
         primary, replica = self.pair(flags)
-        replica.process.send_signal(signal.SIGSTOP)
+        replica.suspend()
         self.addCleanup(replica.process.send_signal, signal.SIGCONT)
         primary.kill()
         shutil.rmtree(f"{primary.folder}/appendonlydir")

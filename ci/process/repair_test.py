@@ -4,7 +4,6 @@
 import os
 import re
 import shutil
-import signal
 import subprocess
 import unittest
 
@@ -401,7 +400,7 @@ class Leftovers(FolderCase):
         server.ask("BGSAVE")
         name = f"temp-{server.pid}.rdb"
         wait_for(lambda: os.path.exists(self.path(name)), "the save begins")
-        server.process.send_signal(signal.SIGSTOP)
+        server.suspend()
         # A server that still runs needs its file.
         other = self.start({"save": "", "dbfilename": "other.rdb"}, folder=self.folder)
         self.assertTrue(os.path.exists(self.path(name)))

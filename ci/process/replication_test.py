@@ -214,7 +214,7 @@ class Promises(ReplicationCase):
         first, second = self.pair()
         self.assertEqual(first.ask("CONFIG", "SET", "min-replicas-to-write", "1", "min-replicas-max-lag", "2"), "OK")
         wait_for(lambda: first.ask("SET", "a", "1") == "OK", "one good replica")
-        second.process.send_signal(signal.SIGSTOP)
+        second.suspend()
         try:
             refusal = wait_for(lambda: isinstance(reply := first.ask("SET", "a", "2"), ErrorReply) and reply, "a replica that lags")
         finally:
@@ -417,7 +417,7 @@ class Roles(ReplicationCase):
         self.assertEqual(first.ask("FAILOVER", "ABORT"), ErrorReply("ERR No failover in progress."))
         self.assertTrue(str(first.ask("FAILOVER", "TO", HOST, 1)).startswith("ERR FAILOVER target HOST and PORT is not a replica"))
         self.assertIn("not", str(second.ask("FAILOVER")))
-        second.process.send_signal(signal.SIGSTOP)
+        second.suspend()
         try:
             first.ask("SET", "a", "1")
             self.assertEqual(first.ask("FAILOVER", "TIMEOUT", 300), "OK")

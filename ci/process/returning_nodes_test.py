@@ -79,7 +79,7 @@ class ForgottenNodes(ReturningCase):
         primary, replica, witness = self.shard(AOF)
         wait_for(lambda: takes_writes(primary), "it takes writes")
         self.force(primary, [replica, witness])
-        primary.process.send_signal(signal.SIGSTOP)
+        primary.suspend()
         self.addCleanup(primary.process.send_signal, signal.SIGCONT)
         replica, witness = self.restart(replica), self.restart(witness)
         wait_for(lambda: replica.ask("CLUSTER", "FAILOVER", "FORCE") and takes_writes(replica, "theirs"), "they have their own primary")

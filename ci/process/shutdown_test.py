@@ -33,7 +33,7 @@ def await_online(primary):
 
 def fall_behind(primary, replica):
     """The replica stands still, and misses most of what the primary acknowledges."""
-    replica.process.send_signal(signal.SIGSTOP)
+    replica.suspend()
     with primary.wire() as wire:
         for number in range(BEHIND):
             assert wire.run("SET", f"big:{number}", b"x" * (1 << 20)) == "OK"
@@ -45,7 +45,7 @@ class FullSync(ReplicationCase):
         primary, replica = self.serve(), self.start({"save": "3600 1"})
         primary.ask("SET", "new", "1")
         replica.ask("DEBUG", "POPULATE", old_keys)
-        primary.process.send_signal(signal.SIGSTOP)
+        primary.suspend()
         self.addCleanup(primary.process.send_signal, signal.SIGCONT)
         replica.ask("REPLICAOF", "127.0.0.1", primary.port)
         replica.process.send_signal(signal.SIGTERM)
@@ -352,7 +352,7 @@ class Cluster(ClusterCase):
         replica = next(s for s in servers[3:] if me(s).primary == me(primary).id)
         wait_for(lambda: linked(replica) and offset(replica) == offset(primary), "the replica is there")
         tag = self.tag_of(primary)
-        replica.process.send_signal(signal.SIGSTOP)
+        replica.suspend()
         self.addCleanup(lambda: replica.alive() and replica.process.send_signal(signal.SIGCONT))
         answered, refused = [], []
 

@@ -80,7 +80,7 @@ class DataPort(SingleShardCase):
 
         # Cut off from the others, the primary shows no uncommitted write. Then it names no primary, lets a write wait, and closes.
         for other in (primary, witness):
-            other.process.send_signal(signal.SIGSTOP)
+            other.suspend()
             self.addCleanup(other.process.send_signal, signal.SIGCONT)
         self.check_nothing_uncommitted_shows(replica)
         wait_for(lambda: self.ask_sentinel(replica, "MASTERS") == [], "it hears no majority")
