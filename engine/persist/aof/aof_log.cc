@@ -414,6 +414,7 @@ Instant AofLog::SyncDueAt() const {
     case config::AppendSync::kEverySecond:
       if (written_ - synced_ >= kUnsyncedBytesMax.value()) return Instant::Past();
       if (written_ - synced_ >= options_.unsynced_bytes_max) return Instant::Past();
+      if (unsynced_age_.Oldest() >= kUnsyncedMax) return Instant::Past();  // replies wait for it
       return last_sync_began_ + kSyncEvery;
     case config::AppendSync::kNo:
       return Instant::Never();
