@@ -61,10 +61,12 @@ class SlowFullSync final : public env::Stream {
       // A primary sends empty lines until its snapshot begins.
       if (bytes[i] == '\n' && (seen_.empty() || seen_.ends_with('\n'))) continue;
       seen_ += bytes[i];
-      if (seen_.size() >= kHandshakeBytesMax) awaited_ = Awaited::kNothing;
-      if (bytes[i] != '\n' || !BeginPhase()) continue;
-      held_.insert(0, bytes.substr(i + 1));
-      return i + 1;
+      if (seen_.size() >= kHandshakeBytesMax) {
+        awaited_ = Awaited::kNothing;
+      } else if (bytes[i] == '\n' && BeginPhase()) {
+        held_.insert(0, bytes.substr(i + 1));
+        return i + 1;
+      }
     }
     return bytes.size();
   }
