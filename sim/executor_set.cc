@@ -53,14 +53,17 @@ ExecutorSet::ExecutorSet(Scheduler& scheduler, Trace& trace, SimClock& clock, No
       preempt_prng_(PrngFor(seed, "preempt")),
       load_seed_(SeedFor(seed, "load")) {
   CHECK(options.executors > 0);
-  CHECK(options.executors <= kFieldMask);
+  CHECK(options.executors < kFieldMask);
   size_t cores = options.cores;
   if (cores == 0) cores = options.policy == SchedulePolicy::kPct ? 1 : options.executors;
-  lanes_.resize(options.executors);
-  cores_.resize(std::min(cores, options.executors));
-  for (size_t i = 0; i < lanes_.size(); ++i) {
-    cores_[i % cores_.size()].lanes.push_back(i);
-  }
+  lanes_.resize(options.executors + 1);
+  cores_.resize(std::min(cores, options.executors) + 1);
+  for (size_t i = 0; i < lanes_.size(); ++i) cores_[CoreOf(i)].lanes.push_back(i);
+}
+
+size_t ExecutorSet::CoreOf(size_t lane) const {
+  const size_t shared = cores_.size() - 1;
+  return lane == Spare() ? shared : lane % shared;
 }
 
 ExecutorSet::~ExecutorSet() {
@@ -132,7 +135,7 @@ void ExecutorSet::Yield() {
 
 uint64_t ExecutorSet::CompareAndSwap(env::SharedWord* word, uint64_t expected, uint64_t desired) {
   const uint64_t every = options_.takings_per_preemption;
-  if (expected == 0 && lanes_.size() > 1 && every > 0 && current_ != kNone && !killing_) {
+  if (expected == 0 && Count() > 1 && every > 0 && current_ != kNone && !killing_) {
     Lane& lane = CurrentLane();
     if (lane.fibers->InFiber() && preempt_prng_.Below(every) == 0) {
       trace_.Add(TraceKind::kPreempt, node_, static_cast<uint16_t>(current_), 0, 0);
@@ -152,7 +155,7 @@ uint64_t ExecutorSet::CompareAndSwap(env::SharedWord* word, uint64_t expected, u
 
 bool ExecutorSet::Spin(Duration /*span*/) {
   constexpr uint64_t kSpinsPerPark = 6;
-  if (lanes_.size() == 1 || !options_.spins) return false;
+  if (Count() == 1 || !options_.spins) return false;
   MeetOthers();
   return !preempt_prng_.OneIn(kSpinsPerPark);
 }
@@ -177,8 +180,7 @@ Duration ExecutorSet::BusyTime() {
     return lane.busy = lane.busy + worked;
   }
   const auto spell = static_cast<uint64_t>(now.ns / kSpell.ns);
-  const bool overloaded =
-      Prng(load_seed_ + spell * lanes_.size() + current_).OneIn(kSpellsPerOverload);
+  const bool overloaded = Prng(load_seed_ + spell * Count() + current_).OneIn(kSpellsPerOverload);
   return lane.busy = lane.busy + (overloaded ? passed : passed / kCalmDivisor);
 }
 
@@ -256,7 +258,7 @@ void ExecutorSet::Boot(void (*body)(void*), void (*drop)(void*), void* argument)
     core.scheduled = false;
   }
   if (options_.policy == SchedulePolicy::kPct) DrawPriorities();
-  trace_.Add(TraceKind::kBoot, node_, incarnation_, lanes_.size());
+  trace_.Add(TraceKind::kBoot, node_, incarnation_, Count());
   lanes_[0].fibers->Spawn(body, drop, argument);
   BecameRunnable(0);
 }
@@ -420,7 +422,7 @@ void ExecutorSet::BecameRunnable(size_t index) {
     lane.waiting = true;
     lane.waiting_since = scheduler_.now();
   }
-  ScheduleStep(index % cores_.size());
+  ScheduleStep(CoreOf(index));
 }
 
 void ExecutorSet::ScheduleStep(size_t index) {
@@ -530,7 +532,7 @@ void ExecutorSet::DrawPriorities() {
   pct_step_ = 0;
   pct_lowest_ = 0;
   // A random permutation of 1..n.
-  for (size_t i = 0; i < lanes_.size(); ++i) {
+  for (size_t i = 0; i < Count(); ++i) {
     const size_t other = static_cast<size_t>(choice_prng_.Below(i + 1));
     lanes_[i].priority = lanes_[other].priority;
     lanes_[other].priority = static_cast<int64_t>(i) + 1;

@@ -73,7 +73,7 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   ~ExecutorSet();
 
   // ---- env::Executor; what needs "the current executor" is called during a step ----
-  size_t Count() const override { return lanes_.size(); }
+  size_t Count() const override { return options_.executors; }
   size_t Current() const override;
   void Post(size_t to, env::Task* task) override;
   void Spawn(void (*body)(void*), void (*drop)(void*), void* argument) override;
@@ -88,6 +88,8 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   // Takes no time, and gives up by the seed. Other executors may overtake meanwhile.
   bool Spin(Duration span) override;
   std::optional<uint64_t> StepsOf(size_t executor) override;
+  // The spare executor has a core of its own, as the kernel would preempt the others for it.
+  std::optional<size_t> Spare() const override { return Count(); }
 
   // ---- for the node and what stands behind its Env ----
   // Starts an incarnation with one fiber on executor 0. Requires: not running.
@@ -210,6 +212,7 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   size_t Choose(const Core& core);
   size_t ChoosePct(const Core& core);
   void DrawPriorities();
+  size_t CoreOf(size_t lane) const;
   void BecameRunnable(size_t lane);
   void ScheduleStep(size_t core);
   void ArmAlarm(size_t lane);

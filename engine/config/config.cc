@@ -3,6 +3,7 @@
 #include "engine/base/check.h"
 #include "engine/base/glob.h"
 #include "engine/config/budget_plan.h"
+#include "engine/config/node_timeout.h"
 #include "engine/config/words.h"
 
 #include <fmt/format.h>
@@ -113,6 +114,11 @@ void Settle(Options& options) {
   if (options.cluster_enabled && !keeps_databases) options.databases = options.cluster_databases;
   if (options.maxmemory_percent != 0) {
     options.maxmemory = PercentOfMemory(options, options.maxmemory_percent);
+  }
+  if (!IsNodeTimeoutSet(options)) {
+    options.cluster_node_timeout =
+        HasShortNodeTimeout(options) ? kShortNodeTimeoutMs : kLongNodeTimeoutMs;
+    options.cluster_node_timeout_derived = {options.cluster_node_timeout};
   }
   if (options.repl_backlog_size == options.repl_backlog_size_derived.value) {
     const auto usual_bytes = static_cast<uint64_t>(Defaults().repl_backlog_size);

@@ -256,7 +256,8 @@ struct Options : DataOptions, ArchiveOptions {
   int64_t cluster_databases = 0;
   std::string cluster_config_file;
   ClusterSave cluster_config_save_behavior{};
-  int64_t cluster_node_timeout = 0;             // ms
+  int64_t cluster_node_timeout = 0;  // ms
+  DerivedValue cluster_node_timeout_derived;
   int64_t cluster_manual_failover_timeout = 0;  // ms
   int64_t cluster_slot_migration_log_max_len = 0;
   int64_t slot_migration_max_failover_repl_bytes = 0;

@@ -1,5 +1,6 @@
 #include "engine/config/table.h"
 
+#include "engine/config/node_timeout.h"
 #include "engine/config/special.h"
 #include "engine/config/validate.h"
 
@@ -230,7 +231,7 @@ constexpr Row kTable[] = {
     {"endpoint-read-port", "", kMutable, Int(&O::endpoint_read_port, 0, 0, kPort), E::kListeners, G::kNetwork, "The same, but reads go to replicas, those of the own availability-zone first; 0: none."},
     {"endpoint-bind", "", kMulti, Special(kAddressListForm<&O::endpoint_bind>, ""), E::kListeners, G::kNetwork, "Addresses that the endpoint's ports listen on; empty: those of bind."},
     {"endpoint-tls", "", kMutable, Bool(&O::endpoint_tls, false), E::kListeners, G::kNetwork, "Speak TLS on endpoint-port and endpoint-read-port."},
-    {"endpoint-timeout", "", kMutable, Int(&O::endpoint_timeout, 0, 0, kIntMax), E::kNone, G::kNetwork, "Milliseconds that an endpoint waits for a node to serve a command, or for a silent node; 0: twice cluster-node-timeout and 5 seconds."},
+    {"endpoint-timeout", "", kMutable, Int(&O::endpoint_timeout, 0, 0, kIntMax), E::kNone, G::kNetwork, "Milliseconds that an endpoint waits for a node to serve a command, or for a silent node; 0: 35000, or twice cluster-node-timeout and 5 seconds if that is set."},
     {"endpoint-strict-order", "", kMutable, Bool(&O::endpoint_strict_order, false), E::kNone, G::kNetwork, "Make the commands of a pipeline take effect in their order across shards too, at the price of a round trip between shards."},
     {"endpoint-split-commands", "", kMutable, Bool(&O::endpoint_split_commands, true), E::kNone, G::kNetwork, "Split MGET, MSET, DEL and their kin over slots at an endpoint, which is not atomic; no: they get CROSSSLOT."},
     {"endpoint-announce-host", "", kMutable, Unset(&O::endpoint_announce_host, CheckHostname), E::kNone, G::kNetwork, "Name or IPv4 address that an endpoint tells cluster clients; empty: the address at which it was reached."},
@@ -520,7 +521,7 @@ constexpr Row kTable[] = {
     {"cluster-databases", "", kFixed, Int(&O::cluster_databases, 1, 1, kIntMax), E::kNone, G::kCluster, "Number of databases for SELECT in a cluster, in place of `databases`."},
     {"cluster-config-file", "", kFixed, Text(&O::cluster_config_file, "nodes.conf", CheckClusterFile), E::kNone, G::kCluster, "File in which the node keeps its view of the cluster; not to be edited."},
     {"cluster-config-save-behavior", "", kUnused, Enum<&O::cluster_config_save_behavior>(kClusterSaves, ClusterSave::kSync), E::kNone, G::kCluster, "When cluster-config-file is saved: sync (before any message that depends on it) or best-effort. norn always uses sync."},
-    {"cluster-node-timeout", "", kShared, Int(&O::cluster_node_timeout, 15000, 0, kLongMax), E::kCluster, G::kCluster, "Milliseconds after which a silent node is suspected to have failed."},
+    {"cluster-node-timeout", "", kShared | kVolatile, IntKind{&O::cluster_node_timeout, kLongNodeTimeoutMs, 0, kLongMax, Unit::kNone, &O::cluster_node_timeout_derived}, E::kCluster, G::kCluster, "Milliseconds after which a silent node is suspected to have failed. Unless it is set, it is 2000 with cluster-single-shard or elastic-shards."},
     {"cluster-manual-failover-timeout", "", kMutable, Int(&O::cluster_manual_failover_timeout, 5000, 1, kIntMax), E::kCluster, G::kCluster, "Milliseconds that CLUSTER FAILOVER may take, and for which clients of migrating slots may wait for the last of their data to arrive."},
     {"cluster-slot-migration-log-max-len", "", kMutable, Int(&O::cluster_slot_migration_log_max_len, 1000, 0, kIntMax), E::kNone, G::kCluster, "Finished slot migrations that CLUSTER GETSLOTMIGRATIONS shows."},
     {"slot-migration-max-failover-repl-bytes", "", kMutable, Int(&O::slot_migration_max_failover_repl_bytes, 0, -1, kLongMax), E::kNone, G::kCluster, "Unsent bytes at which a slot migration pauses its clients and hands the slots over; 0: one message of the migration, or what it sends in 0.1 s if writes keep it behind; -1: no limit."},

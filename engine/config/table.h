@@ -97,7 +97,7 @@ struct IntKind {
   int64_t Options::*field;
   int64_t initial, min, max;
   Unit unit;
-  // Not null: until the option is set, Settle derives its value from others, and keeps a copy here. Requires min > 0.
+  // Not null: until the option is set, Settle derives its value from others, and keeps a copy here. Requires min >= 0.
   DerivedValue Options::*derived = nullptr;
 };
 

@@ -237,7 +237,7 @@ Reason Assign(const Row& row, Words words, Options& options, bool append) {
     }
     Reason operator()(const IntKind& kind) const {
       Reason reason = ParseInt(kind, words[0], options.*kind.field);
-      if (reason.empty() && kind.derived != nullptr) options.*kind.derived = {};
+      if (reason.empty() && kind.derived != nullptr) options.*kind.derived = {-1};
       return reason;
     }
     Reason operator()(const UintKind& kind) const { return AssignUint(kind, words[0], options); }

@@ -34,6 +34,15 @@ class MeteredExecutor : public Executor {
   // Returns how many tasks and turns of fibers `executor` has begun; nullopt: tasks wait for it, or it does not count. While the number
   // stays the same, nothing that this executor owns changes. Callable from every executor.
   virtual std::optional<uint64_t> StepsOf(size_t /*executor*/) { return std::nullopt; }
+
+  // Returns the index of a further executor, if the node has one. That index is Count(), so no
+  // ordinary work goes there, and the executor keeps running while all others compute.
+  virtual std::optional<size_t> Spare() const { return std::nullopt; }
 };
+
+inline std::optional<size_t> SpareExecutorOf(Executor& executor) {
+  const MeteredExecutor* const metered = MeteredExecutor::Of(executor);
+  return metered == nullptr ? std::nullopt : metered->Spare();
+}
 
 }  // namespace norn::env

@@ -74,6 +74,10 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
   clock_is_fresh_ = false;
   size_t at = 0;
   while (at < commands.size() && !session.close_after_reply) {
+    if (__builtin_expect(runner_.IsTurnOver(), 0)) {
+      YieldTurn();
+      continue;  // the client may have been closed meanwhile
+    }
     const size_t begin = at;
     at = CollectWave(commands, begin, session);
     if (!wave_.empty()) {
@@ -144,6 +148,12 @@ ReplyPace* Dispatcher::BeginPipeline(ReplySink& sink) {
   return runner_.BeginPipeline(sink);
 }
 
+[[gnu::noinline]] void Dispatcher::YieldTurn() {
+  state_.env.executor().Yield();
+  runner_.BeginTurn();
+  clock_is_fresh_ = false;
+}
+
 void Dispatcher::AwaitIndexes(Session& session) {
   if (__builtin_expect(!runner_.TakeIndexWork(), 1)) return;
   Wait("indexes", session, [this] { state_.indexes->CatchUp(); });
@@ -151,7 +161,7 @@ void Dispatcher::AwaitIndexes(Session& session) {
 
 bool Dispatcher::MayJoinWave(const PreparedCommand& prepared, const Session& session) const {
   const CommandRef& command = prepared.ref;
-  if (!prepared.may_join_wave || gate_.MayWait(command, session)) return false;
+  if (!prepared.may_join_wave || gate_.MayWaitInWave(command, session)) return false;
   if (session.transaction.open || HasFlagsForOneCommand(session)) return false;
   if (__builtin_expect((command.spec->flags & (kAsking | kGetsStrings)) == 0, 1)) return true;
   if (BringsKeyUnderLag(*command.spec, state_) && held_ == nullptr) return false;

@@ -9,6 +9,7 @@
 //   W2  Nothing else runs for this session meanwhile.
 //   W3  The gate's decision about a command holds until the fiber parks. After that, the gate
 //       checks the command again.
+//   W4  A pipeline lets other clients run after each millisecond of its commands.
 
 #include <cstdint>
 #include <optional>
@@ -54,6 +55,7 @@ class Dispatcher final : public CommandService {
  private:
   // Returns the pace for the client's reply buffer.
   ReplyPace* BeginPipeline(ReplySink& sink);
+  void YieldTurn();  // W4
   // Waits until the search indexes have applied the pipeline's writes, if there were any.
   void AwaitIndexes(Session& session);
 

@@ -201,6 +201,8 @@ constexpr MetricRow kRows[] = {
     {"cluster_current_epoch", "norn_cluster_epoch", kGauge, "The greatest epoch seen; it grows with each failover."},
     {"cluster_links_refused", "norn_cluster_links_refused", kCounter, "Links between nodes that were refused for want of the right cluster-secret."},
     {"cluster_links_to_renew", "norn_cluster_links_to_renew", kGauge, "Bus links that have not logged in with the current cluster-secret."},
+    {"cluster_busy_nodes", "norn_cluster_busy_nodes", kGauge, "Other nodes that run, but are too busy to answer."},
+    {"cluster_silent_nodes", "norn_cluster_silent_nodes", kGauge, "Other nodes that neither answer nor show that they are busy."},
     {"cluster_elections_won", "norn_cluster_elections_won", kCounter, "Elections that made this node the primary of its shard."},
     {"cluster_votes", "norn_cluster_votes", kGauge, "Votes of all voters."},
     {"cluster_votes_needed", "norn_cluster_votes_needed", kGauge, "Votes that are a majority."},

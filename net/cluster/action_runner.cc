@@ -67,8 +67,9 @@ void ActionRunner::Pump() {
   if (saving_since_ && context_.state().routes.is_primary &&
       !context_.member->view().self().is_primary())
     parts_.routes.PublishRoutes();
-  if (acting_) return;
+  if (acting_) return parts_.bus.Flush();
   while (!actions_.empty() && DoNow(actions_.front())) actions_.pop_front();
+  parts_.bus.Flush();
   parts_.routes.PublishRoutes();
   if (actions_.empty()) return;
   acting_ = true;
@@ -119,10 +120,14 @@ void ActionRunner::RunActions() {
   while (!actions_.empty() && !context_.ended) {
     const cluster::MemberAction next = std::move(actions_.front());
     actions_.pop_front();
-    if (!DoNow(next)) DoParking(next);
+    if (!DoNow(next)) {
+      parts_.bus.Flush();
+      DoParking(next);
+    }
     parts_.routes.PublishFence();
     parts_.routes.PublishRoutes();
   }
+  parts_.bus.Flush();
   acting_ = false;
   if (context_.loaded) context_.migrations.imports().OnRoutes();
 }

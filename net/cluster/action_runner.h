@@ -12,7 +12,7 @@
 #include <set>
 
 #include "engine/fiber/wait_queue.h"
-#include "net/cluster/bus_links.h"
+#include "net/cluster/bus_proxy.h"
 #include "net/cluster/cluster_context.h"
 #include "net/cluster/nodes_file_saver.h"
 #include "net/cluster/route_publisher.h"
@@ -26,7 +26,7 @@ class ActionRunner {
  public:
   // What the actions act on. All outlive the runner.
   struct Parts {
-    BusLinks& bus;
+    BusProxy& bus;
     PeerDirectory& peers;
     NodesFileSaver& saver;
     RoutePublisher& routes;
@@ -47,6 +47,8 @@ class ActionRunner {
   void FollowAtOtherPort();
   void NoteTls() { follows_by_tls_ = context_.options().tls_replication; }
 
+  // Since when the actions wait for a save.
+  std::optional<Instant> saving_since() const { return saving_since_; }
   // An action is not done yet.
   bool acting() const { return acting_ || !turns_.empty(); }
   // An action to follow another primary is not done yet.

@@ -19,7 +19,7 @@ constexpr size_t kEndedLoginsMax = 4096;
 class BusDoor::Waiting {
  public:
   Waiting(BusDoor& door, env::Stream& stream) : all_(door.waiting_), arrival_(++door.arrivals_) {
-    if (all_.size() >= kStrangersWaitingMax + door.logins_.CountMembers()) {
+    if (all_.size() >= kStrangersWaitingMax + door.settings_.members) {
       all_.begin()->second->Close();
       all_.erase(all_.begin());
     }
@@ -39,12 +39,12 @@ std::optional<BusStream> BusDoor::Accept(std::unique_ptr<env::Stream> stream) {
     stream = tls_.Accept(std::move(stream), tls::Stream::PeerCheck::kRequired);
     if (stream == nullptr) return std::nullopt;
   }
-  if (!logins_.has_secret()) return BusStream{std::move(stream)};
+  if (!settings_.has_secret()) return BusStream{std::move(stream)};
   const Waiting waiting(*this, *stream);
   const std::string address = stream->PeerAddress();
   absl::StatusOr<BusPeer> peer =
-      AcceptBusLogin({*stream, env_.entropy(), logins_.Keys(), env_.clock().Now() + kBusLoginMax},
-                     logins_.Standing());
+      AcceptBusLogin({*stream, env_.entropy(), settings_.keys, env_.clock().Now() + kBusLoginMax},
+                     settings_.standing);
   if (peer.ok()) return BusStream{std::move(stream), *std::move(peer)};
   if (absl::IsUnauthenticated(peer.status())) Refuse(*stream, address, MessageOf(peer.status()));
   return std::nullopt;
@@ -52,7 +52,7 @@ std::optional<BusStream> BusDoor::Accept(std::unique_ptr<env::Stream> stream) {
 
 void BusDoor::Refuse(env::Stream& stream, const std::string& address, std::string_view why) {
   constexpr int kReadsMax = 64;
-  logins_.NoteRefused(address, why);
+  on_refused_(address, why);
   // Unread bytes would turn the close into a reset, and the peer would lose the frame.
   std::array<char, 1024> dropped;
   const Instant until = env_.clock().Now() + kBusRefusalPause;
@@ -74,8 +74,8 @@ absl::StatusOr<BusStream> BusDoor::Connect(const std::string& address, cluster::
                                            Instant deadline) {
   absl::StatusOr<BusStream> made = ConnectWithoutLogin(address, deadline);
   const bool ended_before = ended_login_.erase(address) > 0;
-  if (!made.ok() || !logins_.has_secret()) return made;
-  const BusLogin login{*made->stream, env_.entropy(), logins_.Keys(), deadline};
+  if (!made.ok() || !settings_.has_secret()) return made;
+  const BusLogin login{*made->stream, env_.entropy(), settings_.keys, deadline};
   absl::StatusOr<BusPeer> peer = LogInOnBus(login, expected);
   if (peer.ok()) {
     made->peer = *std::move(peer);
@@ -93,7 +93,7 @@ absl::StatusOr<BusStream> BusDoor::Connect(const std::string& address, cluster::
         "it ends the link at the login, as Valkey and norn 0.3.0 or older do");
   }
   if (absl::IsUnauthenticated(status)) {
-    logins_.NoteRefused(address, MessageOf(status));
+    on_refused_(address, MessageOf(status));
     Pause();
   }
   return status;

@@ -6,19 +6,22 @@
 //   D2  At most 128 and one for each member wait for their login. The oldest gives way, so idle strangers keep no node out.
 //   D3  A refusal takes a second, since a node connects again as soon as its link ends.
 //
-// Lives on executor 0. Calls park.
+// Lives on one executor. Calls park.
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "engine/env/env.h"
 #include "net/cluster/bus_login.h"
-#include "net/cluster/cluster_logins.h"
+#include "net/cluster/bus_settings.h"
 #include "net/wire/tls_endpoint.h"
 
 namespace norn::net {
@@ -30,9 +33,11 @@ struct BusStream {
 
 class BusDoor {
  public:
-  // All outlive it.
-  BusDoor(env::Env& env, TlsEndpoint& tls, ClusterLogins& logins)
-      : env_(env), tls_(tls), logins_(logins) {}
+  using OnRefused = std::function<void(std::string_view address, std::string_view why)>;
+
+  // The references outlive it.
+  BusDoor(env::Env& env, TlsEndpoint& tls, const BusSettings& settings, OnRefused on_refused)
+      : env_(env), tls_(tls), settings_(settings), on_refused_(std::move(on_refused)) {}
 
   // Returns nullopt if the connection is not let in.
   std::optional<BusStream> Accept(std::unique_ptr<env::Stream> stream);
@@ -52,7 +57,8 @@ class BusDoor {
 
   env::Env& env_;
   TlsEndpoint& tls_;
-  ClusterLogins& logins_;
+  const BusSettings& settings_;
+  const OnRefused on_refused_;
   uint64_t arrivals_ = 0;
   std::map<uint64_t, env::Stream*> waiting_;  // by arrival
   std::set<std::string> ended_login_;         // addresses that ended the last login there

@@ -8,9 +8,12 @@
 
 #include "engine/base/status.h"
 #include "engine/cluster/bus/bus_codec.h"
+#include "engine/cluster/member/link.h"
+#include "engine/cluster/names/features.h"
 #include "engine/fiber/spawn.h"
 #include "net/wire/accept_loop.h"
 #include "net/wire/address_text.h"
+#include "net/wire/output.h"
 
 namespace norn::net {
 namespace {
@@ -20,13 +23,20 @@ using cluster::LinkId;
 using cluster::NodeId;
 
 constexpr size_t kReadBytes = 64 * 1024;
-// A PUBLISH may carry what a client may send.
-constexpr size_t kMessageBytesMax = size_t{1} << 30;
 // The member ends the links of nodes that it knows. Nothing else would end one whose host died before it said who it is.
 constexpr env::KeepAlive kIncomingKeepAlive{.idle_s = 20};
 
 // One link in so many is renewed at a time, four times in a node timeout.
 constexpr size_t kRenewedShare = 10;
+// A link keeps a buffer of up to this size for its next messages.
+constexpr size_t kQueuedBytesKept = 256;
+
+// Returns the sender's level, or nullopt if the message has no full header.
+std::optional<uint16_t> NornLevelIn(std::string_view bytes) {
+  cluster::BusMessage message;
+  if (!cluster::DecodeBusMessage(bytes, message).ok() || !message.header) return std::nullopt;
+  return message.header->norn_level;
+}
 
 }  // namespace
 
@@ -40,7 +50,7 @@ struct BusLinks::Link {
         facts{HostOfAddress(stream->PeerAddress()), HostOfAddress(stream->LocalAddress())},
         proven(made.peer.id),
         secret(std::move(made.peer.secret)),
-        partial(std::move(made.peer.unread)) {
+        input(std::move(made.peer.unread)) {
     bus.links_[id] = this;
   }
   ~Link() { bus.links_.erase(id); }
@@ -54,206 +64,165 @@ struct BusLinks::Link {
   const LinkFacts facts;
   const NodeId proven;  // empty, as the next: it has not logged in
   const std::string secret;
-  std::string partial;  // of a message that is not complete
-  std::string dialled;  // the address of an outgoing link
-  bool fresh = true;    // nothing has come yet
-  bool closed = false;  // by Close
+  std::string input;                   // that is no whole message yet
+  ByteBuffer queued;                   // until Flush
+  std::string dialled;                 // the address of an outgoing link
+  std::optional<uint16_t> norn_level;  // of the peer, once it has sent a full header
+  bool fresh = true;                   // nothing has come yet
+  bool closed = false;                 // by Close
 };
 
-BusLinks::BusLinks(env::Env& env, env::Logger& log, TlsEndpoint& tls, ClusterLogins& logins,
-                   BusOwner& owner)
+BusLinks::BusLinks(env::Env& env, TlsEndpoint& tls, BusEvents& events)
     : env_(env),
-      log_(log),
-      logins_(logins),
-      door_(env, tls, logins),
-      owner_(owner),
+      events_(events),
+      door_(env, tls, settings_,
+            [&events](std::string_view address, std::string_view why) {
+              events.OnLoginRefused(std::string(address), std::string(why));
+            }),
       scratch_(kReadBytes) {}
 
 BusLinks::~BusLinks() = default;
 
 absl::Status BusLinks::Listen(const std::string& address, int backlog) {
   auto listener = env_.network().Listen(address, env::ListenOptions{.backlog = backlog});
-  if (!listener.ok()) return listener.status();
-  listeners_.push_back(*std::move(listener));
-  SpawnFiber(env_.executor(), [this, raw = listeners_.back().get()] { AcceptLoop(raw); });
-  return absl::OkStatus();
+  if (listener.ok()) listeners_.push_back(*std::move(listener));
+  return listener.status();
 }
 
-void BusLinks::StopListening() {
-  for (const auto& listener : listeners_) listener->Close();
+void BusLinks::StartAccepting() {
+  for (const auto& listener : listeners_)
+    SpawnFiber(env_.executor(), [this, raw = listener.get()] { AcceptLoop(*raw); });
 }
 
 void BusLinks::CloseAll() {
+  for (const auto& listener : listeners_) listener->Close();
   door_.CloseAll();
-  for (const auto& [id, link] : links_) {
-    link->closed = true;
-    link->stream->Close();
-  }
+  for (const auto& [id, link] : links_) Close(id);
 }
 
 void BusLinks::DropAll() {
+  Flush();
   for (const auto& [id, link] : links_) link->stream->Close();
 }
 
-void BusLinks::AcceptLoop(env::Listener* listener) {
+void BusLinks::AcceptLoop(env::Listener& listener) {
   const auto serve = [this](std::unique_ptr<env::Stream> accepted) {
+    events_.AwaitRoom();
     SpawnFiber(env_.executor(), [this, stream = std::move(accepted)]() mutable {
       std::optional<BusStream> admitted = door_.Accept(std::move(stream));
       if (!admitted) return;
       admitted->stream->SetKeepAlive(kIncomingKeepAlive);
       Link link(*this, NextId(), *std::move(admitted));
-      owner_.OnAccepted(link.id, link.facts);
-      Serve(link);
+      Serve(link, NodeId(), 0);
     });
   };
-  RunAcceptLoop(env_, *listener, serve, [this](const absl::Status& why) {
-    log_.Warning("Error accepting a cluster bus connection: {}", MessageOf(why));
+  RunAcceptLoop(env_, listener, serve, [this](const absl::Status& why) {
+    events_.OnLog(env::LogLevel::kWarning,
+                  fmt::format("Error accepting a cluster bus connection: {}", MessageOf(why)));
   });
-  std::erase_if(listeners_, [listener](const auto& own) { return own.get() == listener; });
+  std::erase_if(listeners_, [&listener](const auto& own) { return own.get() == &listener; });
 }
 
-void BusLinks::Connect(const NodeId& node, bool is_member, const std::string& ip, uint16_t port,
-                       Duration patience) {
-  const Attempt attempt{++last_attempt_, AddressText(ip, port)};
-  if (is_member) attempts_[node] = attempt;
-  SpawnFiber(env_.executor(), [this, node, is_member, patience, attempt] {
-    auto stream =
-        door_.Connect(attempt.address, is_member ? node : NodeId(), env_.clock().Now() + patience);
-    if (is_member) {
-      const auto found = attempts_.find(node);
-      if (found == attempts_.end() || found->second.number != attempt.number) return;  // given up
-      attempts_.erase(found);
-    }
+void BusLinks::Connect(Dial dial) {
+  SpawnFiber(env_.executor(), [this, dial = std::move(dial)] {
+    auto stream = door_.Connect(dial.address, dial.is_member ? dial.node : NodeId(),
+                                env_.clock().Now() + dial.patience);
     if (!stream.ok()) {
       if (absl::IsFailedPrecondition(stream.status())) {
-        log_.Verbose("Cluster bus: {}", MessageOf(stream.status()));
+        events_.OnLog(env::LogLevel::kVerbose,
+                      fmt::format("Cluster bus: {}", MessageOf(stream.status())));
       }
-      return owner_.OnConnectFailed(node, absl::IsUnavailable(stream.status()));
+      return events_.OnAttemptFailed(dial.node, dial.attempt, absl::IsUnavailable(stream.status()));
     }
     Link link(*this, NextId(), *std::move(stream));
-    link.dialled = attempt.address;
-    if (!logins_.IsCurrent(link.secret)) RenewInTime();
-    owner_.OnConnected(node, link.id, link.facts);
-    Serve(link);
+    link.dialled = dial.address;
+    if (!settings_.IsCurrent(link.secret)) RenewInTime();
+    Serve(link, dial.node, dial.attempt);
   });
 }
 
-void BusLinks::GiveUpOldAddresses(const cluster::Topology& view) {
-  std::vector<NodeId> moved;
-  for (const auto& [id, attempt] : attempts_) {
-    const cluster::ClusterNode* const node = view.Find(id);
-    if (node == nullptr || node->endpoint.ip.empty()) continue;
-    if (AddressText(node->endpoint.ip, node->endpoint.bus_port) != attempt.address)
-      moved.push_back(id);
-  }
-  for (const NodeId& id : moved) {
-    attempts_.erase(id);
-    owner_.OnConnectFailed(id, /*refused=*/false);
-  }
-}
+// ---- reading ----
 
-void BusLinks::Serve(Link& link) {
-  owner_.OnLinkCount(1);
+void BusLinks::Serve(Link& link, const NodeId& dialled, uint64_t attempt) {
+  events_.OnOpened({link.id, link.facts, link.proven, link.secret, dialled, attempt});
   // The secrets may have changed during its login.
-  if (!logins_.Admits(link.secret)) link.stream->Close();
+  if (!settings_.Admits(link.secret)) link.stream->Close();
   while (ReadSome(link)) {
   }
-  owner_.OnLinkCount(-1);
-  const bool tell = !link.closed;
-  link.closed = true;
+  const bool was_closed = std::exchange(link.closed, true);
   link.stream->Close();
-  if (tell) owner_.OnLinkDown(link.id);
+  if (!was_closed) events_.OnClosed(link.id);
   link.output.AwaitEnd();
 }
 
 bool BusLinks::ReadSome(Link& link) {
   // The scratch is shared: no buffer while this fiber is parked.
-  if (!link.stream->Read({}, Instant::Never()).ok() || link.closed) return false;
+  if (!link.stream->Read({}, Instant::Never()).ok()) return false;
+  events_.AwaitRoom();
+  if (link.closed) return false;
   const env::IoResult read = link.stream->Read(scratch_, Instant::Past());
   if (read.code == env::IoCode::kDeadline) return true;
   if (!read.ok()) return false;
-  std::string_view bytes(scratch_.data(), read.bytes);
-  if (!link.partial.empty()) {
-    link.partial.append(bytes);
-    std::string whole = std::move(link.partial);
-    std::string_view rest = whole;
-    if (!TakeMessages(link, rest)) return false;
-    whole.erase(0, whole.size() - rest.size());
-    link.partial = std::move(whole);
-  } else {
-    // What is left over is kept before anything else can use the scratch: nothing parks on the way.
-    if (!TakeMessages(link, bytes)) return false;
-    link.partial.assign(bytes);
+  link.input.append(scratch_.data(), read.bytes);
+  if (link.fresh && link.proven.empty() && link.input.starts_with(cluster::kLoginSignature)) {
+    if (link.input.size() < cluster::kLoginFrameBytes) return true;
+    if (!TakeLoginFrame(link)) return false;
   }
-  if (link.partial.empty()) {
-    link.partial.shrink_to_fit();
-  } else {
-    owner_.OnBytes(link.id);
-  }
-  return !link.closed;
+  const bool goes_on = PassMessagesOn(link);
+  // Other links, and signs of life, must not wait for a peer that sends without a break.
+  if (read.bytes == scratch_.size()) env_.executor().Yield();
+  return goes_on;
 }
 
-// Leaves in `bytes` what is not a whole message yet. False: the link ends.
-bool BusLinks::TakeMessages(Link& link, std::string_view& bytes) {
-  while (!bytes.empty()) {
-    if (link.fresh && link.proven.empty() && bytes.starts_with(cluster::kLoginSignature)) {
-      if (bytes.size() < cluster::kLoginFrameBytes) return true;
-      if (!TakeLoginFrame(link, bytes.substr(0, cluster::kLoginFrameBytes))) return false;
-      bytes.remove_prefix(cluster::kLoginFrameBytes);
-      continue;
-    }
-    const absl::StatusOr<size_t> needed = cluster::NextBusMessageBytes(bytes, kMessageBytesMax);
-    if (!needed.ok()) {
-      log_.Warning("Bad message length or signature received from {} on the cluster bus: {}",
-                   link.facts.peer_ip, MessageOf(needed.status()));
-      return false;
-    }
-    if (bytes.size() < *needed) return true;
-    const std::string_view whole = bytes.substr(0, *needed);
-    const absl::Status decoded = cluster::DecodeBusMessage(whole, message_);
-    bytes.remove_prefix(*needed);
+// Leaves in the link's input what is not a whole message yet.
+bool BusLinks::PassMessagesOn(Link& link) {
+  std::string_view rest = link.input;
+  absl::StatusOr<size_t> needed;
+  for (;;) {
+    needed = cluster::NextBusMessageBytes(rest, kMessageBytesMax);
+    if (!needed.ok() || rest.size() < *needed) break;
+    if (!link.norn_level) link.norn_level = NornLevelIn(rest.substr(0, *needed));
     link.fresh = false;
-    if (!decoded.ok()) {
-      log_.Debug("Message on the cluster bus from {} ignored: {}", link.facts.peer_ip,
-                 MessageOf(decoded));
-      continue;
-    }
-    if (!link.proven.empty() && message_.header && message_.header->sender != link.proven) {
-      log_.Verbose("Cluster bus link to {} closed: its node has another id now",
-                   link.facts.peer_ip);
-      return false;
-    }
-    traffic_.received.Add(whole);
-    owner_.OnMessage(link.id, message_, whole);
-    if (link.closed) return false;
+    rest.remove_prefix(*needed);
   }
-  return true;
+  std::string messages;
+  if (rest.size() < link.input.size()) {
+    messages = std::exchange(link.input, std::string(rest));
+    messages.resize(messages.size() - link.input.size());
+  }
+  events_.OnRead(link.id, std::move(messages), needed.ok() && !link.input.empty());
+  if (needed.ok()) return true;
+  events_.OnLog(
+      env::LogLevel::kWarning,
+      fmt::format("Bad message length or signature received from {} on the cluster bus: {}",
+                  link.facts.peer_ip, MessageOf(needed.status())));
+  return false;
 }
 
-// On a link that this node began or accepted without a login. False: the link ends.
-bool BusLinks::TakeLoginFrame(Link& link, std::string_view bytes) {
+// On a link that this node began or accepted without a login.
+bool BusLinks::TakeLoginFrame(Link& link) {
   using Step = cluster::LoginFrame::Step;
   link.fresh = false;
-  const std::optional<cluster::LoginFrame> frame = cluster::DecodeLoginFrame(bytes);
+  const std::optional<cluster::LoginFrame> frame =
+      cluster::DecodeLoginFrame(std::string_view(link.input).substr(0, cluster::kLoginFrameBytes));
+  link.input.erase(0, cluster::kLoginFrameBytes);
   if (!frame) return false;
-  if (frame->step == Step::kHello || frame->step == Step::kRequired) {
-    logins_.NoteRefused(AddressText(link.facts.peer_ip, 0), kOnlyPeerHasSecret);
-  }
+  if (frame->step == Step::kHello || frame->step == Step::kRequired)
+    events_.OnLoginRefused(AddressText(link.facts.peer_ip, 0), std::string(kOnlyPeerHasSecret));
   if (frame->step != Step::kHello && frame->step != Step::kOffer) return false;
-  Send(link.id, cluster::EncodeLoginFrame({.step = Step::kNoSecret}), 0);
+  link.queued.Append(cluster::EncodeLoginFrame({.step = Step::kNoSecret}));
+  Write(link);
   return true;
 }
 
-void BusLinks::OnSecrets() {
-  for (const auto& [id, link] : links_) {
-    if (!logins_.Admits(link->secret)) link->stream->Close();
-  }
-  if (CountLinksToRenew() > 0) RenewInTime();
-}
+// ---- secrets ----
 
-size_t BusLinks::CountLinksToRenew() const {
-  return static_cast<size_t>(std::ranges::count_if(
-      links_, [this](const auto& entry) { return !logins_.IsCurrent(entry.second->secret); }));
+void BusLinks::SetSettings(BusSettings settings) {
+  if (std::exchange(settings_, std::move(settings)).keys == settings_.keys) return;
+  for (const auto& [id, link] : links_) {
+    if (!settings_.Admits(link->secret)) link->stream->Close();
+    if (!settings_.IsCurrent(link->secret)) RenewInTime();
+  }
 }
 
 void BusLinks::RenewInTime() {
@@ -262,12 +231,12 @@ void BusLinks::RenewInTime() {
     std::vector<LinkId> due;
     for (size_t own = 0;;) {
       env_.executor().Park(env_.clock().Now() +
-                           std::max(logins_.node_timeout() / 4, cluster::kConnectRetry));
+                           std::max(settings_.node_timeout / 4, cluster::kConnectRetry));
       if (due.empty()) {
         own = 0;
         for (const auto& [id, link] : links_) {
           own += link->dialled.empty() ? 0 : 1;
-          if (!link->dialled.empty() && !logins_.IsCurrent(link->secret)) due.push_back(id);
+          if (!link->dialled.empty() && !settings_.IsCurrent(link->secret)) due.push_back(id);
         }
         if (due.empty()) break;
       }
@@ -283,53 +252,82 @@ void BusLinks::RenewInTime() {
 // Breaks the link if a trial shows that the next one will have the current secret. Parks.
 void BusLinks::Renew(LinkId id) {
   auto found = links_.find(id);
-  if (found == links_.end() || logins_.IsCurrent(found->second->secret)) return;
+  if (found == links_.end() || settings_.IsCurrent(found->second->secret)) return;
   const std::string address = found->second->dialled;
   const absl::StatusOr<BusStream> trial =
-      door_.Connect(address, found->second->proven, env_.clock().Now() + logins_.node_timeout());
+      door_.Connect(address, found->second->proven, env_.clock().Now() + settings_.node_timeout);
   found = links_.find(id);
   if (found == links_.end() || !trial.ok() || trial->peer.secret.empty()) return;
-  if (logins_.IsCurrent(trial->peer.secret)) found->second->stream->Close();
+  if (settings_.IsCurrent(trial->peer.secret)) found->second->stream->Close();
 }
+
+// ---- sending ----
 
 void BusLinks::Send(LinkId id, std::string_view bytes, size_t pending_max) {
   const auto found = links_.find(id);
   if (found == links_.end() || found->second->closed) return;
-  Link& link = *found->second;
-  traffic_.sent.Add(bytes);
-  outgoing_.Append(bytes);
-  const bool sent = link.output.Send(outgoing_);
-  outgoing_.Clear();
-  if (sent && (pending_max == 0 || link.output.pending_bytes() <= pending_max)) return;
-  if (sent) {
-    ++dropped_by_limit_;
-    log_.Warning("Cluster bus link to {} closed: {} bytes unsent exceed cluster-link-sendbuf-limit",
-                 link.facts.peer_ip, link.output.pending_bytes());
+  pending_max_ = pending_max;
+  if (unflushed_.empty()) PostCall(env_.executor(), env_.executor().Current(), [this] { Flush(); });
+  if (found->second->queued.empty()) unflushed_.push_back(id);
+  found->second->queued.Append(bytes);
+}
+
+void BusLinks::Flush() {
+  for (const LinkId id : std::exchange(unflushed_, {})) {
+    if (const auto found = links_.find(id); found != links_.end()) Write(*found->second);
   }
-  link.stream->Close();  // the reading fiber tells the owner
+}
+
+void BusLinks::Write(Link& link) {
+  if (link.closed || link.queued.empty()) return;
+  const bool sent = link.output.Send(link.queued);
+  link.queued.Release(kQueuedBytesKept);
+  if (sent && (pending_max_ == 0 || link.output.pending_bytes() <= pending_max_)) return;
+  if (sent) {
+    events_.OnOverLimit();
+    events_.OnLog(
+        env::LogLevel::kWarning,
+        fmt::format(
+            "Cluster bus link to {} closed: {} bytes unsent exceed cluster-link-sendbuf-limit",
+            link.facts.peer_ip, link.output.pending_bytes()));
+  }
+  link.stream->Close();  // the reading fiber reports it
+}
+
+void BusLinks::ShowLife(const cluster::SignOfLife& sign) {
+  if (!settings_.shows_life || sign.patience <= Duration()) return;
+  // An older node cannot read the patience, and waits a whole timeout after any message.
+  const uint16_t level_min = sign.patience >= settings_.node_timeout
+                                 ? cluster::LevelOf(cluster::Feature::kBallots)
+                                 : cluster::LevelOf(cluster::Feature::kShortTimeouts);
+  const std::string bytes = cluster::EncodeBusMessage(
+      {.header = {}, .body = cluster::NornBody{cluster::EncodeNornNews(sign)}});
+  for (const auto& [id, link] : links_) {
+    if (link->norn_level.value_or(0) < level_min || link->output.pending_bytes() > 0) continue;
+    link->queued.Append(bytes);
+    Write(*link);
+  }
 }
 
 void BusLinks::Close(LinkId id) {
   const auto found = links_.find(id);
   if (found == links_.end()) return;
+  Write(*found->second);
   found->second->closed = true;
   found->second->stream->Close();
 }
 
-size_t BusLinks::PendingBytes(LinkId id) const {
-  const auto found = links_.find(id);
-  return found == links_.end() ? 0 : found->second->output.pending_bytes();
+std::map<LinkId, BusLinks::SendBuffer> BusLinks::SendBuffers() const {
+  std::map<LinkId, SendBuffer> buffers;
+  for (const auto& [id, link] : links_)
+    buffers[id] = {link->output.capacity_bytes(), link->output.pending_bytes()};
+  return buffers;
 }
 
-size_t BusLinks::BufferBytes(LinkId id) const {
-  const auto found = links_.find(id);
-  return found == links_.end() ? 0 : found->second->output.capacity_bytes();
-}
-
-ClusterLinks BusLinks::Totals() const {
-  ClusterLinks totals{.count = links_.size(), .buffer_bytes = 0};
-  for (const auto& [id, link] : links_) totals.buffer_bytes += link->output.capacity_bytes();
-  return totals;
+size_t BusLinks::BufferBytes() const {
+  size_t bytes = 0;
+  for (const auto& [id, link] : links_) bytes += link->output.capacity_bytes();
+  return bytes;
 }
 
 }  // namespace norn::net

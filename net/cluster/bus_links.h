@@ -1,10 +1,12 @@
 #pragma once
-// The streams of the cluster bus: accepts, connects, cuts bytes into messages, sends. What a message means is not known here.
+// BusLinks: the streams of the cluster bus. It accepts, connects, cuts bytes into messages, and
+// sends. It does not know what a message means.
 //
-// A link that has logged in (bus_door.h) speaks only for the node that it proved. After a change of secrets, each node renews its own
-// links a few at a time, and only to peers that have the new secret: a lease needs most links to stay.
+// After a change of secrets, each node renews its own links a few at a time, and only to peers that
+// have the new secret: a lease needs most links to stay.
 //
-// Lives on executor 0, all calls come from there. One fiber a link reads; it holds no buffer while nothing comes.
+// Lives on the bus's executor, and all calls come from there (bus_proxy.h). One fiber reads each
+// link; it holds no buffer while nothing arrives.
 
 #include <cstdint>
 #include <map>
@@ -14,109 +16,116 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "engine/cluster/bus/bus_message.h"
-#include "engine/cluster/bus/bus_traffic.h"
-#include "engine/cluster/member/member.h"
-#include "engine/command/cluster_control.h"
+#include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/member/member_facts.h"
 #include "engine/env/env.h"
-#include "engine/env/logger.h"
 #include "net/cluster/bus_door.h"
-#include "net/wire/output.h"
 #include "net/wire/tls_endpoint.h"
 
 namespace norn::net {
 
-// Who is told what happens on the links. Calls never park.
-class BusOwner {
+// Receives the events of the links. Only AwaitRoom parks.
+class BusEvents {
  public:
-  virtual ~BusOwner() = default;
-  virtual void OnAccepted(cluster::LinkId link, const cluster::LinkFacts& facts) = 0;
-  virtual void OnConnected(const cluster::NodeId& node, cluster::LinkId link,
-                           const cluster::LinkFacts& facts) = 0;
+  // A link that has passed its login.
+  struct Opened {
+    cluster::LinkId link;
+    cluster::LinkFacts facts;
+    cluster::NodeId proven;  // empty, like `secret`, if the peer has not logged in
+    std::string secret;
+    cluster::NodeId dialled = {};  // these two: the arguments of Connect, or empty and 0
+    uint64_t attempt = 0;
+  };
+
+  virtual ~BusEvents() = default;
+  virtual void OnOpened(Opened opened) = 0;
   // `refused`: by a host that lives.
-  virtual void OnConnectFailed(const cluster::NodeId& node, bool refused) = 0;
-  virtual void OnLinkDown(cluster::LinkId link) = 0;
-  // One more, or one less: they take places of maxclients.
-  virtual void OnLinkCount(int change) = 0;
-  virtual void OnBytes(cluster::LinkId link) = 0;
-  // `bytes`: the message as it came.
-  virtual void OnMessage(cluster::LinkId link, const cluster::BusMessage& message,
-                         std::string_view bytes) = 0;
+  virtual void OnAttemptFailed(const cluster::NodeId& node, uint64_t attempt, bool refused) = 0;
+  // Not called for a link that was closed by Close or CloseAll.
+  virtual void OnClosed(cluster::LinkId link) = 0;
+  // `messages`: any number of whole messages. `has_more`: a part of the next one has arrived too.
+  virtual void OnRead(cluster::LinkId link, std::string messages, bool has_more) = 0;
+  virtual void OnLoginRefused(std::string address, std::string why) = 0;
+  virtual void OnOverLimit() = 0;
+  virtual void OnLog(env::LogLevel level, std::string line) = 0;
+  // Parks while too many events wait to be handled.
+  virtual void AwaitRoom() = 0;
 };
 
 class BusLinks {
  public:
-  BusLinks(env::Env& env, env::Logger& log, TlsEndpoint& tls, ClusterLogins& logins,
-           BusOwner& owner);
+  // A PUBLISH may carry what a client may send.
+  static constexpr size_t kMessageBytesMax = size_t{1} << 30;
+
+  struct Dial {
+    cluster::NodeId node;
+    bool is_member = false;  // `node` is the id that must answer, and no provisional name
+    std::string address;
+    Duration patience;
+    uint64_t attempt = 0;  // not 0
+  };
+  struct SendBuffer {
+    size_t capacity_bytes = 0;
+    size_t pending_bytes = 0;
+  };
+
+  // All arguments outlive this.
+  BusLinks(env::Env& env, TlsEndpoint& tls, BusEvents& events);
   ~BusLinks();
   BusLinks(const BusLinks&) = delete;
   BusLinks& operator=(const BusLinks&) = delete;
 
-  // Never parks. AlreadyExists and others as of env::Network::Listen.
+  // Connections wait in the backlog until StartAccepting. Errors: those of env::Network::Listen.
   absl::Status Listen(const std::string& address, int backlog);
-  void StopListening();
+  void StartAccepting();
+  // Closes the listeners that StartAccepting has not seen.
+  void CancelListening() { listeners_.clear(); }
+  // Closes the listeners and all links.
   void CloseAll();
-  // They break, and the owner is told: new ones take their place.
+  // Breaks all links, so that new ones take their place.
   void DropAll();
 
-  // The secrets have changed: breaks the links that they no longer admit, and renews those that have an older secret or none.
-  void OnSecrets();
-  size_t CountLinksToRenew() const;
-  BusDoor& door() { return door_; }
+  const BusSettings& settings() const { return settings_; }
+  // Also breaks the links that the secrets no longer admit, and renews those with an older secret.
+  void SetSettings(BusSettings settings);
 
-  // `is_member`: `node` is the id that must answer, and no provisional name.
-  void Connect(const cluster::NodeId& node, bool is_member, const std::string& ip, uint16_t port,
-               Duration patience);
-  // Lets attempts fail at once whose node has another address by now: the old one may be silent for all their patience.
-  void GiveUpOldAddresses(const cluster::Topology& view);
-  // A link that is gone swallows it. One with more than `pending_max` bytes unsent (0: no limit) is closed.
+  void Connect(Dial dial);
+  // Queues the bytes until the executor's other tasks have run, so that many messages leave in one
+  // write. A link with more than `pending_max` bytes unsent then (0: no limit) is closed.
   void Send(cluster::LinkId link, std::string_view bytes, size_t pending_max);
-  // The owner is not told.
+  void Flush();
+  // Sends the sign on every link to a norn node.
+  void ShowLife(const cluster::SignOfLife& sign);
   void Close(cluster::LinkId link);
 
-  // Of CLUSTER LINKS; 0 when it is gone.
-  size_t PendingBytes(cluster::LinkId link) const;
-  size_t BufferBytes(cluster::LinkId link) const;
-  ClusterLinks Totals() const;
-  uint64_t links_dropped_by_limit() const { return dropped_by_limit_; }
-  const cluster::BusTraffic& traffic() const { return traffic_; }
-  void ResetStats() {
-    dropped_by_limit_ = 0;
-    traffic_ = {};
-  }
+  std::map<cluster::LinkId, SendBuffer> SendBuffers() const;
+  size_t BufferBytes() const;
 
  private:
   struct Link;
-  struct Attempt {
-    uint64_t number;
-    std::string address;
-  };
 
-  void AcceptLoop(env::Listener* listener);
-  void Serve(Link& link);
+  void AcceptLoop(env::Listener& listener);
+  void Serve(Link& link, const cluster::NodeId& dialled, uint64_t attempt);
+  // These three return false if the link is to end.
   bool ReadSome(Link& link);
-  bool TakeMessages(Link& link, std::string_view& bytes);
-  bool TakeLoginFrame(Link& link, std::string_view bytes);
+  bool TakeLoginFrame(Link& link);
+  bool PassMessagesOn(Link& link);
+  void Write(Link& link);
   void RenewInTime();
   void Renew(cluster::LinkId id);
   cluster::LinkId NextId() { return {++last_id_}; }
 
   env::Env& env_;
-  env::Logger& log_;
-  ClusterLogins& logins_;
+  BusEvents& events_;
+  BusSettings settings_;
   BusDoor door_;
-  BusOwner& owner_;
   uint64_t last_id_ = 0;
   std::map<cluster::LinkId, Link*> links_;
   std::vector<std::unique_ptr<env::Listener>> listeners_;
-  std::map<cluster::NodeId, Attempt> attempts_;  // of Connect, to members
-  uint64_t last_attempt_ = 0;
   std::vector<char> scratch_;
-  cluster::BusMessage message_;
-  ByteBuffer outgoing_;
-  uint64_t dropped_by_limit_ = 0;
-  cluster::BusTraffic traffic_;
-  bool renewing_ = false;  // a fiber does
+  std::vector<cluster::LinkId> unflushed_;
+  size_t pending_max_ = 0;  // of the last Send
+  bool renewing_ = false;   // a fiber renews links
 };
 
 }  // namespace norn::net

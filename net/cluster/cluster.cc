@@ -8,6 +8,7 @@
 #include <array>
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/cluster/member/liveness_info.h"
 #include "engine/command/errors.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/command/table.h"
@@ -57,7 +58,11 @@ Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
     : ShardWiring(replication.role()),
       node_(node),
       replication_(replication),
-      bus_(node.env(), node.state(0).log, tls, logins_, *this),
+      bus_(node.env(), node.state(0).log, tls, *this),
+      seed_door_(node.env(), tls, bus_.settings(),
+                 [this](std::string_view address, std::string_view why) {
+                   logins_.NoteRefused(address, why);
+                 }),
       flight_(node),
 
       migrations_(node, replication, tls, peers_, *this),
@@ -75,9 +80,20 @@ uint16_t Cluster::BusPort() {
              static_cast<uint16_t>(chosen != 0 ? chosen : ClientPort(options()) + kBusPortOffset);
 }
 
+absl::Status Cluster::OpenPort() {
+  CHECK(port_ != Port::kOpening);
+  if (port_ == Port::kOpen) return absl::OkStatus();
+  port_ = Port::kOpening;
+  absl::Status status = Listen();
+  if (!status.ok()) bus_.CancelListening();
+  port_ = status.ok() ? Port::kOpen : Port::kClosed;
+  clock_.WakeAll();
+  return status;
+}
+
 absl::Status Cluster::Listen() {
   bool listening = false;
-  for (const std::string& word : options().bind) {
+  for (const std::string& word : std::vector(options().bind)) {
     const BindAddress bind = ParseBind(word, BusPort());
     const absl::Status status = bus_.Listen(bind.address, static_cast<int>(options().tcp_backlog));
     listening |= status.ok();
@@ -102,7 +118,7 @@ absl::Status Cluster::Listen() {
 absl::Status Cluster::ApplySecrets(const config::Options& options) {
   if (absl::Status seeds = CheckSeeds(options); !seeds.ok()) return seeds;
   if (absl::Status applied = logins_.Apply(options); !applied.ok()) return applied;
-  bus_.OnSecrets();
+  if (member_ != nullptr) Pump();
   return absl::OkStatus();
 }
 
@@ -125,10 +141,10 @@ absl::Status Cluster::LoadFiles() {
   return absl::OkStatus();
 }
 
-absl::Status Cluster::JoinBus() {
+void Cluster::JoinBus() {
+  CHECK(port_ == Port::kOpen);
   actions_.NoteTls();
   startup_.DropOldAddress();
-  if (absl::Status listening = Listen(); !listening.ok()) return listening;
   env::Entropy& entropy = node_.env().entropy();
   const cluster::NodeId id = cluster::NodeId::Random(entropy);
   const cluster::ClusterShardId shard = cluster::ClusterShardId::Random(entropy);
@@ -144,11 +160,12 @@ absl::Status Cluster::JoinBus() {
                                      .wall = Wall()},
                                     &flight_.log());
   StepMember();
+  bus_.SetSettings(logins_.TakeSettings().value());
+  bus_.Start();
   env::Executor& executor = node_.env().executor();
   saver_.Start();
   SpawnFiber(executor, [this] { RunClock(); });
   SpawnFiber(executor, [this, boot] { flight_.Run(member_, boot); });
-  return absl::OkStatus();
 }
 
 // The node with the most data loads for the longest time, and must not look dead meanwhile. A start that fails at once, or needs only a
@@ -158,22 +175,25 @@ void Cluster::JoinBusDuringLoad() {
   while (!ended_ && member_ == nullptr) {
     node_.env().executor().Park(Now() + kTick);
     if (ended_ || !persistence.loading()) continue;
-    if (JoinBus().ok()) return state().log.Notice("Joined the cluster bus while loading.");
-    return bus_.StopListening();  // Start tries again, and reports it
+    if (!OpenPort().ok() || ended_) return;  // Start tries again, and reports it
+    JoinBus();
+    state().log.Notice("Joined the cluster bus while loading.");
   }
 }
 
 absl::Status Cluster::Start() {
   if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
   if (absl::Status empty = startup_.CheckEndpointOnly(keys_); !empty.ok()) return empty;
+  while (port_ == Port::kOpening) clock_.Wait(Instant::Never());
+  // The port stays closed meanwhile: refused connections tell the peers that this node is gone.
   if (member_ == nullptr) startup_.HandleLostData(saver_);
+  if (absl::Status open = OpenPort(); !open.ok()) return open;
   loaded_ = true;
   if (member_ != nullptr) {
     StepMember();
     StepSoon();
-  } else if (absl::Status joined = JoinBus(); !joined.ok()) {
-    loaded_ = false;
-    return joined;
+  } else {
+    JoinBus();
   }
   startup_.Release();
   JoinSync();
@@ -192,6 +212,7 @@ void Cluster::SettleFile() {
   Pump();
   flight_.Settle();
   saver_.Settle();
+  bus_.AwaitSent();
 }
 
 void Cluster::Stop() {
@@ -200,8 +221,7 @@ void Cluster::Stop() {
   saver_.Stop();
   migrations_.Stop();
   flight_.Stop();
-  bus_.StopListening();
-  bus_.CloseAll();
+  bus_.Stop();
 }
 
 cluster::MemberOptions Cluster::OptionsFrom(const config::Options& options) {
@@ -246,16 +266,22 @@ cluster::DataFacts Cluster::StorageFacts() {
   if (NORN_PLANTED("search-early-failover")) rebuilds = false;
   const bool exit_waits = member_ != nullptr && member_->view().self().is_primary() &&
                           member_->stop().phase() == cluster::StopPhase::kEnding;
+  bool is_stuck = member_ != nullptr &&
+                  thread_watch_.stall() >= cluster::BusyTimeMax(bus_.settings().node_timeout);
+  if (NORN_PLANTED("stuck-thread-leads")) is_stuck = false;
+  std::optional<cluster::SyncFacts> sync = sync_.Facts();
+  if (sync) sync->is_busy = thread_watch_.stall() >= kTick;
   return {.has_data = !IsDataDropped(),
           .files_are_current = persistence.data_is_kept(),
-          .sync = sync_.Facts(),
+          .sync = std::move(sync),
           .may_join_set = MayJoinSyncSet(),
           .rebuilds_indexes = rebuilds,
           .keeps_files = persistence.has_files(),
           .keeps_log = KeepsLog(),
           .disk_stalled_for = disk_watch_.StallOfWrites(persistence, options(), exit_waits, Now()),
           .replica_gaps = terms_.replica_lags() + persistence.saves_cut(),
-          .files_are_leftover = !persistence.keeps_files()};
+          .files_are_leftover = !persistence.keeps_files(),
+          .thread_is_stuck = is_stuck};
 }
 
 void Cluster::StepSoon() {
@@ -269,6 +295,7 @@ void Cluster::RunClock() {
     const Instant now = Now();
     if (std::exchange(step_due_, false) || now >= next || now >= member_->next_at()) {
       if (loaded_) told_slots_.Tick(now);
+      WatchBusyTimes(now);
       bus_.GiveUpOldAddresses(member_->view());
       StepMember();
       Pump();
@@ -281,11 +308,27 @@ void Cluster::RunClock() {
         migrations_.Tick();
       }
       next = now + std::min(kTick, member_->options().election.lease() / kStepsPerLeaseMin);
+      bus_.NoteStep(next);
     }
     // A deadline that has passed already must not make this spin.
     clock_.Wait(
         std::max(step_due_ ? now : std::min(next, member_->next_at()), now + Duration::Millis(1)));
   }
+}
+
+void Cluster::WatchBusyTimes(Instant now) {
+  if (const std::optional<Instant> since = actions_.saving_since())
+    bus_.NoteSaving(now - *since, now);
+  if (!loaded_) return;
+  // The in-sync set drops a member that acknowledges nothing for less than a second.
+  thread_watch_.Tick(now, /*probes_often=*/replication_.sync().enabled());
+  const auto is_busy = [&](const cluster::ClusterNode* node) {
+    return member_->detector().IsBusy(node->id, now);
+  };
+  // A member of the shard acknowledges nothing while it is busy, and a voter agrees to no new set.
+  if (!replication_.sync().enabled()) return;
+  if (thread_watch_.stall() >= kTick || std::ranges::any_of(member_->view().in_order(), is_busy))
+    replication_.sync().NoteBusyNode(now);
 }
 
 // ---- links ----
@@ -332,6 +375,8 @@ void Cluster::OnMessage(cluster::LinkId link, const cluster::BusMessage& message
 // ---- what the member and replication ask ----
 
 void Cluster::Pump() {
+  if (const std::optional<BusSettings> settings = logins_.TakeSettings())
+    bus_.SetSettings(*settings);
   actions_.Pump();
   for (ClusterExtension* extension : extensions_) extension->OnMemberInput();
 }
@@ -404,6 +449,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
     // Clients are let in a moment before.
     while (!loaded_ && (member_ == nullptr || !OnlyReadsView(order)))
       saver_.AwaitProgress(Now() + kTick);
+    if (order == ClusterOrder::kLinks) bus_.RefreshSendBuffers();
     cluster::AnswerWhen answer = cluster::AnswerWhen::kSaved;
     const uint64_t before = member_->file_versions().now;
     const uint64_t routes_before = member_->routes_version();
@@ -518,6 +564,7 @@ std::string Cluster::Info() {
     for (ClusterExtension* extension : extensions_) info += extension->ClusterInfoLines();
     info += fmt::format("cluster_replica_link_broken:{:d}\r\n",
                         member_->view().self().data.link_broken);
+    info += cluster::LivenessInfo(*member_, Now());
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
     const cluster::ShardRecovery& recovery = member_->recovery();
     info += fmt::format(

@@ -15,7 +15,7 @@
 #include "engine/node/node.h"
 #include "engine/node/node_slot_keys.h"
 #include "net/cluster/action_runner.h"
-#include "net/cluster/bus_links.h"
+#include "net/cluster/bus_proxy.h"
 #include "net/cluster/cluster_extension.h"
 #include "net/cluster/cluster_peers.h"
 #include "net/cluster/cluster_sync.h"
@@ -28,6 +28,7 @@
 #include "net/cluster/shard_wiring.h"
 #include "net/cluster/startup_file.h"
 #include "net/cluster/term_recorder.h"
+#include "net/cluster/thread_watch.h"
 #include "net/cluster/upstream.h"
 #include "net/migration/slot_migration.h"
 #include "net/migration/told_slots.h"
@@ -97,13 +98,17 @@ class Cluster : public ClusterView,
   void OnConnectFailed(const cluster::NodeId& node, bool refused) override;
   void OnLinkDown(cluster::LinkId link) override;
   void OnLinkCount(int change) override { node_.clients().CountLinks(change); }
+  void OnLoginRefused(std::string_view address, std::string_view why) override {
+    logins_.NoteRefused(address, why);
+  }
   void OnBytes(cluster::LinkId link) override;
   void OnMessage(cluster::LinkId link, const cluster::BusMessage& message,
                  std::string_view bytes) override;
 
   // ---- cluster::ClusterHost ----
   SendBuffer SendBufferOf(cluster::LinkId link) override {
-    return {bus_.BufferBytes(link), bus_.PendingBytes(link)};
+    const BusLinks::SendBuffer buffer = bus_.SendBufferOf(link);
+    return {buffer.capacity_bytes, buffer.pending_bytes};
   }
   uint64_t links_over_limit() override { return bus_.links_dropped_by_limit(); }
   cluster::BusTraffic traffic() override { return bus_.traffic(); }
@@ -141,16 +146,19 @@ class Cluster : public ClusterView,
   void OnResumed(bool new_id) override;
   void OnResetStats() override;
 
+  // Opens the bus port, unless that is done. Parks.
+  absl::Status OpenPort();
   absl::Status Listen();
   cluster::MemberOptions OptionsFrom(const config::Options& options);
   // Gives the member a step, with the present time and these facts. Call Pump afterwards.
   void StepMember(const cluster::DataFacts& data);
   void StepMember() { StepMember(Data()); }
   void StepBeforeNewLink();
-  // Restores or creates the node's identity, opens the bus port and starts the timer. Never parks.
-  absl::Status JoinBus();
+  // Restores or creates the node's identity, and starts the bus and the timer. Requires that the port is open. Never parks.
+  void JoinBus();
   void JoinBusDuringLoad();
   void RunClock();
+  void WatchBusyTimes(Instant now);
   void JoinSync();
   std::string EndpointOnlyInfo();
   // Before FORGET or RESET: parks for a moment while the voters agree to go on without that node.
@@ -165,19 +173,21 @@ class Cluster : public ClusterView,
   Replication& replication_;
   cluster::RecordedMember member_;
   ClusterLogins logins_{node_.state(0), member_};
-  BusLinks bus_;
+  BusProxy bus_;
+  BusDoor seed_door_;  // for discovery
   NodeSlotKeys keys_{node_};
   ClusterPeers peers_{node_, member_, logins_};
   Discovery discovery_{node_,
                        *this,
                        member_,
                        logins_,
-                       bus_.door(),
+                       seed_door_,
                        [this] { Pump(); },
                        [this] { dropper_.DropAllKeys(); }};
   ToldSlots told_slots_{member_, replication_};
   FlightRecorder flight_;
   DiskWatch disk_watch_;
+  ThreadWatch thread_watch_{node_.env().executor()};
   PlainClients plain_clients_{node_};
   Upstream upstream_{node_, replication_, *this, [this] { OnOptions(options()); }};
   std::vector<ClusterExtension*> extensions_;
@@ -186,6 +196,8 @@ class Cluster : public ClusterView,
   NodesFileSaver saver_;
   uint16_t bus_port_ = 0;  // by BusPort
   cluster::BusCounters messages_at_reset_;
+  enum class Port : uint8_t { kClosed, kOpening, kOpen };
+  Port port_ = Port::kClosed;
   bool ended_ = false;
   bool loaded_ = false;
   bool step_due_ = false;  // replication has news for the member

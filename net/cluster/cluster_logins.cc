@@ -33,6 +33,7 @@ absl::Status ClusterLogins::Apply(const config::Options& options) {
   absl::StatusOr<std::vector<std::string>> secrets = config::ClusterSecrets(options, *file);
   if (!secrets.ok()) return secrets.status();
   keys_.secrets = *std::move(secrets);
+  changed_ = true;
   keys_.cluster = options.cluster_name;
   keys_.required = has_secret() && options.cluster_secret_required;
   if (NORN_PLANTED("bus-takes-strangers")) keys_.required = false;
@@ -49,8 +50,16 @@ NodeKeys ClusterLogins::Keys() const {
   return keys;
 }
 
-bool ClusterLogins::Admits(std::string_view secret) const {
-  return !keys_.required || std::ranges::find(keys_.secrets, secret) != keys_.secrets.end();
+// The member raises the version of its routes with each change of its options, members and slots.
+std::optional<BusSettings> ClusterLogins::TakeSettings() {
+  const uint64_t version = member_->routes_version();
+  changed_ |= std::exchange(routes_version_, version) != version;
+  if (!std::exchange(changed_, false)) return std::nullopt;
+  return BusSettings{.keys = Keys(),
+                     .standing = Standing(),
+                     .members = member_->view().nodes().size(),
+                     .node_timeout = member_->options().topology.node_timeout,
+                     .shows_life = !member_->options().old_bus};
 }
 
 cluster::Standing ClusterLogins::Standing() const {

@@ -4,6 +4,7 @@
 // Lives on executor 0.
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 #include "engine/cluster/names/standing.h"
 #include "engine/exec/partition/executor_state.h"
 #include "engine/session/peer_proof.h"
+#include "net/cluster/bus_settings.h"
 
 namespace norn::net {
 
@@ -27,20 +29,14 @@ class ClusterLogins {
   absl::Status Apply(const config::Options& options);
   // A replica connects to its primary before its member has begun.
   void SetRememberedId(std::string id) { keys_.id = std::move(id); }
-  void SetHasKeys(bool has_keys) { has_keys_ = has_keys; }
+  void SetHasKeys(bool has_keys) { changed_ |= std::exchange(has_keys_, has_keys) != has_keys; }
 
   NodeKeys Keys() const;
   bool has_secret() const { return !keys_.secrets.empty(); }
-  // Of a link that has logged in with that secret, or without one (empty): whether it may stay, and whether it would also stay if
-  // only the current secret counted.
-  bool Admits(std::string_view secret) const;
-  bool IsCurrent(std::string_view secret) const {
-    return !has_secret() || secret == keys_.secrets.front();
-  }
   // These two require that the member has begun.
   cluster::Standing Standing() const;
-  size_t CountMembers() const { return member_->view().nodes().size(); }
-  Duration node_timeout() const { return member_->options().topology.node_timeout; }
+  // Returns the settings of the bus if they may have changed since the last call.
+  std::optional<BusSettings> TakeSettings();
 
   // As ClusterControl::NoteRefusedLink. The port of `address` is left out.
   void NoteRefused(std::string_view address, std::string_view why);
@@ -51,7 +47,9 @@ class ClusterLogins {
   ExecutorState& state_;
   cluster::RecordedMember& member_;
   NodeKeys keys_;
-  bool has_keys_ = true;  // until it is known
+  bool has_keys_ = true;         // until it is known
+  bool changed_ = true;          // one of these two, since TakeSettings
+  uint64_t routes_version_ = 0;  // of the member, at that time
   uint64_t refused_ = 0;
   std::string last_refusal_;
   std::set<std::string> logged_;  // refusals since logged_since_

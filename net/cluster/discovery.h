@@ -21,6 +21,7 @@
 #include "engine/command/cluster_control.h"
 #include "engine/node/node.h"
 #include "net/cluster/bus_door.h"
+#include "net/cluster/cluster_logins.h"
 
 namespace norn::net {
 

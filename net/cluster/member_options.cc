@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/base/plant.h"
+#include "engine/config/node_timeout.h"
 
 namespace norn::net {
 namespace {
@@ -32,6 +33,12 @@ cluster::MemberOptions MemberOptionsFrom(const config::Options& o, uint16_t bus_
   result.topology.forget_ttl = Duration::Seconds(
       static_cast<int64_t>(std::min<uint64_t>(o.cluster_blacklist_ttl, kTimeMaxMs)));
   result.election.node_timeout = timeout;
+  if (config::HasShortNodeTimeout(o)) {
+    result.short_default = Duration::Millis(config::kShortNodeTimeoutMs);
+    result.election.long_default = config::LongNodeTimeout(o);
+    // The member shortens the timeout once it knows the levels of all members.
+    result.topology.node_timeout = result.election.node_timeout = result.election.long_default;
+  }
   result.election.manual_timeout = Duration::Millis(o.cluster_manual_failover_timeout);
   result.election.validity_factor = o.cluster_replica_validity_factor;
   result.election.replica_ping_period = Duration::Seconds(o.repl_ping_replica_period);

@@ -1,6 +1,7 @@
 #include "net/cluster/plain_clients.h"
 
 #include "engine/base/plant.h"
+#include "engine/config/node_timeout.h"
 #include "engine/exec/admit/redirect.h"
 #include "engine/fiber/spawn.h"
 #include "engine/session/peer_link.h"
@@ -49,9 +50,10 @@ void PlainClients::OnRoutes(const cluster::SlotRoutes& next) {
 void PlainClients::Tick(Instant now) {
   const ExecutorState& state = node_.state(0);
   if (!state.single_server) return;
-  if (!LeadsShard(state.routes) || !MayBeReplaced(state)) return in_doubt_since_.reset();
+  if (!LeadsShard(state.routes) || !MayBeReplaced(state) || state.fence.Awaits(now))
+    return in_doubt_since_.reset();
   if (!in_doubt_since_) in_doubt_since_ = now;
-  if (now - *in_doubt_since_ < PrimaryPatience(state.options())) return;
+  if (now - *in_doubt_since_ < config::LongNodeTimeout(state.options())) return;
   in_doubt_since_ = now;
   SpawnFiber(node_.env().executor(), [this] {
     const auto only_waits = [](const ClientInfo& client) {

@@ -64,8 +64,10 @@ PeerLinks::Holding RoutedLinks::Held(Use use) {
   // A manual failover gives the lease up while writes are paused. Reads go on, as those of keys do.
   const bool reads_in_pause = use == Use::kRead && !here.fence.reads &&
                               (here.write_holds & static_cast<uint8_t>(WriteHold::kFailover)) != 0;
-  const bool up =
-      routes.state.ok && (reads_in_pause || node_.env().clock().Now() < here.fence.until);
+  const Instant now = node_.env().clock().Now();
+  // So do reads at a primary whose lease has lapsed while it or its voters were busy.
+  const bool reads_in_lapse = use == Use::kRead && !here.fence.reads && here.fence.Awaits(now);
+  const bool up = routes.state.ok && (reads_in_pause || reads_in_lapse || now < here.fence.until);
   const bool reads_anyway = use == Use::kRead && here.options().cluster_allow_reads_when_down;
   if (!routes.is_primary || here.condition.replica || !(up || reads_anyway)) return {};
   cluster::SlotSet owned = up ? here.stable_slots : SlotsByRoute(routes)[routes.self];

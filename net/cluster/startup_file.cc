@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "engine/base/status.h"
+#include "engine/config/node_timeout.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/partition/lock_set.h"
 #include "net/cluster/startup_rules.h"
@@ -77,9 +78,8 @@ absl::Status StartupFile::CheckEndpointOnly(NodeSlotKeys& keys) {
 
 void StartupFile::HandleLostData(NodesFileSaver& saver) {
   if (!file_) return;
-  const std::optional<TimeOffBus> away =
-      TimeOffBusOf(*file_, context_.replication.stream().terms(),
-                   Duration::Millis(context_.options().cluster_node_timeout));
+  const std::optional<TimeOffBus> away = TimeOffBusOf(*file_, context_.replication.stream().terms(),
+                                                      config::LongNodeTimeout(context_.options()));
   if (!away) return;
   const Instant until = context_.Now() + away->span;
   context_.state().log.Warning(

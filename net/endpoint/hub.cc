@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
+#include "engine/config/node_timeout.h"
 #include "net/endpoint/link.h"
 
 namespace norn::net::endpoint {
@@ -30,7 +31,7 @@ Hub::~Hub() = default;
 Duration Hub::timeout() const {
   const config::Options& options = state_.options();
   if (options.endpoint_timeout != 0) return Duration::Millis(options.endpoint_timeout);
-  return Duration::Millis(2 * std::min<int64_t>(options.cluster_node_timeout, INT32_MAX) + 5000);
+  return config::LongNodeTimeout(options) * 2 + Duration::Seconds(5);
 }
 
 bool Hub::ChecksRightsOfParts(const NodeId& node) const {
@@ -143,8 +144,7 @@ void Hub::NoteUnreachable(const NodeId& node) {
 
 // The cluster declares a node failed within two node timeouts, if the other nodes miss it too.
 NodeId Hub::CutOffOwner() const {
-  const int64_t node_timeout_ms =
-      std::min<int64_t>(state_.options().cluster_node_timeout, INT32_MAX);
+  const int64_t node_timeout_ms = config::LongNodeTimeout(state_.options()).millis();
   const Duration wait = Duration::Millis(std::max(2 * node_timeout_ms, kCutOffMillisMin));
   for (const MapNode* owner : map_->shards()) {
     const std::optional<Instant> since = outages_.SilentSince(owner->id);

@@ -1,6 +1,7 @@
 // The commands about slot migrations, and what both sides share: the journal, the list of what was.
 
 #include "net/migration/slot_migration.h"
+#include "engine/config/node_timeout.h"
 
 #include <fmt/format.h>
 
@@ -262,8 +263,7 @@ void SlotMigrations::OnCommand(DbIndex db, Words words, std::string_view raw) {
 void SlotMigrations::Tick() {
   if (context_.ended) return;
   const bool primary = context_.member()->view().self().is_primary();
-  const Duration silence =
-      Duration::Millis(context_.options().cluster_node_timeout) * 2 + Duration::Seconds(1);
+  const Duration silence = config::LongNodeTimeout(context_.options()) * 2 + Duration::Seconds(1);
   imports_.Tick(silence);
   if (primary) TakeUpGivenUp();
   if (primary && context_.Now() >= rejoin_from_) RejoinShard();
@@ -279,7 +279,7 @@ void SlotMigrations::RejoinShard() {
     const bool leads = other != &self && other->is_primary() &&
                        (other->owns_slots() || !context_.MayWrite()) && other->term() > self.term();
     if (!leads || other->health != cluster::Health::kUp || other->told.norn_level == 0) continue;
-    rejoin_from_ = context_.Now() + Duration::Millis(context_.options().cluster_node_timeout) * 2;
+    rejoin_from_ = context_.Now() + config::LongNodeTimeout(context_.options()) * 2;
     MigrationRow row{.name = NewName(), .exports = true, .slots = cluster::ToSet(self.slots)};
     row.source = self.id;
     row.target = other->id;

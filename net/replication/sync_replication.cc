@@ -2,6 +2,8 @@
 
 #include "absl/container/inlined_vector.h"
 #include "engine/base/status.h"
+#include "engine/cluster/vote/election_types.h"
+#include "engine/config/node_timeout.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 
@@ -20,6 +22,8 @@ namespace {
 constexpr Duration kCommitNewsDelay = Duration::Millis(20);
 // A reply is held for a node timeout, and at least this long.
 constexpr Duration kHoldMin = Duration::Seconds(2);
+// A longer gap between two ticks means that this node was busy.
+constexpr Duration kOwnPauseMin = Duration::Millis(500);
 constexpr Duration kSyncRetry = Duration::Millis(10);
 // The fence follows the lag within two ticks.
 constexpr Duration kLagMargin = Duration::Millis(200);
@@ -446,9 +450,9 @@ void SyncReplication::Tick(Instant now) {
         "until it has had a full sync: restart it to get one.");
   }
   Advance();
-  const int64_t timeout_ms =
-      std::min<int64_t>(node_.state(0).options().cluster_node_timeout, 1 << 30);
-  gate_.Expire(std::max(kHoldMin, Duration::Millis(timeout_ms)));
+  if (now - ticked_at_ > kOwnPauseMin && gate_.latest() > gate_.committed()) NoteBusyNode(now);
+  const Duration hold = std::max(kHoldMin, config::LongNodeTimeout(node_.state(0).options()));
+  gate_.Expire(now < busy_node_at_ + hold ? cluster::BusyTimeMax(hold) : hold);
   while (!lag_.empty() && lag_.front().end <= gate_.committed()) lag_.pop_front();
   const StreamOffset sampled = lag_.empty() ? gate_.committed() : lag_.back().end;
   const bool promised = gate_.mode() != CommitGate::Mode::kPasses;

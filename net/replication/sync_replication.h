@@ -93,6 +93,8 @@ class SyncReplication : private JournalListener {
 
   // Ten times a second.
   void Tick(Instant now);
+  // A node that commits may depend on is busy, so replies are held for as long as it may be.
+  void NoteBusyNode(Instant now) { busy_node_at_ = now; }
   std::string InfoLines() const;
 
  private:
@@ -151,6 +153,7 @@ class SyncReplication : private JournalListener {
   StreamOffset own_synced_ = -1;  // D1 of data_id.h
   std::deque<LagSample> lag_;
   Instant ticked_at_;
+  Instant busy_node_at_ = Instant::Past();
   Stall logged_stall_ = Stall::kNone;
   StreamOffset own_end_ = -1;  // of the latest write that this node ran as a primary
   StreamOffset asked_ = -1;    // by the latest GETCOMMIT

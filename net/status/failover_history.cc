@@ -12,7 +12,7 @@ namespace norn::net::status {
 namespace {
 
 constexpr auto kFailoverCauses = std::to_array<std::string_view>(
-    {"planned", "silent", "process-ended", "restarted", "disk-stalled"});
+    {"planned", "silent", "process-ended", "restarted", "disk-stalled", "gave-way"});
 // After a longer gap, this node has stood still.
 constexpr Duration kObservedGapMax = Duration::Seconds(1);
 constexpr int64_t kUnixMsMax = int64_t{1} << 46;
@@ -23,6 +23,8 @@ std::optional<FailoverCause> TroubleOf(const cluster::Member& member,
   if (node.health != cluster::Health::kUp) return FailoverCause::kSilent;
   if (node.data.loading || node.data.never_led) return FailoverCause::kRestarted;
   if (node.data.disk_stalled) return FailoverCause::kDiskStalled;
+  if (node.told.norn_level > 0 && node.data.has_data && cluster::ShowsUnfit(node))
+    return FailoverCause::kGaveWay;
   return std::nullopt;
 }
 

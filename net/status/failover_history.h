@@ -12,7 +12,14 @@
 
 namespace norn::net::status {
 
-enum class FailoverCause : uint8_t { kPlanned, kSilent, kProcessEnded, kRestarted, kDiskStalled };
+enum class FailoverCause : uint8_t {
+  kPlanned,
+  kSilent,
+  kProcessEnded,
+  kRestarted,
+  kDiskStalled,
+  kGaveWay
+};
 
 std::string_view NameOf(FailoverCause cause);
 

@@ -22,6 +22,7 @@ constexpr std::pair<std::string_view, bool LayoutNode::*> kFlagFacts[] = {
     {"eligible", &LayoutNode::eligible},
     {"loading", &LayoutNode::loading},
     {"disk-stalled", &LayoutNode::disk_stalled},
+    {"busy", &LayoutNode::busy},
     {"link-broken", &LayoutNode::link_broken},
     {"in-sync", &LayoutNode::in_sync_set},
     {"sync-eligible", &LayoutNode::may_join_sync_set},
@@ -66,6 +67,8 @@ LayoutNode NodeOfView(const cluster::Member& member, const cluster::ClusterNode&
                   (known.data.files() == cluster::KeptFiles::kLeftover && known.history.offset > 0);
   node.loading = known.data.loading;
   node.disk_stalled = known.data.disk_stalled;
+  // A member describes itself at each step, so offset_at is the time of its view.
+  node.busy = member.detector().IsBusy(known.id, member.view().self().offset_at);
   node.link_broken = known.data.link_broken;
   const cluster::SyncSet& set = member.election().record().SetOf(known.shard);
   node.in_sync_set = set.HasNode(known.id);

@@ -26,6 +26,7 @@ struct LayoutNode {
   bool eligible = true;  // voters would elect it
   bool loading = false;
   bool disk_stalled = false;
+  bool busy = false;  // it sends signs of life in place of answers
   bool link_broken = false;
   bool in_sync_set = false;
   int64_t votes = 0;

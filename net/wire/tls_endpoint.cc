@@ -6,6 +6,7 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/env/metered_executor.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 
@@ -33,7 +34,10 @@ struct TlsEndpoint::PerExecutor {
 };
 
 TlsEndpoint::TlsEndpoint(Node& node) : node_(node), turn_(node.env().executor()) {
-  for (uint32_t i = 0; i < node.executor_count(); ++i) {
+  // The cluster bus uses the spare executor.
+  const bool uses_spare =
+      node.state(0).options().cluster_enabled && env::SpareExecutorOf(node.env().executor());
+  for (uint32_t i = 0; i < node.executor_count() + (uses_spare ? 1 : 0); ++i) {
     executors_.push_back(std::make_unique<PerExecutor>(node.env().executor()));
   }
 }
@@ -78,10 +82,11 @@ absl::Status TlsEndpoint::ApplyNow(const config::Options& options) {
 
 void TlsEndpoint::Publish(const Settings& settings) {
   settings_ = settings;
-  OnEveryExecutor(node_.env().executor(), node_.executor_count(), [&](uint32_t i) {
-    if (i > 0 && watching_ && NORN_PLANTED("tls-one-thread")) return;
-    executors_[i]->settings = settings;
-  });
+  OnEveryExecutor(node_.env().executor(), static_cast<uint32_t>(executors_.size()),
+                  [&](uint32_t i) {
+                    if (i > 0 && watching_ && NORN_PLANTED("tls-one-thread")) return;
+                    executors_[i]->settings = settings;
+                  });
   const tls::Context* const context = settings.context.get();
   if (context == nullptr) return node_.SetTlsFacts({});
   if (!std::exchange(watching_, true)) {
@@ -156,13 +161,18 @@ std::unique_ptr<tls::Stream> TlsEndpoint::Accept(std::unique_ptr<env::Stream> tr
   const absl::Status agreed =
       stream->Handshake(here.turns, node_.env().clock().Now() + kHandshakeMax);
   if (agreed.ok()) return stream;
-  ++node_.state(static_cast<uint32_t>(node_.env().executor().Current()))
-        .stats.tls_handshakes_failed;
-  LogFailure(here, peer, agreed);
+  NoteFailure(peer, agreed);
   return nullptr;
 }
 
-void TlsEndpoint::LogFailure(PerExecutor& here, std::string_view peer, const absl::Status& why) {
+void TlsEndpoint::NoteFailure(const std::string& peer, const absl::Status& why) {
+  const auto executor = static_cast<uint32_t>(node_.env().executor().Current());
+  // The spare executor has neither counters nor a log.
+  if (executor == node_.executor_count())
+    return PostCall(node_.env().executor(), 0, [this, peer, why] { NoteFailure(peer, why); });
+  ExecutorState& state = node_.state(executor);
+  ++state.stats.tls_handshakes_failed;
+  PerExecutor& here = Here();
   const Instant now = node_.env().clock().Now();
   if (here.logged_at != Instant::Past() && now - here.logged_at < kLogPause) {
     ++here.unlogged;
@@ -172,8 +182,7 @@ void TlsEndpoint::LogFailure(PerExecutor& here, std::string_view peer, const abs
   const uint64_t others = std::exchange(here.unlogged, 0);
   const std::string before =
       others == 0 ? "" : fmt::format(" ({} more since the last such line)", others);
-  node_.state(static_cast<uint32_t>(node_.env().executor().Current()))
-      .log.Warning("Error accepting a TLS connection from {}: {}{}", peer, MessageOf(why), before);
+  state.log.Warning("Error accepting a TLS connection from {}: {}{}", peer, MessageOf(why), before);
 }
 
 }  // namespace norn::net

@@ -5,6 +5,7 @@
 // Accept and Connect run on any executor, each with its own copy of what is in force; the rest on executor 0.
 
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -56,7 +57,7 @@ class TlsEndpoint {
   // Puts files that changed in force, every tls-auto-reload-interval; ends with the node.
   void WatchFiles();
   PerExecutor& Here() const { return *executors_[node_.env().executor().Current()]; }
-  void LogFailure(PerExecutor& here, std::string_view peer, const absl::Status& why);
+  void NoteFailure(const std::string& peer, const absl::Status& why);
 
   Node& node_;
   std::vector<std::unique_ptr<PerExecutor>> executors_;

@@ -54,6 +54,7 @@ std::optional<Scenario> LoadScenario(const std::string& path, ScenarioUse use) {
   for (const OptionChoice& choice : choices) {
     if (use == ScenarioUse::kList && choice.name == release) continue;
     for (const std::string& value : choice.values) {
+      if (choice.name == kNodeTimeoutOption && value == kUnsetNodeTimeout) continue;
       const absl::Status status = CheckNodeOption(choice.name, value);
       if (status.ok()) continue;
       fmt::print(stderr, "norn-sim: {}:{}: node.options: {}\n", path, choice.line,

@@ -16,9 +16,10 @@ namespace {
 
 // "norn/1" and so on. Executor 0 keeps its name: the first thread's is the one that ps and pgrep
 // know the program by.
-void NameThread(size_t index) {
+void NameThread(size_t index, bool is_spare) {
   if (index == 0) return;
-  pthread_setname_np(pthread_self(), ("norn/" + std::to_string(index)).c_str());
+  pthread_setname_np(pthread_self(),
+                     is_spare ? "norn/bus" : ("norn/" + std::to_string(index)).c_str());
 }
 
 }  // namespace
@@ -33,6 +34,10 @@ RealEnv::RealEnv(RealEnvOptions options)
   CHECK(options_.io_threads >= 1);
   for (size_t i = 0; i < options_.executors; ++i) {
     loops_.push_back(std::make_unique<EventLoop>(i, clock_, options_.stack_bytes, options_.ring));
+  }
+  if (options_.has_spare_executor) {
+    loops_.push_back(
+        std::make_unique<EventLoop>(loops_.size(), clock_, options_.stack_bytes, RingPolicy()));
   }
 }
 
@@ -53,7 +58,7 @@ int RealEnv::Run(std::function<void(env::Env&)> start) {
 
 void RealEnv::RunLoop(size_t index) {
   CrashStack crash_stack;
-  NameThread(index);
+  NameThread(index, index == Spare());
   EventLoop& loop = *loops_[index];
   loop.Run();
   AwaitOthers();
@@ -141,7 +146,7 @@ uint64_t RealEnv::CompareAndSwap(env::SharedWord* word, uint64_t expected, uint6
 }
 
 bool RealEnv::Spin(Duration span) {
-  if (loops_.size() == 1) return false;
+  if (Count() == 1) return false;
   for (const Instant end = clock_.Now() + span; clock_.Now() < end;) {
 #if defined(__x86_64__)
     __builtin_ia32_pause();

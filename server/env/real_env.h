@@ -40,6 +40,8 @@ struct RealEnvOptions {
 
   // Tests: receives the lines instead of the log; any thread.
   std::function<void(env::LogLevel, std::string_view)> log_sink;
+
+  bool has_spare_executor = false;  // env::MeteredExecutor::Spare
 };
 
 class RealEnv : public env::Env, public RealAllocator, private env::MeteredExecutor {
@@ -67,7 +69,7 @@ class RealEnv : public env::Env, public RealAllocator, private env::MeteredExecu
 
  private:
   // env::Executor, on the calling thread's loop.
-  size_t Count() const override { return loops_.size(); }
+  size_t Count() const override { return options_.executors; }
   size_t Current() const override;
   void Post(size_t to, env::Task* task) override;
   void Spawn(void (*body)(void*), void (*drop)(void*), void* argument) override;
@@ -81,6 +83,9 @@ class RealEnv : public env::Env, public RealAllocator, private env::MeteredExecu
   void SetOffloadsWrites(bool offloads) override { disk_.quick_writes().SetEnabled(!offloads); }
   void FavorBatches() override { Here().FavorBatches(); }
   std::optional<uint64_t> StepsOf(size_t executor) override { return loops_[executor]->Steps(); }
+  std::optional<size_t> Spare() const override {
+    return options_.has_spare_executor ? std::optional(Count()) : std::nullopt;
+  }
 
   static EventLoop& Here();
   void RunLoop(size_t index);

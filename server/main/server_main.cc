@@ -296,7 +296,8 @@ int Serve(const char* program, config::Config config, local::LocalCluster* nodes
                              .io_threads = DiskThreadCount(options),
                              .ring = {.allowed = ring.ok()},
                              .logfile = options.logfile,
-                             .log_sink = {}});
+                             .log_sink = {},
+                             .has_spare_executor = options.cluster_enabled});
   ProcessOptions process(env, program, threads);
   if (options.syslog_enabled) {
     env.log_file().OpenSyslog(options.syslog_ident, options.syslog_facility);

@@ -28,10 +28,15 @@ enum class Kind : uint8_t {
   kGivenSlots = 13,
   kLaterClaim = 14,
   kLastReport = 15,
+  kSignOfLife = 16,
 };
 
 // Precedes the fields of synchronous replication, which a message has only where a shard uses it.
 constexpr uint8_t kSyncFields = 1;
+// Precedes the length of a lease, which follows those fields.
+constexpr uint8_t kLeaseLength = 2;
+// A duration from a peer is cut to this, so that sums of a few do not overflow.
+constexpr uint64_t kDurationMaxNs = uint64_t{1} << 60;
 
 class Writer {
  public:
@@ -39,6 +44,12 @@ class Writer {
 
   void Byte(uint8_t value) { out_.push_back(static_cast<char>(value)); }
   void Number(uint64_t value) { wire::Append(value, out_); }
+  void Span(Duration span) { Number(static_cast<uint64_t>(span.ns)); }
+  void LeaseLength(Duration length) {
+    if (length == Duration()) return;
+    Byte(kLeaseLength);
+    Span(length);
+  }
   template <typename Id>
   void Name(const Id& id) {
     out_.append(id.view());
@@ -72,7 +83,7 @@ class Writer {
       Number(member.data_id);
     }
   }
-  // These two write the last field of a message, and nothing where no shard has a set.
+  // These two write nothing where no shard has a set.
   void LastSet(const SyncSet& set) {
     if (set.version == 0) return;
     Byte(kSyncFields);
@@ -160,7 +171,15 @@ class Reader {
     }
     return entries;
   }
-  bool HasSyncFields() { return !AtEnd() && Byte() == kSyncFields; }
+  Duration Span() {
+    return Duration::Nanos(static_cast<int64_t>(std::min(Number(), kDurationMaxNs)));
+  }
+  // Reads the tag of an optional field if it comes next.
+  bool TakeTag(uint8_t tag) {
+    return ok_ && !AtEnd() && static_cast<uint8_t>(rest_[0]) == tag && Byte() == tag;
+  }
+  Duration LeaseLength() { return TakeTag(kLeaseLength) ? Span() : Duration(); }
+  bool HasSyncFields() { return TakeTag(kSyncFields); }
   SyncSet LastSet() { return HasSyncFields() ? Set() : SyncSet(); }
   SyncSet Set() {
     SyncSet set;
@@ -243,6 +262,7 @@ struct MessageWriter {
     out.Stamp(request.stamp);
     out.Number(request.table);
     out.LastSet(request.set);
+    out.LeaseLength(request.length);
   }
   void operator()(const LeaseGrant& grant) {
     out.Byte(static_cast<uint8_t>(Kind::kLeaseGrant));
@@ -280,6 +300,7 @@ struct MessageWriter {
     out.Terms(answer.facts);
     out.Number(answer.current_epoch);
     out.LastSets(answer.facts);
+    out.LeaseLength(answer.facts.longest_lease);
   }
   void operator()(const TableNews& news) {
     out.Byte(static_cast<uint8_t>(Kind::kTableNews));
@@ -289,6 +310,7 @@ struct MessageWriter {
     out.Terms(news.facts);
     out.Number(news.current_epoch);
     out.LastSets(news.facts);
+    out.LeaseLength(news.facts.longest_lease);
   }
   template <typename Other>
   void operator()(const Other&) {
@@ -347,6 +369,7 @@ LeaseRequest ReadLeaseRequest(Reader& in) {
   request.stamp = in.Stamp();
   if (!in.AtEnd()) request.table = in.Number();
   request.set = in.LastSet();
+  request.length = in.LeaseLength();
   return request;
 }
 
@@ -392,6 +415,7 @@ TableAnswer ReadTableAnswer(Reader& in) {
   answer.facts = in.Terms();
   answer.current_epoch = in.Number();
   in.LastSets(answer.facts);
+  answer.facts.longest_lease = in.LeaseLength();
   return answer;
 }
 
@@ -403,6 +427,7 @@ TableNews ReadTableNews(Reader& in) {
   news.facts = in.Terms();
   news.current_epoch = in.Number();
   in.LastSets(news.facts);
+  news.facts.longest_lease = in.LeaseLength();
   return news;
 }
 
@@ -432,6 +457,7 @@ std::optional<ElectionMessage> ReadMessage(Kind kind, Reader& in) {
     case Kind::kGivenSlots:
     case Kind::kLaterClaim:
     case Kind::kLastReport:
+    case Kind::kSignOfLife:
       break;  // DecodeNornNews
   }
   return std::nullopt;
@@ -486,11 +512,10 @@ DataState ReadDataState(Reader& in) {
 }
 
 LastReport ReadLastReport(Reader& in) {
-  constexpr uint64_t kAgeMaxNs = uint64_t{1} << 60;
   LastReport report;
   in.Name(report.primary);
   report.position = in.Data();
-  report.age = Duration::Nanos(static_cast<int64_t>(std::min(in.Number(), kAgeMaxNs)));
+  report.age = in.Span();
   report.keeps_files = in.Byte() != 0;
   return report;
 }
@@ -510,8 +535,13 @@ struct NewsWriter {
     out.Byte(static_cast<uint8_t>(Kind::kLastReport));
     out.Name(report.primary);
     out.Data(report.position);
-    out.Number(static_cast<uint64_t>(report.age.ns));
+    out.Span(report.age);
     out.Byte(report.keeps_files ? 1 : 0);
+  }
+  void operator()(const SignOfLife& sign) {
+    out.Byte(static_cast<uint8_t>(Kind::kSignOfLife));
+    out.Span(sign.busy_for);
+    out.Span(sign.patience);
   }
   void operator()(const Suspicions& suspicions) {
     out.Byte(static_cast<uint8_t>(Kind::kSuspicions));
@@ -628,6 +658,9 @@ std::optional<NornNews> DecodeNornNews(std::string_view payload) {
       break;
     case Kind::kLastReport:
       news = ReadLastReport(in);
+      break;
+    case Kind::kSignOfLife:
+      news = SignOfLife{.busy_for = in.Span(), .patience = in.Span()};
       break;
     default:
       break;

@@ -70,8 +70,17 @@ struct LastReport {
 
   bool operator==(const LastReport&) const = default;
 };
+// The sender runs, but cannot answer while it computes or saves. This only delays a suspicion, and
+// never grants or extends a lease.
+struct SignOfLife {
+  Duration busy_for;
+  Duration patience;  // the sender is to be suspected after this time, unless it has answered
 
-using NornNews = std::variant<LightBeat, Suspicions, Verdicts, GivenSlots, LaterClaim, LastReport>;
+  bool operator==(const SignOfLife&) const = default;
+};
+
+using NornNews =
+    std::variant<LightBeat, Suspicions, Verdicts, GivenSlots, LaterClaim, LastReport, SignOfLife>;
 std::string EncodeNornNews(const NornNews& news);
 // nullopt: malformed, or of another kind (an election message).
 std::optional<NornNews> DecodeNornNews(std::string_view payload);

@@ -142,6 +142,19 @@ RC_GTEST_PROP(NornWordsProperty, ARequestOfAnEarlierVersionCountsByNoTable, ()) 
   RC_ASSERT(std::get<LeaseRequest>(*heard).stamp == request.stamp);
 }
 
+// An older release reads no further than the set.
+RC_GTEST_PROP(NornWordsProperty, TheLengthOfALeaseComesLast, (bool has_set)) {
+  LeaseRequest request{
+      .primary = SomeId<NodeId>(), .shard = SomeId<ClusterShardId>(), .stamp = SomeStamp()};
+  if (has_set) request.set = {.term = 1, .version = 2};
+  const std::string without = EncodeElectionMessage(request);
+  request.length = Duration::Nanos(*rc::gen::inRange<int64_t>(1, int64_t{1} << 60));
+  const std::string said = EncodeElectionMessage(request);
+  RC_ASSERT(said.starts_with(without));
+  RC_ASSERT(std::get<LeaseRequest>(*DecodeElectionMessage(said)).length.ns == request.length.ns);
+  RC_ASSERT(std::get<LeaseRequest>(*DecodeElectionMessage(without)).length.ns == 0);
+}
+
 RC_GTEST_PROP(NornWordsProperty, AMessageReadsBack, ()) {
   const std::string said = EncodeElectionMessage(SomeMessage());
   const std::optional<ElectionMessage> heard = DecodeElectionMessage(said);
@@ -217,6 +230,7 @@ RC_GTEST_PROP(NornWordsProperty, MemoryReadsBack, ()) {
     memory.record.promises[SomeId<ClusterShardId>()] = {.ballot = Any<uint64_t>(),
                                                         .candidate = SomeId<NodeId>()};
     memory.record.reigns[SomeId<ClusterShardId>()] = Any<uint64_t>();
+    memory.record.longest_lease = Duration::Nanos(Any<uint32_t>());
     memory.record.leaders[SomeId<ClusterShardId>()] = SomeId<NodeId>();
     memory.norn_nodes.insert(SomeId<NodeId>());
   }

@@ -24,6 +24,7 @@ constexpr char kGrantedPart = 'g';  // g<shard>:<reign>
 constexpr char kLeaderPart = 'l';   // l<shard>:<node>
 constexpr char kFilesPart = 'f';    // f<KeptFiles>:<node>
 constexpr char kSyncSetPart = 's';  // ReadSyncSet
+constexpr char kLeasePart = 'm';    // m<the longest lease in nanoseconds>
 // The voter table; what is promised and accepted for the next one (rounds with their proposers), and the entries accepted.
 constexpr char kTablePart = 't';     // t<version>
 constexpr char kRecentPart = 'j';    // alone, or not at all
@@ -179,6 +180,12 @@ bool ReadPart(std::string_view part, NornMemory& memory) {
       memory.norn_level = static_cast<uint16_t>(std::clamp<uint64_t>(*level, 1, UINT16_MAX));
     return level.has_value();
   }
+  if (part[0] == kLeasePart) {
+    constexpr int64_t kLeaseMaxNs = int64_t{1} << 60;
+    const int64_t ns = ParseInt64(value).value_or(0);
+    memory.record.longest_lease = Duration::Nanos(ns);
+    return ns > 0 && ns <= kLeaseMaxNs;
+  }
   uint64_t* to = nullptr;
   if (part[0] == kReignPart) to = &memory.record.reign;
   if (part[0] == kDataPart) to = &memory.data_reign;
@@ -213,6 +220,8 @@ std::string NornMemoryText(const NornMemory& memory) {
       fmt::format_to(std::back_inserter(text), ":{}:{}", member.node.view(), member.data_id);
     }
   }
+  if (memory.record.longest_lease > Duration())
+    fmt::format_to(std::back_inserter(text), ",{}{}", kLeasePart, memory.record.longest_lease.ns);
   WriteTable(memory.record.voters, text);
   for (const auto& [id, files] : memory.member_files) {
     fmt::format_to(std::back_inserter(text), ",{}{}:{}", kFilesPart, static_cast<int>(files),

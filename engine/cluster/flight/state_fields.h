@@ -44,10 +44,11 @@ struct StateFields {
   static void Of(Codec& codec, Lease& lease) {
     auto& [view, detector, options, stamp, sent, granted, held_until, counts_from, kept_until,
            safe_until, newer, stale, voters_seen, awaited_until, last_asked, electorate_asked,
-           released, reign, overtaken_by, member_forgotten_at, overruled] = lease;
+           released, reign, overtaken_by, member_forgotten_at, overruled, ask_at, length_changed_at,
+           length_before] = lease;
     codec(options, stamp, sent, granted, held_until, counts_from, kept_until, safe_until, newer,
           stale, voters_seen, awaited_until, last_asked, electorate_asked, released, reign,
-          overtaken_by, member_forgotten_at, overruled);
+          overtaken_by, member_forgotten_at, overruled, ask_at, length_changed_at, length_before);
   }
   template <typename Codec>
   static void Of(Codec& codec, ManualFailover& manual) {
@@ -74,8 +75,8 @@ struct StateFields {
   }
   template <typename Codec>
   static void Of(Codec& codec, Voter::Given& given) {
-    auto& [holder, stamp, at, over] = given;
-    codec(holder, stamp, at, over);
+    auto& [holder, stamp, at, over, until] = given;
+    codec(holder, stamp, at, over, until);
   }
   template <typename Codec>
   static void Of(Codec& codec, Voter::TermNews& news) {
@@ -85,9 +86,18 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, Voter& voter) {
     auto& [view, detector, options, record, started, born, table_since, yielded_ballot, given,
-           legacy_voted_at, voted_at, never_led_at, term_news] = voter;
+           legacy_voted_at, voted_at, never_led_at, term_news, forgotten_until, table_until,
+           longest_until, shorter_lease] = voter;
     codec(options, started, born, table_since, yielded_ballot, given, legacy_voted_at, voted_at,
-          never_led_at, term_news);
+          never_led_at, term_news, forgotten_until, table_until, longest_until, shorter_lease);
+    if constexpr (Codec::kReads) {
+      // States before 0.7.0 have promises of one length.
+      if (record.longest_lease > Duration()) return;
+      record.longest_lease = options.lease();
+      forgotten_until = longest_until = started + options.promise();
+      table_until = table_since + options.promise();
+      for (auto& [shard, grant] : given) grant.until = grant.at + options.promise();
+    }
   }
   template <typename Codec>
   static void Of(Codec& codec, VoterChange& change) {
@@ -99,29 +109,31 @@ struct StateFields {
   }
   template <typename Codec>
   static void Of(Codec& codec, SyncKeeper::Progress& progress) {
-    auto& [acked, at, linked, lost, stalled_since, blocks] = progress;
-    codec(acked, at, linked, lost, stalled_since, blocks);
+    auto& [acked, at, linked, lost, stalled_since, blocks, busy_at] = progress;
+    codec(acked, at, linked, lost, stalled_since, blocks, busy_at);
   }
 
   template <typename Codec>
   static void Of(Codec& codec, SyncKeeper& keeper) {
     auto& [phase, self, term, accepts_loss, began_at, heard, objection, proposal, agreed, rule,
-           progress, inherited_end, offset_before, minimum, too_few] = keeper;
+           progress, inherited_end, offset_before, minimum, too_few, stepped_at] = keeper;
     codec(phase, self, term, accepts_loss, began_at, heard, objection, proposal, agreed, rule,
-          progress, inherited_end, offset_before, minimum, too_few);
+          progress, inherited_end, offset_before, minimum, too_few, stepped_at);
   }
 
   template <typename Codec>
   static void Of(Codec& codec, Election& election) {
     auto& [view, options, record, won, change, voter, candidate, legacy, manual, lease, released,
            needs_term, outdated_since, hold_back, sync, handover] = election;
-    auto& [view_of_sync, options_of_sync, record_of_sync, lease_of_sync, keeper, data_id, imports,
-           old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at, objectors] = sync;
+    auto& [view_of_sync, detector_of_sync, options_of_sync, record_of_sync, lease_of_sync, keeper,
+           data_id, imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at,
+           objectors] = sync;
     auto& [view_of_handover, options_of_handover, record_of_handover, keeper_of_handover,
            change_of_handover, manual_of_handover, awaits_table, awaits_table_since, successor,
            successor_asked_at, paused_for, paused_at, lost_paused_for, holds_writes] = handover;
     Duration stood_for_term;  // only states before 0.6.0 use these two
     Instant stepped_at;
+    if constexpr (Codec::kReads) record.longest_lease = {};  // for the voter, if the state has none
     codec(options, record, won, change, voter, candidate, legacy, manual, lease, released,
           holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
           imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at, successor,
@@ -183,16 +195,17 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, FailureDetector::Facts& facts) {
     auto& [node, visit_at, heard_at, pong_at, ping_sent, refused_since, refused_at, link_since,
-           set_bits, link_up, gone, known_since, window_since, reports, reports_before] = facts;
+           set_bits, link_up, gone, known_since, window_since, reports, reports_before, busy_at,
+           busy_for] = facts;
     codec(visit_at, heard_at, pong_at, ping_sent, refused_since, refused_at, link_since, set_bits,
-          link_up, gone, known_since, window_since, reports, reports_before);
+          link_up, gone, known_since, window_since, reports, reports_before, busy_at, busy_for);
   }
   template <typename Codec>
   static void Of(Codec& codec, FailureDetector& detector) {
     auto& [view, watched, reported, last_step, wheel, tick, membership_version, timeout_seen,
-           quorum_until, quorum_voters] = detector;
+           quorum_until, quorum_voters, watch_at, blip_began, blip_seen] = detector;
     codec(watched, reported, last_step, wheel, tick, membership_version, timeout_seen, quorum_until,
-          quorum_voters);
+          quorum_voters, watch_at, blip_began, blip_seen);
     if constexpr (Codec::kReads) {
       for (const auto& [id, node] : view.nodes()) {
         if (node.seat < watched.size() && watched[node.seat]) watched[node.seat]->node = &node;

@@ -1,5 +1,7 @@
 #include "engine/cluster/member/hearing.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 #include <variant>
@@ -24,7 +26,10 @@ void Hearing::OnMessage(LinkId id, const BusMessage& message, Instant now) {
     return peers_.Drop(id, now);
   }
   if (arrival.sender != nullptr && arrival.sender != &context_.self()) {
-    if (link.node.empty()) link.node = header.sender;  // M1 of member.h
+    if (link.node.empty()) {
+      link.node = header.sender;           // M1 of member.h
+      context_.election->OnPeerBack(now);  // the sender's grants come on this link
+    }
     Peer& peer = peers_.Of(*arrival.sender);
     handshakes_.OnWord(link, message, now);
     context_.detector->OnData(*peer.facts, now);
@@ -57,18 +62,34 @@ void Hearing::OnLight(Link& link, const BusBody& body, Instant now) {
     if (std::holds_alternative<NornBody>(body)) peers_.Drop(link.id, now);
     return;
   }
+  const auto* norn = std::get_if<NornBody>(&body);
+  const std::optional<NornNews> news =
+      norn == nullptr ? std::nullopt : DecodeNornNews(norn->payload);
+  if (const auto* sign = news ? std::get_if<SignOfLife>(&*news) : nullptr)
+    return OnSignOfLife(link, *peer, *sign, now);
   handshakes_.OnShortWord(link.node);
   context_.detector->OnData(*peer->facts, now);
   if (const auto* publish = std::get_if<norn::cluster::Publish>(&body)) return Deliver(*publish);
-  const auto* norn = std::get_if<NornBody>(&body);
   if (norn == nullptr) return;
-  const std::optional<NornNews> news = DecodeNornNews(norn->payload);
   const auto* beat = news ? std::get_if<LightBeat>(&*news) : nullptr;
   const NodeId from =
       beat == nullptr ? link.node : NodeId();  // the link may be gone before its message
   if (!news) return OnNorn(from, *norn, now);
   if (beat == nullptr) return OnNews(from, *news, now);
   OnLightBeat(link, *peer, *beat, now);
+}
+
+void Hearing::OnSignOfLife(const Link& link, Peer& peer, const SignOfLife& sign, Instant now) {
+  constexpr Duration kLoggedAfter = Duration::Seconds(1);
+  const bool was_logged =
+      context_.detector->IsBusy(link.node, now) && peer.facts->busy_for >= kLoggedAfter;
+  if (sign.busy_for >= kLoggedAfter && !was_logged) {
+    context_.Note(member_action::Log::Level::kNotice,
+                  fmt::format("Node {} has been busy for {} ms. It counts as failed if that lasts "
+                              "for another {} ms.",
+                              link.node.view(), sign.busy_for.millis(), sign.patience.millis()));
+  }
+  context_.detector->OnBusy(*peer.facts, sign.busy_for, sign.patience, link.outgoing, now);
 }
 
 void Hearing::OnLightBeat(Link& link, Peer& peer, const LightBeat& beat, Instant now) {
@@ -174,6 +195,8 @@ void Hearing::OnNorn(const NodeId& from, const NornBody& body, Instant now) {
   if (is_unreachable && std::holds_alternative<LeaseRequest>(*message)) return;
   if (const auto* denial = std::get_if<BallotDenial>(&*message)) log_.OnDenial(*denial, now);
   reactions_.Apply(context_.election->OnMessage(*message, now), now);
+  if (std::holds_alternative<LeaseGrant>(*message) && !context_.view->health().state().ok)
+    reactions_.JudgeState(now);
 }
 
 }  // namespace norn::cluster

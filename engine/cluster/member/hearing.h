@@ -43,6 +43,7 @@ class Hearing {
   void Deliver(const norn::cluster::Publish& publish);
   void OnNorn(const NodeId& from, const NornBody& body, Instant now);
   void OnLight(Link& link, const BusBody& body, Instant now);
+  void OnSignOfLife(const Link& link, Peer& peer, const SignOfLife& sign, Instant now);
   void OnLightBeat(Link& link, Peer& peer, const LightBeat& beat, Instant now);
   void OnNews(const NodeId& from, const NornNews& news, Instant now);
 

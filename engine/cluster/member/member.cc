@@ -24,6 +24,10 @@ NodeEndpoint EndpointOf(const NodeLine& line) {
           .bus_port = line.bus_port};
 }
 
+void SetNodeTimeout(Duration timeout, MemberOptions& options) {
+  options.topology.node_timeout = options.election.node_timeout = timeout;
+}
+
 }  // namespace
 
 Member::Member(const MemberOptions& options, std::optional<NodesFile> file, NodeId fresh_id,
@@ -41,6 +45,7 @@ Member::Member(const MemberOptions& options, std::optional<NodesFile> file, Node
   context_.detector = std::make_unique<FailureDetector>(*context_.view);
   ElectionRecord record;
   if (file) record = Boot(*file, now);
+  if (ChooseTimeout()) context_.view->SetOptions(context_.options.topology);
   MakeElection(std::move(record), now);
   context_.recovery.Start(file, began_as_primary_);
   context_.DescribeSelf(now);
@@ -60,9 +65,6 @@ void Member::MakeElection(ElectionRecord record, Instant now) {
   auto election =
       std::make_unique<Election>(*context_.view, *context_.detector, context_.options.election,
                                  std::move(record), context_.boot, context_.random.Fork(), now);
-  if (context_.election != nullptr && context_.view->HoldsKeys(context_.self())) {
-    election->Succeed(*context_.election);
-  }
   context_.election = std::move(election);
   context_.election->SetBorn(context_.born);
   if (needs_term) context_.election->BeginNewTerm();
@@ -109,6 +111,8 @@ ElectionRecord Member::Boot(const NodesFile& file, Instant now) {
       was_primary && context_.view->HoldsKeys(context_.self()) && IsOfEarlierLife(file);
   ElectionRecord record = memory.record;
   record.last_vote_epoch = file.last_vote_epoch;
+  if (IsOfEarlierLife(file))
+    record.longest_lease = context_.options.election.LeaseOrDefault(record.longest_lease);
   return record;
 }
 
@@ -120,15 +124,32 @@ void Member::TakeActions(std::vector<MemberAction>& into) {
 }
 
 void Member::SetOptions(const MemberOptions& options, Instant now) {
-  const bool retimed = options.topology.node_timeout != context_.options.topology.node_timeout;
+  const Duration in_force = context_.options.topology.node_timeout;
   context_.options = options;
-  context_.view->SetOptions(options.topology);
-  // A lease under the old timeout must not outlive promises under the new one: begin anew.
-  if (retimed) {
-    MakeElection(context_.election->record(), now);
-  } else {
-    context_.election->Adjust(context_.options.election);
-  }
+  if (options.short_default == in_force) SetNodeTimeout(in_force, context_.options);
+  ChooseTimeout();
+  ApplyOptions(now);
+}
+
+bool Member::ChooseTimeout() {
+  MemberOptions& options = context_.options;
+  if (options.short_default == Duration()) return false;
+  const Duration before = options.topology.node_timeout;
+  const auto allows_short = [&](const ClusterNode* node) {
+    // A node that is known only by gossip changes nothing until it has told its level.
+    const bool is_unknown = node->told.norn_level == 0 && node->offset_at == Instant::Past();
+    return node == &context_.self() || node->told.norn_level >= LevelOf(Feature::kShortTimeouts) ||
+           (is_unknown && before == options.short_default);
+  };
+  const bool is_short =
+      !options.old_bus && std::ranges::all_of(context_.view->in_order(), allows_short);
+  SetNodeTimeout(is_short ? options.short_default : options.election.long_default, options);
+  return options.topology.node_timeout != before;
+}
+
+void Member::ApplyOptions(Instant now) {
+  context_.view->SetOptions(context_.options.topology);
+  context_.election->SetOptions(context_.options.election, now);
   context_.DescribeSelf(now);
   ++context_.routes_version;
   speaker_.TellSoon();
@@ -143,6 +164,15 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
   context_.wall = wall;
   failover_log_.NotePause(now);
   context_.last_step = now;
+  if (ChooseTimeout()) {
+    ApplyOptions(now);
+    const Duration timeout = context_.options.topology.node_timeout;
+    context_.Note(
+        Log::Level::kNotice,
+        fmt::format(
+            "The default node timeout is now {} ms: {} norn 0.7.0 or later.", timeout.millis(),
+            timeout == context_.options.short_default ? "all members run" : "not all members run"));
+  }
   slots_.NoteOpenMoves();
   DescribeSelf(now);
   speaker_.NoteClaim();
@@ -275,6 +305,7 @@ void Member::OnLinkUp(const NodeId& node, LinkId link, const LinkFacts& facts, I
   if (context_.view->Find(node) == nullptr) return peers_.Drop(link, now);  // forgotten meanwhile
   peers_.OnLinkUp(peers_.Of(node), link, now);
   stop_.OnLinkUp(node);
+  context_.election->OnPeerBack(now);
   speaker_.SendBeat(node, Heartbeat::Kind::kPing, now);
 }
 
@@ -290,7 +321,8 @@ void Member::OnConnectFailed(const NodeId& node, bool refused, Instant now) {
 
 void Member::OnBytes(LinkId link, Instant now) {
   Link* const found = links_.Find(link);
-  if (found == nullptr) return;
+  // A part of a sign of life must not count for more than the whole.
+  if (found == nullptr || context_.detector->IsBusy(found->node, now)) return;
   if (const Peer* peer = peers_.At(*found)) context_.detector->OnData(*peer->facts, now);
 }
 

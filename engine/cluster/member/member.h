@@ -15,7 +15,7 @@
 //
 //   A1  No action is carried out before all actions ahead of it; Save{durable} is done when the file is synced.
 //   A2  But a sign of life may leave ahead of a Save: where a disk is slow, its node is not dead. Not for long, or a disk that hangs
-//       for good would keep its shard from a failover.
+//       for good would keep its shard from a failover. The carrier sends a SignOfLife for a node that computes, too.
 //   M1  Gossip, FAIL, PUBLISH, votes count only from members (by name, handshake over).
 //   M2  What only norn peers understand goes only to peers that showed a norn level (B68 likewise: extensions, light headers).
 //
@@ -139,6 +139,9 @@ class Member {
   // Fills the view; what is remembered of elections comes back.
   ElectionRecord Boot(const NodesFile& file, Instant now);
   void MakeElection(ElectionRecord record, Instant now);
+  // Puts the default node timeout in force that suits the members. Returns true if it changed.
+  bool ChooseTimeout();
+  void ApplyOptions(Instant now);
   void StepRecovery(Instant now);
   void DescribeSelf(Instant now);
   void MeetAgain(Instant now);

@@ -44,6 +44,9 @@ struct MemberOptions {
   bool single_shard = false;
   SentinelFacts sentinel = {};
   std::string zone = {};  // plain text of at most PingExtensions::kTextCharsMax
+  // Not 0: the node timeout while all members have Feature::kShortTimeouts. Otherwise it is
+  // election.long_default. The member sets both fields `node_timeout` accordingly.
+  Duration short_default = {};
 };
 
 // Where a node's data stands by its term history (engine/replication/term_history.h).
@@ -77,6 +80,7 @@ struct DataFacts {
   // Of a replica: where its primary's stream ended when it resumed. 0 after a full sync, and if the primary has not told it.
   StreamOffset resume_target = 0;
   bool files_are_leftover = false;  // with keeps_files: the node has neither save points nor an AOF
+  bool thread_is_stuck = false;     // an executor other than 0 has run no task for BusyTimeMax
 };
 
 // A row of CLUSTER LINKS.

@@ -175,6 +175,7 @@ void Reactions::Apply(const DetectorActions& detected, Instant now) {
   }
   for (const NodeId& id : detected.cleared) {
     news_.OnCleared(id);
+    context_.election->OnPeerBack(now);
     context_.Note(Log::Level::kNotice,
                   fmt::format("Clear FAIL state for node {}: is reachable again.", id.view()));
   }

@@ -82,8 +82,8 @@ void CheckWait(const MemberContext& context, ShardRecovery::Wait wait, const Clu
     CHECK(options.validity_factor != 0);
     CHECK((wait == Wait::kPrimary) == (context.data.data_age == kUnknownDataAge));
   }
-  if (wait == Wait::kDisk) {  // Y5
-    CHECK(context.data.disk_stalled_for >= options.node_timeout);
+  if (wait == Wait::kDisk || wait == Wait::kThread) {  // Y5
+    CHECK(context.data.thread_is_stuck || context.data.disk_stalled_for >= options.node_timeout);
     CHECK(IsEligible(*awaited));
     CHECK(!awaited->data.disk_stalled);
   }
@@ -123,7 +123,8 @@ void ShardRecovery::Step(bool ends, Instant now) {
     cut_off_.reset();
   }
   recovering_primary_ &= self.is_primary() && context_.view->HoldsKeys(self);
-  forced_ &= self.is_primary() ? !term_ || self.data.disk_stalled || context_.election->needs_term()
+  const bool is_stalled = self.data.disk_stalled || context_.data.thread_is_stuck;
+  forced_ &= self.is_primary() ? !term_ || is_stalled || context_.election->needs_term()
                                : context_.election->manual_running();
   overrides_age_ = stands_empty_ = false;
   NoteStored();
@@ -152,8 +153,8 @@ void ShardRecovery::Step(bool ends, Instant now) {
   CHECK(!ends || !has_primary || AnnouncesNoFailover());  // Y7
   TrackSince(IsFurthestOfLostSet(now), furthest_since_, now);
 
-  const bool gives_way =
-      wait() == Wait::kMemberAhead || wait() == Wait::kDisk || !Position().has_data;
+  const bool gives_way = wait() == Wait::kMemberAhead || wait() == Wait::kDisk ||
+                         wait() == Wait::kThread || !Position().has_data;
   const HoldBack hold = gives_way ? HoldBack::kLacksData : HoldBack::kAsks;
   context_.election->SetHoldBack(self.is_primary() && wait() != Wait::kNone ? hold : HoldBack::kNo);
   CHECK(wait() != Wait::kForgotten || context_.election->WritableUntil() == Instant::Past());
@@ -169,7 +170,7 @@ ShardRecovery::Verdict ShardRecovery::Judge(bool ends, Instant now) {
     const bool is_left_out = !unaware_voter.empty() && !context_.view->voters().IsVoter(self) &&
                              context_.election->record().voters.table.was_forced();
     if (is_left_out && self.owns_slots()) return {.wait = Wait::kQuorum};
-    return recovering_primary_ ? JudgePrimary(now) : JudgeDisk(now);
+    return recovering_primary_ ? JudgePrimary(now) : JudgeStall(now);
   }
   const ClusterNode* const primary = context_.view->Find(self.primary);
   if (primary == nullptr) return {};
@@ -361,15 +362,15 @@ ShardRecovery::Verdict ShardRecovery::JudgePrimary(Instant now) {
 }
 
 // Y5
-ShardRecovery::Verdict ShardRecovery::JudgeDisk(Instant now) {
+ShardRecovery::Verdict ShardRecovery::JudgeStall(Instant now) {
   const Topology& view = *context_.view;
+  const bool is_stuck = context_.data.thread_is_stuck;
   stalled_at_ = view.self().data.disk_stalled ? std::optional(stalled_at_.value_or(Position()))
                                               : std::nullopt;
   // Valkey: such a disk blocks the main thread, so the primary is silent, and is replaced after one node timeout.
   const Duration patience = std::max(context_.options.election.node_timeout, kDiskPatienceMin);
-  if (!stalled_at_ || context_.data.disk_stalled_for < patience || forced_ ||
-      context_.election->paused())
-    return {};
+  const bool is_due = is_stuck || (stalled_at_ && context_.data.disk_stalled_for >= patience);
+  if (!is_due || forced_ || context_.election->paused()) return {};
   // This node could not store a vote.
   uint32_t votes = 0;
   for (const auto& [id, node] : view.nodes())
@@ -378,11 +379,12 @@ ShardRecovery::Verdict ShardRecovery::JudgeDisk(Instant now) {
     return {};
   const SyncSet& set = context_.election->known_set();
   for (const ClusterNode* replica : view.ReplicasOf(view.self().id)) {
+    // While a stuck thread keeps writes from a replica, their replies wait (F1 of feed_directory.h).
     const bool has_writes =
-        set.live() ? set.HasNode(replica->id) : replica->history >= *stalled_at_;
+        set.live() ? set.HasNode(replica->id) : is_stuck || replica->history >= *stalled_at_;
     if (has_writes && Answers(*replica, now) && IsEligible(*replica) && replica->hears_quorum &&
         !replica->data.disk_stalled) {
-      return {Wait::kDisk, replica->id};
+      return {is_stuck ? Wait::kThread : Wait::kDisk, replica->id};
     }
   }
   return {};
@@ -501,10 +503,11 @@ bool ShardRecovery::WasFreshAt(Instant at, Instant now) const {
   if (options.validity_factor == 0) return true;
   Duration age = context_.data.data_age - (now - at);
   // The time that it took to declare the primary failed is not the data's fault.
-  if (age > options.node_timeout) age = age - options.node_timeout;
+  const Duration timeout = options.long_timeout();
+  if (age > timeout) age = age - timeout;
   const Duration more = age - options.replica_ping_period;
   // Divided, not multiplied: any factor is allowed.
-  return more.ns <= 0 || (more.ns - 1) / options.node_timeout.ns < options.validity_factor;
+  return more.ns <= 0 || (more.ns - 1) / timeout.ns < options.validity_factor;
 }
 
 // Y4. A voter that has restarted since knows nothing, and sends no report. Valkey: goes on counting.
@@ -587,8 +590,8 @@ bool ShardRecovery::AnnouncesNoFailover() const {
 std::string_view ShardRecovery::WaitName() const {
   constexpr auto kNames = std::to_array<std::string_view>(
       {"none", "own-load", "quorum", "silent-member", "loading-member", "member-ahead", "primary",
-       "data-too-old", "disk", "shutdown", "forgotten"});
-  static_assert(kNames.size() == static_cast<size_t>(Wait::kForgotten) + 1);
+       "data-too-old", "disk", "shutdown", "forgotten", "thread"});
+  static_assert(kNames.size() == static_cast<size_t>(Wait::kThread) + 1);
   return kNames.at(static_cast<size_t>(wait()));
 }
 
@@ -639,6 +642,10 @@ void ShardRecovery::Log(const Verdict& verdict, Instant now) {
       return warn(fmt::format(
           "The disk has taken no write for {} ms: this primary gives way to replica {}.",
           context_.data.disk_stalled_for.millis(), id));
+    case Wait::kThread:
+      return warn(
+          fmt::format("A thread has been stuck for {} ms: this primary gives way to replica {}.",
+                      BusyTimeMax(context_.options.election.node_timeout).millis(), id));
     case Wait::kForgotten:
       return warn(fmt::format(
           "The cluster has forgotten this node (CLUSTER FORGET), so it takes no writes and has no "

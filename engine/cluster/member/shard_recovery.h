@@ -18,7 +18,7 @@
 //       counts as empty unless its primary stays away that long, since its leftover snapshot may be of any age.
 //   Y4  Data ages only while its primary could take writes, which ends when the voters last heard it.
 //   Y5  A primary whose disk has taken no write for a node timeout gives way, while a member that has its writes could be elected.
-//       The final snapshot of a shutdown counts as such a time.
+//       The final snapshot of a shutdown counts as such a time. So does a primary with a thread that is stuck for BusyTimeMax.
 //   Y6  A term is unclean if its primary was forced, had not caught up since its start, or stood by Y4 or without data.
 //   Y7  A replica that writes its final snapshot does not stand: it would exit as the primary, with files that lack the last writes. It
 //       stays eligible, so a restarted primary that has less data waits for its return.
@@ -60,7 +60,8 @@ class ShardRecovery {
     kDataTooOld,
     kDisk,
     kShutdown,
-    kForgotten
+    kForgotten,
+    kThread
   };
   // The term in which this node leads.
   struct Term {
@@ -144,7 +145,7 @@ class ShardRecovery {
   void NoteCutOff(const ClusterNode& primary, Instant now);
   Verdict Judge(bool ends, Instant now);
   Verdict JudgePrimary(Instant now);
-  Verdict JudgeDisk(Instant now);
+  Verdict JudgeStall(Instant now);
   Verdict JudgeReplica(const ClusterNode& primary, Instant now);
   Verdict JudgeEmptyReplica(const ClusterNode& primary, Instant now);
   Verdict Compare(Instant now);

@@ -19,6 +19,7 @@ enum class Feature : uint8_t {
   kLaterClaims,    // replicas are told which slots left their shard (T9 of topology.h)
   kOrdersForSets,  // a replica takes one SETSLOT for a set of slots (net/migration/told_slots.h)
   kRecovery,  // heartbeats have a DataState, a node is on the bus while it loads, and voters send LastReport
+  kShortTimeouts,  // a lease request tells its length, and a busy node sends SignOfLife
 };
 
 struct FeatureRow {
@@ -35,6 +36,7 @@ inline constexpr std::array kFeatures = {
     FeatureRow{Feature::kLaterClaims, 3, "0.3.0"},
     FeatureRow{Feature::kOrdersForSets, 4, "0.5.0"},
     FeatureRow{Feature::kRecovery, 5, "0.6.0"},
+    FeatureRow{Feature::kShortTimeouts, 6, "0.7.0"},
 };
 
 constexpr uint16_t LevelOf(Feature feature) {
@@ -46,6 +48,6 @@ inline constexpr uint16_t kNornLevel = kFeatures.back().level;
 
 // By Feature, and levels never fall.
 static_assert(std::ranges::is_sorted(kFeatures, {}, &FeatureRow::level));
-static_assert(kFeatures.back().feature == Feature::kRecovery);
+static_assert(kFeatures.back().feature == Feature::kShortTimeouts);
 
 }  // namespace norn::cluster

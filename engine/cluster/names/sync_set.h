@@ -103,6 +103,8 @@ struct SyncFacts {
   StreamOffset committed = -1;
   std::vector<SyncAck> acks = {};
   bool ends = false;  // it shuts down and takes no more writes, so its set stays as it is
+  bool is_busy =
+      false;  // one of its threads is, and that thread may be the one that feeds a replica
 };
 
 }  // namespace norn::cluster

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <bit>
 #include <functional>
+#include <set>
 
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
@@ -109,7 +110,7 @@ void FailureDetector::FollowMembership(Instant now) {
   if (membership_version_ == view_.membership_version() && timeout_seen_ == timeout()) return;
   membership_version_ = view_.membership_version();
   timeout_seen_ = timeout();
-  quorum_until_ = Instant::Past();
+  quorum_until_ = watch_at_ = Instant::Past();
   std::vector<bool> taken(watched_.size());
   for (const auto& [id, node] : view_.nodes()) {
     if (node.seat < taken.size()) taken[node.seat] = true;
@@ -155,6 +156,21 @@ void FailureDetector::OnData(Facts& facts, Instant now) {
   facts.heard_at = now;
   facts.refused_since.reset();
   facts.gone = false;
+}
+
+void FailureDetector::OnBusy(Facts& facts, Duration busy_for, Duration patience, bool on_own_link,
+                             Instant now) {
+  const Instant counts_as = now - std::max(Duration(), timeout() - patience);
+  OnData(facts, std::max(counts_as, facts.heard_at.value_or(counts_as)));
+  // The link works, so it is not dropped for an unanswered ping.
+  if (on_own_link && facts.ping_sent) facts.ping_sent = std::max(*facts.ping_sent, counts_as);
+  facts.busy_at = now;
+  facts.busy_for = busy_for;
+}
+
+bool FailureDetector::IsBusy(const NodeId& id, Instant now) const {
+  const Facts* facts = Known(id);
+  return facts != nullptr && facts->busy_at && now - *facts->busy_at <= kSignOfLifeIntervalMax * 2;
 }
 
 DetectorActions FailureDetector::OnPong(const NodeId& id, Instant now) {
@@ -360,7 +376,7 @@ void FailureDetector::Suspect(const ClusterNode& node, Instant now, DetectorActi
 void FailureDetector::DeclareIfAgreed(const ClusterNode& node, Instant now,
                                       DetectorActions& actions) {
   Facts& facts = Of(node, now);
-  if (node.health == Health::kFailed) return;
+  if (node.health == Health::kFailed || MayShareBlip(facts, now)) return;
   if (node.health == Health::kUp) {
     // Norn voters need not wait for the last of their judges to notice, if it heard nothing for a while either.
     const Duration unheard = now - facts.heard_at.value_or(facts.known_since);
@@ -450,6 +466,37 @@ void FailureDetector::ForgivePause(Instant now) {
     facts.known_since = std::min(now, facts.known_since + gap);
     VisitAt(facts, now, now);
   }
+}
+
+// "Blips"
+void FailureDetector::WatchQuorum(Instant now, DetectorActions& actions) {
+  if (blip_seen_ && now >= BlipEnd()) {
+    blip_seen_.reset();
+    for (const NodeId& id : std::set(view_.suspects()))
+      DeclareIfAgreed(*view_.Find(id), now, actions);
+  }
+  const Electorate& electorate = view_.voters().electorate();
+  const uint32_t own = view_.voters().VotesOf(view_.self());
+  if (now <= watch_at_ || !electorate.norn_rules || own >= electorate.quorum()) return;
+  TimedVotes heard;
+  for (const std::unique_ptr<Facts>& facts : watched_) {
+    if (facts != nullptr && facts->heard_at)
+      heard.emplace_back(*facts->heard_at, view_.voters().VotesOf(*facts->node));
+  }
+  const Instant since = VotedSince(heard, electorate.quorum() - own);
+  if (since == Instant::Past()) return;
+  watch_at_ = since + timeout() / 2;
+  if (now <= watch_at_) return;
+  blip_began_ = since;
+  blip_seen_ = now;
+}
+
+// An attempt to connect that began during the blip takes up to a timeout, and the next one a moment.
+Instant FailureDetector::BlipEnd() const { return *blip_seen_ + timeout() + timeout() / 4; }
+
+bool FailureDetector::MayShareBlip(const Facts& facts, Instant now) const {
+  if (!blip_seen_ || now >= BlipEnd() || facts.gone || !facts.heard_at) return false;
+  return *facts.heard_at >= blip_began_ - timeout() / 2;
 }
 
 void FailureDetector::StepNode(const ClusterNode& node, Facts& facts, Instant now,
@@ -549,6 +596,7 @@ DetectorActions FailureDetector::Step(Instant now) {
   FollowMembership(now);
   ForgivePause(now);
   DetectorActions actions;
+  WatchQuorum(now, actions);
   VisitAllDue(now, actions);
   return actions;
 }

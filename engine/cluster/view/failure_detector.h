@@ -21,6 +21,11 @@
 //              the host lives and the process is gone. Norn peers only; the timeout plays no part. What is heard from the node
 //              in between takes the evidence back.
 //   Pauses     If this node was not stepped for long, that time is nobody else's silence.
+//   Busy       A node that computes or saves cannot answer, but sends signs of life. It is suspected when the patience that they
+//              ask for has run out, and never earlier than if it were silent.
+//   Blips      When the whole network fails, all nodes suspect each other, and their reports arrive together when it returns. So a
+//              norn node that has heard no quorum for half a timeout passes no verdict on the nodes that fell silent at that time,
+//              until it has heard a quorum again for long enough for every link to be made anew. Refusals count as ever.
 //   Verdict    Suspected here and by enough voters within the last two timeouts: FAIL, told to everyone, who obey unchecked.
 //              Under norn rules half a timeout of silence here is enough, where the voters suffice without this node's voice.
 //              Any node may find that out, replicas too (B12). A new suspicion is told to norn peers at once, others hear it by
@@ -84,10 +89,14 @@ class FailureDetector {
 
     Instant known_since;
     Instant window_since;
-    Bits reports;         // by seat, since window_since
-    Bits reports_before;  // in the window before
+    Bits reports;          // by seat, since window_since
+    Bits reports_before;   // in the window before
+    MaybeInstant busy_at;  // of its last sign of life
+    Duration busy_for;     // as that sign told
   };
 
+  // A busy node sends a sign of life at least this often.
+  static constexpr Duration kSignOfLifeIntervalMax = Duration::Millis(250);
   // Evidence needs two refusals at least this far apart.
   static constexpr Duration kRefusalConfirm = Duration::Millis(200);
 
@@ -111,6 +120,8 @@ class FailureDetector {
   // Any bytes, on any link.
   void OnData(const NodeId& id, Instant now);
   void OnData(Facts& facts, Instant now);
+  // The fields of a SignOfLife. `on_own_link`: it came where the answers to this node's pings come.
+  void OnBusy(Facts& facts, Duration busy_for, Duration patience, bool on_own_link, Instant now);
   // An answer on this node's own link.
   DetectorActions OnPong(const NodeId& id, Instant now);
   DetectorActions OnPong(Facts& facts, Instant now);
@@ -135,6 +146,8 @@ class FailureDetector {
   Duration PingInterval(const ClusterNode& node) const;
   // CLUSTER COUNT-FAILURE-REPORTS.
   uint32_t ReportsAbout(const NodeId& id, Instant now);
+  // Tells whether the node has sent a sign of life a moment ago.
+  bool IsBusy(const NodeId& id, Instant now) const;
   // The process is known to be gone, by this node's own attempts: its promises bind nobody any more.
   bool IsGone(const NodeId& id) const;
   // The node's address has refused a connection since the node was last heard. That proves less than IsGone, as the node may have moved.
@@ -192,6 +205,9 @@ class FailureDetector {
   bool IsSilent(const ClusterNode& node, const Facts& facts, Duration patience, Instant now) const;
   bool Seconds(const ClusterNode& node, const Facts& facts, Instant now) const;
   void ForgivePause(Instant now);
+  void WatchQuorum(Instant now, DetectorActions& actions);
+  bool MayShareBlip(const Facts& facts, Instant now) const;
+  Instant BlipEnd() const;
   void StepNode(const ClusterNode& node, Facts& facts, Instant now, DetectorActions& actions);
   Duration timeout() const { return view_.options().node_timeout; }
 
@@ -206,6 +222,11 @@ class FailureDetector {
   // HearsQuorum holds until then, with these voters.
   Instant quorum_until_ = Instant::Past();
   uint64_t quorum_voters_ = 0;
+  // "Blips": when to check again that a quorum is heard, when one was last heard before it fell
+  // silent, and the last step at which it was silent.
+  Instant watch_at_ = Instant::Past();
+  Instant blip_began_ = Instant::Past();
+  MaybeInstant blip_seen_;
 };
 
 }  // namespace norn::cluster

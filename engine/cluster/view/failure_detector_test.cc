@@ -230,5 +230,32 @@ TEST_F(NornDetectorTest, AQuorumIsHeardByItsAnswers) {
   EXPECT_TRUE(detector_.HearsQuorum(At(1200)));
 }
 
+TEST_F(NornDetectorTest, ABusyNodeIsSuspectedWhenItsPatienceEnds) {
+  constexpr int64_t kEnd = 5000;
+  for (int64_t ms = 100; ms <= kEnd; ms += 100) {
+    detector_.OnBusy(*detector_.Find(Node(3), At(ms)), Duration::Millis(ms),
+                     Duration::Millis(kEnd - ms), /*on_own_link=*/true, At(ms));
+    ASSERT_THAT(RunUntil(ms, ms, 3).suspected, IsEmpty()) << ms;
+  }
+  EXPECT_TRUE(detector_.IsBusy(Node(3), At(kEnd)));
+  EXPECT_THAT(RunUntil(kEnd + 100, kEnd + 100, 3).suspected, ElementsAre(Node(3)));
+  EXPECT_FALSE(detector_.IsBusy(Node(3), At(kEnd + 600)));
+}
+
+TEST_F(NornDetectorTest, AVerdictWaitsAfterTheWholeNetworkWasSilent) {
+  for (int64_t ms = 100; ms <= 2000; ms += 100) {
+    for (const ClusterNode* node : detector_.Step(At(ms)).ping)
+      detector_.OnPingSent(node->id, At(ms));
+  }
+  for (const int other : {2, 4, 5, 6}) {
+    detector_.OnPong(Node(other), At(2050));
+    Report(other, 3, 2050);
+  }
+  RunUntil(2100, 3200, 3);
+  EXPECT_EQ(HealthOf(3), Health::kSuspected);
+  RunUntil(3300, 3300, 3);
+  EXPECT_EQ(HealthOf(3), Health::kFailed);
+}
+
 }  // namespace
 }  // namespace norn::cluster

@@ -61,7 +61,9 @@ ClusterState HealthTracker::UpdateState(Instant now, bool leads, bool holds_back
   // A primary that restarts gives the others time to have replaced it.
   if (refuses_writes && now - *first_update_ < kWritableDelay) return state_;
   const ClusterState next = StateNow(now, leads);
-  if (next.ok && refuses_writes && last_minority_) {
+  const bool is_fenced =
+      leads || (view_.voters().electorate().norn_rules && !view_.HoldsSlots(view_.self()));
+  if (next.ok && refuses_writes && last_minority_ && !is_fenced) {
     const Duration rejoin = std::clamp(view_.options().node_timeout, kRejoinMin, kRejoinMax);
     if (now - *last_minority_ < rejoin) return state_;
   }

@@ -27,7 +27,8 @@ class HealthTracker {
   explicit HealthTracker(const Topology& view) : view_(view) {}
 
   // Call it after changes, and at least every 100 ms. Keeps a primary unwritable for 2 s after the first call, and for
-  // clamp(node timeout, 0.5 s, 5 s) after it was in a minority, unless it was elected since.
+  // clamp(node timeout, 0.5 s, 5 s) after it was in a minority, unless it was elected since. Where leases apply, the latter
+  // ends with the next lease, which proves that it was not replaced.
   // `leads`: by a lease, so that it needs no majority in view.
   // `holds_back`: it has just started, and is not to serve yet.
   ClusterState UpdateState(Instant now, bool leads = false, bool holds_back = false);

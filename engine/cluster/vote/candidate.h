@@ -40,6 +40,8 @@ class Candidate {
   Candidate(Topology& view, const ElectionOptions& options, Prng random)
       : view_(view), options_(options), random_(random) {}
 
+  void SetOptions(const ElectionOptions& options) { options_ = options; }
+
   // Why this node stands. kReplaceByHand: the primary, paused at `released`, agreed.
   enum class Mission : uint8_t { kNone, kReplaceFailed, kReplaceByHand, kRenew };
 

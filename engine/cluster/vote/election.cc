@@ -54,14 +54,17 @@ Election::Election(Topology& view, const FailureDetector& detector, const Electi
       legacy_(view, options, random.Fork()),
       manual_(options.manual_timeout),
       lease_(view, detector, options, boot),
-      sync_(view, options_, record_, lease_),
+      sync_(view, detector, options_, record_, lease_),
       handover_(view, options_, record_, sync_.keeper(), change_, manual_) {
   if (record_.voters.recent) voter_.OnNewTable(now);
 }
 
-void Election::Adjust(const ElectionOptions& options) {
-  CHECK(options.node_timeout == options_.node_timeout);
+void Election::SetOptions(const ElectionOptions& options, Instant now) {
   options_ = options;
+  voter_.SetOptions(options);
+  candidate_.SetOptions(options);
+  legacy_.SetOptions(options);
+  lease_.SetOptions(options, now);
   manual_.SetTimeout(options.manual_timeout);
 }
 
@@ -164,7 +167,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   handover_.StepTable(actions, now);
   if (norn_rules) {
     Append(actions, change_.Step(facts.hears_quorum, now));
-    if (voter_.SettleTable(now)) actions.push_back(Persist{});
+    if (voter_.Settle(now)) actions.push_back(Persist{});
     Append(actions, StepNorn(facts, now));
   } else {
     const Candidate::Mission mission = Mission(facts, now);
@@ -177,6 +180,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   } else if (WantsLease(now)) {
     AskForLease(actions, now);
   }
+  lease_.EndStep(now);
   return DeliverOwn(std::move(actions), now);
 }
 
@@ -242,6 +246,7 @@ ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant
   // S7 of sync_keeper.h
   ElectionActions learned;
   const auto learn = [&](const TermFacts& facts) {
+    if (voter_.NoteLease(facts.longest_lease, now)) learned.push_back(Persist{});  // V8 of voter.h
     if (NORN_PLANTED("sync-table-forgets")) return;
     for (const auto& [shard, set] : facts.sets) sync_.LearnSet(shard, set, learned);
   };
@@ -251,10 +256,10 @@ ElectionActions Election::AnswerOfTables(const ElectionMessage& message, Instant
   } else if (const auto* accept = std::get_if<TableAccept>(&message)) {
     actions = change_.OnAccept(*accept, now);
   } else if (const auto* answer = std::get_if<TableAnswer>(&message)) {
-    learn(answer->facts);
+    if (answer->is_accept) learn(answer->facts);
     actions = change_.OnAnswer(*answer, now);
   } else if (const auto* news = std::get_if<TableNews>(&message)) {
-    learn(news->facts);
+    if (!news->table.entries.empty()) learn(news->facts);
     actions = change_.OnNews(*news, now);
   }
   if (!learned.empty()) actions.insert(actions.begin(), Persist{});
@@ -339,6 +344,10 @@ void Election::OnLinkDown(const NodeId& id) {
   handover_.OnLinkDown(id);
 }
 
+void Election::OnPeerBack(Instant now) {
+  if (view_.self().is_primary() && !lease_.IsHeld(now)) lease_.AskSoon(now);
+}
+
 ElectionActions Election::DeliverOwn(ElectionActions actions, Instant now) {
   ElectionActions out;
   // A message to this node itself may be answered by more of them; each step goes from request to vote to win.
@@ -408,8 +417,10 @@ WriteFence Election::Fence() const {
   const bool fenced = view_.self().is_primary() && view_.voters().electorate().norn_rules;
   WriteFence fence{WritableUntil(), Instant::Past()};
   if (fenced) {
-    const bool table_changes = record_.voters.accepted.round != 0;
-    fence.awaited_until = table_changes ? lease_.AwaitedDuringTableChange() : lease_.AwaitedUntil();
+    fence.awaited_until = lease_.AwaitedUntil();
+    // A primary that knows that it is cut off, or gives way, expects no further lease.
+    if (view_.health().state().ok && !holds_back())
+      fence.awaited_until = std::max(fence.awaited_until, lease_.NextAwaitedUntil());
   }
   return sync_.LeadsSet() ? sync_.Restrict(fence) : fence;
 }
@@ -417,7 +428,7 @@ WriteFence Election::Fence() const {
 Instant Election::next_at() const {
   // The first set of a term is proposed as soon as the voters are read.
   if (keeper().phase() == SyncKeeper::Phase::kRead && !needs_term_) return sync_.asked_at();
-  return candidate_.next_at();
+  return std::min(candidate_.next_at(), lease_.next_at());
 }
 
 // ---- CLUSTER FORGET and TAKEOVER (W9 and W10 of voter_change.h) ----
@@ -503,12 +514,6 @@ void Election::OnStrangerClaimsShard(uint64_t config_epoch, Instant now) {
   if (now >= lease_.VotedUntil() || !self.is_primary()) return;
   view_.ObserveEpoch(config_epoch);
   needs_term_ = true;
-}
-
-void Election::Succeed(const Election& before) {
-  hold_back_ = before.hold_back_;
-  lease_.OnMemberForgotten(before.lease_.member_forgotten_at());
-  lease_.SetOverruled(before.lease_.overruled());
 }
 
 }  // namespace norn::cluster

@@ -64,9 +64,8 @@ class Election {
   Election(const Election&) = delete;
   Election& operator=(const Election&) = delete;
 
-  // Takes what may change while it runs: how old data may be, how long a failover by hand takes. Requires: the node timeout is the
-  // same; leases and promises were given by it.
-  void Adjust(const ElectionOptions& options);
+  // Leases and promises that were given keep their lengths.
+  void SetOptions(const ElectionOptions& options, Instant now);
 
   void SetBorn(Instant born) { voter_.SetBorn(born); }
   // This primary's data was read from files: it needs a new term before it writes.
@@ -86,6 +85,8 @@ class Election {
   // This node follows another primary: a candidacy against the former one is over.
   void OnFollow();
   void OnLinkDown(const NodeId& id);
+  // A node can be reached again, so a primary whose lease has lapsed asks for one.
+  void OnPeerBack(Instant now);
   void OnNeverLed(const NodeId& id, Instant at) { voter_.OnNeverLed(id, at); }
   // This node got slots by a command. With its first ones a primary needs a lease: it asks at once, and its clients' writes wait.
   ElectionActions OnSlotsGiven(Instant now);
@@ -107,8 +108,6 @@ class Election {
   std::optional<TableNews> NewsForStranger() const;
   // A node that is not listed here claims to lead this node's shard. A forced primary wins a later term, which that node follows (W10).
   void OnStrangerClaimsShard(uint64_t config_epoch, Instant now);
-  // Takes what must outlast a change of the node timeout.
-  void Succeed(const Election& before);
 
   // CLUSTER FAILOVER on a replica. Requires: this node follows a known primary.
   ElectionActions StartManual(ManualMode mode, Instant now);
@@ -119,7 +118,7 @@ class Election {
 
   // Until when this node, as a primary, may take writes; Never(): the rules do not fence. Past(): not now.
   Instant WritableUntil() const;
-  // That, and until when writes that come too early wait for it (Lease::AwaitedUntil).
+  // That, and until when writes wait for a lease (Lease::AwaitedUntil, Lease::NextAwaitedUntil).
   WriteFence Fence() const;
   // Voters have lent it that long, and not only this node's own shard.
   Instant VotedUntil() const { return lease_.VotedUntil(); }

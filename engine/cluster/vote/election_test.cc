@@ -244,7 +244,7 @@ TEST(Elections, HowLongAFailoverByHandMayTakeCanChange) {
   world.Run(Duration::Seconds(3));
   const ElectionOptions brief{.node_timeout = ElectionWorld::kTimeout,
                               .manual_timeout = Duration::Millis(200)};
-  world.ElectionOf(1).Adjust(brief);
+  world.ElectionOf(1).SetOptions(brief, world.Local(1));
   world.Perform(4, world.ElectionOf(4).StartManual(ManualMode::kNormal, world.Local(4)));
   world.Run(Duration::Millis(60));
   EXPECT_FALSE(world.IsWriter(1));

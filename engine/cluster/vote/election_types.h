@@ -85,6 +85,8 @@ struct LeaseRequest {
   LeaseStamp stamp;
   uint64_t table = 0;  // as in BallotRequest
   SyncSet set = {};    // the primary's latest
+  // How long the primary counts on a grant. 0 from a node before Feature::kShortTimeouts.
+  Duration length = {};
 };
 
 struct LeaseGrant {
@@ -105,6 +107,9 @@ struct TermFacts {
   std::map<ClusterShardId, uint64_t> reigns;
   std::map<ClusterShardId, NodeId> leaders;
   std::map<ClusterShardId, SyncSet> sets = {};  // the latest in-sync sets
+  // No lease that this node has granted, or heard of with a table, and that may still run is longer
+  // (V8 of voter.h). 0 from a node before Feature::kShortTimeouts.
+  Duration longest_lease = {};
 
   // Returns a set of version 0 if none is stored.
   const SyncSet& SetOf(const ClusterShardId& shard) const {
@@ -259,6 +264,11 @@ using ElectionAction =
                  election_action::TellOffset, election_action::TellConfig, election_action::Tell>;
 using ElectionActions = std::vector<ElectionAction>;
 
+// Returns how long a node may be busy before it is replaced.
+constexpr Duration BusyTimeMax(Duration node_timeout) {
+  return std::max(Duration::Seconds(15), node_timeout);
+}
+
 struct ElectionOptions {
   Duration node_timeout = Duration::Seconds(15);
   // How wrong a clock's rate may be, in millionths: the bound of the proof in lease.h.
@@ -272,16 +282,26 @@ struct ElectionOptions {
   Duration old_data_patience = Duration::Seconds(10);
   SyncOptions sync = {};
   bool unclean_recovery = false;  // sync-unclean-recovery
+  // Valkey's default of the node timeout where a shorter default may apply (MemberOptions); else 0.
+  Duration long_default = {};
 
+  // Returns the node timeout that a node before Feature::kShortTimeouts has with this configuration.
+  Duration long_timeout() const { return std::max(node_timeout, long_default); }
   Duration old_data_wait() const { return std::max(old_data_patience, node_timeout * 2); }
   // How long a grant lets a primary write, from the sending of the request, on its clock. Shorter than the node timeout, so that
   // promises are over by the time of the verdict: those who suspect first do so a heartbeat before the last.
-  Duration lease() const { return node_timeout / 4 * 3; }
+  Duration lease() const { return LeaseFor(node_timeout); }
+  static Duration LeaseFor(Duration timeout) { return timeout / 4 * 3; }
+  // Returns the length of a lease as a message or file tells it. 0 stands for an older release's.
+  Duration LeaseOrDefault(Duration told) const {
+    return told > Duration() ? told : LeaseFor(long_timeout());
+  }
   // How long a refused connection shows that nobody leads there (lease.h, L4), and for how long a node that just started therefore
-  // does not lead.
-  Duration absence() const { return std::min(Duration::Seconds(1), lease()); }
-  Duration youth() const { return AtLeast(absence()); }
-  // How long a grant binds the voter, from granting, on its own.
+  // does not lead. The latter does not depend on the node timeout, as another node's may be longer.
+  static constexpr Duration kAbsenceMax = Duration::Seconds(1);
+  Duration absence() const { return std::min(kAbsenceMax, lease()); }
+  Duration youth() const { return AtLeast(kAbsenceMax); }
+  // How long a grant of such a lease binds the voter, from granting, on its own clock.
   Duration promise() const { return AtLeast(lease()); }
   // What is no shorter on the slowest clock than `span` on the fastest.
   Duration AtLeast(Duration span) const {

@@ -112,6 +112,7 @@ void ElectionWorld::StepNode(int node) {
   if (IsWriter(node)) ++member.history.offset;
   const bool hears = member.detector->HearsQuorum(local);
   member.view->DescribeSelf({.norn_level = level_}, member.history, hears, local);
+  member.view->health().UpdateState(local, /*leads=*/IsWriter(node));
   for (int other = 1; other <= size_; ++other) {
     if (other == node) continue;
     const bool linked = nodes_.at(other).up && !cut_.contains({node, other});

@@ -3,6 +3,7 @@
 #include "engine/cluster/vote/lease.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "engine/base/check.h"
@@ -21,6 +22,8 @@ constexpr int64_t kAsksPerLeaseWithout = 16;
 constexpr Duration kAsksAgainMax = Duration::Seconds(1);
 // The voters are free as soon as the former primary has told them that it follows (V2 of voter.h).
 constexpr Duration kAsksAgainAfterTakeover = Duration::Millis(20);
+// Many voters may come back within a moment, and each request goes to all.
+constexpr Duration kAsksAgainMin = Duration::Millis(10);
 // Up to so many voters all are asked each time.
 constexpr uint32_t kAsksAll = 64;
 // More requests than can be under way within one lease; older answers are worth nothing.
@@ -39,9 +42,28 @@ bool MayHaveDataOfFormerShard(const ClusterNode& node) {
 
 }  // namespace
 
+void Lease::SetOptions(const ElectionOptions& options, Instant now) {
+  const Duration before = std::exchange(options_, options).lease();
+  if (before == options_.lease()) return;
+  const bool is_first = length_changed_at_ == Instant::Past();
+  length_before_ = is_first ? before : std::min(before, length_before_);
+  length_changed_at_ = now;
+  stale_ = true;
+  AskSoon(now);
+}
+
+void Lease::AskSoon(Instant now) {
+  if (last_asked_)
+    ask_at_ = std::min(ask_at_, std::max(now + Duration::Nanos(1), *last_asked_ + kAsksAgainMin));
+}
+
+void Lease::EndStep(Instant now) {
+  if (now >= ask_at_) ask_at_ = Instant::Never();
+}
+
 bool Lease::IsDue(Instant now) const {
   if (released_) return false;
-  if (!last_asked_) return true;
+  if (!last_asked_ || now >= ask_at_) return true;
   const Duration waited = now - *last_asked_;
   const bool many = view_.voters().electorate().size > kAsksAll;
   const int64_t asks = !many            ? kAsksPerLease
@@ -78,13 +100,14 @@ LeaseRequest Lease::Ask(uint64_t reign, Instant now) {
           .shard = view_.self().shard,
           .reign = reign,
           .stamp = stamp_,
-          .table = electorate.table};
+          .table = electorate.table,
+          .length = options_.lease()};
 }
 
 bool Lease::SparesVoters() const {
   const Electorate& electorate = view_.voters().electorate();
   return electorate.norn_rules && electorate.size > kAsksAll && last_asked_ &&
-         HeldUntil() == *last_asked_ + options_.lease();
+         HeldUntil() == EndOf(*last_asked_);
 }
 
 bool Lease::OnGrant(const LeaseGrant& grant) {
@@ -123,9 +146,16 @@ Instant Lease::HeldUntil() const {
   return released_ || suffices ? voted : std::max(voted, HeldByShardUntil());
 }
 
-Instant Lease::GrantedBy(const NodeId& voter) const {
+// L7
+Instant Lease::EndOf(Instant sent) const {
+  if (sent == Instant::Past()) return sent;
+  const bool is_current = sent > length_changed_at_;
+  return sent + (is_current ? options_.lease() : std::min(options_.lease(), length_before_));
+}
+
+Instant Lease::SentTo(const NodeId& voter) const {
   const auto granted = granted_.find(voter);
-  return granted == granted_.end() ? Instant::Past() : granted->second + options_.lease();
+  return granted == granted_.end() ? Instant::Past() : granted->second;
 }
 
 // L4. Without a gap: who granted it or was not there from before it ended until then cannot have led in between.
@@ -148,12 +178,11 @@ Instant Lease::HeldByShardUntil(Instant safe_until) const {
     if (node.told.norn_level < LevelOf(Feature::kVoterTables)) return Instant::Past();
     const FailureDetector::Absence gone = detector_.AbsenceOf(node.id);
     const bool absent = gone.seen_at != Instant::Past() && gone.since <= safe_until;
-    const Instant granted = GrantedBy(node.id);
-    const bool agreed = granted != Instant::Past() && granted - options_.lease() <= safe_until;
+    const Instant sent = SentTo(node.id);
     return std::max(absent ? gone.seen_at + options_.absence() : Instant::Past(),
-                    agreed ? granted : Instant::Past());
+                    sent <= safe_until ? EndOf(sent) : Instant::Past());
   };
-  Instant until = GrantedBy(self.id);
+  Instant until = EndOf(SentTo(self.id));
   for (const ClusterNode* member : view_.MembersOf(self.shard)) {
     if (member != &self) until = std::min(until, lent_by(*member));
   }
@@ -170,10 +199,10 @@ Instant Lease::AwaitedUntil() const {
   return awaited_until_;
 }
 
-Instant Lease::AwaitedDuringTableChange() const {
-  const Instant voted = VotedUntil();
-  if (voted == Instant::Past()) return AwaitedUntil();
-  return std::max(AwaitedUntil(), voted + kTableChangePatience);
+Instant Lease::NextAwaitedUntil() const {
+  HeldUntil();
+  if (released_ || safe_until_ == Instant::Past()) return Instant::Past();
+  return safe_until_ + BusyTimeMax(options_.node_timeout);
 }
 
 // L6
@@ -194,15 +223,15 @@ void Lease::Recount(bool others_vote) const {
   }
   held_until_ = counts_from_ = Instant::Past();
   Instant since = VotedSince(sent, view_.voters().electorate().quorum());
-  const Instant own = GrantedBy(view_.self().id);  // L4
-  if (view_.voters().IsDecisive() && own != Instant::Past()) since = own - options_.lease();
+  const Instant own = SentTo(view_.self().id);  // L4
+  if (view_.voters().IsDecisive() && own != Instant::Past()) since = own;
   if (since == Instant::Past() || own == Instant::Past()) {
     // As long as the former electorate had lent it.
     if (others_vote && former != Instant::Past()) awaited_until_ = former;
     return;
   }
   awaited_until_ = Instant::Past();
-  held_until_ = std::min(own, since + options_.lease());  // L1
+  held_until_ = EndOf(std::min(own, since));  // L1
   if (NORN_PLANTED("long-lease")) held_until_ = held_until_ + options_.lease();
   safe_until_ = std::max(safe_until_, held_until_);
   if (since > member_forgotten_at_) member_forgotten_at_ = Instant::Past();

@@ -7,7 +7,8 @@
 // The design (leases of Gray and Cheriton, as leaders of consensus groups use them). The primary asks every voter, four
 // times in L, to grant it the shard; a grant counts for L = lease() from the moment when the request was SENT. It may
 // write while a quorum's grants count. A voter that granted votes for nobody else in that shard, and grants nobody else, for
-// P = promise() from the moment when it GRANTED. A voter forgets its grants in a crash: in its first P it votes only where the
+// P = promise() from the moment when it GRANTED. Each request tells its L, so the nodes' timeouts may differ (V8 of voter.h).
+// A voter forgets its grants in a crash: in its first P it votes only where the
 // last node that it can have granted has asked again, is known to be gone, or gave the lease up. Votes are durable: who voted in
 // ballot b never again grants to a reign below b.
 //
@@ -32,14 +33,17 @@
 //   L5  A lease that was held when another voter table was taken over goes on to its end (W6 of voter_change.h).
 //   L6  A node without which the voter table has no majority needs no grant but its own: nobody is elected, and no other table agreed
 //       on, without its vote.
+//   L7  A grant never counts for longer than its request told, also when the node timeout grows.
 //
 // So a primary whose replicas died writes on, however few voters are left, down to the last one; and so does a whole shard that was
 // cut off from the rest.
 //
 // A lease that is not there yet. A node that just took a shard over has no grant, and one whose electorate grew may need more
 // than it has; each is a round of messages away. Nothing failed, so clients wait that long (AwaitedUntil) instead of being told
-// that the cluster is down. That nodes which do not vote yet are asked as well keeps the second case rare. Clients also wait when a lease
-// runs out during a change of the voter table, which takes several syncs of each voter's disk.
+// that the cluster is down. That nodes which do not vote yet are asked as well keeps the second case rare.
+//
+// A lease that has lapsed. A primary that is busy asks for nothing, and a voter that is busy, saves or changes its table grants
+// nothing. So clients wait for the next lease too, for as long as a node may be busy (NextAwaitedUntil).
 //
 // Who is asked. Everybody, in a small cluster; N primaries that ask N voters are N * N messages. So a holder whose last request
 // was granted by a quorum sends the next one to little more than a quorum, and later; and to all again, soon, should that not do.
@@ -71,12 +75,19 @@ class Lease {
         uint64_t boot)
       : view_(view), detector_(detector), options_(options), stamp_{boot, 0} {}
 
+  void SetOptions(const ElectionOptions& options, Instant now);
+
   // A new request, to be sent to all voters now.
   LeaseRequest Ask(uint64_t reign, Instant now);
   // Whether a quorum and a few more are enough to ask next.
   bool SparesVoters() const;
   bool has_asked() const { return stamp_.number > 0; }
   bool IsDue(Instant now) const;
+  // Makes a request due in a moment, at next_at().
+  void AskSoon(Instant now);
+  Instant next_at() const { return ask_at_; }
+  // Call it after each step, in which the caller has asked if it could.
+  void EndStep(Instant now);
 
   // Returns true if it grants a request of this term and voter table.
   bool OnGrant(const LeaseGrant& grant);
@@ -91,8 +102,8 @@ class Lease {
 
   // Until when writes wait rather than be refused while it is not held. Instant::Past(): it is, or was.
   Instant AwaitedUntil() const;
-  // The same while the voters agree on a new table and therefore grant nothing (W2 of voter_change.h).
-  Instant AwaitedDuringTableChange() const;
+  // The same after a lease of this term has lapsed. Instant::Past(): there was none, or it was given up.
+  Instant NextAwaitedUntil() const;
 
   // Gives the lease up and says which grants are void. No request may be sent before Resume().
   LeaseStamp Release();
@@ -105,7 +116,6 @@ class Lease {
 
   // L4: a member of the shard was forgotten at that time. Instant::Past(): none was.
   void OnMemberForgotten(Instant at) { member_forgotten_at_ = at; }
-  Instant member_forgotten_at() const { return member_forgotten_at_; }
   // A TAKEOVER made this node the leader, and no quorum has confirmed it since.
   void SetOverruled(bool overruled) { overruled_ = overruled; }
   bool overruled() const { return overruled_; }
@@ -117,7 +127,10 @@ class Lease {
   friend struct StateFields;
   uint32_t VotesNeeded() const;
   void Recount(bool others_vote) const;
-  Instant GrantedBy(const NodeId& voter) const;
+  // Returns the end of a grant whose request was sent at that time. Instant::Past() gives the same.
+  Instant EndOf(Instant sent) const;
+  // Returns when the latest request that the voter has granted was sent, or Instant::Past().
+  Instant SentTo(const NodeId& voter) const;
   Instant HeldByShardUntil() const;
   Instant HeldByShardUntil(Instant safe_until) const;
   void DropGrants();
@@ -147,6 +160,10 @@ class Lease {
   uint64_t overtaken_by_ = 0;
   mutable Instant member_forgotten_at_ = Instant::Past();  // until a quorum knows
   bool overruled_ = false;
+  Instant ask_at_ = Instant::Never();
+  // L7: requests that were sent up to the last change of the length told at least `length_before_`.
+  Instant length_changed_at_ = Instant::Past();
+  Duration length_before_;
 };
 
 }  // namespace norn::cluster

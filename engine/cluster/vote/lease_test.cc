@@ -180,5 +180,29 @@ TEST_F(LeaseTest, AmongFewAllAreAskedAlways) {
   EXPECT_FALSE(lease_.SparesVoters());
 }
 
+TEST_F(LeaseTest, AGrantKeepsTheLengthOfItsRequestWhenTheTimeoutGrows) {  // L7
+  Ask(10);
+  EXPECT_EQ(asked_.length, Duration::Millis(1500));
+  Grant(1);
+  lease_.SetOptions({.node_timeout = Duration::Seconds(8)}, At(20));
+  Grant(2);
+  EXPECT_EQ(lease_.HeldUntil(), At(1510));
+  EXPECT_TRUE(lease_.IsDue(At(21)));
+  Ask(21);
+  Grant(1);
+  Grant(2);
+  EXPECT_EQ(lease_.HeldUntil(), At(6021));
+}
+
+TEST_F(LeaseTest, TheNextOneIsAwaitedForAsLongAsANodeMayBeBusy) {
+  Ask(10);
+  EXPECT_EQ(lease_.NextAwaitedUntil(), Instant::Past());
+  Grant(1);
+  Grant(2);
+  EXPECT_EQ(lease_.NextAwaitedUntil(), At(1510 + 15000));
+  lease_.Release();
+  EXPECT_EQ(lease_.NextAwaitedUntil(), Instant::Past());
+}
+
 }  // namespace
 }  // namespace norn::cluster

@@ -50,7 +50,7 @@ int64_t LegacyCandidate::ShardRank(Instant now) const {
     if (node.health != Health::kFailed || !node.is_primary() || !node.owns_slots()) continue;
     if (!(node.shard < view_.self().shard) || view_.ReplicasOf(id).empty()) continue;
     const bool too_old = options_.validity_factor > 0 &&
-                         now - node.failed_at > options_.node_timeout * options_.validity_factor;
+                         now - node.failed_at > options_.long_timeout() * options_.validity_factor;
     rank += too_old ? 0 : 1;
   }
   return rank;

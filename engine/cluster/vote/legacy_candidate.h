@@ -30,6 +30,8 @@ class LegacyCandidate {
   LegacyCandidate(Topology& view, const ElectionOptions& options, Prng random)
       : view_(view), options_(options), random_(random) {}
 
+  void SetOptions(const ElectionOptions& options) { options_ = options; }
+
   // `stands`: the conditions are met. `by_hand`: no delay, and voters need not see a failure.
   ElectionActions Step(bool stands, bool by_hand, const History& own, Instant now);
   // True: won.

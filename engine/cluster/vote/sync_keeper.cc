@@ -71,6 +71,7 @@ void SyncKeeper::OnQuorum() {
 
 bool SyncKeeper::Step(const Inputs& in, SyncSet& known, Instant now) {
   minimum_ = in.options.on() ? in.options.minimum : 0;
+  ForgivePause(now);
   if (phase_ == Phase::kReading) {
     if (!objection_.IsAfter(known) || now - began_at_ < kObjectionPatience) return false;
     known = objection_;
@@ -136,21 +137,35 @@ std::vector<SyncMember> SyncKeeper::Replicas() const {
   return replicas;
 }
 
+// A primary that stood still has sent nothing and has read no acknowledgement, so that time is no member's stall.
+void SyncKeeper::ForgivePause(Instant now) {
+  const Instant before = std::exchange(stepped_at_, now);
+  if (before == Instant::Never() || now - before < kStall / 2) return;
+  for (auto& [member, progress] : progress_)
+    progress.at = std::min(now, progress.at + (now - before));
+}
+
 void SyncKeeper::Watch(const Inputs& in, Instant now) {
   for (const SyncMember& member : rule_.counted) {
     Progress& progress = progress_.try_emplace(member, Progress{.at = now}).first->second;
     const SyncAck* ack = FindAck(in.facts.acks, member);
     progress.lost = ack == nullptr && (progress.linked || in.down.contains(member.node));
     if (ack != nullptr) {
-      if (ack->offset > progress.acked || ack->offset >= in.facts.offset) progress.at = now;
+      const bool keeps_up = ack->offset > progress.acked || ack->offset >= in.facts.offset;
+      if (keeps_up || in.facts.is_busy) progress.at = now;
       progress.acked = ack->offset;
       progress.linked = true;
     }
-    const bool stalled = now - progress.at > kStall;
+    if (in.busy.contains(member.node)) progress.busy_at = now;
+    const bool stalled = now - std::max(progress.at, progress.busy_at) > kStall;
     progress.stalled_since = stalled ? std::min(progress.stalled_since, now) : Instant::Never();
     progress.blocks = stalled && now - progress.stalled_since >= kRemovalPatience;
   }
-  const auto answers = [&](const SyncMember& member) { return Answers(member, in.patience, now); };
+  const auto answers = [&](const SyncMember& member) {
+    if (Answers(member, in.patience, now)) return true;
+    const Progress& progress = progress_.at(member);
+    return !progress.lost && now <= progress.busy_at + kStall;
+  };
   // Replicas that are connected when a term begins, or when a member leaves, are about to join: writes wait for them.
   const auto answered_lately = [&](const SyncMember& member) {
     const auto found = progress_.find(member);

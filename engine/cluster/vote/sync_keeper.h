@@ -74,6 +74,8 @@ class SyncKeeper {
     const std::set<NodeId>& down;  // nodes of the shard that are known to have failed
     NodeId successor;   // wants to take over, so it joins beyond the target; may be empty
     Duration patience;  // after which a stalled member no longer satisfies the minimum
+    // Members that are busy (SignOfLife). Writes wait for one that the minimum needs, and are not refused.
+    std::set<NodeId> busy = {};
   };
 
   // Starts to read. `accepts_loss`: an operator overrides S2.
@@ -117,9 +119,11 @@ class SyncKeeper {
     bool lost = false;    // it is not connected, and is not expected in a moment
     Instant stalled_since = Instant::Never();  // the first step that found `at` older than kStall
     bool blocks = false;                       // that step is kRemovalPatience ago
+    Instant busy_at = Instant::Past();         // the last step at which the member was busy
   };
 
   bool Open(const Inputs& in, SyncSet& known, Instant now);
+  void ForgivePause(Instant now);
   void Watch(const Inputs& in, Instant now);
   bool Answers(const SyncMember& member, Duration patience, Instant now) const;
   std::vector<SyncMember> Replicas() const;
@@ -143,6 +147,7 @@ class SyncKeeper {
   StreamOffset offset_before_ = 0;           // at the previous step
   int64_t minimum_ = 0;
   bool too_few_ = false;
+  Instant stepped_at_ = Instant::Never();
 };
 
 }  // namespace norn::cluster

@@ -30,7 +30,8 @@ struct KeeperRun {
                                     .facts = facts,
                                     .down = down,
                                     .successor = {},
-                                    .patience = Duration::Seconds(2)};
+                                    .patience = Duration::Seconds(2),
+                                    .busy = busy};
     for (const Instant end = now + span; now < end;) {
       keeper.OnQuorum();
       now = now + Duration::Millis(100);
@@ -42,6 +43,7 @@ struct KeeperRun {
   SyncFacts facts{.data_id = 1, .leads = true, .offset = 100, .committed = 100, .acks = {}};
   SyncKeeper keeper;
   SyncSet known;
+  std::set<NodeId> busy;
   Instant now{0};
 };
 
@@ -65,6 +67,41 @@ TEST(SyncKeeper, WritesWaitAMomentForAConnectedReplicaInPlaceOfALostMember) {
   EXPECT_FALSE(run.keeper.too_few());
   run.RunFor(Duration::Millis(300));
   EXPECT_TRUE(run.keeper.too_few());
+}
+
+TEST(SyncKeeper, WritesWaitForABusyMemberThatTheMinimumNeeds) {
+  KeeperRun run({.target = 1, .minimum = 1}, {{MemberNamed('b'), 100}});
+  run.RunFor(Duration::Seconds(1));
+  run.facts.offset = 200;
+  run.busy = {MemberNamed('b').node};
+  run.RunFor(Duration::Seconds(5));
+  EXPECT_FALSE(run.keeper.too_few() || run.keeper.blocked());
+
+  run.busy.clear();
+  run.RunFor(Duration::Seconds(1));
+  EXPECT_TRUE(run.keeper.too_few());
+}
+
+TEST(SyncKeeper, ABusyThreadOfThePrimaryIsNoStallOfItsReplica) {
+  KeeperRun run({.target = 1, .minimum = 0}, {{MemberNamed('b'), 100}});
+  run.RunFor(Duration::Seconds(1));
+  run.facts.offset = 200;
+  run.facts.is_busy = true;
+  run.RunFor(Duration::Seconds(5));
+  EXPECT_TRUE(run.known.Has(MemberNamed('b')));
+
+  run.facts.is_busy = false;
+  run.RunFor(Duration::Seconds(1));
+  EXPECT_FALSE(run.known.Has(MemberNamed('b')));
+}
+
+TEST(SyncKeeper, APauseOfThePrimaryIsNoStallOfItsReplica) {
+  KeeperRun run({.target = 1, .minimum = 1}, {{MemberNamed('b'), 100}});
+  run.RunFor(Duration::Seconds(1));
+  run.facts.offset = 200;
+  run.now = run.now + Duration::Seconds(5);
+  run.RunFor(Duration::Millis(400));
+  EXPECT_FALSE(run.keeper.too_few() || run.keeper.blocked());
 }
 
 }  // namespace

@@ -159,8 +159,10 @@ SyncMembership::Needs SyncMembership::StepKeeper(const SyncFacts& facts, const N
     return node == nullptr || node == &self || node->shard != self.shard;
   });
   std::set<NodeId> down;
+  std::set<NodeId> busy;
   for (const ClusterNode* node : view_.MembersOf(self.shard)) {
     if (node->health == Health::kFailed) down.insert(node->id);
+    if (detector_.IsBusy(node->id, now)) busy.insert(node->id);
   }
   SyncSet known = known_set();
   const bool opens = keeper_.phase() == SyncPhase::kRead;
@@ -171,7 +173,8 @@ SyncMembership::Needs SyncMembership::StepKeeper(const SyncFacts& facts, const N
                                   .facts = of_shard,
                                   .down = down,
                                   .successor = successor,
-                                  .patience = std::max(options_.node_timeout, SyncKeeper::kStall)};
+                                  .patience = std::max(options_.long_timeout(), SyncKeeper::kStall),
+                                  .busy = std::move(busy)};
   const bool had_too_few = keeper_.too_few();
   const bool changed = keeper_.Step(inputs, known, now);
   if (keeper_.too_few() != had_too_few) actions.push_back(MinimumNews(keeper_, options_.sync));

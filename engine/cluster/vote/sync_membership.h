@@ -20,9 +20,9 @@ namespace norn::cluster {
 class SyncMembership {
  public:
   // All arguments outlive this.
-  SyncMembership(Topology& view, const ElectionOptions& options, ElectionRecord& record,
-                 const Lease& lease)
-      : view_(view), options_(options), record_(record), lease_(lease) {}
+  SyncMembership(Topology& view, const FailureDetector& detector, const ElectionOptions& options,
+                 ElectionRecord& record, const Lease& lease)
+      : view_(view), detector_(detector), options_(options), record_(record), lease_(lease) {}
 
   // ---- every node ----
 
@@ -98,6 +98,7 @@ class SyncMembership {
                    Instant now);
 
   Topology& view_;
+  const FailureDetector& detector_;
   const ElectionOptions& options_;
   ElectionRecord& record_;
   const Lease& lease_;

@@ -3,6 +3,7 @@
 #include "engine/cluster/vote/voter.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
@@ -110,6 +111,8 @@ Voter::Voter(const Topology& view, const FailureDetector& detector, const Electi
       record_(record),
       started_(now),
       born_(now) {
+  if (record_.longest_lease == Duration()) record_.longest_lease = options_.lease();
+  forgotten_until_ = longest_until_ = now + options_.AtLeast(record_.longest_lease);
   for (const auto& [shard, promise] : record_.promises) {
     if (!HasWon(view_, promise)) continue;
     uint64_t& latest = record_.reigns[shard];
@@ -122,6 +125,7 @@ Voter::Voter(const Topology& view, const FailureDetector& detector, const Electi
 // the leader wrote later than this node knows.
 void Voter::OnNewTable(Instant now) {
   table_since_ = now;
+  table_until_ = longest_until_ = now + options_.AtLeast(record_.longest_lease);
   for (const auto& [shard, term] : record_.reigns) {
     const ClusterNode* const leader = view_.Find(LastLeader(shard));
     const auto [news, is_first] = term_news_.try_emplace(shard);
@@ -138,7 +142,7 @@ void Voter::OnNewTable(Instant now) {
 bool Voter::IsBound(const ClusterShardId& shard, const NodeId& other, Instant now) const {
   const auto given = given_.find(shard);
   if (given == given_.end() || given->second.over || given->second.holder == other) return false;
-  if (now - given->second.at > options_.promise()) return false;
+  if (now > given->second.until) return false;
   return !HasEnded(given->second.holder, given->second.at);
 }
 
@@ -176,8 +180,7 @@ LeaseGrant Voter::Grant(const LeaseRequest& request, Instant now) {
   const auto may_have_forgotten = [&] {
     if (request.reign <= answer.seen || request.primary == view_.self().id) return false;
     const bool is_new_term = latest == record_.reigns.end() || request.reign > latest->second;
-    if (!is_new_term || now >= started_ + options_.promise() || given_.contains(request.shard))
-      return false;
+    if (!is_new_term || now >= forgotten_until_ || given_.contains(request.shard)) return false;
     return std::ranges::any_of(view_.MembersOf(request.shard), [&](const ClusterNode* member) {
       return member->is_primary() && member->id != request.primary && member->told.norn_level > 0 &&
              member != &view_.self() && member->health == Health::kUp &&
@@ -190,9 +193,33 @@ LeaseGrant Voter::Grant(const LeaseRequest& request, Instant now) {
   }
   const bool yielded = request.reign != 0 && request.reign == yielded_ballot_;
   if (IsYoung(request.primary, now) && !yielded) return answer;
-  given_[request.shard] = {request.primary, request.stamp, now};
+  Promise(request, now);
   answer.granted = true;
   return answer;
+}
+
+// V8. The holder may still count on an earlier and longer grant, also one that this node does not remember.
+void Voter::Promise(const LeaseRequest& request, Instant now) {
+  const Duration length = options_.LeaseOrDefault(request.length);
+  Given& given = given_[request.shard];
+  const bool renews = given.holder == request.primary && !given.over;
+  const Instant earlier =
+      std::max({renews ? given.until : Instant::Past(), forgotten_until_, table_until_});
+  given = {.holder = request.primary,
+           .stamp = request.stamp,
+           .at = now,
+           .until = std::max(earlier, now + options_.AtLeast(length))};
+}
+
+bool Voter::NoteLease(Duration told, Instant now) {
+  const Duration length = options_.LeaseOrDefault(told);
+  if (length < record_.longest_lease) {
+    shorter_lease_ = std::max(shorter_lease_, length);
+    return false;
+  }
+  shorter_lease_ = {};
+  longest_until_ = now + options_.AtLeast(length);
+  return std::exchange(record_.longest_lease, length) < length;
 }
 
 // That reign is what a later life of this node would conclude from what is durable: its promise, and that claim of a primary
@@ -232,6 +259,8 @@ ElectionActions Voter::OnLeaseRequest(const LeaseRequest& request, Instant now) 
     record_.sets[request.shard] = request.set;
     if (actions.empty()) actions.push_back(Persist{});
   }
+  const bool is_longest = answer.granted && NoteLease(request.length, now);
+  if (is_longest && actions.empty()) actions.push_back(Persist{});  // V8
   if (answer.granted) answer.set = record_.SetOf(request.shard);
   if (answer.granted && was_deposed) {
     answer.seen = request.reign;
@@ -282,7 +311,7 @@ NodeId Voter::LastLeader(const ClusterShardId& shard) const {
 // V2, for what an earlier life granted. Only its last grant in the shard can let somebody write: whoever reigned later was elected
 // by a quorum that was free of the one before. To whom that was the record says, or the first lease that this life grants.
 bool Voter::MayBeBoundByForgotten(const BallotRequest& request, Instant now) const {
-  if (now >= started_ + options_.promise() || given_.contains(request.shard)) return false;
+  if (now >= forgotten_until_ || given_.contains(request.shard)) return false;
   const auto promise = record_.promises.find(request.shard);
   const auto latest = record_.reigns.find(request.shard);
   const uint64_t reign = latest == record_.reigns.end() ? 0 : latest->second;
@@ -292,15 +321,18 @@ bool Voter::MayBeBoundByForgotten(const BallotRequest& request, Instant now) con
 
 // V2, for what others granted by the voter table before this one (W5 of voter_change.h).
 bool Voter::MayBeBoundByTableBefore(const BallotRequest& request, Instant now) const {
-  if (now >= table_since_ + options_.promise()) return false;
+  if (now >= table_until_) return false;
   const auto given = given_.find(request.shard);
   if (given != given_.end() && given->second.at > table_since_) return false;
   return MayHold(LastLeader(request.shard), request);
 }
 
-bool Voter::SettleTable(Instant now) {
-  if (!record_.voters.recent || now < table_since_ + options_.promise()) return false;
-  record_.voters.recent = false;
+bool Voter::Settle(Instant now) {
+  const bool settles_table = now >= table_until_ && std::exchange(record_.voters.recent, false);
+  const Duration longest = std::max(shorter_lease_, options_.lease());
+  if (now <= longest_until_ || longest >= record_.longest_lease) return settles_table;
+  record_.longest_lease = longest;
+  NoteLease(longest, now);
   return true;
 }
 

@@ -18,6 +18,9 @@
 //       by a note of its own, or by the promise to a candidate who is a primary in the file.
 //   V7  where the shard has an in-sync set (sync_keeper.h), a vote goes only to a member, unless an operator accepts the loss. Every
 //       member holds all acknowledged writes, so V4 and V6 do not compare members.
+//   V8  a grant binds for the length that its request tells, whatever this node's timeout is or becomes. A later grant never shortens
+//       that. The longest such length is durable before the grant leaves, and travels with a new voter table, so that V2 also holds
+//       after a restart and a change of the table.
 //
 // Pure: the record changes in memory, `persist` says when it must be stored.
 
@@ -48,6 +51,8 @@ class Voter {
   Voter(const Topology& view, const FailureDetector& detector, const ElectionOptions& options,
         ElectionRecord& record, Instant now);
 
+  void SetOptions(const ElectionOptions& options) { options_ = options; }
+
   // This node voted for another candidate a moment ago, who may be winning: a later ballot would only depose it. The request gets
   // no answer, and is repeated.
   bool AwaitsWinner(const BallotRequest& request, Instant now) const;
@@ -66,8 +71,10 @@ class Voter {
   // It is this node, which started too short a while ago to lead: others may write because they found no process here (L4 of
   // lease.h). Not where the primary itself gave up the lease that it held.
   bool IsYoung(const NodeId& leader, Instant now) const;
-  // True: leases by the table before are over; the record says so now.
-  bool SettleTable(Instant now);
+  // V8: a lease of that length, as a message tells it, may begin now. Returns true if the record has changed.
+  bool NoteLease(Duration told, Instant now);
+  // Removes from the record what only leases that are over needed. Returns true if it has changed.
+  bool Settle(Instant now);
   // Empty: denied. The sender's current epoch must be observed by the view before.
   ElectionActions OnLegacyRequest(const LegacyVoteRequest& request, Instant now);
 
@@ -78,6 +85,7 @@ class Voter {
     LeaseStamp stamp;
     Instant at;
     bool over = false;  // this node has voted for another since, or the holder was deposed
+    Instant until = Instant::Past();  // the end of the promise
   };
 
   // When a new voter table last may have told of a shard's term.
@@ -98,6 +106,7 @@ class Voter {
   bool MayBeOutlived(const BallotRequest& request, Instant now) const;
   bool ShowsInFile(const LeaseRequest& request) const;
   LeaseGrant Grant(const LeaseRequest& request, Instant now);
+  void Promise(const LeaseRequest& request, Instant now);
   std::vector<NodeId> LaterOwners(const LegacyVoteRequest& request) const;
 
   const Topology& view_;
@@ -113,6 +122,12 @@ class Voter {
   std::map<ClusterShardId, Instant> voted_at_;
   std::map<NodeId, Instant> never_led_at_;
   std::map<ClusterShardId, TermNews> term_news_;
+  // V8. The ends of the promises of an earlier process, of the previous table, and of all.
+  Instant forgotten_until_;
+  Instant table_until_ = Instant::Past();
+  Instant longest_until_;
+  Duration
+      shorter_lease_;  // the longest that was granted since the last one of the record's length
 };
 
 }  // namespace norn::cluster

@@ -15,7 +15,7 @@
 //   W4  With its acceptance a voter tells the terms that it knows: for each shard the last leader that it lent a lease to, and
 //       the epoch that no ballot was above. A node takes table v + 1 over together with what a majority of v knew, so it knows
 //       every leader that v made, and begins no ballot with a number that v may have used.
-//   W5  For ElectionOptions::promise() after taking a table over, a node votes only where the last leader cannot hold a lease by
+//   W5  For the promise of the longest lease (V8 of voter.h) after taking a table over, a node votes only where the last leader cannot hold a lease by
 //       the table before: its process is gone, it gave the lease up, or it is the candidate (voter.h).
 //   W6  A leader keeps a lease that it holds by v until its end, whatever table it takes over meanwhile (lease.h).
 //   W7  Let `full` be the table of all members, as fixed majorities would have it. Of the nodes that were up within the last
@@ -34,7 +34,7 @@
 //
 //   Why a shard never has two leaders across tables. Let H hold a lease by v, and let X be elected by v + 1. H's grants came from a
 //   majority of v, so one of them came from a voter that later accepted v + 1, before it did (W1, W2). That voter told that H leads
-//   (W4), and everybody who votes by v + 1 took the table over after that; it votes for another than H only promise() later, when
+//   (W4), and everybody who votes by v + 1 took the table over after that; it votes for another than H only that promise later, when
 //   that grant is over (W5). An older table is further away still.
 //
 //   Why no table makes a cluster weaker than fixed majorities would. Some nodes die, others return, and those that live are a majority

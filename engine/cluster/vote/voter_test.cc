@@ -343,5 +343,54 @@ TEST_F(VoterTest, GivesNoLegacyVoteWhereAllAreNorn) {
   EXPECT_TRUE(voter_.OnLegacyRequest(request, At(kStart)).empty());
 }
 
+// V8. The voter's own lease is 750 ms.
+class LongLeaseTest : public VoterTest {
+ protected:
+  LongLeaseTest() { FailPrimary(kStart); }
+
+  static LeaseRequest WithLength(LeaseRequest request, int64_t length_ms) {
+    request.length = Duration::Millis(length_ms);
+    return request;
+  }
+};
+
+TEST_F(LongLeaseTest, BindsForItsLengthWhateverIsGrantedOrSetLater) {
+  const ElectionActions actions =
+      voter_.OnLeaseRequest(WithLength(AskLease(2, 0), 6000), At(kStart));
+  EXPECT_TRUE(std::holds_alternative<election_action::Persist>(actions.front()));
+  EXPECT_TRUE(Lease(WithLength(AskLease(2, 0, 2), 100), kStart + 10).granted);
+  voter_.SetOptions({.node_timeout = Duration::Millis(100)});
+  EXPECT_EQ(Request(Ask(3, 5), kStart + 6000), DenialReason::kLeaseHeld);
+  EXPECT_EQ(Request(Ask(3, 5), kStart + 6100), std::nullopt);
+}
+
+TEST_F(LongLeaseTest, BindsAfterARestartAndAfterANewTable) {
+  Lease(WithLength(AskLease(2, 0), 6000), kStart);
+  Voter restarted(view_, detector_, options_, record_, At(kStart));
+  EXPECT_EQ(Outcome(restarted.OnBallotRequest(Ask(3, 5), At(kStart + 6000))),
+            DenialReason::kNotReady);
+  restarted.OnNewTable(At(kStart + 6000));
+  EXPECT_EQ(Outcome(restarted.OnBallotRequest(Ask(3, 5), At(kStart + 12000))),
+            DenialReason::kNotReady);
+  EXPECT_EQ(Outcome(restarted.OnBallotRequest(Ask(3, 5), At(kStart + 12100))), std::nullopt);
+}
+
+TEST_F(LongLeaseTest, LeavesTheRecordOnceItIsOver) {
+  Lease(WithLength(AskLease(2, 0), 6000), kStart);
+  Lease(WithLength(AskLease(2, 0, 2), 2000), kStart + 5000);
+  EXPECT_FALSE(voter_.Settle(At(kStart + 6000)));
+  EXPECT_TRUE(voter_.Settle(At(kStart + 6100)));
+  EXPECT_EQ(record_.longest_lease, Duration::Millis(2000));
+  EXPECT_TRUE(voter_.Settle(At(kStart + 8200)));
+  EXPECT_EQ(record_.longest_lease, options_.lease());
+}
+
+TEST_F(LongLeaseTest, OfAnOlderReleaseHasTheLongDefault) {
+  voter_.SetOptions({.node_timeout = kTimeout, .long_default = Duration::Seconds(15)});
+  Lease(AskLease(2, 0), kStart);
+  EXPECT_EQ(Request(Ask(3, 5), kStart + 11250), DenialReason::kLeaseHeld);
+  EXPECT_EQ(Request(Ask(3, 5), kStart + 11400), std::nullopt);
+}
+
 }  // namespace
 }  // namespace norn::cluster

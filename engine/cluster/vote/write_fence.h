@@ -10,7 +10,7 @@ namespace norn::cluster {
 // Until when this node, as a primary, may take writes of its slots; each executor compares it with its own reading of the clock.
 struct WriteFence {
   Instant until = Instant::Never();
-  // Writes that come later wait until then, for a lease that is not there yet. Past(): they are refused.
+  // Writes that come later wait until then, for the first lease or the next one. Past(): they are refused.
   Instant awaited_until = Instant::Past();
   // With synchronous replication (sync_keeper.h) the fence stops reads too, and may refuse for a reason of its own.
   bool reads = false;

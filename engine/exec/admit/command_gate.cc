@@ -5,10 +5,12 @@
 
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
+#include "engine/config/node_timeout.h"
 #include "engine/exec/admit/access_gate.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/held_replies.h"
 #include "engine/exec/admit/held_writes.h"
+#include "engine/exec/admit/lease_wait.h"
 #include "engine/exec/admit/redirect.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/admit/script_flags.h"
@@ -292,7 +294,11 @@ bool CommandGate::IsPaused(const CommandRef& command, const Session& session,
 
 bool CommandGate::IsHeld(const CommandRef& command, const Session& session) const {
   if (!command.has_slot() || session.from_primary) return false;
-  if (AwaitsLease(command, state_) || AwaitsRole(*command.spec, state_)) return true;
+  return AwaitsLease(command, session, state_) || IsHeldApartFromLease(command, session);
+}
+
+bool CommandGate::IsHeldApartFromLease(const CommandRef& command, const Session& session) const {
+  if (AwaitsRole(*command.spec, state_)) return true;
   if (state_.single_server && !ReasonToWait(command, session, state_).empty()) return true;
   return !state_.routes.held.empty() && state_.routes.held.Contains(SlotId{command.slot});
 }
@@ -300,11 +306,11 @@ bool CommandGate::IsHeld(const CommandRef& command, const Session& session) cons
 GateResult CommandGate::AwaitSlot(PreparedCommand& prepared, Session& session) {
   const Instant began = state_.env.clock().Now();
   while (IsHeld(prepared.ref, session)) {
-    Instant until =
-        AwaitsLease(prepared.ref, state_) ? state_.fence.awaited_until : Instant::Never();
+    const bool awaits_lease = AwaitsLease(prepared.ref, session, state_);
+    Instant until = awaits_lease ? state_.fence.awaited_until : Instant::Never();
     std::string reason = state_.single_server ? ReasonToWait(prepared.ref, session, state_) : "";
-    if (!reason.empty()) {
-      until = began + PrimaryPatience(state_.options());
+    if (!reason.empty() && !awaits_lease) {
+      until = began + config::LongNodeTimeout(state_.options());
       if (state_.env.clock().Now() >= until) {
         session.close_after_reply = MayBeReplaced(state_);
         prepared.refused = true;

@@ -74,6 +74,13 @@ class CommandGate {
     return !session.from_primary && (state_.PauseInForce().mode != PauseMode::kNone ||
                                      state_.budget.writes_wait || FindHold(command, session));
   }
+  // The same for a command of a wave. The wave checks the lease itself, by a clock that it reads
+  // anyway.
+  bool MayWaitInWave(const CommandRef& command, const Session& session) const {
+    return !session.from_primary &&
+           (state_.PauseInForce().mode != PauseMode::kNone || state_.budget.writes_wait ||
+            (command.has_slot() && IsHeldApartFromLease(command, session)));
+  }
   // Parks while the command may not run. Requires that the command is not refused, and that no lock
   // is held.
   GateResult Admit(PreparedCommand& prepared, size_t commands_behind, Session& session,
@@ -112,6 +119,7 @@ class CommandGate {
   // Tells whether the command must wait for the handover of its slot, for the lease or for the
   // node's role.
   bool IsHeld(const CommandRef& command, const Session& session) const;
+  bool IsHeldApartFromLease(const CommandRef& command, const Session& session) const;
 
   // Returns false if the client is being closed.
   bool AwaitMemory(const CommandRef& command, size_t commands_behind, Session& session,

@@ -129,25 +129,10 @@ inline bool AwaitsRole(const CommandSpec& spec, const ExecutorState& state) {
          !spec.Has(kReadonly) && !state.follows_outside;
 }
 
-// Tells whether this primary expects a lease soon, and the command needs it.
-inline bool AwaitsLease(const CommandRef& command, const ExecutorState& state) {
-  const cluster::WriteFence& fence = state.fence;
-  if (fence.awaited_until == Instant::Past()) return false;
-  if (command.spec->Has(kReadonly) && !fence.reads) return false;
-  const SlotId slot{command.slot};
-  const bool mine =
-      state.routes.ShardServes(slot) || (fence.reads && state.routes.importing.contains(slot));
-  return state.routes.is_primary && mine && state.fence.Awaits(state.env.clock().Now());
-}
-
-// With cluster-single-shard: returns why this primary cannot run the command now, if its client should wait for that to end. Requires
-// state.single_server and command.has_slot().
+// With cluster-single-shard: returns why this primary cannot run the command now, if its client should wait for that to end. The
+// client waits for config::LongNodeTimeout, or while the lease is expected. Requires state.single_server and command.has_slot().
 std::string ReasonToWait(const CommandRef& command, const Session& session,
                          const ExecutorState& state);
-// Returns how long it waits at most.
-inline Duration PrimaryPatience(const config::Options& options) {
-  return Duration::Millis(std::min<int64_t>(options.cluster_node_timeout, 1 << 30));
-}
 // Tells whether a client that has waited in vain should look for another primary.
 bool MayBeReplaced(const ExecutorState& state);
 

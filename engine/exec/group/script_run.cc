@@ -348,6 +348,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   void CheckBusy();
   // Lets large scripts that cannot start again run one at a time, while they hold much memory
   // together. Parks.
+  void AwaitLease();
   void AwaitMemoryTurn();
   void TellBusyIfAllHeld();
   BusyWith Kind() const { return is_function ? BusyWith::kFunction : BusyWith::kScript; }
@@ -564,6 +565,7 @@ std::string ScriptRun::RefusalByLocks(CommandRef& command) {
   // The check of an open slot looks at the keys, which needs their lock.
   const bool has_open_slots = !state_.routes.migrating.empty() || !state_.routes.importing.empty();
   if (state_.cluster_mode && !session_.from_primary && (held || !has_open_slots)) {
+    if (!wrote && (changes || state_.fence.reads)) AwaitLease();
     refusal = RefusalByPausedSlot(command);
     if (!refusal.empty()) return refusal;
     slots_.wrote = wrote;
@@ -616,6 +618,16 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
   group_.AfterYield(/*advances_time=*/busy_);
   paused_at_ = runner_.instant();
   return killed ? Verdict::kKill : Verdict::kContinue;
+}
+
+// The lease may have lapsed while the script computed. A second run would be as slow, so the script
+// waits with its locks, none of which the next lease needs.
+void ScriptRun::AwaitLease() {
+  env::Executor& executor = state_.env.executor();
+  while (!killed && state_.routes.is_primary && state_.fence.Awaits(runner_.instant())) {
+    if (!Wait("lease", session_, [&] { executor.Park(state_.env.clock().Now() + kTurn); })) return;
+    Interrupt();
+  }
 }
 
 // Unlike other waiters (A1 of admission.h), a script keeps its locks. So it stops waiting for good

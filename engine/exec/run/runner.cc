@@ -71,9 +71,6 @@ Duration LapOf(const CommandRef& command, TimeBase& time) {
   return command.is_repeated ? time.ShortLap() : time.Lap();
 }
 
-// A transaction, or a pipeline that evicts, yields after this time.
-constexpr Duration kTurn = Duration::Millis(1);
-
 // At a replica, records the writes to a slot that its primary imports (F4 of
 // net/migration/key_discards.h). The restores and deletions of the move itself do not count.
 [[gnu::noinline]] void NoteReplicatedImports(const CommandRef& command, DbIndex db,
@@ -595,6 +592,7 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> parti
 
 void Runner::Account(const CommandRef& command, Session& session, Duration took, size_t reply_bytes,
                      const ReplyWriter& reply, bool counts_error) {
+  turn_time_ = turn_time_ + took;
   const config::Options& options = state_.options();
   if (__builtin_expect(state_.slot_counters != nullptr, 0)) {
     if (SlotCost* cost = CostOf(command)) {

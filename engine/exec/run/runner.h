@@ -88,8 +88,13 @@ class Runner final : private ReplyPace, public EvictionHost {
   ReplyPace* BeginPipeline(ReplySink& sink) {
     sink_ = &sink;
     taken_back_ = false;
+    BeginTurn();
     return this;
   }
+  // Tells whether the pipeline's commands have run for so long since BeginTurn that other clients
+  // should run before the next one.
+  bool IsTurnOver() const { return turn_time_ >= kTurn; }
+  void BeginTurn() { turn_time_ = {}; }
 
   // ---- running ----
   // Reads the clock, runs the command, and sends its effects to the journal. The caller holds the
@@ -221,6 +226,9 @@ class Runner final : private ReplyPace, public EvictionHost {
   friend class Upkeep;
   friend class Wave;
 
+  // A pipeline or a transaction yields after this time.
+  static constexpr Duration kTurn = Duration::Millis(1);
+
   void RestartClock() { time_.Restart(); }  // U1
   // Sends the recorded effects to the journal (U2).
   void Settle() {
@@ -289,6 +297,7 @@ class Runner final : private ReplyPace, public EvictionHost {
   const CommandRef* reading_ = nullptr;  // the read whose handler runs
   Duration worked_;                      // by the running command, before it last yielded
   Duration unpaused_;                    // since a transaction began or last yielded
+  Duration turn_time_;                   // of the commands since BeginTurn
   uint64_t evicted_units_ = 0;           // the work of eviction since the last yield for it
   NodeCondition began_in_;
   std::optional<WallTime> stopped_;

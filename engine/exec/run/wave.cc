@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "engine/base/plant.h"
 #include "engine/exec/admit/held_writes.h"
+#include "engine/exec/admit/lease_wait.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/partition/partition_prefetch.h"
 #include "engine/exec/run/key_prefetch.h"
@@ -41,6 +42,9 @@ size_t Wave::TakeLocks(std::span<CommandRef> commands, bool uses_copies) {
                                                       ReplyWriter& reply) {
   NoteCommand(*command.spec, session);
   if (ChangesHeldValue(command, session.db, state_)) return Need::kWait;
+  if (__builtin_expect(runner_.instant() >= state_.fence.until, 0) && command.has_slot() &&
+      AwaitsLease(command, session, state_))
+    return Need::kWait;
   if (__builtin_expect(MayFollowLinks(*command.spec, state_.key_map), 0)) {
     NextStep with_every_partition;
     runner_.Run(command, {.next_step = &with_every_partition}, session, reply);
@@ -93,7 +97,8 @@ Wave::End Wave::Run(std::span<CommandRef> commands, Session& session, ReplyWrite
         break;
       }
       ++end.ran;
-      stops = runner_.TakeGaveWay() || IsMuch(reply.out()) || state_.budget.writes_wait;
+      stops = runner_.TakeGaveWay() || runner_.IsTurnOver() || IsMuch(reply.out()) ||
+              state_.budget.writes_wait;
       if (stops) break;
     }
     if (NORN_PLANTED("release-first")) locks_.Release();

@@ -26,7 +26,7 @@ class Wave {
   // the command.
   enum class Need : uint8_t {
     kNothing,  // there is no such command, or the gate must check it again
-    kWait,     // a wait for its lock, or for a held value
+    kWait,     // a wait for its lock, for a held value or for the lease
     kRerun,    // a second run, alone: its reply is long, or it needs more partitions
   };
   struct End {
@@ -38,7 +38,7 @@ class Wave {
   Wave(ExecutorState& state, Runner& runner, CopyReader& copies, WaveLocks& locks)
       : state_(state), runner_(runner), copies_(copies), locks_(locks) {}
 
-  // Runs as many commands as it can. Parks only if a command yields, and then stops after that
+  // Runs as many commands as it can in one turn. Parks only if a command yields, and then stops after that
   // command. Holds no lock when it returns.
   End Run(std::span<CommandRef> commands, Session& session, ReplyWriter& reply);
 

@@ -49,7 +49,7 @@ inline constexpr WaitRow kWaitRows[] = {
     {"keys",          OnLeave::kSeenByWaiter, kMayGiveUpFiber,                   ""},       // an element, in BLPOP and its like
     {"acks",          OnLeave::kEndsWait,     kMayGiveUpFiber,                   ""},       // acknowledgements, in WAIT and WAITAOF
     // ---- after the handler ----
-    {"lease",         OnLeave::kEndsWait,     0,                                 "slot"},   // the lease, which ended while its transaction or script wrote
+    {"lease",         OnLeave::kEndsWait,     0,                                 "slot"},   // the lease, which ended while its transaction or script ran
     {"subscribers",   OnLeave::kUnnoticed,    0,                                 ""},       // the delivery of its messages, while memory is short
     {"indexes",       OnLeave::kUnnoticed,    0,                                 ""},       // search indexes to apply its writes
     {"aof",           OnLeave::kUnnoticed,    kMayGiveUpFiber,                   ""},       // the AOF and the replicas' sockets to have its writes

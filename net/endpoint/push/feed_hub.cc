@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/status.h"
+#include "engine/config/node_timeout.h"
 #include "engine/fiber/spawn.h"
 #include "net/peer/login.h"
 #include "net/wire/zero.h"
@@ -223,7 +224,7 @@ void FeedHub::Tend(const MapNode& node, Peer& peer) {
   FeedLink& link = *peer.link;
   // A node that only stalls loses no messages, so its link is kept as long as the cluster would wait for it.
   const Duration silence = std::min(link.Lag(now), now - link.heard_at());
-  const int64_t timeout_ms = hub_.state().options().cluster_node_timeout;
+  const int64_t timeout_ms = config::LongNodeTimeout(hub_.state().options()).millis();
   if ((silence - kFeedSureLagMax).millis() > timeout_ms) {
     link.Close(absl::DeadlineExceededError("it does not answer"));
   }

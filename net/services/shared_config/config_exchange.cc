@@ -7,6 +7,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/status.h"
+#include "engine/config/node_timeout.h"
 #include "engine/exec/partition/script_home.h"
 #include "net/peer/rpc.h"
 
@@ -72,9 +73,8 @@ uint32_t ConfigExchange::VotesOf(const std::string& node) const {
 }
 
 Duration ConfigExchange::patience() const {
-  constexpr int64_t kTimeoutMsMax = 60'000;
-  const int64_t timeout_ms = std::min(node_.state(0).options().cluster_node_timeout, kTimeoutMsMax);
-  return Duration::Millis(timeout_ms) + Duration::Seconds(5);
+  const Duration timeout = config::LongNodeTimeout(node_.state(0).options());
+  return std::min(timeout, Duration::Seconds(60)) + Duration::Seconds(5);
 }
 
 void ConfigExchange::DropChangesAtJoin() {

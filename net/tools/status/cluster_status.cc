@@ -101,12 +101,13 @@ NodeState StateOf(const NodeReport& report, const LayoutNode& listed, bool is_he
     case NodeReport::Outcome::kSilent:
       break;
   }
+  if (listed.up && listed.busy) return NodeState::kBusy;
   return NodeState::kSilent;
 }
 
 void AddNode(ClusterStatus& status, LayoutNode listed, NodeStatus node) {
   if (node.has_answered()) TakeOwnFacts(node.report, listed);
-  listed.up = node.state <= NodeState::kUnasked;
+  listed.up = node.state <= NodeState::kBusy;
   node.report.view = {};
   status.layout.nodes.push_back(std::move(listed));
   status.nodes.push_back(std::move(node));
@@ -250,7 +251,7 @@ std::string_view NameOf(Verdict verdict) {
 }
 
 std::string_view NameOf(NodeState state) {
-  return std::array{"up", "disagrees", "unasked", "cut-off", "silent", "replaced"}.at(
+  return std::array{"up", "disagrees", "unasked", "busy", "cut-off", "silent", "replaced"}.at(
       static_cast<size_t>(state));
 }
 

@@ -19,6 +19,7 @@ enum class NodeState : uint8_t {
   kUp,
   kDisagrees,  // it sees other owners of slots
   kUnasked,    // the cluster hears it, and the tool cannot reach it or log in
+  kBusy,       // it does not answer the tool, and sends the cluster signs of life
   kCutOff,     // it answers the tool, and the cluster does not hear it
   kSilent,
   kReplaced,  // another node answers at its address

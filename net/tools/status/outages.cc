@@ -184,6 +184,12 @@ class OutageFinder {
     };
     if (node(primary).loading)
       return problem("loading", "loads its files", "Wait for the load to end.");
+    if (status_.nodes[primary].state == NodeState::kBusy) {
+      return problem(
+          "busy", "runs, but is busy with a slow command or a slow disk",
+          "Wait: its clients' writes do too. It is replaced after 15 s, or after a longer "
+          "cluster-node-timeout. SLOWLOG GET there then shows a slow command.");
+    }
     if (status_.nodes[primary].has_answered() && !said.error.empty()) {
       return with(
           problem("busy", "is busy with a long command or script", "If it is a script, end it:"),

@@ -70,6 +70,7 @@ bool NeedsCompression(const Subject& s) {
 // clang-format off
 constexpr Warning kWarnings[] = {
     {Severity::kDegraded, "silent", "No answer from", "", [](const Subject& s) { return s.state == NodeState::kSilent; }},
+    {Severity::kDegraded, "node-busy", "A slow command or a slow disk delays the answers and votes of", "SLOWLOG GET there shows a slow command afterwards.", [](const Subject& s) { return s.state == NodeState::kBusy && s.node.line.slots.empty(); }},
     {Severity::kDegraded, "replaced", "Another node answers at", "Let it join, and send CLUSTER FORGET of the old id.", [](const Subject& s) { return s.state == NodeState::kReplaced; }},
     {Severity::kDegraded, "cut-off", "The cluster does not hear", "Check the port of the cluster bus, and cluster-secret.", [](const Subject& s) { return s.state == NodeState::kCutOff; }},
     {Severity::kDegraded, "disagrees", "Other owners of slots are seen by", "That is normal for a moment after a failover or a slot move.", [](const Subject& s) { return s.state == NodeState::kDisagrees; }},

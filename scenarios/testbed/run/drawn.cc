@@ -6,6 +6,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "engine/config/node_timeout.h"
 #include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/story_options.h"
 #include "sim/world.h"
@@ -26,6 +27,17 @@ void DrawOptions(std::string_view purpose, const std::vector<OptionChoice>& choi
 void LeavePlacesOut(const Scenario& scenario, ServerOptions* options) {
   if (scenario.drill.enabled()) return;
   std::erase_if(*options, [](const auto& one) { return IsPlaceOption(one.first, one.second); });
+}
+
+void UseDefaultNodeTimeout(const Scenario& scenario, Drawn& drawn) {
+  std::erase_if(drawn.options,
+                [](const auto& option) { return WordIs(option.first, kNodeTimeoutOption); });
+  const bool is_short =
+      (drawn.Option("cluster-single-shard") == "yes" || !drawn.Option("elastic-shards").empty()) &&
+      !scenario.HasReleases();
+  drawn.node_timeout =
+      Duration::Millis(is_short ? config::kShortNodeTimeoutMs : config::kLongNodeTimeoutMs);
+  drawn.sets_node_timeout = false;
 }
 
 void Place(const std::string& layout, Drawn& drawn) {
@@ -74,6 +86,8 @@ Drawn Draw(const Scenario& scenario, const faults::PrngOf& prng_of) {
     if (const auto ms = ParseInt64(drawn.Option(kNodeTimeoutOption))) {
       drawn.node_timeout = Duration::Millis(std::clamp<int64_t>(*ms, 0, kNodeTimeoutMsMax));
     }
+    if (drawn.Option(kNodeTimeoutOption) == kUnsetNodeTimeout)
+      UseDefaultNodeTimeout(scenario, drawn);
     if (!scenario.cluster.layout.empty()) Place(scenario.cluster.layout, drawn);
     drawn.replicas = drawn.layout().nodes() - 1;
     if (scenario.fleet.enabled()) {

@@ -29,7 +29,8 @@ struct Drawn {
   std::vector<NodePlace> places;   // where the scenario has a layout
   std::vector<std::string> zones;  // their names
   Duration node_timeout;
-  size_t replicas = 0;  // nodes beside the first
+  bool sets_node_timeout = true;  // false: node_timeout is the longest default that a node may have
+  size_t replicas = 0;            // nodes beside the first
   std::vector<size_t> replica_threads;
   ServerOptions replica_options;  // all of a replica's
   faults::KindSet kinds{};

@@ -78,7 +78,8 @@ ServerOptions NodeSet::OptionsOf(size_t node, const Scenario& scenario, const Dr
   ServerOptions options = node == 0 || cluster ? drawn.options : drawn.replica_options;
   if (cluster) {
     options.emplace_back("cluster-enabled", "yes");
-    options.emplace_back("cluster-node-timeout", std::to_string(drawn.node_timeout.millis()));
+    if (drawn.sets_node_timeout)
+      options.emplace_back("cluster-node-timeout", std::to_string(drawn.node_timeout.millis()));
   } else if (node > 0) {
     options.emplace_back("replicaof", fmt::format("{} {}", hosts_[0]->node()->ip(), kServerPort));
   }

@@ -82,7 +82,7 @@ void AddOfTimes(const Scenario& scenario, std::vector<std::string>& found) {
                                 FormatDuration(round_trip_ns)));
   };
   const auto too_short = [=](const std::string& ms) {
-    return ParseInt64(ms) < round_trip_ns / 1'000'000;
+    return ms != kUnsetNodeTimeout && ParseInt64(ms) < round_trip_ns / 1'000'000;
   };
   const bool by_option =
       OptionAlways(scenario, kNodeTimeoutOption, [](const std::string&) { return true; });

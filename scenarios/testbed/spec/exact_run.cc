@@ -31,6 +31,11 @@ bool IsGuaranteedStep(const ScriptStep& step, const Scenario& scenario) {
     case Act::kMove:
     case Act::kSwitch:
       return true;
+    case Act::kBlockExecutor:
+      return !scenario.HasReleases() &&
+             (step.lasts < kExactBusyMax || IsAlwaysSynchronous(scenario));
+    case Act::kBlip:
+      return !scenario.HasReleases();
     case Act::kPower:
       return IsAlwaysSynchronous(scenario);
     case Act::kSend:
@@ -70,8 +75,9 @@ std::string ExactRunContradiction(const Scenario& scenario) {
     if (!step.ok() || IsGuaranteedStep(*step, scenario)) continue;
     return fmt::format(
         "drill.steps: no guarantee covers \"{}\". The watcher {} takes kill, term, move, switch, "
-        "CLUSTER FAILOVER, CLUSTER MIGRATESLOTS and, with target-sync-replicas, power; each at a "
-        "plain time, and not forever",
+        "CLUSTER FAILOVER, CLUSTER MIGRATESLOTS, power with target-sync-replicas, and "
+        "blip and block-executor without earlier releases, the latter from 15s on with "
+        "target-sync-replicas; each at a plain time, and not forever",
         line, kExactWatcher);
   }
   return "";

@@ -5,11 +5,14 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/time.h"
 #include "scenarios/testbed/spec/scenario.h"
 
 namespace norn::scenarios {
 
 inline constexpr std::string_view kExactWatcher = "guarantees";
+// The manual's time for which a node may be busy, unless the node timeout is longer.
+inline constexpr Duration kExactBusyMax = Duration::Seconds(15);
 
 bool IsExactRun(const Scenario& scenario);
 

@@ -51,6 +51,7 @@ enum class Act : uint8_t {
   kRestoreVolume,
   kCrashLoop,
   kForceRecovery,
+  kBlip,
   // The rest need a fleet.
   kFill,
   kWork,
@@ -116,6 +117,7 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"restore-volume", false, true, 0, 0, "restore-volume NODE AGE"},
     {"crash-loop", false, true, 2, 2, "crash-loop NODE LASTS|forever LOAD PAUSE"},
     {"force-recovery", false, true, 0, 0, "force-recovery PAUSE", false},
+    {"blip", false, true, 0, 0, "blip LASTS", false},
     {"fill", false, true, 1, 1, "fill LASTS BYTES", false},
     {"work", false, true, 1, 1, "work LASTS PERCENT", false},
     {"heat", false, true, 1, 1, "heat TAG LASTS PERCENT"},

@@ -10,6 +10,8 @@
 namespace norn::scenarios {
 
 inline constexpr std::string_view kNodeTimeoutOption = "cluster-node-timeout";
+// This value of that option leaves it unset, so that the nodes choose their default.
+inline constexpr std::string_view kUnsetNodeTimeout = "default";
 
 // Tells whether the option would move a simulated node away from where the others look for it.
 bool IsPlaceOption(std::string_view name, std::string_view value);

@@ -28,11 +28,11 @@ constexpr std::array<std::string_view, 9> kElectionRows = {
     "bus ballot-request", "bus ballot-vote",  "bus ballot-denial",
     "bus lease-request",  "bus lease-grant",  "bus table-prepare",
     "bus table-accept",   "bus table-answer", "bus table-news"};
-// By the alternatives of NornNews.
+// By the alternatives of NornNews, without the last: nothing depends on one SignOfLife.
 constexpr auto kNewsRows =
     std::to_array<std::string_view>({"bus light-beat", "bus suspicions", "bus verdicts",
                                      "bus given-slots", "bus later-claim", "bus last-report"});
-static_assert(kNewsRows.size() == std::variant_size_v<cluster::NornNews>);
+static_assert(kNewsRows.size() + 1 == std::variant_size_v<cluster::NornNews>);
 
 uint16_t TypeAt(std::string_view message) {
   return static_cast<uint16_t>(
@@ -101,7 +101,7 @@ size_t BusCutter::RowOf(std::string_view message) {
   const auto* const body = std::get_if<cluster::NornBody>(&scratch_.body);
   if (body == nullptr) return kInterruptionKinds;
   if (const auto news = cluster::DecodeNornNews(body->payload))
-    return Row(kNewsRows[news->index()]);
+    return news->index() < kNewsRows.size() ? Row(kNewsRows[news->index()]) : kInterruptionKinds;
   const auto election = cluster::DecodeElectionMessage(body->payload);
   const bool known = election && election->index() < kElectionRows.size();
   return known ? Row(kElectionRows[election->index()]) : kInterruptionKinds;

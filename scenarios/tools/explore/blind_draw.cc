@@ -30,6 +30,7 @@ constexpr auto kBlindFaults = std::to_array<BlindFault>({
     {8, "cut|block N M LASTS"},
     {5, "pause N LASTS"},
     {5, "block-executor N 0|1 LASTS"},
+    {3, "blip LASTS"},
     {3, "hang-disk|slow-disk N LASTS"},
     {8, "send N CLUSTER FAILOVER ||FORCE"},
     {5, "send N BGSAVE|BGSAVE|BGREWRITEAOF"},

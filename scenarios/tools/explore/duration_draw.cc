@@ -14,6 +14,7 @@ constexpr Duration kStandaloneTimeout = Duration::Millis(500);
 constexpr Duration kExclusiveTimeout = Duration::Millis(100);
 // An exact run has the default node timeout, and waiting for that takes CPU time. So most draw as if it were this.
 constexpr Duration kExactTimeout = Duration::Seconds(1);
+constexpr Duration kLongExactTimeout = Duration::Seconds(15);
 constexpr uint64_t kLongExactOneIn = 10;
 
 Range DrawDuration(Duration timeout, Prng& prng) {
@@ -40,7 +41,7 @@ Duration TimeoutOf(const Scenario& scenario, Prng& prng) {
   if (!ToleratesFault(scenario, FaultKind::kSlowDisk)) return {};
   if (scenario.drill.enabled() && !HasSteps(scenario)) return kExclusiveTimeout;
   if (!scenario.cluster.enabled()) return kStandaloneTimeout;
-  if (IsExactRun(scenario) && !prng.OneIn(kLongExactOneIn)) return kExactTimeout;
+  if (IsExactRun(scenario)) return prng.OneIn(kLongExactOneIn) ? kLongExactTimeout : kExactTimeout;
   return Duration::Nanos(scenario.cluster.node_timeout_ns.low);
 }
 

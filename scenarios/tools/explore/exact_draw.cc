@@ -22,7 +22,7 @@ namespace {
 
 // The settings of settings.h. Simulated nodes have no save points unless they are told, so these repeat the default.
 constexpr std::string_view kExactDefaults =
-    "duration=1s clients.count=0 node.threads=1|1..3 cluster.node_timeout=15s "
+    "duration=1s clients.count=0 node.threads=1|1..3 cluster-node-timeout=default "
     "save=3600~1~300~100~60~10000 endpoint-port=|6380";
 constexpr std::string_view kExactDeployments =
     "cluster.shards=1 cluster.replicas=2 drill.witness=true cluster-single-shard=yes "
@@ -35,13 +35,14 @@ constexpr std::string_view kExactDurability =
     "target-sync-replicas=1 appendonly=yes appendfsync=always";
 
 // The steps of one guarantee, as forms of orders.h. P is a primary, R a replica or the witness, N any node, and T a hash tag.
-// DOWN is the time until a node starts again.
+// DOWN is the time until a node starts again. BUSY is a time below the limit for a busy node.
 struct Guarantee {
   int weight;
   std::string_view steps;
   int64_t shards_min = 1;
   std::string_view needed_option = {};
   int64_t count_max = 3;
+  bool allows_releases = true;
 };
 
 constexpr Guarantee kRestartGuarantee = {5, "term P|N DOWN"};
@@ -57,6 +58,13 @@ constexpr auto kGuarantees = std::to_array<Guarantee>({
     {.weight = 2, .steps = "switch N", .needed_option = "sentinel-port"},
     {4, "send ?P CLUSTER MIGRATESLOTS SLOTSRANGE $slot $slot NODE $id", 2},
     {3, "move ?P T 1ms|20ms", 2},
+    {.weight = 3, .steps = "block-executor P|P|R 0|0|1 BUSY", .allows_releases = false},
+    {.weight = 2,
+     .steps = "block-executor P 0|1 30s",
+     .needed_option = "target-sync-replicas",
+     .count_max = 1,
+     .allows_releases = false},
+    {.weight = 2, .steps = "blip BUSY", .allows_releases = false},
 });
 
 class ExactDrawer {
@@ -97,6 +105,7 @@ class ExactDrawer {
                               std::ranges::count(scenario_.node.options, guarantee.needed_option,
                                                  &OptionChoice::name) > 0;
       if (!has_option || scenario_.cluster.shards.low < guarantee.shards_min) continue;
+      if (!guarantee.allows_releases && scenario_.HasReleases()) continue;
       total += guarantee.weight;
       if (prng_.Between(1, total) <= guarantee.weight) drawn = &guarantee;
     }
@@ -116,6 +125,8 @@ class ExactDrawer {
       if (word == "N") word = std::to_string(prng_.Between(0, nodes - 1));
       if (word == "T") word = std::to_string(prng_.Below(workloads::kScriptTags));
       if (word == "DOWN") word = fmt::format("{}ms", DrawDownTime(guarantee).millis());
+      if (word == "BUSY")
+        word = fmt::format("{}ms", prng_.Between(100, prng_.OneIn(3) ? 14'900 : 4000));
       line += word;
     }
     return StepText(ParseStep(line).value());

@@ -60,6 +60,11 @@ bool SplitsVotes(const ScriptStep& step, const Scenario& scenario) {
   return IsExactRun(scenario) && replicas > 1 && ends_primary;
 }
 
+// A voter promises by its own timeout, so a primary with a longer one writes beside its successor.
+bool ChangesNodeTimeout(const ScriptStep& step, const Scenario& /*scenario*/) {
+  return HasArgument(step, "cluster-node-timeout");
+}
+
 struct KnownFault {
   std::string_view fixed_in;
   bool (*is_caused_by)(const ScriptStep&, const Scenario&);
@@ -71,6 +76,7 @@ constexpr auto kKnownFaults = std::to_array<KnownFault>({
     {"0.7.0", KeepsCacheNodeAway},
     {"0.7.0", SavesCache},
     {"0.7.0", SplitsVotes},
+    {"0.7.0", ChangesNodeTimeout},
 });
 
 }  // namespace

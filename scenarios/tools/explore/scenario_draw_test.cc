@@ -134,13 +134,13 @@ TEST(DrawScenario, AThirdOfTheSeedsAreExactRunsWithTheDefaultNodeTimeout) {
     EXPECT_FALSE(IsExactRun(DrawScenario(seed, "0.6.0")));
     if (!IsExactRun(scenario)) continue;
     ++exact;
-    EXPECT_EQ(scenario.cluster.node_timeout_ns.low, Duration::Seconds(15).ns);
+    EXPECT_NE(ScenarioText(scenario).find("cluster-node-timeout = \"default\""), std::string::npos);
     EXPECT_FALSE(scenario.drill.steps.empty());
     for (const std::string& line : scenario.drill.steps) acts.insert(ParseStep(line)->act);
   }
   EXPECT_EQ(exact, 200);
-  EXPECT_EQ(acts,
-            (std::set{Act::kKill, Act::kPower, Act::kTerm, Act::kSend, Act::kMove, Act::kSwitch}));
+  EXPECT_EQ(acts, (std::set{Act::kKill, Act::kPower, Act::kTerm, Act::kSend, Act::kMove,
+                            Act::kSwitch, Act::kBlockExecutor, Act::kBlip}));
 }
 
 TEST(DrawScenario, MixedReleasesGetTheChecksOfRecoveryAndAllFaultsButTheKnownOnes) {

@@ -67,7 +67,7 @@ TEST(MemberWorld, TheSameSeedIsTheSameRun) {
   const FailoverTimes again = MeasureFailover(setup, 7);
   EXPECT_EQ(once.routed, again.routed);
   EXPECT_EQ(once.messages, again.messages);
-  EXPECT_NE(once.messages, MeasureFailover(setup, 8).messages);
+  EXPECT_NE(once.routed, MeasureFailover(setup, 8).routed);
 }
 
 TEST(MemberWorld, ARestartedPrimaryFollowsItsSuccessor) {

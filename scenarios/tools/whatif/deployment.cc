@@ -13,6 +13,7 @@
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
+#include "engine/config/node_timeout.h"
 #include "net/tools/status/bundle.h"
 #include "scenarios/testbed/spec/story_options.h"
 #include "scenarios/tools/whatif/sentinel_file.h"
@@ -203,6 +204,10 @@ class DeploymentReader {
   absl::Status ChooseKind() {
     if (sentinel_ || (options_.standalone && !is_listed() && flags_.shards.value_or(1) == 1)) {
       options_.simulated["cluster-single-shard"] = "yes";
+      if (!options_.sets_node_timeout) {
+        options_.simulated[std::string(kNodeTimeoutOption)] =
+            std::to_string(config::kShortNodeTimeoutMs);
+      }
       NoteReplacement();
     } else if (options_.standalone) {
       notes_.emplace_back(

@@ -10,6 +10,7 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/prng.h"
+#include "engine/config/node_timeout.h"
 #include "scenarios/testbed/nodes/server.h"
 #include "scenarios/testbed/nodes/valkey_bus_link.h"
 #include "scenarios/testbed/spec/shard_zones.h"
@@ -72,8 +73,14 @@ Scenario CalmStory(const Setting& setting) {
   // What holds under any options; outages and losses are measured, not judged.
   story.checks = {"one_claimant", "one_writer", "one_order", "slots_served"};
   if (setting.valkey) story.checks = {"slots_served"};  // the others are promises of norn
-  for (const auto& [name, value] : setting.options.simulated)
-    story.node.options.push_back({name, {value}});
+  // Some waits are longer under the short default than with an equal timeout that is set.
+  const bool has_short_default = setting.options.single_shard() &&
+                                 !setting.options.sets_node_timeout &&
+                                 NodeTimeoutOf(setting).millis() == config::kShortNodeTimeoutMs;
+  for (const auto& [name, value] : setting.options.simulated) {
+    const bool is_unset = has_short_default && name == kNodeTimeoutOption;
+    story.node.options.push_back({name, {is_unset ? std::string(kUnsetNodeTimeout) : value}});
+  }
   AddModelOptions(setting, story.node.options);
   ShardZones zones;
   for (const Site::Shard& shard : setting.site.shards) {

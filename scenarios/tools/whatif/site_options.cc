@@ -9,6 +9,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/status.h"
+#include "engine/config/node_timeout.h"
 #include "engine/config/table.h"
 #include "engine/config/words.h"
 #include "scenarios/testbed/spec/story_options.h"
@@ -178,6 +179,7 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
   for (const std::string& setting : settings) {
     if (const absl::Status status = Apply(setting, config->options); !status.ok()) return status;
   }
+  config::Settle(config->options);
   const int64_t timeout_ms = config->options.cluster_node_timeout;
   if (timeout_ms < kTimeoutMsMin || timeout_ms > kTimeoutMsMax) {
     return absl::InvalidArgumentError(fmt::format("{} is {}; {} to {} can be simulated",
@@ -191,6 +193,7 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
   site.elastic_replicas = static_cast<size_t>(options.elastic_replicas);
   site.standalone = !file.empty() && !options.cluster_enabled && !has_cluster_options &&
                     !options.cluster_single_shard && site.elastic_shards == 0;
+  site.sets_node_timeout = config::IsNodeTimeoutSet(options);
   site.holds_data = !options.cluster_witness && !options.endpoint_only;
   for (const config::Row& row : config::OptionTable()) {
     const std::string value = config::Format(row, config->options);

@@ -23,6 +23,7 @@ struct SiteOptions {
   bool holds_data = true;     // false: they are those of a witness or an endpoint-only node
   size_t elastic_shards = 0;  // the minimum; 0: the cluster is not elastic
   size_t elastic_replicas = 0;
+  bool sets_node_timeout = false;
 
   // Also of one that has its default. Requires: there is such an option.
   std::string ValueOf(const std::string& name) const;

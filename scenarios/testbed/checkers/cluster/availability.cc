@@ -92,6 +92,7 @@ SlotService Availability::ServiceOf(SlotId slot) const {
   const std::optional<NodeNumber> owner = seen_.OwnerOf(slot);
   // Voters that hear the owner again wait for it another node timeout, even if it stops before its start has ended.
   if (!owner || (returned_.contains(*owner) && IsHeard(*owner))) return service;
+  if (seen_.IsBusy(*owner)) return service;
   if (seen_.Runs(*owner) && ReachesQuorum(*owner, Voters::kThatAdmitIt)) {
     service.wait = HasOldData(*owner) || IsEmptyBesideSilentMember(seen_, *owner)
                        ? SlotService::Wait::kLaterData

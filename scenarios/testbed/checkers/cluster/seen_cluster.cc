@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/cluster/vote/election_types.h"
 
 namespace norn::scenarios {
 
@@ -136,9 +137,20 @@ uint64_t SeenCluster::MembersOf(SlotId slot) const {
 }
 
 bool SeenCluster::Runs(NodeNumber node) const {
-  // Executor 0 runs the cluster bus.
+  // Executor 0 runs the member.
   return view(node) != nullptr && hosts_[node]->node()->state() == sim::NodeState::kRunning &&
          !hosts_[node]->node()->executors().blocked(0);
+}
+
+bool SeenCluster::IsBusy(NodeNumber node) const {
+  if (view(node) == nullptr || Runs(node) ||
+      hosts_[node]->node()->state() != sim::NodeState::kRunning)
+    return false;
+  const Instant now = world_.now();
+  const Duration bound = cluster::BusyTimeMax(view(node)->node_timeout());
+  return std::ranges::any_of(disruptions_, [&](const Disruption& disruption) {
+    return disruption.node == node && disruption.ended >= now && now - disruption.began < bound;
+  });
 }
 
 bool SeenCluster::Declines(NodeNumber node, Instant ages_until) const {

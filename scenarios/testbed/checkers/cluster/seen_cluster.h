@@ -80,8 +80,10 @@ class SeenCluster {
   // Returns the nodes of the slot's shard, as bits.
   uint64_t MembersOf(SlotId slot) const;
 
-  // Tells whether the node is up and not paused.
+  // Tells whether the node is up, and neither paused nor busy.
   bool Runs(NodeNumber node) const;
+  // Tells whether its executor 0 is blocked, but not yet for so long that the node is replaced.
+  bool IsBusy(NodeNumber node) const;
   // Tells whether the node was a primary with slots when it was last seen, and runs or may return.
   bool Rules(NodeNumber node) const {
     return nodes_[node].primary_with_slots && !nodes_[node].gone;

@@ -155,7 +155,8 @@ class ShardRecoversChecker final : public Checker {
       if (CanLead(node)) able.insert(seen_[node].shard);
     }
     for (NodeNumber node = 0; node < seen_.size(); ++node) {
-      if (seen_[node].primary_with_slots && !able.contains(seen_[node].shard)) return false;
+      if (!seen_[node].primary_with_slots) continue;
+      if (seen_.IsBusy(node) || !able.contains(seen_[node].shard)) return false;
     }
     return !able.empty();
   }

@@ -127,6 +127,11 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
       if (check) check_recovery_ = check;
       return check != nullptr;
     }
+    case Act::kBlip:
+      site_.Together(all.size(), [&](size_t i) {
+        Inject({.act = Act::kIsolate, .node = all[i], .lasts = step.lasts}, std::nullopt);
+      });
+      return true;
     case Act::kWipe:
       return Replace(step, {}, {});
     case Act::kHangDisk:

@@ -10,6 +10,7 @@
 #include "scenarios/testbed/operations/node_roles.h"
 #include "scenarios/testbed/operations/steps/drawn_steps.h"
 #include "scenarios/testbed/operations/steps/true_state.h"
+#include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/exact_writer.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
@@ -35,8 +36,15 @@ constexpr Duration kReplacedAfter = Duration::Millis(500);
 constexpr Duration kResumeDelayMax = kStartDelay + Duration::Millis(400);
 // kStartDelay counts from when the node joins the bus: after its load, or this long into it.
 constexpr Duration kJoinsBusWithin = Duration::Millis(100);
+// A stuck node is replaced within this time after kExactBusyMax. A stuck thread is probed once a second.
+constexpr Duration kStuckReplacedWithin = Duration::Millis(2500);
+// After a blip, the nodes connect again. Each attempt follows the last by a tenth of a second.
+constexpr Duration kReconnectsWithin = Duration::Millis(300);
 
 bool IsCrash(const ScriptStep& step) { return step.act == Act::kKill || step.act == Act::kPower; }
+bool IsStall(const ScriptStep& step) {
+  return step.act == Act::kBlockExecutor || step.act == Act::kBlip;
+}
 
 class ExactSteps {
  public:
@@ -59,21 +67,31 @@ class ExactSteps {
  private:
   void PlayStep(const ScriptStep& step) {
     StepBounds bounds = BoundsOf(step);
+    const uint64_t epoch_before = LatestEpoch();
     site_.Together(kExactWriters + 1, [&](size_t i) {
       if (i < kExactWriters) return WriteDuringStep(stage_, bounds, i);
       site_.Sleep(bounds.strikes_at - site_.Now());
       if (IsCrash(step)) AwaitWriteAt(step.node);
       const std::vector<size_t> slots_before = SlotCounts();
-      if (!perform_(step))
-        site_.Abort(CheckId::kErrorsJustified, "ineffective: " + bounds.name + " did nothing");
+      site_.Together(IsStuckPrimary(step) ? 2 : 1, [&](size_t part) {
+        if (part == 1) return CheckIsReplaced(step, bounds.name);
+        if (!perform_(step))
+          site_.Abort(CheckId::kErrorsJustified, "ineffective: " + bounds.name + " did nothing");
+      });
       if (bounds.stopped_node) restarted_at_ = site_.Now();
       site_.Await(CheckId::kSlotsServed, kInStepWithin, [&] {
-        const bool done = bounds.stopped_node || SlotCounts() != slots_before;
+        const bool done = bounds.stopped_node || IsStall(step) || SlotCounts() != slots_before;
         return done ? "" : "unfinished: " + bounds.name + " has moved no slot";
       });
       AwaitInStep();
       bounds.is_over = true;
     });
+    if (IsStall(step) && !IsStuck(step)) {
+      site_.Judge(CheckId::kBoundedOutage,
+                  LatestEpoch() == epoch_before
+                      ? ""
+                      : "deposed: " + bounds.name + " has led to an election");
+    }
     for (size_t tag = 0; tag < kScriptTags; ++tag) CheckNothingLost(tag, bounds.name);
     if (stage_.drawn_keys == nullptr) return;
     site_.Together(kScriptTags,
@@ -108,7 +126,62 @@ class ExactSteps {
       bounds.delay_max = bounds.delay_max + kExactReplyTimeout +
                          (is_primary ? site_.settings().node_timeout : Duration());
     }
+    if (IsStall(step)) BoundStall(step, bounds);
     return bounds;
+  }
+
+  // ---- busy nodes and blips ----
+
+  Duration BusyMax() const { return std::max(kExactBusyMax, site_.settings().node_timeout); }
+  bool IsStuck(const ScriptStep& step) const {
+    return step.act == Act::kBlockExecutor && step.lasts >= BusyMax();
+  }
+  // A primary whose executor 0 runs renews its lease until it gives way.
+  Duration ReplacedWithin(const ScriptStep& step) const {
+    const bool renews = step.other % site_.host(step.node).node()->executors().Count() != 0;
+    const Duration lease = site_.settings().node_timeout / 4 * 3;
+    return BusyMax() + kStuckReplacedWithin + (renews ? lease : Duration());
+  }
+  bool IsStuckPrimary(const ScriptStep& step) const {
+    return IsStuck(step) && step.lasts > ReplacedWithin(step) &&
+           RunningView(site_, step.node)->self().owns_slots();
+  }
+
+  void BoundStall(const ScriptStep& step, StepBounds& bounds) const {
+    bounds.holds_writes = true;
+    bounds.may_refuse = step.act == Act::kBlip || IsStuck(step);
+    // A replaced primary holds the reply to an uncommitted write as long as any primary does.
+    bounds.delay_max =
+        step.lasts + (IsStuck(step) ? BusyMax() + kFailoverDelayMax : kPlannedDelayMax);
+    if (step.act != Act::kBlip) return;
+    bounds.delay_max = step.lasts + kReconnectsWithin;
+    // TCP doubles its pauses, so it may send again only as long after the end.
+    if (site_.scenario().network.backoff)
+      bounds.delay_max = bounds.delay_max + step.lasts + kFailoverDelayMax;
+  }
+
+  // Waits for as long as a stuck primary may keep its slots.
+  void CheckIsReplaced(const ScriptStep& step, const std::string& step_name) {
+    const size_t stuck = step.node;
+    const cluster::ClusterShardId shard = RunningView(site_, stuck)->self().shard;
+    site_.Sleep(ReplacedWithin(step));
+    bool is_replaced = false;
+    for (size_t node = 0; node < site_.nodes(); ++node) {
+      is_replaced |= node != stuck && RunningView(site_, node)->self().shard == shard &&
+                     site_.host(node).TakesWrites();
+    }
+    site_.Judge(CheckId::kBoundedOutage,
+                is_replaced ? "" : "stuck: no replica has taken over during " + step_name);
+  }
+
+  // Each election raises it, whether or not it is won.
+  uint64_t LatestEpoch() const {
+    uint64_t epoch = 0;
+    for (size_t node = 0; node < site_.nodes(); ++node) {
+      if (const NodeView* const view = RunningView(site_, node))
+        epoch = std::max(epoch, view->current_epoch());
+    }
+    return epoch;
   }
 
   // ---- the true state ----

@@ -54,7 +54,7 @@ class ExactWriter {
     const NodeSection& node = site_.scenario().node;
     const bool awaits_nodes = UsesEndpoint() && node.load_time_ns.high + node.save_time_ns.high > 0;
     RouterSettings settings = site_.RouterSettingsWith(
-        kExactReplyTimeout,
+        kExactReplyTimeout + (bounds_.holds_writes ? bounds_.delay_max : Duration()),
         awaits_nodes ? connection::kTracking | connection::kSubscription : connection::kNothing);
     settings.draw_node = [this] { return NextAddress(); };
     return settings;

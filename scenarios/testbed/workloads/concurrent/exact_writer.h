@@ -9,7 +9,8 @@
 
 namespace norn::scenarios::workloads {
 
-// A writer gives a connection up after this time without a reply. Only a silent host may delay a reply for longer.
+// A writer gives a connection up after this time without a reply. Only a silent host may delay a reply for longer,
+// unless StepBounds::holds_writes.
 inline constexpr Duration kExactReplyTimeout = Duration::Millis(1200);
 
 // What one step may cost.
@@ -22,6 +23,7 @@ struct StepBounds {
   bool may_refuse = false;
   std::optional<size_t> stopped_node = std::nullopt;
   bool stops_in_order = false;  // the stopped node gets SIGTERM, and saves before it ends
+  bool holds_writes = false;    // a write may wait for its reply for all of delay_max
   bool is_over = false;
 };
 

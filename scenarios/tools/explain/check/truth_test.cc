@@ -60,6 +60,7 @@ machines_down = 1
     std::vector<Failover> failovers = FindFailovers(incident);
     const auto first = std::ranges::find(failovers, Outcome::kTookOver, &Failover::outcome);
     if (first == failovers.end()) return "no takeover is told";
+    first->guessed = false;  // a guess is not judged, and the seed decides whether this is one
     plant(*first, incident);
     TruthVerdict verdict;
     JudgeFailovers(Played(), incident, failovers, true, verdict);
