@@ -213,6 +213,10 @@ def tools(night):
         with tempfile.TemporaryDirectory(prefix="norn-failover-") as folder:
             night.step("ci/failover --model", ["ci/failover", "--model", "--valkey", valkey, "--out", folder], limit_s=7200)
 
+    def soak() -> None:
+        require_idle()
+        night.step("ci/failover --timeouts soak", ["ci/failover", "--timeouts", "soak"], limit_s=1800)
+
     def memory() -> None:
         require_idle()
         valkey = peer_versions.environment(night.run).get("NORN_VALKEY_9")
@@ -228,7 +232,8 @@ def tools(night):
         if len(night.run.skipped) > skips:
             raise Later("this machine cannot run it")
     night.do("tools", [("kubernetes", kubernetes), piece("upgrade"), piece("package"), piece("consumer"),
-                       piece("peers", "--conda-forge", *others), ("failover", failover), ("memory", memory)], SHARES["tools"])
+                       piece("peers", "--conda-forge", *others), ("failover", failover), ("soak", soak), ("memory", memory)],
+             SHARES["tools"])
 
 
 def emulated(night: Night, share: float) -> None:
