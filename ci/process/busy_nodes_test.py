@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import me
+from cluster import ClusterCase, me
 from harness import HOST, NORN, FolderCase, Server, wait_for
 from single_shard import SingleShardCase, role_of
 from wire import encode, parse
@@ -40,13 +40,15 @@ def read(wire):
     return parse(wire.read_raw())
 
 
-class BusyNodes(SingleShardCase):
+class SendsAhead(unittest.TestCase):
     def send(self, server: Server, *commands):
         wire = server.wire()
         self.addCleanup(wire.close)
         wire.send(b"".join(map(encode, commands)))
         return wire
 
+
+class BusyNodes(SendsAhead, SingleShardCase):
     def test_a_busy_primary_keeps_its_role_and_is_shown_as_busy(self):
         primary, replica, _ = self.shard(ONE_THREAD)
         primary_id = me(primary).id
@@ -104,6 +106,25 @@ class BusyNodes(SingleShardCase):
             second = self.send(primary, ("INCR", "n"))
             wait_for(lambda: primary.ask("CLIENT", "LIST").count(b"wait=commit") == 2, "both writes wait")
         self.assertEqual((read(first), read(second)), (1, 2))
+
+
+class BusyVotersOfACluster(SendsAhead, ClusterCase):
+    def test_commands_without_a_slot_and_a_transaction_on_an_open_slot_wait_for_the_lease(self):
+        servers = [self.node(flags={**ONE_THREAD, "target-sync-replicas": "1"}) for _ in range(6)]
+        self.create(servers, 1)
+        primary = next(server for server in servers if any(word.startswith("0-") for word in me(server).slots))
+        others = [server for server in servers if server is not primary]
+        target = next(node.id for node in map(me, others) if node.slots)
+        key = "{06S}"  # of slot 0
+        wait_for(lambda: primary.ask("SET", key, "0") == "OK", "it takes writes")
+        self.assertEqual(primary.ask("CLUSTER", "SETSLOT", "0", "MIGRATING", target), "OK")
+        requests = [[("DBSIZE",)], [("SCAN", "0", "COUNT", "100000")], [("MULTI",), ("INCR", key), ("EXEC",)]]
+        with busy(*others):
+            wait_for(lambda: primary.info("cluster")["cluster_lease_milliseconds"] == "0", "the lease lapses")
+            wires = [self.send(primary, *commands) for commands in requests]
+            wait_for(lambda: primary.ask("CLIENT", "LIST").count(b"wait=slot") == len(requests), "the commands wait")
+        last_replies = [[read(wire) for _ in commands][-1] for wire, commands in zip(wires, requests)]
+        self.assertEqual(last_replies, [1, [b"0", [key.encode()]], [1]])
 
 
 class DefaultTimeout(FolderCase):

@@ -45,6 +45,13 @@ bool IsFencedLater(const CommandRef& command, const Session& session, const Exec
          state.fence.refusal == cluster::WriteFence::Refusal::kNone;
 }
 
+// With synchronous replication, a command on the whole keyspace needs the lease too.
+bool AwaitsLeaseWithoutSlot(const CommandRef& command, const Session& session,
+                            const ExecutorState& state) {
+  return state.fence.reads && state.routes.is_primary && !command.has_slot() &&
+         NeedsLease(command, session) && state.fence.Awaits(state.env.clock().Now());
+}
+
 // Tells whether an endpoint serves the command while its own node loads data or lacks its primary:
 // PING and channels.
 bool IgnoresCondition(const CommandSpec& spec) {
@@ -131,6 +138,8 @@ void CommandGate::Prepare(const RawCommand& raw, const Session& session, Prepare
   if ((spec->flags & (kBlocking | kInSteps | kTakesPayload | kPubSub)) != 0 &&
       (MayPark(out->ref) || (spec->Has(kPubSub) && state_.budget.tight)))  // PacePublisher
     out->may_join_wave = false;
+  // A wave checks the lease only for a command with a slot.
+  if (AwaitsLeaseWithoutSlot(out->ref, session, state_)) out->may_join_wave = false;
 }
 
 bool CommandGate::RouteInStableSlot(const Session& session, CommandRef& command) const {
@@ -293,7 +302,8 @@ bool CommandGate::IsPaused(const CommandRef& command, const Session& session,
 }
 
 bool CommandGate::IsHeld(const CommandRef& command, const Session& session) const {
-  if (!command.has_slot() || session.from_primary) return false;
+  if (session.from_primary) return false;
+  if (!command.has_slot()) return AwaitsLeaseWithoutSlot(command, session, state_);
   return AwaitsLease(command, session, state_) || IsHeldApartFromLease(command, session);
 }
 
@@ -306,9 +316,11 @@ bool CommandGate::IsHeldApartFromLease(const CommandRef& command, const Session&
 GateResult CommandGate::AwaitSlot(PreparedCommand& prepared, Session& session) {
   const Instant began = state_.env.clock().Now();
   while (IsHeld(prepared.ref, session)) {
-    const bool awaits_lease = AwaitsLease(prepared.ref, session, state_);
+    const bool has_slot = prepared.ref.has_slot();
+    const bool awaits_lease = !has_slot || AwaitsLease(prepared.ref, session, state_);
     Instant until = awaits_lease ? state_.fence.awaited_until : Instant::Never();
-    std::string reason = state_.single_server ? ReasonToWait(prepared.ref, session, state_) : "";
+    std::string reason =
+        state_.single_server && has_slot ? ReasonToWait(prepared.ref, session, state_) : "";
     if (!reason.empty() && !awaits_lease) {
       until = began + config::LongNodeTimeout(state_.options());
       if (state_.env.clock().Now() >= until) {

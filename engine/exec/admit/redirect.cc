@@ -714,6 +714,7 @@ Refusal RedirectOfQueued(const CommandRef& command, const Session& session, Exec
                          Moment moment, Instant now, OnRedirectedWrite on_ask) {
   if (ServesAtAGlance(command, state, now)) return {};
   SlotRefusal refusal = SlotRefusalUnderLocks(command, session, state, moment, now, on_ask);
+  if (refusal.answer == SlotAnswer::kDown && state.fence.Awaits(now)) return {};  // EXEC waits
   if (refusal.answer != SlotAnswer::kAsk) return std::move(refusal.told);
   const SlotId slot{command.slot};
   const Keyspace& keyspace = state.partitions[state.key_map.ShardOfSlot(slot)]->keyspace();

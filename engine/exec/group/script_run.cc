@@ -370,6 +370,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   ScriptSlots slots_;
   RequestMemory memory_;
   Duration waited_for_turn_;
+  Duration waited_for_lease_;
   bool takes_turns_ = true;
   ByteLimit reply_limit_;
   ByteBuffer reply_;
@@ -625,7 +626,9 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
 void ScriptRun::AwaitLease() {
   env::Executor& executor = state_.env.executor();
   while (!killed && state_.routes.is_primary && state_.fence.Awaits(runner_.instant())) {
-    if (!Wait("lease", session_, [&] { executor.Park(state_.env.clock().Now() + kTurn); })) return;
+    const Instant now = state_.env.clock().Now();
+    if (!Wait("lease", session_, [&] { executor.Park(now + kTurn); })) return;
+    waited_for_lease_ = waited_for_lease_ + (state_.env.clock().Now() - now);
     Interrupt();
   }
 }
@@ -654,7 +657,7 @@ void ScriptRun::AwaitMemoryTurn() {
 }
 
 void ScriptRun::CheckBusy() {
-  const Duration took = state_.env.clock().Now() - began - waited_for_turn_;
+  const Duration took = state_.env.clock().Now() - began - waited_for_turn_ - waited_for_lease_;
   const int64_t threshold_ms = state_.options().busy_reply_threshold;
   if (busy_ || threshold_ms <= 0 || took.millis() < threshold_ms) return;
   busy_ = true;
