@@ -77,7 +77,7 @@ void BusProxy::DropAll() {
 void BusProxy::SetSettings(const BusSettings& settings) {
   if (settings == settings_) return;
   settings_ = settings;
-  PostToBus([this, settings]() mutable { links_.SetSettings(std::move(settings)); });
+  PostToBus([this, copy = settings]() mutable { links_.SetSettings(std::move(copy)); });
 }
 
 void BusProxy::Connect(const NodeId& node, bool is_member, const std::string& ip, uint16_t port,

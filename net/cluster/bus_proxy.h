@@ -6,7 +6,7 @@
 // events cross between the two as posts, which the member cannot tell from network delay.
 //
 //   B1  Commands reach the links, and events the owner, in their order.
-//   B2  Events of at most kWaitingBytesMax, and one read more, wait for executor 0. Then the bus
+//   B2  Events of at most kWaitingBytesMax, and one message more, wait for executor 0. Then the bus
 //       stops reading and accepting, and TCP holds the peers back.
 //   B3  A sign of life leaves only while the member has made no step, or waits for a save. It asks
 //       for no more patience than is left of BusyTimeMax.
