@@ -31,6 +31,7 @@ from wire import ErrorReply, Wire, WireError, encode
 FAULTS = {"silent": "a silent host", "slow": "a slow command", "both": "a silent host during a slow command"}
 SLOW_S = 5
 MEMBERS = 5000
+BACKLOG_BYTES = 1 << 20
 THROTTLE_PERIOD_S = 0.1  # as for a cgroup's CPU quota
 
 
@@ -94,7 +95,8 @@ class Soak(ClusterCase):  # type: ignore[misc]
         servers: list[Server] = []
         cores = sorted(os.sched_getaffinity(0))
         for number in range(3):
-            flags = {"cluster-node-timeout": "1000", "threads": str((1, 16, 2)[number]), "enable-debug-command": "yes"}
+            flags = {"cluster-node-timeout": "1000", "threads": str((1, 16, 2)[number]), "enable-debug-command": "yes",
+                     "repl-backlog-size": str(BACKLOG_BYTES), "repl-diskless-sync-delay": "0"}
             servers.append(self.node(flags=flags, cores={cores[number % len(cores)]}))
         servers[0].ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
         for replica in servers[1:]:
@@ -132,15 +134,21 @@ def disturb(servers: Sequence[Server], union: list[Any], draw: random.Random) ->
         "slow read on all": dict.fromkeys(servers, [("READONLY",), ("ZUNION", *union)]),
         "slow write": {servers[0]: [("ZUNIONSTORE", "{z}copy", *union)]},
         "snapshot": dict.fromkeys(servers, [("BGSAVE", "SCHEDULE")]),
-        "full sync": {servers[0]: [("DEBUG", "CHANGE-REPL-ID"), ("CLIENT", "KILL", "TYPE", "replica")]},
+        "full sync": {servers[0]: [("CLIENT", "KILL", "TYPE", "replica"), ("SET", "gap", bytes(2 * BACKLOG_BYTES))]},
     }[kind]  # type: ignore[assignment]
+    syncs = int(servers[0].info("stats")["sync_full"])
     wires = {server: server.wire(120) for server in commands}
     for server, wire in wires.items():
         wire.send(b"".join(map(encode, commands[server])))
     for server, wire in wires.items():
         with wire:
             for _ in commands[server]:
-                wire.read_raw()
+                reply = wire.read_raw()
+                # A replica that loads a snapshot serves no reads.
+                if reply.startswith(b"-") and (server is servers[0] or not reply.startswith(b"-LOADING")):
+                    raise SystemExit(f"{kind}: {reply!r}")
+    if kind == "full sync":
+        wait_for(lambda: int(servers[0].info("stats")["sync_full"]) > syncs, "a full sync begins")
     time.sleep(draw.uniform(0, 4))
     return kind
 
