@@ -144,8 +144,9 @@ def disturb(servers: Sequence[Server], union: list[Any], draw: random.Random) ->
         with wire:
             for _ in commands[server]:
                 reply = wire.read_raw()
-                # A replica that loads a snapshot serves no reads.
-                if reply.startswith(b"-") and (server is servers[0] or not reply.startswith(b"-LOADING")):
+                # The last snapshot may still be under way, and a replica that loads one serves no reads.
+                is_expected = b"already in progress" in reply[:60] or (server is not servers[0] and reply.startswith(b"-LOADING"))
+                if reply.startswith(b"-") and not is_expected:
                     raise SystemExit(f"{kind}: {reply!r}")
     if kind == "full sync":
         wait_for(lambda: int(servers[0].info("stats")["sync_full"]) > syncs, "a full sync begins")
