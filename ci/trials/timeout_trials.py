@@ -134,7 +134,7 @@ def disturb(servers: Sequence[Server], union: list[Any], draw: random.Random) ->
         "slow read on all": dict.fromkeys(servers, [("READONLY",), ("ZUNION", *union)]),
         "slow write": {servers[0]: [("ZUNIONSTORE", "{z}copy", *union)]},
         "snapshot": dict.fromkeys(servers, [("BGSAVE", "SCHEDULE")]),
-        "full sync": {servers[0]: [("CLIENT", "KILL", "TYPE", "replica"), ("SET", "gap", bytes(2 * BACKLOG_BYTES))]},
+        "full sync": {servers[0]: [("MULTI",), ("CLIENT", "KILL", "TYPE", "replica"), ("SET", "gap", bytes(8 * BACKLOG_BYTES)), ("EXEC",)]},
     }[kind]  # type: ignore[assignment]
     syncs = int(servers[0].info("stats")["sync_full"])
     wires = {server: server.wire(120) for server in commands}
