@@ -42,7 +42,11 @@ class SilentPartition(unittest.TestCase):
         self.expect_short_outage_without_loss(scenario)
         for seed in range(1, 5):
             with self.subTest(seed):
-                self.assertEqual(re.findall("Failover election won|Confirmed as primary", simulated_log(scenario, seed)), ["Confirmed as primary"])
+                log = simulated_log(scenario, seed)
+                healed_s = float(re.search(r"(\S+) drill at node0: \S+ cut", log)[1]) + 5
+                # The replica may win once the cut has healed, if the killed process's last bytes reach it then.
+                [resumed_s] = re.findall(r"(\S+) node\d (?:Failover election won|Confirmed as primary)", log)
+                self.assertGreater(float(resumed_s), healed_s)
 
     def test_a_replica_whose_link_stays_open_waits_for_its_killed_primary(self):
         self.expect_short_outage_without_loss("scenarios/regress/replica_cut_off_before_the_kill.script.toml")

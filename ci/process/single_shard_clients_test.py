@@ -67,8 +67,10 @@ class Clients(SingleShardCase):
             self.assertEqual(self.say(server.port, "CLIENT CAPA redirect;SET k v;FLUSHALL;GET k;READONLY;GET k"),
                              ["OK", redirect, redirect, redirect, "OK", read])
         self.assertEqual(role_of(primary), "master")
-        replica.kill()
-        witness.kill()
+        # A primary keeps its lease if its replica's process has ended (L4 of lease.h), but not if it is silent.
+        for server in (replica, witness):
+            server.suspend()
+            self.addCleanup(server.kill)
         wait_for(lambda: role_of(primary) == "none", "a primary without a majority says so")
 
     def test_a_script_or_transaction_gets_the_replies_of_one_server(self) -> None:
