@@ -136,7 +136,6 @@ def disturb(servers: Sequence[Server], union: list[Any], draw: random.Random) ->
         "snapshot": dict.fromkeys(servers, [("BGSAVE", "SCHEDULE")]),
         "full sync": {servers[0]: [("MULTI",), ("CLIENT", "KILL", "TYPE", "replica"), ("SET", "gap", bytes(8 * BACKLOG_BYTES)), ("EXEC",)]},
     }[kind]  # type: ignore[assignment]
-    syncs = int(servers[0].info("stats")["sync_full"])
     wires = {server: server.wire(120) for server in commands}
     for server, wire in wires.items():
         wire.send(b"".join(map(encode, commands[server])))
@@ -148,8 +147,6 @@ def disturb(servers: Sequence[Server], union: list[Any], draw: random.Random) ->
                 is_expected = b"already in progress" in reply[:60] or (server is not servers[0] and reply.startswith(b"-LOADING"))
                 if reply.startswith(b"-") and not is_expected:
                     raise SystemExit(f"{kind}: {reply!r}")
-    if kind == "full sync":
-        wait_for(lambda: int(servers[0].info("stats")["sync_full"]) > syncs, "a full sync begins")
     time.sleep(draw.uniform(0, 4))
     return kind
 
@@ -176,9 +173,10 @@ def soak(args: argparse.Namespace) -> int:
         errors = [reply for reply in replies if isinstance(reply, ErrorReply)]
         verdicts = sum(server.log().count("as failing") for server in servers)
         elections = max(me(server).epoch for server in servers) - epoch
-        print(", ".join(f"{kind}: {done.count(kind)}" for kind in sorted(set(done))), f"(syncs: {servers[0].info('stats')['sync_full']})")
+        syncs = int(servers[0].info("stats")["sync_full"]) - len(servers[1:])  # beyond each replica's first
+        print(", ".join(f"{kind}: {done.count(kind)}" for kind in sorted(set(done))), f"({syncs} snapshots sent)")
         print(f"{len(replies)} writes, {len(errors)} refused {errors[:1]}, {verdicts} verdicts, {elections} elections")
-        return int(bool(errors or verdicts or elections or not replies))
+        return int(bool(errors or verdicts or elections or not replies or not syncs))
     finally:
         case.doCleanups()
 
