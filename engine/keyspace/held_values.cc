@@ -12,7 +12,7 @@
 namespace norn {
 namespace {
 
-// One write may show all the entries of a segment to a snapshot, some 400.
+// One step of a walk shows some 30 entries to a snapshot, and a command may delete thousands.
 constexpr Knob kLargeValueBytes("held-value-bytes", 32 * 1024);
 
 // A short member takes about so many bytes. A piece is long only where a long element was copied, which costs less.

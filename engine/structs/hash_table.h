@@ -16,7 +16,7 @@
 //     +------------------------+    |      +--------------------------------------------+
 //     |          ...           |    |      |            ... 1 to 63 lines ...           |
 //                                   v      +--------------------------------------------+
-//     cell   | position: 15 | mark | item address: 48 bits |
+//     cell   | position: 15 | mark | item address: 47 bits | pending |
 //
 // A lookup loads the directory word (0.04 bytes an item, mostly in cache), computes the home line, compares seven tags
 // at once, and compares the 15 position bits before it follows a pointer: a wrong item is touched once in 10^5 lookups
@@ -30,7 +30,8 @@
 //   I3  From its home line to its place every line before the place counts the item in `passed`. So a search may stop
 //       behind a line with passed == 0. (A count that reached 255 stays: searches then go on longer, never shorter.)
 //   I4  SCAN: an item present from the first call to the last is visited exactly once, whatever happens between.
-//   I5  Snapshot: each item present at its begin is visited exactly once, as it then was; no other is.
+//   I5  Snapshot: each item present at its begin is visited exactly once, as it then was; no other is. A change visits only
+//       the item that it changes.
 //   I6  No segment holds more than LimitOf(lines) items. When the table as a whole is 0.85 full all segments grow one class
 //       (or split), when it is below half full they shrink or merge, in hash order, one segment every eight changes.
 //   I7  The directory has at most 8 times the words that evenly spread items ask for. Segments that may not split grow
@@ -43,11 +44,10 @@
 // merging between calls need no thought, except that a merge can leave a cursor finer than 15 bits of position can
 // tell; items equal to it in those bits have their hash computed again.
 //
-// Why I5 holds. Begin raises the table's version; a segment whose version is older has saved nothing, else its `saved`
-// map says which lines (groups of lines beyond a page) were visited. Items move between lines only in resizing. Every
-// change of a line that is not saved visits the line first; every resize visits all unsaved lines of the segments it
-// consumes, and marks what it makes as saved. So up to its visit a line holds exactly what it held at the begin, and
-// SaveSome visits whatever is left.
+// Why I5 holds. Begin raises the table's version. Before a segment of an older version changes or is walked, all its cells
+// are flagged as pending, and it gets the new version. So the pending cells are exactly the items that have been there since
+// the begin, and were not visited. The flag moves with its cell in a resize, and a change of a pending item visits it first.
+// SaveSome goes through the segments in hash order, and leaves one only when it has no pending cell.
 //
 // Cost. An insert moves the items of one segment at most (420; a split reads them all, some microseconds) and may copy the
 // directory (8 bytes for 300 items). There is no moment at which the table exists twice. That segments resize in hash order
@@ -55,12 +55,12 @@
 //
 // Rejected: one array with incremental rehash (Valkey's dict and hashtable: two tables to look into, twice the memory at
 // the peak, a long memset); linear hashing (no stable cursor of hash order with buckets this wide); cuckoo or robin-hood
-// displacement (moves items between lines, so one write would dirty several snapshot lines); storing full hashes
+// displacement (moves items between lines, so one write would dirty several cache lines); storing full hashes
 // (8 bytes an item; a split recomputes them at memory speed instead).
 //
 // Runs on one thread, no locks, never parks. Traits:
 //   using Item, Key;  uint64_t Hash(const Item&) const;  bool Equal(const Item&, const Key&) const;
-// Items belong to the caller; their addresses fit 48 bits. Hashes must be good in all 64 bits.
+// Items belong to the caller; their addresses are even, and fit 48 bits. Hashes must be good in all 64 bits.
 
 #include <cstddef>
 #include <cstdint>

@@ -15,12 +15,13 @@ constexpr uint32_t kReservedItems = kLinesNormalMax * kSlotsPerLine * kReservePe
 // Small items end within the cache line of this byte.
 constexpr size_t kPrefetchedBytes = 48;
 
+// Calls use(cell) for every item of these lines.
 template <typename Use>
-void ForEachUsed(const Segment* segment, uint32_t begin_line, uint32_t end_line, Use use) {
+void ForEachUsed(Segment* segment, uint32_t begin_line, uint32_t end_line, Use use) {
   for (uint32_t l = begin_line; l < end_line; ++l) {
-    const Line* line = segment->line(l);
+    Line* line = segment->line(l);
     for (uint32_t used = MatchUsed(line->meta); used != 0; used &= used - 1) {
-      use(ItemOf(line->cells[std::countr_zero(used)]));
+      use(line->cells[std::countr_zero(used)]);
     }
   }
 }
@@ -78,9 +79,9 @@ void HashTableCore::CheckInvariants(Hasher hasher) const {
 
 Segment* HashTableCore::NewSegment(uint32_t lines, uint32_t depth, uint64_t prefix) {
   Segment* segment = directory_.NewSegment(lines, depth, prefix);
-  // I5: a running snapshot saw what goes in here before it was moved.
+  // I5: cells bring their pending bits along.
   segment->version = version_;
-  segment->saved = ~uint64_t{0};
+  segment->saved = 0;
   return segment;
 }
 
@@ -95,7 +96,7 @@ uint64_t HashTableCore::MoveSome(uint64_t point, BlockMover& mover,
     }
     for (uint32_t used = MatchUsed(line->meta); used != 0; used &= used - 1) {
       Cell& cell = line->cells[std::countr_zero(used)];
-      cell = MakeCell(move(ItemOf(cell)), PositionOf(cell), IsMarked(cell));
+      cell = WithItem(cell, move(ItemOf(cell)));
     }
   }
   return PointBehind(point, segment->depth);
@@ -159,16 +160,8 @@ void HashTableCore::InsertItem(void* item, uint64_t hash, bool mark, Hasher hash
     Grow(segment, hasher);
     segment = SegmentOf(directory_.WordAt(hash));
   }
-  const Cell cell = MakeCell(item, PositionIn(hash, segment->depth), mark);
-  if (snapshot_ != nullptr) {
-    // The line that will take it: the first with room from home on.
-    uint32_t index = HomeOf(PositionOf(cell), segment->lines);
-    while (MatchEmpty(segment->line(index)->meta) == 0) {
-      index = index + 1 == segment->lines ? 0 : index + 1;
-    }
-    SaveLine(segment, index);
-  }
-  Place(segment, cell, TagOf(hash));
+  if (snapshot_ != nullptr) FlagPending(segment);
+  Place(segment, MakeCell(item, PositionIn(hash, segment->depth), mark), TagOf(hash));
   ++size_;
   if (mark) {
     ++marked_;
@@ -180,8 +173,7 @@ void HashTableCore::InsertItem(void* item, uint64_t hash, bool mark, Hasher hash
 void HashTableCore::ReplaceItem(Position at, void* item, bool mark) {
   CHECK((reinterpret_cast<uint64_t>(item) & ~kItemMask) == 0);
   BeforeWrite(at);
-  Cell& cell = at.cell();
-  cell = (cell & ~kItemMask) | reinterpret_cast<uint64_t>(item);
+  at.cell() = WithItem(at.cell(), item);
   SetMarkAt(at, mark);
 }
 
@@ -216,7 +208,8 @@ bool HashTableCore::ClearSome(size_t segments, const Visit* visit) {
     Segment* segment = SegmentOf(directory_[i]);
     if (segment == nullptr) continue;
     if (segments-- == 0) return false;
-    if (visit != nullptr) ForEachUsed(segment, 0, segment->lines, *visit);
+    if (visit != nullptr)
+      ForEachUsed(segment, 0, segment->lines, [visit](Cell cell) { (*visit)(ItemOf(cell)); });
     size_ -= segment->items;
     marked_ -= segment->marked;
     directory_.ClearWordsOf(segment);
@@ -227,7 +220,7 @@ bool HashTableCore::ClearSome(size_t segments, const Visit* visit) {
   return true;
 }
 
-// ---- resizing: whatever moves items first shows them to a running snapshot (I5) ----
+// ---- resizing: whatever moves items first flags them for a running snapshot (I5) ----
 
 // A split needs a deeper directory at times, and a directory must stay small beside the items: at most eight times as
 // deep as evenly spread items would make it. Hashes too unevenly spread for that pile up in big segments instead (I7).
@@ -258,7 +251,7 @@ void HashTableCore::Reserve(size_t items) {
 
 // Positions stay, so no item is touched: some nanoseconds each.
 void HashTableCore::Resize(Segment* segment, uint32_t lines) {
-  SaveSegment(segment);
+  FlagPending(segment);
   Segment* resized = NewSegment(lines, segment->depth, segment->prefix);
   ForEachCell(segment, [resized](Cell cell, uint8_t tag) { Place(resized, cell, tag); });
   moved_ += resized->items;
@@ -269,7 +262,7 @@ void HashTableCore::Resize(Segment* segment, uint32_t lines) {
 // The top bit of a position becomes prefix; a new bit comes in at the bottom, and for that the items' hashes are
 // computed again, with the items of two lines ahead on their way from memory.
 void HashTableCore::Split(Segment* segment, Hasher hasher) {
-  SaveSegment(segment);
+  FlagPending(segment);
   if (segment->depth == directory_.depth()) directory_.Double();
   const uint32_t depth = segment->depth + 1;
   constexpr uint32_t kTop = 1u << (kPositionBits - 1);
@@ -310,8 +303,8 @@ bool HashTableCore::MergeIfSparse(Segment* segment) {
   Segment* buddy = SegmentOf(buddy_word);
   const uint32_t items = segment->items + buddy->items;
   if (items > kMergeSumMax) return false;
-  SaveSegment(segment);
-  SaveSegment(buddy);
+  FlagPending(segment);
+  FlagPending(buddy);
   Segment* merged =
       NewSegment(LinesFor(items, kRefitPercent), segment->depth - 1, segment->prefix & ~last_bit);
   for (Segment* from : {segment, buddy}) {
@@ -410,33 +403,37 @@ bool HashTableCore::SaveSome(size_t lines) {
   return true;
 }
 
-void HashTableCore::SaveLine(Segment* segment, uint32_t line_index) {
-  SaveGroup(segment, segment->GroupOf(line_index));
+void HashTableCore::FlagPending(Segment* segment) {
+  if (snapshot_ == nullptr || segment->version == version_) return;
+  segment->version = version_;
+  segment->saved = 0;
+  ForEachUsed(segment, 0, segment->lines, [](Cell& cell) { cell |= kPendingBit; });
+}
+
+void HashTableCore::SaveItem(Position at) {
+  FlagPending(at.segment());
+  SaveCell(at.cell());
 }
 
 void HashTableCore::SaveGroup(Segment* segment, unsigned group) {
-  if (segment->version != version_) {
-    segment->version = version_;
-    segment->saved = 0;
-  }
-  const uint64_t bit = uint64_t{1} << group;
-  if ((segment->saved & bit) != 0) return;
-  segment->saved |= bit;
+  FlagPending(segment);
+  segment->saved |= uint64_t{1} << group;
   const unsigned shift = segment->GroupShift();
   const uint32_t begin = group << shift;
   const uint32_t end = std::min(segment->lines, (group + 1) << shift);
   // Items lie anywhere in memory: asked for all at once, their misses overlap. Without, they are most of a snapshot's cost.
-  ForEachUsed(segment, begin, end, [](void* item) {
-    Prefetch(item);
-    Prefetch(static_cast<char*>(item) + kPrefetchedBytes);
+  ForEachUsed(segment, begin, end, [](Cell cell) {
+    if ((cell & kPendingBit) == 0) return;
+    Prefetch(ItemOf(cell));
+    Prefetch(static_cast<char*>(ItemOf(cell)) + kPrefetchedBytes);
   });
-  ForEachUsed(segment, begin, end, [this](void* item) { snapshot_->visit(item); });
+  ForEachUsed(segment, begin, end, [this](Cell& cell) { SaveCell(cell); });
 }
 
-void HashTableCore::SaveSegment(Segment* segment) {
-  if (snapshot_ == nullptr) return;
-  const unsigned groups = segment->GroupOf(segment->lines - 1) + 1;
-  for (unsigned group = 0; group < groups; ++group) SaveGroup(segment, group);
+void HashTableCore::SaveCell(Cell& cell) {
+  if ((cell & kPendingBit) == 0) return;
+  cell &= ~kPendingBit;
+  snapshot_->visit(ItemOf(cell));
 }
 
 }  // namespace norn

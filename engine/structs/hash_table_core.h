@@ -64,7 +64,7 @@ class HashTableCore {
   void SetMarkAt(Position at, bool mark);
   // The item at `at` is about to change in place: a running snapshot sees it first.
   void BeforeWrite(Position at) {
-    if (snapshot_ != nullptr) SaveLine(at.segment(), at.line_index());
+    if (snapshot_ != nullptr) SaveItem(at);
   }
 
   // As in hash_table_walk.h.
@@ -145,9 +145,12 @@ class HashTableCore {
   bool ShouldShrink() const { return size_ * 100 < Slots() * hash_layout::kShrinkPercent; }
 
   // ---- snapshot ----
-  void SaveLine(Segment* segment, uint32_t line_index);
+  // Flags all items of the segment as pending, unless that was done for the running snapshot, or
+  // none runs. Required before any change of the segment.
+  void FlagPending(Segment* segment);
+  void SaveItem(Position at);
   void SaveGroup(Segment* segment, unsigned group);
-  void SaveSegment(Segment* segment);
+  void SaveCell(Cell& cell);
   uint64_t SavedGroups(const Segment* segment) const {
     return segment->version == version_ ? segment->saved : 0;
   }

@@ -30,7 +30,9 @@ inline uint8_t TagOf(uint64_t hash) {
 // ---- cells: an item, where its hash lies within the segment, and the caller's mark ----
 
 using Cell = uint64_t;
-inline constexpr uint64_t kItemMask = (uint64_t{1} << 48) - 1;
+// Set while a snapshot has yet to visit the item. Meaningless in a segment of an older version.
+inline constexpr uint64_t kPendingBit = 1;
+inline constexpr uint64_t kItemMask = ((uint64_t{1} << 48) - 1) & ~kPendingBit;
 inline constexpr uint64_t kMarkBit = uint64_t{1} << 48;
 inline constexpr unsigned kPositionShift = 49;
 
@@ -40,6 +42,9 @@ inline Cell MakeCell(const void* item, uint32_t position, bool mark) {
 }
 inline void* ItemOf(Cell cell) { return reinterpret_cast<void*>(cell & kItemMask); }
 inline uint32_t PositionOf(Cell cell) { return static_cast<uint32_t>(cell >> kPositionShift); }
+inline Cell WithItem(Cell cell, const void* item) {
+  return (cell & ~kItemMask) | reinterpret_cast<uint64_t>(item);
+}
 inline bool IsMarked(Cell cell) { return (cell & kMarkBit) != 0; }
 
 // The 15 hash bits below the segment's prefix of `depth` bits.
@@ -82,8 +87,8 @@ static_assert(sizeof(Line) == kLineBytes);
 
 // A group is what one bit of a 64-bit map stands for: one line in every normal segment, 2^k lines in a piled-up one.
 struct alignas(kLineBytes) Segment {
-  uint64_t version;        // of the snapshot that `saved` speaks about
-  uint64_t saved;          // groups whose items that snapshot has seen; void when version is older
+  uint64_t version;        // of the snapshot that `saved` and the cells' pending bits belong to
+  uint64_t saved;          // groups that are known to have no pending item
   uint64_t marked_groups;  // groups that may hold marked items; a clear bit is certain
   uint64_t prefix;         // the top `depth` bits of every item's hash, zeros below
   uint32_t items;

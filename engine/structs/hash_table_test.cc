@@ -319,6 +319,36 @@ TEST(HashTableWithABadHash, StaysCorrectAndSmall) {
   EXPECT_EQ(table.size(), 0u);
 }
 
+TEST(HashTableDuringASnapshot, VisitsOnlyTheItemThatAChangeTouches) {
+  NumberTable table;
+  std::deque<Number> numbers;
+  const auto insert_up_to = [&](uint64_t end) {
+    while (numbers.size() < end) {
+      numbers.push_back({numbers.size()});
+      table.Insert(&numbers.back(), table.traits().Hash(numbers.back()), /*mark=*/false);
+    }
+  };
+  const auto place_of = [&](uint64_t key) {
+    return table.Find(key, table.traits().Hash(numbers[key])).at;
+  };
+  insert_up_to(2000);
+  table.BeginSnapshot([](Number&) {});
+  table.BeforeWrite(place_of(1));
+  table.EndSnapshot();  // it leaves pending bits behind
+  std::multiset<uint64_t> saved;
+  table.BeginSnapshot([&](Number& number) { saved.insert(number.key); });
+  insert_up_to(20000);  // every segment is resized and split
+  table.BeforeWrite(place_of(7));
+  table.BeforeWrite(place_of(7));
+  table.Erase(place_of(8));
+  table.Erase(place_of(3000));
+  EXPECT_EQ(saved, (std::multiset<uint64_t>{7, 8}));
+  EXPECT_TRUE(table.SaveSome(SIZE_MAX));
+  EXPECT_EQ(saved.size(), 2000u);
+  EXPECT_EQ(std::set(saved.begin(), saved.end()).size(), 2000u);
+  EXPECT_EQ(*saved.rbegin(), 1999u);
+}
+
 TEST(HashTableWithEqualHashes, HoldsThousands) {
   struct SameHash : NumberTraits {
     uint64_t Hash(const Number&) const { return 0x123456789abcdef0ULL; }

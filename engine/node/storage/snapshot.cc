@@ -59,7 +59,7 @@ struct SnapshotWriter::Part {
       held_bytes.push_back(0);
       return held.push_back(values.Hold(entry, EncoderOf(db)));
     }
-    // One write can show hundreds of entries, whose plain bytes may exceed all of the node's memory.
+    // One command can delete thousands of entries, whose plain bytes may exceed all of the node's memory.
     if (entry.IsCompressed() && entry.StringLength() >= kHandedBytes.value() / 16) {
       NoteWork(1 + entry.OutsideBytes() / 100);
       return deferred.push_back({db, CompressedCopy(entry)});
