@@ -48,8 +48,9 @@ class Allocator {
   virtual KernelMemory ReadKernelMemory() { return {}; }
   struct Limit {
     uint64_t bytes = 0;  // 0: not known
-    // The kernel kills above it, and neither throttles nor swaps.
-    bool enforced = false;
+    // The size above which the kernel kills the process instead of swapping. It exceeds `bytes` if
+    // the kernel begins to throttle earlier. 0: there is none.
+    uint64_t kill_bytes = 0;
   };
   // Cheap enough for once a second.
   virtual Limit ReadLimit() { return {}; }

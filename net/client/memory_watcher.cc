@@ -85,8 +85,8 @@ void MemoryWatcher::FollowLimit() {
     const env::Allocator::Limit limit = allocator_->ReadLimit();
     const uint64_t known = state_.options().usable_memory_bytes;
     lower_readings = limit.bytes < known ? std::min(lower_readings + 1, kSoftLimitReadings) : 0;
-    const bool lasts =
-        limit.bytes > known || limit.enforced || lower_readings == kSoftLimitReadings;
+    const bool lasts = limit.bytes > known || limit.bytes == limit.kill_bytes ||
+                       lower_readings == kSoftLimitReadings;
     if (limit.bytes != 0 && limit.bytes != known && lasts) node_.SetUsableMemory(limit.bytes);
     WarnOfTooLittleRoom();
     state_.env.executor().Park(Now() + kLimitPeriod);

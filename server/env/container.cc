@@ -137,6 +137,15 @@ MemoryGroups MemoryGroupsOf(const std::string& root) {
   return {.v1 = GroupFolders(root, "memory"), .v2 = GroupFolders(root, "")};
 }
 
+// Tells whether the kernel can swap when the group reaches its limit of `bytes`.
+bool MaySwap(const std::string& directory, uint64_t bytes) {
+  struct sysinfo machine = {};
+  return (::sysinfo(&machine) != 0 || machine.totalswap != 0) &&
+         LinesOfFile(directory + "/memory.swap.max") != Fields{"0"} &&
+         LinesOfFile(directory + "/memory.swappiness") != Fields{"0"} &&
+         NumberInFile(directory + "/memory.memsw.limit_in_bytes") != bytes;
+}
+
 CgroupLimits ReadMemoryLimit(const MemoryGroups& groups) {
   CgroupLimits limits;
   const auto lower = [&limits](const std::string& directory, std::optional<uint64_t> bytes) {
@@ -144,31 +153,23 @@ CgroupLimits ReadMemoryLimit(const MemoryGroups& groups) {
     limits.memory_bytes = bytes;
     limits.memory_directory = directory;
   };
+  const auto lower_both = [&](const std::string& directory, std::optional<uint64_t> bytes) {
+    lower(directory, bytes);
+    if (bytes && !MaySwap(directory, *bytes)) LowerTo(bytes, limits.kill_bytes);
+  };
   for (const std::string& directory : groups.v2) {
-    lower(directory, NumberInFile(directory + "/memory.max"));
+    lower_both(directory, NumberInFile(directory + "/memory.max"));
     lower(directory, NumberInFile(directory + "/memory.high"));
   }
   limits.charges_sockets = limits.memory_bytes.has_value();
   for (const std::string& directory : groups.v1) {
-    lower(directory, NumberInFile(directory + "/memory.limit_in_bytes"));
+    lower_both(directory, NumberInFile(directory + "/memory.limit_in_bytes"));
   }
   if (groups.v1.empty()) return limits;
   // It tells of the groups above, which a container cannot see.
   const std::string& own = groups.v1.front();
-  lower(own, StatOf(LinesOfFile(own + "/memory.stat"), "hierarchical_memory_limit"));
+  lower_both(own, StatOf(LinesOfFile(own + "/memory.stat"), "hierarchical_memory_limit"));
   return limits;
-}
-
-// Tells whether the kernel kills at that limit of the group, and neither throttles nor swaps.
-bool IsHardLimit(const std::string& directory, uint64_t bytes) {
-  if (NumberInFile(directory + "/memory.high") == bytes &&
-      NumberInFile(directory + "/memory.max") != bytes)
-    return false;
-  struct sysinfo machine = {};
-  return (::sysinfo(&machine) == 0 && machine.totalswap == 0) ||
-         LinesOfFile(directory + "/memory.swap.max") == Fields{"0"} ||
-         LinesOfFile(directory + "/memory.swappiness") == Fields{"0"} ||
-         NumberInFile(directory + "/memory.memsw.limit_in_bytes") == bytes;
 }
 
 // Returns an upper bound for the kernel's memory behind this process's pages and descriptors.
@@ -187,6 +188,7 @@ struct UsableMemory {
   const MemoryGroups groups = MemoryGroupsOf("");
   std::mutex mutex;
   uint64_t bytes = 0;
+  uint64_t kill_bytes = 0;
   std::string directory;  // empty: no group has a limit below the machine's memory
 };
 
@@ -234,9 +236,9 @@ env::Allocator::Limit ReadUsableMemory() {
   if (memory.bytes == 0 || unreadable_files == failures_before) {
     memory.bytes = std::min(machine_bytes, limits.memory_bytes.value_or(UINT64_MAX));
     memory.directory = memory.bytes < machine_bytes ? limits.memory_directory : "";
+    memory.kill_bytes = limits.kill_bytes < machine_bytes ? limits.kill_bytes.value_or(0) : 0;
   }
-  return {.bytes = memory.bytes,
-          .enforced = !memory.directory.empty() && IsHardLimit(memory.directory, memory.bytes)};
+  return {.bytes = memory.bytes, .kill_bytes = memory.kill_bytes};
 }
 
 env::Allocator::KernelMemory ReadKernelMemoryOf(const std::string& directory) {

@@ -17,6 +17,8 @@ struct CgroupLimits {
   std::optional<uint64_t> memory_bytes;  // the kernel kills or throttles above it
   std::string memory_directory;          // of the group that sets it
   bool charges_sockets = false;          // their buffers count against it
+  // The lowest limit above which the kernel kills, and neither throttles nor swaps.
+  std::optional<uint64_t> kill_bytes;
 };
 
 // `root` stands before every path: "" for this process.

@@ -54,6 +54,16 @@ TEST_F(Cgroups, TheLowestLimitOnTheWayUpCounts) {
   EXPECT_EQ(Read().memory_bytes, 1000u);
 }
 
+TEST_F(Cgroups, TheKernelKillsAtMemoryMaxThoughItThrottlesEarlier) {
+  MountV2("/system/norn");
+  Write("sys/fs/cgroup/system/norn/memory.high", "1000");
+  EXPECT_EQ(Read().kill_bytes, std::nullopt);
+  Write("sys/fs/cgroup/system/memory.max", "2000");
+  Write("sys/fs/cgroup/system/memory.swap.max", "0");
+  EXPECT_EQ(Read().memory_bytes, 1000u);
+  EXPECT_EQ(Read().kill_bytes, 2000u);
+}
+
 TEST_F(Cgroups, TheThrottlingThresholdIsALimit) {
   MountV2("/system/norn");
   Write("sys/fs/cgroup/system/norn/memory.max", "2000");

@@ -223,7 +223,14 @@ absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
         options.memory_limit == 0 ? allocator->ReadKernelMemory().other_bytes : 0;
     return allocator->ResidentBytes() + kernel + more_bytes <= bytes_max;
   };
-  if (fits() || (!keeps_to_option && !allocator->ReadLimit().enforced)) return absl::OkStatus();
+  if (fits()) return absl::OkStatus();
+  if (!keeps_to_option) {  // a limit at which the kernel only throttles or swaps stops no load
+    const uint64_t kill_bytes = allocator->ReadLimit().kill_bytes;
+    if (kill_bytes == 0) return absl::OkStatus();
+    bytes_max = SaturatingSub(kill_bytes, limit - bytes_max);
+    limit = kill_bytes;
+    if (fits()) return absl::OkStatus();
+  }
   allocator->ReleaseFreedPages();
   if (fits()) return absl::OkStatus();
   if (compresses()) {  // the executors that help have cached the blocks of plain values
