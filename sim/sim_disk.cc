@@ -261,6 +261,21 @@ absl::StatusOr<uint64_t> SimDisk::CacheId(std::string_view text) {
   return HashBytes(name + " " + std::to_string(mounts_), node_.value);
 }
 
+absl::StatusOr<env::ScratchDisk::Space> SimDisk::SpaceOf(std::string_view directory) {
+  if (absl::Status status = Begin(Op::kSize, directory, 0, 0); !status.ok()) return status;
+  if (!live_.dirs.contains(Normal(directory))) return NoSuchFile(directory);
+  return Space{.free_bytes = capacity_bytes_ - std::min(UsedBytes(), capacity_bytes_)};
+}
+
+absl::StatusOr<std::unique_ptr<env::File>> SimDisk::OpenScratch(std::string_view directory) {
+  if (absl::Status status = Begin(Op::kOpen, directory, 0, 0); !status.ok()) return status;
+  if (!live_.dirs.contains(Normal(directory))) return NoSuchFile(directory);
+  std::shared_ptr<DiskFile> file = NewFile();
+  Done();
+  return std::make_unique<SimFile>(*this, std::string(directory) + "/(scratch)", std::move(file),
+                                   /*writable=*/true);
+}
+
 // ---- names ----
 
 // Absolute, without "." and "..", no slash at the end. The working directory is the root.

@@ -10,6 +10,7 @@
 
 #include "engine/env/disk.h"
 #include "engine/env/page_cache.h"
+#include "engine/env/scratch_disk.h"
 #include "sim/delay.h"
 #include "sim/disk_file.h"
 #include "sim/executor_set.h"
@@ -52,7 +53,7 @@ struct DiskCounters {
   uint64_t crash_points = 0;  // reached
 };
 
-class SimDisk final : public env::Disk, public env::PageCache {
+class SimDisk final : public env::Disk, public env::PageCache, public env::ScratchDisk {
  public:
   static constexpr uint64_t kUnlimited = UINT64_MAX;
 
@@ -70,6 +71,8 @@ class SimDisk final : public env::Disk, public env::PageCache {
   absl::Status Lock(std::string_view) override { return absl::OkStatus(); }
   absl::Status Replace(std::string_view path, std::span<const char> data) override;
   absl::StatusOr<uint64_t> CacheId(std::string_view path) override;
+  absl::StatusOr<Space> SpaceOf(std::string_view directory) override;
+  absl::StatusOr<std::unique_ptr<env::File>> OpenScratch(std::string_view directory) override;
 
   // ---- hooks ----
   // The node ended; see UnsyncedFate. Names share the fate of bytes.

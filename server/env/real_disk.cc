@@ -281,6 +281,26 @@ absl::StatusOr<uint64_t> CacheIdNow(const std::string& path) {
                    0);
 }
 
+absl::StatusOr<env::ScratchDisk::Space> SpaceNow(const std::string& directory) {
+  struct statfs system = {};
+  if (statfs(directory.c_str(), &system) != 0) return ErrnoStatus(errno, directory + ": statfs");
+  const auto type = static_cast<uint32_t>(system.f_type);
+  return env::ScratchDisk::Space{
+      .free_bytes = system.f_bavail * static_cast<uint64_t>(system.f_bsize),
+      .is_memory = type == TMPFS_MAGIC || type == RAMFS_MAGIC};
+}
+
+// Returns the descriptor of a new file without a name, or -1 and sets errno. On a file system that
+// lacks O_TMPFILE, the file has a name for a moment, while it is still empty.
+int OpenUnnamed(const std::string& directory) {
+  int fd = open(directory.c_str(), O_TMPFILE | O_RDWR | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+  if (fd >= 0 || (errno != EOPNOTSUPP && errno != EISDIR)) return fd;
+  std::string name = directory + "/temp-scratch-XXXXXX";
+  fd = mkostemp(name.data(), O_CLOEXEC);
+  if (fd >= 0) unlink(name.c_str());
+  return fd;
+}
+
 // The locks of this process, by device and inode: one file has many paths.
 struct ProcessLocks {
   using FileId = std::pair<dev_t, ino_t>;
@@ -404,6 +424,20 @@ absl::Status RealDisk::Replace(std::string_view path, std::span<const char> data
 absl::StatusOr<uint64_t> RealDisk::CacheId(std::string_view path) {
   const std::string name(path);
   return OnPool(pool_, [&] { return CacheIdNow(name); });
+}
+
+absl::StatusOr<env::ScratchDisk::Space> RealDisk::SpaceOf(std::string_view directory) {
+  const std::string name(directory);
+  return OnPool(pool_, [&] { return SpaceNow(name); });
+}
+
+absl::StatusOr<std::unique_ptr<env::File>> RealDisk::OpenScratch(std::string_view directory) {
+  const std::string name(directory);
+  return OnPool(pool_, [&]() -> absl::StatusOr<std::unique_ptr<env::File>> {
+    const int fd = OpenUnnamed(name);
+    if (fd < 0) return ErrnoStatus(errno, name + ": open a scratch file");
+    return std::make_unique<RealFile>(pool_, quick_writes_, fd, "a scratch file in " + name);
+  });
 }
 
 }  // namespace norn::server

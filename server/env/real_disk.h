@@ -7,6 +7,7 @@
 
 #include "engine/env/disk.h"
 #include "engine/env/page_cache.h"
+#include "engine/env/scratch_disk.h"
 #include "server/env/io_pool.h"
 
 namespace norn::server {
@@ -31,7 +32,7 @@ class QuickWrites {
 // env::Disk::Lock on the calling thread, also before there is an Env. Locks belong to the process, whichever RealDisk took them.
 absl::Status LockFile(const std::string& path);
 
-class RealDisk : public env::Disk, public env::PageCache {
+class RealDisk : public env::Disk, public env::PageCache, public env::ScratchDisk {
  public:
   explicit RealDisk(IoPool& pool) : pool_(pool), quick_writes_(pool) {}
 
@@ -47,6 +48,8 @@ class RealDisk : public env::Disk, public env::PageCache {
   absl::Status Lock(std::string_view path) override;
   absl::Status Replace(std::string_view path, std::span<const char> data) override;
   absl::StatusOr<uint64_t> CacheId(std::string_view path) override;
+  absl::StatusOr<Space> SpaceOf(std::string_view directory) override;
+  absl::StatusOr<std::unique_ptr<env::File>> OpenScratch(std::string_view directory) override;
 
  private:
   IoPool& pool_;
