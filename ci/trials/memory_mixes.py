@@ -1,6 +1,7 @@
 """Plays seeded mixes of ordinary loads and operations on full caches, each node in a memory cgroup of its own. Needs the right to make those.
 
-A mix fails at maxmemory 75% if norn is killed or leaves anything unserved, and above that if it does not serve what Valkey serves.
+A mix fails at maxmemory 75% if norn is killed or leaves anything unserved, and above that if it does not serve what Valkey serves. A mix
+that Valkey survives also fails if an application completes under 80% of the writes that it completes on Valkey, or misses a tenth more reads.
 """
 
 import argparse
@@ -15,13 +16,15 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "process"))
 
+import cache_client
 import cgroups
 import memory_loads
 import records
+from cache_client import Service
 from harness import HOST, NORN, Server, is_norn, wait_for
 from memory_loads import MB, Load, Unserved
 from wire import WireError
@@ -111,8 +114,13 @@ class Node:
             raise Unserved("no keys after a restart")
 
 
-def play(program: str, mix: Mix, shows_logs: bool) -> Faults:
+def play(program: str, mix: Mix, shows_logs: bool) -> tuple[Faults, Service]:
     faults: Faults = {}
+    counts = {"writes": 0, "misses": cache_client.READS}
+
+    def visit(number: int) -> None:
+        with primary.server.wire() as wire:
+            counts["misses"] = cache_client.count_misses(wire, number)
 
     def attempt(name: str, work: Callable[..., object], *args: object) -> None:
         try:
@@ -131,12 +139,17 @@ def play(program: str, mix: Mix, shows_logs: bool) -> Faults:
         if mix.record_size:
             attempt("records", memory_loads.pipeline, port, record_writes(mix))
         commands: dict[str, list[object]] = {"full sync": ["REPLICAOF", HOST, port], "save": ["BGSAVE"], "rewrite": ["BGREWRITEAOF"]}
+        attempt("pages", visit, 1)
+        # A process of its own, so that the loads' threads do not delay it.
+        writes = stack.enter_context(ProcessPoolExecutor(1)).submit(cache_client.count_writes, port)
         attempt(mix.operation, nodes[-1].server.ask, *commands.get(mix.operation, ["PING"]))
         with ThreadPoolExecutor(len(mix.loads)) as pool:
             runs = [pool.submit(attempt, load.__name__, load, port, random.Random(f"{mix.seed} {load.__name__}"))
                     for load in mix.loads if is_norn(program) or load not in memory_loads.MODULE_LOADS]
         for run in runs:
             run.result()
+        attempt("small writes", lambda: counts.update(writes=writes.result()))
+        attempt("pages", visit, 2)
         if has_replica:
             attempt(mix.operation, nodes[1].await_primary, primary)
         logs = [line[:330] for node in nodes for line in node.server.log().splitlines()[-20:]]
@@ -146,7 +159,7 @@ def play(program: str, mix: Mix, shows_logs: bool) -> Faults:
             faults["killed"] = str(kills)
         if faults and shows_logs:
             print(*logs, sep="\n")
-    return faults
+    return faults, Service(**counts)
 
 
 def failures(mix: Mix, norn: Faults, valkey: Faults) -> list[str]:
@@ -154,10 +167,39 @@ def failures(mix: Mix, norn: Faults, valkey: Faults) -> list[str]:
     return [name for name in norn if mix.percent == 75 or not (name in valkey or "killed" in valkey)]
 
 
+def shortfalls(mix: Mix, options: argparse.Namespace, norn: Service, valkey: Service) -> Faults:
+    """Returns what norn serves worse than Valkey in two runs of both, because other work on the machine can delay either."""
+    found = norn.shortfalls(valkey)
+    if found:
+        (_, norn), (faults, valkey) = play(NORN, mix, options.logs), play(options.valkey, mix, shows_logs=False)
+        found = {} if "killed" in faults else {name: text for name, text in norn.shortfalls(valkey).items() if name in found}
+    if any(load in memory_loads.MODULE_LOADS for load in mix.loads):  # only norn has evicted for their keys
+        found.pop("reads missed", None)
+    return found
+
+
+def judge(mix: Mix, options: argparse.Namespace) -> bool:
+    """Plays the mix, prints its outcome, and returns whether it has passed. Valkey plays only where it can change the verdict."""
+    began = time.monotonic()
+    norn, service = play(NORN, mix, options.logs)
+    line = f"{mix} ({time.monotonic() - began:.0f} s; {service.writes} writes, {service.misses} misses"
+    valkey: Faults = {}
+    worse: Faults = {}
+    if options.valkey and (norn or service.shortfalls(cache_client.best_service()) or options.always_control):
+        valkey, control = play(options.valkey, mix, shows_logs=False)
+        if "killed" not in valkey:
+            line += f"; Valkey {control.writes} and {control.misses}"
+            worse = shortfalls(mix, options, service, control)
+    passed = not worse and not failures(mix, norn, valkey)
+    print(f"{'ok' if passed else 'FAILED':6} {line})",
+          *(f"{name}: {faults}" for name, faults in (("norn", norn | worse), ("Valkey", valkey)) if faults), sep="\n       ", flush=True)
+    return passed
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="ci/memory", description=__doc__)
     parser.add_argument("--seeds", default="1..50", help="FIRST..LAST, or a list with commas (default: 1..50)")
-    parser.add_argument("--valkey", default=os.environ.get("VALKEY_SERVER"), help="the control; without it, every fault of norn fails")
+    parser.add_argument("--valkey", default=os.environ.get("VALKEY_SERVER"), help="the control; without it, every fault of norn fails, and writes and misses are only shown")
     parser.add_argument("--always-control", action="store_true", help="play Valkey also where norn has served everything")
     parser.add_argument("--percent", type=int, help="maxmemory for all mixes (default: drawn from 75 to 90)")
     parser.add_argument("--logs", action="store_true", help="print the ends of norn's logs after a fault")
@@ -166,16 +208,7 @@ def main() -> int:
     seeds = list(range(int(first), int(last) + 1) if last else map(int, first.split(",")))
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
-    failed = 0
-    for drawn in map(draw, seeds):
-        mix, began = dataclasses.replace(drawn, percent=options.percent or drawn.percent), time.monotonic()
-        norn = play(NORN, mix, options.logs)
-        took_s = time.monotonic() - began
-        valkey = play(options.valkey, mix, shows_logs=False) if options.valkey and (norn or options.always_control) else {}
-        wrong = failures(mix, norn, valkey)
-        failed += bool(wrong)
-        print(f"{'FAILED' if wrong else 'ok':6} {mix} ({took_s:.0f} s)",
-              *(f"{name}: {faults}" for name, faults in (("norn", norn), ("Valkey", valkey)) if faults), sep="\n       ", flush=True)
+    failed = sum(not judge(dataclasses.replace(mix, percent=options.percent or mix.percent), options) for mix in map(draw, seeds))
     print(f"{len(seeds) - failed} passed, {failed} failed")
     return 1 if failed else 0
 
