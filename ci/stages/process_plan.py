@@ -14,7 +14,7 @@ SAMPLE = _files("backup endpoint_commands field_expiry guide killed lifecycle mi
 # No other file runs beside these.
 EXCLUSIVE = (
     *_files("blocking cluster losses mixed_cluster slot_migration"),  # they assert upper bounds on time
-    *_files("large_memory memory_limit memory_relief small_data waiting_clients"),  # resident memory depends on background work keeping up
+    *_files("full_cache large_memory memory_limit memory_relief small_data waiting_clients"),  # resident memory depends on background work keeping up
 )
 
 # These start first, longest first, so that none runs on alone at the end. process_tests.py prints the time of each file.

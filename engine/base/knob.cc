@@ -57,6 +57,8 @@ constexpr auto kKnobs = std::to_array<KnobRow>({
     {"endpoint-publishes", 1, "PUBLISH commands of a pipeline whose subscribers are counted together"},
     {"feed-piece-bytes", 128, "what a primary sends to a replica at once"},
     {"copy-spool-bytes", 64, "unsent bytes at which a full copy waits for its replicas"},
+    {"spool-after-bytes", 64, "bytes of a syncing replica's stream in memory above which they go to disk"},
+    {"spool-piece-bytes", 64, "bytes of that stream that are written or read at once"},
     {"link-read-bytes", 16, "what a replica reads from its primary at once"},
     {"link-batch-commands", 1, "commands that a replica applies as one batch"},
     {"commit-batches", 1, "uncommitted batches that the commit gate tells apart"},

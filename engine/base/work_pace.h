@@ -24,6 +24,13 @@ class WorkPace {
 
   bool is_paced() const { return pause_ != nullptr; }
 
+  // Announce calls `check`, which may throw to end the work.
+  void set_size_check(std::function<void(uint64_t bytes)> check) { size_check_ = std::move(check); }
+  // Says that the next step allocates so many bytes at once. Does not count them as work.
+  void Announce(uint64_t bytes) const {
+    if (size_check_ != nullptr) size_check_(bytes);
+  }
+
   // Counts work as that of copying so many bytes.
   void NoteWork(size_t bytes) {
     work_bytes_ += bytes;
@@ -49,6 +56,7 @@ class WorkPace {
   size_t piece_bytes_ = SIZE_MAX;
   size_t work_bytes_ = 0;  // since the last pause
   std::function<void()> pause_;
+  std::function<void(uint64_t)> size_check_;
 };
 
 }  // namespace norn

@@ -321,6 +321,8 @@ struct CommandContext {
   uint64_t first_key_hash = 0;
   SlotId first_key_slot = {};
   bool has_first_key_hash = false;
+  // For a primary's command: if it is refused memory, the runner makes room and runs it again.
+  bool may_await_room = false;
 
   TypeRules rules() const { return {options, keys.map().hash_seed}; }
   std::string_view word(size_t at) const { return words[at]; }

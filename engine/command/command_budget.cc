@@ -16,9 +16,13 @@ uint64_t CommandBudget::Reserve(uint64_t needed, std::string* error) {
   return 0;
 }
 
+bool AffordsGrowth(const CommandContext& c, uint64_t bytes) {
+  if (!c.session.from_primary) return c.node.AllowsGrowth(bytes);
+  return !c.may_await_room || c.node.AllowsReplicatedGrowth(bytes);
+}
+
 bool RefusesGrowth(CommandContext& c, uint64_t bytes) {
-  if (bytes <= kSmallRequestBytes.value() || c.session.from_primary) return false;
-  if (c.node.AllowsGrowth(bytes)) return false;
+  if (bytes <= kSmallRequestBytes.value() || AffordsGrowth(c, bytes)) return false;
   c.reply.Error(kNoRoomInProcess);
   return true;
 }
@@ -44,6 +48,14 @@ bool RefusesCopyOf(CommandContext& c, size_t first, size_t end) {
 void FinishChangeInPlace(CommandContext& c, const Key& key) {
   Db& db = c.DbFor(key);
   if (db.TakeExpanded() && !c.node.AllowsExpansion(c.session.from_primary)) db.CompressAgain(key);
+}
+
+EntryRef KeepPlain(CommandContext& c, const Key& key, EntryRef found) {
+  if (!found || !found->IsCompressed() || found->StringLength() <= kEmbeddedBytesMax) return found;
+  // A dataset that is being loaded is none of the node's partitions.
+  const bool allows = c.session.from_primary ? c.node.AllowsExpansion(/*from_primary=*/true)
+                                             : c.node.AllowsExpansionByRead(c.keys.ShardOf(key));
+  return allows ? c.DbFor(key).Expand(key, found) : found;
 }
 
 }  // namespace norn

@@ -37,8 +37,11 @@ class CommandBudget final : public RequestBudget {
   std::unique_ptr<RequestBudget> of_node_;
 };
 
-// For a command that is about to allocate so many bytes in one step. Replies an error and returns true if the process cannot afford
-// them. What a primary or a log sends is never refused.
+// Tells whether the process can afford that the command allocates so many bytes. If not, the command must reply kNoRoomInProcess
+// and change nothing. The runner then makes room if it can, and runs the command again. A command of a primary or a log always runs
+// in the end.
+bool AffordsGrowth(const CommandContext& c, uint64_t bytes);
+// For a command that is about to allocate so many bytes in one step. Replies an error and returns true unless AffordsGrowth.
 bool RefusesGrowth(CommandContext& c, uint64_t bytes);
 // The same for a command that extends the string at `key` to that length.
 bool RefusesStringLength(CommandContext& c, const Key& key, uint64_t length_bytes);
@@ -47,5 +50,8 @@ bool RefusesCopyOf(CommandContext& c, size_t first, size_t end);
 
 // Call after Db::ResizeString, once the bytes are written. If that has expanded the string and memory is short, compresses it again.
 void FinishChangeInPlace(CommandContext& c, const Key& key);
+// For a command that reads a string in place, as a bitmap or a HyperLogLog. Expands a compressed string for good if memory allows,
+// so that the next such command need not. Returns the entry's ref. `found` may be empty, or of another type.
+EntryRef KeepPlain(CommandContext& c, const Key& key, EntryRef found);
 
 }  // namespace norn

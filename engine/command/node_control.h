@@ -201,6 +201,12 @@ class NodeControl {
   virtual std::unique_ptr<RequestBudget> NewBudget() { return std::make_unique<RequestBudget>(); }
   // Tells whether the process can afford that the data grows by so much in one step. Never parks.
   virtual bool AllowsGrowth(uint64_t /*bytes*/) { return true; }
+  // The same for a primary's command. False only if the memory is free, but in pages that defragmentation has yet to empty.
+  virtual bool AllowsReplicatedGrowth(uint64_t /*bytes*/) { return true; }
+  // Parks while the process is close to its limit and memory is being freed. For long work that allocates as it goes.
+  virtual void AwaitMemory() {}
+  // Tells whether a read may expand a compressed string of this partition for good. Requires the partition's lock. Never parks.
+  virtual bool AllowsExpansionByRead(uint32_t /*partition*/) { return true; }
   // Tells whether a string that a command has just expanded may stay plain. Never parks.
   virtual bool AllowsExpansion(bool /*from_primary*/) { return true; }
 

@@ -11,10 +11,16 @@
 
 namespace norn {
 
-// `c` outlives the check. What a primary or a log sends is never refused.
+// `c` outlives the check.
 inline GrowthCheck GrowthCheckOf(const CommandContext& c) {
-  if (c.session.from_primary) return {};
-  return GrowthCheck([&c](uint64_t bytes) { return c.node.AllowsGrowth(bytes); });
+  if (c.session.from_primary && !c.may_await_room) return {};
+  return GrowthCheck([&c](uint64_t bytes) { return AffordsGrowth(c, bytes); });
+}
+
+// The check for a command that keeps the items that it has added before a refusal. Such a command cannot run again, so the check
+// refuses nothing that a primary or a log sends.
+inline GrowthCheck GrowthCheckOfItems(const CommandContext& c) {
+  return c.session.from_primary ? GrowthCheck() : GrowthCheckOf(c);
 }
 
 // Returns the memory of a result, at constant cost.

@@ -239,6 +239,7 @@ struct Options : DataOptions, ArchiveOptions {
   bool repl_mptcp = false;
   Compression repl_compression{};
   bool repl_throttling_enabled = false;
+  uint64_t repl_spool_size = 0;  // bytes
   bool repl_diskless_sync = false;
   int64_t repl_diskless_sync_delay = 0;
   int64_t repl_diskless_sync_max_replicas = 0;

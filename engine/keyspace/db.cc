@@ -308,6 +308,15 @@ void Db::CompressAgain(const Key& key) {
                   keyspace_->compression().ForShortage());
 }
 
+EntryRef Db::Expand(const Key& key, EntryRef found) {
+  CHECK(found->IsCompressed());
+  StringScratch scratch;
+  ValueView plain = EmbeddedOrNewBlock(found->String(scratch));
+  plain.modified = true;
+  Store(key, found, plain, found->deadline_ms(), 0);
+  return FindAny(key);
+}
+
 // A long string over one in a block of the very size that it would get anyway: no allocation.
 bool Db::OverwriteBlock(EntryRef found, std::string_view value, int64_t deadline_ms) {
   Entry* entry = found.entry_;
@@ -340,9 +349,7 @@ std::span<char> Db::ResizeString(const Key& key, EntryRef found, size_t size_byt
     Store(key, {}, EmbeddedView(""), kNoDeadline, access);
     found = FindAny(key);
   } else if (has_expanded_) {
-    StringScratch scratch;
-    Store(key, found, EmbeddedOrNewBlock(found->String(scratch)), found->deadline_ms(), 0);
-    found = FindAny(key);
+    found = Expand(key, found);
   }
   CHECK(found->IsString());
   BeforeWrite(*found, found.at_);

@@ -111,6 +111,8 @@ class Db {
   bool TakeExpanded() { return std::exchange(has_expanded_, false); }
   // Compresses such a string after its change, even if the policy is off by now. Not a change.
   void CompressAgain(const Key& key);
+  // Stores a compressed string plain, as if it had been changed in place, and returns its new ref. Not a change.
+  EntryRef Expand(const Key& key, EntryRef found);
 
   // ---- packed values: small lists, sets, hashes and sorted sets, as bytes like a string's ----
   // What follows up to NoteChanges is not yet a change: one operation may take several of these steps, or end as it began.

@@ -12,6 +12,7 @@
 #include "engine/keyspace/adaptive.h"
 #include "engine/keyspace/eviction_pool.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/keyspace/spared_keys.h"
 #include "engine/structs/prefetch.h"
 
 namespace norn {
@@ -21,7 +22,7 @@ namespace {
 constexpr size_t kEvictionsPerVisit = 8;
 // The most partitions that one search draws before it settles for the candidates that it has.
 constexpr int kDrawsMax = 64;
-// The attempts to find a key outside the hidden slots of a partition.
+// The attempts to find a key of a partition that is neither hidden nor spared.
 constexpr int kHiddenAttemptsMax = 500;
 // The partitions' key counts are read again after this time, or after evicting this part of all keys.
 constexpr int64_t kCountsAgeMaxMs = 100;
@@ -190,6 +191,11 @@ class Evictor::Search {
     state_.evictions_until_read = 0;
   }
 
+  bool IsExempt(const Keyspace& keyspace, const Entry& entry) const {
+    return keyspace.Hides(entry.key()) ||
+           (request_.spared != nullptr && request_.spared->Has(keyspace.MakeKey(entry.key()).hash));
+  }
+
   bool HasFound() const { return result_.evicted > 0 || !pool_.empty(); }
 
   Keyspace* Enter(uint32_t partition) {
@@ -256,8 +262,8 @@ class Evictor::Search {
       sampled.push_back({.entry = &entry});
     });
     result_.sampled += sampled.size();
-    if (keyspace.hides_some()) {
-      std::erase_if(sampled, [&](ScoredEntry one) { return keyspace.Hides(one.entry->key()); });
+    if (keyspace.hides_some() || request_.spared != nullptr) {
+      std::erase_if(sampled, [&](ScoredEntry one) { return IsExempt(keyspace, *one.entry); });
     }
     state_.unspent_samples =
         std::min(state_.unspent_samples + sampled.size(), 2 * SamplesPerVisit(request_));
@@ -358,14 +364,14 @@ class Evictor::Search {
     const EntryRef found = db->FindByHash(candidate.slot, candidate.hash);
     if (!found || (volatile_only_ && !found->has_deadline())) return;
     if (StampOf(*found) != candidate.stamp) return;  // E3
-    if (keyspace.Hides(found->key())) return;
+    if (IsExempt(keyspace, *found)) return;
     Delete(keyspace, *db, found, {.bytes = {}, .hash = candidate.hash, .slot = candidate.slot});
   }
 
   void EvictAny(Keyspace& keyspace, Db& db) {
     const EntryRef found = db.Sample(prng_, volatile_only_);
     CHECK(found);
-    if (!keyspace.Hides(found->key())) Delete(keyspace, db, found, keyspace.MakeKey(found->key()));
+    if (!IsExempt(keyspace, *found)) Delete(keyspace, db, found, keyspace.MakeKey(found->key()));
   }
 
   // Takes only the hash and the slot from `key`.

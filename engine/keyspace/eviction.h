@@ -26,6 +26,7 @@
 namespace norn {
 
 class Keyspace;
+class SparedKeys;
 
 enum class EvictionPolicy : uint8_t {
   kNoEviction,
@@ -68,6 +69,7 @@ struct EvictionRequest {
   size_t batch_bytes = 0;
   // How long calls may evict nothing because one partition stays locked (E4).
   int64_t patience_ms = 0;
+  const SparedKeys* spared = nullptr;  // never evicted
 };
 
 struct Eviction {

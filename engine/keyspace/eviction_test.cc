@@ -12,6 +12,7 @@
 
 #include "engine/keyspace/eviction_pool.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/keyspace/spared_keys.h"
 
 namespace norn {
 namespace {
@@ -66,6 +67,24 @@ constexpr int64_t kEvictionNowMs = 1'700'000'000'000;
 constexpr int64_t kLongAgoMs = kEvictionNowMs - 1'000'000;
 constexpr EvictionRequest kLruRequest{.policy = EvictionPolicy::kAllkeysLru,
                                       .now_ms = kEvictionNowMs};
+
+TEST(SparedKeysAreNotEvicted, UnderAnyPolicyThoughTheyAreTheBestCandidates) {
+  for (const EvictionPolicy policy : {EvictionPolicy::kAllkeysLru, EvictionPolicy::kAllkeysRandom,
+                                      EvictionPolicy::kVolatileTtl}) {
+    Partitions node(2);
+    SparedKeys spared;
+    for (uint32_t i = 0; i < 200; ++i) {
+      const std::string key = std::to_string(i);
+      node.Set(i % 2, key, i < 100 ? kLongAgoMs : kEvictionNowMs, kEvictionNowMs + 1 + i);
+      if (i < 100) spared.Add(node.keyspace(0).MakeKey(key).hash);
+    }
+    for (Eviction last{.evicted = 1, .db = {}, .key = {}}; last.evicted > 0;) {
+      last = node.Evict({.policy = policy, .now_ms = kEvictionNowMs, .spared = &spared});
+      EXPECT_TRUE(last.evicted == 0 || std::stoi(std::string(last.key)) >= 100) << last.key;
+    }
+    EXPECT_EQ(node.keyspace(0).KeyCount() + node.keyspace(1).KeyCount(), 100u);
+  }
+}
 
 // With one table, and with one a slot.
 class EvictionTest : public testing::TestWithParam<bool> {

@@ -118,6 +118,8 @@ constexpr MetricRow kRows[] = {
     {"shard_wait_us", "norn_partition_wait_seconds", kCounter, "Time that commands have waited for a partition or the script lock.", 1e-6},
     {"hot_copy_bytes", "norn_memory_hot_copies_bytes", kGauge, "Memory of the threads' copies of popular strings."},
     {"repl_throttled_us", "norn_repl_throttled_seconds", kCounter, "Time that writers have waited for a replica or a slot migration to catch up.", 1e-6},
+    {"repl_spool_bytes", "norn_repl_spool_bytes", kGauge, "Writes that wait on disk for replicas during and after their full syncs."},
+    {"repl_spool_written_bytes", "norn_repl_spool_written_bytes", kCounter, "Writes that have gone to disk for such replicas."},
     {"repl_throttle_threads", "norn_repl_throttle_threads", kGauge, "Threads' worth of time to which writes are slowed for a replica or a slot migration; 0: no limit."},
     {"keyspace_hits", "norn_keyspace_hits", kCounter, "Reads of keys that were there."},
     {"keyspace_misses", "norn_keyspace_misses", kCounter, "Reads of keys that were not there."},

@@ -10,6 +10,8 @@
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/group/transaction.h"
 #include "engine/exec/indexes/index_service.h"
+#include "engine/exec/memory/admission.h"
+#include "engine/exec/memory/growth.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/request_memory.h"
 #include "engine/exec/memory/room.h"
@@ -254,7 +256,31 @@ std::unique_ptr<RequestBudget> Node::NewBudget() {
   return std::make_unique<RequestMemory>(Here().state);
 }
 
-bool Node::AllowsGrowth(uint64_t bytes) { return BudgetAllowsGrowth(Here().state, bytes); }
+bool Node::AllowsGrowth(uint64_t bytes) {
+  ExecutorState& state = Here().state;
+  if (BudgetAllowsGrowth(state, bytes)) return true;
+  state.budget.refused_bytes = bytes;
+  return false;
+}
+
+bool Node::AllowsReplicatedGrowth(uint64_t bytes) {
+  ExecutorState& state = Here().state;
+  if (!NeedsCompaction(state, bytes)) return true;
+  state.budget.refused_bytes = bytes;
+  return false;
+}
+
+void Node::AwaitMemory() { PaceLongWork(Here().state); }
+
+// Unless the node evicts, a read must leave the rest of maxmemory to the writes.
+bool Node::AllowsExpansionByRead(uint32_t partition) {
+  ExecutorState& state = Here().state;
+  if (state.options().maxmemory == 0) return ProcessHasRoomFor(state, 0);
+  ReturnRoom(state, partition);  // counts what earlier reads have expanded
+  const uint64_t bytes_max = DataLimit(state) - DataLimit(state) / 16;
+  const bool has_room = state.memory->NodeBytes(env_.executor()) < bytes_max;
+  return (has_room || EvictsForGrowth(state)) && BudgetAllowsExpansion(state, false);
+}
 
 bool Node::AllowsExpansion(bool from_primary) {
   return BudgetAllowsExpansion(Here().state, from_primary);

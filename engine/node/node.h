@@ -185,6 +185,9 @@ class Node : public NodeControl {
   ReplicationControl& replication() override { return *replication_; }
   std::unique_ptr<RequestBudget> NewBudget() override;
   bool AllowsGrowth(uint64_t bytes) override;
+  bool AllowsReplicatedGrowth(uint64_t bytes) override;
+  void AwaitMemory() override;
+  bool AllowsExpansionByRead(uint32_t partition) override;
   bool AllowsExpansion(bool from_primary) override;
   void WarnOnce(const InexactSet& used) override;
   void NoteUnreplicatedChange() override { node_replication_->NoteUnreplicatedChange(); }

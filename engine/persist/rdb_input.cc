@@ -239,6 +239,7 @@ std::string_view RdbInput::ReadCompressed(const Place* place) {
   // A payload's pace may end the decoding for lack of memory, so it learns of all bytes before they are allocated.
   const uint64_t announced_bytes = source_ == nullptr ? bytes : 0;
   const uint64_t piece_bytes = kDecodePieceBytes.value();
+  pace_.Announce(announced_bytes);
   for (uint64_t done = 0; done < announced_bytes; done += piece_bytes) {
     pace_.NoteWork(std::min(piece_bytes, announced_bytes - done));
   }

@@ -212,38 +212,48 @@ std::string PrimaryStream::EndOffsetLine(ClientId client) {
 void PrimaryStream::StartFeed(ClientId id, StreamOffset at) {
   CHECK(active_);
   restored_.reset();
-  const bool added = feeds_.emplace(id.value, backlog_.Hold(at)).second;
+  const bool added = feeds_.emplace(id.value, Feed{.hold = backlog_.Hold(at)}).second;
   CHECK(added);
 }
 
 size_t PrimaryStream::ReadFeed(ClientId id, std::span<char> out) {
   const auto feed = feeds_.find(id.value);
   CHECK(feed != feeds_.end());
-  const StreamOffset at = backlog_.PositionOf(feed->second);
+  CHECK(feed->second.spooled_bytes == 0);
+  const StreamOffset at = backlog_.PositionOf(feed->second.hold);
   const size_t bytes = backlog_.Read(at, out);
-  if (bytes > 0) backlog_.MoveHold(feed->second, at + static_cast<StreamOffset>(bytes));
+  if (bytes > 0) backlog_.MoveHold(feed->second.hold, at + static_cast<StreamOffset>(bytes));
   return bytes;
 }
 
 size_t PrimaryStream::Unread(ClientId id) const {
   const auto feed = feeds_.find(id.value);
   if (feed == feeds_.end()) return 0;
-  return static_cast<size_t>(offset() - backlog_.PositionOf(feed->second));
+  return static_cast<size_t>(offset() - backlog_.PositionOf(feed->second.hold)) +
+         feed->second.spooled_bytes;
 }
 
-void PrimaryStream::HandFeed(ClientId from, ClientId to) {
-  const auto feed = feeds_.find(from.value);
-  CHECK(feed != feeds_.end());
-  const Backlog::HoldId hold = feed->second;
-  feeds_.erase(feed);
-  const bool added = feeds_.emplace(to.value, hold).second;
-  CHECK(added);
+StreamOffset PrimaryStream::BufferedFrom(ClientId id) const {
+  const auto feed = feeds_.find(id.value);
+  return feed == feeds_.end() ? offset() : backlog_.PositionOf(feed->second.hold);
+}
+
+void PrimaryStream::NoteSpooled(ClientId id, size_t bytes) {
+  Feed& feed = feeds_.at(id.value);
+  backlog_.MoveHold(feed.hold, backlog_.PositionOf(feed.hold) + static_cast<StreamOffset>(bytes));
+  feed.spooled_bytes += bytes;
+}
+
+void PrimaryStream::NoteUnspooled(ClientId id, size_t bytes) {
+  Feed& feed = feeds_.at(id.value);
+  CHECK(bytes <= feed.spooled_bytes);
+  feed.spooled_bytes -= bytes;
 }
 
 void PrimaryStream::StopFeed(ClientId id) {
   const auto feed = feeds_.find(id.value);
   if (feed == feeds_.end()) return;
-  backlog_.Release(feed->second);
+  backlog_.Release(feed->second.hold);
   feeds_.erase(feed);
 }
 

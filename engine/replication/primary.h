@@ -121,13 +121,17 @@ class PrimaryStream {
   // The replica will read the stream from `at` on; what it has not read is kept. Requires: backlog().Contains(at).
   void StartFeed(ClientId id, StreamOffset at);
   bool HasFeed(ClientId id) const { return feeds_.count(id.value) > 0; }
-  // Copies what comes next for it and moves on; 0: nothing new.
+  // Copies what comes next for it and moves on; 0: nothing new. Requires that it has read its spool.
   size_t ReadFeed(ClientId id, std::span<char> out);
-  // Bytes kept for it that it has not read.
+  // The bytes that it has not read, in the backlog and in its spool.
   size_t Unread(ClientId id) const;
-  // Moves the reading position to another replica: dual channel holds the stream for the copy's connection until the main one
-  // takes over.
-  void HandFeed(ClientId from, ClientId to);
+  // Where the part of those bytes begins that the backlog keeps. The stream's end if there is no such feed.
+  StreamOffset BufferedFrom(ClientId id) const;
+  size_t Buffered(ClientId id) const { return static_cast<size_t>(offset() - BufferedFrom(id)); }
+  // Records that a spool has taken the first `bytes` of that part, which the backlog need not keep any more.
+  void NoteSpooled(ClientId id, size_t bytes);
+  // Records that the replica has read `bytes` from its spool.
+  void NoteUnspooled(ClientId id, size_t bytes);
   void StopFeed(ClientId id);  // idempotent
 
   void SetBacklogBytes(size_t bytes) { backlog_.SetLimit(bytes); }
@@ -140,6 +144,11 @@ class PrimaryStream {
   std::string InfoLines() const;
 
  private:
+  struct Feed {
+    Backlog::HoldId hold;
+    size_t spooled_bytes = 0;  // unread, directly before the hold
+  };
+
   void AppendRaw(std::string_view bytes);
   std::string NewId();
   bool IsAtRestoredPoint() const { return restored_ && restored_->offset == offset(); }
@@ -156,7 +165,7 @@ class PrimaryStream {
   bool id_is_unused_ = false;  // Promote drew it, and no term has begun since
   ReplicaTable replicas_;
   std::optional<DbIndex> stream_db_;
-  std::map<uint64_t, Backlog::HoldId> feeds_;
+  std::map<uint64_t, Feed> feeds_;
   std::function<void()> wake_;
   bool wake_armed_ = false;
 };

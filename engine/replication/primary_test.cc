@@ -91,15 +91,18 @@ TEST_F(PrimaryStreamTest, APromotedReplicaServesTheOldHistory) {
             "56789*2\r\n$6\r\nSELECT\r\n$1\r\n3\r\n" + std::string(kIncr));
 }
 
-TEST_F(PrimaryStreamTest, AFeedKeepsItsBytesAndMayBeHandedOver) {
+TEST_F(PrimaryStreamTest, AFeedKeepsItsBytesUntilTheyAreReadOrSpooled) {
   stream_.Activate();
   stream_.StartFeed(replica_, 0);
   stream_.Append(DbIndex{0}, std::string(5000, 'x'));
   EXPECT_EQ(stream_.Unread(replica_), 5000 + kSelect0.size());
-  stream_.HandFeed(replica_, ClientId{2});
-  EXPECT_FALSE(stream_.HasFeed(replica_));
-  EXPECT_EQ(ReadAll(stream_, ClientId{2}).size(), 5000 + kSelect0.size());
-  stream_.StopFeed(ClientId{2});
+  stream_.NoteSpooled(replica_, 2000 + kSelect0.size());
+  EXPECT_EQ(stream_.Unread(replica_), 5000 + kSelect0.size());
+  EXPECT_EQ(stream_.Buffered(replica_), 3000u);
+  EXPECT_EQ(stream_.backlog().size(), 3000u);
+  stream_.NoteUnspooled(replica_, 2000 + kSelect0.size());
+  EXPECT_EQ(ReadAll(stream_, replica_).size(), 3000u);
+  stream_.StopFeed(replica_);
   EXPECT_EQ(stream_.backlog().size(), 1000u);
 }
 

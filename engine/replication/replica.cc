@@ -69,8 +69,11 @@ std::string AckCommand(const Ack& ack) {
   add({"REPLCONF", "ACK", text(applied)});
   if (ack.on_disk >= 0) add({"FACK", text(on_disk)});
   if (ack.rebuilding) add({"REBUILDING", "1"});
-  if (ack.report != ApplyReport::kNone)
+  if (ack.report == ApplyReport::kNotPromotable) {
+    add({"PROMOTABLE", "0"});
+  } else if (ack.report != ApplyReport::kNone) {
     add({"LIMITED", ack.report == ApplyReport::kLimited ? "1" : "0"});
+  }
   if (!ack.node.empty()) add({"SYNC", ack.node, text(data_id), text(safe)});
   ByteBuffer command;
   AppendCommand(&command, args);
@@ -90,6 +93,8 @@ std::optional<Ack> ReadAck(std::span<const std::string_view> words) {
   if (const size_t at = behind_fack + (ack.rebuilding ? 2 : 0);
       words.size() > at + 1 && WordIs(words[at], "limited")) {
     ack.report = words[at + 1] == "1" ? ApplyReport::kLimited : ApplyReport::kKeepsUp;
+  } else if (words.size() > at + 1 && WordIs(words[at], "promotable") && words[at + 1] == "0") {
+    ack.report = ApplyReport::kNotPromotable;
   }
   if (words.size() >= 7 && WordIs(words[words.size() - 4], "sync")) {
     const std::span<const std::string_view> sync = words.last(3);

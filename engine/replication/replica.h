@@ -54,12 +54,13 @@ std::optional<StreamOffset> ReadGetCommit(std::span<const std::string_view> word
 
 // What a replica tells its primary for the write throttle (throttle.h).
 enum class ApplyReport : uint8_t {
-  kNone,  // it may not be promoted, or is of another server or a release before 0.6.0
+  kNone,           // it is of another server, or of an earlier release that has nothing to report
+  kNotPromotable,  // by its configuration
   kKeepsUp,
   kLimited,  // by the speed at which it applies
 };
 
-// REPLCONF ACK <applied> [FACK <on disk>] [REBUILDING 1] [LIMITED 0|1] [SYNC <node> <data id> <safe>]
+// REPLCONF ACK <applied> [FACK <on disk>] [REBUILDING 1] [LIMITED 0|1 | PROMOTABLE 0] [SYNC <node> <data id> <safe>]
 struct Ack {
   StreamOffset applied = 0;
   StreamOffset on_disk = -1;  // -1: no log to sync

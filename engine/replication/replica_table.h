@@ -38,6 +38,8 @@ struct Replica {
   Instant last_ack;  // or when it came online, if it sent none since
   Instant state_since;
   bool rebuilding = false;  // its search indexes, by its last acknowledgement
+  bool promotable = true;   // false if its last acknowledgement says so
+  bool in_sync = false;     // it was a member of the in-sync set at its last acknowledgement
 };
 
 class ReplicaTable {

@@ -39,7 +39,8 @@ bool ApplyLoad::EndBatch(Instant now) {
 bool ApplyLoad::IsLimited(Instant now) const { return limited_ && now - began_ < kReportLifetime; }
 
 void ThrottlePolicy::OnAck(ClientId id, const Ack& ack, StreamOffset end, Instant now) {
-  if (ack.report == ApplyReport::kNone || ack.applied < 0 || ack.applied > end) return OnLeave(id);
+  const bool counts = ack.report == ApplyReport::kKeepsUp || ack.report == ApplyReport::kLimited;
+  if (!counts || ack.applied < 0 || ack.applied > end) return OnLeave(id);
   const Sample sample{.applied = ack.applied, .end = end, .at = now};
   Sample& last = samples_.try_emplace(id.value, sample).first->second;
   if (now - last.at < ApplyLoad::kPeriod / 2) return;  // too short for a rate

@@ -124,7 +124,8 @@ void BudgetEnforcer::Recount() {
     if (held.kind == BufferKind::kPeers) peer_bytes += held.bytes;
     const bool is_stalled = progress_.IsStalled(held, Now());
     snapshot_is_stalled |= held.kind == BufferKind::kSentSnapshot && is_stalled;
-    peer_is_behind |= held.kind == BufferKind::kPeers && !is_stalled && HasFilled(held, room);
+    peer_is_behind |= held.kind == BufferKind::kPeers && held.slows_writes && !is_stalled &&
+                      HasFilled(held, room);
   }
   SetBudgetFlag(state(), BudgetFlag::kSnapshotStalled, snapshot_is_stalled);
   if (SetBudgetFlag(state(), BudgetFlag::kPeerIsBehind, peer_is_behind) && peer_is_behind) {
@@ -222,8 +223,9 @@ void BudgetEnforcer::Relieve() {
   owners.reserve(held.size());
   for (const HeldBuffer& buffer : held) {
     if (buffer.bytes < state().budget.budget_bytes / 16) continue;  // not worth another full sync
-    owners.push_back(
-        {.bytes = buffer.bytes, .held = &buffer, .stalled = progress_.IsStalled(buffer, Now())});
+    // A reader that no write waits for goes as early as a stalled one.
+    const bool stalled = !buffer.slows_writes || progress_.IsStalled(buffer, Now());
+    owners.push_back({.bytes = buffer.bytes, .held = &buffer, .stalled = stalled});
   }
   for (const auto& part : clients) owners.insert(owners.end(), part.begin(), part.end());
   KeepVictims(owners, state().budget);

@@ -6,10 +6,13 @@
 #include <utility>
 
 #include "engine/base/cover.h"
+#include "engine/exec/admit/access_gate.h"
 #include "engine/exec/group/transaction.h"
 #include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/run/runner.h"
 #include "engine/exec/wait/wait.h"
 #include "engine/node/client_memory.h"
+#include "net/client/request_gate.h"
 #include "net/wire/buffered_stream.h"
 
 namespace norn::net {
@@ -25,6 +28,31 @@ constexpr uint64_t kUnreservedBytesMax = uint64_t{16} * 1024;
 constexpr uint64_t kGatheredSteps = 8;
 // While memory is short, a reply buffer above this capacity is freed after each send.
 constexpr size_t kKeptReplyBytesMax = size_t{64} * 1024;
+
+// Tells whether the request at the start of `input`, or its transaction, is a write that the client's
+// user may send.
+bool IsAllowedWrite(std::string_view input, const Session& session, ExecutorState& state) {
+  const auto writes = [](const QueuedCommand& queued) { return Reaches(*queued.spec); };
+  if (std::ranges::any_of(session.transaction.queue, writes)) return true;
+  const std::string_view name = NameAtStart(input);
+  const CommandRef command{
+      .spec = state.names.Resolve({&name, 1}).spec, .words = &name, .word_count = 1};
+  return command.spec != nullptr && Reaches(*command.spec) && MayRun(command, session, state);
+}
+
+// Lets a cache make room for a request or transaction of `bytes`. A transaction's length is known
+// only at its end, so the cache keeps half of its data. Parks.
+void EvictForRequest(ExecutorState& state, uint64_t bytes) {
+  const uint64_t data_bytes = state.memory->NodeBytes(state.env.executor());
+  const uint64_t free_bytes = SaturatingSub(DataLimit(state), data_bytes);
+  // The first attempt leaves room for further commands of a transaction.
+  for (const uint64_t wanted : {bytes + bytes / 4, bytes + kSmallClientBytes}) {
+    const uint64_t missing = SaturatingSub(wanted, RequestInputBytesMax(state));
+    const Growth growth{.bytes = free_bytes + BytesWithCopies(state, missing),
+                        .data_bytes_min = DataLimit(state) / 2};
+    if (Runner(state).MakeRoomFor(growth) || bytes <= RequestInputBytesMax(state)) return;
+  }
+}
 
 }  // namespace
 
@@ -139,6 +167,9 @@ absl::Status BufferLimiter::ReserveInput(WorkArea& area, ReplySink& sink) {
   if (bytes <= reserved_input_bytes_) return absl::OkStatus();
   SetRunningInput(0);
   if (bytes > RequestInputBytesMax(state())) RefreshBudget(state());
+  if (bytes > RequestInputBytesMax(state()) &&
+      IsAllowedWrite(area.input.view(), session(), state()))
+    EvictForRequest(state(), bytes);
   if (bytes > RequestInputBytesMax(state())) return DropRequest(area, bytes);
   const uint64_t wanted = bytes + kSmallClientBytes;
   // A forwarded request does not wait, because its bytes have left the socket already. Another node

@@ -63,8 +63,8 @@ RequestKind KindOfCommand(std::span<const std::string_view> args, RequestClass::
   return KindOfSpec(*spec);
 }
 
-// Returns the name of the command at the start of `input`: the third line of a RESP array, or the
-// first word of an inline command.
+}  // namespace
+
 std::string_view NameAtStart(std::string_view input) {
   constexpr size_t kStartBytesMax = 128;
   input = input.substr(0, kStartBytesMax);
@@ -75,8 +75,6 @@ std::string_view NameAtStart(std::string_view input) {
   }
   return input.substr(0, input.find_first_of(" \r"));
 }
-
-}  // namespace
 
 RequestClass RequestClass::OfBatch(const CommandBatch& batch, const Session& session,
                                    ExecutorState& state) {

@@ -30,6 +30,10 @@
 
 namespace norn::net {
 
+// Returns the name of the command at the start of `input`: the third line of a RESP array, or the
+// first word of an inline command.
+std::string_view NameAtStart(std::string_view input);
+
 struct RequestClass {
   // The kinds are ordered. A pipeline has the highest kind of its commands.
   enum class Kind : uint8_t {

@@ -87,7 +87,8 @@ void AckSender::SendAck() {
   if (!is_outside) sync_.Sign(ack, safe_offset_);
   const bool stands = expected_ ? options().cluster_replica_no_failover != config::NoFailover::kYes
                                 : options().replica_priority != 0;
-  if (stands) ack.report = load_.IsLimited(Now()) ? ApplyReport::kLimited : ApplyReport::kKeepsUp;
+  ack.report = load_.IsLimited(Now()) ? ApplyReport::kLimited : ApplyReport::kKeepsUp;
+  if (!stands) ack.report = ApplyReport::kNotPromotable;
   connection_->Send(AckCommand(ack));
 }
 

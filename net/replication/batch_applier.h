@@ -40,6 +40,8 @@ class BatchApplier {
   // leave the primary's history before it parks, or a snapshot could name that history.
   Result Apply(const CommandBatch& batch, std::string_view raw);
   bool in_transaction() const { return progress_.in_transaction(); }
+  // Returns the bytes of the transaction that has not ended yet.
+  size_t open_bytes() const { return progress_.open_bytes(); }
   // Frees the buffer if it is empty and larger than that.
   void ShrinkBuffer(size_t kept_bytes);
 

@@ -80,6 +80,7 @@ Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const Syn
   entry.id = id;
   entry.since = entry.last_progress = now;
   const bool resumes = answer.kind == SyncAnswer::Kind::kContinue;
+  entry.has_full_sync = !resumes || facts.copy_client.value != 0;
   stream_.replicas().Add(id, facts, ReplicaState::kWaitSnapshot, now);
   if (!resumes) {
     entry.marked = facts.capa_eof;
@@ -119,11 +120,34 @@ void FeedDirectory::Leave(ClientId id) {
   const auto found = entries_.find(id.value);
   if (found == entries_.end()) return;
   state().log.Notice("Connection with replica {} lost.", Describe(id));
-  ReleaseCopy(found->second);
+  StopReading(found->second);
   entries_.erase(found);
   UpdateAnswerGate();
-  stream_.StopFeed(id);
   stream_.replicas().Remove(id, Now());
+}
+
+void FeedDirectory::StopReading(Entry& entry) {
+  ReleaseCopy(entry);
+  if (entry.spool != nullptr) std::exchange(entry.spool, nullptr)->Close();
+  stream_.StopFeed(entry.id);
+}
+
+// The snapshot connection of a dual channel sync never reads the stream that it holds.
+void FeedDirectory::PollSpool(Entry& entry) {
+  const Replica* const replica = stream_.replicas().Find(entry.id);
+  if (replica == nullptr || replica->facts.rdb_channel || !entry.has_full_sync) return;
+  const bool is_online = replica->state == ReplicaState::kOnline;
+  const bool has_loaded = is_online && (replica->acked >= 0 || !replica->facts.acknowledges);
+  if (entry.spool == nullptr) {
+    if (has_loaded || !StreamSpool::IsWanted(state(), stream_, entry.id)) return;
+    // The spool calls this only until it is closed, which precedes the end of the entry.
+    const auto wake = [this, &entry] { Wake(entry); };
+    entry.spool = std::make_shared<StreamSpool>(
+        state(), stream_, spools_, StreamSpool::Reader{entry.id, Describe(entry.id), wake});
+  }
+  if (has_loaded && entry.spool->empty()) return std::exchange(entry.spool, nullptr)->Close();
+  if (has_loaded) entry.spool->BeginDrain();
+  entry.spool->Poll();
 }
 
 void FeedDirectory::ReleaseCopy(Entry& entry) {
@@ -136,8 +160,7 @@ void FeedDirectory::Drop(ClientId id, Entry& entry) {
   if (entry.gone) return;
   entry.gone = true;
   UpdateAnswerGate();
-  ReleaseCopy(entry);
-  stream_.StopFeed(id);
+  StopReading(entry);
   stream_.replicas().Remove(id, Now());
   if (entry.port == nullptr) return;
   // The port stays until Leave or SetPort, which comes behind this.
@@ -240,7 +263,14 @@ size_t FeedDirectory::PullPiece(ClientId id, Entry& entry, std::span<char> out) 
 }
 
 size_t FeedDirectory::PullStream(ClientId id, Entry& entry, std::span<char> out) {
-  const size_t bytes = stream_.ReadFeed(id, out);
+  const bool is_spooled = entry.spool != nullptr && !entry.spool->empty();
+  if (is_spooled && !entry.spool->status().ok()) {
+    state().log.Warning("Disconnecting replica {}, whose spooled writes cannot be read: {}",
+                        Describe(id), MessageOf(entry.spool->status()));
+    Drop(id, entry);
+    return 0;
+  }
+  const size_t bytes = is_spooled ? entry.spool->Read(out) : stream_.ReadFeed(id, out);
   const Replica* replica = stream_.replicas().Find(id);
   if (bytes == 0 || replica == nullptr || ReadsFieldDeadlines(replica->facts)) return bytes;
   if (!replica->facts.acknowledges) return bytes;  // a tool that sent SYNC, and applies nothing
@@ -347,7 +377,8 @@ bool FeedDirectory::IsSilent(ClientId id, const Entry& entry, Instant now) const
 
 void FeedDirectory::CheckLimits(ClientId id, Entry& entry, Instant now) {
   const config::Options& options = state().options();
-  size_t unread = stream_.Unread(id);
+  PollSpool(entry);
+  size_t unread = stream_.Buffered(id);
   // Valkey: so too, a limit below the backlog's size would end replicas for bytes that are kept anyway.
   if (unread <= static_cast<size_t>(options.repl_backlog_size)) unread = 0;
   const auto verdict = entry.limiter.Check(unread, options, config::kReplicaClient, now);
@@ -359,34 +390,56 @@ void FeedDirectory::CheckLimits(ClientId id, Entry& entry, Instant now) {
   Drop(id, entry);
 }
 
+bool FeedDirectory::SlowsWrites(ClientId id) {
+  const Replica* const replica = stream_.replicas().Find(id);
+  if (replica == nullptr || replica->state != ReplicaState::kOnline || replica->in_sync)
+    return true;
+  // A replica that has not acknowledged yet may still be loading.
+  if (replica->acked < 0 && replica->facts.acknowledges) return true;
+  return replica->promotable && state().options().repl_throttling_enabled;
+}
+
 void FeedDirectory::ListHeld(std::vector<HeldBuffer>* held) {
-  const size_t backlog_bytes = stream_.backlog().limit_bytes();
-  size_t most =
-      backlog_bytes / 4;  // early enough to know a stalled replica before writes would wait
-  Entry* slowest = nullptr;
-  for (auto& [id, entry] : entries_) {
-    const size_t unread = stream_.Unread(ClientId{id});
-    if (unread > most) std::tie(most, slowest) = std::pair(unread, &entry);
+  size_t shared_bytes = stream_.backlog().limit_bytes();
+  // Early enough to know a stalled replica before writes would wait.
+  size_t most = shared_bytes / 4;
+  for (auto& [id, entry] : entries_) PollSpool(entry);
+  for (const bool slows_writes : {true, false}) {
+    Entry* slowest = nullptr;
+    for (auto& [id, entry] : entries_) {
+      const size_t buffered = stream_.Buffered(entry.id);
+      if (buffered > most && SlowsWrites(entry.id) == slows_writes)
+        std::tie(most, slowest) = std::pair(buffered, &entry);
+    }
+    if (slowest == nullptr) continue;
+    held->push_back(HeldBy(*slowest, shared_bytes));
+    held->back().slows_writes = slows_writes;
+    shared_bytes = std::max(shared_bytes, most);
   }
-  if (slowest == nullptr) return;
-  HeldBuffer& buffer = held->emplace_back();
-  buffer.bytes = most - std::min(most, backlog_bytes);
-  buffer.reader = fmt::format("replica {}", slowest->id.value);
-  buffer.taken_bytes = slowest->taken_bytes;
-  buffer.release = [this, slowest] {
-    std::string name = slowest->gone ? "" : "replica " + Describe(slowest->id);
-    Drop(slowest->id, *slowest);
+}
+
+HeldBuffer FeedDirectory::HeldBy(Entry& entry, size_t shared_bytes) {
+  const size_t buffered = stream_.Buffered(entry.id);
+  HeldBuffer buffer;
+  buffer.bytes = buffered - std::min(buffered, shared_bytes);
+  buffer.reader = fmt::format("replica {}", entry.id.value);
+  buffer.taken_bytes = entry.taken_bytes;
+  buffer.release = [this, &entry] {
+    std::string name = entry.gone ? "" : "replica " + Describe(entry.id);
+    Drop(entry.id, entry);
     return name;
   };
-  const Replica* const replica = stream_.replicas().Find(slowest->id);
-  if (replica == nullptr || replica->state == ReplicaState::kOnline) return;
-  const bool is_copying = copying_ && slowest->phase != Phase::kAwaitAck;
-  buffer.full_sync = {.queued_bytes = most, .done = is_copying ? CopyProgress() : 1};
+  const Replica* const replica = stream_.replicas().Find(entry.id);
+  if (replica == nullptr || replica->state == ReplicaState::kOnline) return buffer;
+  if (entry.spool != nullptr) buffer.taken_bytes += entry.spool->written_bytes();
+  const bool is_copying = copying_ && entry.phase != Phase::kAwaitAck;
+  buffer.full_sync = {.queued_bytes = buffered, .done = is_copying ? CopyProgress() : 1};
   // Its copy may still be on its way to a file, or go over a connection of its own.
   if (is_copying) buffer.taken_bytes += node_.snapshots().progress().bytes_written;
-  if (replica->state != ReplicaState::kLoadsInParallel) return;
+  if (replica->state != ReplicaState::kLoadsInParallel) return buffer;
   const auto channel = entries_.find(replica->facts.copy_client.value);
   if (channel != entries_.end()) buffer.taken_bytes += channel->second.taken_bytes;
+  return buffer;
 }
 
 std::string FeedDirectory::DropSlowestReader(const SnapshotPayload& payload) {

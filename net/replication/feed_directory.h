@@ -2,7 +2,7 @@
 // The feeds of all attached replicas, seen from executor 0: what each gets next, and the full copies that some wait for.
 //
 //   waits for a copy --(cut)--> takes the copy --(last byte; its first ACK)--> takes the stream
-//        a keep-alive a second       from the spool                               from the backlog
+//        a keep-alive a second       from the payload                       from its spool, then the backlog
 //   resumes ------------------------------------------------------------------------^
 //
 // Replicas that ask within repl-diskless-sync-delay of each other share one snapshot.
@@ -25,6 +25,7 @@
 #include "engine/replication/primary.h"
 #include "net/replication/replica_feed.h"
 #include "net/replication/snapshot_payload.h"
+#include "net/replication/stream_spool.h"
 #include "net/wire/output.h"
 
 namespace norn::net {
@@ -75,7 +76,11 @@ class FeedDirectory {
   bool KnowsCopyClient(ClientId id) const;
   size_t waiting_for_main_channel() const;
   const Counters& counters() const { return counters_; }
-  void ResetCounters() { counters_ = {}; }
+  const SpoolTotals& spools() const { return spools_; }
+  void ResetCounters() {
+    counters_ = {};
+    spools_.written_bytes = 0;
+  }
 
   // Asked about replicas whose version says that they cannot read fields with deadlines: whether they are norn nodes, which all
   // can. 0.1.0 tells the version of a Valkey that cannot.
@@ -94,12 +99,14 @@ class FeedDirectory {
     StreamOffset sent = 0;   // while caught up: its socket has the stream up to here
     bool gone = false;
     bool keep_alive_due = false;
+    bool has_full_sync = false;  // it did not resume
     bool marked =
         false;  // the copy ends with a mark, so the stream must wait for an acknowledgement
     bool acknowledged = false;  // the copy, before the feed had noticed that all of it was read
     std::string preamble;
     std::shared_ptr<SnapshotPayload> payload;
     SnapshotPayload::ReaderId reader;
+    std::shared_ptr<StreamSpool> spool;  // null until its stream has to go to disk
     Instant since;
     Instant last_progress;
     uint64_t taken_bytes = 0;
@@ -117,7 +124,11 @@ class FeedDirectory {
   // Required after a feed has begun or ended to take the stream, and after a change of `caught_up` or `sent`.
   void UpdateAnswerGate();
   void Drop(ClientId id, Entry& entry);
+  // Ends the entry's part in a snapshot, and its stream.
+  void StopReading(Entry& entry);
   void ReleaseCopy(Entry& entry);
+  // Starts, advances or ends the spool of the entry's stream, as its full sync requires.
+  void PollSpool(Entry& entry);
   bool CopyIsDue(Instant now) const;
   void StartCopy();
   void RunCopy(std::vector<ClientId> ids, bool on_disk, CopyContent content);
@@ -135,8 +146,13 @@ class FeedDirectory {
   absl::Status CopyThroughDisk(std::vector<ClientId> ids, int rdb_version, CopyContent content);
   absl::Status SendFile(const std::vector<ClientId>& ids, const std::string& path);
   bool IsSilent(ClientId id, const Entry& entry, Instant now) const;
-  // For the memory budget: the replica that is furthest behind, since the others hold nothing beyond it.
+  // Tells whether writes wait for the replica when its stream no longer fits the memory budget. If not, it is disconnected then.
+  bool SlowsWrites(ClientId id);
+  // For the memory budget: of the replicas that slow writes, and of the others, the one that is furthest behind. The rest hold nothing
+  // beyond those two.
   void ListHeld(std::vector<HeldBuffer>* held);
+  // Describes what the replica holds beyond the last `shared_bytes` of the stream.
+  HeldBuffer HeldBy(Entry& entry, size_t shared_bytes);
   // Returns how far the copy under way is, from 0 to 1.
   double CopyProgress() const;
   // Returns the description of the replica that it disconnects, or "" if none takes that copy.
@@ -161,6 +177,7 @@ class FeedDirectory {
   // Before it the stream has what replicas without field deadlines cannot repeat: they resume behind it only.
   StreamOffset readable_by_all_from_ = 0;
   Counters counters_;
+  SpoolTotals spools_;
 };
 
 }  // namespace norn::net

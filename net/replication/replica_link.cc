@@ -18,6 +18,7 @@
 #include "engine/exec/indexes/index_service.h"
 #include "engine/exec/memory/admission.h"
 #include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/run/runner.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/rdb_loader.h"
 #include "net/wire/address_text.h"
@@ -552,7 +553,10 @@ void ReplicaLink::ApplyStream(PrimaryConnection& link, Course* course) {
     }
     if (batch.commands.empty() && consumed > 0) return LeaveDamagedStream("empty commands");
     input.Consume(consumed);
-    if (node_.state(0).budget.tight) ReleaseLongBuffers(input, consumed);
+    if (node_.state(0).budget.tight) {
+      ReleaseLongBuffers(input, consumed);
+      CompactForInput(applier_.open_bytes() + input.size() + parser.BytesWanted(input.size()));
+    }
     if (outcome == RespParser::Outcome::kError) return LeaveDamagedStream(parser.error());
     applied_at = Now();
     if (acks_.load().EndBatch(applied_at)) acks_.Acknowledge();
@@ -570,6 +574,14 @@ void ReplicaLink::ApplyStream(PrimaryConnection& link, Course* course) {
     status_.read_offset += static_cast<StreamOffset>(input.size() - before);
   }
   log().Warning("Connection with primary lost: {}", link.reader().error());
+}
+
+void ReplicaLink::CompactForInput(size_t bytes) {
+  compacted_for_bytes_ = std::min(compacted_for_bytes_, bytes);
+  if (bytes <= compacted_for_bytes_ + compacted_for_bytes_ / 2) return;
+  compacted_for_bytes_ = bytes;
+  ExecutorState& state = node_.state(0);
+  Runner(state).CompactFor(BytesWithCopies(state, bytes));
 }
 
 // After a long command both buffers would keep several times its size.

@@ -133,6 +133,8 @@ class ReplicaLink {
   void ApplyStream(PrimaryConnection& link, Course* course);
   // Parks while memory is being freed; the primary holds the stream meanwhile. Returns false if the link must end.
   bool AwaitMemory(const CommandBatch& batch, size_t batch_bytes);
+  // Defragments if a command or transaction of `bytes` needs that. The primary has evicted for it. Parks.
+  void CompactForInput(size_t bytes);
   void ReleaseLongBuffers(ByteBuffer& input, size_t consumed_bytes);
   // The stream is not what a primary sends: what came before may be wrong, too.
   void LeaveDamagedStream(std::string_view why);
@@ -165,6 +167,7 @@ class ReplicaLink {
   uint64_t link_generation_ = 0;  // in which the main link was made
   uint64_t received_bytes_ = 0;
   uint64_t unbudgeted_bytes_ = 0;           // of the stream, since the memory budget was last read
+  size_t compacted_for_bytes_ = 0;          // by CompactForInput, for the present command
   bool failover_ = false;                   // the next PSYNC asks the target to take over
   PrimaryConnection* link_ = nullptr;       // the main one, while there is one
   PrimaryConnection* copy_link_ = nullptr;  // the copy's own, in a dual channel sync

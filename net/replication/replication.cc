@@ -141,6 +141,8 @@ void Replication::OnAck(ClientId id, const Ack& ack) {
   feeds_.OnAck(id, ack.applied, ack.on_disk);
   if (Replica* const replica = stream_.replicas().Find(id)) {
     replica->rebuilding = ack.rebuilding;
+    replica->promotable = ack.report != ApplyReport::kNotPromotable;
+    replica->in_sync = sync_.WaitsFor(id);
     const Instant now = Now();
     if (replica->state == ReplicaState::kOnline) throttle_.OnAck(id, ack, stream_.offset(), now);
     UpdateThrottle(now);
@@ -540,6 +542,8 @@ ReplicationView Replication::ViewHere() {
   view.info += stream_.replicas().InfoLines(now);
   view.info += fmt::format("replicas_waiting_psync:{}\r\nmaster_failover_state:{}\r\n",
                            feeds_.waiting_for_main_channel(), failover_.StateName());
+  view.info += fmt::format("repl_spool_bytes:{}\r\nrepl_spool_written_bytes:{}\r\n",
+                           feeds_.spools().unread_bytes, feeds_.spools().written_bytes);
   view.info += stream_.InfoLines();
   view.info +=
       fmt::format("repl_throttle_threads:{:.2f}\r\n", node_.write_throttle().limit().value_or(0));

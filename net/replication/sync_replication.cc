@@ -343,6 +343,11 @@ bool SyncReplication::MayJoin(const cluster::SyncAck& ack) const {
   return ack.member.data_id != 0 && !released_until_.contains(ack.member.node);
 }
 
+bool SyncReplication::WaitsFor(ClientId id) const {
+  const auto feed = std::ranges::find(feeds_, id, &Feed::id);
+  return feed != feeds_.end() && Counts(acks_[feed - feeds_.begin()].member.node);
+}
+
 bool SyncReplication::Counts(const cluster::NodeId& node) const {
   return std::ranges::count(rule_.counted, node, &cluster::SyncMember::node) > 0;
 }

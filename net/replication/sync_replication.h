@@ -71,6 +71,8 @@ class SyncReplication : private JournalListener {
 
   void OnAck(ClientId id, const Ack& ack);
   void OnLeave(ClientId id);
+  // Tells whether commits wait for the replica on this connection.
+  bool WaitsFor(ClientId id) const;
   void OnGetCommit(ClientId id, StreamOffset offset);
   // Writes a COMMIT into `out` if the replica is owed one and has read the whole stream. Returns its size.
   size_t PullCommit(ClientId id, std::span<char> out);

@@ -4,6 +4,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
+#include "engine/command/access.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/group/script_run.h"
 #include "engine/exec/memory/room.h"
@@ -18,11 +19,13 @@ CommandGroup::CommandGroup(ExecutorState& state, Runner& runner, LockSet& locks,
       locks_(locks),
       partitions_(partitions),
       session_(session),
-      client_(TrackedId(session)) {}
+      client_(TrackedId(session)),
+      spares_(EvictsForGrowth(state) && !session.from_primary) {}
 
 void CommandGroup::Begin() {
   options().locked = partitions_;
   options().effects = &effects_;
+  options().spared = spares_ ? &spared_ : nullptr;
   runner_.BeginGroup();
   effects_.BeginGroup();
 }
@@ -41,6 +44,21 @@ bool CommandGroup::MakeRoom(bool for_any_partition) {
   has_room_ = runner_.HasRoom(partitions_);
   SetPropagation(to_log, to_replicas);
   return *has_room_;
+}
+
+// Evictions reach the replicas ahead of the group's effects. That would change the result of a write
+// that has used keys without naming them, such as SWAPDB or SORT with a pattern and STORE.
+void CommandGroup::SpareKeysOf(const CommandRef& command) {
+  const CommandSpec& spec = *command.spec;
+  const bool only_flushes = spec.Has(kWholeDbs) && !spec.Has(kSwapsDbs);
+  if (spec.Has(kWrite) && !only_flushes &&
+      spec.PlacementOf(command.Words()) == Placement::kAllShards) {
+    spared_.AddAll();
+  }
+  if (command.has_first_key_hash && spec.simple_keys && spec.first_key == spec.last_key)
+    return spared_.Add(command.first_key_hash);
+  for (const KeyPosition& position : FindKeysForAccess(spec, command.Words()))
+    spared_.Add(state_.view().MakeKey(command.words[position.word]).hash);
 }
 
 void CommandGroup::PassOnDeletions() {
@@ -132,6 +150,7 @@ void CommandGroup::End() {
   SetPropagation(true, true);
   effects_.EndGroup();
   options().effects = nullptr;
+  options().spared = nullptr;
   options().locked = {};
   wrote_ |= !effects_.empty();
   if (!effects_.empty()) state_.effects.TakeFrom(effects_);

@@ -46,6 +46,17 @@ class CommandGroup {
   // repeat the first answer, because no key may vanish between two commands. So call it before a
   // key is read, which may be before Begin.
   bool MakeRoom(bool for_any_partition = false);
+  // Keeps the command's keys from being evicted while the group runs (growth.h). Required for each
+  // command before it runs, and for every key on whose value the group has decided.
+  void Spare(const CommandRef& command) {
+    if (spares_) SpareKeysOf(command);
+  }
+  void Spare(uint64_t key_hash) {
+    if (spares_) spared_.Add(key_hash);
+  }
+  // Evicts for a large amount of memory, between two commands. Returns whether there is room now.
+  // May yield.
+  bool MakeRoomFor(const Growth& growth) { return spares_ && runner_.MakeRoomFor(growth); }
   // Propagates the deletions of keys that expired or were evicted before Begin, which may never be
   // called.
   void PassOnDeletions();
@@ -65,6 +76,7 @@ class CommandGroup {
   void AfterYield(bool advances_time);
 
  private:
+  void SpareKeysOf(const CommandRef& command);
   void RunScript(const CommandRef& command, ReplyWriter& reply);
   // Moves the effects that go only to the AOF or only to the replicas into effects_.
   void TakeAside();
@@ -79,7 +91,9 @@ class CommandGroup {
   Session& session_;
   const ClientId client_;  // as client-side caching knows it; 0 for a primary or a file
   EffectLog effects_;
-  EffectLog aside_;  // the effects since SetPropagation has left out an audience
+  EffectLog aside_;    // the effects since SetPropagation has left out an audience
+  const bool spares_;  // the node may evict while the group runs
+  SparedKeys spared_;
   std::optional<bool> has_room_;
   bool wrote_ = false;
   bool to_log_ = true;

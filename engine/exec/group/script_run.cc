@@ -337,6 +337,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   // throws NeedsScriptLock, or returns an error if the script has written. Parks.
   std::string RefusalByLocks(CommandRef& command);
   bool FitsBudget(const CommandRef& command);
+  void MakeRoomForHeap();
   std::string RefusalByMemory(const CommandSpec& spec);
   std::string RefusalByPausedSlot(const CommandRef& command) const;
   // These two take the locks that the script may take, and return whether all are held. They park,
@@ -366,6 +367,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   bool busy_ = false;
   uint64_t writes_ = 0;
   uint64_t written_bytes_ = 0;
+  uint64_t next_heap_check_bytes_ = 0;
   Instant paused_at_;
   ScriptSlots slots_;
   RequestMemory memory_;
@@ -450,6 +452,7 @@ std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp re
     written_bytes_ += command.request_bytes;
   }
   if (wrote) memory_.Insist();
+  group_.Spare(command);
   runner_.Run(command, session_, reply);
   if (__builtin_expect(reply_limit_.exceeded || reply_limit_.bytes_max == 0, 0)) RefuseReply(resp);
   return Reply();
@@ -485,7 +488,7 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
 }
 
 // A script that has written is stopped half way only if it is itself large enough to endanger the
-// process.
+// process, and eviction cannot make room.
 bool ScriptRun::FitsBudget(const CommandRef& command) {
   constexpr uint64_t kSmallScriptWrites = 1000;
   constexpr uint64_t kSmallScriptBytes = uint64_t{1} << 20;
@@ -494,7 +497,25 @@ bool ScriptRun::FitsBudget(const CommandRef& command) {
   const uint64_t effect_bytes = state_.effect_sink == nullptr ? 0 : 3 * written_bytes_;
   if (ScriptMayGrow(state_) && (effect_bytes == 0 || BudgetAllowsGrowth(state_, effect_bytes)))
     return true;
-  return wrote && ProcessHasRoomFor(state_, effect_bytes + command.request_bytes);
+  if (!wrote) return false;
+  const uint64_t bytes = effect_bytes + command.request_bytes;
+  if (ProcessHasRoomFor(state_, bytes)) return true;
+  // The larger amount saves evictions and defragmentation passes for the next writes.
+  group_.Spare(command);
+  return group_.MakeRoomFor({.bytes = bytes + bytes / 4 + state_.budget.budget_bytes / 4}) ||
+         group_.MakeRoomFor({.bytes = bytes});
+}
+
+// A cache evicts so that a large heap can double. Before its first write, a script gets no more than
+// the memory between maxmemory and the limit, so that an endless loop does not empty the cache.
+void ScriptRun::MakeRoomForHeap() {
+  const uint64_t used = memory_.used();
+  const uint64_t budget = state_.budget.budget_bytes;
+  if (used < std::max(budget / 4, next_heap_check_bytes_) || call_.read_only_) return;
+  next_heap_check_bytes_ = used + used / 4;
+  if (!wrote && used > budget) return;
+  // RequestMemory leaves 2% of maxmemory free.
+  group_.MakeRoomFor({.bytes = used + used / 2 + state_.options().maxmemory / 32});
 }
 
 std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
@@ -613,7 +634,10 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
   CheckBusy();
   runner_.ServeVisits(group_.partitions());
   state_.env.executor().Yield();
-  if (state_.budget.tight) AwaitMemoryTurn();
+  if (state_.budget.tight) {
+    AwaitMemoryTurn();
+    MakeRoomForHeap();
+  }
   state_.PassEventStop(session_);
   // Valkey: TIME stands still in a script until it is busy.
   group_.AfterYield(/*advances_time=*/busy_);
@@ -702,6 +726,7 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
     CHECK(group.options().effects != nullptr);  // R3
     const BorrowedSession borrowed(session);
     const InScript in_script(group, state);
+    group.Spare(command_);
     Prefetch(Part::kEntries, session, state);
     ScriptRun run(*this, group, session, state, runner, debug, alone);
     Interpreter& lua = state.scripts->interpreter();

@@ -315,6 +315,9 @@ void ExecLocked(const CommandRef& command, std::span<const ExecCondition> condit
     hold = WatchesHold(session, state, now);  // making room may have evicted a watched key
     if (!hold || !refusal.empty()) group.PassOnDeletions();
   }
+  group.Spare(command);
+  for (const WatchedKey& watched : session.watched) group.Spare(watched.hash);
+  for (const QueuedWords& queued : queue) group.Spare(queued.Ref());
   const std::vector<QueuedCommand> words_owner = std::move(session.transaction.queue);
   Unwatch(session, state);
   CloseTransaction(session);

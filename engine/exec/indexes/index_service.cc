@@ -8,6 +8,7 @@
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
+#include "engine/command/access.h"
 #include "engine/config/budget_plan.h"
 #include "engine/exec/indexes/live_index.h"
 #include "engine/exec/memory/memory_budget.h"
@@ -18,6 +19,7 @@
 #include "engine/families/search/key_reader.h"
 #include "engine/fiber/spawn.h"
 #include "engine/search/cursors.h"
+#include "engine/search/index_cost.h"
 
 namespace norn {
 namespace {
@@ -258,6 +260,35 @@ bool IndexService::Publish(std::span<const uint32_t> partitions) {
   return true;
 }
 
+uint64_t IndexService::BytesForWrite(const CommandSpec& spec,
+                                     std::span<const std::string_view> args, DbIndex db,
+                                     uint64_t small_bytes) const {
+  const uint64_t small_input = small_bytes / search::kIndexBytesPerByteMax;
+  uint64_t arg_bytes = 0;
+  for (const std::string_view arg : args) arg_bytes += arg.size();
+  const bool has_long_args = spec.Has(kDenyOom) && arg_bytes > small_input;
+  // COPY and RENAME give the value of their first key to their second.
+  const bool may_copy = spec.Has(kRenamesKey) || spec.Has(kMayLeaveDb);
+  if (!has_long_args && !may_copy) return 0;
+  const KeyPositions keys = FindKeysForAccess(spec, args);
+  EntryRef source;
+  if (may_copy && keys.size() == 2) {
+    const Key key = first_.key_map.MakeKey(args[keys[0].word]);
+    source = first_.keyspaces[first_.key_map.ShardOf(key)]->db(db).FindAny(key);
+  }
+  uint64_t bytes = 0;
+  for (const search::CatalogEntry& entry : catalog_->entries) {
+    const search::Definition& definition = *entry.definition;
+    const auto is_covered = [&](KeyPosition key) { return definition.Covers(args[key.word]); };
+    if (entry.db != db || std::ranges::none_of(keys, is_covered)) continue;
+    if (has_long_args) bytes += search::IndexBytesOfArgs(definition, args);
+    if (!source || source->OutsideBytes() <= small_input || !is_covered(keys[1])) continue;
+    if (const auto document = UpdateOf(definition, source->key(), &*source).document)
+      bytes += search::IndexBytesOfDocument(definition, *document);
+  }
+  return bytes;
+}
+
 void IndexService::CatchUp() {
   for (const std::shared_ptr<LiveIndex>& live : std::exchange(Here().behind, {})) live->CatchUp();
 }
@@ -322,8 +353,9 @@ void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds, size_t shar
         .by_slot = first_.slot_rules,
         .level_seed = NORN_PLANTED("search-graph") ? first_.key_map.hash_seed : 0,
         .full_vectors = false};
-    entry.live = std::make_shared<LiveIndex>(executor_, *first_.memory, used_bytes_,
-                                             *entry.definition, settings);
+    entry.live =
+        std::make_shared<LiveIndex>(executor_, *first_.memory, used_bytes_, *entry.definition,
+                                    settings, [&node = first_.node] { node.AwaitMemory(); });
     entry.live->backfill().partition.bits = shard_count;
     if (rebuilds) {
       auto stored = graphs_.extract({entry.db.value, entry.name});

@@ -39,6 +39,7 @@
 
 namespace norn {
 
+struct CommandSpec;
 struct ExecutorState;
 
 class IndexService final : public SearchControl {
@@ -54,6 +55,10 @@ class IndexService final : public SearchControl {
   // Queues the documents of the keys that have changed in the given partitions. Returns whether any
   // key had changed. Requires that no command is half done in those partitions.
   bool Publish(std::span<const uint32_t> partitions);
+  // Estimates the memory that the indexes would need for the documents that a command writes. May
+  // return 0 for an amount of up to `small_bytes`.
+  uint64_t BytesForWrite(const CommandSpec& spec, std::span<const std::string_view> args,
+                         DbIndex db, uint64_t small_bytes) const;
   uint64_t UsedBytes();
   // Estimates the part of UsedBytes() that belongs to deleted keys, and that will be freed when the
   // queues are applied.

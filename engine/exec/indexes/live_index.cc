@@ -44,10 +44,12 @@ class NotedPace : public search::Pace {
 }  // namespace
 
 LiveIndex::LiveIndex(env::Executor& executor, MemoryAccount& node_memory, SharedSum& index_bytes,
-                     const search::Definition& definition, search::Index::Settings settings)
+                     const search::Definition& definition, search::Index::Settings settings,
+                     std::function<void()> await_memory)
     : executor_(executor),
       node_memory_(node_memory),
       index_bytes_(index_bytes),
+      await_memory_(std::move(await_memory)),
       gates_(executor.Count()) {
   settings.is_change_waiting = [this] { return claims_.Load(executor_) != 0; };
   state_.reset(new State{search::Index(definition, settings)});
@@ -124,12 +126,17 @@ void LiveIndex::CatchUp() {
   if (unapplied_.Load(executor_) == 0) return;
   int64_t removals = 0;
   Exclusively([&] {
-    NotedPace pace([this] { executor_.Yield(); });
+    bool adds = false;  // removals free memory, so they must not wait for it
+    NotedPace pace([&] {
+      executor_.Yield();
+      if (adds) await_memory_();
+    });
     std::vector<std::unique_ptr<Batch>> batches = TakeQueue();
     bool scanned = false;
     for (std::unique_ptr<Batch>& batch : batches) {
       scanned |= batch->progress.has_value();
       removals += RemovalsIn(*batch);
+      adds = RemovalsIn(*batch) == 0;
       if (!dropped_) Apply(*batch, pace);
       batch = nullptr;
     }

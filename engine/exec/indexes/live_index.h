@@ -12,6 +12,7 @@
 //       a batch or none of it.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -55,9 +56,11 @@ class LiveIndex {
   };
 
   // The index adds its memory to both `node_memory` and `index_bytes`. These two and `executor`
-  // must outlive the index.
+  // must outlive the index. `await_memory` is called now and then while documents are added, and
+  // may park.
   LiveIndex(env::Executor& executor, MemoryAccount& node_memory, SharedSum& index_bytes,
-            const search::Definition& definition, search::Index::Settings settings);
+            const search::Definition& definition, search::Index::Settings settings,
+            std::function<void()> await_memory);
   ~LiveIndex();
   LiveIndex(const LiveIndex&) = delete;
   LiveIndex& operator=(const LiveIndex&) = delete;
@@ -144,6 +147,7 @@ class LiveIndex {
   env::Executor& executor_;
   MemoryAccount& node_memory_;
   SharedSum& index_bytes_;
+  const std::function<void()> await_memory_;
   std::vector<Gate> gates_;  // indexed by executor
   env::SharedWord newest_;   // the head of the queue: a pointer to the newest Batch
   SharedSum claims_;         // the number of fibers that wait for the exclusive lock

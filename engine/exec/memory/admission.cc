@@ -199,6 +199,16 @@ void PaceAccepts(ExecutorState& state) {
   } while (IsInDanger(state) && state.env.clock().Now() < deadline);
 }
 
+void PaceLongWork(ExecutorState& state) {
+  if (!state.budget.tight) return;
+  RefreshBudget(state);
+  const Instant deadline = state.env.clock().Now() + kTurnPatience;
+  while (state.budget.awaits_relief && state.env.clock().Now() < deadline) {
+    state.env.executor().Park(state.env.clock().Now() + kMemoryPoll);
+    RefreshBudget(state);
+  }
+}
+
 bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes) {
   const BudgetView& view = state.budget;
   return !view.on() || (more_bytes < view.free_bytes &&

@@ -56,6 +56,10 @@ void PaceImport(ExecutorState& state, Session& session, size_t request_bytes);
 // Parks briefly if the process is short of memory. Call this after accepting a connection.
 void PaceAccepts(ExecutorState& state);
 
+// Parks while the process is close to its limit and memory is being freed. For work that allocates
+// much in small steps, such as indexing a long text. The caller may hold locks, so the wait is short.
+void PaceLongWork(ExecutorState& state);
+
 // Returns true if client buffers may grow by `more_bytes` without the turn.
 bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes);
 // Returns true if a script or a search must take the turn before it begins.

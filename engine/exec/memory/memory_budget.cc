@@ -246,12 +246,15 @@ uint64_t ScriptCacheBytes(const ExecutorState& state) {
 }
 
 uint64_t RequestInputBytesMax(const ExecutorState& state) {
-  const bool journals = state.effect_sink != nullptr;
   const BudgetView& view = state.budget;
   if (!view.on()) return UINT64_MAX;
   // Long requests run one at a time, so one may also use the room between high_bytes and max_bytes.
   const uint64_t room = view.allowance_bytes + std::max(view.spare_bytes, view.budget_bytes / 4);
-  return room / (journals ? kCopiesOfJournaledRequest : kCopiesOfRequest);
+  return room / BytesWithCopies(state, 1);
+}
+
+uint64_t BytesWithCopies(const ExecutorState& state, uint64_t bytes) {
+  return bytes * (state.effect_sink != nullptr ? kCopiesOfJournaledRequest : kCopiesOfRequest);
 }
 
 size_t BusSendBytesMax(const ExecutorState& state) {

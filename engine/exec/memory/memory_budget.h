@@ -78,6 +78,9 @@ uint64_t ScriptCacheBytes(const ExecutorState& state);
 // for the several copies that are made on the way to the replicas and the AOF.
 uint64_t RequestInputBytesMax(const ExecutorState& state);
 
+// Returns the memory that a request of `bytes` needs for all those copies.
+uint64_t BytesWithCopies(const ExecutorState& state, uint64_t bytes);
+
 // Returns the limit of a cluster link's send buffer: cluster-link-sendbuf-limit if that is set, or
 // else a part of the allowance. 0 means no limit.
 size_t BusSendBytesMax(const ExecutorState& state);
@@ -87,9 +90,9 @@ size_t BusSendBytesMax(const ExecutorState& state);
 // so that other executors cannot use it, until the caller parks or calls this function again.
 bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes);
 
-// Returns true if a compressed string that was changed in place may stay uncompressed. Nothing is
-// evicted inside a transaction or a script, whose short commands could otherwise decompress any
-// amount of data.
+// Returns true if a compressed string that was used in place may stay uncompressed. Nothing is
+// evicted for that inside a transaction or a script, whose short commands could otherwise decompress
+// any amount of data.
 bool BudgetAllowsExpansion(ExecutorState& state, bool from_primary);
 
 // Returns true if EVAL may add the script `body` to the cache. Short scripts are always allowed,

@@ -6,6 +6,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
 #include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/reachable_partitions.h"
 #include "engine/keyspace/eviction.h"
 
 namespace norn {
@@ -13,7 +14,6 @@ namespace {
 
 constexpr int kStepsBetweenLooks = 16;
 constexpr size_t kFreedBytesPerStep = 256 * 1024;  // a long value counts for several
-constexpr size_t kReclaimEffort = 250;             // allocations, a step
 constexpr uint64_t kUnitsPerEviction = 8;          // beside its samples
 // One step may evict this fraction of the limit beyond what is needed, which saves later steps.
 constexpr uint64_t kBatchesPerLimit = 16384;
@@ -25,34 +25,6 @@ constexpr int64_t kUpkeepPatienceMs = 100;
 // The limit of the default tenacity. A longer limit is the operator's choice, and excuses a long
 // stall.
 constexpr Duration kUsualLimitMax = Duration::Micros(500);
-
-EvictionPolicy PolicyOf(const ExecutorState& state) {
-  const config::Options& options = state.options();
-  if (options.import_mode && !state.condition.replica) return EvictionPolicy::kNoEviction;
-  switch (options.maxmemory_policy) {
-    case config::MaxmemoryPolicy::kVolatileLru:
-      return EvictionPolicy::kVolatileLru;
-    case config::MaxmemoryPolicy::kVolatileLfu:
-      return EvictionPolicy::kVolatileLfu;
-    case config::MaxmemoryPolicy::kVolatileRandom:
-      return EvictionPolicy::kVolatileRandom;
-    case config::MaxmemoryPolicy::kVolatileTtl:
-      return EvictionPolicy::kVolatileTtl;
-    case config::MaxmemoryPolicy::kAllKeysLru:
-      return EvictionPolicy::kAllkeysLru;
-    case config::MaxmemoryPolicy::kAllKeysLfu:
-      return EvictionPolicy::kAllkeysLfu;
-    case config::MaxmemoryPolicy::kAllKeysRandom:
-      return EvictionPolicy::kAllkeysRandom;
-    case config::MaxmemoryPolicy::kVolatileAdaptive:
-      return EvictionPolicy::kVolatileAdaptive;
-    case config::MaxmemoryPolicy::kAllKeysAdaptive:
-      return EvictionPolicy::kAllkeysAdaptive;
-    case config::MaxmemoryPolicy::kNoEviction:
-      break;
-  }
-  return EvictionPolicy::kNoEviction;
-}
 
 // Tells whether the keyspace has deleted values that are not freed yet.
 bool HasGarbage(Keyspace& keyspace) { return keyspace.reclaimer().PendingCount() != 0; }
@@ -111,97 +83,11 @@ bool LeavesBacklog(ExecutorState& state, RoomFor purpose) {
   return true;
 }
 
-// The partitions that this fiber can evict from: those that it has locked, and those whose lock is
-// free.
-class ReachablePartitions final : public EvictionSource {
- public:
-  ReachablePartitions(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
-                      RoomFor purpose)
-      : state_(state), host_(host), held_(held), purpose_(purpose) {}
-
-  uint32_t Count() const override { return state_.shard_count; }
-
-  size_t KeysIn(uint32_t partition) override {
-    return state_.memory->VictimsIn(state_.env.executor(), partition);
-  }
-
-  Keyspace* Enter(uint32_t partition) override {
-    has_taken_lock_ = !IsHeld(partition) && !host_.IsLockedByWave(partition);
-    return !has_taken_lock_ || TryLock(partition) ? state_.keyspaces[partition] : nullptr;
-  }
-
-  // Frees some deleted values. Returns false if no partition within reach has any.
-  bool Reclaim() {
-    if (!state_.memory->HasGarbage(state_.env.executor())) return false;
-    for (; unsearched_ < state_.shard_count; ++unsearched_) {
-      const uint32_t partition = unsearched_;
-      Keyspace* const keyspace = Enter(partition);
-      if (keyspace == nullptr) {
-        missed_some_ = true;
-        continue;
-      }
-      Reclaimer& reclaimer = keyspace->reclaimer();
-      const size_t before = reclaimer.PendingCount();
-      const bool more = !reclaimer.ReclaimSome(kReclaimEffort);
-      const bool freed = more || reclaimer.PendingCount() < before;  // a snapshot may need the rest
-      // Housekeeping has freed the values, but the node's account learns that only now.
-      const bool was_freed = before == 0 && state_.partitions[partition]->memory().has_garbage;
-      Leave(partition, /*changed=*/true);
-      if (freed || was_freed) return true;
-    }
-    return false;
-  }
-
-  // Tells whether Reclaim has skipped a locked partition.
-  bool missed_some() const { return missed_some_; }
-
-  void Leave(uint32_t partition, bool changed) override {
-    if (changed) PublishChanges(partition);
-    if (has_taken_lock_) state_.partitions[partition]->lock().Release(state_.env.executor());
-  }
-
- private:
-  // Upkeep spins, because it waits for a locked partition, and a busy one is rarely free.
-  bool TryLock(uint32_t partition) {
-    PartitionLock& lock = state_.partitions[partition]->lock();
-    env::Executor& executor = state_.env.executor();
-    return purpose_ == RoomFor::kUpkeep ? lock.TakeSpinning(executor) : lock.TryTake(executor);
-  }
-
-  void PublishChanges(uint32_t partition) {
-    if (HasGarbage(*state_.keyspaces[partition])) unsearched_ = std::min(unsearched_, partition);
-    ReturnRoom(state_, partition);
-    if (IsHeld(partition)) return host_.RecordDeletions({&partition, 1});
-    if (NORN_PLANTED("evicted-untold")) state_.keyspaces[partition]->deletions().Clear();
-    host_.PassOnDeletions(partition);
-  }
-
-  bool IsHeld(uint32_t partition) const {
-    return std::ranges::find(held_, partition) != held_.end();
-  }
-
-  ExecutorState& state_;
-  EvictionHost& host_;
-  const std::span<const uint32_t> held_;
-  const RoomFor purpose_;
-  bool has_taken_lock_ = false;  // by the last Enter
-  uint32_t unsearched_ = 0;      // no partition before it has garbage
-  bool missed_some_ = false;
-};
-
 // Returns how long eviction may wait for a locked partition (E4 of eviction.h).
 int64_t PatienceMs(ExecutorState& state, RoomFor purpose) {
   if (purpose == RoomFor::kUpkeep) return state.budget.writes_wait ? 0 : kUpkeepPatienceMs;
   const uint64_t limit = DataLimit(state);
   return NodeBytes(state) < limit + limit / kDeferralsPerLimit ? INT64_MAX : 0;
-}
-
-EvictionRequest RequestOf(ExecutorState& state, EvictionHost& host, RoomFor purpose) {
-  return {.policy = PolicyOf(state),
-          .samples = static_cast<size_t>(state.options().maxmemory_samples),
-          .now_ms = host.wall().unix_ms(),
-          .batch_bytes = DataLimit(state) / kBatchesPerLimit,
-          .patience_ms = PatienceMs(state, purpose)};
 }
 
 // Evicts for the partitions of `held` from index `first` on.
@@ -227,7 +113,7 @@ Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t
         return {Room::kBehind, units};
       }
       if (partitions.Reclaim()) {
-        units += kReclaimEffort;
+        units += ReachablePartitions::kReclaimEffort;
         steps += kStepsBetweenLooks / 4;
         continue;
       }
@@ -239,8 +125,9 @@ Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t
       if (state.condition.replica && PolicyOf(state) != EvictionPolicy::kNoEviction) {
         state.node.NoteUnreplicatedChange();
       }
-      const Eviction eviction =
-          state.evictor.Evict(partitions, RequestOf(state, host, purpose), state.eviction_random);
+      EvictionRequest request = EvictionRequestOf(state, host);
+      request.patience_ms = PatienceMs(state, purpose);
+      const Eviction eviction = state.evictor.Evict(partitions, request, state.eviction_random);
       const uint64_t work =
           kUnitsPerEviction * std::max<size_t>(eviction.evicted, 1) + eviction.sampled;
       NoteWork(work);
@@ -261,6 +148,41 @@ Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t
 }
 
 }  // namespace
+
+EvictionPolicy PolicyOf(const ExecutorState& state) {
+  const config::Options& options = state.options();
+  if (options.import_mode && !state.condition.replica) return EvictionPolicy::kNoEviction;
+  switch (options.maxmemory_policy) {
+    case config::MaxmemoryPolicy::kVolatileLru:
+      return EvictionPolicy::kVolatileLru;
+    case config::MaxmemoryPolicy::kVolatileLfu:
+      return EvictionPolicy::kVolatileLfu;
+    case config::MaxmemoryPolicy::kVolatileRandom:
+      return EvictionPolicy::kVolatileRandom;
+    case config::MaxmemoryPolicy::kVolatileTtl:
+      return EvictionPolicy::kVolatileTtl;
+    case config::MaxmemoryPolicy::kAllKeysLru:
+      return EvictionPolicy::kAllkeysLru;
+    case config::MaxmemoryPolicy::kAllKeysLfu:
+      return EvictionPolicy::kAllkeysLfu;
+    case config::MaxmemoryPolicy::kAllKeysRandom:
+      return EvictionPolicy::kAllkeysRandom;
+    case config::MaxmemoryPolicy::kVolatileAdaptive:
+      return EvictionPolicy::kVolatileAdaptive;
+    case config::MaxmemoryPolicy::kAllKeysAdaptive:
+      return EvictionPolicy::kAllkeysAdaptive;
+    case config::MaxmemoryPolicy::kNoEviction:
+      break;
+  }
+  return EvictionPolicy::kNoEviction;
+}
+
+EvictionRequest EvictionRequestOf(const ExecutorState& state, const EvictionHost& host) {
+  return {.policy = PolicyOf(state),
+          .samples = static_cast<size_t>(state.options().maxmemory_samples),
+          .now_ms = host.wall().unix_ms(),
+          .batch_bytes = DataLimit(state) / kBatchesPerLimit};
+}
 
 // Valkey's scale: steps of 50 us up to 10, then 15% more for each step. 100 means no limit.
 Duration EvictionLimit(int64_t tenacity) {

@@ -20,10 +20,17 @@ class EvictionHost {
   // As RecordDeletions, for a partition that the command does not use. Also tells tracking clients.
   // Afterwards the lock may be released, unless IsLockedByWave.
   virtual void PassOnDeletions(uint32_t partition) = 0;
+  // Sends the deletions of a locked partition to the journal now, ahead of the effects of the
+  // running transaction or script. Requires that its commands have not used the deleted keys.
+  virtual void JournalDeletions(uint32_t partition) = 0;
+  // Yields the thread with the locks held, unless the command must not.
+  virtual void GiveWayIfAllowed() = 0;
   // Tells whether this fiber holds the partition's lock for a command of its wave (wave.h).
   virtual bool IsLockedByWave(uint32_t partition) const = 0;
   // Queues the changed keys of these locked partitions for the search indexes.
   virtual void PublishToIndexes(std::span<const uint32_t> partitions) = 0;
+  // Lets the search indexes apply their queues, unless the command must not wait.
+  virtual void CatchUpIndexes() = 0;
   // Returns the memory that the search indexes will free when they have applied their queues.
   virtual uint64_t IndexBytesToBeFreed() = 0;
   virtual WallTime wall() const = 0;
@@ -37,9 +44,15 @@ inline constexpr Duration kUntilItFits{INT64_MAX};
 // Returns how long a command may evict, for a value of maxmemory-eviction-tenacity.
 Duration EvictionLimit(int64_t tenacity);
 
+// Returns the policy that is in force now.
+EvictionPolicy PolicyOf(const ExecutorState& state);
+// Returns a request for one step of eviction that skips locked partitions.
+EvictionRequest EvictionRequestOf(const ExecutorState& state, const EvictionHost& host);
+
 enum class RoomFor : uint8_t {
-  kGrowth,  // a command that may need more memory
-  kOther,   // any other command
+  kGrowth,       // a command that may need more memory
+  kLargeGrowth,  // growth.h
+  kOther,        // any other command
   kUpkeep,
 };
 

@@ -44,6 +44,8 @@ struct HeldBuffer {
   // True if the reader may keep large values allocated, or keep writes to them waiting
   // (engine/keyspace/held_values.h).
   bool holds_values = false;
+  // False if the reader is disconnected when its buffer does not fit, and no write waits for it.
+  bool slows_writes = true;
   // The progress of a full sync. `full_sync` is set while the buffer cannot drain until that sync
   // has ended.
   struct FullSync {
@@ -142,6 +144,8 @@ struct BudgetView {
   // The bytes that BudgetAllowsGrowth has granted to the running command, and that are not yet
   // counted as data or as a buffer.
   uint64_t reserved_bytes = 0;
+  // The bytes that the running handler was refused, until the runner has seen them.
+  uint64_t refused_bytes = 0;
   uint64_t gathered_push_bytes = 0;  // push messages buffered since the last early flush
   uint64_t contended_requests = 0;   // requests refused only because other requests held memory
   Instant next_purge = Instant::Past();

@@ -10,6 +10,7 @@
 #include "engine/exec/admit/command_service.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/partition/executor_state.h"
+#include "engine/exec/run/runner.h"
 #include "engine/families/keys/restored_value.h"
 #include "engine/persist/rdb_input.h"
 
@@ -23,7 +24,12 @@ inline void RunWithLongPayload(const CommandRef& command, Session& session, Exec
                       [&state] { state.env.executor().Yield(); });
   while (state.decodes_payload) state.waits.Wait("payload", session);
   state.decodes_payload = true;
-  const auto fits = [&state](uint64_t bytes) { return BudgetAllowsGrowth(state, bytes); };
+  const auto fits = [&state](uint64_t bytes) {
+    const uint64_t kept = DataLimit(state) / 2;  // a collection's size is known only at its end
+    return BudgetAllowsGrowth(state, bytes) ||
+           Runner(state).MakeRoomFor({.bytes = bytes + bytes / 2, .data_bytes_min = kept}) ||
+           Runner(state).MakeRoomFor({.bytes = bytes, .data_bytes_min = kept});
+  };
   RestoredValue value(command.words[3], {state.options(), state.key_map.hash_seed}, pace,
                       session.from_primary,
                       session.from_primary ? GrowthCheck() : GrowthCheck(fits));

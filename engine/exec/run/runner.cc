@@ -85,6 +85,10 @@ Duration LapOf(const CommandRef& command, TimeBase& time) {
   }
 }
 
+bool HasIndexes(const ExecutorState& state) {
+  return __builtin_expect(state.indexes != nullptr && state.indexes->active(), 0);
+}
+
 void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, ScriptLock* lock) {
   for (const uint32_t partition : partitions) {
     lock == nullptr ? ReturnRoom(state, partition) : ReturnRoom(state, partition, *lock);
@@ -100,16 +104,11 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
       (command.rights != session.rights && !session.unrestricted) ||
       !ServesAtAGlance(command, state_, instant()) ||
       (command.spec->Has(kWrite) && !session.from_primary && !ConditionFor(session).usual());
-  if (__builtin_expect(asked_again, 0)) {
-    const Refusal refusal = LateRefusal(command, session);
-    if (!refusal.empty()) return Refuse(command.spec, refusal, reply);
-    if (ConditionFor(session).replica && !session.from_primary && command.spec->Has(kWrite)) {
-      const bool grows = command.spec->Has(kDenyOom) && !session.executing;  // EXEC has checked
-      if (grows && RefusesLocalGrowth(*this, state_, command, reply)) return;
-      state_.node.NoteUnreplicatedChange();
-    }
-  }
+  if (__builtin_expect(asked_again, 0) && RefusesLate(command, session, reply)) return;
   if (!session.executing && !HasMemory(command, reply)) return;  // EXEC checks its whole queue
+  const bool writes = command.spec->Has(kWrite);
+  const bool has_budget = writes && state_.budget.on();
+  if (has_budget && HasIndexes(state_) && RunsWithRoomForIndexes(command, session, reply)) return;
   touched_.reset();
   if (__builtin_expect(session.executing, 0)) FindTouched(command);
   const WallTime now = stopped_ && command.spec->placement == Placement::kHome ? told_ : wall();
@@ -118,7 +117,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
                         (!command.spec->Has(kAdmin) || command.spec->Has(kWrite));  // PFDEBUG
   const DbIndex db = session.db;
   Effect effect = listened ? Effect(&state_.effect_scratch, db) : Effect();
-  const uint64_t changes_before = listened && command.spec->Has(kWrite) ? Changes(command) : 0;
+  const uint64_t changes_before = (listened && writes) || has_budget ? Changes(command) : 0;
   CommandContext context{
       .words = command.Words(),
       .spec = command.spec,
@@ -144,6 +143,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
   const size_t reply_before = reply.out().whole_bytes();
   reply.ResetErrors();
   Handle(context, command);
+  if (reply.errors() > 0 && RetryWithRoom(command, context, reply_before, changes_before)) return;
   if (listened) Record(command, db, effect, changes_before);
   TellOthers(command, session, db);
   // A transaction or script tells trackers and serves blocked clients when it ends.
@@ -216,6 +216,7 @@ void Runner::Handle(CommandContext& context, const CommandRef& command) {
   const CommandSpec& spec = *context.spec;
   if (__builtin_expect(state_.condition.replica, 0) && spec.Has(kWrite)) {
     NoteReplicaWrite(state_, spec, context.words, context.session, HeldBy(command));
+    context.may_await_room = state_.budget.tight && retries_ == 0;
   }
   ByteLimit* const limit = context.reply.out().limit();
   // A read may be cut off at the reply limit. A write must finish, and so must a command that may
@@ -295,7 +296,21 @@ void Runner::ServeReady(std::span<const uint32_t> partitions) {
   RestartClock();
 }
 
-[[gnu::noinline]] Refusal Runner::LateRefusal(const CommandRef& command, const Session& session) {
+[[gnu::noinline]] bool Runner::RefusesLate(const CommandRef& command, Session& session,
+                                           ReplyWriter& reply) {
+  if (const Refusal refusal = LateRefusal(command, session); !refusal.empty()) {
+    Refuse(command.spec, refusal, reply);
+    return true;
+  }
+  if (!ConditionFor(session).replica || session.from_primary || !command.spec->Has(kWrite))
+    return false;
+  const bool grows = command.spec->Has(kDenyOom) && !session.executing;  // EXEC has checked
+  if (grows && RefusesLocalGrowth(*this, state_, command, reply)) return true;
+  state_.node.NoteUnreplicatedChange();
+  return false;
+}
+
+Refusal Runner::LateRefusal(const CommandRef& command, const Session& session) {
   Refusal refusal;
   if (command.rights != session.rights && !session.unrestricted) {
     refusal.text = LateAccessText(command, session, state_);
@@ -419,12 +434,30 @@ bool Runner::IsLockedByWave(uint32_t partition) const {
   return wave_locks_ != nullptr && std::ranges::count(wave_locks_->Held(), partition) != 0;
 }
 
+void Runner::GiveWayIfAllowed() {
+  if (yields()) GiveWay();
+}
+
+void Runner::CatchUpIndexes() {
+  if (yields()) Aside([this] { state_.indexes->CatchUp(); });
+}
+
+void Runner::JournalDeletions(uint32_t partition) {
+  JournalAndNotify(partition);
+  // A group's changes reach the indexes together, at its end.
+  if (options_.effects == nullptr) PublishToIndexes({&partition, 1});
+}
+
 void Runner::PassOnDeletions(uint32_t partition) {
+  JournalAndNotify(partition);
+  TellTrackers({&partition, 1}, ClientId{});
+}
+
+void Runner::JournalAndNotify(uint32_t partition) {
   if (IsLockedByWave(partition)) Settle();  // the wave's earlier writes precede the deletions
   EffectLog& deletions = state_.keyspaces[partition]->deletions();
   if (!deletions.empty()) state_.effect_sink->Accept(deletions);
   if (state_.options().notify_keyspace_events != 0) TellEvents({&partition, 1});
-  TellTrackers({&partition, 1}, ClientId{});
 }
 
 // Publishes keyspace notifications: first the keyspaces' own (new, expired), then the handler's.

@@ -22,6 +22,7 @@
 #include "engine/exec/admit/command_ref.h"
 #include "engine/exec/admit/refusal.h"
 #include "engine/exec/indexes/index_service.h"
+#include "engine/exec/memory/growth.h"
 #include "engine/exec/memory/room.h"
 #include "engine/exec/partition/executor_state.h"
 #include "engine/exec/partition/locks/script_lock.h"
@@ -66,7 +67,8 @@ struct RunOptions {
   NextStep* next_step = nullptr;    // where the handler may ask to run again; null: it must finish
   ReadPause* read_pause = nullptr;  // null: a long read keeps its locks
   EffectLog* effects = nullptr;     // where effects are recorded; null: in the thread's log
-  ScriptLock* script_lock = nullptr;  // set if the calling script holds it
+  ScriptLock* script_lock = nullptr;   // set if the calling script holds it
+  const SparedKeys* spared = nullptr;  // the keys of the running group, if the node may evict
   bool in_script = false;
   bool skip_monitor = false;  // MONITOR has shown the command already
   bool silent = false;        // neither MONITOR nor keyspace notifications show the command
@@ -173,6 +175,12 @@ class Runner final : private ReplyPace, public EvictionHost {
   bool FitsMemory(const CommandSpec& spec, std::span<const uint32_t> partitions);
   // Evicts as needed, and tells whether the partitions are within maxmemory.
   bool HasRoom(std::span<const uint32_t> partitions, bool grows = true);
+  // Evicts for a large amount of memory (growth.h), and tells whether there is room now. Between
+  // the commands of a group, or while no command runs. May yield.
+  bool MakeRoomFor(Growth growth);
+  // Defragments if a replica needs that for a large amount of memory. Requires that no command
+  // runs. May yield.
+  void CompactFor(uint64_t bytes);
   // Returns the redirect or error by which the cluster refuses the command now; empty: it may run.
   Refusal SlotRefusal(const CommandRef& command, const Session& session, const Moment& moment);
 
@@ -248,9 +256,26 @@ class Runner final : private ReplyPace, public EvictionHost {
   // Repeats the checks of the gate whose answers may have changed: rights, slot and the node's
   // condition.
   Refusal LateRefusal(const CommandRef& command, const Session& session);
+  // Returns true, with the error replied, if LateRefusal or a replica's memory refuses the command.
+  bool RefusesLate(const CommandRef& command, Session& session, ReplyWriter& reply);
   // Returns false, with the error replied, if memory is full and nothing can be evicted.
   bool HasMemory(const CommandRef& command, ReplyWriter& reply);
   void Handle(CommandContext& context, const CommandRef& command);
+  // ---- commands that need much memory at once (runner_growth.cc) ----
+  // Makes room for the command, and tells whether that has succeeded. May yield.
+  bool MakeRoomForCommand(const CommandRef& command, DbIndex db, uint64_t bytes);
+  // If the handler has replied that it lacks memory, and room can be made: takes the reply back,
+  // runs the command again, and returns true.
+  bool RetryWithRoom(const CommandRef& command, CommandContext& context, size_t reply_before,
+                     uint64_t changes_before);
+  // Returns false if the search indexes have room for the command's documents. Otherwise refuses
+  // the command, or makes room and runs it, and returns true.
+  bool RunsWithRoomForIndexes(const CommandRef& command, Session& session, ReplyWriter& reply);
+  void RunAgain(const CommandRef& command, Session& session, ReplyWriter& reply);
+
+  void JournalDeletions(uint32_t partition) override;
+  void GiveWayIfAllowed() override;
+  void CatchUpIndexes() override;
   void OnStep() override;
   void PublishToIndexes(std::span<const uint32_t> partitions) override;
   uint64_t IndexBytesToBeFreed() override;
@@ -268,6 +293,8 @@ class Runner final : private ReplyPace, public EvictionHost {
   void Record(const CommandRef& command, DbIndex db, const Effect& effect, uint64_t changes_before);
   // Notifies subscribers of keyspace events and monitors, and notes the reads of a client that caches.
   void TellOthers(const CommandRef& command, const Session& session, DbIndex db);
+  // Sends the partition's deletions to the journal, and publishes their notifications.
+  void JournalAndNotify(uint32_t partition);
   void TellEvents(std::span<const uint32_t> partitions);
   void RememberReads(const CommandRef& command, const Session& session);
   void PassOnChanges(std::span<const uint32_t> partitions, ClientId cause);
@@ -294,6 +321,7 @@ class Runner final : private ReplyPace, public EvictionHost {
   bool gave_way_ = false;
   bool taken_back_ = false;
   bool published_ = false;
+  uint8_t retries_ = 0;                  // of the running command, for lack of memory
   const CommandRef* reading_ = nullptr;  // the read whose handler runs
   Duration worked_;                      // by the running command, before it last yielded
   Duration unpaused_;                    // since a transaction began or last yielded

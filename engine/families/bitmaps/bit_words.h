@@ -12,4 +12,8 @@ namespace norn {
 // fourth field of so many bits. nullopt: the error is replied.
 std::optional<uint64_t> BitOffsetAt(CommandContext& c, size_t at, uint32_t field_bits = 0);
 
+// As FindOfType and FindOfTypeForWrite for a string. Both leave the string plain (KeepPlain).
+std::optional<EntryRef> FindBitmap(CommandContext& c, const Key& key);
+std::optional<EntryRef> FindBitmapForWrite(CommandContext& c, const Key& key);
+
 }  // namespace norn

@@ -13,8 +13,6 @@
 namespace norn::handlers {
 namespace {
 
-constexpr ValueType kType = ValueType::kString;
-
 struct FieldOperation {
   enum class Kind : uint8_t { kGet, kSet, kGrow } kind = Kind::kGet;
   bit_ops::FieldType type;
@@ -91,7 +89,7 @@ std::optional<std::vector<FieldOperation>> ReadOperations(CommandContext& c) {
 }
 
 void RunReads(CommandContext& c, const std::vector<FieldOperation>& operations) {
-  const std::optional<EntryRef> found = FindOfType(c, c.KeyAt(1), kType);
+  const std::optional<EntryRef> found = FindBitmap(c, c.KeyAt(1));
   if (!found) return;
   StringScratch scratch;
   const std::string_view bytes = *found ? (*found)->String(scratch) : std::string_view();
@@ -142,7 +140,7 @@ class LazyString {
 
 void RunWrites(CommandContext& c, const std::vector<FieldOperation>& operations) {
   const Key key = c.KeyAt(1);
-  const std::optional<EntryRef> found = FindOfTypeForWrite(c, key, kType);
+  const std::optional<EntryRef> found = FindBitmapForWrite(c, key);
   if (!found) return;
   LazyString bytes(c, key, *found);
   const size_t bytes_needed = BytesNeeded(operations);

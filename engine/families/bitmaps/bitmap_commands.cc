@@ -34,6 +34,15 @@ std::optional<uint64_t> BitOffsetAt(CommandContext& c, size_t at, uint32_t field
   return std::nullopt;
 }
 
+std::optional<EntryRef> FindBitmap(CommandContext& c, const Key& key) {
+  return OfTypeOrReply(c, KeepPlain(c, key, c.DbFor(key).Find(key, c.moment)), ValueType::kString);
+}
+
+std::optional<EntryRef> FindBitmapForWrite(CommandContext& c, const Key& key) {
+  const EntryRef found = c.DbFor(key).FindForWrite(key, c.moment);
+  return OfTypeOrReply(c, KeepPlain(c, key, found), ValueType::kString);
+}
+
 namespace handlers {
 namespace {
 
@@ -124,7 +133,7 @@ bool StoreBytes(CommandContext& c, const Key& key, std::string_view bytes) {
 void GetBit(CommandContext& c) {
   const std::optional<uint64_t> offset = BitOffsetAt(c, 2);
   if (!offset) return;
-  const std::optional<EntryRef> found = FindOfType(c, c.KeyAt(1), kType);
+  const std::optional<EntryRef> found = FindBitmap(c, c.KeyAt(1));
   if (!found) return;
   StringScratch scratch;
   c.reply.Integer(*found && bit_ops::Get((*found)->String(scratch), *offset) ? 1 : 0);
@@ -138,7 +147,7 @@ void SetBit(CommandContext& c) {
   if (!bit) return;
   if (*bit != 0 && *bit != 1) return c.reply.Error(kBadBit);
   const Key key = c.KeyAt(1);
-  const std::optional<EntryRef> found = FindOfTypeForWrite(c, key, kType);
+  const std::optional<EntryRef> found = FindBitmapForWrite(c, key);
   if (!found) return;
   StringScratch scratch;
   const std::string_view old = *found ? (*found)->String(scratch) : std::string_view();
@@ -155,7 +164,7 @@ void SetBit(CommandContext& c) {
 void BitCount(CommandContext& c) {
   const std::optional<WrittenRange> range = RangeAt(c, 2);
   if (!range) return;
-  const std::optional<EntryRef> found = FindOfType(c, c.KeyAt(1), kType);
+  const std::optional<EntryRef> found = FindBitmap(c, c.KeyAt(1));
   if (!found) return;
   // Valkey: both from the end and the wrong way round is nothing, even where both lie before the begin.
   const bool turned = range->start < 0 && range->end < 0 && range->start > range->end;
@@ -174,7 +183,7 @@ void BitPos(CommandContext& c) {
   }
   const std::optional<WrittenRange> range = RangeAt(c, 3);
   if (!range) return;
-  const std::optional<EntryRef> found = FindOfType(c, c.KeyAt(1), kType);
+  const std::optional<EntryRef> found = FindBitmap(c, c.KeyAt(1));
   if (!found) return;
   if (!*found) return c.reply.Integer(*wanted == 0 ? 0 : -1);
   StringScratch scratch;

@@ -53,7 +53,7 @@ uint64_t BytesForNextItem(const BloomValue& filter, uint64_t bytes_max) {
 Added AddItems(const CommandContext& c, BloomValue& filter, std::span<const BloomHash> items,
                uint64_t counted_bytes) {
   const uint64_t bytes_max = BloomBytesMax(c);
-  GrowthCheck growth = GrowthCheckOf(c);
+  GrowthCheck growth = GrowthCheckOfItems(c);
   const auto add = [&](BloomHash item) {
     const uint64_t more = BytesForNextItem(filter, bytes_max);
     const bool fits = more == 0 || growth.Allows(filter.UsedBytes() - counted_bytes + more);

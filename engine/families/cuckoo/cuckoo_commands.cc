@@ -55,7 +55,7 @@ void ReplyOne(CommandContext& c, const Addition& how, int added) {
 size_t AddEach(CommandContext& c, const Addition& how, CuckooFilter& filter,
                uint64_t counted_bytes) {
   if (!how.single) c.reply.Array(c.count() - how.first);
-  GrowthCheck growth = GrowthCheckOf(c);
+  GrowthCheck growth = GrowthCheckOfItems(c);
   size_t changes = 0;
   for (size_t i = how.first; i < c.count(); ++i) {
     const uint64_t hash = CuckooFilter::HashOf(c.word(i));

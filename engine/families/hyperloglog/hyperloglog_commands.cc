@@ -69,7 +69,7 @@ bool MayCache(const CommandContext& c) {
 
 void CountOne(CommandContext& c) {
   const Key key = c.KeyAt(1);
-  const EntryRef found = c.DbFor(key).Find(key, c.moment);
+  const EntryRef found = KeepPlain(c, key, c.DbFor(key).Find(key, c.moment));
   StringScratch scratch;
   const std::optional<std::string_view> bytes = HyperLogLogOf(c, found, scratch);
   if (!bytes) return;
@@ -93,7 +93,7 @@ bool MergeKeys(CommandContext& c, size_t first, hll::Registers* registers, bool*
     const Key key = c.KeyAt(i);
     StringScratch scratch;
     const std::optional<std::string_view> bytes =
-        HyperLogLogOf(c, c.DbFor(key).Find(key, c.moment), scratch);
+        HyperLogLogOf(c, KeepPlain(c, key, c.DbFor(key).Find(key, c.moment)), scratch);
     if (!bytes) return false;
     if (bytes->empty()) continue;
     *any_dense |= hll::IsDense(*bytes);
@@ -109,7 +109,7 @@ bool MergeKeys(CommandContext& c, size_t first, hll::Registers* registers, bool*
 
 void PfAdd(CommandContext& c) {
   const Key key = c.KeyAt(1);
-  const EntryRef found = c.DbFor(key).FindForWrite(key, c.moment);
+  const EntryRef found = KeepPlain(c, key, c.DbFor(key).FindForWrite(key, c.moment));
   StringScratch scratch;
   const std::optional<std::string_view> old = HyperLogLogOf(c, found, scratch);
   if (!old) return;

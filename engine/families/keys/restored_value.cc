@@ -33,10 +33,13 @@ std::optional<DetachedValue> DecodeWithin(GrowthCheck& growth, std::string_view 
   struct DoesNotFit {};
   const size_t piece_bytes = persist::kDecodePieceBytes.value();
   uint64_t bytes = 0;
-  const WorkPace checked(piece_bytes, [&] {
+  WorkPace checked(piece_bytes, [&] {
     bytes += piece_bytes;
     if (!growth.Allows(bytes)) throw DoesNotFit();
     pace.NoteWork(piece_bytes);
+  });
+  checked.set_size_check([&](uint64_t more) {
+    if (!growth.Allows(bytes + more)) throw DoesNotFit();
   });
   try {
     return persist::ReadDumpPayload(payload, rules, checked);

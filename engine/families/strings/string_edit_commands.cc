@@ -27,6 +27,13 @@ void ReplyLength(CommandContext& c, const string_ops::Length& length) {
   c.reply.Integer(static_cast<int64_t>(length.bytes));
 }
 
+// Tells whether expanding a compressed string costs far more than sending the part that is read.
+bool IsReadInPlace(size_t part_bytes, size_t string_bytes) {
+  constexpr size_t kLongStringBytes = 4096;
+  constexpr size_t kSmallPart = 16;
+  return string_bytes >= kLongStringBytes && part_bytes <= string_bytes / kSmallPart;
+}
+
 }  // namespace
 
 void Incr(CommandContext& c) { AddTo(c, 1); }
@@ -99,6 +106,8 @@ void GetRange(CommandContext& c) {
   const std::string_view part = string_ops::Range(found->String(scratch), *first, *last);
   if (part.size() >= StringLender::kBytesMin) return ReplyLongString(c, *found, part);
   c.reply.Bulk(part);
+  if (found->IsCompressed() && IsReadInPlace(part.size(), found->StringLength()))
+    KeepPlain(c, key, found);
 }
 
 void SubStr(CommandContext& c) { GetRange(c); }

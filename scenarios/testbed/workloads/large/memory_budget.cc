@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/base/number.h"
+#include "engine/base/version.h"
 #include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
 
@@ -41,6 +42,7 @@ class MemoryBudgetDrill {
     InterruptFullSync();
     SyncUnderWrites();
     EvictForBacklog();
+    if (primary_.Info("server", "norn_version") == kVersion) EvictForScript();
     PauseManyClients();
     CompareReplicas(site_);
   }
@@ -143,6 +145,28 @@ class MemoryBudgetDrill {
       return Number("memory", "maxmemory_effective") < maxmemory ? "" : "the cache evicts nothing";
     });
     configure("noeviction", usual_bytes);
+    Overwrite();
+  }
+
+  // A script needs room in the middle of its writes. The keys that it has read must stay, and the
+  // replica must end with the same keys. Earlier releases stop such a script.
+  void EvictForScript() {
+    constexpr std::string_view kScript =
+        "local before = redis.call('EXISTS', unpack(KEYS)) "
+        "redis.call('SET', 'begun', 1) redis.call('SETRANGE', 'large', ARGV[1], 'x') "
+        "return before - redis.call('EXISTS', unpack(KEYS))";
+    constexpr int kReadKeys = 40;
+    AwaitReplica(site_, 0, 1);
+    AwaitFiles(primary_, site_);
+    primary_.Call("CONFIG SET maxmemory-policy allkeys-random");
+    Words call = {"EVAL", std::string(kScript), std::to_string(kReadKeys)};
+    for (int i = 0; i < kReadKeys; ++i) call.push_back(fmt::format("k{}", i));
+    call.push_back(std::to_string(Number("memory", "maxmemory") / 3));
+    const std::string lost = primary_.Call(call).text;
+    Expect(lost == "0", "a script that fits after eviction has replied " + lost);
+    CompareReplicas(site_);
+    primary_.Call("DEL begun large");
+    primary_.Call("CONFIG SET maxmemory-policy noeviction");
     Overwrite();
   }
 

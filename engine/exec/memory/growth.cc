@@ -1,0 +1,223 @@
+#include "engine/exec/memory/growth.h"
+
+#include <algorithm>
+
+#include "engine/base/cover.h"
+#include "engine/base/work.h"
+#include "engine/config/budget_plan.h"
+#include "engine/env/allocator.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/reachable_partitions.h"
+#include "engine/keyspace/defragmenter.h"
+
+namespace norn {
+namespace {
+
+// The work (engine/base/work.h) between two yields.
+constexpr uint64_t kGrowthTurnUnits = 2048;
+constexpr uint64_t kGrowthUnitsPerEviction = 16;
+// The turns for which an eviction tries again if all evictable keys are in locked partitions.
+constexpr int kLockedTurnsMax = 64;
+// The rounds of eviction and defragmentation for one request. A pass leaves some pages sparse.
+constexpr int kCompactionsMax = 4;
+// The keys of each database from which the mean size of keys with a TTL is estimated.
+constexpr size_t kSizeSamples = 16;
+
+// Returns the size up to which the data may grow without any eviction.
+uint64_t DataRoom(const ExecutorState& state) {
+  const uint64_t capacity = config::DataCapacity(state.options());
+  return std::min(DataLimit(state), SaturatingSub(capacity, state.budget.fixed_excess_bytes));
+}
+
+// One call of MakeRoomFor or Compact.
+class RoomMaker {
+ public:
+  RoomMaker(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held)
+      : state_(state),
+        executor_(state.env.executor()),
+        host_(host),
+        partitions_(state, host, held, RoomFor::kLargeGrowth),
+        holds_locks_(!held.empty()) {}
+  ~RoomMaker() { state_.memory->Count(executor_, claim_, 0); }
+  RoomMaker(const RoomMaker&) = delete;
+  RoomMaker& operator=(const RoomMaker&) = delete;
+
+  bool MakeRoom(const Growth& growth) {
+    if (!MayFit(growth)) return false;  // G1
+    NORN_COVER("budget_evicts_for_growth");
+    uint64_t bytes = growth.bytes;
+    for (int round = 0; Evict(bytes, growth); ++round) {
+      if (host_.IndexBytesToBeFreed() != 0) host_.CatchUpIndexes();
+      if (FitsProcess(growth.bytes)) return true;
+      if (round == kCompactionsMax) break;
+      Compact();
+      if (FitsProcess(growth.bytes)) return true;
+      const uint64_t missing = SaturatingSub(MeasureProcess(state_) + growth.bytes,
+                                             config::ThresholdsOf(state_.options()).high_bytes);
+      bytes = std::max(bytes, SaturatingSub(DataRoom(state_), DataBytes())) + missing +
+              state_.budget.budget_bytes / 16;
+    }
+    return false;
+  }
+
+  void Compact() {
+    while (partitions_.Reclaim()) Spend(ReachablePartitions::kReclaimEffort);
+    env::Allocator* const allocator = env::Allocator::Of(state_.env);
+    if (allocator == nullptr || !state_.options().activedefrag) return;
+    BlockMover mover(*allocator);
+    for (uint32_t partition = 0; partition < state_.shard_count; ++partition) {
+      Defragmenter walk(*state_.keyspaces[partition], mover);
+      while (!MoveSome(partition, walk, mover)) {
+      }
+    }
+    allocator->ReleaseFreedPages();
+  }
+
+ private:
+  // Returns the node's data, without the room that this object has claimed. Search indexes free the
+  // memory of an evicted key only later.
+  uint64_t DataBytes() {
+    return SaturatingSub(state_.memory->NodeBytes(executor_),
+                         claim_.counted + host_.IndexBytesToBeFreed());
+  }
+
+  // The claim takes no memory, but an estimate of the process's size would include it.
+  bool FitsProcess(uint64_t bytes) {
+    const uint64_t claimed_bytes = claim_.counted;
+    state_.memory->Count(executor_, claim_, 0);
+    const bool fits = ProcessHasRoomFor(state_, bytes);
+    state_.memory->Count(executor_, claim_, claimed_bytes);
+    return fits;
+  }
+
+  bool MayFit(const Growth& growth) {
+    const uint64_t data_bytes = DataBytes();
+    const uint64_t evictable = VolatileOnly(PolicyOf(state_)) ? BytesWithTtl() : data_bytes;
+    const uint64_t kept = std::max({SaturatingSub(data_bytes, evictable), growth.source_bytes,
+                                    std::min(growth.data_bytes_min, data_bytes)});
+    return std::max(growth.bytes, growth.source_bytes) <= SaturatingSub(DataRoom(state_), kept);
+  }
+
+  // Estimates the memory of all keys with a TTL, from samples of the reachable partitions.
+  uint64_t BytesWithTtl() {
+    double sampled_bytes = 0;
+    double sampled_keys = 0;
+    double keys = 0;
+    for (uint32_t partition = 0; partition < state_.shard_count; ++partition) {
+      keys += static_cast<double>(partitions_.KeysIn(partition));
+      const Keyspace* const keyspace = partitions_.Enter(partition);
+      if (keyspace == nullptr) continue;
+      for (uint32_t index = 0; index < keyspace->databases_used(); ++index) {
+        const Db* const db = keyspace->FindDb({index});
+        if (db == nullptr) continue;
+        // A sample stands for this many keys.
+        const double weight =
+            std::max(static_cast<double>(db->DeadlineCount()) / kSizeSamples, 1.0);
+        db->SampleMany(state_.eviction_random, /*volatile_only=*/true, kSizeSamples,
+                       [&](const Entry& entry) {
+                         sampled_bytes += weight * static_cast<double>(db->UsedBytesOf(entry));
+                         sampled_keys += weight;
+                       });
+      }
+      partitions_.Leave(partition, /*changed=*/false);
+    }
+    return sampled_keys == 0 ? 0 : static_cast<uint64_t>(sampled_bytes / sampled_keys * keys);
+  }
+
+  // Evicts until `bytes` are free below the limit.
+  bool Evict(uint64_t bytes, const Growth& growth) {
+    if (SaturatingSub(DataRoom(state_), growth.data_bytes_min) < bytes) return false;
+    for (int locked_turns = 0;;) {
+      const uint64_t free_bytes = SaturatingSub(DataRoom(state_), DataBytes());
+      if (free_bytes >= bytes) return true;
+      // The node's total includes the room so far, so that other writers evict instead of using it.
+      if (free_bytes > claim_.counted) state_.memory->Count(executor_, claim_, free_bytes);
+      // While a snapshot is behind, an eviction would copy more into it than it frees.
+      if (!EvictsForGrowth(state_) || state_.PauseInForce().mode != PauseMode::kNone ||
+          state_.budget.snapshot_is_behind) {
+        return false;  // G2
+      }
+      if (partitions_.Reclaim()) {
+        Spend(ReachablePartitions::kReclaimEffort);
+        continue;
+      }
+      EvictionRequest request = EvictionRequestOf(state_, host_);
+      request.spared = growth.spared;
+      const Eviction eviction = state_.evictor.Evict(partitions_, request, state_.eviction_random);
+      if (eviction.evicted > 0) {
+        locked_turns = 0;
+        Spend(kGrowthUnitsPerEviction * eviction.evicted + eviction.sampled);
+      } else if (eviction.missed_some && ++locked_turns < kLockedTurnsMax) {
+        GiveWay();  // G3
+      } else {
+        return false;
+      }
+    }
+  }
+
+  // Runs one turn of the partition's pass. Returns true if the pass has ended, or cannot go on.
+  bool MoveSome(uint32_t partition, Defragmenter& walk, BlockMover& mover) {
+    const Keyspace* const keyspace = partitions_.Enter(partition);
+    if (keyspace == nullptr) return true;  // G3
+    bool done = keyspace->databases_used() == 0 || !walk.MayStep();
+    const uint64_t work_before = mover.work();
+    mover.allocator().BeginMoves();
+    while (!done && mover.work() - work_before < kGrowthTurnUnits) done = walk.Step();
+    mover.allocator().EndMoves();
+    partitions_.Leave(partition, /*changed=*/true);
+    RefreshBudget(state_);  // near the limit, that returns the emptied pages
+    Spend(mover.work() - work_before);
+    return done;
+  }
+
+  void Spend(uint64_t units) {
+    NoteWork(units);
+    turn_units_ += units;
+    if (turn_units_ >= kGrowthTurnUnits) GiveWay();
+  }
+
+  void GiveWay() {
+    turn_units_ = 0;
+    holds_locks_ ? host_.GiveWayIfAllowed() : executor_.Yield();
+  }
+
+  ExecutorState& state_;
+  env::Executor& executor_;
+  EvictionHost& host_;
+  ReachablePartitions partitions_;
+  const bool holds_locks_;
+  MemoryShare claim_;
+  uint64_t turn_units_ = 0;
+};
+
+}  // namespace
+
+bool EvictsForGrowth(const ExecutorState& state) {
+  return state.budget.on() && !state.condition.replica &&
+         PolicyOf(state) != EvictionPolicy::kNoEviction;
+}
+
+bool MakeRoomFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+                 const Growth& growth) {
+  if (!EvictsForGrowth(state) || (growth.spared != nullptr && growth.spared->has_all()))
+    return false;
+  const bool has_room = RoomMaker(state, host, held).MakeRoom(growth);
+  RefreshBudget(state);
+  return has_room;
+}
+
+bool NeedsCompaction(ExecutorState& state, uint64_t bytes) {
+  const BudgetView& budget = state.budget;
+  // The process has room for a smaller amount even when the node is full.
+  if (!budget.tight || bytes <= budget.budget_bytes / 4) return false;
+  const uint64_t data_bytes = state.memory->NodeBytes(state.env.executor());
+  const uint64_t free_bytes = SaturatingSub(config::DataCapacity(state.options()), data_bytes);
+  return free_bytes >= bytes / 4 && !ProcessHasRoomFor(state, std::max(bytes, free_bytes / 2));
+}
+
+void Compact(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held) {
+  RoomMaker(state, host, held).Compact();
+  RefreshBudget(state);
+}
+
+}  // namespace norn

@@ -1,0 +1,47 @@
+#pragma once
+// Makes room for work that needs much memory at once: a large result, a long request, or a script
+// that has written much. room.h keeps the data within maxmemory, which is not enough for such work.
+// It needs free room below maxmemory, and it needs whole pages, which evicted keys rarely leave.
+//
+//   G1  Nothing is evicted for an amount that would not fit even if all evictable keys were gone.
+//   G2  The eviction follows the policy, spares Growth::spared, and stops at a write pause.
+//   G3  No partition's lock is awaited. Partitions that other fibers have locked are skipped.
+//
+// The functions here take the locks that the caller holds in `held`. They may yield, and they
+// invalidate every EntryRef.
+
+#include <cstdint>
+#include <span>
+
+#include "engine/exec/memory/room.h"
+#include "engine/exec/partition/executor_state.h"
+#include "engine/keyspace/spared_keys.h"
+
+namespace norn {
+
+struct Growth {
+  uint64_t bytes = 0;  // that must be free afterwards
+  // The memory of the command's own keys. They stay, and a result that is built from them may turn
+  // out as large as they are (G1).
+  uint64_t source_bytes = 0;
+  uint64_t data_bytes_min = 0;  // no eviction takes the data below this size
+  const SparedKeys* spared = nullptr;
+};
+
+// Tells whether the node is a cache with a memory budget, so that MakeRoomFor may evict.
+bool EvictsForGrowth(const ExecutorState& state);
+
+// Evicts and defragments until both maxmemory and the process have room for `growth`. Returns false
+// if that is not possible.
+bool MakeRoomFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+                 const Growth& growth);
+
+// Tells whether maxmemory has room for a large amount of `bytes` but the process has not, because
+// deleted values have left no free pages. That is the state of a replica whose primary has just
+// evicted for a large write.
+bool NeedsCompaction(ExecutorState& state, uint64_t bytes);
+
+// Frees deleted values, and moves the remaining ones out of sparse pages.
+void Compact(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held);
+
+}  // namespace norn

@@ -1,0 +1,111 @@
+// The part of Runner that makes room for a command which needs much memory at once (growth.h).
+//
+// A handler cannot evict, because it holds references to entries. So it replies that it lacks
+// memory, and changes nothing. The runner then evicts, takes the reply back and runs the command
+// again, from its first check: the fiber may have yielded.
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "engine/command/access.h"
+#include "engine/command/command_budget.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/run/runner.h"
+
+namespace norn {
+namespace {
+
+// A command that builds its result element by element learns its size only gradually.
+constexpr uint8_t kGrowthRetriesMax = 12;
+
+bool EndsWithLackOfMemory(std::string_view replies) {
+  if (!replies.ends_with("\r\n")) return false;
+  replies.remove_suffix(2);
+  return replies.ends_with(kNoRoomInProcess);
+}
+
+}  // namespace
+
+bool Runner::MakeRoomFor(Growth growth) {
+  growth.spared = options_.spared;
+  const bool has_room = norn::MakeRoomFor(state_, *this, options_.locked, growth);
+  RestartClock();
+  return has_room;
+}
+
+void Runner::CompactFor(uint64_t bytes) {
+  if (NeedsCompaction(state_, bytes)) Compact(state_, *this, {});
+}
+
+bool Runner::MakeRoomForCommand(const CommandRef& command, DbIndex db, uint64_t bytes) {
+  if (retries_ == kGrowthRetriesMax || !EvictsForGrowth(state_)) return false;
+  // A group that began before the node could evict has not listed its keys.
+  if (options_.effects != nullptr && options_.spared == nullptr) return false;
+  const std::span<const uint32_t> held = HeldBy(command);
+  SparedKeys own;
+  Growth growth{.bytes = bytes,
+                .data_bytes_min = command.spec->Has(kTakesPayload) ? DataLimit(state_) / 2 : 0,
+                .spared = options_.spared != nullptr ? options_.spared : &own};
+  for (const KeyPosition& position : FindKeysForAccess(*command.spec, command.Words())) {
+    const Key key = state_.view().MakeKey(command.words[position.word]);
+    if (own.Has(key.hash)) continue;
+    own.Add(key.hash);
+    if (std::ranges::count(held, state_.view().ShardOf(key)) == 0) continue;
+    const EntryRef found = state_.view().DbFor(key, db).FindAny(key);
+    if (found && (position.flags & kKeyOw) == 0) growth.source_bytes += found->OutsideBytes();
+  }
+  // A result that was refused before is still growing, so it gets more if that is possible.
+  for (const uint64_t more : {bytes / 2, bytes / 8}) {
+    growth.bytes = bytes + more;
+    if (retries_ > 0 && norn::MakeRoomFor(state_, *this, held, growth)) return true;
+  }
+  growth.bytes = bytes;
+  return norn::MakeRoomFor(state_, *this, held, growth);
+}
+
+[[gnu::noinline]] bool Runner::RetryWithRoom(const CommandRef& command, CommandContext& context,
+                                             size_t reply_before, uint64_t changes_before) {
+  const uint64_t bytes = std::exchange(state_.budget.refused_bytes, 0);
+  ByteBuffer& out = context.reply.out();
+  if (bytes == 0 || !EndsWithLackOfMemory(out.view())) return false;
+  if (context.session.from_primary) {
+    if (!context.may_await_room) return false;
+    Compact(state_, *this, HeldBy(command));
+  } else {
+    const bool has_changed = command.spec->Has(kWrite) && Changes(command) != changes_before;
+    const bool is_in_steps = context.next != nullptr && context.next->begun;
+    if (has_changed || is_in_steps || !MakeRoomForCommand(command, context.session.db, bytes))
+      return false;
+  }
+  out.Truncate(out.size() - (out.whole_bytes() - reply_before));
+  RunAgain(command, context.session, context.reply);
+  return true;
+}
+
+[[gnu::noinline]] bool Runner::RunsWithRoomForIndexes(const CommandRef& command, Session& session,
+                                                      ReplyWriter& reply) {
+  if (session.from_primary) return false;  // its indexing waits for memory instead
+  // The ordinary check of maxmemory covers a write that costs less.
+  const uint64_t small_bytes = state_.budget.budget_bytes / 16;
+  const uint64_t bytes =
+      state_.indexes->BytesForWrite(*command.spec, command.Words(), session.db, small_bytes);
+  if (bytes <= small_bytes || BudgetAllowsGrowth(state_, bytes)) return false;
+  if (MakeRoomForCommand(command, session.db, bytes)) {
+    RunAgain(command, session, reply);
+  } else {
+    Refuse(command.spec, kNoRoomInProcess, reply);
+  }
+  return true;
+}
+
+[[gnu::noinline]] void Runner::RunAgain(const CommandRef& command, Session& session,
+                                        ReplyWriter& reply) {
+  ++retries_;
+  const absl::Cleanup end = [this] { --retries_; };
+  RestartClock();
+  Run(command, session, reply);
+}
+
+}  // namespace norn
