@@ -302,7 +302,7 @@ norn_rung(engine/pubsub engine_script)
 norn_rung(engine/persist engine_pubsub norn::lz4 norn::zstd)
 norn_rung(engine/command engine_persist)
 norn_rung(engine/search engine_base absl::flat_hash_map absl::flat_hash_set absl::btree absl::civil_time norn::stemmer)
-norn_rung(engine/families engine_command engine_search norn::re2 norn::rapidjson)
+norn_rung(engine/families engine_command engine_search norn::re2 norn::rapidjson norn::cbor)
 # The time zones of calendar buckets lie inside the program.
 set(ZONES_SCRIPT ${PROJECT_SOURCE_DIR}/engine/families/timeseries/time_zones.cmake)
 add_custom_command(

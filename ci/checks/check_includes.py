@@ -90,6 +90,7 @@ WRAPPED = [
     (re.compile(r"^toml"), ("scenarios",)),
     (re.compile(r"^lua"), ("engine/script",)),
     (re.compile(r"^libstemmer"), ("engine/search",)),
+    (re.compile(r"^cbor"), ("engine/families",)),
     (re.compile(r"^lz4"), ("engine/persist",)),
     (re.compile(r"^(zstd|zdict)"), ("engine/compression", "engine/persist", "net")),
     (re.compile(r"^rapidjson/"), ("engine/families", "net", "scenarios")),

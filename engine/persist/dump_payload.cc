@@ -8,6 +8,7 @@
 #include "engine/persist/rdb_input.h"
 #include "engine/persist/rdb_output.h"
 #include "engine/persist/value_codec.h"
+#include "engine/types/named_object.h"
 
 namespace norn::persist {
 namespace {
@@ -72,9 +73,13 @@ std::string WhyUnsupported(std::string_view payload) {
     RdbInput footer(payload.substr(payload.size() - kDumpFooterBytes), "footer");
     if (footer.LittleEndian(2) > kRdbVersionValkeyMin) return UnsupportedText(kPathHashType);
   }
-  const bool is_vector_set =
-      rdb_type == kRdbTypeModule2 && ModuleName(in.Length()) == kVectorSetType.name;
-  return is_vector_set ? UnsupportedText(kVectorSetType) : "";
+  if (rdb_type != kRdbTypeModule2) return "";
+  const uint64_t id = in.Length();
+  const std::string name = ModuleName(id);
+  if (name == kVectorSetType.name) return UnsupportedText(kVectorSetType);
+  const NamedType* const type = FindNamedType(name);
+  const bool is_too_new = type != nullptr && !type->Reads(ModuleVersion(id));
+  return is_too_new ? TooNewText(name, ModuleVersion(id)) : "";
 }
 
 }  // namespace norn::persist

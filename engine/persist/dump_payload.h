@@ -34,7 +34,7 @@ bool DumpPayloadIsWhole(std::string_view payload, bool relaxed_version, const Wo
 // elements. Requires a payload that is whole.
 std::optional<DetachedValue> ReadDumpPayload(std::string_view payload, const TypeRules& rules,
                                              const WorkPace& pace = {});
-// Names the type of a payload that is of foreign_types.h; else empty.
+// Names the type of a payload that is of foreign_types.h, or of a version that is too new; else empty.
 std::string WhyUnsupported(std::string_view payload);
 
 }  // namespace norn::persist

@@ -42,6 +42,13 @@ inline std::string UnsupportedText(const ForeignType& type) {
   return fmt::format("{} of {}, which norn does not support", type.in_words, type.origin);
 }
 
+// Ends the description of a value whose type norn has, but not in that version.
+inline constexpr std::string_view kTooNew = "which is too new for this release of norn";
+
+inline std::string TooNewText(std::string_view type, int version) {
+  return fmt::format("a value of type {} in version {}, {}", type, version, kTooNew);
+}
+
 // Returns why a command that norn lacks cannot run, if it writes such a type; else nothing.
 inline std::string WhyForeignWrite(std::span<const std::string_view> args) {
   const std::string name = Lower(args[0].substr(0, 16));

@@ -121,6 +121,10 @@ std::optional<DetachedValue> Decode(uint8_t, RdbInput& in, const TypeRules& rule
                    fmt::format("value of the module type '{}', which this build lacks", name));
     return std::nullopt;
   }
+  if (!type->Reads(ModuleVersion(id))) {
+    in.Unsupported(offset, TooNewText(name, ModuleVersion(id)) + ",");
+    return std::nullopt;
+  }
   ModuleReader reader(name, in);
   std::unique_ptr<NamedObject> object = type->load(ModuleVersion(id), reader, rules);
   reader.End();

@@ -72,6 +72,13 @@ struct NamedType {
   int version = 0;
   // Reads what Save wrote, now or in an earlier version, or what another server wrote under this name. Null after Fail.
   std::unique_ptr<NamedObject> (*load)(int version, ValueReader& in, const TypeRules& rules);
+  // Tells whether `load` knows a version other than `version`. Null: it knows no other.
+  bool (*reads_other)(int version) = nullptr;
+
+  // A value of any other version is too new, which is not damage.
+  bool Reads(int stored) const {
+    return stored == version || (reads_other != nullptr && reads_other(stored));
+  }
 };
 
 class NamedObject : public Object {

@@ -57,7 +57,10 @@ Part Take(std::string_view* in) {
 }  // namespace
 
 const NamedType kRedisBloomType = {
-    .name = "MBbloom--", .version = kSnapshotVersion, .load = RedisBloomFilter::Load};
+    .name = "MBbloom--",
+    .version = kSnapshotVersion,
+    .load = RedisBloomFilter::Load,
+    .reads_other = [](int version) { return version < kSnapshotVersion; }};
 
 void RedisBloomFilter::Save(ValueWriter& out) const {
   out.Unsigned(static_cast<uint64_t>(Items()));

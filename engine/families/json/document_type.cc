@@ -6,6 +6,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
+#include "engine/families/json/cbor_reader.h"
 #include "engine/families/json/measure.h"
 #include "engine/families/json/printer.h"
 
@@ -14,6 +15,8 @@ namespace {
 
 // ---- snapshots ----
 
+// Of Redis 8.8 and later: CBOR.
+constexpr int kCborVersion = 4;
 // Of valkey-json, and of RedisJSON since 2.0: the text.
 constexpr int kTextVersion = 3;
 // Of RedisJSON 2.0's first releases: the text, and what an index wanted.
@@ -90,6 +93,12 @@ std::unique_ptr<NamedObject> Load(int version, ValueReader& in, const TypeRules&
       ReadParts(in, packer);
       return in.ok();
     });
+  } else if (version == kCborVersion) {
+    const std::string_view bytes = in.String();
+    document->Pack([&](Packer& packer) {
+      if (in.ok() && !ReadCbor(bytes, packer, in.pace())) in.Fail("no document in CBOR");
+      return in.ok();
+    });
   } else if (version == kTextVersion || version == kIndexedVersion) {
     ParseResult result;
     document = Document::Of(in.String(), kAnyDepth, &result, in.pace());
@@ -103,6 +112,10 @@ std::unique_ptr<NamedObject> Load(int version, ValueReader& in, const TypeRules&
   }
   if (!in.ok()) return nullptr;
   return document;
+}
+
+bool ReadsOtherVersion(int version) {
+  return version == kPartsVersion || version == kIndexedVersion || version == kCborVersion;
 }
 
 // ---- the log ----
@@ -221,7 +234,7 @@ class Sequences {
 
 }  // namespace
 
-const NamedType kDocumentType = {"ReJSON-RL", kTextVersion, Load};
+const NamedType kDocumentType = {"ReJSON-RL", kTextVersion, Load, ReadsOtherVersion};
 
 void SaveDocument(const Document& document, ValueWriter& out) {
   constexpr size_t kPartBytes = 16 * 1024;

@@ -71,6 +71,32 @@ TEST(DocumentType, ReadsWhatOtherServersWrote) {
   EXPECT_EQ(Loaded(9, {text}), "");
 }
 
+TEST(DocumentType, ReadsTheCborOfRedis) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"a36161f5616282f661786163a0", R"({"a":true,"b":[null,"x"],"c":{}})"},
+      {"8400381b1b7fffffffffffffff1bffffffffffffffff",
+       "[0,-28,9223372036854775807,18446744073709551615]"},
+      {"84f93c00fa3fc00000fb3fb999999999999af97c00", "[1.0,1.5,0.1,null]"},
+      {"83d8404201ffd8484201ffd84d440100feff", "[[1,255],[1,-1],[1,-2]]"},
+      {"82d84644ffffffffd84f48ffffffffffffffff", "[[4294967295],[-1]]"},
+      {"83d85444cd3400bcd85544cdcccc3dda0001000042c03f", "[[0.3,-1.0],[0.1],[1.5]]"},
+      {"d856489a9999999999b93f", "[0.1]"},
+      // Cut short, too long, a key that is no text, half an element, an unknown tag, a huge array.
+      {"8201", ""},
+      {"0101", ""},
+      {"a10101", ""},
+      {"d84d4101", ""},
+      {"d8414101", ""},
+      {"9bffffffffffffffff", ""}};
+  for (const auto& [hex, text] : cases) {
+    std::string bytes;
+    for (const char* at = hex; *at != '\0'; at += 2) {
+      bytes += static_cast<char>(std::stoi(std::string(at, 2), nullptr, 16));
+    }
+    EXPECT_EQ(Loaded(4, {bytes}), text) << hex;
+  }
+}
+
 TEST(DocumentType, ReadsTheFirstVersionPartByPart) {
   const uint64_t object = 0x20, array = 0x40, member = 0x80, string = 2, number = 4, integer = 8,
                  boolean = 0x10, null = 1;

@@ -328,7 +328,10 @@ std::unique_ptr<NamedObject> LoadSeries(int version, ValueReader& in, const Type
 }  // namespace
 
 constinit const NamedType kSeriesType = {
-    .name = "TSDB-TYPE", .version = kWrittenVersion, .load = LoadSeries};
+    .name = "TSDB-TYPE",
+    .version = kWrittenVersion,
+    .load = LoadSeries,
+    .reads_other = [](int version) { return version <= kNewestVersion; }};
 
 void Series::Save(ValueWriter& out) const {
   const size_t count = samples_.CountFrom(kept_from_ms());
