@@ -35,6 +35,13 @@ absl::Status ReadToEnd(persist::ByteSource& source, std::string_view unread) {
   return absl::DataLossError("unexpected data after the end of the snapshot");
 }
 
+std::optional<RedisSpans> RedisSpansOf(const persist::RdbInfo& info) {
+  if (!info.redis_spans.empty()) {
+    return RedisSpans::Parse(info.redis_spans).value_or(RedisSpans(RedisRelease::kUnknown));
+  }
+  return info.redis ? std::optional(RedisSpans(*info.redis)) : std::nullopt;
+}
+
 }  // namespace
 
 NodeReplication::NodeReplication(ExecutorState* const* states, SnapshotWriter& snapshots,
@@ -260,6 +267,10 @@ absl::Status NodeReplication::WriteSnapshot(
             fields.emplace_back("repl-stream-db", std::to_string(place.stream_db));
             fields.emplace_back("repl-id", place.id);
             fields.emplace_back("repl-offset", std::to_string(place.offset));
+            if (const RedisSpans& spans = stream_->redis_spans();
+                spans.HasRedisFrom(place.offset)) {
+              fields.emplace_back(persist::kRedisSpansField, spans.Text());
+            }
             // A tool may store it where a node starts from it.
             if (content != CopyContent::kAll || (stream_->following() && stream_->diverged())) {
               fields.emplace_back(persist::kDivergedField, persist::kDivergedByWrites);
@@ -463,7 +474,8 @@ absl::StatusOr<LoadedSnapshot> NodeReplication::LoadSnapshot(
   if (absl::Status end = ReadToEnd(source, read->unread); !end.ok()) return end;
   const LoadedSnapshot loaded{.open_slots = read->info.open_slots,
                               .stream_db = read->info.replication_db.value_or(-1),
-                              .keys = read->keys};
+                              .keys = read->keys,
+                              .redis_spans = RedisSpansOf(read->info)};
   if (absl::Status kept = room.BeforeOldDataGoes(read->info); !kept.ok()) return kept;
   const bool was_dropped = data_dropped();
   persistence_.BeforeSwap();

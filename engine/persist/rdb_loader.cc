@@ -47,6 +47,10 @@ RdbLoader::RdbLoader(std::span<Keyspace* const> shards, RdbLoadOptions options)
 absl::Status RdbLoader::OnAux(std::string_view key, std::string_view value) {
   if (key == "valkey-ver" || key == "redis-ver") {
     info_.server_version = value;
+    if (key == "valkey-ver") info_.redis = RedisRelease::kNone;
+    if (!info_.redis) info_.redis = ParseRedisRelease(value);
+  } else if (key == kRedisSpansField) {
+    info_.redis_spans = value;
   } else if (key == "cluster-slot-states") {
     info_.open_slots = value;
   } else if (key == "ctime") {

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/base/redis_release.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/persist/load_queue.h"
 #include "engine/persist/rdb_reader.h"
@@ -55,9 +56,14 @@ inline constexpr std::string_view kDivergedByImport = "import";  // the load lef
 inline constexpr std::string_view kCompressedPlainField = "norn-compressed-plain-bytes";
 inline constexpr std::string_view kCompressedStoredField = "norn-compressed-stored-bytes";
 
+// An aux field of a full sync whose stream Redis has written: RedisSpans::Text.
+inline constexpr std::string_view kRedisSpansField = "norn-redis-spans";
+
 // What the aux fields of the file said, as far as norn uses it.
 struct RdbInfo {
-  std::string server_version;  // valkey-ver or redis-ver
+  std::string server_version;         // valkey-ver or redis-ver
+  std::optional<RedisRelease> redis;  // kNone: Valkey or norn has written the file
+  std::string redis_spans;
   std::optional<int64_t> created_unix_s;
   std::optional<uint64_t> used_memory_bytes;
   // Of a full sync from norn: the memory of its keys and search indexes, without compression.

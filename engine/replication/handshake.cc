@@ -5,6 +5,7 @@
 #include "engine/base/number.h"
 #include "engine/base/version.h"
 #include "engine/replication/lineage.h"
+#include "engine/session/replica_facts.h"
 
 namespace norn {
 namespace {
@@ -44,11 +45,42 @@ Handshake::Action Handshake::OnLine(std::string_view line) {
     case Step::kVersion:
       // Valkey: so too; a primary that does not know an option can still be copied.
       if (line.empty()) return {Verdict::kWait};
+      if (step_ == Step::kCapabilities) {
+        primary_sends_spans_ = line.starts_with('+') && line.ends_with(kRedisSpansCapability);
+      }
+      // In case INFO is not allowed: every server that can load Valkey's modules knows this option.
+      if (step_ == Step::kVersion && line.starts_with("-ERR Unrecognized REPLCONF option")) {
+        release_ = RedisRelease::kUnknown;
+      }
       return Proceed(step_);
+    case Step::kInfo:
+      return OnInfoLine(line);
     case Step::kPsync:
       break;
   }
-  return OnPsyncReply(line);
+  Action action = OnPsyncReply(line);
+  if (!primary_sends_spans_ && !primary_is_valkey_) action.redis_spans = RedisSpans(release_);
+  return action;
+}
+
+Handshake::Action Handshake::OnInfoLine(std::string_view line) {
+  constexpr std::string_view kVersionField = "redis_version:";
+  constexpr int64_t kLineEndBytes = 2;
+  constexpr int64_t kInfoBytesMax = int64_t{1} << 20;
+  if (unread_info_bytes_ == 0) {
+    if (line.empty()) return {Verdict::kWait};
+    const int64_t bytes = line.starts_with('$') ? ParseInt64(line.substr(1)).value_or(-1) : -1;
+    if (bytes < 0) return Proceed(Step::kInfo);
+    if (bytes > kInfoBytesMax) return Fail("the reply to INFO is too long");
+    unread_info_bytes_ = bytes + kLineEndBytes;
+    return {Verdict::kWait};
+  }
+  if (line.starts_with(kVersionField)) {
+    release_ = ParseRedisRelease(line.substr(kVersionField.size()));
+  }
+  primary_is_valkey_ |= line.starts_with("valkey_version:") || line.starts_with("norn_version:");
+  unread_info_bytes_ -= static_cast<int64_t>(line.size()) + kLineEndBytes;
+  return unread_info_bytes_ > 0 ? Action{Verdict::kWait} : Proceed(Step::kInfo);
 }
 
 Handshake::Action Handshake::OnPingReply(std::string_view line) {
@@ -65,6 +97,7 @@ Handshake::Action Handshake::OnPingReply(std::string_view line) {
 Handshake::Action Handshake::Proceed(Step after) {
   Step next = static_cast<Step>(static_cast<uint8_t>(after) + 1);
   if (next == Step::kAddress && facts_.announce_ip.empty()) next = Step::kCapabilities;
+  if (next == Step::kInfo && primary_sends_spans_) next = Step::kPsync;
   return Send(next);
 }
 
@@ -82,11 +115,15 @@ Handshake::Action Handshake::Send(Step step) {
       words = {"REPLCONF", "ip-address", facts_.announce_ip};
       break;
     case Step::kCapabilities:
-      words = {"REPLCONF", "capa", "eof", "capa", "psync2"};
+      words = {
+          "REPLCONF", "capa", "eof", "capa", "psync2", "capa", std::string(kRedisSpansCapability)};
       if (facts_.dual_channel) words.insert(words.end(), {"capa", "dual-channel"});
       break;
     case Step::kVersion:
       words = {"REPLCONF", "version", std::string(kReplicaVersion)};
+      break;
+    case Step::kInfo:
+      words = {"INFO", "server"};
       break;
     case Step::kPsync:
       words = {"PSYNC", "?", "-1"};
@@ -107,6 +144,11 @@ Handshake::Action Handshake::OnPsyncReply(std::string_view line) {
     line.remove_prefix(std::string_view("+CONTINUE").size());
     if (line.starts_with(' ')) line.remove_prefix(1);
     if (facts_.resume_id.empty()) return Fail("+CONTINUE without anything to continue");
+    if (primary_sends_spans_ && line.find(' ') == kReplicationIdChars) {
+      const auto spans = RedisSpans::Parse(line.substr(kReplicationIdChars + 1));
+      if (!spans) return Fail("wrong +CONTINUE syntax");
+      return {Verdict::kContinue, std::string(line.substr(0, kReplicationIdChars)), -1, *spans};
+    }
     const bool has_id = line.size() == kReplicationIdChars;
     return {Verdict::kContinue, has_id ? std::string(line) : std::string()};
   }

@@ -1,9 +1,11 @@
 #pragma once
 // What a replica says to its primary until the copy or the stream begins, one line after the other:
 //
-//   PING, the login (net/peer/login.h), REPLCONF listening-port, [REPLCONF ip-address], REPLCONF capa ..., REPLCONF version, PSYNC
+//   PING, the login (net/peer/login.h), REPLCONF listening-port, [REPLCONF ip-address], REPLCONF capa ..., REPLCONF version,
+//   [INFO server], PSYNC
 //
 // (Valkey's replication handshake.) Old primaries refuse some REPLCONFs, which does not matter, or PSYNC, where SYNC helps.
+// INFO tells whether the primary is Redis. A primary that sends RedisSpans is not asked.
 //
 // Pure: reply lines in, bytes to send and the outcome out.
 
@@ -13,6 +15,7 @@
 #include <vector>
 
 #include "engine/replication/offset.h"
+#include "engine/replication/redis_spans.h"
 
 namespace norn {
 
@@ -41,6 +44,7 @@ class Handshake {
     Verdict verdict = Verdict::kFailed;
     std::string text = {};
     StreamOffset offset = -1;
+    RedisSpans redis_spans = RedisSpans();  // of the stream, as far as the handshake tells
   };
 
   explicit Handshake(HandshakeFacts facts) : facts_(std::move(facts)) {}
@@ -53,15 +57,20 @@ class Handshake {
   bool needs_login() const { return step_ == Step::kPort; }
 
  private:
-  enum class Step : uint8_t { kPing, kPort, kAddress, kCapabilities, kVersion, kPsync };
+  enum class Step : uint8_t { kPing, kPort, kAddress, kCapabilities, kVersion, kInfo, kPsync };
 
   Action Proceed(Step after);
   Action Send(Step step);
   Action OnPingReply(std::string_view line);
+  Action OnInfoLine(std::string_view line);
   Action OnPsyncReply(std::string_view line);
 
   HandshakeFacts facts_;
   Step step_ = Step::kPing;
+  bool primary_sends_spans_ = false;
+  bool primary_is_valkey_ = false;  // or norn
+  RedisRelease release_ = RedisRelease::kNone;
+  int64_t unread_info_bytes_ = 0;
 };
 
 // Words as a RESP array of bulk strings.

@@ -42,26 +42,28 @@ Talk Converse(HandshakeFacts facts, const std::vector<std::string>& lines) {
 }
 
 TEST(HandshakeTest, AsksForACopy) {
-  const Talk talk = Converse({.listening_port = 7}, {"+PONG", "+OK", "+OK", "-ERR what is version",
-                                                     "", "+FULLRESYNC " + kId + " 100"});
-  EXPECT_THAT(talk.sent,
-              ElementsAre("PING", "REPLCONF listening-port 7", "REPLCONF capa eof capa psync2",
-                          "REPLCONF version 9.0.0", "PSYNC ? -1"));
+  const Talk talk =
+      Converse({.listening_port = 7}, {"+PONG", "+OK", "+OK", "-ERR what is version",
+                                       "-ERR what is INFO", "", "+FULLRESYNC " + kId + " 100"});
+  EXPECT_THAT(talk.sent, ElementsAre("PING", "REPLCONF listening-port 7",
+                                     "REPLCONF capa eof capa psync2 capa redis-spans",
+                                     "REPLCONF version 9.0.0", "INFO server", "PSYNC ? -1"));
   EXPECT_EQ(talk.end.verdict, Verdict::kFull);
   EXPECT_EQ(talk.end.text, kId);
   EXPECT_EQ(talk.end.offset, 100);
 }
 
 TEST(HandshakeTest, ResumesAtAPrimaryThatAsksForAPassword) {
-  const Talk talk = Converse({.listening_port = 7,
-                              .announce_ip = "1.2.3.4",
-                              .dual_channel = true,
-                              .resume_id = kId,
-                              .resume_at = 99},
-                             {"-NOAUTH who", "+OK", "+OK", "+OK", "+OK", "+CONTINUE " + kId});
+  const Talk talk =
+      Converse({.listening_port = 7,
+                .announce_ip = "1.2.3.4",
+                .dual_channel = true,
+                .resume_id = kId,
+                .resume_at = 99},
+               {"-NOAUTH who", "+OK", "+OK", "+OK redis-spans", "+OK", "+CONTINUE " + kId});
   EXPECT_THAT(talk.sent,
               ElementsAre("PING", "REPLCONF listening-port 7", "REPLCONF ip-address 1.2.3.4",
-                          "REPLCONF capa eof capa psync2 capa dual-channel",
+                          "REPLCONF capa eof capa psync2 capa redis-spans capa dual-channel",
                           "REPLCONF version 9.0.0", "PSYNC " + kId + " 100"));
   EXPECT_EQ(talk.end.verdict, Verdict::kContinue);
   EXPECT_EQ(talk.end.text, kId);
@@ -69,13 +71,32 @@ TEST(HandshakeTest, ResumesAtAPrimaryThatAsksForAPassword) {
 
 // Its disk fails: it needs a replica more than others.
 TEST(HandshakeTest, FollowsAPrimaryThatCannotSave) {
-  const Talk talk = Converse({.listening_port = 7}, {"-MISCONF errors", "+OK", "+OK", "+OK",
-                                                     "+FULLRESYNC " + kId + " 100"});
+  const Talk talk = Converse({.listening_port = 7}, {"-MISCONF errors", "+OK", "+OK redis-spans",
+                                                     "+OK", "+FULLRESYNC " + kId + " 100"});
   EXPECT_EQ(talk.end.verdict, Verdict::kFull);
 }
 
+TEST(HandshakeTest, LearnsWhetherRedisHasWrittenTheStream) {
+  const auto spans = [](const std::vector<std::string>& answers, const std::string& told = "") {
+    std::vector<std::string> lines = {"+PONG", "+OK"};
+    lines.insert(lines.end(), answers.begin(), answers.end());
+    lines.push_back("+CONTINUE " + kId + told);
+    const Handshake::Action end = Converse({.resume_id = kId}, lines).end;
+    EXPECT_EQ(end.text, kId);
+    return end.redis_spans.Text();
+  };
+  const std::string refused = "-ERR Unrecognized REPLCONF option: version";
+  EXPECT_EQ(spans({"+OK", refused, "$21", "redis_version:8.2.1", ""}), "0:802");
+  EXPECT_EQ(spans({"+OK", refused, "-NOPERM"}), "0:1");
+  EXPECT_EQ(spans({"+OK", "+OK", "-NOPERM"}), "0:0");
+  EXPECT_EQ(spans({"+OK", refused, "$43", "redis_version:7.2.4", "valkey_version:7.2.5", ""}),
+            "0:0");
+  EXPECT_EQ(spans({"+OK redis-spans", "+OK"}), "0:0");
+  EXPECT_EQ(spans({"+OK redis-spans", "+OK"}, " 0:802,9:0"), "0:802,9:0");
+}
+
 TEST(HandshakeTest, Outcomes) {
-  const std::vector<std::string> upto = {"+PONG", "+OK", "+OK", "+OK"};
+  const std::vector<std::string> upto = {"+PONG", "+OK", "+OK redis-spans", "+OK"};
   const auto outcome = [&](const std::string& line, bool resumes, bool failover = false) {
     std::vector<std::string> lines = upto;
     lines.push_back(line);

@@ -16,6 +16,7 @@
 #include "engine/persist/byte_source.h"
 #include "engine/replication/missed_write.h"
 #include "engine/replication/offset.h"
+#include "engine/replication/redis_spans.h"
 #include "engine/session/session.h"
 
 namespace norn {
@@ -32,12 +33,15 @@ struct LoadedSnapshot {
   std::string open_slots = {};  // as RdbInfo has them
   int64_t stream_db = -1;       // of its aux fields; -1: not told
   uint64_t keys = 0;
+  // Of the stream that follows it. nullopt: the snapshot does not name its writer.
+  std::optional<RedisSpans> redis_spans = {};
 };
 
 // A command of the primary's stream; views die with the call.
 struct StreamCommand {
   std::span<const std::string_view> words;
   size_t bytes = 0;
+  RedisSource* redis = nullptr;  // as Session::redis; the same for all commands of one Apply
 };
 
 // What the gates between parsing and handlers must know on every executor.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/base/check.h"
@@ -112,6 +113,8 @@ void PrimaryStream::Promote() {
   CHECK(following_);
   following_ = false;
   lineage_.Promote(NewId(), offset());
+  ContinueRedisSpans(RedisSpans());
+  translated_end_ = std::min(translated_end_, offset());  // an open transaction is dropped
   terms_.Seal(offset());
   id_is_unused_ = true;
   // Valkey: so too; replicas that resume here may stand in another database than the next effect.
@@ -134,6 +137,8 @@ void PrimaryStream::AdoptFullCopy(std::string primary_id, StreamOffset at, DbInd
   CHECK(feeds_.empty());
   lineage_.Adopt(primary_id.empty() ? NewId() : std::move(primary_id));
   backlog_.Start(at);
+  redis_spans_ = RedisSpans();
+  translated_end_ = 0;
   active_ = true;
   diverged_ = false;
   stream_db_ = db;
@@ -153,6 +158,22 @@ bool PrimaryStream::AdoptContinue(std::string_view primary_id) {
   return true;
 }
 
+bool PrimaryStream::ContinueRedisSpans(const RedisSpans& next) {
+  redis_spans_.DropBefore(backlog_.begin());
+  return redis_spans_.ContinueWith(offset(), next);
+}
+
+void PrimaryStream::NoteTranslated(StreamOffset end, std::string command) {
+  translated_end_ = end;
+  translated_command_ = std::move(command);
+}
+
+// A replica that tells no version is Redis or a tool, and reads Redis' commands as Redis does.
+std::string_view PrimaryStream::MisreadCommand(const ReplicaFacts& facts, StreamOffset at) const {
+  if (at >= translated_end_ || facts.capa_redis_spans || facts.version == 0) return {};
+  return translated_command_;
+}
+
 void PrimaryStream::BeginTerm(std::string_view shard, TermEntry entry) {
   entry.first_offset = offset();
   terms_.Append(shard, entry);
@@ -168,12 +189,14 @@ SyncAnswer PrimaryStream::Answer(const SyncRequest& request, const ReplicaFacts&
   if (!request.psync) return {SyncAnswer::Kind::kFull, ""};
   const bool resumable = active_ &&
                          lineage_.IsPrefix(request.id, request.at) &&  // continue_along_history
-                         backlog_.Contains(request.at);
+                         backlog_.Contains(request.at) && MisreadCommand(facts, request.at).empty();
   if (resumable) {
     if (request.id != lineage_.id()) NORN_COVER("resume_other_history");
-    return {SyncAnswer::Kind::kContinue, facts.capa_psync2
-                                             ? fmt::format("+CONTINUE {}\r\n", lineage_.id())
-                                             : std::string("+CONTINUE\r\n")};
+    std::string line = facts.capa_psync2 ? "+CONTINUE " + lineage_.id() : "+CONTINUE";
+    if (facts.capa_psync2 && facts.capa_redis_spans && redis_spans_.HasRedisFrom(request.at)) {
+      line += " " + redis_spans_.Text();
+    }
+    return {SyncAnswer::Kind::kContinue, line + "\r\n"};
   }
   if (active_ && request.id == lineage_.id()) NORN_COVER("resume_too_old");
   if (facts.capa_dual_channel) return {SyncAnswer::Kind::kDualChannel, "+DUALCHANNELSYNC\r\n"};

@@ -25,6 +25,7 @@
 #include "engine/replication/backlog.h"
 #include "engine/replication/lineage.h"
 #include "engine/replication/offset.h"
+#include "engine/replication/redis_spans.h"
 #include "engine/replication/replica_table.h"
 #include "engine/replication/resume.h"
 #include "engine/replication/term_history.h"
@@ -100,6 +101,16 @@ class PrimaryStream {
   // +CONTINUE from this node's primary. True: the id changed, so replicas must be disconnected.
   bool AdoptContinue(std::string_view primary_id);
 
+  // ---- the stream of Redis ----
+
+  const RedisSpans& redis_spans() const { return redis_spans_; }
+  // The stream goes on as `next` says. True: that is a change, so replicas must be disconnected to learn it.
+  bool ContinueRedisSpans(const RedisSpans& next);
+  // The stream before `end` has a write of Redis that a replica without RedisSpans would apply with another result.
+  void NoteTranslated(StreamOffset end, std::string command);
+  // Returns the name of such a write if the replica would misread the stream from `at` on, and else nothing.
+  std::string_view MisreadCommand(const ReplicaFacts& facts, StreamOffset at) const;
+
   // ---- terms; in a cluster only ----
 
   const TermHistory& terms() const { return terms_; }
@@ -153,6 +164,9 @@ class PrimaryStream {
   Backlog backlog_;
   Lineage lineage_;
   TermHistory terms_;
+  RedisSpans redis_spans_;
+  StreamOffset translated_end_ = 0;
+  std::string translated_command_;
   bool id_is_unused_ = false;  // Promote drew it, and no term has begun since
   ReplicaTable replicas_;
   std::optional<DbIndex> stream_db_;

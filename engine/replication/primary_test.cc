@@ -75,6 +75,23 @@ TEST_F(PrimaryStreamTest, ContinuesWhereTheBacklogReaches) {
   EXPECT_EQ(stream_.Answer({true, "?", -1}, facts).kind, SyncAnswer::Kind::kDualChannel);
 }
 
+TEST_F(PrimaryStreamTest, ATranslatedWriteOfRedisGoesOnlyToReplicasThatCanReadIt) {
+  stream_.Demote();
+  stream_.AdoptFullCopy(std::string(40, 'a'), 500, DbIndex{0});
+  stream_.ContinueRedisSpans(RedisSpans(RedisRelease::k8_2));
+  stream_.NoteTranslated(510, "JSON.CLEAR");
+  stream_.AppendFromPrimary(std::string(20, 'x'), DbIndex{0});
+  stream_.Promote();
+  const std::string resumed = "+CONTINUE " + stream_.lineage().id();
+  ReplicaFacts facts = {.capa_psync2 = true};
+  EXPECT_EQ(stream_.Answer(Resume(stream_, 500), facts).line, resumed + "\r\n");  // Redis
+  facts.version = 9 << 16;
+  EXPECT_EQ(stream_.Answer(Resume(stream_, 509), facts).kind, SyncAnswer::Kind::kFull);
+  EXPECT_EQ(stream_.Answer(Resume(stream_, 510), facts).line, resumed + "\r\n");
+  facts.capa_redis_spans = true;
+  EXPECT_EQ(stream_.Answer(Resume(stream_, 500), facts).line, resumed + " 0:0,500:802,520:0\r\n");
+}
+
 TEST_F(PrimaryStreamTest, APromotedReplicaServesTheOldHistory) {
   stream_.Demote();
   stream_.AdoptFullCopy(std::string(40, 'a'), 500, DbIndex{3});

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "engine/base/ids.h"
 
@@ -12,6 +13,10 @@ namespace norn {
 // What a full copy holds: tools may want the functions alone, or a stream behind nothing.
 enum class CopyContent : uint8_t { kAll, kFunctions, kNothing };
 
+// The capability of a replica that can be told which commands are Redis' (engine/replication/redis_spans.h). A primary that has it too
+// repeats it behind its OK.
+inline constexpr std::string_view kRedisSpansCapability = "redis-spans";
+
 struct ReplicaFacts {
   std::string peer_ip = {};       // as the connection shows it
   std::string announced_ip = {};  // "ip-address"; empty: peer_ip
@@ -19,6 +24,7 @@ struct ReplicaFacts {
   bool capa_eof = false;
   bool capa_psync2 = false;
   bool capa_dual_channel = false;
+  bool capa_redis_spans = false;
   bool snapshot_only = false;               // "rdb-only"
   CopyContent content = CopyContent::kAll;  // "rdb-filter-only"
   bool rdb_channel = false;  // "rdb-channel": the second connection of a dual channel sync

@@ -31,6 +31,7 @@ class RestoredValue;
 struct CommandSpec;
 struct RemoteAnswers;
 struct PeerLink;
+struct RedisSource;
 struct SuspensionOffer;
 
 // A command waiting for EXEC; owns its words.
@@ -189,6 +190,7 @@ struct Session {
   std::shared_ptr<std::multimap<uint64_t, size_t>>
       watched_by_hash;  // positions; null while they are few
   EndpointFields endpoint;
+  RedisSource* redis = nullptr;       // not null: from_primary, and Redis has written the command
   RestoredValue* restored = nullptr;  // of the RESTORE that runs, if it was decoded ahead
   ClientHandle* handle = nullptr;     // its connection; null: a client that no message can reach
   std::shared_ptr<Subscriptions> subscriptions;  // since its first subscription

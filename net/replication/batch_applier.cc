@@ -8,6 +8,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "engine/families/redis_forms.h"
 #include "engine/persist/foreign_types.h"
 
 namespace norn::net {
@@ -36,7 +37,7 @@ BatchApplier::Result BatchApplier::Apply(const CommandBatch& batch, std::string_
       continue;
     }
     if (at > 0) {
-      Result result = ApplyPart(batch, rest.first(at), raw.substr(0, bytes));
+      Result result = ApplySpans(batch, rest.first(at), raw.substr(0, bytes));
       if (!result.ok()) return result;
     }
     sync_.OnCommit(*commit);
@@ -45,7 +46,26 @@ BatchApplier::Result BatchApplier::Apply(const CommandBatch& batch, std::string_
     rest = rest.subspan(at + 1);
     at = bytes = 0;
   }
-  return raw.empty() ? Result() : ApplyPart(batch, rest, raw);
+  return raw.empty() ? Result() : ApplySpans(batch, rest, raw);
+}
+
+BatchApplier::Result BatchApplier::ApplySpans(const CommandBatch& batch,
+                                              std::span<const ParsedCommand> part,
+                                              std::string_view raw) {
+  for (;;) {
+    const StreamOffset begin = stream_.offset() + static_cast<StreamOffset>(uncounted_.size());
+    redis_.release = stream_.redis_spans().ReleaseAt(begin);
+    const auto span_bytes = static_cast<size_t>(stream_.redis_spans().EndOfSpanAt(begin) - begin);
+    if (raw.size() <= span_bytes) return ApplyPart(batch, part, raw);
+    size_t count = 0;
+    size_t bytes = 0;
+    while (count < part.size() && bytes < span_bytes) bytes += part[count++].request_bytes;
+    if (bytes != span_bytes) return {.damaged = true};
+    Result result = ApplyPart(batch, part.first(count), raw.substr(0, bytes));
+    if (!result.ok()) return result;
+    part = part.subspan(count);
+    raw.remove_prefix(bytes);
+  }
 }
 
 BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
@@ -57,11 +77,13 @@ BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
   bool wants_ack = false;
   std::optional<MissedWrite> missed;
   const StreamOffset begin = stream_.offset() + static_cast<StreamOffset>(uncounted_.size());
+  RedisSource* const redis = redis_.release == RedisRelease::kNone ? nullptr : &redis_;
+  std::forward_list<RewrittenArgs> rewritten;
   for (const ParsedCommand& parsed : part) {
-    const std::span<const std::string_view> words(&batch.words[parsed.first_word],
-                                                  parsed.word_count);
+    std::span<const std::string_view> words(&batch.words[parsed.first_word], parsed.word_count);
     MissedWrite why;
-    const bool known = CanRun(words, &why);
+    const bool known =
+        (redis == nullptr || RewriteRedisForm(&words, &rewritten, &why)) && CanRun(words, &why);
     if (!known) {
       missed = std::move(why);
       break;  // what stands before it, and before its MULTI, is applied and counts
@@ -71,7 +93,7 @@ BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
     if (IsGetAck(words)) {
       wants_ack = true;
     } else {
-      commands.push_back({words, parsed.request_bytes});
+      commands.push_back({words, parsed.request_bytes, redis});
       if (sync_.enabled()) sync_.Mark(words, begin + static_cast<StreamOffset>(counted));
     }
   }
@@ -82,6 +104,10 @@ BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
     std::optional<MissedWrite> failed = host_.Apply(commands);
     acks_.load().NoteApply(Now() - began, node_.state(0).write_time - write_time);
     if (failed) return {.missed = std::move(failed)};
+  }
+  if (!redis_.translated.empty()) {
+    stream_.NoteTranslated(begin + static_cast<StreamOffset>(counted),
+                           std::exchange(redis_.translated, {}));
   }
   uncounted_.Append(raw.substr(0, counted));
   const size_t applied = progress_.applied_bytes();
@@ -94,6 +120,25 @@ BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
   if (missed) return {.missed = std::move(missed)};
   if (wants_ack || sync_.on()) acks_.Acknowledge();
   return {};
+}
+
+bool BatchApplier::RewriteRedisForm(std::span<const std::string_view>* args,
+                                    std::forward_list<RewrittenArgs>* kept, MissedWrite* missed) {
+  RedisForm form = ReadRedisForm(*args, redis_.release);
+  if (!form.refusal.empty()) {
+    *missed = {.command = QuoteWord(args->front()), .reason = std::string(form.refusal)};
+    return false;
+  }
+  if (form.uses_local_clock && !std::exchange(redis_.has_warned_of_clock, true)) {
+    node_.state(0).log.Warning("{}", kLocalClockWarning);
+  }
+  if (form.args.empty()) return true;
+  redis_.translated = args->front();
+  RewrittenArgs& rewritten = kept->emplace_front();
+  rewritten.texts = std::move(form.args);
+  rewritten.views.assign(rewritten.texts.begin(), rewritten.texts.end());
+  *args = rewritten.views;
+  return true;
 }
 
 bool BatchApplier::CanRun(std::span<const std::string_view> words, MissedWrite* missed) {

@@ -4,9 +4,12 @@
 //
 // One fiber of executor 0.
 
+#include <forward_list>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/byte_buffer.h"
 #include "engine/node/node.h"
@@ -14,6 +17,7 @@
 #include "engine/replication/missed_write.h"
 #include "engine/replication/primary.h"
 #include "engine/replication/replica.h"
+#include "engine/session/redis_source.h"
 #include "net/replication/ack_sender.h"
 #include "net/replication/sync_replication.h"
 #include "net/wire/resp_parser.h"
@@ -44,9 +48,21 @@ class BatchApplier {
   void ShrinkBuffer(size_t kept_bytes);
 
  private:
+  // The arguments of a command that was rewritten.
+  struct RewrittenArgs {
+    std::vector<std::string> texts;
+    std::vector<std::string_view> views;
+  };
+
   // Applies the commands between two COMMITs.
+  Result ApplySpans(const CommandBatch& batch, std::span<const ParsedCommand> part,
+                    std::string_view raw);
+  // Applies commands that all have the writer redis_.release.
   Result ApplyPart(const CommandBatch& batch, std::span<const ParsedCommand> part,
                    std::string_view raw);
+  // Points `args` to norn's form of a command of Redis, which it adds to `kept`. If there is none, `missed` says why.
+  bool RewriteRedisForm(std::span<const std::string_view>* args,
+                        std::forward_list<RewrittenArgs>* kept, MissedWrite* missed);
   // Tells whether this node can run a command; if not, `missed` says why.
   bool CanRun(std::span<const std::string_view> words, MissedWrite* missed);
   Instant Now() { return node_.env().clock().Now(); }
@@ -58,6 +74,7 @@ class BatchApplier {
   SyncReplication& sync_;
   AckSender& acks_;
   LinkStatus& status_;
+  RedisSource redis_;
   StreamProgress progress_{DbIndex{0}};
   ByteBuffer uncounted_;  // received after the stream's offset
 };

@@ -36,6 +36,14 @@ void DeliverPiece(env::Executor& executor, FeedPort* port, size_t bytes) {
   PostCall(executor, port->executor, deliver);
 }
 
+std::string WhyMisread(std::string_view command) {
+  return fmt::format(
+      "the stream has a {} of Redis, which this replica would apply with another result. It needs "
+      "a "
+      "full sync after each such write, unless it is norn 0.7.0 or later",
+      command);
+}
+
 constexpr int kOwnRdbVersion = 11;
 constexpr size_t kFilePieceBytes = 256 * 1024;
 
@@ -69,10 +77,12 @@ Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const Syn
   const SyncAnswer answer = stream_.Answer(readable, facts);
   Count(request, answer.kind);
   env::Logger& log = state().log;
+  const std::string_view misread = stream_.MisreadCommand(facts, request.at);
   if (answer.kind != SyncAnswer::Kind::kContinue && request.psync && request.at > 0) {
     log.Notice("Replica {}:{} cannot resume: {}", facts.ip(), facts.listening_port,
-               readable.id == request.id ? stream_.WhyNoResume(request)
-                                         : "it cannot read the field TTLs in the backlog");
+               !misread.empty() && request.id != "?" ? WhyMisread(misread)
+               : readable.id == request.id           ? stream_.WhyNoResume(request)
+                                           : "it cannot read the field TTLs in the backlog");
   }
   if (answer.kind == SyncAnswer::Kind::kDualChannel) return {false, answer.line};
   const Instant now = Now();
@@ -240,8 +250,15 @@ size_t FeedDirectory::PullPiece(ClientId id, Entry& entry, std::span<char> out) 
 }
 
 size_t FeedDirectory::PullStream(ClientId id, Entry& entry, std::span<char> out) {
-  const size_t bytes = stream_.ReadFeed(id, out);
   const Replica* replica = stream_.replicas().Find(id);
+  const std::string_view misread =
+      replica == nullptr ? "" : stream_.MisreadCommand(replica->facts, entry.sent);
+  if (!misread.empty()) {
+    state().log.Warning("Disconnecting replica {}: {}", Describe(id), WhyMisread(misread));
+    Drop(id, entry);
+    return 0;
+  }
+  const size_t bytes = stream_.ReadFeed(id, out);
   if (bytes == 0 || replica == nullptr || ReadsFieldDeadlines(replica->facts)) return bytes;
   if (!replica->facts.acknowledges) return bytes;  // a tool that sent SYNC, and applies nothing
   const std::optional<std::string> key = entry.watch.Look({out.data(), bytes});

@@ -158,6 +158,7 @@ void ReplicaLink::Serve(PrimaryConnection& link, Course* course) {
   using Verdict = Handshake::Verdict;
   const Handshake::Action action = Talk(link, Handshake(Facts()));
   if (failover_ && !JudgeFailover(action, course)) return;
+  told_spans_ = action.redis_spans;
   switch (action.verdict) {
     case Verdict::kContinue:
       if (!Resume(action.text)) return RetrySoon();
@@ -199,6 +200,10 @@ bool ReplicaLink::Resume(const std::string& primary_id) {
     log().Notice("Primary replication ID changed to {}", primary_id);
     owner_.OnHistoryChanged();
   }
+  // A primary that refuses INFO has told its release only in the snapshot of this history.
+  const bool knew_release = !new_id && told_spans_ == RedisSpans(RedisRelease::kUnknown) &&
+                            stream_.redis_spans().HasRedisFrom(stream_.offset());
+  if (!knew_release && stream_.ContinueRedisSpans(told_spans_)) owner_.OnHistoryChanged();
   if (expected_) owner_.OnResumed(new_id);
   return true;
 }
@@ -381,6 +386,7 @@ bool ReplicaLink::LoadFrom(PrimaryConnection& link, const std::string& primary_i
       return stream_.AdoptFullCopy(stream_.lineage().id(), stream_.offset(), selected);
     }
     stream_.AdoptFullCopy(primary_id, offset, selected);
+    stream_.ContinueRedisSpans(loaded.redis_spans.value_or(told_spans_));
     resume_target_ = 0;
     sync_.OnOtherData();
   };

@@ -158,6 +158,7 @@ class ReplicaLink {
   std::optional<TermHistory> told_terms_;  // in the last handshake
   std::string told_id_;                    // the replication id that they end with
   StreamOffset told_offset_ = 0;           // the end of that stream
+  RedisSpans told_spans_;                  // in the last handshake
   StreamOffset resume_target_ = 0;
   bool retries_soon_ = false;
   bool paused_ = false;

@@ -9,6 +9,7 @@
 #include "engine/command/typed_key.h"
 #include "engine/families/search/search_handlers.h"
 #include "engine/families/sets/set_value.h"
+#include "engine/session/redis_source.h"
 
 namespace norn::handlers {
 namespace {
@@ -20,10 +21,23 @@ void PropagateAsSetCommand(CommandContext& c, std::string_view name) {
   c.effect.Instead(args);
 }
 
+// In Redis a dictionary is not a key, so its commands must not change a key of the same name. Replies an error if they might.
+bool MayChangeDictionary(CommandContext& c, const Key& key, bool creates) {
+  RedisSource* const redis = c.session.redis;
+  if (redis == nullptr || redis->dictionaries.contains(key.bytes)) return true;
+  if (c.DbFor(key).FindAny(key)) {
+    c.reply.Error(std::string(kUnknownInRedis) + "a key has the name of the dictionary");
+    return false;
+  }
+  if (creates) redis->dictionaries.emplace(key.bytes);
+  return true;
+}
+
 }  // namespace
 
 void FtDictAdd(CommandContext& c) {
   const Key key = c.KeyAt(1);
+  if (!MayChangeDictionary(c, key, /*creates=*/true)) return;
   const std::optional<EntryRef> found = FindOfTypeForWrite(c, key, ValueType::kSet);
   if (!found) return;
   KeyPlace place = PlaceOf(c, key, *found, ValueType::kSet);
@@ -39,6 +53,7 @@ void FtDictAdd(CommandContext& c) {
 
 void FtDictDel(CommandContext& c) {
   const Key key = c.KeyAt(1);
+  if (!MayChangeDictionary(c, key, /*creates=*/false)) return;
   const std::optional<EntryRef> found = FindOfTypeForWrite(c, key, ValueType::kSet);
   if (!found) return;
   KeyPlace place = PlaceOf(c, key, *found, ValueType::kSet);

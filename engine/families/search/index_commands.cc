@@ -11,6 +11,7 @@
 #include "engine/families/search/query_run.h"
 #include "engine/families/search/search_handlers.h"
 #include "engine/search/args.h"
+#include "engine/session/redis_source.h"
 
 namespace norn::handlers {
 namespace {
@@ -31,10 +32,23 @@ bool IsUsable(CommandContext& c, const absl::StatusOr<search::Definition>& defin
   std::erase(paths, "");
   for (const search::Field& field : definition->fields) paths.push_back(field.identifier);
   for (const std::string_view path : paths) {
+    // An index follows its paths as valkey-json does.
+    if (c.session.redis != nullptr && path.find('?') != std::string_view::npos) {
+      c.reply.Error(fmt::format("{}a filter in the path of a field may find other values here",
+                                kUnknownInRedis));
+      return false;
+    }
     if (json::IsValidPath(path)) continue;
     search::ReplyError(c, "Invalid JSONPath " + search::Quoted(path));
     return false;
   }
+  return true;
+}
+
+// Redis propagates forms that do nothing where their change is there already. Replies and returns true for such a command.
+bool SkipsAsInRedis(CommandContext& c, bool is_there) {
+  if (c.session.redis == nullptr || !is_there) return false;
+  c.reply.Ok();
   return true;
 }
 
@@ -67,6 +81,7 @@ void SetAlias(CommandContext& c, bool may_move) {
   std::vector<std::string>& aliases = catalog.Find(c.session.db, c.word(2))->aliases;
   if (search::CatalogEntry* before = catalog.Find(c.session.db, alias)) {
     if (before->name == alias) return search::ReplyError(c, "An index has this name already");
+    if (SkipsAsInRedis(c, !may_move && &before->aliases == &aliases)) return;
     if (!may_move) return search::ReplyError(c, "Alias already exists");
     if (!search::NeedRight(c, *before->definition, KeyRight::kWrite)) return;
     std::erase(before->aliases, alias);
@@ -85,6 +100,7 @@ void CreateIndex(CommandContext& c) {
   if (!indexes) return;
   search::Catalog catalog = *indexes->catalog;
   if (catalog.Find(c.session.db, c.word(1)) != nullptr) {
+    if (SkipsAsInRedis(c, catalog.Find(c.session.db, c.word(1))->name == c.word(1))) return;
     return search::ReplyError(c, "Index already exists");
   }
   if (!c.session.from_primary &&
@@ -110,6 +126,10 @@ void AlterIndex(CommandContext& c) {
   if (!args.Accept("schema") || !args.Accept("add")) {
     return search::ReplyError(c, "FT.ALTER needs SCHEMA ADD and a field");
   }
+  const auto is_first_added = [&](const search::Field& field) {
+    return field.name == c.word(skips_scan ? 5 : 4);
+  };
+  if (SkipsAsInRedis(c, std::ranges::any_of(index->definition().fields, is_first_added))) return;
   absl::StatusOr<search::Definition> definition =
       search::WithFields(index->definition(), c.words.subspan(skips_scan ? 5 : 4));
   if (!IsUsable(c, definition)) return;
@@ -153,6 +173,10 @@ void FtDropIndex(CommandContext& c) {
   if (c.count() > 3 || (c.count() == 3 && !deletes && !c.word(2).empty())) {
     return search::ReplyError(c, "Unknown argument " + search::Quoted(c.words.back()));
   }
+  if (c.session.redis != nullptr) {
+    const std::optional<search::Indexes> own = NeedIndexes(c, Freshness::kOwn);
+    if (!own || SkipsAsInRedis(c, own->catalog->Find(c.session.db, c.word(1)) == nullptr)) return;
+  }
   UseIndex(c, Freshness::kAgreed, KeyRight::kWrite,
            [&](const search::Indexes& indexes, const search::OpenIndex& index) {
              return DropIndex(c, indexes, index, deletes);
@@ -181,6 +205,7 @@ void FtAliasDel(CommandContext& c) {
   if (!indexes) return;
   search::Catalog catalog = *indexes->catalog;
   search::CatalogEntry* const entry = catalog.Find(c.session.db, c.word(1));
+  if (SkipsAsInRedis(c, entry == nullptr)) return;
   if (entry == nullptr || entry->name == c.word(1))
     return search::ReplyError(c, "Alias does not exist");
   if (!search::NeedRight(c, *entry->definition, KeyRight::kWrite)) return;

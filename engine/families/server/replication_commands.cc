@@ -63,6 +63,7 @@ std::optional<int32_t> ParseVersion(std::string_view text) {
 void SetCapability(CommandContext& c, std::string_view name, ReplicaFacts& facts) {
   if (WordIs(name, "eof")) facts.capa_eof = true;
   if (WordIs(name, "psync2")) facts.capa_psync2 = true;
+  if (WordIs(name, kRedisSpansCapability)) facts.capa_redis_spans = true;
   const bool dual = c.node.config().options.dual_channel_replication_enabled &&
                     c.node.config().options.repl_diskless_sync;
   if (WordIs(name, "dual-channel") && dual) facts.capa_dual_channel = true;
@@ -270,10 +271,12 @@ void ReplConf(CommandContext& c) {
   if (c.count() == 3 && WordIs(c.word(1), "terms")) {
     return c.reply.Simple(c.node.replication().View().terms);
   }
+  const bool knew_spans = facts.capa_redis_spans;
   for (size_t at = 1; at < c.count(); at += 2) {
     if (!SetReplicaOption(c, at, facts)) return;
   }
-  c.reply.Ok();
+  if (facts.capa_redis_spans == knew_spans) return c.reply.Ok();
+  c.reply.Simple(fmt::format("OK {}", kRedisSpansCapability));
 }
 
 void PSync(CommandContext& c) {

@@ -14,11 +14,13 @@
 #include "engine/command/keys_ahead.h"
 #include "engine/command/node_control.h"
 #include "engine/families/timeseries/end_mark.h"
+#include "engine/families/timeseries/redis_options.h"
 #include "engine/families/timeseries/series_args.h"
 #include "engine/families/timeseries/series_defaults.h"
 #include "engine/families/timeseries/series_handlers.h"
 #include "engine/families/timeseries/series_keys.h"
 #include "engine/families/timeseries/series_replies.h"
+#include "engine/session/redis_source.h"
 
 namespace norn::timeseries {
 namespace {
@@ -32,6 +34,16 @@ constexpr ErrorText kDuplicateRefused =
 
 // The node has checked the configuration at its start.
 SeriesDefaults DefaultsOf(const CommandContext& c) { return *ReadSeriesDefaults(c.node.config()); }
+
+// Returns the options of a command of Redis, and notes if they are not `own`, which norn has read. `is_same` tells that too.
+absl::StatusOr<WriteOptions> OptionsAsInRedis(const CommandContext& c, RedisOptionUse use,
+                                              const absl::StatusOr<WriteOptions>& own,
+                                              bool* is_same) {
+  absl::StatusOr<WriteOptions> options = ParseRedisOptions(c.words, use, c.session.redis->release);
+  *is_same = options.ok() && own.ok() && AreSameOptions(*options, *own);
+  if (!*is_same) c.session.redis->translated = c.word(0);
+  return options;
+}
 
 // ---- creation ----
 
@@ -230,9 +242,15 @@ class TargetSeries {
   // Null until it is created.
   const Series* series() const { return series_; }
 
-  absl::StatusOr<WriteOptions> ReadOptions(size_t from) const {
+  // `use` names the option of the sample.
+  absl::StatusOr<WriteOptions> ReadOptions(size_t from, RedisOptionUse use) const {
     const ArgList args = c_.words.subspan(from);
     auto options = series_ == nullptr ? ParseWriteOptions(args) : ParseSampleOptions(args);
+    if (c_.session.redis != nullptr) {
+      use.settings = use.encoding = series_ == nullptr;
+      bool is_same = false;
+      options = OptionsAsInRedis(c_, use, options, &is_same);
+    }
     if (options.ok() && !options->inexact.empty()) c_.node.WarnOnce(options->inexact);
     return options;
   }
@@ -263,7 +281,7 @@ void Increment(CommandContext& c, double sign, std::string_view event) {
   if (target.has_other_type()) return c.reply.Error(kWrongType);
   const std::optional<double> step = ParseValue(c.word(2));
   if (!step || std::isnan(*step)) return ReplySeriesError(c, "invalid increase/decrease value");
-  const absl::StatusOr<WriteOptions> options = target.ReadOptions(3);
+  const absl::StatusOr<WriteOptions> options = target.ReadOptions(3, {.timestamp = true});
   if (!options.ok()) return ReplySeriesError(c, options.status());
   if (options->on_duplicate) c.node.WarnOnce(Inexact::kOtherSampleOption);
   SampleWrite write{{0, 0}, DuplicatePolicy::kLast};
@@ -324,9 +342,13 @@ void RemoveRuleTo(std::string_view destination, Series& source) {
                 [&](const CompactionRule& rule) { return rule.destination == destination; });
 }
 
-// Reads the options of TS.CREATE and TS.ALTER. Returns nullopt after an error reply.
-std::optional<WriteOptions> ReadSeriesOptions(CommandContext& c) {
+// Reads the options of TS.CREATE and TS.ALTER. Returns nullopt after an error reply. `is_portable`: the arguments mean that to norn.
+std::optional<WriteOptions> ReadSeriesOptions(CommandContext& c, bool creates, bool* is_portable) {
   absl::StatusOr<WriteOptions> options = ParseWriteOptions(c.words.subspan(2));
+  *is_portable = true;
+  if (c.session.redis != nullptr) {
+    options = OptionsAsInRedis(c, {.settings = true, .encoding = creates}, options, is_portable);
+  }
   if (options.ok() && !options->on_duplicate && !options->timestamp) {
     c.node.WarnOnce(options->inexact);
     return *std::move(options);
@@ -334,6 +356,16 @@ std::optional<WriteOptions> ReadSeriesOptions(CommandContext& c) {
   ReplySeriesError(c, options.ok() ? absl::InvalidArgumentError("this option needs a sample")
                                    : options.status());
   return std::nullopt;
+}
+
+// Propagates the series with all its samples, for labels that the arguments of TS.ALTER cannot name.
+void PropagateSeries(CommandContext& c, const Key& key) {
+  if (!c.effect.wanted()) return;
+  const EntryRef entry = c.DbFor(key).FindAny(key);
+  const Int64Text deadline_ms(entry->has_deadline() ? entry->deadline_ms() : 0);
+  EmitRestore(*kSeriesKeys.Find(entry), key.bytes, [&](ArgList restore) {
+    c.effect.Instead({restore[0], key.bytes, deadline_ms.view(), restore[3], "REPLACE", "ABSTTL"});
+  });
 }
 
 // Reads "retention samples [name value]..." of TS._PUT.
@@ -385,7 +417,9 @@ namespace norn::handlers {
 namespace ts = timeseries;
 
 void TsCreate(CommandContext& c) {
-  const std::optional<ts::WriteOptions> options = ts::ReadSeriesOptions(c);
+  bool is_portable = true;
+  const std::optional<ts::WriteOptions> options =
+      ts::ReadSeriesOptions(c, /*creates=*/true, &is_portable);
   if (!options) return;
   const Key key = c.KeyAt(1);
   if (c.DbFor(key).FindForWrite(key, c.moment))
@@ -396,7 +430,9 @@ void TsCreate(CommandContext& c) {
 }
 
 void TsAlter(CommandContext& c) {
-  const std::optional<ts::WriteOptions> options = ts::ReadSeriesOptions(c);
+  bool is_portable = true;
+  const std::optional<ts::WriteOptions> options =
+      ts::ReadSeriesOptions(c, /*creates=*/false, &is_portable);
   if (!options) return;
   const Key key = c.KeyAt(1);
   Db& db = c.DbFor(key);
@@ -413,6 +449,7 @@ void TsAlter(CommandContext& c) {
   });
   db.NoteChanges(key, 1);
   ts::AdaptEndMark(c, key, *ts::kSeriesKeys.Find(db.FindAny(key)), old_retention_ms);
+  if (!is_portable) ts::PropagateSeries(c, key);
   c.Notify(config::kNotifyModule, "ts.alter", key.bytes);
   c.reply.Ok();
 }
@@ -425,7 +462,7 @@ void TsAdd(CommandContext& c) {
   }
   ts::TargetSeries target(c);
   if (target.has_other_type()) return c.reply.Error(ts::kNotSeries);
-  const absl::StatusOr<ts::WriteOptions> options = target.ReadOptions(4);
+  const absl::StatusOr<ts::WriteOptions> options = target.ReadOptions(4, {.on_duplicate = true});
   if (!options.ok()) return ts::ReplySeriesError(c, options.status());
   if (options->timestamp) c.node.WarnOnce(Inexact::kOtherSampleOption);
   write.policy = options->on_duplicate.value_or(ts::DuplicatePolicy::kUnset);

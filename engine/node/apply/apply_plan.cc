@@ -5,6 +5,7 @@
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/run/long_payload.h"
+#include "engine/session/redis_source.h"
 
 namespace norn {
 
@@ -39,10 +40,11 @@ size_t ApplyPlan::Read(std::span<const StreamCommand> commands, const Session& s
   bool in_transaction = false;
   steps_.clear();
   markers_.clear();
-  for (const auto& [args, bytes] : commands) {
+  for (const auto& [args, bytes, redis] : commands) {
     const CommandSpec* const spec = SpecOf(args);
     const auto count = static_cast<uint32_t>(args.size());
     if (spec == nullptr || !PassesGates(*spec, count, session)) break;
+    if (redis != nullptr && IsModuleCommand(args[0])) break;  // its handler changes `redis`
     if (IsPlainWrite(*spec, args)) {
       Step& step = steps_.emplace_back();
       step.command = {

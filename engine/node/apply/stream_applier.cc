@@ -25,6 +25,7 @@ void StreamApplier::ResetSession(DbIndex db) {
 }
 
 std::optional<MissedWrite> StreamApplier::Run(std::span<const StreamCommand> commands) {
+  if (!commands.empty()) session_.redis = commands.front().redis;
   size_t bytes = 0;
   for (const StreamCommand& command : commands) bytes += command.bytes;
   const bool plans = commands.size() > 1 && MayApplyInParallel(*states_[0], bytes);

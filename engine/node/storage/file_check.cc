@@ -94,6 +94,7 @@ class FileCheck::Target : public persist::AofLoadTarget {
   absl::Status Apply(std::span<const std::string_view> words) override {
     return dataset_.Apply(words);
   }
+  void SetWriter(persist::AofWriter writer) override { dataset_.SetLogWriter(writer); }
   void Progress(uint64_t, uint64_t) override {}
 
  private:

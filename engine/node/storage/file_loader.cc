@@ -73,6 +73,7 @@ class FileLoader::LogTarget : public persist::AofLoadTarget {
   absl::Status Apply(std::span<const std::string_view> words) override {
     return dataset_.Apply(words);
   }
+  void SetWriter(persist::AofWriter writer) override { dataset_.SetLogWriter(writer); }
   void Progress(uint64_t done_bytes, uint64_t total_bytes) override {
     loader_.Progress(done_bytes, total_bytes);
   }

@@ -16,7 +16,9 @@
 #include "engine/exec/memory/room.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/partition/script_home.h"
+#include "engine/families/bloom/bloom_value.h"
 #include "engine/families/hashes/field_expiry.h"
+#include "engine/families/redis_forms.h"
 #include "engine/fiber/gather.h"
 #include "engine/keyspace/defragmenter.h"
 #include "engine/node/storage/index_records.h"
@@ -114,6 +116,23 @@ absl::Status IndexOutsideDatabases(DbIndex db, uint32_t count) {
                   db.value, count));
 }
 
+absl::Status UnrepeatableInRedis(std::string_view command, std::string_view why) {
+  return absl::UnimplementedError(
+      fmt::format("'{}' of Redis cannot be repeated: {}. The AOF is intact: let Redis load it and "
+                  "run BGREWRITEAOF, and start norn on the result",
+                  command, why));
+}
+
+// A repair removes the commands that fail with InvalidArgument, so sound ones must not.
+absl::Status FailureOf(std::string_view command, std::string_view error) {
+  if (error.starts_with(kUnknownInRedis)) {
+    return UnrepeatableInRedis(command, error.substr(kUnknownInRedis.size()));
+  }
+  const std::string text = fmt::format("'{}' failed: {}", command, error);
+  const bool is_too_new = error.ends_with(persist::kTooNew) || error == kBloomBadVersion;
+  return is_too_new ? absl::UnimplementedError(text) : absl::InvalidArgumentError(text);
+}
+
 }  // namespace
 
 StagedDataset::StagedDataset(ExecutorState* const* states, Takes takes) : states_(states) {
@@ -198,6 +217,7 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
   for (const std::string& record : loader.records()) {
     if (absl::Status status = DefineIndex(record); !status.ok()) return status;
   }
+  base_release_ = loader.info().redis;
   return Loaded{.info = loader.info(),
                 .keys = loader.keys_loaded(),
                 .expired = loader.keys_expired(),
@@ -324,7 +344,26 @@ absl::Status StagedDataset::CheckDatabases() const {
   return absl::OkStatus();
 }
 
+void StagedDataset::SetLogWriter(persist::AofWriter writer) {
+  using persist::AofWriter;
+  const bool is_redis6 = writer == AofWriter::kRedis6;
+  redis_.release = base_release_.value_or(is_redis6 ? RedisRelease::kUnknown : RedisRelease::kNone);
+  const bool is_redis = writer != AofWriter::kNorn && redis_.release != RedisRelease::kNone;
+  session_.redis = is_redis ? &redis_ : nullptr;
+}
+
 absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
+  if (session_.redis == nullptr) return Run(words);
+  const RedisForm form = ReadRedisForm(words, redis_.release);
+  if (!form.refusal.empty()) return UnrepeatableInRedis(words[0], form.refusal);
+  if (form.uses_local_clock && !std::exchange(redis_.has_warned_of_clock, true)) {
+    states_[0]->log.Warning("{}", kLocalClockWarning);
+  }
+  if (form.args.empty()) return Run(words);
+  return Run(std::vector<std::string_view>(form.args.begin(), form.args.end()));
+}
+
+absl::Status StagedDataset::Run(std::span<const std::string_view> words) {
   const Resolved resolved = Resolve(words);
   if (resolved.spec == nullptr || resolved.unknown_subcommand) {
     const std::string why = persist::WhyForeignWrite(words);
@@ -387,8 +426,7 @@ absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
       return absl::FailedPreconditionError(
           fmt::format("'{} {}' failed; raise the option `databases`", words[0], words[1]));
     }
-    const std::string_view line = replies_.view().substr(1, replies_.view().find('\r') - 1);
-    return absl::InvalidArgumentError(fmt::format("'{}' failed: {}", words[0], line));
+    return FailureOf(words[0], replies_.view().substr(1, replies_.view().find('\r') - 1));
   }
   return absl::OkStatus();
 }

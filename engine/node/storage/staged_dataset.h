@@ -17,10 +17,12 @@
 #include "engine/command/table.h"
 #include "engine/exec/partition/executor_state.h"
 #include "engine/exec/run/runner.h"
+#include "engine/persist/aof/aof_writer.h"
 #include "engine/persist/byte_sink.h"
 #include "engine/persist/byte_source.h"
 #include "engine/persist/rdb_loader.h"
 #include "engine/persist/rdb_reader.h"
+#include "engine/session/redis_source.h"
 
 namespace norn {
 
@@ -48,11 +50,13 @@ class StagedDataset {
                                       const persist::RdbLoadOptions& load);
 
   // Runs a command of a log: no limit of today's configuration refuses it, and nothing expires. InvalidArgument: there is no such
-  // command, it failed, or it is none that changes data.
+  // command, it failed, or it is none that changes data. Unimplemented: the command is sound, but this release cannot repeat it.
   absl::Status Apply(std::span<const std::string_view> words);
   // The same for a replication stream, whose commands that change no data are skipped. MULTI and EXEC are among them, so the caller
   // must end between transactions.
   absl::Status ApplyFromStream(std::span<const std::string_view> words);
+  // Tells who has written the next commands of a log. Until the first call that is norn.
+  void SetLogWriter(persist::AofWriter writer);
 
   // Writes a snapshot of the libraries, the definitions of indexes, and the keys of `slots`, expired or not. Parks.
   absl::Status Save(const SlotSet& slots, persist::ByteSink& sink);
@@ -86,7 +90,11 @@ class StagedDataset {
   std::optional<IndexService> indexes_;
   std::optional<Runner> runner_;
   Session session_;
+  std::optional<RedisRelease> base_release_;  // nullopt: no snapshot has named its writer
+  RedisSource redis_;
   ByteBuffer replies_;
+  // Apply for a command that is in norn's form.
+  absl::Status Run(std::span<const std::string_view> words);
   Resolved Resolve(std::span<const std::string_view> words) const;
   absl::Status LoadLibrary(std::string_view code);
   absl::Status DefineIndex(std::string_view record);

@@ -388,12 +388,15 @@ absl::Status Loader::LoadCommands(env::File& file, const LogFile& log_file, uint
   CommandReader reader(source, offset, options_.word_bytes_max);
   if (surveys()) reader.ReadChangedBlocks();
   positions_.OnFile();
+  AofWriterFinder writers(log_file.path);
   reader.ListenToAnnotations([&](std::string_view line, uint64_t at) {
+    writers.OnAnnotation(line, at);
     if (!log_file.is_base) positions_.OnAnnotation(line, at, reader.block());
   });
   Transaction transaction;
   CommandReader::Outcome outcome;
   while ((outcome = reader.Next()) == CommandReader::Outcome::kCommand) {
+    target_.SetWriter(writers.WriterAt(reader.begin()));
     const absl::Status taken = Take(reader, log_file, &transaction);
     if (!taken.ok()) return taken;
     positions_.OnCommand({.words = reader.words(),

@@ -36,6 +36,7 @@
 #include "engine/persist/aof/aof_directory.h"
 #include "engine/persist/aof/aof_manifest.h"
 #include "engine/persist/aof/aof_position.h"
+#include "engine/persist/aof/aof_writer.h"
 #include "engine/persist/byte_source.h"
 
 namespace norn::persist {
@@ -52,6 +53,9 @@ class AofLoadTarget {
   // A command, SELECT included. Those of a transaction come only when its EXEC was found, one after the other, without the
   // MULTI and EXEC around them.
   virtual absl::Status Apply(std::span<const std::string_view> words) = 0;
+
+  // Tells who has written the commands that Apply gets from now on.
+  virtual void SetWriter(AofWriter) {}
 
   // Bytes of the log read so far; every few megabytes and at the end.
   virtual void Progress(uint64_t done_bytes, uint64_t total_bytes) = 0;

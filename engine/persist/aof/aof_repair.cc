@@ -15,11 +15,13 @@
 #include "engine/base/plant.h"
 #include "engine/keyspace/effect_log.h"
 #include "engine/persist/aof/aof_cut.h"
+#include "engine/persist/aof/aof_writer.h"
 #include "engine/persist/aof/block_sink.h"
 #include "engine/persist/aof/command_reader.h"
 #include "engine/persist/atomic_file.h"
 #include "engine/persist/file_copy.h"
 #include "engine/persist/file_source.h"
+#include "engine/session/redis_source.h"
 
 namespace norn::persist {
 namespace {
@@ -35,7 +37,7 @@ std::string FolderOf(std::string_view path) {
 class Rewrite {
  public:
   Rewrite(env::Disk& disk, std::string path, const AofRepairOptions& options)
-      : disk_(disk), path_(std::move(path)), options_(options) {}
+      : disk_(disk), path_(std::move(path)), options_(options), writers_(path_) {}
 
   absl::Status Run(std::span<const AofFault> faults);
 
@@ -49,6 +51,8 @@ class Rewrite {
   env::Disk& disk_;
   const std::string path_;
   const AofRepairOptions& options_;
+  AofWriterFinder writers_;
+  bool holds_foreign_ = false;  // block_ has commands of another server, and gets no line
   std::unique_ptr<AtomicFile> out_;
   std::set<uint64_t> removed_;  // where commands begin that go
   std::optional<int64_t> timestamp_s_;
@@ -73,7 +77,8 @@ absl::Status Rewrite::CopySnapshot(env::File& from, uint64_t end) {
 
 absl::Status Rewrite::EndBlock() {
   if (block_.size() == 0) return absl::OkStatus();
-  absl::Status status = WriteAofBlock(*out_, out_->bytes_written(), block_.view());
+  absl::Status status = holds_foreign_ ? out_->Write(block_.view())
+                                       : WriteAofBlock(*out_, out_->bytes_written(), block_.view());
   block_.Clear();
   return status;
 }
@@ -95,6 +100,13 @@ absl::Status Rewrite::Take(const CommandReader& reader) {
     ByteBuffer command;
     AppendCommand(&command, reader.words());
     return Keep(command);
+  }
+  // Inside a block, a command of Redis' modules would get norn's meaning. A transaction has the writer of its EXEC.
+  const bool is_foreign = writers_.WriterAt(reader.begin()) != AofWriter::kNorn &&
+                          (holds_foreign_ || IsModuleCommand(reader.words()[0]));
+  if (is_foreign != holds_foreign_) {
+    if (absl::Status status = EndBlock(); !status.ok()) return status;
+    holds_foreign_ = is_foreign;
   }
   if (reader.timestamp_s() != timestamp_s_) {
     timestamp_s_ = reader.timestamp_s();
@@ -120,6 +132,8 @@ absl::Status Rewrite::Run(std::span<const AofFault> faults) {
   FileSource source(**file, from);
   CommandReader reader(source, from, options_.word_bytes_max);
   reader.ReadChangedBlocks();
+  reader.ListenToAnnotations(
+      [this](std::string_view line, uint64_t at) { writers_.OnAnnotation(line, at); });
   while (status.ok() && reader.Next() == CommandReader::Outcome::kCommand && reader.begin() < end) {
     status = Take(reader);
   }

@@ -61,7 +61,9 @@ std::optional<int64_t> LogWriter::StoreRecord(LiveHistory& history) {
   };
   if (!Insist(history, find)) return std::nullopt;
   while (!tracker_.SampleNow() && !history.ended) tracker_.AwaitChange();  // L4
-  history.has_parent = !links->parent.empty() && backlog.Contains(links->fork);
+  // A restore would not know that commands of a segment are Redis'.
+  history.has_parent = !links->parent.empty() && backlog.Contains(links->fork) &&
+                       !tracker_.replication().stream().redis_spans().HasRedisFrom(links->fork);
   if (history.has_parent) {
     name.parent = links->parent;
     name.fork = history.uploaded = history.sealed = links->fork;
