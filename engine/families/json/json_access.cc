@@ -1,11 +1,14 @@
 #include "engine/families/json/json_access.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/number.h"
 #include "engine/command/command_budget.h"
 #include "engine/command/module_replies.h"
+#include "engine/families/json/measure.h"
 #include "engine/families/json/path_value.h"
+#include "engine/families/json/redis_selector.h"
 
 namespace norn::json {
 namespace {
@@ -70,9 +73,51 @@ bool AreTooManyCopies(const CommandContext& c, size_t places, size_t bytes) {
   return places > 1 && !CommandBudget(c).Take((places - 1) * bytes);
 }
 
-ErrorText FindValues(const Document& document, std::string_view text, Found* found,
+PathRules PathRulesOf(const CommandContext& c) {
+  return WritesAsRedis(c) ? PathRules::kRedis : PathRules::kValkey;
+}
+
+Selected SelectForWrite(const CommandContext& c, std::string_view text, Selector& selector) {
+  if (PathRulesOf(c) == PathRules::kValkey) {
+    const Path path = ParsePath(text);
+    const ErrorText error = selector.Select(path);
+    selector.DropRepeated();
+    return {.error = error, .legacy = path.legacy};
+  }
+  RedisSelection selection = SelectAsRedis(selector.document(), text, {});
+  Selected selected = {.error = selection.error, .legacy = selection.legacy};
+  if (!selected.error.empty()) return selected;
+  const bool sets = selector.purpose() == Purpose::kSet;
+  if (sets && selection.matches.empty()) {
+    if (selection.is_static && selection.ends_in_index) selected.error = kOutOfBounds;
+    // Redis has an error for every such path. Here the reply stays null where Valkey would set nothing either.
+    if (!selection.is_static &&
+        !IsSameForValkey(selector.document(), text, Purpose::kSet, {}, {})) {
+      selected.error = kPathNotStatic;
+    }
+  }
+  if (!sets) selection.insertion.reset();
+  std::vector<Insertion> insertions;
+  if (selection.insertion) insertions.push_back(*selection.insertion);
+  selector.Adopt(std::move(selection.matches), std::move(insertions));
+  selector.DropRepeated();
+  selected.is_portable = selection.is_plain || !c.effect.wanted() ||
+                         IsSameForValkey(selector.document(), text, selector.purpose(),
+                                         selector.matches(), selection.insertion);
+  return selected;
+}
+
+ErrorText FindValues(const Document& document, std::string_view text, PathRules rules, Found* found,
                      bool as_jsonpath) {
-  if (FollowNames(document, text, found)) return kNoError;
+  const bool reads_names_alike =
+      rules == PathRules::kValkey || (!text.empty() && text.find_first_of("~*") == text.npos);
+  if (reads_names_alike && FollowNames(document, text, found)) return kNoError;
+  if (rules == PathRules::kRedis) {
+    const RedisSelection selection = SelectAsRedis(document, text, {.wants_places = false});
+    found->legacy = selection.legacy && !as_jsonpath;
+    for (const Match& match : selection.matches) found->values.push_back(match.value);
+    return selection.error;
+  }
   Path path = ParsePath(text);
   path.legacy &= !as_jsonpath;
   found->legacy = path.legacy;
@@ -86,7 +131,7 @@ ErrorText FindValues(const Document& document, std::string_view text, Found* fou
 std::optional<Found> FindValues(CommandContext& c, const Document& document,
                                 std::string_view path) {
   Found found;
-  if (const ErrorText error = FindValues(document, path, &found); !error.empty()) {
+  if (const ErrorText error = FindValues(document, path, PathRulesOf(c), &found); !error.empty()) {
     c.reply.Error(error);
     return std::nullopt;
   }
@@ -130,18 +175,18 @@ std::optional<Targets> FindTargets(CommandContext& c, std::string_view text, con
   const std::optional<DocumentKey> key = FindDocumentForWrite(c, 1);
   if (!key) return std::nullopt;
   if (key->document == nullptr) return fail(kKeyNotThere);
-  const Path path = ParsePath(text);
   Selector selector(*key->document, Purpose::kChange);
-  const ErrorText error = selector.Select(path);
-  const bool ignored = wanted.may_be_nowhere && !path.legacy && !IsFatal(error);
-  if (!error.empty() && !ignored) return fail(error);
-  selector.DropRepeated();
+  const Selected path = SelectForWrite(c, text, selector);
+  const bool ignored = wanted.may_be_nowhere && !path.legacy && !IsFatal(path.error);
+  if (!path.error.empty() && !ignored) return fail(path.error);
   Targets targets;
   targets.key = *key;
   targets.legacy = path.legacy;
   for (const Match& match : selector.matches()) {
     targets.places.push_back(match.place);
     targets.wanted.push_back(wanted.is(match.value));
+    if (path.is_portable || !targets.wanted.back()) continue;
+    targets.exact_paths.push_back(PlaceText(*key->document, match.place));
   }
   if (path.legacy && !wanted.error.empty()) {
     if (targets.places.empty()) return fail(kPathNotThere);
@@ -177,6 +222,17 @@ void ReplyIntegers(CommandContext& c, const Targets& targets, const std::vector<
   c.reply.Array(integers.size());
   for (size_t i = 0; i < integers.size(); ++i) {
     targets.wanted[i] ? c.reply.Integer(integers[i]) : c.reply.Null();
+  }
+}
+
+// From the last to the first, so that a value changes before the one around it.
+void PropagateAtExactPaths(CommandContext& c, const Targets& targets) {
+  if (targets.exact_paths.empty()) return;
+  std::vector<std::string_view> args(c.words.begin(), c.words.end());
+  args[0] = c.spec->name;
+  for (size_t i = targets.exact_paths.size(); i-- > 0;) {
+    args[2] = targets.exact_paths[i];
+    c.effect.Instead(args);
   }
 }
 

@@ -40,6 +40,23 @@ bool IsTooLarge(const CommandContext& c, size_t bytes);
 // Whether a client may not put a value of so many bytes at so many places.
 bool AreTooManyCopies(const CommandContext& c, size_t places, size_t bytes);
 
+// ---- paths ----
+
+// Whose paths a command has: those of valkey-json (selector.h), or of Redis' module (redis_selector.h).
+enum class PathRules : uint8_t { kValkey, kRedis };
+// Returns Redis' for its clients. A stream or log of Redis is read by redis_writes.h instead.
+PathRules PathRulesOf(const CommandContext& c);
+
+struct Selected {
+  ErrorText error = kNoError;
+  bool legacy = false;
+  // Replicas and the log find the same values at the path. If not, the command must propagate exact paths.
+  bool is_portable = true;
+};
+
+// Makes `selector`, whose purpose is a write, find the values at a path by the client's rules, each once.
+Selected SelectForWrite(const CommandContext& c, std::string_view path, Selector& selector);
+
 // ---- reading ----
 
 struct Found {
@@ -50,7 +67,7 @@ struct Found {
 // The values of `document` at a path. nullopt: the error is replied.
 std::optional<Found> FindValues(CommandContext& c, const Document& document, std::string_view path);
 // The same without a reply. `as_jsonpath`: whatever it begins with.
-ErrorText FindValues(const Document& document, std::string_view path, Found* found,
+ErrorText FindValues(const Document& document, std::string_view path, PathRules rules, Found* found,
                      bool as_jsonpath = false);
 
 // What a command asks of values, and the error where the legacy dialect finds none of that kind; kNoError: that is none.
@@ -91,6 +108,8 @@ struct Targets {
   std::vector<Place> places;  // none: the value there is not wanted
   std::vector<bool> wanted;
   bool legacy = false;
+  std::vector<std::string>
+      exact_paths;  // of the wanted values; none if the command's path is portable
 };
 
 // Of the key in word 1. nullopt: the error is replied.
@@ -99,8 +118,11 @@ std::optional<Targets> FindTargets(CommandContext& c, std::string_view path, con
 bool Change(CommandContext& c, const DocumentKey& key, std::string_view event,
             absl::FunctionRef<bool(Document& document)> change);
 
-// Whether a write has the meaning that Redis' module gives it. What a primary or the log says never has, so a command whose result
-// depends on that calls PropagateDocument.
+// Propagates the command once for each of the targets' exact paths, if they have any. To be called after a change.
+void PropagateAtExactPaths(CommandContext& c, const Targets& targets);
+
+// Whether a client's write has the meaning that Redis' module gives it. Replicas and the log do not know the client, so a command whose
+// result depends on that calls PropagateDocument.
 bool WritesAsRedis(const CommandContext& c);
 // Propagates the whole document of the key in word 1, with its deadline, in place of the command. Requires that it exists.
 void PropagateDocument(CommandContext& c);

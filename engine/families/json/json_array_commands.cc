@@ -6,6 +6,7 @@
 #include "engine/families/json/json_access.h"
 #include "engine/families/json/json_handlers.h"
 #include "engine/families/json/printer.h"
+#include "engine/families/json/redis_writes.h"
 
 namespace norn::json {
 namespace {
@@ -61,7 +62,7 @@ void InsertValues(CommandContext& c, size_t first, std::string_view event,
   if (!targets) return;
   std::vector<int64_t> sizes(targets->places.size());
   ErrorText error;
-  Change(c, targets->key, event, [&](Document& document) {
+  const bool inserted = Change(c, targets->key, event, [&](Document& document) {
     std::vector<std::string> values;
     error = ReadValues(c, first, *targets, document, &values);
     if (!error.empty()) return false;
@@ -81,6 +82,7 @@ void InsertValues(CommandContext& c, size_t first, std::string_view event,
     return error.empty() && HasArray(*targets);
   });
   if (!error.empty()) return c.reply.Error(error);
+  if (inserted) PropagateAtExactPaths(c, *targets);
   ReplyIntegers(c, *targets, sizes, LegacyReply::kFirst);
 }
 
@@ -115,10 +117,12 @@ int64_t Trim(Document& document, const Place& array, int64_t first, int64_t last
 namespace handlers {
 
 void ArrAppend(CommandContext& c) {
+  if (RanAsInRedis(c)) return;
   InsertValues(c, 3, "json.arrappend", [](int64_t size) { return std::optional(size); });
 }
 
 void ArrInsert(CommandContext& c) {
+  if (RanAsInRedis(c)) return;
   const std::optional<int64_t> wanted = IntegerAt(c, 3, kValueNotInteger);
   if (!wanted) return;
   InsertValues(c, 4, "json.arrinsert", [&](int64_t size) -> std::optional<int64_t> {
@@ -128,6 +132,7 @@ void ArrInsert(CommandContext& c) {
 }
 
 void ArrPop(CommandContext& c) {
+  if (RanAsInRedis(c)) return;
   if (c.count() > 4) return ReplyWrongArity(c);
   int64_t index = -1;
   if (c.count() == 4) {
@@ -139,7 +144,7 @@ void ArrPop(CommandContext& c) {
       FindTargets(c, c.count() > 2 ? c.word(2) : ".", kWantedArray);
   if (!targets) return;
   std::vector<std::string> popped(targets->places.size());
-  Change(c, targets->key, "json.arrpop", [&](Document& document) {
+  const bool has_popped = Change(c, targets->key, "json.arrpop", [&](Document& document) {
     bool changed = false;
     ForEachArray(*targets, [&](const Place& place, size_t i) {
       popped[i] = Pop(document, place, index);
@@ -147,6 +152,7 @@ void ArrPop(CommandContext& c) {
     });
     return changed;
   });
+  if (has_popped) PropagateAtExactPaths(c, *targets);
   const auto reply = [&c](const std::string& text) {
     text.empty() ? c.reply.Null() : c.reply.Bulk(text);
   };
@@ -161,6 +167,7 @@ void ArrPop(CommandContext& c) {
 }
 
 void ArrTrim(CommandContext& c) {
+  if (RanAsInRedis(c)) return;
   const std::optional<int64_t> first = IntegerAt(c, 3, kValueNotInteger);
   if (!first) return;
   const std::optional<int64_t> last = IntegerAt(c, 4, kValueNotInteger);
@@ -181,7 +188,7 @@ void ArrTrim(CommandContext& c) {
     });
     return changed;
   });
-  if (trimmed && from_end) PropagateDocument(c);
+  if (trimmed) from_end ? PropagateDocument(c) : PropagateAtExactPaths(c, *targets);
   ReplyIntegers(c, *targets, sizes, LegacyReply::kFirst);
 }
 

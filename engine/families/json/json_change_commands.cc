@@ -8,6 +8,7 @@
 #include "engine/command/module_replies.h"
 #include "engine/families/json/json_access.h"
 #include "engine/families/json/json_handlers.h"
+#include "engine/families/json/redis_writes.h"
 
 namespace norn::json {
 namespace {
@@ -104,6 +105,7 @@ void ReplyNumbers(CommandContext& c, const Targets& targets, const std::vector<N
 
 void ChangeNumbers(CommandContext& c, Number (*operation)(const Number& a, const Number& b),
                    ErrorText overflow, std::string_view event) {
+  if (RanAsInRedis(c)) return;
   const std::optional<Number> operand = ReadNumber(c.word(3));
   if (!operand) return c.reply.Error(kValueNotNumber);
   const std::optional<Targets> targets = FindTargets(c, c.word(2), kWantedNumber);
@@ -125,6 +127,7 @@ void ChangeNumbers(CommandContext& c, Number (*operation)(const Number& a, const
     }
     return changed;
   });
+  PropagateAtExactPaths(c, *targets);
   ReplyNumbers(c, *targets, numbers);
 }
 
@@ -165,6 +168,7 @@ void NumMultBy(CommandContext& c) {
 }
 
 void Toggle(CommandContext& c) {
+  if (RanAsInRedis(c)) return;
   if (c.count() > 3) return ReplyWrongArity(c);
   const std::optional<Targets> targets =
       FindTargets(c, c.count() == 3 ? c.word(2) : ".", kWantedBool);
@@ -181,12 +185,14 @@ void Toggle(CommandContext& c) {
     }
     return changed;
   });
+  PropagateAtExactPaths(c, *targets);
   if (!targets->legacy) return ReplyIntegers(c, *targets, now, LegacyReply::kFirst);
   const auto first = std::find(targets->wanted.begin(), targets->wanted.end(), true);
   c.reply.Bulk(now[static_cast<size_t>(first - targets->wanted.begin())] != 0 ? "true" : "false");
 }
 
 void StrAppend(CommandContext& c) {
+  if (RanAsInRedis(c)) return;
   if (c.count() > 4) return ReplyWrongArity(c);
   const std::optional<Targets> targets =
       FindTargets(c, c.count() == 4 ? c.word(2) : ".", kWantedString);
@@ -218,10 +224,12 @@ void StrAppend(CommandContext& c) {
     return changed;
   });
   if (!error.empty()) return c.reply.Error(error);
+  PropagateAtExactPaths(c, *targets);
   ReplyIntegers(c, *targets, lengths, LegacyReply::kLast);
 }
 
 void Clear(CommandContext& c) {
+  if (RanAsInRedis(c)) return;
   if (c.count() > 3) return ReplyWrongArity(c);
   const std::optional<DocumentKey> key = FindDocumentForWrite(c, 1);
   if (!key) return;
@@ -246,7 +254,7 @@ void Clear(CommandContext& c) {
     }
     return cleared > 0;
   });
-  if (cleared > 0 && has_left_some) PropagateDocument(c);
+  if (cleared > 0) has_left_some ? PropagateDocument(c) : PropagateAtExactPaths(c, *targets);
   c.reply.Integer(cleared);
 }
 

@@ -40,6 +40,11 @@ inline constexpr ErrorText kTooManyCopies = "OOM the copies of the value need mo
 inline constexpr ErrorText kPathTooLong = "LIMIT Query string size limit is exceeded";
 inline constexpr ErrorText kMemberOfNoObject = "ERROR Cannot insert a member into a non-object value";
 inline constexpr ErrorText kNewKeyNotRoot = "SYNTAXERR A new Valkey key's path must be root";
+// norn's own, for Redis' paths.
+inline constexpr ErrorText kUnreadablePath = "SYNTAXERR Invalid or unsupported JSON path";
+inline constexpr ErrorText kUnreadablePattern = "SYNTAXERR Invalid or unsupported regular expression in the JSON path";
+inline constexpr ErrorText kTooManySteps = "LIMIT The path needs too much work for this document";
+inline constexpr ErrorText kPathNotStatic = "ERR The path finds no value, and only a path of single names and indexes can add one";
 // clang-format on
 
 }  // namespace norn::json

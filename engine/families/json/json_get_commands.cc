@@ -29,10 +29,11 @@ void PrintValues(const Document& document, const std::vector<Value>& values, con
   *out += ']';
 }
 
-ErrorText PrintAt(const Document& document, std::string_view path, const Format& format,
-                  std::string* out) {
+ErrorText PrintAt(const Document& document, std::string_view path, PathRules rules,
+                  const Format& format, std::string* out) {
   Found found;
-  if (const ErrorText error = FindValues(document, path, &found); !error.empty()) return error;
+  if (const ErrorText error = FindValues(document, path, rules, &found); !error.empty())
+    return error;
   if (!found.legacy) {
     PrintValues(document, found.values, format, 0, out);
     return kNoError;
@@ -44,13 +45,13 @@ ErrorText PrintAt(const Document& document, std::string_view path, const Format&
 
 // An object with a member for each path. One path of JSONPath makes all of them so.
 ErrorText PrintAtAll(const Document& document, const std::vector<std::string_view>& paths,
-                     const Format& format, std::string* out) {
+                     PathRules rules, const Format& format, std::string* out) {
   const bool legacy = std::none_of(paths.begin(), paths.end(),
                                    [](std::string_view path) { return path.starts_with('$'); });
   *out += '{';
   for (size_t i = 0; i < paths.size() && MayGrow(format, *out); ++i) {
     Found found;
-    const ErrorText error = FindValues(document, paths[i], &found, !legacy);
+    const ErrorText error = FindValues(document, paths[i], rules, &found, !legacy);
     if (legacy ? !error.empty() : IsFatal(error)) return error;
     if (i > 0) *out += ',';
     PrintLineEnd(format, 1, out);
@@ -142,8 +143,9 @@ void Get(CommandContext& c) {
   CommandBudget budget(c, FreeBytesOf(*key->document));
   format.budget = &budget;
   std::string text;
-  const ErrorText error = paths.size() == 1 ? PrintAt(*key->document, paths[0], format, &text)
-                                            : PrintAtAll(*key->document, paths, format, &text);
+  const ErrorText error = paths.size() == 1
+                              ? PrintAt(*key->document, paths[0], PathRulesOf(c), format, &text)
+                              : PrintAtAll(*key->document, paths, PathRulesOf(c), format, &text);
   if (!budget.error().empty()) return c.reply.Error(budget.error());
   error.empty() ? c.reply.Bulk(text) : c.reply.Error(error);
 }
@@ -166,7 +168,7 @@ void MGet(CommandContext& c) {
     }
     CommandBudget budget(c, FreeBytesOf(*document));
     std::string text;
-    const ErrorText error = PrintAt(*document, path, {.budget = &budget}, &text);
+    const ErrorText error = PrintAt(*document, path, PathRulesOf(c), {.budget = &budget}, &text);
     if (!budget.error().empty()) return fail(budget.error());
     if (!error.empty() && error != kInvalidPath && error != kPathNotThere) return fail(error);
     error.empty() ? c.reply.Bulk(text) : c.reply.Null();

@@ -14,6 +14,8 @@
 #include "engine/families/json/measure.h"
 #include "engine/families/json/merge.h"
 #include "engine/families/json/printer.h"
+#include "engine/families/json/redis_selector.h"
+#include "engine/families/json/redis_writes.h"
 
 namespace norn::json {
 namespace {
@@ -36,6 +38,8 @@ enum class SetIf : uint8_t { kAlways, kNew, kThere };
 struct SetResult {
   ErrorText error = kNoError;
   bool refused = false;  // by the condition, or as the path leads nowhere
+  std::vector<std::string> exact_paths =
+      {};  // that were set; none if the command's path is portable
 };
 
 // The whole document, made of `text`; null after an error.
@@ -74,9 +78,10 @@ ErrorText LimitError(const CommandContext& c, const Selector& selector, size_t v
 // Returns why `text` cannot be set at a path of a document, which does not change.
 ErrorText WhyNotWithin(const CommandContext& c, const Document& document,
                        std::string_view path_text, std::string_view text) {
-  const Path path = ParsePath(path_text);
   Selector selector(document, Purpose::kSet);
-  if (const ErrorText error = selector.Select(path); !error.empty()) return error;
+  if (const Selected path = SelectForWrite(c, path_text, selector); !path.error.empty()) {
+    return path.error;
+  }
   if (selector.matches().empty() && selector.insertions().empty()) return kPathNotThere;
   Heap heap;
   KeyTable keys;
@@ -93,16 +98,39 @@ ErrorText WhyNotWithin(const CommandContext& c, const Document& document,
   return error;
 }
 
+// Leaves `selector` the matches that lie inside no other, as Redis' module does. Returns whether there were any others.
+bool DropNestedMatches(Selector& selector) {
+  const size_t count = selector.matches().size();
+  if (count < 2) return false;
+  std::vector<Match> matches = selector.matches();
+  KeepOutermost(&matches);
+  selector.Adopt(std::move(matches), {});
+  return selector.matches().size() < count;
+}
+
+std::vector<std::string> ExactPathsOf(const Selector& selector) {
+  std::vector<std::string> paths;
+  for (const Match& match : selector.matches()) {
+    paths.push_back(PlaceText(selector.document(), match.place));
+  }
+  for (const Insertion& insertion : selector.insertions()) {
+    paths.push_back(MemberText(selector.document(), insertion.object, insertion.name));
+  }
+  return paths;
+}
+
 // In a document that is there.
 SetResult SetWithin(CommandContext& c, const DocumentKey& key, std::string_view path_text,
                     std::string_view text, SetIf set_if, std::string_view event) {
-  const Path path = ParsePath(path_text);
   Selector selector(*key.document, Purpose::kSet);
-  if (const ErrorText error = selector.Select(path); !error.empty()) return {error};
-  selector.DropRepeated();
+  Selected path = SelectForWrite(c, path_text, selector);
+  if (set_if == SetIf::kThere && path.error == kPathNotStatic) return {.refused = true};
+  if (!path.error.empty()) return {path.error};
+  if (PathRulesOf(c) == PathRules::kRedis && DropNestedMatches(selector)) path.is_portable = false;
   if (set_if == SetIf::kNew && !selector.matches().empty()) return {.refused = true};
   if (set_if == SetIf::kThere && !selector.insertions().empty()) return {.refused = true};
   SetResult result;
+  if (!path.is_portable) result.exact_paths = ExactPathsOf(selector);
   Change(c, key, event, [&](Document& document) {
     Packed packed;
     result.error = ErrorOf(document.Parse(text, DepthMax(c), &packed));
@@ -194,6 +222,7 @@ bool MergeAt(CommandContext& c, Document& document, int64_t deadline_ms, const S
 namespace handlers {
 
 void Set(CommandContext& c) {
+  if (RanAsInRedis(c)) return;
   ArgCursor options(c.words.subspan(4));
   const SetIf set_if = options.Accept("nx")   ? SetIf::kNew
                        : options.Accept("xx") ? SetIf::kThere
@@ -220,11 +249,16 @@ void Set(CommandContext& c) {
     NotifyJson(c, "json.set", key->key.bytes);
   }
   if (!result.error.empty()) return c.reply.Error(result.error);
-  if (has_float_type && !result.refused) c.effect.Instead(c.words.first(c.count() - 2));
-  result.refused ? c.reply.Null() : c.reply.Ok();
+  if (result.refused) return c.reply.Null();
+  for (const std::string& path : result.exact_paths) {
+    c.effect.Instead({"JSON.SET", c.word(1), path, c.word(3)});
+  }
+  if (has_float_type && result.exact_paths.empty()) c.effect.Instead(c.words.first(c.count() - 2));
+  c.reply.Ok();
 }
 
 void MSet(CommandContext& c) {
+  if (RanAsInRedis(c)) return;
   if (c.count() % 3 != 1) return ReplyWrongArity(c);
   // What is wrong with any is found before the first is set, as far as it does not depend on another. A primary has judged already.
   std::vector<std::unique_ptr<Document>> documents(c.count());
@@ -242,31 +276,38 @@ void MSet(CommandContext& c) {
     documents[i] = MakeDocument(c, c.word(i + 2), &error);
     if (!error.empty()) return c.reply.Error(error);
   }
-  std::vector<size_t> done;
+  std::vector<std::pair<size_t, std::vector<std::string>>> done;  // with their exact paths
+  bool is_portable = true;
   for (size_t i = 1; i < c.count(); i += 3) {
     const std::optional<DocumentKey> key = FindDocumentForWrite(c, i);
     CHECK(key.has_value());
+    SetResult result;
     if (documents[i] != nullptr) {
       kDocuments.Store(c, key->key, key->entry, std::move(documents[i]));
       NotifyJson(c, "json.mset", key->key.bytes);
-    } else if (const SetResult result =
-                   SetWithin(c, *key, c.word(i + 1), c.word(i + 2), SetIf::kAlways, "json.mset");
-               !result.error.empty() || result.refused) {
-      continue;  // Valkey: what no longer fits after the command's own changes is passed over
+    } else {
+      result = SetWithin(c, *key, c.word(i + 1), c.word(i + 2), SetIf::kAlways, "json.mset");
     }
-    done.push_back(i);
+    // Valkey: what no longer fits after the command's own changes is passed over.
+    if (!result.error.empty() || result.refused) continue;
+    is_portable &= result.exact_paths.empty();
+    done.emplace_back(i, std::move(result.exact_paths));
   }
   // Where this server's limits passed one over, others might not.
-  if (3 * done.size() + 1 < c.count()) {
-    if (done.empty()) c.effect.Nothing();
-    for (const size_t i : done) {
-      c.effect.Instead({"JSON.SET", c.word(i), c.word(i + 1), c.word(i + 2)});
+  if (!is_portable || 3 * done.size() + 1 < c.count()) {
+    c.effect.Nothing();
+    for (auto& [i, paths] : done) {
+      if (paths.empty()) paths.emplace_back(c.word(i + 1));
+      for (const std::string& path : paths) {
+        c.effect.Instead({"JSON.SET", c.word(i), path, c.word(i + 2)});
+      }
     }
   }
   c.reply.Ok();
 }
 
 void Merge(CommandContext& c) {
+  if (RanAsInRedis(c)) return;
   const std::optional<DocumentKey> key = FindDocumentForWrite(c, 1);
   if (!key) return;
   if (key->document == nullptr && !IsRootText(c.word(2))) return c.reply.Error(kNewKeyNotRoot);
@@ -281,15 +322,13 @@ void Merge(CommandContext& c) {
     NotifyJson(c, "json.merge", key->key.bytes);
     return c.reply.Ok();
   }
-  const Path path = ParsePath(c.word(2));
   Selector selector(*key->document, Purpose::kSet);
-  error = selector.Select(path);
+  error = SelectForWrite(c, c.word(2), selector).error;
   if (!error.empty()) return c.reply.Error(error);
   error = LimitError(c, selector, DepthOf(patch->root()), c.word(3).size(),
                      key->document->UsedBytes() + patch->UsedBytes());
   if (!error.empty()) return c.reply.Error(error);
   if (selector.matches().empty() && selector.insertions().empty()) return c.reply.Null();
-  selector.DropRepeated();
   const int64_t deadline_ms = key->entry->deadline_ms();
   Change(c, *key, "json.merge",
          [&](Document& document) { return MergeAt(c, document, deadline_ms, selector, *patch); });
@@ -297,6 +336,7 @@ void Merge(CommandContext& c) {
 }
 
 void Del(CommandContext& c) {
+  if (RanAsInRedis(c)) return;
   if (c.count() > 3) return ReplyWrongArity(c);
   const std::optional<DocumentKey> key = FindDocumentForWrite(c, 1);
   if (!key) return;
@@ -306,13 +346,17 @@ void Del(CommandContext& c) {
     NotifyJson(c, "json.del", key->key.bytes);
     return c.reply.Integer(1);
   }
-  const Path path = ParsePath(c.word(2));
   Selector selector(*key->document, Purpose::kErase);
-  const ErrorText error = selector.Select(path);
+  const Selected path = SelectForWrite(c, c.word(2), selector);
+  const ErrorText error = path.error;
   if (error == kInvalidPath || error == kPathNotThere) return c.reply.Integer(0);
   if (!error.empty()) return c.reply.Error(error);
-  selector.DropRepeated();
   std::vector<Place> places = FromTheEnd(selector.matches());
+  if (!path.is_portable) {
+    for (const Place& place : places) {
+      c.effect.Instead({"JSON.DEL", c.word(1), PlaceText(*key->document, place)});
+    }
+  }
   int64_t erased = 0;
   Change(c, *key, "json.del", [&](Document& document) {
     for (const Place& place : places) erased += document.EraseAt(place);

@@ -122,4 +122,10 @@ std::string PlaceText(const Document& document, const Place& place) {
   return text;
 }
 
+std::string MemberText(const Document& document, const Place& object, std::string_view name) {
+  std::string text = PlaceText(document, object) + "[";
+  PrintString(AsNamed(name), &text);
+  return text + "]";
+}
+
 }  // namespace norn::json

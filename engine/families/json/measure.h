@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 
 #include "engine/families/json/document.h"
 
@@ -21,5 +22,7 @@ bool AreEqual(Value a, Value b);
 
 // The path that leads to `place` and nowhere else: $["name"][3]. Requires a container around the last step.
 std::string PlaceText(const Document& document, const Place& place);
+// The same for the member `name` of the object at that place, which need not have it.
+std::string MemberText(const Document& document, const Place& object, std::string_view name);
 
 }  // namespace norn::json

@@ -495,10 +495,10 @@ Path ParsePath(std::string_view text) {
 
 bool IsFatal(ErrorText error) {
   if (error.empty()) return false;
-  constexpr ErrorText kFatal[] = {kInvalidPath,       kInvalidMemberName, kInvalidNumber,
-                                  kInvalidIdentifier, kEmptyExpression,   kIndexNotNumber,
-                                  kZeroStep,          kPathTooDeep,       kTooManyDescents,
-                                  kPathTooLong,       kTooManyRepeats};
+  constexpr ErrorText kFatal[] = {
+      kInvalidPath,    kInvalidMemberName, kInvalidNumber,     kInvalidIdentifier, kEmptyExpression,
+      kIndexNotNumber, kZeroStep,          kPathTooDeep,       kTooManyDescents,   kPathTooLong,
+      kTooManyRepeats, kUnreadablePath,    kUnreadablePattern, kTooManySteps};
   for (const ErrorText fatal : kFatal) {
     if (error == fatal) return true;
   }

@@ -55,6 +55,14 @@ class Selector {
   // To be called once. An error of which not IsFatal: the path leads nowhere.
   ErrorText Select(const Path& path);
 
+  // In place of Select: takes what another reading of a path has found.
+  void Adopt(std::vector<Match> matches, std::vector<Insertion> insertions) {
+    matches_ = std::move(matches);
+    insertions_ = std::move(insertions);
+  }
+
+  const Document& document() const { return document_; }
+  Purpose purpose() const { return purpose_; }
   const std::vector<Match>& matches() const { return matches_; }
   // Each value once, where the first match stood.
   void DropRepeated();

@@ -1,0 +1,157 @@
+// The paths that clients of Redis get, and what their writes propagate.
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "engine/command/effect_testing.h"
+#include "engine/families/json/json_errors.h"
+
+namespace norn {
+namespace {
+
+class RedisPaths : public EffectTest {
+ protected:
+  RedisPaths() {
+    session().library = ClientLibrary::kRedis;
+    CompareWhatIsPropagated();
+  }
+
+  void Store(std::string_view text) {
+    ASSERT_THAT(RunWords({"JSON.SET", "k", "$", text}), IsOk());
+    TakeEffects();
+  }
+  // Each pair is a path, and the text or the error of JSON.GET.
+  void ExpectFound(std::initializer_list<std::pair<std::string_view, std::string_view>> cases) {
+    for (const auto& [path, expected] : cases) {
+      EXPECT_EQ(RunWords({"JSON.GET", "k", path}).text, expected) << path;
+    }
+  }
+};
+
+TEST_F(RedisPaths, FollowNamesIndexesAndDescents) {
+  Store(R"({"a":[0,1,2,3],"b":{"a":5,"x/y":6,"x~1y":7,"q\"":8},"$c":9})");
+  ExpectFound({{"$.a[-9]", "[0]"},
+               {"$.a[4]", "[]"},
+               {"$.a[0,0,-1]", "[0,0,3]"},
+               {"$.a[1:]", "[1,2,3]"},
+               {"$.a[:-1:2]", "[0,2]"},
+               {"$..a", "[[0,1,2,3],5]"},
+               {"$..[1]", "[1]"},
+               {"$.b.*", "[5,6,7,8]"},
+               {"$.b.x~1y", "[7]"},
+               {R"($.b["q\"", 'a'])", "[8,5]"},
+               {"$c", "9"},
+               {"b.a", "5"},
+               {".a[1]", "1"},
+               {".a[7]", json::kPathNotThere}});
+}
+
+TEST_F(RedisPaths, FiltersTestTheMembersOfObjects) {
+  Store(R"({"limit":1,"cart":{"a":{"n":0},"b":{"n":2,"on":false},"c":{"n":"x"},"d":{}}})");
+  ExpectFound({{"$.cart[?(@.n>0)].n", "[2]"},
+               {"$.cart[?@.n > $.limit].n", "[2]"},
+               {"$.cart[?(@.n!=0)]", R"([{"n":2,"on":false},{"n":"x"},{}])"},
+               {"$.cart[?(@.on)].n", "[2]"},
+               {"$.cart[?(!@.n)]", "[{}]"},
+               {"$.cart[?(@.n=='x' || @.n==0.0 && true)].n", R"([0,"x"])"},
+               {"$[?(@.*.n==2)].a", R"([{"n":0}])"},
+               {"$.limit[?(@==1)]", "[]"}});
+}
+
+TEST_F(RedisPaths, FiltersMatchRegularExpressions) {
+  Store(R"({"p":"^k","t":["tmp1","keep","a.b","é1","TMP",7]})");
+  ExpectFound({{R"($.t[?(@ =~ "^tmp")])", R"(["tmp1"])"},
+               {R"($.t[?(@ =~ "(?i)^tmp$")])", R"(["TMP"])"},
+               {R"($.t[?(@ =~ "\\.")])", R"(["a.b"])"},
+               {R"($.t[?(@ =~ '^\\w\\d$')])", R"(["é1"])"},
+               {"$.t[?(@ =~ $.p)]", R"(["keep"])"},
+               {R"($.t[?match(@, "ee")])", "[]"},
+               {R"($.t[?search(@, "ee")])", R"(["keep"])"},
+               {R"($.no[?(@ =~ "(")])", json::kUnreadablePattern},
+               {R"($.t[?(@ =~ "[a-z&&[^t]]")])", json::kUnreadablePattern}});
+  Store("[\"" + std::string(100'000, 'a') + "\"]");
+  ExpectFound({{R"($[?(@ =~ "^(a*)*(a|aa)+b")])", "[]"}});
+}
+
+TEST_F(RedisPaths, FiltersHaveTheExpressionsOfRedis810) {
+  Store(R"([{"i":1,"l":[1,2],"s":"né"},{"i":2,"l":[],"s":"abc"},{"i":3,"l":[2,7.5],"o":{"a":1}}])");
+  ExpectFound({{"$[?@.i in [1,3]].i", "[1,3]"},
+               {"$[?@.i nin [1,3]].i", "[2]"},
+               {"$[?@.l subsetof [1,2]].i", "[1,2]"},
+               {"$[?@.l anyof [2]].i", "[1,3]"},
+               {"$[?@.l noneof [2]].i", "[2]"},
+               {"$[?@.s size 2].i", "[1]"},
+               {"$[?@.l empty true].i", "[2]"},
+               {"$[?@.o == {'a':1}].i", "[3]"},
+               {"$[?(@.i + 1) * 2 == 6].i", "[2]"},
+               {"$[?-@.i % 2 == -1].i", "[1,3]"},
+               {"$[?@.i / 0 == 1].i", "[]"},
+               {"$[?length(@.s) == 3].i", "[2]"},
+               {"$[?count(@.l[*]) == 0].i", "[2]"},
+               {"$[?@.l.sum() > 9 && floor(last(@.l)) == 7].i", "[3]"},
+               {"$[?@.l.index(-2) == 1 && avg(@.l) == 1.5 && stddev(@.l) == 0.5].i", "[1]"},
+               {"$[?concat(@.s, '!') == 'abc!'].i", "[2]"}});
+}
+
+TEST_F(RedisPaths, APathThatIsNotUnderstoodIsAnError) {
+  Store(R"({"a":[1],"b":{}})");
+  for (const char* path : {"$.a.length()", "$.a[0] + 1", "$.a~", "$.no[", "$.no[?(@.x ==)]",
+                           "$.no[?foo(@)]", "$.a[::-1]", "$.a.", "length($.a)", ""}) {
+    for (const char* command : {"JSON.GET", "JSON.DEL", "JSON.TYPE", "JSON.MGET", "JSON.TOGGLE"}) {
+      EXPECT_THAT(RunWords({command, "k", path}), IsError(json::kUnreadablePath)) << path;
+    }
+  }
+  EXPECT_THAT(RunWords({"JSON.GET", "k", "$.a", "$.a~"}), IsError(json::kUnreadablePath));
+  EXPECT_THAT(Run("JSON.SET k $.*.x 1"), IsError(json::kPathNotStatic));
+  EXPECT_THAT(Run("JSON.SET k $.*.x 1 XX"), IsNil());
+  EXPECT_THAT(Run("JSON.SET k $..x 1"), IsNil());
+}
+
+TEST_F(RedisPaths, AreBounded) {
+  Store(std::string(100, '[') + std::string(100, ']'));
+  std::string chain = "$[?1";
+  std::string unions = "$";
+  for (int i = 0; i < 200; ++i) {
+    chain += " + 1";
+    unions += "[0,0]";
+  }
+  ExpectFound({{"$[?" + std::string(1000, '(') + "]", json::kPathTooDeep},
+               {"$[?" + std::string(1000, '!') + "@]", json::kPathTooDeep},
+               {chain + "]", json::kPathTooDeep},
+               {unions, json::kTooManyRepeats},
+               {"$..[?@..[?@..[?@..[?@..[?@..x]]]]]", json::kTooManySteps}});
+}
+
+// Replicas and the log read a path as valkey-json does.
+TEST_F(RedisPaths, WritesPropagateExactPathsWhereValkeyFindsOtherValues) {
+  Store(R"({"m":{"a":{"n":0,"l":[1],"s":"","b":true},"z":{"n":2}},"t":["tmp","x","tmp2"]})");
+  Repeat({{"JSON.NUMINCRBY k $.m[?(@.n==2)].n 1", R"(json.numincrby k $["m"]["z"]["n"] 1)"},
+          {"JSON.NUMINCRBY k $..n 0", "JSON.NUMINCRBY k $..n 0"},
+          {"JSON.ARRAPPEND k $.m[?(@.l)].l 2", R"(json.arrappend k $["m"]["a"]["l"] 2)"},
+          {"JSON.ARRPOP k $.m[?(@.l)].l 0", R"(json.arrpop k $["m"]["a"]["l"] 0)"},
+          {"JSON.TOGGLE k $.m[?(@.l)].b", R"(json.toggle k $["m"]["a"]["b"])"},
+          {R"(JSON.STRAPPEND k $.m[?(@.l)].s '"y"')", R"(json.strappend k $["m"]["a"]["s"] "y")"},
+          {"JSON.CLEAR k $.m[?(@.l)].l", R"(json.clear k $["m"]["a"]["l"])"},
+          {"JSON.SET k $.m[?(@.n==3)].n 4 XX", R"(JSON.SET k $["m"]["z"]["n"] 4)"},
+          {"JSON.MSET k $.m[?(@.n==4)].n 5 k $.u 6",
+           R"(MULTI; JSON.SET k $["m"]["z"]["n"] 5; JSON.SET k $.u 6; EXEC)"},
+          {"JSON.SET k $.v~1 7", R"(JSON.SET k $["v~01"] 7)"},
+          {"JSON.DEL k $.m[?(@.n==0)]", R"(JSON.DEL k $["m"]["a"])"},
+          {R"(JSON.DEL k '$.t[?(@ =~ "^tmp")]')",
+           R"(MULTI; JSON.DEL k $["t"][2]; JSON.DEL k $["t"][0]; EXEC)"}});
+  ExpectFound({{".", R"({"m":{"z":{"n":5}},"t":["x"],"u":6,"v~1":7})"}});
+}
+
+TEST_F(RedisPaths, OtherClientsAndLogsKeepValkeysPaths) {
+  Store(R"({"cart":{"a":{"n":0},"n":0}})");
+  session().library = ClientLibrary::kValkey;
+  ExpectFound({{"$.cart[?(@.n==0)]", R"([{"a":{"n":0},"n":0}])"}});
+  options().module_replies = config::ModuleReplies::kRedis;
+  session().from_primary = true;
+  EXPECT_THAT(Run("JSON.DEL k $.cart[?(@.n==0)]"), IsInt(1));
+  ExpectFound({{".", "{}"}});
+}
+
+}  // namespace
+}  // namespace norn
