@@ -14,6 +14,7 @@
 // | JSON.ARRINDEX, JSON.ARRTRIM | a negative start is 0 | negative indexes count from the end |
 // | JSON.CLEAR | clears strings and booleans too | leaves them |
 // | JSON.DEL | counts values within deleted values too | counts the outermost |
+// | paths of JSON.* | engine/families/json/selector.h | engine/families/json/redis_selector.h |
 
 #include "engine/command/command.h"
 

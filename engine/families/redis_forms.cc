@@ -13,17 +13,17 @@ namespace {
 
 using RedisArgs = std::span<const std::string_view>;
 
-RedisForm FormOf(RedisArgs args) { return {.args = {args.begin(), args.end()}}; }
+RedisForm CopiedForm(RedisArgs args) { return {.args = {args.begin(), args.end()}}; }
 
 RedisForm RenamedForm(RedisArgs args, std::string_view name) {
-  RedisForm form = FormOf(args);
+  RedisForm form = CopiedForm(args);
   form.args[0] = name;
   return form;
 }
 
 // Redis ignores the arguments after the first `count`.
 RedisForm FirstArgsOnly(RedisArgs args, size_t count) {
-  return args.size() > count ? FormOf(args.first(count)) : RedisForm();
+  return args.size() > count ? CopiedForm(args.first(count)) : RedisForm();
 }
 
 // ---- JSON ----
@@ -46,7 +46,7 @@ RedisForm JsonSetForm(RedisArgs args) {
   }
   if (float_type) options.insert(options.end(), {"FPHA", *float_type});
   if (options.size() == args.size() - kFirstOption && !float_type) return {};
-  RedisForm form = FormOf(args.first(kFirstOption));
+  RedisForm form = CopiedForm(args.first(kFirstOption));
   form.args.insert(form.args.end(), options.begin(), options.end());
   return form;
 }
@@ -57,7 +57,7 @@ RedisForm JsonPopForm(RedisArgs args) {
   const bool has_index = args.size() > path + 1 && ParseInt64(args[path + 1]);
   const size_t end = std::min(args.size(), path + (has_index ? 2 : 1));
   if (args.size() <= 2 || (path == 2 && end == args.size())) return {};
-  RedisForm form = FormOf(args.first(2));
+  RedisForm form = CopiedForm(args.first(2));
   for (size_t at = path; at < end; ++at) form.args.emplace_back(args[at]);
   return form;
 }
@@ -140,7 +140,7 @@ RedisForm InsertForm(RedisArgs args, bool is_bloom, RedisRelease release) {
   if (!is_changed || at >= args.size()) return {};
   if (!scales) options.emplace_back("nonscaling");
   options.emplace_back("items");
-  RedisForm form = FormOf(args.first(2));
+  RedisForm form = CopiedForm(args.first(2));
   form.args.insert(form.args.end(), options.begin(), options.end());
   for (const std::string_view item : args.subspan(at + 1)) form.args.emplace_back(item);
   return form;

@@ -89,7 +89,7 @@ TEST_F(PrimaryStreamTest, ATranslatedWriteOfRedisGoesOnlyToReplicasThatCanReadIt
   EXPECT_EQ(stream_.Answer(Resume(stream_, 509), facts).kind, SyncAnswer::Kind::kFull);
   EXPECT_EQ(stream_.Answer(Resume(stream_, 510), facts).line, resumed + "\r\n");
   facts.capa_redis_spans = true;
-  EXPECT_EQ(stream_.Answer(Resume(stream_, 500), facts).line, resumed + " 0:0,500:802,520:0\r\n");
+  EXPECT_EQ(stream_.Answer(Resume(stream_, 500), facts).line, resumed + " 0:802,520:0\r\n");
 }
 
 TEST_F(PrimaryStreamTest, APromotedReplicaServesTheOldHistory) {

@@ -372,6 +372,13 @@ void RedisPathParser::JsonText(std::string* json, bool* has_escapes) {
   } while (open > 0 && ok());
 }
 
+// Tells whether the text computes a value, as `-$.a` does. Before Redis 8.10, `-$` was a name there.
+bool IsSignedPath(std::string_view text) {
+  if (!text.starts_with('-') && !text.starts_with('+')) return false;
+  text.remove_prefix(1);
+  return text == "$" || text.starts_with("$.") || text.starts_with("$[");
+}
+
 }  // namespace
 
 RedisPath ParseRedisPath(std::string_view text, TrailingTilde tilde) {
@@ -379,6 +386,8 @@ RedisPath ParseRedisPath(std::string_view text, TrailingTilde tilde) {
   path.legacy = text != "$" && !text.starts_with("$.") && !text.starts_with("$[");
   if (text.size() > kRedisPathBytesMax) {
     path.error = kPathTooLong;
+  } else if (tilde == TrailingTilde::kOperator && IsSignedPath(text)) {
+    path.error = kUnreadablePath;
   } else if (!path.legacy) {
     RedisPathParser(text.substr(1), tilde, &path).Whole();
   } else if (text != ".") {

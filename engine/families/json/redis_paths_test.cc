@@ -97,7 +97,7 @@ TEST_F(RedisPaths, FiltersHaveTheExpressionsOfRedis810) {
 TEST_F(RedisPaths, APathThatIsNotUnderstoodIsAnError) {
   Store(R"({"a":[1],"b":{}})");
   for (const char* path : {"$.a.length()", "$.a[0] + 1", "$.a~", "$.no[", "$.no[?(@.x ==)]",
-                           "$.no[?foo(@)]", "$.a[::-1]", "$.a.", "length($.a)", ""}) {
+                           "$.no[?foo(@)]", "$.a[::-1]", "$.a.", "-$.a", "length($.a)", ""}) {
     for (const char* command : {"JSON.GET", "JSON.DEL", "JSON.TYPE", "JSON.MGET", "JSON.TOGGLE"}) {
       EXPECT_THAT(RunWords({command, "k", path}), IsError(json::kUnreadablePath)) << path;
     }
@@ -126,13 +126,13 @@ TEST_F(RedisPaths, AreBounded) {
 // Replicas and the log read a path as valkey-json does.
 TEST_F(RedisPaths, WritesPropagateExactPathsWhereValkeyFindsOtherValues) {
   Store(R"({"m":{"a":{"n":0,"l":[1],"s":"","b":true},"z":{"n":2}},"t":["tmp","x","tmp2"]})");
-  Repeat({{"JSON.NUMINCRBY k $.m[?(@.n==2)].n 1", R"(json.numincrby k $["m"]["z"]["n"] 1)"},
+  Repeat({{"JSON.NUMINCRBY k $.m[?(@.n==2)].n 1", R"(JSON.NUMINCRBY k $["m"]["z"]["n"] 1)"},
           {"JSON.NUMINCRBY k $..n 0", "JSON.NUMINCRBY k $..n 0"},
-          {"JSON.ARRAPPEND k $.m[?(@.l)].l 2", R"(json.arrappend k $["m"]["a"]["l"] 2)"},
-          {"JSON.ARRPOP k $.m[?(@.l)].l 0", R"(json.arrpop k $["m"]["a"]["l"] 0)"},
-          {"JSON.TOGGLE k $.m[?(@.l)].b", R"(json.toggle k $["m"]["a"]["b"])"},
-          {R"(JSON.STRAPPEND k $.m[?(@.l)].s '"y"')", R"(json.strappend k $["m"]["a"]["s"] "y")"},
-          {"JSON.CLEAR k $.m[?(@.l)].l", R"(json.clear k $["m"]["a"]["l"])"},
+          {"JSON.ARRAPPEND k $.m[?(@.l)].l 2", R"(JSON.ARRAPPEND k $["m"]["a"]["l"] 2)"},
+          {"JSON.ARRPOP k $.m[?(@.l)].l 0", R"(JSON.ARRPOP k $["m"]["a"]["l"] 0)"},
+          {"JSON.TOGGLE k $.m[?(@.l)].b", R"(JSON.TOGGLE k $["m"]["a"]["b"])"},
+          {R"(JSON.STRAPPEND k $.m[?(@.l)].s '"y"')", R"(JSON.STRAPPEND k $["m"]["a"]["s"] "y")"},
+          {"JSON.CLEAR k $.m[?(@.l)].l", R"(JSON.CLEAR k $["m"]["a"]["l"])"},
           {"JSON.SET k $.m[?(@.n==3)].n 4 XX", R"(JSON.SET k $["m"]["z"]["n"] 4)"},
           {"JSON.MSET k $.m[?(@.n==4)].n 5 k $.u 6",
            R"(MULTI; JSON.SET k $["m"]["z"]["n"] 5; JSON.SET k $.u 6; EXEC)"},
