@@ -233,6 +233,8 @@ XREAD STREAMS none 0
 {since:8.0,resp:3} XREAD STREAMS none a + + => ["a", [["3-1", ["f", "3"]]]]
 {since:8.0,resp:2} XREAD STREAMS a b + $ => [["a", [["3-1", ["f", "3"]]]]]
 {since:8.0,resp:3} XREAD STREAMS a b + $ => ["a", [["3-1", ["f", "3"]]]]
+XGROUP CREATE new g $ MKSTREAM
+{since:9.1,resp:2} XREAD STREAMS new a + + => [["a", [["3-1", ["f", "3"]]]]]
 XREAD STREAMS a >
 XREAD STREAMS a -
 XREAD STREAMS a x

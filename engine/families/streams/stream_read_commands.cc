@@ -124,8 +124,8 @@ bool ReadFromWord(CommandContext& c, const ReadWords& words, size_t at, const St
     if (words.is_group) return ReplyMeaningless(c, word);
     if (stream == nullptr) return true;
     from->behind = stream->last_id();
-    if (word == "$" || from->behind.Decrement()) return true;
-    return c.reply.Error("ERR the stream last element ID is 0-0"), false;
+    if (word == "+" && !from->behind.Decrement()) from->behind = {};  // it never had an entry
+    return true;
   }
   if (word == ">") {
     from->is_new = true;
