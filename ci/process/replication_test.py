@@ -190,6 +190,11 @@ class Promises(ReplicationCase):
             wire.run("SET", "a", "2")
             self.assertEqual(wire.run("WAITAOF", 1, 1, 1500), [1, 0])
 
+    def test_waitaof_ends_when_the_first_rewrite_has_the_write(self):
+        with self.serve().wire() as wire:
+            wire.send(b"MULTI\r\nCONFIG SET appendonly yes\r\nSET a 1\r\nEXEC\r\nWAITAOF 1 0 0\r\n")
+            self.assertEqual([wire.read_raw() for _ in range(5)][-1], b"*2\r\n:1\r\n:0\r\n")
+
     def test_waitaof_ends_when_the_log_is_switched_off(self):
         server = self.serve({"appendonly": "yes"})
         replies = []

@@ -621,7 +621,11 @@ absl::Status AofLog::InstallBase(const std::string& temp_path, AofBaseKind kind)
   if (dead_) return last_error_;
 
   settled_bytes_ = base->bytes;
-  if (state_ == State::kWaitRewrite) state_ = State::kOn;  // L7
+  if (state_ == State::kWaitRewrite) {
+    state_ = State::kOn;  // L7
+    // The base has made the earlier writes durable, and no sync of the file need follow.
+    if (hooks_.on_synced) hooks_.on_synced();
+  }
   encoder_.NoteNewBase(base->fingerprint);
   needs_position_ = true;
   AppendCurrentPosition();
