@@ -4,6 +4,7 @@ import base64
 import hashlib
 import json
 import os
+import threading
 import time
 import unittest
 from pathlib import Path
@@ -61,6 +62,32 @@ class Buckets(ArchiveCase):
         self.tool("--check", self.url, "--s3-container-host", agent.endpoint, variables={"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI": "/v2/task"})
         Path(self.path("keys")).write_text("[shop]\naws_access_key_id=a\naws_secret_access_key=b\naws_session_token=temporary\n", encoding="ascii")
         self.tool("--check", self.url, variables={"AWS_SHARED_CREDENTIALS_FILE": self.path("keys"), "AWS_PROFILE": "shop"})
+
+    def test_uploads_go_on_while_a_renewal_of_valid_keys_waits(self) -> None:
+        """The agent answers a renewal only after a later write is archived. A node that waited for it would give that request up first."""
+        renewals: list[Request] = []
+        is_silent, may_answer = threading.Event(), threading.Event()
+        self.addCleanup(may_answer.set)
+
+        def issue(request: Request) -> Answer:
+            if not is_silent.is_set():
+                expiry = time.strftime("%Y-%m-%dT%H:%M:%S+0000", time.gmtime(time.time() + 12))
+                return 200, json.dumps({**json.loads(KEYS), "Token": "first", "Expiration": expiry}).encode()
+            renewals.append(request)
+            may_answer.wait()
+            return 200, KEYS
+        agent = self.mock()
+        agent.hook = issue
+        self.store = {"s3-endpoint": self.s3.endpoint, "s3-container-url": agent.endpoint + "/v1"}
+        server = self.server(self.archiving())
+        self.await_archived(server)
+        is_silent.set()
+        wait_for(lambda: server.ask("INCR", "n") and renewals, "the keys are due for renewal", WITHIN_S)
+        self.write(server, "v", "1")
+        self.assertEqual(len(renewals), 1)
+        may_answer.set()
+        self.s3.hook = lambda request: None if request.headers["x-amz-security-token"] == "temporary" else error(403, "ExpiredToken")
+        self.write(server, "v", "2")
 
     def test_a_transient_error_repeats_one_request(self) -> None:
         seen: set[str] = set()

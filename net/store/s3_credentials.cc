@@ -10,6 +10,7 @@
 #include "engine/base/words.h"
 #include "engine/config/words.h"
 #include "engine/families/json/document.h"
+#include "engine/fiber/spawn.h"
 #include "engine/persist/file_source.h"
 #include "net/store/s3_http.h"
 #include "net/store/s3_text.h"
@@ -125,14 +126,23 @@ absl::StatusOr<S3Keys> S3Credentials::Get() {
     while (is_fetching_ && !keys_) env_.executor().Park(env_.clock().Now() + kPoll);
   } else if (!keys_ || env_.clock().Now() >= renew_at_) {
     is_fetching_ = true;
-    const absl::StatusOr<S3Keys> fresh = Fetch();
-    is_fetching_ = false;
-    if (fresh.ok()) keys_ = *fresh;
-    if (!fresh.ok()) fetch_error_ = fresh.status();
-    if (!fresh.ok() || !service_) renew_at_ = env_.clock().Now() + kRenewAgainAfter;
+    if (keys_ && env_.clock().Now() < expires_at_) {
+      SpawnFiber(env_.executor(), [self = shared_from_this()] { self->Renew(); });
+    } else {
+      Renew();
+    }
   }
   if (keys_) return *keys_;
   return fetch_error_;
+}
+
+void S3Credentials::Renew() {
+  CHECK(is_fetching_);
+  const absl::StatusOr<S3Keys> fresh = Fetch();
+  is_fetching_ = false;
+  if (fresh.ok()) keys_ = *fresh;
+  if (!fresh.ok()) fetch_error_ = fresh.status();
+  if (!fresh.ok() || !service_) renew_at_ = env_.clock().Now() + kRenewAgainAfter;
 }
 
 bool S3Credentials::Invalidate(const S3Keys& refused) {
@@ -245,6 +255,7 @@ absl::StatusOr<S3Keys> S3Credentials::Accept(S3Keys keys, std::string_view expir
   const int64_t now_ms = ParseHttpDate(response.date).value_or(env_.clock().Wall().unix_s()) * 1000;
   const int64_t life_ms = std::clamp<int64_t>(*expires_ms - now_ms, 2000, kKeysLifeMaxMs);
   renew_at_ = env_.clock().Now() + Duration::Millis(life_ms / 2);
+  expires_at_ = env_.clock().Now() + Duration::Millis(life_ms);
   return keys;
 }
 

@@ -4,6 +4,7 @@
 //
 // No message shows a secret. Fibers of one executor may call it at once.
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,17 +23,21 @@ absl::Status CheckCredentialOptions(const config::Options& options);
 // Returns one profile of a file in the format of ~/.aws/credentials.
 S3Keys ParseCredentialsFile(std::string_view text, std::string_view profile = "default");
 
-class S3Credentials {
+// Must be owned by a shared_ptr, because a renewal may outlive the caller.
+class S3Credentials : public std::enable_shared_from_this<S3Credentials> {
  public:
   // Requires CheckCredentialOptions.
   S3Credentials(env::Env& env, const config::Options& options);
 
-  // Renews the keys when they are due. If that fails, the last ones serve until the store refuses them. Parks.
+  // Renews the keys when they are due. While the last ones are valid, a service is asked in the background. If the renewal fails, they
+  // serve until the store refuses them. Parks.
   absl::StatusOr<S3Keys> Get();
   // The store has refused the keys. Returns whether Get may find others.
   bool Invalidate(const S3Keys& refused);
 
  private:
+  // Requires is_fetching_, and clears it. Parks.
+  void Renew();
   absl::StatusOr<S3Keys> Fetch();
   absl::StatusOr<S3Keys> ReadFile();
   absl::StatusOr<S3Keys> AssumeRole();
@@ -55,6 +60,7 @@ class S3Credentials {
   absl::Status fetch_error_ = absl::UnavailableError("the credentials were refused");
   std::optional<S3Keys> keys_;
   Instant renew_at_ = Instant::Past();
+  Instant expires_at_ = Instant::Past();  // of keys from a service
 };
 
 }  // namespace norn::net::store

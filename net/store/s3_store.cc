@@ -55,7 +55,7 @@ S3Store::S3Store(env::Env& env, const config::Options& options, HttpOrigin endpo
       encryption_headers_(EncryptionHeaders(options)),
       client_(env, OriginOfBucket(std::move(endpoint), place_.bucket, path_style_),
               S3HttpOptions(options.s3_ca_cert_file, HttpOrigin::Parse(options.s3_proxy))),
-      credentials_(env, options),
+      credentials_(std::make_shared<S3Credentials>(env, options)),
       pauses_(env.entropy().Next()) {}
 
 absl::Status S3Store::Put(const std::string& name, std::string_view bytes) {
@@ -172,7 +172,7 @@ absl::StatusOr<std::string> S3Store::Call(const Request& request) {
 
 absl::StatusOr<std::string> S3Store::Attempt(const Request& request,
                                              const std::string& body_sha256) {
-  const absl::StatusOr<S3Keys> keys = credentials_.Get();
+  const absl::StatusOr<S3Keys> keys = credentials_->Get();
   if (!keys.ok()) return keys.status();
   std::string path = path_style_ ? "/" + place_.bucket : "";
   if (!request.key.empty() || path.empty()) path += "/" + UriEncodePath(request.key);
@@ -222,8 +222,8 @@ absl::StatusCode S3Store::CodeOfRefusal(const HttpReply& response, const S3Keys&
     return absl::StatusCode::kAborted;
   }
   if (status == 401 || status == 403 || code == "ExpiredToken" || code == "InvalidToken") {
-    return credentials_.Invalidate(keys) ? absl::StatusCode::kAborted
-                                         : absl::StatusCode::kPermissionDenied;
+    return credentials_->Invalidate(keys) ? absl::StatusCode::kAborted
+                                          : absl::StatusCode::kPermissionDenied;
   }
   return code == "NoSuchKey" ? absl::StatusCode::kNotFound : absl::StatusCode::kFailedPrecondition;
 }

@@ -5,6 +5,7 @@
 // at once with new credentials if they were refused, and with the server's time if the clocks differ too much.
 
 #include <map>
+#include <memory>
 #include <string>
 
 #include "engine/base/prng.h"
@@ -60,7 +61,7 @@ class S3Store final : public ObjectStore {
   const std::map<std::string, std::string> encryption_headers_;
   size_t spare_fibers_ = connections_ - 1;  // nested calls of ForEach share them
   HttpClient client_;
-  S3Credentials credentials_;
+  const std::shared_ptr<S3Credentials> credentials_;
   Prng pauses_;
   int64_t clock_offset_s_ = 0;  // the server's time minus this machine's
 };

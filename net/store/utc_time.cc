@@ -22,9 +22,12 @@ bool HasDigitPattern(std::string_view text, std::string_view pattern) {
 
 std::optional<int64_t> ZoneSeconds(std::string_view zone) {
   if (zone == "Z") return 0;
-  if (!HasDigitPattern(zone, "+00:00") && !HasDigitPattern(zone, "-00:00")) return std::nullopt;
-  const int64_t hours = ParseDigits(zone.substr(1, 2)).value_or(0);
-  const int64_t minutes = ParseDigits(zone.substr(4)).value_or(0);
+  if (!zone.starts_with('+') && !zone.starts_with('-')) return std::nullopt;
+  const std::string_view digits = zone.substr(1);
+  const bool has_minutes = HasDigitPattern(digits, "00:00") || HasDigitPattern(digits, "0000");
+  if (!has_minutes && !HasDigitPattern(digits, "00")) return std::nullopt;
+  const int64_t hours = ParseDigits(digits.substr(0, 2)).value_or(0);
+  const int64_t minutes = has_minutes ? ParseDigits(zone.substr(zone.size() - 2)).value_or(0) : 0;
   if (hours > 23 || minutes > 59) return std::nullopt;
   return (hours * 60 + minutes) * (zone[0] == '-' ? -60 : 60);
 }
