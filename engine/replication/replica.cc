@@ -6,6 +6,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "engine/base/number.h"
+#include "engine/base/one_line.h"
 #include "engine/base/plant.h"
 #include "engine/command/command.h"
 #include "engine/command/table.h"
@@ -116,7 +117,7 @@ std::string LinkStatus::InfoLines(StreamOffset offset, Instant now) const {
       "master_host:{}\r\nmaster_port:{}\r\nmaster_link_status:{}\r\n"
       "master_last_io_seconds_ago:{}\r\nmaster_sync_in_progress:{}\r\nslave_read_repl_offset:{}\r\n"
       "slave_repl_offset:{}\r\nreplicas_repl_buffer_size:{}\r\nreplicas_repl_buffer_peak:{}\r\n",
-      host, port, up ? "up" : "down", up ? WholeSeconds(now - last_io) : -1,
+      OnOneLine(host), port, up ? "up" : "down", up ? WholeSeconds(now - last_io) : -1,
       state == LinkState::kTransfer ? 1 : 0, std::max(read_offset, offset), offset,
       stream_buffer_bytes, stream_buffer_peak_bytes);
   if (state == LinkState::kTransfer) {
@@ -135,7 +136,7 @@ std::string LinkStatus::InfoLines(StreamOffset offset, Instant now) const {
     lines += fmt::format("master_link_down_since_seconds:{}\r\n",
                          was_up ? WholeSeconds(now - down_since) : -1);
   }
-  if (!error.empty()) lines += fmt::format("master_link_error:{}\r\n", error);
+  if (!error.empty()) lines += fmt::format("master_link_error:{}\r\n", OnOneLine(error));
   return lines;
 }
 

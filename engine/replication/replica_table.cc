@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "engine/base/check.h"
+#include "engine/base/one_line.h"
 
 namespace norn {
 namespace {
@@ -125,7 +126,7 @@ std::string ReplicaTable::InfoLines(Instant now) const {
   int index = 0;
   for (const auto& [id, replica] : replicas_) {
     lines += fmt::format("slave{}:ip={},port={},state={},offset={},lag={},type={}\r\n", index++,
-                         replica.facts.ip(), replica.facts.listening_port,
+                         OnOneLine(replica.facts.ip()), replica.facts.listening_port,
                          ReplicaStateName(replica.state), std::max<StreamOffset>(replica.acked, 0),
                          IsOnline(replica) ? LagSeconds(replica, now) : 0, TypeName(replica));
   }

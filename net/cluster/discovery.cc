@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/base/number.h"
+#include "engine/base/one_line.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/spawn.h"
@@ -254,7 +255,7 @@ void Discovery::ForgetReplaced() {
 std::string Discovery::Info() const {
   if (options().cluster_seeds.empty()) return "";
   std::string info = fmt::format("cluster_seeds_answering:{}\r\n", seeds_answering_);
-  if (!obstacle_.empty()) info += fmt::format("cluster_not_founded:{}\r\n", obstacle_);
+  if (!obstacle_.empty()) info += fmt::format("cluster_not_founded:{}\r\n", OnOneLine(obstacle_));
   return info;
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/number.h"
+#include "engine/base/one_line.h"
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 
@@ -172,7 +173,7 @@ std::string FlightRecorder::Info() const {
       "cluster_flight_recorder:{}\r\ncluster_flight_recorder_inputs:{}\r\n"
       "cluster_flight_recorder_bytes_written:{}\r\ncluster_flight_recorder_file:{}\r\n",
       kStates[static_cast<size_t>(state_)], log_.noted(), written_,
-      file_ == nullptr ? "" : PathOf(number_));
+      file_ == nullptr ? "" : OnOneLine(PathOf(number_)));
 }
 
 }  // namespace norn::net

@@ -7,6 +7,8 @@
 #pragma clang attribute push(__attribute__((no_sanitize("pointer-overflow"))), apply_to = function)
 #endif
 #include <rapidjson/writer.h>
+
+#include "engine/base/one_line.h"
 #ifdef __clang__
 #pragma clang attribute pop
 #endif
@@ -108,7 +110,14 @@ JsonText JsonArray(const std::vector<JsonText>& elements) {
 
 std::string HtmlText(std::string_view text) {
   std::string html;
-  for (const char c : text) {
+  for (size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    const size_t control_bytes = c == '\n' || c == '\t' ? 0 : LeadingControlBytes(text.substr(at));
+    if (control_bytes > 0) {
+      html += '?';
+      at += control_bytes - 1;
+      continue;
+    }
     switch (c) {
       case '<':
         html += "&lt;";

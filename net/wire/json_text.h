@@ -60,7 +60,7 @@ JsonText JsonArray(const Range& range, ToJson to_json = {}) {
   return JsonArray(elements);
 }
 
-// Text inside HTML, outside of tags.
+// Text inside HTML, outside of tags. A page may be printed to a terminal, so control characters other than newline and tab become '?'.
 std::string HtmlText(std::string_view text);
 
 }  // namespace norn::net

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "engine/base/number.h"
+#include "engine/base/one_line.h"
 #include "engine/command/command.h"
 
 #include <fmt/format.h>
@@ -108,6 +109,8 @@ InfoLines::InfoLines(std::string_view title) {
 }
 
 InfoLines& InfoLines::Add(std::string_view name, std::string_view value) {
+  std::string safe_value;
+  if (!IsPrintableAscii(value)) value = safe_value = OnOneLine(value);
   const size_t old_bytes = text_.size();
   text_.resize(old_bytes + name.size() + value.size() + 3);
   char* to = std::ranges::copy(name, &text_[old_bytes]).out;

@@ -3,6 +3,7 @@
 #include <cmath>
 #include <string>
 
+#include "engine/base/one_line.h"
 #include "engine/command/latency.h"
 #include "engine/command/table.h"
 #include "engine/families/server/info.h"
@@ -18,7 +19,7 @@ std::string SafeName(std::string_view name) {
   for (char& c : safe) {
     if (c == '#' || c == ':' || c == '\n' || c == '\r') c = '_';
   }
-  return safe;
+  return OnOneLine(safe);
 }
 
 void AddTraffic(InfoLines& lines, const NodeStats& stats) {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "engine/base/one_line.h"
 #include "engine/base/status.h"
 #include "engine/command/shared_config_control.h"
 #include "engine/fiber/spawn.h"
@@ -25,12 +26,6 @@ constexpr Duration kArchiveUpkeepPeriod = Duration::Seconds(1);
 constexpr Duration kRetentionPeriodMax = Duration::Seconds(3600);
 constexpr Duration kFirstRetentionAfter = Duration::Seconds(60);
 constexpr Duration kLastUploadWithin = Duration::Seconds(1);
-
-std::string WithoutLineBreaks(std::string text) {
-  std::ranges::replace_if(
-      text, [](unsigned char c) { return c < ' '; }, ' ');
-  return text;
-}
 
 }  // namespace
 
@@ -128,7 +123,7 @@ absl::StatusOr<std::string> Archiver::Mark(std::string_view name) {
   });
   if (mark.ok()) return store::IsoTime(mark->unix_ms);
   return absl::UnavailableError(
-      WithoutLineBreaks(fmt::format("TRYAGAIN No mark was stored: {}", MessageOf(mark.status()))));
+      OnOneLine(fmt::format("TRYAGAIN No mark was stored: {}", MessageOf(mark.status()))));
 }
 
 absl::StatusOr<MarkName> Archiver::AttemptMark(const std::string& label, int64_t hold_ms) {
@@ -252,9 +247,10 @@ std::string Archiver::InfoHere() {
       StateName(), history != nullptr, history == nullptr ? "" : history->id,
       tracker_.Lag().millis(), history == nullptr ? 0 : end - history->uploaded,
       counters.uploaded_bytes, counters.bases, counters.gaps, counters.marks, counters.marks_missed,
-      owner_.finding().owner, owner_.finding().is_newcomer, owner_.finding().other_owners,
-      tracker_.buffer_bytes(), tracker_.IsCongested() && !log_.failing(),
-      oldest_segment_age_ms_ / 1000, counters.errors, WithoutLineBreaks(counters.last_error));
+      OnOneLine(owner_.finding().owner), owner_.finding().is_newcomer,
+      owner_.finding().other_owners, tracker_.buffer_bytes(),
+      tracker_.IsCongested() && !log_.failing(), oldest_segment_age_ms_ / 1000, counters.errors,
+      OnOneLine(counters.last_error));
 }
 
 }  // namespace norn::net::archive

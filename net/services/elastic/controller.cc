@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/one_line.h"
 #include "engine/base/status.h"
 #include "engine/elastic/planner.h"
 #include "engine/fiber/spawn.h"

@@ -7,6 +7,7 @@
 #include <array>
 #include <utility>
 
+#include "engine/base/one_line.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "engine/command/errors.h"

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "engine/base/one_line.h"
 #include "engine/base/words.h"
 
 namespace norn::net::elastic {
@@ -21,13 +22,6 @@ int HotSlotOf(const norn::elastic::Figures& figures) {
 }
 
 }  // namespace
-
-std::string OnOneLine(std::string_view text) {
-  std::string line(text);
-  std::ranges::replace_if(
-      line, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
-  return line;
-}
 
 std::string StatusText(std::string_view state, std::string_view reason) {
   std::string text;

@@ -41,7 +41,4 @@ std::string StatusText(const Standing& standing, Instant now);
 std::string StatusText(std::string_view state, std::string_view reason);
 std::string InfoText(const Standing& standing);
 
-// Replaces control characters.
-std::string OnOneLine(std::string_view text);
-
 }  // namespace norn::net::elastic

@@ -1,6 +1,7 @@
 #include "net/services/sentinel/sentinel_replies.h"
 
 #include "engine/base/check.h"
+#include "engine/base/one_line.h"
 #include "engine/cluster/member/link_watch.h"
 
 #include <fmt/format.h>
@@ -78,8 +79,9 @@ void ReplyInfoCache(const SentinelView& view, ReplyWriter& reply) {
     add(replica,
         fmt::format("role:slave\r\nmaster_host:{}\r\nmaster_port:{}\r\n"
                     "master_link_status:{}\r\nslave_repl_offset:{}\r\nslave_priority:{}\r\n",
-                    view.primary->host, view.primary->port, IsLinked(replica, view) ? "up" : "down",
-                    replica.offset, replica.may_lead ? kUsualPriority : 0));
+                    OnOneLine(view.primary->host), view.primary->port,
+                    IsLinked(replica, view) ? "up" : "down", replica.offset,
+                    replica.may_lead ? kUsualPriority : 0));
   }
 }
 
@@ -154,8 +156,8 @@ std::string SentinelSection(const SentinelView& view) {
   const bool doubted = view.primary->down || !view.hears_majority;
   const std::string_view status = view.primary->failed ? "odown" : doubted ? "sdown" : "ok";
   return text + fmt::format("master0:name={},status={},address={}:{},slaves={},sentinels={}\r\n",
-                            view.name, status, view.primary->host, view.primary->port,
-                            view.replicas.size(), view.sentinels.size() + 1);
+                            OnOneLine(view.name), status, OnOneLine(view.primary->host),
+                            view.primary->port, view.replicas.size(), view.sentinels.size() + 1);
 }
 
 }  // namespace norn::net

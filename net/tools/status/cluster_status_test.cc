@@ -157,7 +157,7 @@ TEST_F(StatusOfReports, NamesStayText) {
   layout_.nodes[5].host = "`id`";
   layout_.nodes[5].line.availability_zone = "<img>\x1b[2J";
   const ClusterStatus status = Of(Reports());
-  EXPECT_THAT(StatusPage(status), HasSubstr("&lt;img&gt;"));
+  EXPECT_THAT(StatusPage(status), HasSubstr("&lt;img&gt;?[2J"));
   EXPECT_THAT(StatusPage(status), Not(HasSubstr("<img")));
   EXPECT_THAT(StatusText(status), HasSubstr("<img>?[2J"));
   std::deque<NodeReport> reports = Reports();
