@@ -1,6 +1,7 @@
 #include "engine/families/json/document.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "engine/base/plant.h"
@@ -115,6 +116,22 @@ void Document::Replace(const Place& place, std::string_view packed) {
   Settle(spot);
 }
 
+size_t Document::AppendToString(const Place& place, std::string_view more) {
+  const Spot spot = Locate(place);
+  char* const token = PieceOf(spot).data + spot.at;
+  const Value old(token);
+  CHECK(old.kind() == Kind::kString);
+  const size_t length = old.String().size() + more.size();
+  if (old.far() == nullptr) {
+    Replace(place, PackedString(std::string(old.String()).append(more)));
+    return length;
+  }
+  const FarValue* const grown =
+      AppendText(heap_, static_cast<FarText*>(const_cast<FarValue*>(old.far())), more);
+  std::memcpy(token + 1, static_cast<const void*>(&grown), kFarTokenBytes - 1);
+  return length;
+}
+
 void Document::SetMember(const Place& object, uint32_t key, std::string_view packed) {
   Place member = object;
   member.push_back(key);
@@ -134,7 +151,7 @@ void Document::InsertItem(const Place& container, size_t index, std::string_view
   EnterAt(&spot, index);
   if (spot.heads.empty()) {
     if (spot.tree->pieces.empty()) {
-      spot.tree->DropIndex();
+      spot.tree->index.reset();
       return AddPiece(heap_, spot.tree, item, 1);
     }
     ++PieceOf(spot).items;
@@ -147,36 +164,47 @@ void Document::InsertItem(const Place& container, size_t index, std::string_view
 void Document::Erase(const Place& container, size_t first, size_t count) {
   while (count > 0) {
     Spot spot = Locate(container);
-    const bool keyed = Value(PieceOf(spot).data + spot.at).kind() == Kind::kObject;
+    const Kind kind = Value(PieceOf(spot).data + spot.at).kind();
     EnterAt(&spot, first);
-    const Piece& piece = PieceOf(spot);
-    // To the end of the piece, or of the container in it.
-    const char* const end =
-        spot.heads.empty() ? piece.data + piece.size_bytes : Behind(piece.data + spot.heads.back());
-    const char* const begin = piece.data + spot.at;
-    const char* at = begin;
-    size_t erased = 0;
-    for (; erased < count && at != end; ++erased) {
-      if (keyed) TakeKey(&at);
-      at = Behind(at);
-    }
-    CHECK(erased > 0);
-    const auto bytes = static_cast<size_t>(at - begin);
-    FreeWithin(heap_, {begin, bytes});
-    Change(spot, spot.at, bytes, {});
-    if (spot.heads.empty()) NoteErased(spot, erased);
-    count -= erased;
+    count -= EraseItems(spot, kind, count);
   }
+}
+
+size_t Document::EraseItems(const Spot& spot, Kind container, size_t count) {
+  const Piece& piece = PieceOf(spot);
+  const bool of_tree = spot.heads.empty();
+  // To the end of the piece, or of the container in it.
+  const char* const end =
+      of_tree ? piece.data + piece.size_bytes : Behind(piece.data + spot.heads.back());
+  const char* const begin = piece.data + spot.at;
+  const char* at = begin;
+  size_t erased = 0;
+  for (; erased < count && at != end; ++erased) {
+    if (container == Kind::kObject) {
+      const uint32_t key = TakeKey(&at);
+      if (of_tree && spot.tree->index != nullptr) spot.tree->index->Erase(key);
+    }
+    at = Behind(at);
+  }
+  CHECK(erased > 0);
+  const auto bytes = static_cast<size_t>(at - begin);
+  FreeWithin(heap_, {begin, bytes});
+  Change(spot, spot.at, bytes, {});
+  if (of_tree) NoteErased(spot, erased);
+  return erased;
 }
 
 bool Document::EraseAt(const Place& place) {
   if (place.empty() || !Find(place)) return false;
-  const Place container(place.begin(), place.end() - 1);
-  size_t index = place.back();
-  if (Items items(Find(container)); items.keyed()) {
-    for (index = 0; items.Next() && items.key() != place.back();) ++index;
+  Spot spot = Locate(Place(place.begin(), place.end() - 1));
+  const Kind kind = Value(PieceOf(spot).data + spot.at).kind();
+  CHECK(Enter(&spot, place.back()));
+  if (kind == Kind::kObject) {  // a member begins with its key
+    std::string key;
+    AppendKey(&key, place.back());
+    spot.at -= key.size();
   }
-  Erase(container, index, 1);
+  EraseItems(spot, kind, 1);
   return true;
 }
 
@@ -211,21 +239,21 @@ bool Document::Enter(Spot* spot, uint32_t step) {
     EnterAt(spot, step);
     return true;
   }
-  const Value member = FindMember(container, step);
-  if (!member) return false;
   const FarValue* const far = container.far();
   if (far == nullptr) {
+    const Value member = FindMember(container, step);
+    if (!member) return false;
     spot->heads.push_back(spot->at);
     spot->at += static_cast<size_t>(member.token() - token);
     return true;
   }
   auto* const tree = static_cast<FarTree*>(const_cast<FarValue*>(far));
-  size_t index = 0;
-  while (member.token() < tree->pieces[index].data ||
-         member.token() >= tree->pieces[index].data + tree->pieces[index].size_bytes) {
-    ++index;
-  }
-  *spot = {tree, index, {}, static_cast<size_t>(member.token() - tree->pieces[index].data)};
+  const std::optional<MemberPosition> position = tree->FindPosition(step);
+  if (!position) return false;
+  const char* const data = tree->pieces[position->piece].data;
+  const char* value = data + position->offset;
+  TakeKey(&value);
+  *spot = {tree, position->piece, {}, static_cast<size_t>(value - data), position->offset};
   return true;
 }
 
@@ -252,30 +280,26 @@ void Document::EnterAt(Spot* spot, size_t index) {
     *spot = {tree, 0, {}, 0};
     return;
   }
-  size_t piece = 0;
-  if (index < tree->items / 2) {
-    while (index >= tree->pieces[piece].items) index -= tree->pieces[piece++].items;
-  } else {
-    size_t begin = tree->items;  // of the piece
-    for (piece = tree->pieces.size(); begin > index || piece == tree->pieces.size();) {
-      begin -= tree->pieces[--piece].items;
-    }
-    index -= begin;
-  }
-  *spot = {tree, piece, {}, 0};
-  const char* const data = tree->pieces[piece].data;
-  spot->at = static_cast<size_t>(skip(data, index) - data);
+  const PieceStart start = tree->FindPiece(index);
+  const Piece& piece = tree->pieces[start.piece];
+  const size_t at =
+      index == tree->items
+          ? piece.size_bytes
+          : static_cast<size_t>(skip(piece.data, index - start.first_item) - piece.data);
+  *spot = {tree, start.piece, {}, at, at};
 }
 
 // ---- the bytes ----
 
 void Document::Change(const Spot& spot, size_t at, size_t removed, std::string_view bytes) {
   Piece& piece = PieceOf(spot);
-  if (spot.tree != nullptr && removed != bytes.size()) spot.tree->DropIndex();
   Splice(heap_, &piece, at, removed, bytes);
   for (const size_t head : spot.heads) {
     char* const token = piece.data + head;
     SetBodyBytes(token, BodyBytes(token) + bytes.size() - removed);
+  }
+  if (spot.tree != nullptr && spot.tree->index != nullptr && removed != bytes.size()) {
+    spot.tree->index->Put({.piece = spot.piece, .offset = spot.item}, piece.bytes());
   }
 }
 
@@ -310,27 +334,35 @@ void Document::SplitPiece(const Spot& spot) {
   const Piece second = NewPiece(heap_, piece.bytes().substr(kept), piece.items - items);
   Splice(heap_, &piece, kept, piece.size_bytes - kept, {});
   if (!NORN_PLANTED("split-count")) piece.items = static_cast<uint32_t>(items);
-  spot.tree->pieces.insert(spot.tree->pieces.begin() + static_cast<ptrdiff_t>(spot.piece) + 1,
-                           second);
+  FarTree& tree = *spot.tree;
+  tree.pieces.insert(tree.pieces.begin() + static_cast<ptrdiff_t>(spot.piece) + 1, second);
+  if (tree.recent.piece > spot.piece) tree.recent = {};
+  if (tree.pieces.size() >= MemberIndex::kPiecesMax) tree.index.reset();
+  if (tree.index == nullptr) return;
+  tree.index->InsertPiece(spot.piece + 1);
+  tree.index->Put({.piece = spot.piece + 1}, second.bytes());
 }
 
 // Pieces that have become small are joined, so that many changes leave few of them.
 void Document::NoteErased(const Spot& spot, size_t items) {
-  std::vector<Piece>& pieces = spot.tree->pieces;
-  spot.tree->items -= items;
-  Piece& piece = pieces[spot.piece];
+  FarTree& tree = *spot.tree;
+  tree.items -= items;
+  if (tree.recent.piece > spot.piece) tree.recent = {};
+  if (tree.index != nullptr && tree.index->IsSparse()) tree.index.reset();
+  Piece& piece = tree.pieces[spot.piece];
   piece.items -= static_cast<uint32_t>(items);
-  const auto at = pieces.begin() + static_cast<ptrdiff_t>(spot.piece);
-  if (piece.items == 0) {
-    FreePiece(heap_, piece);
-    pieces.erase(at);
-  } else if (spot.piece + 1 < pieces.size() &&
-             piece.size_bytes + at[1].size_bytes < kPieceBytesMax / 2) {
-    Splice(heap_, &piece, piece.size_bytes, 0, at[1].bytes());
-    piece.items += at[1].items;
-    FreePiece(heap_, at[1]);
-    pieces.erase(at + 1);
+  size_t gone = spot.piece;
+  if (piece.items > 0) {
+    if (++gone == tree.pieces.size()) return;
+    const Piece& next = tree.pieces[gone];
+    if (piece.size_bytes + next.size_bytes >= kPieceBytesMax / 2) return;
+    Change({&tree, spot.piece, {}, piece.size_bytes, piece.size_bytes}, piece.size_bytes, 0,
+           next.bytes());
+    piece.items += next.items;
   }
+  FreePiece(heap_, tree.pieces[gone]);
+  tree.pieces.erase(tree.pieces.begin() + static_cast<ptrdiff_t>(gone));
+  if (tree.index != nullptr) tree.index->ErasePiece(gone);
 }
 
 }  // namespace norn::json

@@ -67,6 +67,8 @@ class Document final : public NamedObject {
   uint32_t KeyOf(std::string_view name) { return keys_.FindOrAdd(name); }
   // Requires a value at `place`.
   void Replace(const Place& place, std::string_view packed);
+  // Requires a string at `place`. Returns its new length.
+  size_t AppendToString(const Place& place, std::string_view more);
   // Requires an object there. Behind its members if it has none of that key.
   void SetMember(const Place& object, uint32_t key, std::string_view packed);
   // Requires an array there, and index <= CountItems.
@@ -97,7 +99,8 @@ class Document final : public NamedObject {
     FarTree* tree = nullptr;  // null: the piece is the root's
     size_t piece = 0;
     std::vector<size_t> heads;
-    size_t at = 0;  // the value's token
+    size_t at = 0;    // the value's token
+    size_t item = 0;  // the offset of the tree's item that the value is, or lies in
   };
 
   Piece& PieceOf(const Spot& spot) {
@@ -109,6 +112,8 @@ class Document final : public NamedObject {
   // Goes on to where the item `index` of the container begins, or would.
   void EnterAt(Spot* spot, size_t index);
   void InsertItem(const Place& container, size_t index, std::string_view item);
+  // Erases up to `count` items from `spot` on, as far as they are in its piece. Returns how many.
+  size_t EraseItems(const Spot& spot, Kind container, size_t count);
   void Change(const Spot& spot, size_t at, size_t removed, std::string_view bytes);
   void Settle(const Spot& spot);
   void SplitPiece(const Spot& spot);

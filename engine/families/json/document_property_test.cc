@@ -4,7 +4,9 @@
 #include <rapidcheck/gtest.h>
 
 #include <algorithm>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "engine/base/prng.h"
@@ -116,6 +118,49 @@ RC_GTEST_PROP(JsonDocument, IsWhatTheTreeIs, (uint64_t seed)) {
   }
   twins.CompareCopy();
   twins.Check();
+}
+
+// Grows an object over many pieces and shrinks it again, so that its index sees every kind of change.
+RC_GTEST_PROP(JsonDocument, FindsTheMembersOfALargeObjectThroughChanges, (uint64_t seed)) {
+  constexpr uint64_t kNames = 120;
+  constexpr int kSteps = 600;
+  Prng prng(seed);
+  ParseResult result{};
+  const std::unique_ptr<Document> document = Document::Of("{}", kAnyDepth, &result);
+  std::vector<std::pair<uint32_t, std::string>> members;
+  for (int step = 0; step < kSteps; ++step) {
+    const uint32_t key = document->KeyOf(std::to_string(prng.Below(kNames)));
+    auto member = std::ranges::find(members, key, &std::pair<uint32_t, std::string>::first);
+    const std::string text(prng.Below(600), static_cast<char>('a' + step % 26));
+    if (prng.Below(10) < (step < kSteps / 2 ? 2U : 9U)) {
+      RC_ASSERT(document->EraseAt({key}) == (member != members.end()));
+      if (member != members.end()) members.erase(member);
+    } else if (member != members.end() && prng.OneIn(2)) {
+      RC_ASSERT(document->AppendToString({key}, text) == member->second.append(text).size());
+    } else {
+      document->SetMember({}, key, document->PackedString(text));
+      if (member == members.end()) member = members.emplace(member, key, "");
+      member->second = text;
+    }
+    Items items(document->root());
+    for (const auto& [name, value] : members) {
+      const bool is_next = items.Next() && items.key() == name && items.value().String() == value;
+      if (!is_next || document->Find({name}).token() != items.value().token()) RC_FAIL(value);
+    }
+    RC_ASSERT(CountItems(document->root()) == members.size());
+  }
+}
+
+TEST(JsonDocument, ForgetsOnlyTheNamesOfATextThatIsRefused) {
+  Document document;
+  for (uint32_t key = 0; key < 100; ++key) {
+    json::Packed packed;
+    ASSERT_EQ(document.Parse(R"({"a":1,"b":2,"c":)", kAnyDepth, &packed), ParseResult::kNotJson);
+    ASSERT_EQ(document.keys().Find("b"), std::nullopt);
+    ASSERT_EQ(document.KeyOf(std::to_string(key)), key);
+  }
+  for (uint32_t key = 0; key < 100; ++key)
+    EXPECT_EQ(document.keys().Find(std::to_string(key)), key);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <new>
+#include <utility>
 
 #include "engine/base/allocation.h"
 #include "engine/base/value_block.h"
@@ -61,6 +62,14 @@ FarText* NewText(Heap& heap, Kind kind, std::string_view text) {
   auto* value = new (block) FarText{{kind}, text.size()};
   std::memcpy(value + 1, text.data(), text.size());
   return value;
+}
+
+FarText* AppendText(Heap& heap, FarText* text, std::string_view more) {
+  const size_t old_bytes = sizeof(FarText) + text->size_bytes;
+  auto* const grown = static_cast<FarText*>(heap.Resize(text, old_bytes, old_bytes + more.size()));
+  std::ranges::copy(more, reinterpret_cast<char*>(grown) + old_bytes);
+  grown->size_bytes += more.size();
+  return grown;
 }
 
 FarTree* NewTree(Heap& heap, Kind kind) {
@@ -252,47 +261,58 @@ size_t CountItems(Value container) {
 
 namespace {
 
-// Where a member stands, in a word of an index: its piece and the offset there, and one so that 0 is none.
-constexpr uint32_t kOffsetBits = 13;
-static_assert(kPieceBytesMax + kNearBytesMax + 64 < 1u << kOffsetBits);
+static_assert(kPieceBytesMax + kNearBytesMax + 64 < 1U << MemberIndex::kOffsetBits);
 constexpr size_t kIndexedItemsMin = 16;
-constexpr size_t kIndexedPiecesMax = (1u << (32 - kOffsetBits)) - 1;
 
-size_t SlotOf(uint32_t key, size_t mask) { return (key * 0x9e3779b1u >> 7) & mask; }
-
-void MakeIndex(const FarTree& tree) {
-  size_t slots = 2 * kIndexedItemsMin;
-  while (slots < 2 * tree.items) slots *= 2;
-  tree.index.assign(slots, 0);
-  for (uint32_t piece = 0; piece < tree.pieces.size(); ++piece) {
-    const std::string_view bytes = tree.pieces[piece].bytes();
-    for (const char* at = bytes.data(); at != bytes.data() + bytes.size(); at = Behind(at)) {
-      const auto offset = static_cast<uint32_t>(at - bytes.data());
-      size_t slot = SlotOf(TakeKey(&at), slots - 1);
-      while (tree.index[slot] != 0) slot = (slot + 1) & (slots - 1);
-      tree.index[slot] = (piece << kOffsetBits | offset) + 1;
-    }
+std::unique_ptr<MemberIndex> MakeIndex(const FarTree& tree) {
+  auto index = std::make_unique<MemberIndex>(tree.items);
+  for (size_t piece = 0; piece < tree.pieces.size(); ++piece) {
+    index->InsertPiece(piece);
+    index->Put({.piece = piece}, tree.pieces[piece].bytes());
   }
-}
-
-Value FindByIndex(const FarTree& tree, uint32_t key) {
-  const size_t mask = tree.index.size() - 1;
-  for (size_t slot = SlotOf(key, mask); tree.index[slot] != 0; slot = (slot + 1) & mask) {
-    const uint32_t place = tree.index[slot] - 1;
-    const char* at = tree.pieces[place >> kOffsetBits].data + (place & ((1u << kOffsetBits) - 1));
-    if (TakeKey(&at) == key) return Value(at);
-  }
-  return Value();
+  return index;
 }
 
 }  // namespace
 
+PieceStart FarTree::FindPiece(size_t item) const {
+  CHECK(!pieces.empty());
+  CHECK(item <= items);
+  if (item < recent.first_item / 2) recent = {};
+  if (item > (recent.first_item + items) / 2)
+    recent = {.piece = pieces.size(), .first_item = items};
+  while (recent.piece == pieces.size() || recent.first_item > item) {
+    recent.first_item -= pieces[--recent.piece].items;
+  }
+  while (recent.piece + 1 < pieces.size() &&
+         item - recent.first_item >= pieces[recent.piece].items) {
+    recent.first_item += pieces[recent.piece++].items;
+  }
+  return recent;
+}
+
+std::optional<MemberPosition> FarTree::FindPosition(uint32_t key) const {
+  const bool may_index = items >= kIndexedItemsMin && pieces.size() < MemberIndex::kPiecesMax;
+  // The first search may be the only one.
+  if (index == nullptr && may_index && std::exchange(was_searched, true)) index = MakeIndex(*this);
+  if (index != nullptr) return index->Find(key);
+  for (size_t piece = 0; piece < pieces.size(); ++piece) {
+    const std::string_view bytes = pieces[piece].bytes();
+    for (const char* at = bytes.data(); at != bytes.data() + bytes.size(); at = Behind(at)) {
+      const auto offset = static_cast<size_t>(at - bytes.data());
+      if (TakeKey(&at) == key) return MemberPosition{.piece = piece, .offset = offset};
+    }
+  }
+  return std::nullopt;
+}
+
 Value FindMember(Value object, uint32_t key) {
   if (const auto* tree = static_cast<const FarTree*>(object.far())) {
-    const bool may = tree->items >= kIndexedItemsMin && tree->pieces.size() <= kIndexedPiecesMax;
-    // The first search after a change may be the only one.
-    if (may && tree->index.empty() && ++tree->searches > 1) MakeIndex(*tree);
-    if (!tree->index.empty()) return FindByIndex(*tree, key);
+    const std::optional<MemberPosition> position = tree->FindPosition(key);
+    if (!position) return Value();
+    const char* at = tree->pieces[position->piece].data + position->offset;
+    CHECK(TakeKey(&at) == key);
+    return Value(at);
   }
   for (Items items(object); items.Next();) {
     if (items.key() == key) return items.value();
@@ -302,10 +322,10 @@ Value FindMember(Value object, uint32_t key) {
 
 Value FindElement(Value array, size_t index) {
   const char* at = array.token() + kHeadBytes;
-  if (const FarValue* far = array.far()) {
-    const Piece* piece = static_cast<const FarTree*>(far)->pieces.data();
-    for (; index >= piece->items; ++piece) index -= piece->items;
-    at = piece->data;
+  if (const auto* tree = static_cast<const FarTree*>(array.far())) {
+    const PieceStart start = tree->FindPiece(index);
+    at = tree->pieces[start.piece].data;
+    index -= start.first_item;
   }
   for (; index > 0; --index) at = Behind(at);
   return Value(at);

@@ -3,14 +3,17 @@
 // can be changed without moving the rest.
 //
 //   F1  What a document keeps comes from its Heap and returns there: what that says is what the document costs.
-//       The indexes of big objects do not count: reading makes them, and the next change may take them away.
+//       The indexes of big objects do not count, because reading makes them.
 //   F2  A piece has at least one item, and is at most kPieceBytesMax long unless that is a single item.
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
+#include "engine/families/json/member_index.h"
 #include "engine/families/json/packed_value.h"
 #include "engine/structs/block_mover.h"
 
@@ -58,21 +61,32 @@ struct FarText : FarValue {
   std::string_view view() const { return {reinterpret_cast<const char*>(this + 1), size_bytes}; }
 };
 
+// A piece, and the number of items in the pieces before it.
+struct PieceStart {
+  size_t piece = 0;
+  size_t first_item = 0;
+};
+
 // An array or an object.
 struct FarTree : FarValue {
+  // Returns the piece that has the item, or the last piece for `items`. It walks from the nearest of both ends and `recent`, so visiting
+  // the items in order takes constant time for each. Requires a piece.
+  PieceStart FindPiece(size_t item) const;
+  // Of an object. nullopt: it has no such member.
+  std::optional<MemberPosition> FindPosition(uint32_t key) const;
+
   std::vector<Piece> pieces;
   size_t items = 0;
-  // Of an object: where its members stand, by a hash of their keys; empty until it is worth it.
-  mutable std::vector<uint32_t> index = {};
-  mutable uint32_t searches = 0;  // since the last change
-
-  void DropIndex() {
-    index.clear();
-    searches = 0;
-  }
+  // The last result of FindPiece. A change of the number of items or pieces before it must reset it.
+  mutable PieceStart recent = {};
+  // Of an object; null until it is worth it. Each change must update or drop it.
+  mutable std::unique_ptr<MemberIndex> index = {};
+  mutable bool was_searched = false;
 };
 
 FarText* NewText(Heap& heap, Kind kind, std::string_view text);
+// Returns the text's new address.
+FarText* AppendText(Heap& heap, FarText* text, std::string_view more);
 FarTree* NewTree(Heap& heap, Kind kind);
 void AddPiece(Heap& heap, FarTree* tree, std::string_view bytes, size_t items);
 // The container whose body is `bytes`.

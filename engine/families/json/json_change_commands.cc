@@ -208,10 +208,7 @@ void StrAppend(CommandContext& c) {
     bool changed = false;
     for (size_t i = 0; error.empty() && i < lengths.size(); ++i) {
       if (!targets->wanted[i]) continue;
-      std::string text(document.Find(targets->places[i]).String());
-      text += more.String();
-      lengths[i] = static_cast<int64_t>(text.size());
-      document.Replace(targets->places[i], document.PackedString(text));
+      lengths[i] = static_cast<int64_t>(document.AppendToString(targets->places[i], more.String()));
       changed = true;
     }
     document.Drop(packed.bytes);

@@ -80,7 +80,9 @@ ErrorText WhyNotWithin(const CommandContext& c, const Document& document,
   if (selector.matches().empty() && selector.insertions().empty()) return kPathNotThere;
   Heap heap;
   KeyTable keys;
-  if (text.find('{') != std::string_view::npos) keys = document.keys();
+  // Only the limit on the size needs to know which names the document has already.
+  const bool has_names = text.find('{') != std::string_view::npos;
+  if (has_names && c.options.json_max_document_size > 0) keys = document.keys();
   const size_t key_bytes = keys.UsedBytes();
   Packer packer(heap, keys);
   const ParseResult result = json::Parse(text, DepthMax(c), packer);

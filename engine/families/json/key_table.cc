@@ -92,10 +92,14 @@ uint32_t KeyTable::FindOrAdd(std::string_view name) {
 
 void KeyTable::Truncate(size_t size) {
   if (size == size_) return;
-  names_.resize(BeginOf(static_cast<uint32_t>(size)));
+  const size_t bytes = BeginOf(static_cast<uint32_t>(size));
+  if (size < kIndexedMin) index_.reset();
+  // The newest name goes first: no other name has probed past its slot.
+  for (; index_ != nullptr && index_->begins.size() > size; index_->begins.pop_back()) {
+    index_->slots[SlotOf(NameAt(index_->begins.back()))] = 0;
+  }
+  names_.resize(bytes);
   size_ = static_cast<uint32_t>(size);
-  index_.reset();
-  if (size_ >= kIndexedMin) MakeIndex();
 }
 
 // The name's slot, or the free one that would be its own.
