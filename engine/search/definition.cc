@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <set>
 
 #include "engine/base/words.h"
 #include "engine/search/args.h"
@@ -183,7 +184,10 @@ bool ParseFieldOption(Args& args, Field& field) {
           (flag("indexempty", field.index_empty) || flag("withsuffixtrie", field.suffix_trie)));
 }
 
-void ParseField(Args& args, Definition& definition) {
+// The names of the fields that have been parsed.
+using FieldNames = std::set<std::string>;
+
+void ParseField(Args& args, Definition& definition, FieldNames& names) {
   Field field;
   field.identifier = args.Text("the field");
   field.name = args.Accept("as") ? std::string(args.Text("AS")) : field.identifier;
@@ -198,7 +202,7 @@ void ParseField(Args& args, Definition& definition) {
     args.inexact().Add(Inexact::kTagSuffixTrie);
   // As in Redis, only the texts of hashes are normalized.
   field.unnormalized |= field.sortable && (definition.json || field.type == FieldType::kNumeric);
-  if (definition.FindField(field.name)) args.Fail("Duplicate field in schema - " + field.name);
+  if (!names.insert(field.name).second) args.Fail("Duplicate field in schema - " + field.name);
   if (definition.fields.size() == text::kFieldsMax) {
     args.Fail(fmt::format("An index has at most {} fields", text::kFieldsMax));
   }
@@ -224,8 +228,8 @@ std::vector<std::string_view> AddSynonyms(Args& args, Definition& definition,
   return added;
 }
 
-void ParseSchemaItem(Args& args, Definition& definition) {
-  if (!args.Accept("__synonyms")) return ParseField(args, definition);
+void ParseSchemaItem(Args& args, Definition& definition, FieldNames& names) {
+  if (!args.Accept("__synonyms")) return ParseField(args, definition, names);
   const std::string_view group = args.Text("the group of synonyms");
   AddSynonyms(args, definition, group, args.Counted("__SYNONYMS"));
 }
@@ -328,7 +332,7 @@ absl::StatusOr<Definition> ParseDefinition(std::span<const std::string_view> all
   Definition definition;
   definition.name = args.Text("the index name");
   while (!args.done() && !args.Accept("schema")) ParseIndexOption(args, definition);
-  while (!args.done()) ParseSchemaItem(args, definition);
+  for (FieldNames names; !args.done();) ParseSchemaItem(args, definition, names);
   if (definition.fields.empty()) args.Fail("An index needs SCHEMA and at least one field");
   if (!args.status().ok()) return args.status();
   if (absl::Status status = CompileFilter(definition); !status.ok()) return status;
@@ -336,7 +340,8 @@ absl::StatusOr<Definition> ParseDefinition(std::span<const std::string_view> all
   definition.text.language = *text::FindLanguage(definition.language);
   definition.text.analyzer =
       std::make_shared<const text::Analyzer>(definition.punctuation, definition.stop_words);
-  definition.args = args.Portable();
+  definition.synonyms.Seal();
+  definition.args.Append(args.Portable());
   definition.inexact = args.inexact();
   return definition;
 }
@@ -344,12 +349,15 @@ absl::StatusOr<Definition> ParseDefinition(std::span<const std::string_view> all
 absl::StatusOr<Definition> WithFields(const Definition& definition,
                                       std::span<const std::string_view> added) {
   Definition alone = definition;
+  FieldNames names;
+  for (const Field& field : definition.fields) names.insert(field.name);
   for (Args args(added); !args.done();) {
-    ParseField(args, alone);
+    ParseField(args, alone, names);
     if (!args.status().ok()) return args.status();
   }
   // A restart parses all arguments in one go, where a field named like an option would change the field before it.
-  std::vector<std::string_view> all(definition.args.begin(), definition.args.end());
+  const std::vector<std::string> before = definition.args.ToVector();
+  std::vector<std::string_view> all(before.begin(), before.end());
   all.insert(all.end(), added.begin(), added.end());
   absl::StatusOr<Definition> joined = ParseDefinition(all);
   const size_t first = definition.fields.size();
@@ -366,9 +374,10 @@ absl::StatusOr<Definition> WithSynonyms(Definition definition, std::string_view 
   const std::vector<std::string_view> added = AddSynonyms(errors, definition, group, terms);
   if (!errors.status().ok()) return errors.status();
   if (added.empty()) return definition;
-  std::vector<std::string>& args = definition.args;
-  args.insert(args.end(), {"__SYNONYMS", std::string(group), std::to_string(added.size())});
+  definition.synonyms.Seal();
+  std::vector<std::string> args = {"__SYNONYMS", std::string(group), std::to_string(added.size())};
   args.insert(args.end(), added.begin(), added.end());
+  definition.args.Append(std::move(args));
   return definition;
 }
 

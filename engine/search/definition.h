@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "engine/command/inexact_arguments.h"
+#include "engine/search/base/shared_list.h"
 #include "engine/search/expression.h"
 #include "engine/search/text/options.h"
 #include "engine/search/text/synonyms.h"
@@ -67,7 +68,7 @@ struct Definition {
   InexactSet inexact;
   // The portable arguments (args.h) of an FT.CREATE that makes this definition, from the name on. Snapshots store them. Later commands only append:
   // FT.ALTER its fields, and FT.SYNUPDATE an item "__SYNONYMS group count term...".
-  std::vector<std::string> args;
+  SharedList<std::string> args;
 
   bool Covers(std::string_view key) const;
   std::optional<size_t> FindField(std::string_view field_name) const;

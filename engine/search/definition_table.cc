@@ -30,7 +30,7 @@ DefinitionTable DefinitionTable::Describe(const Catalog& catalog, uint64_t versi
     const uint64_t id = entry.id.value_or(version);
     definitions.records_[{entry.db.value, entry.name}] = {version, Record::Kind::kIndex, id,
                                                           entry.definition->skip_initial_scan,
-                                                          entry.definition->args};
+                                                          entry.definition->args.ToVector()};
     for (const std::string& alias : entry.aliases) {
       definitions.records_[{entry.db.value, alias}] = {
           version, Record::Kind::kAlias, id, false, {entry.name}};
@@ -122,9 +122,9 @@ absl::StatusOr<Catalog> DefinitionTable::ToCatalog(const Catalog& before) const 
     CatalogEntry entry{.db = DbIndex{name.first}, .name = name.second, .id = record.index_id};
     const CatalogEntry* const old = before.Find(entry.db, entry.name);
     if (old != nullptr && old->id.value_or(0) == record.index_id &&
-        BeginsWith(record.args, old->definition->args)) {
+        BeginsWith(record.args, old->definition->args.ToVector())) {
       entry.live = old->live;
-      if (record.args == old->definition->args) entry.definition = old->definition;
+      if (record.args.size() == old->definition->args.size()) entry.definition = old->definition;
     }
     if (entry.definition == nullptr) {
       absl::StatusOr<Definition> parsed =
@@ -148,7 +148,9 @@ absl::StatusOr<Catalog> DefinitionTable::ToCatalog(const Catalog& before) const 
 
 uint64_t StampOf(const CatalogEntry& entry) {
   uint64_t stamp = entry.id.value_or(0);
-  for (const std::string& arg : entry.definition->args) stamp = HashBytes(arg, stamp);
+  for (const std::span<const std::string> run : entry.definition->args.Runs()) {
+    for (const std::string& arg : run) stamp = HashBytes(arg, stamp);
+  }
   return stamp;
 }
 

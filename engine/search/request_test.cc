@@ -156,7 +156,7 @@ TEST(Definitions, AreStoredWithoutWhatEarlierReleasesRefuse) {
       "idx SCHEMA x TEXT PHONETIC dm:en SORTABLE v VECTOR SVS-VAMANA 12 TYPE FLOAT32 DIM 4 "
       "DISTANCE_METRIC L2 GRAPH_MAX_DEGREE 40 SEARCH_WINDOW_SIZE 30 COMPRESSION LVQ8 n NUMERIC");
   const Definition definition = ParseDefinition(line.args()).value();
-  EXPECT_EQ(Joined(definition.args),
+  EXPECT_EQ(Joined(definition.args.ToVector()),
             "idx SCHEMA x TEXT SORTABLE v VECTOR HNSW 14 TYPE FLOAT32 DIM 4 DISTANCE_METRIC L2 "
             "M 20 EF_CONSTRUCTION 200 EF_RUNTIME 30 EPSILON 0.01 n NUMERIC");
   for (const Inexact id : {Inexact::kPhonetic, Inexact::kVamana, Inexact::kVamanaOption}) {

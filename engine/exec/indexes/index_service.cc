@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <unordered_map>
 #include <utility>
 
 #include "engine/base/check.h"
@@ -284,18 +285,20 @@ void IndexService::Install(search::Catalog catalog, bool rebuilds) {
   if (!active_ && catalog.entries.empty() && catalog.definitions == catalog_->definitions)
     return;  // X4
   if (!rebuilds) Publish(EveryPartition(first_.shard_count));
-  std::vector<std::shared_ptr<LiveIndex>> dropped;
-  for (const search::CatalogEntry& before : catalog_->entries) dropped.push_back(before.live);
+  // Has the number of fields of each index that the new catalog has not been found to keep.
+  std::unordered_map<const LiveIndex*, size_t> fields_before;
+  for (const search::CatalogEntry& before : catalog_->entries) {
+    fields_before.emplace(before.live.get(), before.definition->fields.size());
+  }
   for (search::CatalogEntry& entry : catalog.entries) {
-    std::erase(dropped, entry.live);
-    const auto unchanged = [&](const search::CatalogEntry& before) {
-      // A definition that has only gained synonyms needs no backfill.
-      return before.live == entry.live &&
-             before.definition->fields.size() == entry.definition->fields.size();
-    };
-    if (std::none_of(catalog_->entries.begin(), catalog_->entries.end(), unchanged)) {
-      Begin(entry, rebuilds, rebuilds ? 1 + catalog.entries.size() / kIndexesScannedAtOnce : 1);
-    }
+    const auto before = fields_before.extract(entry.live.get());
+    // A definition that has only gained synonyms needs no backfill.
+    if (before && before.mapped() == entry.definition->fields.size()) continue;
+    Begin(entry, rebuilds, rebuilds ? 1 + catalog.entries.size() / kIndexesScannedAtOnce : 1);
+  }
+  std::vector<std::shared_ptr<LiveIndex>> dropped;
+  for (const search::CatalogEntry& before : catalog_->entries) {
+    if (fields_before.contains(before.live.get())) dropped.push_back(before.live);
   }
   for (const std::shared_ptr<LiveIndex>& live : dropped) live->EndRebuild();
   catalog_ = std::make_shared<const search::Catalog>(std::move(catalog));
@@ -365,7 +368,7 @@ void IndexService::Adopt(IndexService& loaded) {
 std::vector<IndexService::Command> IndexService::DefiningCommands() const {
   std::vector<Command> commands;
   for (const search::CatalogEntry& entry : catalog_->entries) {
-    commands.push_back({entry.db, entry.definition->args});
+    commands.push_back({entry.db, entry.definition->args.ToVector()});
     commands.back().args.insert(commands.back().args.begin(), "FT.CREATE");
     for (const std::string& alias : entry.aliases) {
       commands.push_back({entry.db, {"FT.ALIASADD", alias, entry.name}});

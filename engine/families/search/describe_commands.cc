@@ -244,7 +244,7 @@ void FtList(CommandContext& c) {
 void FtSynDump(CommandContext& c) {
   UseIndex(c, search::Freshness::kLatest, search::KeyRight::kRead,
            [&c](const search::Indexes&, const search::OpenIndex& index) {
-             const auto& terms = index.definition().synonyms.groups_by_term();
+             const auto terms = index.definition().synonyms.GroupsByTerm();
              WantsRedisResp3(c) ? c.reply.Map(terms.size()) : c.reply.Array(2 * terms.size());
              for (const auto& [term, groups] : terms) {
                c.reply.Bulk(term);

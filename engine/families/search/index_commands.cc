@@ -44,8 +44,8 @@ void PropagatePortably(CommandContext& c, const search::Indexes& indexes, size_t
   if (indexes.cluster != nullptr) return;  // FT._DEFINE is
   std::vector<std::string_view> args(c.words.begin(),
                                      c.words.begin() + static_cast<ptrdiff_t>(kept));
-  args.insert(args.end(), definition.args.begin() + static_cast<ptrdiff_t>(first),
-              definition.args.end());
+  const std::vector<std::string> portable = definition.args.ToVector();
+  args.insert(args.end(), portable.begin() + static_cast<ptrdiff_t>(first), portable.end());
   if (!std::ranges::equal(args, c.words)) c.effect.Instead(args);
 }
 
