@@ -23,6 +23,14 @@ bool IsAbout(std::string_view rule, std::string_view name) {
   return rule.starts_with(name) && (rule.size() == name.size() || rule[name.size()] == '|');
 }
 
+// Returns the position of the pattern with this text. If there is none, it records and returns the position after the last.
+template <typename TextAt>
+size_t FindOrAddPosition(std::vector<uint32_t>& sorted, std::string_view text, TextAt text_at) {
+  const auto at = std::ranges::lower_bound(sorted, text, {}, text_at);
+  if (at != sorted.end() && text_at(*at) == text) return *at;
+  return *sorted.insert(at, static_cast<uint32_t>(sorted.size()));
+}
+
 }  // namespace
 
 std::string_view TextOf(RuleError error) {
@@ -91,9 +99,11 @@ bool Selector::ApplyWord(std::string_view lower) {
   if (lower == "allkeys" || lower == "~*" || lower == "resetkeys") {
     all_keys_ = lower != "resetkeys";
     keys_.clear();
+    sorted_keys_.clear();
   } else if (lower == "allchannels" || lower == "&*" || lower == "resetchannels") {
     all_channels_ = lower != "resetchannels";
     channels_.clear();
+    sorted_channels_.clear();
   } else if (lower == "alldbs" || lower == "resetdbs") {
     all_databases_ = lower == "alldbs";
     databases_.clear();
@@ -130,14 +140,11 @@ RuleError Selector::AddKeys(std::string_view rule) {
   if (rule[0] == '%' && at < rule.size()) ++at;
   const std::string_view glob = rule.substr(at);
   if (HasBlanks(glob)) return RuleError::kSyntax;
-  const auto known = std::ranges::find_if(
-      keys_, [&](const KeyPattern& pattern) { return pattern.glob.text() == glob; });
-  if (known == keys_.end()) {
-    keys_.push_back({Pattern(glob), reads, writes});
-  } else {
-    known->reads |= reads;
-    known->writes |= writes;
-  }
+  const size_t position = FindOrAddPosition(
+      sorted_keys_, glob, [this](uint32_t i) -> std::string_view { return keys_[i].glob.text(); });
+  if (position == keys_.size()) keys_.push_back({Pattern(glob)});
+  keys_[position].reads |= reads;
+  keys_[position].writes |= writes;
   return RuleError::kNone;
 }
 
@@ -145,9 +152,10 @@ RuleError Selector::AddChannels(std::string_view rule) {
   if (all_channels_) return RuleError::kChannelsAfterAll;
   const std::string_view glob = rule.substr(1);
   if (HasBlanks(glob)) return RuleError::kSyntax;
-  if (std::ranges::find(channels_, glob, &Pattern::text) == channels_.end()) {
-    channels_.emplace_back(glob);
-  }
+  const size_t position =
+      FindOrAddPosition(sorted_channels_, glob,
+                        [this](uint32_t i) -> std::string_view { return channels_[i].text(); });
+  if (position == channels_.size()) channels_.emplace_back(glob);
   return RuleError::kNone;
 }
 

@@ -105,6 +105,9 @@ class Selector {
   std::vector<std::string> command_rules_;                        // "+get", in order
   std::vector<KeyPattern> keys_;
   std::vector<Pattern> channels_;
+  // The positions in keys_ and channels_, in the order of their texts.
+  std::vector<uint32_t> sorted_keys_;
+  std::vector<uint32_t> sorted_channels_;
   std::vector<uint32_t> databases_;  // ascending
 };
 

@@ -95,7 +95,7 @@ NodeAccess::NodeAccess(Node& node) : node_(node), save_turn_(node.env().executor
   current_ = std::make_shared<acl::Users>(*users);
   users_with_rates_ = CountRates(*current_);
   configured_roles_ = *ConfiguredRoles(node.state(0).config);
-  roles_ = std::make_shared<const acl::Roles>(configured_roles_);
+  roles_ = std::make_shared<acl::Roles>(configured_roles_);
   for (uint32_t i = 0; i < node.executor_count(); ++i) {
     node.state(i).users = current_;
     node.state(i).roles = roles_;
@@ -143,12 +143,20 @@ const acl::Roles& NodeAccess::roles() {
 // ---- changes ----
 
 void NodeAccess::OverlayRoles(const acl::Roles& changed) {
-  acl::Roles roles = *roles_;
-  for (const auto& [name, role] : changed) {
-    roles.erase(name);
-    if (role != nullptr) roles.emplace(name, role);
+  const auto overlay = [this](const acl::Roles& changes) {
+    for (const auto& [name, role] : changes) {
+      spare_roles_->erase(name);
+      if (role != nullptr) spare_roles_->emplace(name, role);
+    }
+  };
+  if (spare_roles_.use_count() == 1) {
+    overlay(last_changed_roles_);
+  } else {  // there are none, or an executor still reads them
+    spare_roles_ = std::make_shared<acl::Roles>(*roles_);
   }
-  roles_ = std::make_shared<const acl::Roles>(std::move(roles));
+  overlay(changed);
+  last_changed_roles_ = changed;
+  roles_.swap(spare_roles_);
 }
 
 void NodeAccess::BindToRoles(acl::Users* users) {
@@ -380,7 +388,8 @@ absl::Status NodeAccess::LoadFile(ClientId self) {
   if (!removed.empty()) PublishChanges(removed, self);
   configured_ = std::make_shared<const acl::Users>(file->users);
   configured_roles_ = file->roles;
-  roles_ = std::make_shared<const acl::Roles>(std::move(file->roles));
+  roles_ = std::make_shared<acl::Roles>(std::move(file->roles));
+  spare_roles_.reset();
   OverlayRoles(shared_roles_);
   Overlay(WithConfiguredPasswords(shared_), &file->users);
   Publish(std::move(file->users), self);

@@ -98,7 +98,10 @@ class NodeAccess final : public AccessControl {
   size_t users_with_rates_ = 0;
   std::shared_ptr<const acl::Users> configured_;  // as the files were read last
   acl::Users shared_;                             // null: deleted
-  std::shared_ptr<const acl::Roles> roles_;       // likewise for roles
+  std::shared_ptr<acl::Roles> roles_;             // likewise for roles
+  // The roles before their last change, and that change. The next change reuses them instead of copying all roles.
+  std::shared_ptr<acl::Roles> spare_roles_;
+  acl::Roles last_changed_roles_;
   acl::Roles configured_roles_;
   acl::Roles shared_roles_;
   std::set<std::string> with_configured_passwords_;  // of shared_
