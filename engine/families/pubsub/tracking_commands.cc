@@ -5,7 +5,10 @@
 // answered, so that it misses nothing.
 
 #include <algorithm>
+#include <span>
+#include <utility>
 
+#include "engine/base/check.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/families/pubsub/pubsub_handlers.h"
@@ -70,28 +73,43 @@ bool Overlap(std::string_view a, std::string_view b) {
   return a.starts_with(b) || b.starts_with(a);
 }
 
-// A key that two prefixes match would be told of twice. Empty: none do.
-std::string OverlapText(const std::vector<std::string>& added,
-                        const std::vector<std::string>& before) {
-  for (size_t i = 0; i < added.size(); ++i) {
-    for (const std::string& other : before) {
-      if (!Overlap(added[i], other)) continue;
-      return fmt::format(
-          "ERR Prefix '{}' overlaps with an existing prefix '{}'. Prefixes for a single client "
-          "must "
-          "not overlap.",
-          added[i], other);
-    }
-    for (size_t k = i + 1; k < added.size(); ++k) {
-      if (!Overlap(added[i], added[k])) continue;
-      return fmt::format(
-          "ERR Prefix '{}' overlaps with another provided prefix '{}'. Prefixes for a single "
-          "client "
-          "must not overlap.",
-          added[i], added[k]);
+// Returns the position of the first added prefix that overlaps with any other, or added.size(). In sorted order, all texts that begin with
+// a prefix follow it directly.
+size_t FirstOverlapping(std::span<const std::string> added, std::span<const std::string> before) {
+  std::vector<std::pair<std::string_view, size_t>> sorted;
+  sorted.reserve(added.size() + before.size());
+  for (size_t i = 0; i < added.size(); ++i) sorted.emplace_back(added[i], i);
+  for (const std::string& prefix : before) sorted.emplace_back(prefix, added.size());
+  std::ranges::sort(sorted);
+  size_t first = added.size();
+  for (size_t shortest = 0, at = 1; at < sorted.size(); ++at) {
+    if (sorted[at].first.starts_with(sorted[shortest].first)) {
+      first = std::min({first, sorted[shortest].second, sorted[at].second});
+    } else {
+      shortest = at;
     }
   }
-  return {};
+  return first;
+}
+
+// A key that two prefixes match would be told of twice. Empty: none do.
+std::string OverlapText(std::span<const std::string> added, std::span<const std::string> before) {
+  const size_t first = FirstOverlapping(added, before);
+  if (first == added.size()) return {};
+  const auto overlaps = [&](const std::string& other) { return Overlap(added[first], other); };
+  if (const auto other = std::ranges::find_if(before, overlaps); other != before.end()) {
+    return fmt::format(
+        "ERR Prefix '{}' overlaps with an existing prefix '{}'. Prefixes for a single client must "
+        "not overlap.",
+        added[first], *other);
+  }
+  const std::span<const std::string> later = added.subspan(first + 1);
+  const auto other = std::ranges::find_if(later, overlaps);
+  CHECK(other != later.end());
+  return fmt::format(
+      "ERR Prefix '{}' overlaps with another provided prefix '{}'. Prefixes for a single client "
+      "must not overlap.",
+      added[first], *other);
 }
 
 // Whether the options go together, and with what the client does already. Empty: they do.
@@ -116,7 +134,8 @@ std::string RefusalOf(const ClientTracking& wanted, const ClientTracking* now) {
            "re-enabling it with a different mode.";
   }
   if (!wanted.broadcast) return {};
-  return OverlapText(wanted.prefixes, now != nullptr ? now->prefixes : std::vector<std::string>());
+  return OverlapText(wanted.prefixes,
+                     now != nullptr ? now->prefixes : std::span<const std::string>());
 }
 
 void EndTracking(CommandContext& c) {

@@ -7,6 +7,7 @@
 #include "engine/command/arguments.h"
 #include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
+#include "engine/families/set_difference.h"
 #include "engine/families/sets/set_handlers.h"
 #include "engine/families/sets/set_value.h"
 
@@ -51,16 +52,32 @@ void VisitCommon(Sets sets, Visit visit) {
   });
 }
 
+// Presents the sets to SetDifference.
+struct NumberedSets {
+  size_t count() const { return sets.size(); }
+  size_t SizeOf(size_t at) const {
+    const std::optional<SetReader>& set = sets[at];
+    return set ? set->size() : 0;
+  }
+  bool Contains(size_t at, std::string_view member) const {
+    const std::optional<SetReader>& set = sets[at];
+    return set && set->Contains(member);
+  }
+  void ForEach(size_t at, absl::FunctionRef<void(std::string_view member)> visit) const {
+    const std::optional<SetReader>& set = sets[at];
+    PackedScratch scratch;
+    if (set) set->ForEach([&](const PackedValue& member) { visit(member.View(scratch)); });
+  }
+
+  const Sets& sets;
+};
+
 // Visits what is in the first set and in none of the others.
 void VisitDifference(const Sets& sets, Visit visit) {
-  if (!sets[0]) return;
-  sets[0]->ForEach([&](const PackedValue& member) {
-    PackedScratch scratch;
-    const std::string_view name = member.View(scratch);
-    for (size_t i = 1; i < sets.size(); ++i) {
-      if (sets[i] && sets[i]->Contains(name)) return;
-    }
-    visit(name);
+  const NumberedSets numbered{sets};
+  const SetDifference difference(numbered);
+  numbered.ForEach(0, [&](std::string_view member) {
+    if (difference.Keeps(member)) visit(member);
   });
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstring>
+#include <iterator>
 
 #include "engine/base/number.h"
 #include "engine/base/prng.h"
@@ -16,6 +17,13 @@ uint32_t FingerprintOf(std::string_view item) { return MurmurHash32(item, 1919);
 uint64_t BucketIndex(std::string_view item, uint32_t row, uint32_t width) {
   return MurmurHash32(item, row) % width + uint64_t{row} * width;
 }
+
+// Up to this k, scanning the leaders is as fast as an index.
+constexpr uint32_t kScannedLeadersMax = 256;
+constexpr size_t kPositionBytes = 48;  // a node of positions_
+
+// No item has the fingerprint and the name of an unused leader.
+bool IsInUse(const TopK::Leader& leader) { return leader.fingerprint != 0 || !leader.item.empty(); }
 
 // A leader as Redis' module has it in memory, and in snapshots. What follows says the item; `item` is a pointer that is not read
 // back, and the first has draws_ here.
@@ -84,7 +92,7 @@ std::optional<std::string> TopK::Add(std::string_view item, uint32_t times) {
     SinkLeader(at);
     return std::nullopt;
   }
-  Leader last = std::exchange(leaders_[0], {fingerprint, count, std::string(item)});
+  Leader last = ExchangeLeader(0, {fingerprint, count, std::string(item)});
   item_bytes_ += item.size() - last.item.size();
   SinkLeader(0);
   if (last.count == 0 && last.item.empty()) return std::nullopt;
@@ -101,13 +109,32 @@ void TopK::SinkLeader(size_t at) {
     }
     const uint32_t count = leaders_[at].count;
     if (leaders_[behind].count > count || (!is_first && leaders_[behind].count == count)) return;
-    std::swap(leaders_[at], leaders_[behind]);
+    ExchangeLeader(at, ExchangeLeader(behind, ExchangeLeader(at, {})));
     at = behind;
   }
 }
 
+bool TopK::IndexesLeaders() const { return shape_.k > kScannedLeadersMax; }
+
+TopK::Leader TopK::ExchangeLeader(size_t at, Leader leader) {
+  if (IndexesLeaders()) {
+    const auto position = static_cast<uint32_t>(at);
+    if (IsInUse(leaders_[at])) positions_.erase({leaders_[at].fingerprint, position});
+    if (IsInUse(leader)) positions_.emplace(leader.fingerprint, position);
+  }
+  return std::exchange(leaders_[at], std::move(leader));
+}
+
+// A loaded list may have an item twice. Both searches then find the last.
 const TopK::Leader* TopK::FindLeader(std::string_view item) const {
   const uint32_t fingerprint = FingerprintOf(item);
+  if (IndexesLeaders()) {
+    auto at = std::make_reverse_iterator(positions_.upper_bound({fingerprint, UINT32_MAX}));
+    for (; at != positions_.rend() && at->first == fingerprint; ++at) {
+      if (leaders_[at->second].item == item) return &leaders_[at->second];
+    }
+    return nullptr;
+  }
   const auto at = std::find_if(leaders_.rbegin(), leaders_.rend(), [&](const Leader& leader) {
     return leader.fingerprint == fingerprint && leader.item == item;
   });
@@ -141,12 +168,16 @@ std::vector<const TopK::Leader*> TopK::InOrder() const {
 const NamedType& TopK::type() const { return kTopKType; }
 
 size_t TopK::UsedBytes() const {
-  return sizeof(*this) + buckets_.size() + leaders_.capacity() * sizeof(Leader) + item_bytes_;
+  return sizeof(*this) + buckets_.size() + leaders_.capacity() * sizeof(Leader) + item_bytes_ +
+         positions_.size() * kPositionBytes;
 }
 
 bool TopK::FreeSome(size_t effort) {
   const size_t leaders = std::min(effort, leaders_.size());
-  leaders_.resize(leaders_.size() - leaders);
+  for (size_t i = 0; i < leaders; ++i) {
+    ExchangeLeader(leaders_.size() - 1, {});
+    leaders_.pop_back();
+  }
   effort -= leaders;
   return leaders_.empty() && FreeSomeOf(buckets_, &effort);
 }
@@ -195,7 +226,7 @@ std::unique_ptr<NamedObject> TopK::Load(int version, ValueReader& in, const Type
     std::string_view item = in.String();
     if (item.empty()) return fail("a leader without its end");
     item.remove_suffix(1);
-    top->leaders_[i] = {leader.fingerprint, leader.count, std::string(item)};
+    top->ExchangeLeader(i, {leader.fingerprint, leader.count, std::string(item)});
     top->item_bytes_ += item.size();
   }
   return top;

@@ -6,11 +6,13 @@
 //
 //   I1  leaders_ is a heap: none has a higher count than the two behind it, 2i + 1 and 2i + 2
 //   I2  the same calls in the same order give the same value, wherever they are repeated: chance is drawn from draws_, which is part of it
+//   I3  if k is too large to scan the leaders, positions_ has each leader that is in use
 
 #include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -78,13 +80,17 @@ class TopK final : public NamedObject {
   double ChanceToWear(uint32_t count) const;
   const Leader* FindLeader(std::string_view item) const;
   void SinkLeader(size_t at);  // I1
+  bool IndexesLeaders() const;
+  // Returns the leader that was there. I3
+  Leader ExchangeLeader(size_t at, Leader leader);
 
   Shape shape_;
   ZeroedBlock buckets_;  // row by row
   std::vector<Leader> leaders_;
-  size_t item_bytes_ = 0;                // of all leaders
-  uint64_t draws_ = 0;                   // I2
-  std::array<double, 256> powers_ = {};  // of decay
+  std::set<std::pair<uint32_t, uint32_t>> positions_;  // a leader's fingerprint and position
+  size_t item_bytes_ = 0;                              // of all leaders
+  uint64_t draws_ = 0;                                 // I2
+  std::array<double, 256> powers_ = {};                // of decay
 };
 
 extern const NamedType kTopKType;

@@ -13,6 +13,7 @@
 #include "engine/command/arguments.h"
 #include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
+#include "engine/families/set_difference.h"
 #include "engine/families/sets/set_value.h"
 #include "engine/families/zsets/zset_handlers.h"
 #include "engine/families/zsets/zset_value.h"
@@ -203,14 +204,26 @@ void AddUnion(Query& query, SortedMembers::Builder& result, VisitScored add) {
   }
 }
 
+// Presents the sources to SetDifference.
+struct NumberedSources {
+  size_t count() const { return sources.size(); }
+  size_t SizeOf(size_t at) const { return sources[at].size(); }
+  bool Contains(size_t at, std::string_view name) const {
+    return sources[at].Score(name).has_value();
+  }
+  void ForEach(size_t at, absl::FunctionRef<void(std::string_view name)> visit) const {
+    sources[at].ForEach([&](std::string_view name, double) { visit(name); });
+  }
+
+  const std::vector<Source>& sources;
+};
+
 void VisitDifference(const Query& query, VisitScored visit) {
+  const NumberedSources numbered{query.sources};
+  const SetDifference difference(numbered);
   bool enough = false;
   query.sources[0].ForEach([&](std::string_view name, double score) {
-    if (enough) return;
-    for (size_t i = 1; i < query.sources.size(); ++i) {
-      if (query.sources[i].Score(name)) return;
-    }
-    enough = !visit(name, score);
+    if (!enough && difference.Keeps(name)) enough = !visit(name, score);
   });
 }
 
