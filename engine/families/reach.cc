@@ -94,6 +94,13 @@ bool DetectsModeByCluster(std::string_view library) {
          library.starts_with("SE.Redis");
 }
 
+// Tells whether a command of Reach::kNodes concerns only primaries, of which a single shard has one.
+bool ConcernsOnlyPrimaries(const CommandSpec& spec) {
+  constexpr std::string_view kNames[] = {"bgrewriteaof", "bgsave", "ft.cursor", "function|stats",
+                                         "lastsave"};
+  return std::ranges::find(kNames, spec.full_name) != std::end(kNames);
+}
+
 bool RunsInGroup(const CommandSpec& spec, Reach reach, bool single_shard) {
   switch (reach) {
     case Reach::kKeys:
@@ -106,6 +113,8 @@ bool RunsInGroup(const CommandSpec& spec, Reach reach, bool single_shard) {
     case Reach::kSlots:
     case Reach::kOneShard:
       return single_shard;
+    case Reach::kNodes:
+      return single_shard && ConcernsOnlyPrimaries(spec);
     case Reach::kListening:
       return spec.full_name.starts_with("pubsub|");
     case Reach::kSpread:

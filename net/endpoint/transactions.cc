@@ -11,6 +11,7 @@
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/exec/group/transaction.h"
+#include "engine/families/reach.h"
 #include "net/endpoint/plan.h"
 
 namespace norn::net::endpoint {
@@ -129,12 +130,16 @@ void ExecAt(Pipeline& pipeline, const Target& to, bool repeatable) {
 
 void QueueFacts::Add(const CommandSpec& spec, std::span<const std::string_view> args,
                      const ExecutorState& state) {
-  // The primary of a single shard is the server that clients see.
-  bound_to_connection |=
-      IsBoundToConnection(spec) && !(state.single_server && spec.full_name == "config|get");
+  // The primary of a single shard is the server that clients see. EndpointRefusal has refused the commands that need other nodes too.
+  const Reach reach = ReachOf(spec);
+  const bool needs_primary =
+      state.single_server && (reach == Reach::kOneShard || reach == Reach::kNodes);
+  const bool may_run_at_primary =
+      needs_primary || (state.single_server && reach == Reach::kAnywhere);
+  bound_to_connection |= IsBoundToConnection(spec) && !may_run_at_primary;
   if (spec.placement == Placement::kChannels) return;
   slots.Add(spec, args, state.slot_rules);
-  needs_data |= NeedsData(spec) || spec.full_name == "script|load";
+  needs_data |= NeedsData(spec) || needs_primary || spec.full_name == "script|load";
   only_reads &= spec.Has(kReadonly);
 }
 

@@ -189,6 +189,10 @@ void CommandGate::Ask(const Session& session, PreparedCommand* out) {
   // command.
   out->refusal = Refusal(RefusalText(spec, out->ref.Words(), session, state_));
   if (out->refusal.empty()) out->refusal.text = AccessText(out->ref, session, state_);
+  // An endpoint runs a subscriber's refused command at its own node, and its clients get no redirects.
+  if (out->refusal.empty() && session.endpoint.client != nullptr) {
+    out->refusal.text = SubscriberText(spec, session);
+  }
   if (out->refusal.empty() && state_.cluster_mode) {
     out->refusal = RedirectBeforeLocks(out->ref, session, state_);
     out->redirected = !out->refusal.empty();

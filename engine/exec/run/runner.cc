@@ -652,7 +652,7 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
     Log(CommandLogKind::kLargeRequest, command, session,
         static_cast<int64_t>(command.request_bytes));
   }
-  if (reply_bytes >= reply_max) {
+  if (reply_bytes >= reply_max && !session.from_primary) {  // a primary is sent no replies
     Log(CommandLogKind::kLargeReply, command, session, static_cast<int64_t>(reply_bytes));
   }
 }

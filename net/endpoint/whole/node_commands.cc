@@ -7,12 +7,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
+#include "engine/base/words.h"
 #include "engine/command/errors.h"
 #include "engine/command/hot_keys.h"
 #include "engine/session/endpoint_ids.h"
@@ -26,6 +28,8 @@ namespace {
 using NodeArgs = std::vector<std::string_view>;
 using NodeCalls = std::vector<Call>;
 
+enum class Rights : uint8_t { kOfUser, kOfNode };
+
 NodeArgs ArgsOfRequest(Request& request) { return {request.args().begin(), request.args().end()}; }
 
 bool IsUpInMap(Request& request, const NodeId& id) {
@@ -34,19 +38,20 @@ bool IsUpInMap(Request& request, const NodeId& id) {
 }
 
 // This node is asked last and comes first: the command may close or pause the client, and its error is the one to reply.
-NodeCalls AskEveryNode(Request& request, const NodeArgs& args) {
+NodeCalls AskEveryNode(Request& request, const NodeArgs& args, Rights rights = Rights::kOfUser) {
   const ClusterMap& map = request.hub().map();
   NodeCalls calls = {{Target::Node(map.self()), args}};
   for (const MapNode& node : map.nodes()) {
     if (node.id != map.self()) calls.push_back({Target::Node(node.id), args});
   }
+  for (Call& call : calls) call.as_node = rights == Rights::kOfNode;
   if (calls.size() > 1) request.Ask(std::span(calls).subspan(1), Instant::Never());
   request.Ask(std::span(calls).first(1), Instant::Never());
   return calls;
 }
 
-NodeCalls AskLivingNodes(Request& request, const NodeArgs& args) {
-  NodeCalls calls = AskEveryNode(request, args);
+NodeCalls AskLivingNodes(Request& request, const NodeArgs& args, Rights rights = Rights::kOfUser) {
+  NodeCalls calls = AskEveryNode(request, args, rights);
   const auto is_down = [&](const Call& call) {
     return call.outcome != Call::Outcome::kAnswered && !IsUpInMap(request, call.to.node);
   };
@@ -140,39 +145,84 @@ void StatsOfFunctions(Request& request) {
 
 // ---- logs ----
 
-// Replies the newest entries of all nodes. Their count is in the arg at `count_at`.
-void MergeLogs(Request& request, size_t count_at, int64_t (*time_of)(std::string_view entry)) {
-  constexpr int64_t kUsualCount = 10;
-  const NodeArgs args = ArgsOfRequest(request);
-  const NodeCalls calls = AskLivingNodes(request, args);
-  if (ReplyErrorOfNode(request, calls)) return;
-  std::vector<std::pair<int64_t, std::string_view>> entries;
+using LogEntries = std::vector<std::string_view>;
+
+// Returns the entries of all replies. nullopt: a call has failed, and the error is replied.
+std::optional<LogEntries> EntriesOfCalls(Request& request, const NodeCalls& calls) {
+  if (ReplyErrorOfNode(request, calls)) return std::nullopt;
+  LogEntries entries;
   for (const Call& call : calls) {
     const auto elements = ElementsOfReply(call.reply);
-    if (!elements) return request.reply().Error(kUnexpectedReply);
-    for (const std::string_view entry : *elements) entries.emplace_back(time_of(entry), entry);
+    if (!elements) return request.reply().Error(kUnexpectedReply), std::nullopt;
+    entries.insert(entries.end(), elements->begin(), elements->end());
   }
-  std::stable_sort(entries.begin(), entries.end(),
+  return entries;
+}
+
+// Replies the newest entries. The request's third argument has their count.
+void ReplyNewest(Request& request, const LogEntries& entries,
+                 int64_t (*time_of)(std::string_view entry)) {
+  constexpr int64_t kUsualCount = 10;
+  std::vector<std::pair<int64_t, std::string_view>> timed;
+  timed.reserve(entries.size());
+  for (const std::string_view entry : entries) timed.emplace_back(time_of(entry), entry);
+  std::stable_sort(timed.begin(), timed.end(),
                    [](const auto& a, const auto& b) { return a.first > b.first; });
   const int64_t count =
-      count_at < args.size() ? ParseInt64(args[count_at]).value_or(0) : kUsualCount;
-  if (count >= 0) entries.resize(std::min(entries.size(), static_cast<size_t>(count)));
-  request.reply().Array(entries.size());
-  for (const auto& entry : entries) request.reply().Raw(entry.second);
+      request.args().size() > 2 ? ParseInt64(request.args()[2]).value_or(0) : kUsualCount;
+  if (count >= 0) timed.resize(std::min(timed.size(), static_cast<size_t>(count)));
+  request.reply().Array(timed.size());
+  for (const auto& entry : timed) request.reply().Raw(entry.second);
+}
+
+// Returns a field of an entry of COMMANDLOG GET, or "".
+std::string_view FieldOfLogEntry(std::string_view entry, size_t at) {
+  const auto fields = ElementsOfReply(entry);
+  return fields && at < fields->size() ? (*fields)[at] : "";
+}
+
+// A replica logs the writes that it applies, without a client's address. The primary has the client's entry.
+void DropReplicatedEntries(LogEntries& entries) {
+  constexpr size_t kAddressField = 4;
+  std::erase_if(entries, [](std::string_view entry) {
+    return StringOfReply(FieldOfLogEntry(entry, kAddressField)).value_or("").empty();
+  });
 }
 
 void MergeCommandLogs(Request& request) {
-  MergeLogs(request, 2, [](std::string_view entry) {
-    const auto fields = ElementsOfReply(entry);
-    return fields && fields->size() > 1 ? IntegerOfReply((*fields)[1]).value_or(0) : 0;
+  NodeArgs args = ArgsOfRequest(request);
+  // Replicated entries must not count, so each node is asked for all. A wrong count stays, for its error.
+  if (args.size() == 2) args.emplace_back("-1");
+  if (ParseInt64(args[2]).value_or(0) > 0) args[2] = "-1";
+  const NodeCalls calls = AskLivingNodes(request, args);
+  std::optional<LogEntries> entries = EntriesOfCalls(request, calls);
+  if (!entries) return;
+  DropReplicatedEntries(*entries);
+  ReplyNewest(request, *entries, [](std::string_view entry) {
+    return IntegerOfReply(FieldOfLogEntry(entry, 1)).value_or(0);
   });
+}
+
+// The user may have the right to LEN, but not to GET.
+void CountCommandLogs(Request& request) {
+  NodeArgs args = ArgsOfRequest(request);
+  args[1] = "GET";
+  args.insert(args.begin() + 2, "-1");
+  const NodeCalls calls = AskLivingNodes(request, args, Rights::kOfNode);
+  std::optional<LogEntries> entries = EntriesOfCalls(request, calls);
+  if (!entries) return;
+  DropReplicatedEntries(*entries);
+  request.reply().Integer(static_cast<int64_t>(entries->size()));
 }
 
 void MergeDenialLogs(Request& request) {
   if (request.args().size() == 3 && WordIs(request.args()[2], "reset")) {
     return ChangeEveryNode(request);
   }
-  MergeLogs(request, 2, [](std::string_view entry) {
+  const NodeCalls calls = AskLivingNodes(request, ArgsOfRequest(request));
+  const std::optional<LogEntries> entries = EntriesOfCalls(request, calls);
+  if (!entries) return;
+  ReplyNewest(request, *entries, [](std::string_view entry) {
     return IntegerOfReply(FieldOfReply(entry, "timestamp-last-updated").value_or("")).value_or(0);
   });
 }
@@ -230,6 +280,7 @@ NodeCalls AskAboutEndpointClients(Request& request, NodeArgs args) {
 }
 
 void ListClients(Request& request) {
+  if (request.args().size() == 3) return request.RunHere();  // for its error
   const NodeCalls calls = AskAboutEndpointClients(request, ArgsOfRequest(request));
   if (ReplyErrorOfNode(request, calls)) return;
   std::string lines;
@@ -276,8 +327,17 @@ void UnblockClient(Request& request) {
 
 // ---- search and slots ----
 
+// The primary of a single shard has all cursors, and their ids name no node.
+NodeCalls AskHoldersOfCursor(Request& request) {
+  if (request.hub().state().slot_rules) return AskMakersOfId(request, 3);
+  NodeCalls calls = {
+      {.to = Target::PrimaryOf(SlotId{0}), .args = ArgsOfRequest(request), .once = true}};
+  request.Ask(calls, Instant::Never());
+  return calls;
+}
+
 void UseCursor(Request& request) {
-  const NodeCalls calls = AskMakersOfId(request, 3);
+  const NodeCalls calls = AskHoldersOfCursor(request);
   const auto found = std::ranges::find_if_not(calls, &Call::failed);
   if (found != calls.end()) return request.reply().Raw(found->reply);
   ReplyErrorOfNode(request, calls);
@@ -311,7 +371,7 @@ constexpr NodeCommand kNodeCommands[] = {
     {"cluster|countkeysinslot", AskOwnerOfSlot},
     {"cluster|getkeysinslot", AskOwnerOfSlot},
     {"commandlog|get", MergeCommandLogs},
-    {"commandlog|len", SumOverNodes},
+    {"commandlog|len", CountCommandLogs},
     {"commandlog|reset", ChangeEveryNode},
     {"config|resetstat", ChangeEveryNode},
     {"config|rewrite", ChangeEveryNode},
@@ -327,7 +387,7 @@ constexpr NodeCommand kNodeCommands[] = {
     {"save", SaveEveryShard},
     {"script|kill", KillScripts},
     {"slowlog|get", MergeCommandLogs},
-    {"slowlog|len", SumOverNodes},
+    {"slowlog|len", CountCommandLogs},
     {"slowlog|reset", ChangeEveryNode},
 };
 
