@@ -101,7 +101,7 @@ class OneServer(SingleShardCase):
         self.common = {"cluster-secret-file": secret, "cluster-node-timeout": "15000", "target-sync-replicas": "1"}
         self.nodes = dict(zip(("primary", "replica", "witness"), self.shard()))
         self.endpoints = {name: Endpoint(node, int(self.flags[node.port]["endpoint-port"])) for name, node in self.nodes.items()}
-        self.plain = Server({"enable-debug-command": "yes"})
+        self.plain = Server({"enable-debug-command": "yes", "save": ""})
         self.addCleanup(self.plain.stop)
 
     def member(self, flags: dict[str, str] | None = None) -> Server:
