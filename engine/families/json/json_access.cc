@@ -184,6 +184,16 @@ bool WritesAsRedis(const CommandContext& c) {
   return !c.session.from_primary && WantsRedisModule(c);
 }
 
+void PropagateDocument(CommandContext& c) {
+  if (!c.effect.wanted()) return;
+  const Key key = c.KeyAt(1);
+  const EntryRef entry = c.DbFor(key).FindAny(key);
+  const Document& document = *kDocuments.Find(entry);
+  c.effect.Instead({"JSON.SET", key.bytes, ".", TextOf(document, document.root())});
+  if (!entry->has_deadline()) return;
+  c.effect.Instead({"PEXPIREAT", key.bytes, Int64Text(entry->deadline_ms()).view()});
+}
+
 void NotifyJson(CommandContext& c, std::string_view event, std::string_view key) {
   c.Notify(config::kNotifyGeneric | config::kNotifyModule, event, key);
 }

@@ -100,8 +100,10 @@ bool Change(CommandContext& c, const DocumentKey& key, std::string_view event,
             absl::FunctionRef<bool(Document& document)> change);
 
 // Whether a write has the meaning that Redis' module gives it. What a primary or the log says never has, so a command whose result
-// depends on that propagates its changes at their exact paths.
+// depends on that calls PropagateDocument.
 bool WritesAsRedis(const CommandContext& c);
+// Propagates the whole document of the key in word 1, with its deadline, in place of the command. Requires that it exists.
+void PropagateDocument(CommandContext& c);
 
 // One integer for each target, null for those that were not wanted; in the legacy dialect the first or the last one.
 enum class LegacyReply : uint8_t { kFirst, kLast };

@@ -2,11 +2,9 @@
 
 #include <algorithm>
 
-#include "engine/base/number.h"
 #include "engine/command/replies.h"
 #include "engine/families/json/json_access.h"
 #include "engine/families/json/json_handlers.h"
-#include "engine/families/json/measure.h"
 #include "engine/families/json/printer.h"
 
 namespace norn::json {
@@ -112,16 +110,6 @@ int64_t Trim(Document& document, const Place& array, int64_t first, int64_t last
   return last - first + 1;
 }
 
-// Propagates a trim that has kept `kept` elements from `first` on, with indexes that mean the same in valkey-json.
-void PropagateTrim(CommandContext& c, const Document& document, const Place& array, int64_t first,
-                   int64_t kept) {
-  if (!c.effect.wanted()) return;
-  const std::string path = PlaceText(document, array);
-  if (kept == 0) return c.effect.Instead({"JSON.CLEAR", c.word(1), path});
-  c.effect.Instead({"JSON.ARRTRIM", c.word(1), path, Int64Text(first).view(),
-                    Int64Text(first + kept - 1).view()});
-}
-
 }  // namespace
 
 namespace handlers {
@@ -181,7 +169,7 @@ void ArrTrim(CommandContext& c) {
   if (!targets) return;
   std::vector<int64_t> sizes(targets->places.size());
   const bool from_end = (*first < 0 || *last < 0) && WritesAsRedis(c);
-  Change(c, targets->key, "json.arrtrim", [&](Document& document) {
+  const bool trimmed = Change(c, targets->key, "json.arrtrim", [&](Document& document) {
     bool changed = false;
     ForEachArray(*targets, [&](const Place& place, size_t i) {
       const int64_t size = SizeAt(document, place);
@@ -189,13 +177,11 @@ void ArrTrim(CommandContext& c) {
         return from_end && given < 0 ? given + size : given;
       };
       sizes[i] = size == 0 ? 0 : Trim(document, place, index(*first), index(*last));
-      if (sizes[i] == size) return;
-      changed = true;
-      if (from_end)
-        PropagateTrim(c, document, place, std::max<int64_t>(index(*first), 0), sizes[i]);
+      changed |= sizes[i] != size;
     });
     return changed;
   });
+  if (trimmed && from_end) PropagateDocument(c);
   ReplyIntegers(c, *targets, sizes, LegacyReply::kFirst);
 }
 

@@ -8,7 +8,6 @@
 #include "engine/command/module_replies.h"
 #include "engine/families/json/json_access.h"
 #include "engine/families/json/json_handlers.h"
-#include "engine/families/json/measure.h"
 
 namespace norn::json {
 namespace {
@@ -229,7 +228,6 @@ void Clear(CommandContext& c) {
   if (!targets) return;
   int64_t cleared = 0;
   bool has_left_some = false;
-  std::vector<std::string> cleared_paths;
   Change(c, targets->key, "json.clear", [&](Document& document) {
     for (const Place& place : targets->places) {
       const Value value = document.Find(place);
@@ -240,16 +238,12 @@ void Clear(CommandContext& c) {
         has_left_some = true;
         continue;
       }
-      if (WritesAsRedis(c) && c.effect.wanted())
-        cleared_paths.push_back(PlaceText(document, place));
       document.Replace(place, packed);
       ++cleared;
     }
     return cleared > 0;
   });
-  if (has_left_some) {
-    for (const std::string& path : cleared_paths) c.effect.Instead({"JSON.CLEAR", c.word(1), path});
-  }
+  if (cleared > 0 && has_left_some) PropagateDocument(c);
   c.reply.Integer(cleared);
 }
 

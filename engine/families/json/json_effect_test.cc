@@ -22,9 +22,9 @@ TEST_F(EffectTest, JsonDocuments) {
 TEST_F(EffectTest, JsonOfRedisClientsIsRepeatedAsItsResult) {
   session().library = ClientLibrary::kRedis;
   Repeat({{R"(JSON.SET k . '[[1,2,3],"s",true]')", R"(JSON.SET k . [[1,2,3],"s",true])"},
-          {"JSON.ARRTRIM k $[0] -2 -1", "JSON.ARRTRIM k $[0] 1 2"},
+          {"JSON.ARRTRIM k $[0] -2 -1", R"(JSON.SET k . [[2,3],"s",true])"},
           {"JSON.ARRTRIM k $[0] 0 0", "JSON.ARRTRIM k $[0] 0 0"},
-          {"JSON.CLEAR k $[*]", "JSON.CLEAR k $[0]"},
+          {"JSON.CLEAR k $[*]", R"(JSON.SET k . [[],"s",true])"},
           {"JSON.CLEAR k $[*]", ""}});
 }
 
