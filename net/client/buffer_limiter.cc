@@ -2,11 +2,13 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include <cstdlib>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "engine/base/cover.h"
-#include "engine/exec/admit/access_gate.h"
+#include "engine/command/access.h"
 #include "engine/exec/group/transaction.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/run/runner.h"
@@ -35,9 +37,15 @@ bool IsAllowedWrite(std::string_view input, const Session& session, ExecutorStat
   const auto writes = [](const QueuedCommand& queued) { return Reaches(*queued.spec); };
   if (std::ranges::any_of(session.transaction.queue, writes)) return true;
   const std::string_view name = NameAtStart(input);
-  const CommandRef command{
-      .spec = state.names.Resolve({&name, 1}).spec, .words = &name, .word_count = 1};
-  return command.spec != nullptr && Reaches(*command.spec) && MayRun(command, session, state);
+  const CommandSpec* const spec = state.names.Resolve({&name, 1}).spec;
+  if (spec == nullptr || !Reaches(*spec)) return false;
+  if (session.unrestricted) return true;
+  // The arguments have not arrived yet, so only the right to the command itself is checked.
+  std::vector<std::string_view> args(static_cast<size_t>(std::abs(spec->arity)), "0");
+  args[0] = name;
+  const CommandLineOf line{*spec, args, session.db.value,
+                           static_cast<uint32_t>(state.options().databases)};
+  return CheckAccess(*session.user, line).denial != acl::Denial::kCommand;
 }
 
 // Lets a cache make room for a request or transaction of `bytes`. A transaction's length is known

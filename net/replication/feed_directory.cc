@@ -39,8 +39,7 @@ void DeliverPiece(env::Executor& executor, FeedPort* port, size_t bytes) {
 std::string WhyMisread(std::string_view command) {
   return fmt::format(
       "the stream has a {} of Redis, which this replica would apply with another result. It needs "
-      "a "
-      "full sync after each such write, unless it is norn 0.7.0 or later",
+      "a full sync after each such write, unless it is norn 0.7.0 or later",
       command);
 }
 
