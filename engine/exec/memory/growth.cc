@@ -47,7 +47,7 @@ class RoomMaker {
     NORN_COVER("budget_evicts_for_growth");
     uint64_t bytes = growth.bytes;
     for (int round = 0; Evict(bytes, growth); ++round) {
-      if (host_.IndexBytesToBeFreed() != 0) host_.CatchUpIndexes();
+      if (IndexBytesToBeFreed() != 0) host_.CatchUpIndexes();
       if (FitsProcess(growth.bytes)) return true;
       if (round == kCompactionsMax) break;
       Compact();
@@ -78,7 +78,17 @@ class RoomMaker {
   // memory of an evicted key only later.
   uint64_t DataBytes() {
     return SaturatingSub(state_.memory->NodeBytes(executor_),
-                         claim_.counted + host_.IndexBytesToBeFreed());
+                         claim_.counted + IndexBytesToBeFreed());
+  }
+
+  // The list of indexes may be read only under some partition's lock. While none is within reach,
+  // the last result stands.
+  uint64_t IndexBytesToBeFreed() {
+    if (holds_locks_) return host_.IndexBytesToBeFreed();
+    if (partitions_.Enter(0) == nullptr) return index_bytes_;
+    index_bytes_ = host_.IndexBytesToBeFreed();
+    partitions_.Leave(0, /*changed=*/false);
+    return index_bytes_;
   }
 
   // The claim takes no memory, but an estimate of the process's size would include it.
@@ -188,6 +198,7 @@ class RoomMaker {
   const bool holds_locks_;
   MemoryShare claim_;
   uint64_t turn_units_ = 0;
+  uint64_t index_bytes_ = 0;
 };
 
 }  // namespace

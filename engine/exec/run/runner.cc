@@ -107,7 +107,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
   if (__builtin_expect(asked_again, 0) && RefusesLate(command, session, reply)) return;
   if (!session.executing && !HasMemory(command, reply)) return;  // EXEC checks its whole queue
   const bool writes = command.spec->Has(kWrite);
-  const bool has_budget = writes && state_.budget.on();
+  const bool has_budget = writes && state_.budget.on() && command.spec->key_spec_count != 0;
   if (has_budget && HasIndexes(state_) && RunsWithRoomForIndexes(command, session, reply)) return;
   touched_.reset();
   if (__builtin_expect(session.executing, 0)) FindTouched(command);

@@ -74,7 +74,9 @@ bool Runner::MakeRoomForCommand(const CommandRef& command, DbIndex db, uint64_t 
     if (!context.may_await_room) return false;
     Compact(state_, *this, HeldBy(command));
   } else {
-    const bool has_changed = command.spec->Has(kWrite) && Changes(command) != changes_before;
+    // A write without keys may hold no lock, so its changes are not counted.
+    const bool has_changed = command.spec->Has(kWrite) && (command.spec->key_spec_count == 0 ||
+                                                           Changes(command) != changes_before);
     const bool is_in_steps = context.next != nullptr && context.next->begun;
     if (has_changed || is_in_steps || !MakeRoomForCommand(command, context.session.db, bytes))
       return false;
