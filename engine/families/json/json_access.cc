@@ -6,7 +6,6 @@
 #include "engine/base/number.h"
 #include "engine/command/command_budget.h"
 #include "engine/command/module_replies.h"
-#include "engine/families/json/measure.h"
 #include "engine/families/json/path_value.h"
 #include "engine/families/json/redis_selector.h"
 
@@ -186,7 +185,7 @@ std::optional<Targets> FindTargets(CommandContext& c, std::string_view text, con
     targets.places.push_back(match.place);
     targets.wanted.push_back(wanted.is(match.value));
     if (path.is_portable || !targets.wanted.back()) continue;
-    targets.exact_paths.push_back(PlaceText(*key->document, match.place));
+    targets.exact_paths.Add(*key->document, key->key.bytes, match.place);
   }
   if (path.legacy && !wanted.error.empty()) {
     if (targets.places.empty()) return fail(kPathNotThere);
@@ -227,11 +226,13 @@ void ReplyIntegers(CommandContext& c, const Targets& targets, const std::vector<
 
 // From the last to the first, so that a value changes before the one around it.
 void PropagateAtExactPaths(CommandContext& c, const Targets& targets) {
-  if (targets.exact_paths.empty()) return;
+  if (targets.exact_paths.needs_document()) return PropagateDocument(c, targets.key.key);
+  const std::vector<std::string>& paths = targets.exact_paths.paths();
+  if (paths.empty()) return;
   std::vector<std::string_view> args(c.words.begin(), c.words.end());
   args[0] = c.spec->name;
-  for (size_t i = targets.exact_paths.size(); i-- > 0;) {
-    args[2] = targets.exact_paths[i];
+  for (size_t i = paths.size(); i-- > 0;) {
+    args[2] = paths[i];
     c.effect.Instead(args);
   }
 }
@@ -240,9 +241,8 @@ bool WritesAsRedis(const CommandContext& c) {
   return !c.session.from_primary && WantsRedisModule(c);
 }
 
-void PropagateDocument(CommandContext& c) {
+void PropagateDocument(CommandContext& c, const Key& key) {
   if (!c.effect.wanted()) return;
-  const Key key = c.KeyAt(1);
   const EntryRef entry = c.DbFor(key).FindAny(key);
   const Document& document = *kDocuments.Find(entry);
   c.effect.Instead({"JSON.SET", key.bytes, ".", TextOf(document, document.root())});

@@ -11,6 +11,7 @@
 #include "engine/command/command.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/json/document.h"
+#include "engine/families/json/exact_paths.h"
 #include "engine/families/json/json_errors.h"
 #include "engine/families/json/selector.h"
 
@@ -108,8 +109,7 @@ struct Targets {
   std::vector<Place> places;  // none: the value there is not wanted
   std::vector<bool> wanted;
   bool legacy = false;
-  std::vector<std::string>
-      exact_paths;  // of the wanted values; none if the command's path is portable
+  ExactPaths exact_paths;  // of the wanted values; empty if the command's path is portable
 };
 
 // Of the key in word 1. nullopt: the error is replied.
@@ -118,14 +118,14 @@ std::optional<Targets> FindTargets(CommandContext& c, std::string_view path, con
 bool Change(CommandContext& c, const DocumentKey& key, std::string_view event,
             absl::FunctionRef<bool(Document& document)> change);
 
-// Propagates the command once for each of the targets' exact paths, if they have any. To be called after a change.
+// Propagates the command once for each of the targets' exact paths, if they have any, or else the document if they need that. To be called after a change.
 void PropagateAtExactPaths(CommandContext& c, const Targets& targets);
 
 // Whether a client's write has the meaning that Redis' module gives it. Replicas and the log do not know the client, so a command whose
-// result depends on that calls PropagateDocument.
+// result depends on that propagates its changes, as exact_paths.h says.
 bool WritesAsRedis(const CommandContext& c);
-// Propagates the whole document of the key in word 1, with its deadline, in place of the command. Requires that it exists.
-void PropagateDocument(CommandContext& c);
+// Propagates the whole document of `key`, with its TTL, in place of the command. Requires that it exists.
+void PropagateDocument(CommandContext& c, const Key& key);
 
 // One integer for each target, null for those that were not wanted; in the legacy dialect the first or the last one.
 enum class LegacyReply : uint8_t { kFirst, kLast };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/number.h"
 #include "engine/command/replies.h"
 #include "engine/families/json/json_access.h"
 #include "engine/families/json/json_handlers.h"
@@ -112,6 +113,28 @@ int64_t Trim(Document& document, const Place& array, int64_t first, int64_t last
   return last - first + 1;
 }
 
+// The elements that a trim has left of an array.
+struct KeptElements {
+  int64_t first = 0;
+  int64_t count = 0;
+};
+
+// Propagates trims with indexes that mean the same in valkey-json. `kept` has an entry for each path.
+void PropagateTrims(CommandContext& c, const Key& key, const ExactPaths& arrays,
+                    const std::vector<KeptElements>& kept) {
+  if (arrays.needs_document()) return PropagateDocument(c, key);
+  for (size_t i = 0; i < kept.size(); ++i) {
+    const std::string& path = arrays.paths()[i];
+    const auto [first, count] = kept[i];
+    if (count == 0) {
+      c.effect.Instead({"JSON.CLEAR", key.bytes, path});
+    } else {
+      c.effect.Instead({"JSON.ARRTRIM", key.bytes, path, Int64Text(first).view(),
+                        Int64Text(first + count - 1).view()});
+    }
+  }
+}
+
 }  // namespace
 
 namespace handlers {
@@ -176,6 +199,8 @@ void ArrTrim(CommandContext& c) {
   if (!targets) return;
   std::vector<int64_t> sizes(targets->places.size());
   const bool from_end = (*first < 0 || *last < 0) && WritesAsRedis(c);
+  ExactPaths arrays;
+  std::vector<KeptElements> kept;
   const bool trimmed = Change(c, targets->key, "json.arrtrim", [&](Document& document) {
     bool changed = false;
     ForEachArray(*targets, [&](const Place& place, size_t i) {
@@ -184,11 +209,16 @@ void ArrTrim(CommandContext& c) {
         return from_end && given < 0 ? given + size : given;
       };
       sizes[i] = size == 0 ? 0 : Trim(document, place, index(*first), index(*last));
-      changed |= sizes[i] != size;
+      if (sizes[i] == size) return;
+      changed = true;
+      if (from_end && c.effect.wanted() && arrays.Add(document, c.word(1), place)) {
+        kept.push_back({.first = std::max<int64_t>(index(*first), 0), .count = sizes[i]});
+      }
     });
     return changed;
   });
-  if (trimmed) from_end ? PropagateDocument(c) : PropagateAtExactPaths(c, *targets);
+  if (trimmed && from_end) PropagateTrims(c, targets->key.key, arrays, kept);
+  if (trimmed && !from_end) PropagateAtExactPaths(c, *targets);
   ReplyIntegers(c, *targets, sizes, LegacyReply::kFirst);
 }
 

@@ -236,6 +236,8 @@ void Clear(CommandContext& c) {
   if (!targets) return;
   int64_t cleared = 0;
   bool has_left_some = false;
+  const bool wants_paths = WritesAsRedis(c) && c.effect.wanted();
+  ExactPaths cleared_paths;
   Change(c, targets->key, "json.clear", [&](Document& document) {
     for (const Place& place : targets->places) {
       const Value value = document.Find(place);
@@ -246,12 +248,18 @@ void Clear(CommandContext& c) {
         has_left_some = true;
         continue;
       }
+      if (wants_paths) cleared_paths.Add(document, c.word(1), place);
       document.Replace(place, packed);
       ++cleared;
     }
     return cleared > 0;
   });
-  if (cleared > 0) has_left_some ? PropagateDocument(c) : PropagateAtExactPaths(c, *targets);
+  if (has_left_some || !targets->exact_paths.empty()) {
+    if (cleared_paths.needs_document()) PropagateDocument(c, key->key);
+    for (const std::string& path : cleared_paths.paths()) {
+      c.effect.Instead({"JSON.CLEAR", c.word(1), path});
+    }
+  }
   c.reply.Integer(cleared);
 }
 

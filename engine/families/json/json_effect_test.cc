@@ -22,9 +22,9 @@ TEST_F(EffectTest, JsonDocuments) {
 TEST_F(EffectTest, JsonOfRedisClientsIsRepeatedAsItsResult) {
   session().library = ClientLibrary::kRedis;
   Repeat({{R"(JSON.SET k . '[[1,2,3],"s",true]')", R"(JSON.SET k . [[1,2,3],"s",true])"},
-          {"JSON.ARRTRIM k $[0] -2 -1", R"(JSON.SET k . [[2,3],"s",true])"},
+          {"JSON.ARRTRIM k $[0] -2 -1", "JSON.ARRTRIM k $[0] 1 2"},
           {"JSON.ARRTRIM k $[0] 0 0", "JSON.ARRTRIM k $[0] 0 0"},
-          {"JSON.CLEAR k $[*]", R"(JSON.SET k . [[],"s",true])"},
+          {"JSON.CLEAR k $[*]", "JSON.CLEAR k $[0]"},
           {"JSON.CLEAR k $[*]", ""}});
 }
 
@@ -53,6 +53,14 @@ TEST_F(EffectTest, JsonMergeIsRepeatedAsWhatItSet) {
           {"JSON.SET l . [1,2,3]", "JSON.SET l . [1,2,3]"},
           {"JSON.MERGE l $[0] null", "JSON.DEL l $[0]"},
           {"JSON.MERGE l $[*] null", "MULTI; JSON.DEL l $[1]; JSON.DEL l $[0]; EXEC"}});
+}
+
+// The path $["a~01b"] would find the second member.
+TEST_F(EffectTest, JsonMergeOfANameWithoutAnExactPathPropagatesTheDocument) {
+  RunWords({"JSON.SET", "k", ".", R"({"a~1b":1,"a~01b":2})"});
+  TakeEffects();
+  Repeat({{R"(JSON.MERGE k . '{"a~1b":3}')", R"(JSON.SET k . {"a~1b":3,"a~01b":2})"},
+          {R"(JSON.MERGE k . '{"a~1b":null}')", R"(JSON.SET k . {"a~01b":2})"}});
 }
 
 // Where a change was is propagated as a path, whatever the names of members are.

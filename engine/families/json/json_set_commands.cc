@@ -1,6 +1,7 @@
 // JSON.SET, JSON.MSET, JSON.MERGE, JSON.DEL, JSON.FORGET.
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "engine/base/arg_cursor.h"
@@ -37,9 +38,8 @@ enum class SetIf : uint8_t { kAlways, kNew, kThere };
 
 struct SetResult {
   ErrorText error = kNoError;
-  bool refused = false;  // by the condition, or as the path leads nowhere
-  std::vector<std::string> exact_paths =
-      {};  // that were set; none if the command's path is portable
+  bool refused = false;         // by the condition, or as the path leads nowhere
+  ExactPaths exact_paths = {};  // that were set; empty if the command's path is portable
 };
 
 // The whole document, made of `text`; null after an error.
@@ -110,13 +110,14 @@ bool DropNestedMatches(Selector& selector) {
   return selector.matches().size() < count;
 }
 
-std::vector<std::string> ExactPathsOf(const Selector& selector) {
-  std::vector<std::string> paths;
+ExactPaths ExactPathsOf(const Selector& selector, std::string_view key) {
+  ExactPaths paths;
   for (const Match& match : selector.matches()) {
-    paths.push_back(PlaceText(selector.document(), match.place));
+    if (match.place.empty()) paths.UseDocument();  // JSON.SET of the root would remove the TTL
+    paths.Add(selector.document(), key, match.place);
   }
   for (const Insertion& insertion : selector.insertions()) {
-    paths.push_back(MemberText(selector.document(), insertion.object, insertion.name));
+    paths.Add(selector.document(), key, insertion.object, insertion.name);
   }
   return paths;
 }
@@ -132,7 +133,7 @@ SetResult SetWithin(CommandContext& c, const DocumentKey& key, std::string_view 
   if (set_if == SetIf::kNew && !selector.matches().empty()) return {.refused = true};
   if (set_if == SetIf::kThere && !selector.insertions().empty()) return {.refused = true};
   SetResult result;
-  if (!path.is_portable) result.exact_paths = ExactPathsOf(selector);
+  if (!path.is_portable) result.exact_paths = ExactPathsOf(selector, key.key.bytes);
   Change(c, key, event, [&](Document& document) {
     Packed packed;
     result.error = ErrorOf(document.Parse(text, DepthMax(c), &packed));
@@ -150,14 +151,55 @@ SetResult SetWithin(CommandContext& c, const DocumentKey& key, std::string_view 
   return result;
 }
 
-// Replicas and the log are told what came out: servers with valkey-json do not know JSON.MERGE.
-void RepeatChange(CommandContext& c, const Document& document, const Place& place,
-                  Outcome outcome) {
-  const std::string path = PlaceText(document, place);
-  if (outcome == Outcome::kErased) return c.effect.Instead({"JSON.DEL", c.word(1), path});
-  std::string text;
-  Print(document.Find(place), document.keys(), {}, &text);
-  c.effect.Instead({"JSON.SET", c.word(1), path, text});
+// The changes of a JSON.MERGE. Replicas and the AOF get these, because servers with valkey-json do not know that command.
+class MergeChanges {
+ public:
+  // To be called directly after each change.
+  void Add(const Document& document, std::string_view key, const Place& place, Outcome outcome) {
+    if (!paths_.Add(document, key, place)) return texts_.clear();
+    std::string& text = texts_.emplace_back();
+    if (outcome == Outcome::kSet) Print(document.Find(place), document.keys(), {}, &text);
+  }
+
+  void Propagate(CommandContext& c, const Key& key, int64_t deadline_ms) const {
+    if (paths_.needs_document()) return PropagateDocument(c, key);
+    for (size_t i = 0; i < texts_.size(); ++i) {
+      const std::string& path = paths_.paths()[i];
+      if (texts_[i].empty()) {
+        c.effect.Instead({"JSON.DEL", key.bytes, path});
+        continue;
+      }
+      c.effect.Instead({"JSON.SET", key.bytes, path, texts_[i]});
+      // JSON.SET of a whole document removes its TTL.
+      if (!IsRootText(path) || deadline_ms == kNoDeadline || NORN_PLANTED("merge-deadline"))
+        continue;
+      c.effect.Instead({"PEXPIREAT", key.bytes, Int64Text(deadline_ms).view()});
+    }
+  }
+
+ private:
+  ExactPaths paths_;
+  std::vector<std::string> texts_;  // the new value at each path; empty for a deletion
+};
+
+// The position of a key among the arguments of JSON.MSET, and the exact paths at which its value was set.
+using MSetStep = std::pair<size_t, ExactPaths>;
+
+// Propagates a JSON.SET for each path. A key for which any step needs the whole document gets only that.
+void PropagateMSetSteps(CommandContext& c, const std::vector<MSetStep>& steps) {
+  c.effect.Nothing();
+  std::set<std::string_view> whole;
+  for (const auto& [at, exact] : steps) {
+    if (exact.needs_document() && whole.insert(c.word(at)).second)
+      PropagateDocument(c, c.KeyAt(at));
+  }
+  for (const auto& [at, exact] : steps) {
+    if (whole.contains(c.word(at))) continue;
+    if (exact.empty()) c.effect.Instead({"JSON.SET", c.word(at), c.word(at + 1), c.word(at + 2)});
+    for (const std::string& path : exact.paths()) {
+      c.effect.Instead({"JSON.SET", c.word(at), path, c.word(at + 2)});
+    }
+  }
 }
 
 // So that no place is moved or taken away by what goes before it. The whole document stays.
@@ -188,18 +230,14 @@ int64_t CountOutermost(std::vector<Place> places) {
   return count;
 }
 
-// False: it changed nothing. `deadline_ms`: the key's, which stays.
-bool MergeAt(CommandContext& c, Document& document, int64_t deadline_ms, const Selector& selector,
-             const Document& patch) {
+// Returns whether the document has changed.
+bool MergeAt(CommandContext& c, Document& document, const Selector& selector, const Document& patch,
+             MergeChanges* changes) {
   c.effect.Nothing();  // but what follows
   bool changed = false;
   const auto note = [&](const Place& place, Outcome outcome) {
     changed = true;
-    if (!c.effect.wanted()) return;
-    RepeatChange(c, document, place, outcome);
-    // JSON.SET of a whole document takes its deadline away.
-    if (!place.empty() || deadline_ms == kNoDeadline || NORN_PLANTED("merge-deadline")) return;
-    c.effect.Instead({"PEXPIREAT", c.word(1), Int64Text(deadline_ms).view()});
+    if (c.effect.wanted()) changes->Add(document, c.word(1), place, outcome);
   };
   const bool erases = patch.root().kind() == Kind::kNull;
   for (const Place& place : erases ? FromTheEnd(selector.matches()) : std::vector<Place>()) {
@@ -252,7 +290,8 @@ void Set(CommandContext& c) {
   }
   if (!result.error.empty()) return c.reply.Error(result.error);
   if (result.refused) return c.reply.Null();
-  for (const std::string& path : result.exact_paths) {
+  if (result.exact_paths.needs_document()) PropagateDocument(c, key->key);
+  for (const std::string& path : result.exact_paths.paths()) {
     c.effect.Instead({"JSON.SET", c.word(1), path, c.word(3)});
   }
   if (has_float_type && result.exact_paths.empty()) c.effect.Instead(c.words.first(c.count() - 2));
@@ -278,7 +317,7 @@ void MSet(CommandContext& c) {
     documents[i] = MakeDocument(c, c.word(i + 2), &error);
     if (!error.empty()) return c.reply.Error(error);
   }
-  std::vector<std::pair<size_t, std::vector<std::string>>> done;  // with their exact paths
+  std::vector<MSetStep> done;
   bool is_portable = true;
   for (size_t i = 1; i < c.count(); i += 3) {
     const std::optional<DocumentKey> key = FindDocumentForWrite(c, i);
@@ -296,15 +335,7 @@ void MSet(CommandContext& c) {
     done.emplace_back(i, std::move(result.exact_paths));
   }
   // Where this server's limits passed one over, others might not.
-  if (!is_portable || 3 * done.size() + 1 < c.count()) {
-    c.effect.Nothing();
-    for (auto& [i, paths] : done) {
-      if (paths.empty()) paths.emplace_back(c.word(i + 1));
-      for (const std::string& path : paths) {
-        c.effect.Instead({"JSON.SET", c.word(i), path, c.word(i + 2)});
-      }
-    }
-  }
+  if (!is_portable || 3 * done.size() + 1 < c.count()) PropagateMSetSteps(c, done);
   c.reply.Ok();
 }
 
@@ -319,7 +350,11 @@ void Merge(CommandContext& c) {
   if (key->document == nullptr) {
     auto document = std::make_unique<Document>();
     json::Merge(*document, {}, *patch, [](const Place&, Outcome) {});
-    if (c.effect.wanted()) RepeatChange(c, *document, {}, Outcome::kSet);
+    if (c.effect.wanted()) {
+      std::string text;
+      Print(document->root(), document->keys(), {}, &text);
+      c.effect.Instead({"JSON.SET", c.word(1), "$", text});
+    }
     kDocuments.Store(c, key->key, key->entry, std::move(document));
     NotifyJson(c, "json.merge", key->key.bytes);
     return c.reply.Ok();
@@ -332,8 +367,10 @@ void Merge(CommandContext& c) {
   if (!error.empty()) return c.reply.Error(error);
   if (selector.matches().empty() && selector.insertions().empty()) return c.reply.Null();
   const int64_t deadline_ms = key->entry->deadline_ms();
+  MergeChanges changes;
   Change(c, *key, "json.merge",
-         [&](Document& document) { return MergeAt(c, document, deadline_ms, selector, *patch); });
+         [&](Document& document) { return MergeAt(c, document, selector, *patch, &changes); });
+  changes.Propagate(c, key->key, deadline_ms);
   c.reply.Ok();
 }
 
@@ -354,16 +391,17 @@ void Del(CommandContext& c) {
   if (error == kInvalidPath || error == kPathNotThere) return c.reply.Integer(0);
   if (!error.empty()) return c.reply.Error(error);
   std::vector<Place> places = FromTheEnd(selector.matches());
+  ExactPaths exact;
   if (!path.is_portable) {
-    for (const Place& place : places) {
-      c.effect.Instead({"JSON.DEL", c.word(1), PlaceText(*key->document, place)});
-    }
+    for (const Place& place : places) exact.Add(*key->document, c.word(1), place);
   }
   int64_t erased = 0;
   Change(c, *key, "json.del", [&](Document& document) {
     for (const Place& place : places) erased += document.EraseAt(place);
     return erased > 0;
   });
+  if (exact.needs_document()) PropagateDocument(c, key->key);
+  for (const std::string& one : exact.paths()) c.effect.Instead({"JSON.DEL", c.word(1), one});
   c.reply.Integer(erased > 1 && WantsRedisModule(c) ? CountOutermost(std::move(places)) : erased);
 }
 

@@ -5,8 +5,6 @@
 #include <vector>
 
 #include "engine/base/allocation.h"
-#include "engine/families/json/printer.h"
-#include "engine/families/json/selector.h"
 
 namespace norn::json {
 namespace {
@@ -33,16 +31,6 @@ bool AreEqualScalars(Value a, Value b) {
   if (a.IsNumber() && b.IsNumber()) return a.Double() == b.Double();
   if (a.kind() != b.kind()) return false;
   return a.kind() != Kind::kString || a.String() == b.String();
-}
-
-// A path finds `a~1b` under that name only where it is there already; else it means `a/b` (selector.h).
-std::string AsNamed(std::string_view name) {
-  std::string text(name);
-  if (PointerName(name) == name) return text;
-  for (size_t at = 0; (at = text.find('~', at)) != std::string::npos; at += 2) {
-    text.insert(at + 1, 1, '0');
-  }
-  return text;
 }
 
 }  // namespace
@@ -103,29 +91,6 @@ bool AreEqual(Value a, Value b) {
     }
   }
   return true;
-}
-
-std::string PlaceText(const Document& document, const Place& place) {
-  std::string text = "$";
-  Place way;
-  for (const uint32_t step : place) {
-    const bool keyed = document.Find(way).kind() == Kind::kObject;
-    text += '[';
-    if (keyed) {
-      PrintString(AsNamed(document.keys().Name(step)), &text);
-    } else {
-      text += std::to_string(step);
-    }
-    text += ']';
-    way.push_back(step);
-  }
-  return text;
-}
-
-std::string MemberText(const Document& document, const Place& object, std::string_view name) {
-  std::string text = PlaceText(document, object) + "[";
-  PrintString(AsNamed(name), &text);
-  return text + "]";
 }
 
 }  // namespace norn::json

@@ -19,6 +19,9 @@ namespace norn::json {
 
 struct Path;
 
+// A longer path is an error. Replicas of 0.6.0 have the same limit, so propagated paths must keep to it.
+inline constexpr size_t kPathBytesMax = size_t{128} * 1024;
+
 // What ends a name without quotes.
 inline constexpr std::string_view kNameEnds = ".[]()<>=!'\" |&";
 

@@ -9,7 +9,6 @@
 namespace norn::json {
 namespace {
 
-constexpr size_t kPathBytesMax = 128 * 1024;
 constexpr size_t kDescentsMax = 20;
 constexpr size_t kNestingMax = 66;  // of parentheses in filters
 

@@ -143,6 +143,45 @@ TEST_F(RedisPaths, WritesPropagateExactPathsWhereValkeyFindsOtherValues) {
   ExpectFound({{".", R"({"m":{"z":{"n":5}},"t":["x"],"u":6,"v~1":7})"}});
 }
 
+TEST_F(RedisPaths, SpacesInAPathBuyNoWork) {
+  Store(std::string(100, '[') + std::string(100, ']'));
+  ExpectFound(
+      {{"$..[?@..[?@..[?@..x" + std::string(60'000, ' ') + "== 1]]]", json::kTooManySteps}});
+}
+
+// The path $["a~01b"] would find the second member.
+TEST_F(RedisPaths, ANameWithoutAnExactPathPropagatesTheDocument) {
+  Store(R"({"a~1b":[1,2],"a~01b":0})");
+  Repeat({{"JSON.ARRAPPEND k $[?(@[0]==1)] 3", R"(JSON.SET k . {"a~1b":[1,2,3],"a~01b":0})"},
+          {"JSON.ARRTRIM k $.a~1b -2 -1", R"(JSON.SET k . {"a~1b":[2,3],"a~01b":0})"},
+          {"JSON.SET k $[?(@[0]==2)] [4]", R"(JSON.SET k . {"a~1b":[4],"a~01b":0})"},
+          {"JSON.MSET k $[?(@[0]==4)] [5] k $.c 6", R"(JSON.SET k . {"a~1b":[5],"a~01b":0,"c":6})"},
+          {"JSON.DEL k $[?(@[0]==5)]", R"(JSON.SET k . {"a~01b":0,"c":6})"}});
+}
+
+TEST_F(RedisPaths, APathThatReplicasRefuseAsTooLongPropagatesTheDocument) {
+  const std::string name(200'000, 'n');
+  Store("{\"" + name + "\":[1,2]}");
+  Run("JSON.ARRTRIM k $.* -1 -1");
+  EXPECT_TRUE(TakeRepeated().back().words.back() == "{\"" + name + "\":[2]}");
+}
+
+TEST_F(RedisPaths, PathsThatAreLargerThanTheDocumentPropagateTheDocument) {
+  std::string text = "{\"" + std::string(1000, 'n') + "\":[\"s\"";
+  for (int i = 0; i < 100; ++i) text += ",1";
+  Store(text + "]}");
+  EXPECT_THAT(Run("JSON.CLEAR k $.*.*"), IsInt(100));
+  EXPECT_TRUE(TakeEffects().starts_with("JSON.SET k . {"));
+}
+
+TEST_F(RedisPaths, AControlCharacterInANameIsPropagatedAsAnEscape) {
+  Store("{}");
+  EXPECT_THAT(RunWords({"JSON.SET", "k", "$[\"a\tb\"]", "true"}), IsOk());
+  EXPECT_EQ(TakeRepeated().back().words[2], R"($["a\tb"])");
+  RunWords({"JSON.TOGGLE", "k", "$[\"a\tb\"]"});
+  EXPECT_EQ(TakeRepeated().back().words[2], R"($["a\tb"])");
+}
+
 TEST_F(RedisPaths, OtherClientsAndLogsKeepValkeysPaths) {
   Store(R"({"cart":{"a":{"n":0},"n":0}})");
   session().library = ClientLibrary::kValkey;

@@ -14,8 +14,24 @@ namespace {
 // Work and found values that every path may have, whatever the size of the document.
 constexpr uint64_t kRedisFreeWork = 1'000'000;
 constexpr size_t kRedisFreeValues = 100'000;
-// Work for each byte of the document and of the path.
-constexpr uint64_t kRedisWorkPerByte = 4;
+// Work for each byte of the document and each part of the path. Parts beyond the maximum add none.
+constexpr uint64_t kRedisWorkPerByte = 8;
+constexpr uint64_t kRedisPathPartsMax = 32;
+
+// Counts the steps and expressions of a path, up to kRedisPathPartsMax.
+uint64_t CountPathParts(const RedisPath& path) {
+  uint64_t parts = 1 + path.steps.size() + path.expressions.size();
+  for (const RedisExpression& expression : path.expressions) parts += expression.steps.size();
+  return std::min(parts, kRedisPathPartsMax);
+}
+
+// Tells whether path.h accepts all bytes of a static path, and gives them the meaning that they have in Redis.
+bool HasPlainBytes(std::string_view text) {
+  const auto is_special = [](unsigned char byte) {
+    return byte <= ' ' || byte == '~' || byte == '\\';
+  };
+  return text.size() <= kPathBytesMax && std::ranges::none_of(text, is_special);
+}
 
 class RedisSelector {
  public:
@@ -25,11 +41,11 @@ class RedisSelector {
     size_t link = kNoLink;
   };
 
-  RedisSelector(const Document& document, const RedisPath& path, size_t path_bytes,
-                const RedisSelectOptions& options)
+  RedisSelector(const Document& document, const RedisPath& path, const RedisSelectOptions& options)
       : document_(document), path_(path), options_(options) {
     if (!options.is_bounded) return;
-    evaluation_.work_left = kRedisFreeWork + kRedisWorkPerByte * document.UsedBytes() * path_bytes;
+    evaluation_.work_left =
+        kRedisFreeWork + kRedisWorkPerByte * document.UsedBytes() * CountPathParts(path);
     values_max_ = kRedisFreeValues + document.UsedBytes();
   }
 
@@ -273,7 +289,9 @@ bool HasUnreadablePattern(const RedisPath& path) {
 
 RedisSelection SelectOnThisStack(const Document& document, std::string_view text,
                                  const RedisSelectOptions& options) {
-  const bool has_operator = options.release >= RedisRelease::k8_10;
+  // A release that is unknown may have the operator, which is an error here.
+  const bool has_operator =
+      options.release >= RedisRelease::k8_10 || options.release == RedisRelease::kUnknown;
   const RedisPath path =
       ParseRedisPath(text, has_operator ? TrailingTilde::kOperator : TrailingTilde::kName);
   RedisSelection selection;
@@ -282,7 +300,7 @@ RedisSelection SelectOnThisStack(const Document& document, std::string_view text
   selection.error = path.error;
   if (path.error.empty() && HasUnreadablePattern(path)) selection.error = kUnreadablePattern;
   if (!selection.error.empty()) return selection;
-  RedisSelector selector(document, path, text.size(), options);
+  RedisSelector selector(document, path, options);
   for (const RedisSelector::Node& node : selector.FromRoot(path.steps)) {
     if (selector.error().empty()) selection.matches.push_back({node.value, selector.PlaceOf(node)});
   }
@@ -298,8 +316,7 @@ RedisSelection SelectOnThisStack(const Document& document, std::string_view text
     }
   }
   selection.is_plain = selection.is_static && !selector.has_clamped_index() &&
-                       text.find_first_of("~\\ ") == std::string_view::npos &&
-                       path.legacy != text.starts_with('$');
+                       HasPlainBytes(text) && path.legacy != text.starts_with('$');
   selection.depends_on_patch = selector.depends_on_patch();
   selection.error = selector.error();
   if (!selection.error.empty()) selection.matches.clear();

@@ -14,9 +14,9 @@
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/command/table.h"
+#include "engine/families/json/exact_paths.h"
 #include "engine/families/json/float_arrays.h"
 #include "engine/families/json/json_access.h"
-#include "engine/families/json/measure.h"
 #include "engine/families/json/printer.h"
 #include "engine/families/json/redis_selector.h"
 #include "engine/families/redis_forms.h"
@@ -46,6 +46,19 @@ std::vector<Location> LocationsOf(const Document& document, std::span<const Matc
   locations.reserve(matches.size());
   for (const Match& match : matches) locations.push_back(LocationOf(document, match.place));
   return locations;
+}
+
+// Tells whether the locations of `matches` would need far more memory than the document, which keeps each name once.
+bool AreLocationsTooLarge(const Document& document, std::span<const Match> matches) {
+  constexpr size_t kFreeBytes = size_t{16} << 20;
+  constexpr size_t kBytesPerDocumentByte = 64;
+  if (matches.size() < 2) return false;
+  const size_t bytes_max = kFreeBytes + kBytesPerDocumentByte * document.UsedBytes();
+  size_t bytes = 0;
+  return std::ranges::any_of(matches, [&](const Match& match) {
+    for (const std::string& step : LocationOf(document, match.place)) bytes += step.size();
+    return bytes > bytes_max;
+  });
 }
 
 // Returns an empty value if the document has nothing there.
@@ -163,6 +176,8 @@ class RedisWrite {
       : c_(c), source_(*c.session.redis), reply_begin_(c.reply.out().size()) {}
 
   bool Translate();
+  // Propagates the documents whose changes had too many bytes of paths. To be called after Translate.
+  void PropagateDocuments();
 
  private:
   // What JSON.SET writes to.
@@ -170,6 +185,11 @@ class RedisWrite {
     std::vector<Location> locations = {};
     std::optional<std::string> member = {};  // to be added to the object at the one location
     bool is_as_own = false;
+  };
+  // A key that has changed, and the paths that were propagated for it.
+  struct ChangedKey {
+    Key key;
+    PathBudget budget = {};
   };
   // Whether a second match of a value changes it again.
   enum class Repeats : uint8_t { kCount, kDoNothing };
@@ -190,7 +210,10 @@ class RedisWrite {
   SetTargets FindSetTargets(const DocumentKey& key, std::string_view path);
   void DropNestedAsRedis(const Document& document, std::vector<Match>* matches);
 
-  // Runs one of norn's commands, and propagates it.
+  // Returns the result of ExactPath. Fails if there is none, because norn's commands could not make the change.
+  std::string PathTo(const Document& document, const Place& place,
+                     std::optional<std::string_view> name = std::nullopt);
+  // Runs one of norn's commands, and propagates it or leaves that to PropagateDocuments.
   void RunOwn(std::span<const std::string_view> args);
   void RunOwn(std::initializer_list<std::string_view> args) { RunOwn({args.begin(), args.size()}); }
   void SetTo(size_t key_at, const SetTargets& targets, std::string_view text);
@@ -206,6 +229,7 @@ class RedisWrite {
   RedisSource& source_;
   const size_t reply_begin_;
   DocumentKey key_;  // in argument 1, before any change
+  std::map<std::string_view, ChangedKey> changed_keys_;
   bool failed_ = false;
   bool is_mset_ = false;
 };
@@ -246,6 +270,10 @@ RedisSelection RedisWrite::Select(const Document& document, std::string_view pat
   }
   if (latest.has_escaped_names && source_.release < RedisRelease::k8_6) {
     Fail(kDependsOnPatch, "names with quotes or backslashes");
+    return {};
+  }
+  if (AreLocationsTooLarge(document, latest.matches)) {
+    Fail("the paths of the values that it changes are too long together");
     return {};
   }
   if (!latest.depends_on_patch) return latest;
@@ -353,7 +381,7 @@ bool RedisWrite::Merge() {
     const Match match = MatchAt(DocumentAt(1), location);
     if (!match.value) continue;
     if (is_object) {
-      RunOwn({"JSON.MERGE", c_.word(1), PlaceText(DocumentAt(1), match.place), patch});
+      RunOwn({"JSON.MERGE", c_.word(1), PathTo(DocumentAt(1), match.place), patch});
     } else {
       SetAt(1, match.place, patch);
     }
@@ -382,7 +410,7 @@ bool RedisWrite::Delete() {
   if (is_as_own) return false;
   // From the end, so that no deletion moves a later one. A deletion may renumber the keys of the document.
   std::vector<std::string> paths;
-  for (const Match& match : matches) paths.push_back(PlaceText(document, match.place));
+  for (const Match& match : matches) paths.push_back(PathTo(document, match.place));
   for (size_t i = paths.size(); i-- > 0;) RunOwn({"JSON.DEL", c_.word(1), paths[i]});
   return Finish();
 }
@@ -425,7 +453,9 @@ bool RedisWrite::ChangeNumbers(char sign) {
   std::vector<Match>& numbers = selection.matches;
   std::erase_if(numbers, [](const Match& match) { return !match.value.IsNumber(); });
   std::vector<FloatType> types(numbers.size(), FloatType::kFp64);
-  if (source_.release >= RedisRelease::k8_4) types = ArrayTypesOf(*key_.document, numbers);
+  if (source_.release >= RedisRelease::k8_4 || source_.release == RedisRelease::kUnknown) {
+    types = ArrayTypesOf(*key_.document, numbers);
+  }
   for (size_t i = 0; i < numbers.size(); ++i) {
     is_as_own &= calculate(numbers[i].value, types[i]).is_as_own;
   }
@@ -444,7 +474,7 @@ bool RedisWrite::ChangeEach(const Wanted& wanted, std::string_view path) {
   if (IsAsOwn(*key_.document, path, Purpose::kChange, selection)) return false;
   std::vector<std::string> paths;
   for (const Match& match : selection.matches) {
-    if (wanted.is(match.value)) paths.push_back(PlaceText(*key_.document, match.place));
+    if (wanted.is(match.value)) paths.push_back(PathTo(*key_.document, match.place));
   }
   std::vector<std::string_view> args(c_.words.begin(), c_.words.end());
   args[0] = c_.spec->name;
@@ -474,7 +504,7 @@ bool RedisWrite::ShiftElements(bool trims) {
   args[0] = c_.spec->name;
   for (const Location& location : locations) {
     const Match array = MatchAt(DocumentAt(1), location);
-    const std::string exact = PlaceText(DocumentAt(1), array.place);
+    const std::string exact = PathTo(DocumentAt(1), array.place);
     const auto size = static_cast<int64_t>(CountItems(array.value));
     const auto bound = [size](int64_t at) {
       return std::to_string(at < 0 ? std::max<int64_t>(at + size, 0) : at);
@@ -486,6 +516,13 @@ bool RedisWrite::ShiftElements(bool trims) {
 }
 
 // ---- changes and replies ----
+
+std::string RedisWrite::PathTo(const Document& document, const Place& place,
+                               std::optional<std::string_view> name) {
+  std::optional<std::string> path = ExactPath(document, place, name);
+  if (!path) Fail("norn has no path that finds only the value that it changes");
+  return std::move(path).value_or("");
+}
 
 void RedisWrite::RunOwn(std::span<const std::string_view> args) {
   if (failed_) return;
@@ -501,7 +538,19 @@ void RedisWrite::RunOwn(std::span<const std::string_view> args) {
   if (failed_) return;
   c_.reply.out().Truncate(reply_begin_);
   // JSON.MERGE propagates its own changes.
-  if (args[0] != "JSON.MERGE") c_.effect.Instead(args);
+  if (args[0] == "JSON.MERGE") return;
+  const Key key = own.KeyAt(1);
+  if (const EntryRef entry = c_.DbFor(key).FindAny(key); entry && args.size() > 2) {
+    ChangedKey& changed = changed_keys_.try_emplace(key.bytes, ChangedKey{key}).first->second;
+    if (!changed.budget.Take(*kDocuments.Find(entry), key.bytes, args[2])) return;
+  }
+  c_.effect.Instead(args);
+}
+
+void RedisWrite::PropagateDocuments() {
+  for (const auto& [name, changed] : changed_keys_) {
+    if (changed.budget.is_exceeded()) PropagateDocument(c_, changed.key);
+  }
 }
 
 void RedisWrite::SetTo(size_t key_at, const SetTargets& targets, std::string_view text) {
@@ -514,7 +563,7 @@ void RedisWrite::SetTo(size_t key_at, const SetTargets& targets, std::string_vie
     if (!targets.member) {
       SetAt(key_at, match.place, text);
     } else if (match.value.kind() == Kind::kObject) {
-      const std::string path = MemberText(*document, match.place, *targets.member);
+      const std::string path = PathTo(*document, match.place, *targets.member);
       RunOwn({"JSON.SET", c_.word(key_at), path, text, "NX"});
     }
   }
@@ -524,7 +573,7 @@ void RedisWrite::SetAt(size_t key_at, const Place& place, std::string_view text)
   if (failed_) return;
   const DocumentKey key = *FindDocumentForWrite(c_, key_at);
   if (!place.empty() || !key.entry->has_deadline()) {
-    return RunOwn({"JSON.SET", key.key.bytes, PlaceText(*key.document, place), text});
+    return RunOwn({"JSON.SET", key.key.bytes, PathTo(*key.document, place), text});
   }
   const Int64Text deadline_ms(key.entry->deadline_ms());
   failed_ = !Change(c_, key, "json.set", [&](Document& document) {
@@ -555,6 +604,29 @@ bool RedisWrite::Finish() {
 
 }  // namespace
 
-bool TranslateRedisWrite(CommandContext& c) { return RedisWrite(c).Translate(); }
+bool TranslateRedisWrite(CommandContext& c) {
+  RedisWrite write(c);
+  const bool has_run = write.Translate();
+  write.PropagateDocuments();
+  return has_run;
+}
+
+bool MayDifferInRedis(std::span<const std::string_view> args) {
+  if (args.size() < 2 || !WordIs(args[0].substr(0, 5), "json.")) return false;
+  const std::string verb = Lower(args[0].substr(5));
+  if (verb == "clear" || verb == "merge") return true;
+  if (args.size() < 3) return false;
+  if (verb == "del" || verb == "forget") return !IsRootText(args[2]);
+  if (verb == "arrtrim" && args.size() > 4 &&
+      (args[3].starts_with('-') || args[4].starts_with('-'))) {
+    return true;
+  }
+  for (size_t at = 2; at < args.size(); at += 3) {
+    if (args[at].find_first_of("?*,~") != std::string_view::npos) return true;
+    if (args[at].find("..") != std::string_view::npos) return true;
+    if (verb != "mset") break;
+  }
+  return false;
+}
 
 }  // namespace norn::json

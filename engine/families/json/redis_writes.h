@@ -5,6 +5,9 @@
 // node's own AOF gets those. A write whose result depends on a patch release of Redis, or on state that norn lacks, fails with
 // kUnknownInRedis.
 
+#include <span>
+#include <string_view>
+
 #include "engine/command/command.h"
 
 namespace norn::json {
@@ -16,5 +19,9 @@ bool TranslateRedisWrite(CommandContext& c);
 inline bool RanAsInRedis(CommandContext& c) {
   return c.session.redis != nullptr && TranslateRedisWrite(c);
 }
+
+// Tells whether a command is a JSON write of a form that Redis and Valkey apply differently to some documents. Looks at no data, and so
+// leaves out a new root for a key with a TTL, and arithmetic.
+bool MayDifferInRedis(std::span<const std::string_view> args);
 
 }  // namespace norn::json

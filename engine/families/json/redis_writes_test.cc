@@ -1,5 +1,7 @@
 // The expected documents follow from the source of Redis' module.
 
+#include "engine/families/json/redis_writes.h"
+
 #include <string>
 #include <string_view>
 #include <vector>
@@ -135,6 +137,44 @@ TEST_F(RedisJsonWrites, FiltersThatPatchReleasesReadDifferently) {
                               {R"({"a\"":1})", R"(JSON.SET k '$["a\""]' 5)", "?"}});
   Expect(RedisRelease::k8_10, {{kMixed, "JSON.DEL k $.*[?(@.n==0)]", R"({"l":[],"m":{}})"},
                                {kMixed, "JSON.DEL k $[?(@.keys())]", "?"}});
+}
+
+TEST_F(RedisJsonWrites, AnUnknownReleaseStopsWhereReleasesDiffer) {
+  Expect(RedisRelease::kUnknown, {{"[1.5]", "JSON.NUMINCRBY k $[0] 0.1", "?"},
+                                  {"[1.5]", "JSON.NUMINCRBY k $[0] 0.25", "[1.75]"},
+                                  {R"({"a~":1})", "JSON.SET k $.a~ 2", "?"}});
+}
+
+TEST_F(RedisJsonWrites, ANameWithoutAnExactPathStops) {
+  Expect(RedisRelease::k8_10,
+         {{R"({"a~1b":[1,2],"a~01b":[3,4]})", "JSON.ARRTRIM k $.a~1b -1 -1", "?"}});
+}
+
+TEST_F(RedisJsonWrites, PathsThatAreLargerThanTheDocumentGiveWayToIt) {
+  std::string before = "{\"" + std::string(1000, 'n') + "\":[\"s\"";
+  std::string after = before;
+  for (int i = 0; i < 100; ++i) {
+    before += ",1";
+    after += ",0";
+  }
+  before += "]}";
+  after += "]}";
+  Expect(RedisRelease::k8_10, {{before, "JSON.CLEAR k $.*.*", after}});
+  Store(before);
+  RunAsRedis("JSON.CLEAR k $.*.*");
+  EXPECT_LT(TakeEffects().size(), 20'000U);
+}
+
+TEST(RedisJsonForms, SomeMayDifferFromValkeys) {
+  const auto may_differ = [](const std::vector<std::string_view>& args) {
+    return json::MayDifferInRedis(args);
+  };
+  EXPECT_TRUE(may_differ({"json.arrtrim", "k", "$", "-3", "-1"}));
+  EXPECT_TRUE(may_differ({"JSON.MSET", "k", "$.a", "1", "k", "$[?(@.n)]", "1"}));
+  EXPECT_TRUE(may_differ({"JSON.DEL", "k", "$.a"}));
+  EXPECT_FALSE(may_differ({"JSON.ARRTRIM", "k", "$", "0", "1"}));
+  EXPECT_FALSE(may_differ({"JSON.SET", "k", "$.a", "[1,2]"}));
+  EXPECT_FALSE(may_differ({"SET", "k", "?"}));
 }
 
 // Only a translated write costs older replicas a full sync.
