@@ -1,11 +1,13 @@
 #include "engine/families/timeseries/redis_options.h"
 
 #include <algorithm>
+#include <string>
 #include <string_view>
 #include <tuple>
 #include <vector>
 
 #include "engine/base/words.h"
+#include "engine/session/redis_source.h"
 
 namespace norn::timeseries {
 namespace {
@@ -56,6 +58,10 @@ absl::StatusOr<WriteOptions> ParseRedisOptions(ArgList command, RedisOptionUse u
   if (use.settings) {
     for (const std::string_view option : {"retention", "chunk_size", "duplicate_policy"}) {
       take(option, 1);
+    }
+    if (release == RedisRelease::kUnknown && !FromOption(command, "ignore").empty()) {
+      return absl::InvalidArgumentError(std::string(kUnknownInRedis) +
+                                        "releases of Redis differ in IGNORE");
     }
     if (release >= kFirstReleaseWithIgnore) take("ignore", 2);
   }

@@ -6,6 +6,7 @@
 
 #include "engine/base/status.h"
 #include "engine/families/linked_keys.h"
+#include "engine/session/redis_source.h"
 
 namespace norn::timeseries {
 namespace {
@@ -49,8 +50,10 @@ void ReplySeriesError(CommandContext& c, std::string_view message) {
 }
 
 void ReplySeriesError(CommandContext& c, const absl::Status& status) {
-  if (MessageOf(status).starts_with("OOM ")) return c.reply.Error(MessageOf(status));
-  ReplySeriesError(c, MessageOf(status));
+  const std::string_view message = MessageOf(status);
+  if (message.starts_with("OOM ") || message.starts_with(kUnknownInRedis))
+    return c.reply.Error(message);
+  ReplySeriesError(c, message);
 }
 
 bool HoldsEveryShard(CommandContext& c) {
