@@ -27,6 +27,7 @@ WRITES: list[Command] = [
     ("JSON.SET", "timed", "$", 1), ("PEXPIREAT", "timed", 2 ** 44), ("JSON.SET", "timed", "$", 2),
     ("FT._CREATEIFNX", "index", "SCHEMA", "t", "TAG"), ("FT._CREATEIFNX", "index", "SCHEMA", "other", "TAG"),
     ("FT._ALTERIFNX", "index", "SCHEMA", "ADD", "n", "NUMERIC"), ("FT._ALTERIFNX", "index", "SCHEMA", "ADD", "n", "NUMERIC"),
+    ("FT._ALTERIFNX", "index", "SCHEMA", "ADD", "n", "AS", "tag", "TAG"), ("FT._ALTERIFNX", "index", "SCHEMA", "ADD", "n", "AS", "tag", "TAG"),
     ("FT._ALIASADDIFNX", "alias", "index"), ("FT._ALIASADDIFNX", "alias", "index"), ("FT._ALIASDELIFX", "none"),
     ("_FT._CREATEIFNX", "dropped", "SCHEMA", "t", "TAG"), ("FT._DROPINDEXIFX", "dropped", "_FORCEKEEPDOCS"),
     ("FT._DROPINDEXIFX", "none", "_FORCEKEEPDOCS"), ("FT.DICTADD", "words", "a"), ("FT.DICTADD", "words", "b"), ("HSET", "doc", "n", 5),
@@ -125,6 +126,7 @@ class RedisModulesCase(ReplicationCase):
         self.assertEqual(server.ask("PEXPIRETIME", "timed"), 2 ** 44)
         self.assertEqual(len(server.ask("FT._LIST")), 1)
         wait_for(lambda: server.ask("FT.SEARCH", "alias", "@n:[5 5]", "NOCONTENT") == [1, b"doc"], "the added field, by the alias")
+        wait_for(lambda: server.ask("FT.SEARCH", "alias", "@tag:{5}", "NOCONTENT") == [1, b"doc"], "the field that was added with AS")
         self.assertEqual(server.ask("FT.DICTDUMP", "words"), [b"a", b"b"])
         for key, retention, labels in (("created", 90, [[b"retention", b"90"], [b"IGNORE", b"1"]]),
                                        ("altered", 70, [[b"a", b"b"], [b"RETENTION", b"70"]])):
@@ -205,6 +207,7 @@ class Streams(RedisModulesCase):
     def test_a_write_whose_meaning_is_not_known_stops_the_link(self) -> None:
         cases: list[list[Command]] = [
             [("JSON.SET", "k", "$", "[{}]"), ("JSON.DEL", "k", "$[?(@.keys())]")], [("JSON.SET", "k", "$", "", "FORMAT", "BSON")],
+            [("FT.DICTADD", "k", "a"), ("SADD", "k", "b")],
             [("SADD", "k", "a"), ("FT.DICTADD", "k", "b")], [("FT.CREATE", "i", "ON", "JSON", "SCHEMA", "$.a[?(@.b)].c", "AS", "c", "TAG")]]
         for commands in cases:
             with self.subTest(commands=commands):
@@ -258,6 +261,19 @@ class Files(RedisModulesCase):
     def test_a_log_of_valkey_keeps_its_meaning(self) -> None:
         self.write_log(snapshot(field=b"valkey-ver"), TRIM)
         self.assertEqual(self.serve({"appendonly": "yes"}, name="log").ask("JSON.GET", "list"), b"[]")
+
+    def test_a_log_without_a_preamble_warns_once_of_a_write_that_may_differ(self) -> None:
+        manifest = self.write_log(stream_of([("SELECT", 0), TRIM[0]]), [TRIM[1], TRIM[1]])
+        os.rename(manifest.replace("manifest", "1.base.rdb"), manifest.replace("manifest", "1.base.aof"))
+        with open(manifest, "wb") as file:
+            file.write(b"file appendonly.aof.1.base.aof seq 1 type b\nfile appendonly.aof.1.incr.aof seq 1 type i\n")
+        server = self.serve({"appendonly": "yes"}, name="log")
+        self.assertEqual(server.ask("JSON.GET", "list"), b"[]")
+        wait_for(lambda: server.log().count("does not name its writer, so 'JSON.ARRTRIM'") == 1, "one warning")
+
+    def test_a_key_with_the_name_of_a_dictionary_stops_the_load(self) -> None:
+        manifest = self.write_log(snapshot(), [("FT.DICTADD", "w", "a"), ("SADD", "w", "b")])
+        self.assert_refused_and_kept(manifest, "'SADD' of Redis cannot be repeated")
 
     def test_a_repair_keeps_commands_that_are_sound_but_cannot_be_repeated(self) -> None:
         cases: list[tuple[Command, str]] = [(("JSON.DEL", "list", "$[?(@.keys())]"), "'JSON.DEL' of Redis cannot be repeated"),

@@ -9,6 +9,7 @@
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/families/redis_forms.h"
+#include "engine/families/search/dictionary_guard.h"
 #include "engine/persist/foreign_types.h"
 
 namespace norn::net {
@@ -18,6 +19,8 @@ void BatchApplier::BeginStream() {
   host_.ResetPrimarySession(db);
   progress_ = StreamProgress(db);
   uncounted_.Release();
+  // A full sync empties the backlog, and replaces the keys that held the dictionaries.
+  if (stream_.backlog().size() == 0) redis_.dictionaries.clear();
 }
 
 void BatchApplier::ShrinkBuffer(size_t kept_bytes) {
@@ -79,6 +82,7 @@ BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
   const StreamOffset begin = stream_.offset() + static_cast<StreamOffset>(uncounted_.size());
   RedisSource* const redis = redis_.release == RedisRelease::kNone ? nullptr : &redis_;
   std::forward_list<RewrittenArgs> rewritten;
+  DictionaryGuard dictionaries(redis_);
   for (const ParsedCommand& parsed : part) {
     std::span<const std::string_view> words(&batch.words[parsed.first_word], parsed.word_count);
     MissedWrite why;
@@ -87,6 +91,11 @@ BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
     if (!known) {
       missed = std::move(why);
       break;  // what stands before it, and before its MULTI, is applied and counts
+    }
+    if (redis != nullptr && !dictionaries.Allows(words)) {
+      missed = {.command = QuoteWord(words[0]),
+                .reason = fmt::format("{}{}", kUnknownInRedis, kKeyIsDictionary)};
+      break;
     }
     counted += parsed.request_bytes;
     progress_.OnCommand(words, parsed.request_bytes);

@@ -64,6 +64,8 @@ void FtDictDel(CommandContext& c) {
   }
   c.reply.Integer(removed);
   if (removed == 0) return;
+  if (c.session.redis != nullptr && !place.exists())
+    c.session.redis->dictionaries.erase(std::string(key.bytes));
   NotifyRemoval(c, config::kNotifySet, "srem", key, place);
   PropagateAsSetCommand(c, "SREM");
 }

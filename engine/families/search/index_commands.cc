@@ -126,12 +126,14 @@ void AlterIndex(CommandContext& c) {
   if (!args.Accept("schema") || !args.Accept("add")) {
     return search::ReplyError(c, "FT.ALTER needs SCHEMA ADD and a field");
   }
+  // Redis' primary adds `title AS other` beside a field `title`, although its own replicas then skip the command.
+  const auto added = c.words.subspan(skips_scan ? 5 : 4);
+  const size_t name_at = added.size() > 2 && WordIs(added[1], "as") ? 2 : 0;
   const auto is_first_added = [&](const search::Field& field) {
-    return field.name == c.word(skips_scan ? 5 : 4);
+    return !added.empty() && field.name == added[name_at];
   };
   if (SkipsAsInRedis(c, std::ranges::any_of(index->definition().fields, is_first_added))) return;
-  absl::StatusOr<search::Definition> definition =
-      search::WithFields(index->definition(), c.words.subspan(skips_scan ? 5 : 4));
+  absl::StatusOr<search::Definition> definition = search::WithFields(index->definition(), added);
   if (!IsUsable(c, definition)) return;
   definition->skip_initial_scan = skips_scan;
   if (skips_scan) definition->inexact.Add(Inexact::kSkipScan);

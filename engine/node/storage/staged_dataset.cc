@@ -18,7 +18,9 @@
 #include "engine/exec/partition/script_home.h"
 #include "engine/families/bloom/bloom_value.h"
 #include "engine/families/hashes/field_expiry.h"
+#include "engine/families/json/redis_writes.h"
 #include "engine/families/redis_forms.h"
+#include "engine/families/search/dictionary_guard.h"
 #include "engine/fiber/gather.h"
 #include "engine/keyspace/defragmenter.h"
 #include "engine/node/storage/index_records.h"
@@ -357,17 +359,34 @@ void StagedDataset::SetLogWriter(persist::AofWriter writer) {
   redis_.release = base_release_.value_or(is_redis6 ? RedisRelease::kUnknown : RedisRelease::kNone);
   const bool is_redis = writer != AofWriter::kNorn && redis_.release != RedisRelease::kNone;
   session_.redis = is_redis ? &redis_ : nullptr;
+  // Without a preamble, Valkey and Redis 7 write the same files. Their commands get Valkey's meaning, and Apply warns.
+  if (writer == AofWriter::kOther && !base_release_) redis_.release = RedisRelease::kUnknown;
 }
 
 absl::Status StagedDataset::Apply(std::span<const std::string_view> words) {
-  if (session_.redis == nullptr) return Run(words);
+  if (session_.redis == nullptr) {
+    const bool may_warn =
+        !base_release_ && redis_.release == RedisRelease::kUnknown && redis_.translated.empty();
+    if (may_warn && json::MayDifferInRedis(words)) {
+      redis_.translated = words[0];
+      states_[0]->log.Warning(
+          "The AOF does not name its writer, so '{}' and all other JSON writes get Valkey's "
+          "meaning. If Redis wrote this AOF, documents may differ: let Redis load it and run "
+          "BGREWRITEAOF with aof-use-rdb-preamble yes, and start norn on the result.",
+          words[0]);
+    }
+    return Run(words);
+  }
   const RedisForm form = ReadRedisForm(words, redis_.release);
   if (!form.refusal.empty()) return UnrepeatableInRedis(words[0], form.refusal);
   if (form.uses_local_clock && !std::exchange(redis_.has_warned_of_clock, true)) {
     states_[0]->log.Warning("{}", kLocalClockWarning);
   }
-  if (form.args.empty()) return Run(words);
-  return Run(std::vector<std::string_view>(form.args.begin(), form.args.end()));
+  const std::vector<std::string_view> rewritten(form.args.begin(), form.args.end());
+  if (!rewritten.empty()) words = rewritten;
+  if (!DictionaryGuard(redis_).Allows(words))
+    return UnrepeatableInRedis(words[0], kKeyIsDictionary);
+  return Run(words);
 }
 
 absl::Status StagedDataset::Run(std::span<const std::string_view> words) {
