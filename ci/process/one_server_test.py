@@ -140,6 +140,13 @@ class OneServer(SingleShardCase):
             self.assertEqual(len({row[1] for rows in batches for row in rows[1:]}), 10)
             self.assertEqual(first.run("FT.CURSOR", "DEL", "i", cursor), "OK")
 
+    def test_a_transaction_may_name_its_client_and_ask_about_the_node(self) -> None:
+        for endpoint in self.endpoints.values():
+            with endpoint.wire() as wire:
+                replies = pipeline(wire, ("MULTI",), ("CLIENT", "SETNAME", "a"), ("LATENCY", "LATEST"), ("EXEC",))
+                self.assertEqual(replies[3][0], "OK")
+                self.assertEqual(wire.run("CLIENT", "GETNAME"), b"a")
+
     def test_the_command_logs_list_a_write_once(self) -> None:
         large = "x" * 2_000_000
         with self.endpoints["witness"].wire() as wire:

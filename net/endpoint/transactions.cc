@@ -139,7 +139,9 @@ void QueueFacts::Add(const CommandSpec& spec, std::span<const std::string_view> 
   bound_to_connection |= IsBoundToConnection(spec) && !may_run_at_primary;
   if (spec.placement == Placement::kChannels) return;
   slots.Add(spec, args, state.slot_rules);
-  needs_data |= NeedsData(spec) || needs_primary || spec.full_name == "script|load";
+  const bool uses_data = NeedsData(spec) || spec.full_name == "script|load";
+  needs_data |= uses_data || needs_primary;
+  may_run_here &= !uses_data && (!needs_primary || reach == Reach::kOneShard);
   only_reads &= spec.Has(kReadonly);
 }
 
@@ -184,7 +186,8 @@ void RunExec(Pipeline& pipeline) {
     const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
     facts.Add(*queued.spec, words, pipeline.state());
   }
-  if (transaction.broken || (!slots.first && !facts.needs_data)) return pipeline.RunHere();
+  const bool stays = !facts.needs_data || (facts.bound_to_connection && facts.may_run_here);
+  if (transaction.broken || (!slots.first && stays)) return pipeline.RunHere();
   if (slots.several || facts.bound_to_connection) {
     EndTransaction(pipeline);
     return pipeline.Refuse(slots.several ? kCrossSlot : kBoundToConnection);

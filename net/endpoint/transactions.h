@@ -23,6 +23,8 @@ struct QueueFacts {
 
   KeySlots slots;
   bool needs_data = false;
+  // The commands that set needs_data only ask about one node, as LATENCY LATEST does. The endpoint's node can answer those too.
+  bool may_run_here = true;
   bool only_reads = true;
   bool bound_to_connection = false;
 };

@@ -191,13 +191,14 @@ void DropReplicatedEntries(LogEntries& entries) {
 
 void MergeCommandLogs(Request& request) {
   NodeArgs args = ArgsOfRequest(request);
-  // Replicated entries must not count, so each node is asked for all. A wrong count stays, for its error.
-  if (args.size() == 2) args.emplace_back("-1");
-  if (ParseInt64(args[2]).value_or(0) > 0) args[2] = "-1";
+  // A single shard leaves out replicated entries, so each node is asked for all. A wrong count stays, for its error.
+  const bool filters = request.hub().state().single_server;
+  if (filters && args.size() == 2) args.emplace_back("-1");
+  if (filters && ParseInt64(args[2]).value_or(0) > 0) args[2] = "-1";
   const NodeCalls calls = AskLivingNodes(request, args);
   std::optional<LogEntries> entries = EntriesOfCalls(request, calls);
   if (!entries) return;
-  DropReplicatedEntries(*entries);
+  if (filters) DropReplicatedEntries(*entries);
   ReplyNewest(request, *entries, [](std::string_view entry) {
     return IntegerOfReply(FieldOfLogEntry(entry, 1)).value_or(0);
   });
@@ -205,6 +206,7 @@ void MergeCommandLogs(Request& request) {
 
 // The user may have the right to LEN, but not to GET.
 void CountCommandLogs(Request& request) {
+  if (!request.hub().state().single_server) return SumOverNodes(request);
   NodeArgs args = ArgsOfRequest(request);
   args[1] = "GET";
   args.insert(args.begin() + 2, "-1");
