@@ -12,7 +12,7 @@ from typing import Optional
 
 from archives import WITHIN_S, ArchiveCase, address, now
 from cluster import me, slot_of
-from harness import wait_for
+from harness import FULL, wait_for
 from mock_s3 import Answer, MockS3, Request, error
 
 KEYS = json.dumps({"AccessKeyId": "a", "SecretAccessKey": "b", "Token": "temporary", "Expiration": "2099-01-01T00:00:00Z"}).encode()
@@ -63,6 +63,7 @@ class Buckets(ArchiveCase):
         Path(self.path("keys")).write_text("[shop]\naws_access_key_id=a\naws_secret_access_key=b\naws_session_token=temporary\n", encoding="ascii")
         self.tool("--check", self.url, variables={"AWS_SHARED_CREDENTIALS_FILE": self.path("keys"), "AWS_PROFILE": "shop"})
 
+    @unittest.skipUnless(FULL, "reason: it waits 6 s, and needs a machine that archives a write in the next 6 s; owner: ci")
     def test_uploads_go_on_while_a_renewal_of_valid_keys_waits(self) -> None:
         """The agent answers a renewal only after a later write is archived. A node that waited for it would give that request up first."""
         renewals: list[Request] = []

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "engine/base/check.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
@@ -127,7 +128,9 @@ absl::StatusOr<S3Keys> S3Credentials::Get() {
   } else if (!keys_ || env_.clock().Now() >= renew_at_) {
     is_fetching_ = true;
     if (keys_ && env_.clock().Now() < expires_at_) {
+      absl::Cleanup on_throw = [this] { is_fetching_ = false; };
       SpawnFiber(env_.executor(), [self = shared_from_this()] { self->Renew(); });
+      std::move(on_throw).Cancel();
     } else {
       Renew();
     }
