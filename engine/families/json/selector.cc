@@ -180,7 +180,7 @@ ErrorText Selector::ToMember(Value* node, size_t at) {
   if (purpose_ != Purpose::kSet || descended_) return kNoError;
   if (at + 1 < path_->steps.size()) return kPathNotThere;
   Insertion insertion = {place_, PointerName(name)};
-  if (std::find(insertions_.begin(), insertions_.end(), insertion) == insertions_.end()) {
+  if (inserted_.emplace(insertion.object, insertion.name).second) {
     insertions_.push_back(std::move(insertion));
   }
   return kNoError;

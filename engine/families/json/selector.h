@@ -94,7 +94,8 @@ class Selector {
   const Path* path_ = nullptr;
   std::vector<Match> matches_;
   std::vector<Insertion> insertions_;
-  Place place_;  // of the node at hand
+  std::set<std::pair<Place, std::string>> inserted_;  // the same, to find repeated ones
+  Place place_;                                       // of the node at hand
   size_t recursion_ = 0;
   size_t descents_ = 0;  // that are under way
   size_t repeats_ = 0;   // items that a union names again, and that are being walked
