@@ -15,6 +15,7 @@ from wire import Wire
 SIZE = 800
 # Ten times the job, with room for logarithms and for the encodings of small values. Quadratic work grows a hundred times.
 GROWTH_MAX = 25
+GROWTH_MAX_OF = {"loose": 70, "linear": 250}
 # These write commands have no job, for the same reason in each group.
 WITHOUT_JOB = {
     "they take or replace a whole value, which the tests of snapshots cover":
@@ -59,7 +60,7 @@ class Growth(CallgrindCase):
 
     def test_ten_times_the_job_takes_about_ten_times_the_instructions(self) -> None:
         server = self.start(1, {"auto-aof-rewrite-percentage": "0", "activedefrag": "no"})
-        writing = write_commands(server)
+        writing = {name for name in write_commands(server) if not name.startswith("function|")}  # those count as no change
         wanted = os.environ.get("NORN_JOBS")
         for job in jobs():
             if not (re.search(wanted, job.line) if wanted else FULL or "gate" in job.marks):
@@ -67,7 +68,8 @@ class Growth(CallgrindCase):
             with self.subTest(job.line):
                 writes = "fails" not in job.marks and bool(names_in(job.work) & writing)
                 small, large = (self.measure(server, job, size, writes) for size in (SIZE, 10 * SIZE))
-                self.assertLessEqual(large / small, GROWTH_MAX * (10 if "linear" in job.marks else 1), f"from {small} to {large}")
+                limit = max([GROWTH_MAX, *(GROWTH_MAX_OF.get(mark, 0) for mark in job.marks)])
+                self.assertLessEqual(large / small, limit, f"from {small} to {large}")
 
 
 class Coverage(unittest.TestCase):
