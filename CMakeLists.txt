@@ -104,8 +104,8 @@ set(NORN_ALONE engine/families/json/document_type.cc scenarios/tools/minimise/mi
     scenarios/tools/explain/clocks_test.cc engine/cluster/member/member_old_peers_test.cc
     engine/cluster/view/slot_orders_test.cc engine/cluster/view/topology_test.cc engine/families/geo/geo_model_test.cc
     engine/cluster/view/topology_property_test.cc engine/cluster/bus/norn_words_test.cc)
-# Beside its neighbours, gcc 12 merges two sizes of InlinedVector and then warns of their bounds.
-list(APPEND NORN_ALONE engine/search/text/text_index.cc)
+# Beside their neighbours, gcc 12 merges two sizes of InlinedVector and then warns of their bounds.
+list(APPEND NORN_ALONE engine/search/text/text_index.cc engine/exec/memory/growth.cc)
 include(ci/cmake/together.cmake)
 list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/ci/cmake/compile_group)
 if(CMAKE_CROSSCOMPILING)
