@@ -196,12 +196,17 @@ class Copies(ReplicationCase):
 
 
 class LoadedValues(ReplicationCase):
-    def test_reads_leave_room_for_the_writes_of_a_node_that_does_not_evict(self) -> None:
-        server = self.serve({"value-compression": "yes", "maxmemory": "16mb"})
-        pipeline(server.port, (["SET", key, bytes(60_000)] for key in range(400)))
-        pipeline(server.port, (["GETBIT", key, 7] for key in range(400)))
-        self.assertIn(number(server, "compressed_values"), range(100, 300))
-        self.assertEqual((server.ask("SET", "other", 1), number(server, "evicted_keys")), ("OK", 0))
+    def test_one_read_of_each_value_neither_fills_the_memory_nor_evicts(self) -> None:
+        for policy in ("noeviction", "allkeys-lru"):
+            server = self.serve({"value-compression": "yes", "maxmemory": "16mb", "maxmemory-policy": policy})
+            pipeline(server.port, (["SET", key, bytes(60_000)] for key in range(400)))
+            pipeline(server.port, (["GETBIT", key, 7] for key in range(400)))
+            self.assertIn(number(server, "compressed_values"), range(200, 350))
+            self.assertEqual((server.ask("SET", "other", 1), number(server, "evicted_keys")), ("OK", 0))
+            server.ask("SET", "hot", bytes(60_000))
+            compressed = number(server, "compressed_values")
+            pipeline(server.port, [["GETBIT", "hot", 7]] * 2000)
+            self.assertEqual(number(server, "compressed_values"), compressed - 1)
 
     def test_a_value_that_is_read_in_place_is_expanded_once(self) -> None:
         server = self.serve({"value-compression": "yes"})

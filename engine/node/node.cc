@@ -272,14 +272,19 @@ bool Node::AllowsReplicatedGrowth(uint64_t bytes) {
 
 void Node::AwaitMemory() { PaceLongWork(Here().state); }
 
-// Unless the node evicts, a read must leave the rest of maxmemory to the writes.
+// Once memory matters, only a few reads expand their value. So hot values end up plain, but one pass
+// over all keys does not undo their compression. Unless the node evicts, reads also leave the last
+// part of maxmemory to the writes.
 bool Node::AllowsExpansionByRead(uint32_t partition) {
+  constexpr uint64_t kReadsPerExpansion = 64;
   ExecutorState& state = Here().state;
   if (state.options().maxmemory == 0) return ProcessHasRoomFor(state, 0);
   ReturnRoom(state, partition);  // counts what earlier reads have expanded
-  const uint64_t bytes_max = DataLimit(state) - DataLimit(state) / 16;
-  const bool has_room = state.memory->NodeBytes(env_.executor()) < bytes_max;
-  return (has_room || EvictsForGrowth(state)) && BudgetAllowsExpansion(state, false);
+  const uint64_t bytes = state.memory->NodeBytes(env_.executor());
+  const uint64_t limit = DataLimit(state);
+  if (bytes >= limit / 2 && state.eviction_random.Below(kReadsPerExpansion) != 0) return false;
+  return (bytes < limit - limit / 16 || EvictsForGrowth(state)) &&
+         BudgetAllowsExpansion(state, /*from_primary=*/false);
 }
 
 bool Node::AllowsExpansion(bool from_primary) {

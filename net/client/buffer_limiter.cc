@@ -51,15 +51,17 @@ bool IsAllowedWrite(std::string_view input, const Session& session, ExecutorStat
 // Lets a cache make room for a request or transaction of `bytes`. A transaction's length is known
 // only at its end, so the cache keeps half of its data. Parks.
 void EvictForRequest(ExecutorState& state, uint64_t bytes) {
-  const uint64_t data_bytes = state.memory->NodeBytes(state.env.executor());
-  const uint64_t free_bytes = SaturatingSub(DataLimit(state), data_bytes);
-  // The first attempt leaves room for further commands of a transaction.
-  for (const uint64_t wanted : {bytes + bytes / 4, bytes + kSmallClientBytes}) {
+  const auto make_room = [&state](uint64_t wanted) {
+    const uint64_t data_bytes = state.memory->NodeBytes(state.env.executor());
+    const uint64_t free_bytes = SaturatingSub(DataLimit(state), data_bytes);
     const uint64_t missing = SaturatingSub(wanted, RequestInputBytesMax(state));
-    const Growth growth{.bytes = free_bytes + BytesWithCopies(state, missing),
-                        .data_bytes_min = DataLimit(state) / 2};
-    if (Runner(state).MakeRoomFor(growth) || bytes <= RequestInputBytesMax(state)) return;
-  }
+    return Runner(state).MakeRoomFor({.bytes = free_bytes + BytesWithCopies(state, missing),
+                                      .data_bytes_min = DataLimit(state) / 2});
+  };
+  // The first amount leaves room for further commands of a transaction. The second still has a
+  // margin, because an eviction raises the limit by a little less than it frees.
+  if (!make_room(bytes + bytes / 4) && bytes > RequestInputBytesMax(state))
+    make_room(bytes + bytes / 8);
 }
 
 }  // namespace
