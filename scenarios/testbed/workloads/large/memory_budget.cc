@@ -164,8 +164,13 @@ class MemoryBudgetDrill {
     call.push_back(std::to_string(Number("memory", "maxmemory") / 3));
     const std::string lost = primary_.Call(call).text;
     Expect(lost == "0", "a script that fits after eviction has replied " + lost);
-    CompareReplicas(site_);
+    // A copy of the large value in a reply would not fit below the limit, so only its length is compared.
+    const std::string length = primary_.Call("STRLEN large").text;
+    site_.Await(CheckId::kOptionsHold, kBudgetPatience, [&] {
+      return replica_.Call("STRLEN large").text == length ? "" : "the replica lacks the value";
+    });
     primary_.Call("DEL begun large");
+    CompareReplicas(site_);
     primary_.Call("CONFIG SET maxmemory-policy noeviction");
     Overwrite();
   }
