@@ -53,9 +53,13 @@ void FinishChangeInPlace(CommandContext& c, const Key& key) {
 EntryRef KeepPlain(CommandContext& c, const Key& key, EntryRef found) {
   if (!found || !found->IsCompressed() || found->StringLength() <= kEmbeddedBytesMax) return found;
   // A dataset that is being loaded is none of the node's partitions.
-  const bool allows = c.session.from_primary ? c.node.AllowsExpansion(/*from_primary=*/true)
-                                             : c.node.AllowsExpansionByRead(c.keys.ShardOf(key));
-  return allows ? c.DbFor(key).Expand(key, found) : found;
+  if (c.session.from_primary)
+    return c.node.AllowsExpansion(/*from_primary=*/true) ? c.DbFor(key).Expand(key, found) : found;
+  const uint32_t partition = c.keys.ShardOf(key);
+  if (!c.node.AllowsExpansionByRead(partition)) return found;
+  const EntryRef plain = c.DbFor(key).Expand(key, found);
+  c.node.AllowsExpansionByRead(partition);  // counts the expanded value
+  return plain;
 }
 
 }  // namespace norn

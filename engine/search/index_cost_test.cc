@@ -59,7 +59,7 @@ TEST(IndexCost, FindsTheValuesOfJsonByTheLastNameOfAPath) {
   const uint64_t alone = EstimateOf(definition, {"JSON.SET", "key", "$.a.body[0]", value});
   EXPECT_GT(alone, 20'000u * 180);
   const std::string inside = R"({"x":"\\","a":{"body" : [)" + value + "]}}";
-  EXPECT_NEAR(EstimateOf(definition, {"JSON.SET", "key", "$", inside}), alone, alone / 20);
+  EXPECT_NEAR(EstimateOf(definition, {"JSON.SET", "key", "$", inside}), alone, alone * 0.05);
   const std::string beside = R"({"a":{"body":["short"],"raw":)" + value + "}}";
   EXPECT_LT(EstimateOf(definition, {"JSON.SET", "key", "$", beside}), 1000u);
   EXPECT_EQ(EstimateOf(definition, {"JSON.SET", "key", "$", R"({"body)"}), 0u);

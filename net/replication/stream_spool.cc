@@ -142,8 +142,9 @@ absl::Status StreamSpool::WritePiece(size_t bytes) {
     absl::Status synced = files_.empty() ? absl::OkStatus() : files_.back().file->Sync();
     if (!synced.ok()) return synced;
     absl::StatusOr<std::unique_ptr<env::File>> file = disk_.OpenScratch(state_.options().dir);
-    if (file.ok()) files_.push_back({.file = *std::move(file)});
-    return file.status();
+    if (!file.ok()) return file.status();
+    files_.push_back({.file = *std::move(file)});
+    return absl::OkStatus();
   }
   SpoolFile& to = files_.back();
   const StreamOffset from = stream_.BufferedFrom(reader_.id);

@@ -511,7 +511,9 @@ bool ScriptRun::FitsBudget(const CommandRef& command) {
 void ScriptRun::MakeRoomForHeap() {
   const uint64_t used = memory_.used();
   const uint64_t budget = state_.budget.budget_bytes;
-  if (used < std::max(budget / 4, next_heap_check_bytes_) || call_.read_only_) return;
+  // Without any eviction, a script may take half of the budget, and all of it once it has written.
+  const uint64_t granted = wrote ? budget : budget / 2;
+  if (used < std::max(granted / 2, next_heap_check_bytes_) || call_.read_only_) return;
   next_heap_check_bytes_ = used + used / 4;
   if (!wrote && used > budget) return;
   // RequestMemory leaves 2% of maxmemory free.

@@ -13,9 +13,8 @@ std::vector<std::string_view> Synonyms::Follow(const SharedList<Link>& links,
                                                std::string_view from) {
   std::vector<std::string_view> found;
   for (const std::span<const Link> run : links.Runs()) {
-    for (const Link& link : std::ranges::equal_range(run, from, std::less<>(), &Link::from)) {
-      found.push_back(link.to);
-    }
+    auto link = std::ranges::lower_bound(run, from, std::less<>(), &Link::from);
+    for (; link != run.end() && link->from == from; ++link) found.push_back(link->to);
   }
   return found;
 }
