@@ -1,4 +1,5 @@
 # The commands that neither commands/*.cmd nor `norn-sim lines` send, for one_server_test.py. differential.py describes the notation.
+# A reply with a size in memory is compared by its shape, because the allocator may give two servers blocks of different sizes.
 
 == JSON
 JSON.SET j $ "{\"n\":1,\"s\":\"a\",\"b\":true,\"a\":[1,2,3],\"o\":{\"x\":1}}"
@@ -22,9 +23,9 @@ JSON.TYPE j $.a
 JSON.RESP j
 JSON.DEBUG DEPTH j
 JSON.DEBUG FIELDS j
-JSON.DEBUG MEMORY j
+{shape} JSON.DEBUG MEMORY j
 JSON.DEBUG MAX-DEPTH-KEY
-JSON.DEBUG MAX-SIZE-KEY
+{shape} JSON.DEBUG MAX-SIZE-KEY
 JSON.DEBUG HELP
 JSON.CLEAR j $.o
 JSON.DEL j $.b
@@ -43,7 +44,7 @@ BF.INSERT b ITEMS z
 BF.EXISTS b x
 BF.MEXISTS b x y
 BF.CARD b
-BF.INFO b
+{shape} BF.INFO b
 {shape} BF.DEBUG b
 {shape} BF.SCANDUMP b 0
 BF.LOAD other damaged
@@ -58,7 +59,7 @@ CF.MEXISTS c x y
 CF.COUNT c x
 CF.DEL c x
 CF.COMPACT c
-CF.INFO c
+{shape} CF.INFO c
 CF.DEBUG c
 CF.SCANDUMP c 0
 CF.LOADCHUNK other 1 damaged
@@ -88,7 +89,7 @@ TDIGEST.QUANTILE e 0.5
 TDIGEST.RANK e 2
 TDIGEST.REVRANK e 2
 TDIGEST.TRIMMED_MEAN e 0.1 0.9
-TDIGEST.INFO e
+{shape} TDIGEST.INFO e
 TDIGEST.RESET e
 
 == time series
@@ -101,7 +102,7 @@ TS.INCRBY a 1 TIMESTAMP 12
 TS.DECRBY a 1 TIMESTAMP 13
 TS.ALTER a RETENTION 1000
 TS.GET b
-TS.INFO a
+{shape} TS.INFO a
 TS.RANGE a - +
 TS.REVRANGE a - +
 TS.NRANGE 2 a b - +
@@ -187,7 +188,7 @@ DBSIZE
 {shape} RANDOMKEY
 SWAPDB 0 1
 SELECT 1
-MEMORY USAGE a
+{shape} MEMORY USAGE a
 {shape} INFO keyspace
 FLUSHDB
 FLUSHALL
