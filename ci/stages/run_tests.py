@@ -231,9 +231,9 @@ def with_last_release(scenario):
     """The story; a copy that draws no release but the last, where it draws older ones; None where it begins with an older one."""
     older = "|".join(map(re.escape, list(release_engines.releases(tree.ROOT))[:-1]))
     text = tree.read(tree.ROOT, scenario)
-    if re.search(rf'^(from|release) = "({older})"', text, re.M):
-        return None
     newer = re.sub(rf'^release = "(({older}) )+', 'release = "', text, flags=re.M)
+    if re.search(rf'^(from|release) = "({older})"', newer, re.M):
+        return None
     if newer == text:
         return scenario
     copy = os.path.join("build", "ci", "last-release", os.path.basename(scenario))
