@@ -55,10 +55,9 @@ EntryRef KeepPlain(CommandContext& c, const Key& key, EntryRef found) {
   // A dataset that is being loaded is none of the node's partitions.
   if (c.session.from_primary)
     return c.node.AllowsExpansion(/*from_primary=*/true) ? c.DbFor(key).Expand(key, found) : found;
-  const uint32_t partition = c.keys.ShardOf(key);
-  if (!c.node.AllowsExpansionByRead(partition)) return found;
+  if (!c.node.AllowsExpansionByRead()) return found;
   const EntryRef plain = c.DbFor(key).Expand(key, found);
-  c.node.AllowsExpansionByRead(partition);  // counts the expanded value
+  c.node.CountGrowthByRead(c.keys.ShardOf(key));
   return plain;
 }
 

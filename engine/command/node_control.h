@@ -205,8 +205,10 @@ class NodeControl {
   virtual bool AllowsReplicatedGrowth(uint64_t /*bytes*/) { return true; }
   // Parks while the process is close to its limit and memory is being freed. For long work that allocates as it goes.
   virtual void AwaitMemory() {}
-  // Tells whether a read may expand a compressed string of this partition for good. Requires the partition's lock. Never parks.
-  virtual bool AllowsExpansionByRead(uint32_t /*partition*/) { return true; }
+  // Tells whether a read may expand a compressed string for good. Never parks.
+  virtual bool AllowsExpansionByRead() { return true; }
+  // Updates the node's memory total, as the runner does after a write. Requires the partition's lock. Never parks.
+  virtual void CountGrowthByRead(uint32_t /*partition*/) {}
   // Tells whether a string that a command has just expanded may stay plain. Never parks.
   virtual bool AllowsExpansion(bool /*from_primary*/) { return true; }
 

@@ -275,16 +275,20 @@ void Node::AwaitMemory() { PaceLongWork(Here().state); }
 // Once memory matters, only a few reads expand their value. So hot values end up plain, but one pass
 // over all keys does not undo their compression. Unless the node evicts, reads also leave the last
 // part of maxmemory to the writes.
-bool Node::AllowsExpansionByRead(uint32_t partition) {
+bool Node::AllowsExpansionByRead() {
   constexpr uint64_t kReadsPerExpansion = 64;
   ExecutorState& state = Here().state;
   if (state.options().maxmemory == 0) return ProcessHasRoomFor(state, 0);
-  ReturnRoom(state, partition);  // counts what earlier reads have expanded
   const uint64_t bytes = state.memory->NodeBytes(env_.executor());
   const uint64_t limit = DataLimit(state);
   if (bytes >= limit / 2 && state.eviction_random.Below(kReadsPerExpansion) != 0) return false;
   return (bytes < limit - limit / 16 || EvictsForGrowth(state)) &&
          BudgetAllowsExpansion(state, /*from_primary=*/false);
+}
+
+void Node::CountGrowthByRead(uint32_t partition) {
+  ExecutorState& state = Here().state;
+  if (state.options().maxmemory != 0) ReturnRoom(state, partition);
 }
 
 bool Node::AllowsExpansion(bool from_primary) {

@@ -187,7 +187,8 @@ class Node : public NodeControl {
   bool AllowsGrowth(uint64_t bytes) override;
   bool AllowsReplicatedGrowth(uint64_t bytes) override;
   void AwaitMemory() override;
-  bool AllowsExpansionByRead(uint32_t partition) override;
+  bool AllowsExpansionByRead() override;
+  void CountGrowthByRead(uint32_t partition) override;
   bool AllowsExpansion(bool from_primary) override;
   void WarnOnce(const InexactSet& used) override;
   void NoteUnreplicatedChange() override { node_replication_->NoteUnreplicatedChange(); }
