@@ -281,7 +281,7 @@ bool Node::AllowsExpansionByRead() {
   if (state.options().maxmemory == 0) return ProcessHasRoomFor(state, 0);
   const uint64_t bytes = state.memory->NodeBytes(env_.executor());
   const uint64_t limit = DataLimit(state);
-  if (bytes >= limit / 2 && state.eviction_random.Below(kReadsPerExpansion) != 0) return false;
+  if (bytes >= limit / 2 && !state.eviction_random.OneIn(kReadsPerExpansion)) return false;
   return (bytes < limit - limit / 16 || EvictsForGrowth(state)) &&
          BudgetAllowsExpansion(state, /*from_primary=*/false);
 }
