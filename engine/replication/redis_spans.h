@@ -27,7 +27,7 @@ class RedisSpans {
   static std::optional<RedisSpans> Parse(std::string_view text);
   std::string Text() const;
 
-  // These three require at >= 0.
+  // ReleaseAt, EndOfSpanAt and HasRedisFrom require at >= 0.
   RedisRelease ReleaseAt(StreamOffset at) const;
   // Returns the first offset after `at` that has another release, or kNoEnd.
   StreamOffset EndOfSpanAt(StreamOffset at) const;

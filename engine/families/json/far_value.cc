@@ -293,7 +293,7 @@ PieceStart FarTree::FindPiece(size_t item) const {
 
 std::optional<MemberPosition> FarTree::FindPosition(uint32_t key) const {
   const bool may_index = items >= kIndexedItemsMin && pieces.size() < MemberIndex::kPiecesMax;
-  // The first search may be the only one.
+  // The index is built at the second search, because one search costs less without it.
   if (index == nullptr && may_index && std::exchange(was_searched, true)) index = MakeIndex(*this);
   if (index != nullptr) return index->Find(key);
   for (size_t piece = 0; piece < pieces.size(); ++piece) {

@@ -21,7 +21,7 @@ class Synonyms {
 
   // Folds the term. Returns false if the group has it already.
   bool Add(std::string_view group, std::string_view term);
-  // Must be called between Add and the lookups below.
+  // Makes the added terms visible to lookups. Required between an Add and the next lookup.
   void Seal();
 
   // Returns the other terms of all groups that have this folded word.
