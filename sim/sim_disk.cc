@@ -7,6 +7,7 @@
 #include "engine/base/check.h"
 #include "engine/base/hash.h"
 #include "sim/seed.h"
+#include "sim/sim_block_file.h"
 
 namespace norn::sim {
 namespace {
@@ -274,6 +275,16 @@ absl::StatusOr<std::unique_ptr<env::File>> SimDisk::OpenScratch(std::string_view
   Done();
   return std::make_unique<SimFile>(*this, std::string(directory) + "/(scratch)", std::move(file),
                                    /*writable=*/true);
+}
+
+absl::StatusOr<std::unique_ptr<env::BlockFile>> SimDisk::OpenBlockFile(std::string_view directory,
+                                                                       uint64_t size_bytes) {
+  const absl::StatusOr<Space> space = SpaceOf(directory);
+  if (!space.ok()) return space.status();
+  const std::string path = std::string(directory) + "/(blocks)";
+  if (space->free_bytes < size_bytes)
+    return absl::ResourceExhaustedError(path + ": No space left on device");
+  return std::make_unique<SimBlockFile>(*this, path, size_bytes);
 }
 
 // ---- names ----

@@ -73,6 +73,8 @@ class SimDisk final : public env::Disk, public env::PageCache, public env::Scrat
   absl::StatusOr<uint64_t> CacheId(std::string_view path) override;
   absl::StatusOr<Space> SpaceOf(std::string_view directory) override;
   absl::StatusOr<std::unique_ptr<env::File>> OpenScratch(std::string_view directory) override;
+  absl::StatusOr<std::unique_ptr<env::BlockFile>> OpenBlockFile(std::string_view directory,
+                                                                uint64_t size_bytes) override;
 
   // ---- hooks ----
   // The node ended; see UnsyncedFate. Names share the fate of bytes.
@@ -84,6 +86,8 @@ class SimDisk final : public env::Disk, public env::PageCache, public env::Scrat
   // write.
   void FailNext(uint64_t calls) { fail_next_ = calls; }
   void FailNextSyncs(uint64_t calls) { fail_next_syncs_ = calls; }
+  // That many of the next writes of a block file succeed without any effect.
+  void LoseNextBlockWrites(uint64_t calls) { lose_next_block_writes_ = calls; }
   void LieOnSync(bool on) { lie_on_sync_ = on; }
   void SetCapacity(uint64_t bytes) { capacity_bytes_ = bytes; }
   void SetOptions(const DiskOptions& options) { options_ = options; }
@@ -124,6 +128,7 @@ class SimDisk final : public env::Disk, public env::PageCache, public env::Scrat
   std::vector<std::string> FilesIn(std::string_view directory) const;
 
  private:
+  friend class SimBlockFile;
   friend class SimFile;
 
   enum class Op : uint8_t {
@@ -186,6 +191,7 @@ class SimDisk final : public env::Disk, public env::PageCache, public env::Scrat
 
   uint64_t fail_next_ = 0;
   uint64_t fail_next_syncs_ = 0;
+  uint64_t lose_next_block_writes_ = 0;
   bool lie_on_sync_ = false;
   uint64_t capacity_bytes_ = kUnlimited;
   uint64_t short_read_one_in_ = 0;

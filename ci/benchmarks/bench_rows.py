@@ -16,6 +16,7 @@ import time
 import bench_access
 import bench_bloom
 import bench_compression
+import bench_tier
 import bench_data
 import bench_endpoint
 import bench_hits
@@ -55,7 +56,8 @@ MEMORY_SIZES = (1_000_000, 3_000_000, 5_000_000, 10_000_000)
 IDLE_CONNECTIONS, IDLE_TARGET = 10_000, 4 * 1024
 ROWS = [*CPU_ROWS, *TLS_ROWS, *bench_threads.ROWS, *MEMORY_ROWS, "idle", "connect", *bench_data.ROWS, *bench_types.ROWS, *bench_access.ROWS, *bench_bloom.ROWS,
         *bench_json.ROWS, *bench_sync.ROWS, *bench_search.ROWS, *bench_text.ROWS, *bench_series.ROWS, *bench_wide.ROWS, *bench_writes.ROWS, *bench_scaling.ROWS,
-        *bench_endpoint.ROWS, *bench_sizes.ROWS, *bench_thread_cost.ROWS, *bench_compression.ROWS, *ordinary_rows.ROWS]
+        *bench_endpoint.ROWS, *bench_sizes.ROWS, *bench_thread_cost.ROWS, *bench_compression.ROWS, *bench_tier.ROWS,
+        *ordinary_rows.ROWS]
 
 
 def say(text):
@@ -238,6 +240,7 @@ def main():
     bench_bloom.memory_and_errors(bench, wanted, SERVER_CORES)
     bench_bloom.cpu(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_compression.run(bench, wanted, SERVER_CORES, LOAD_CORES)
+    bench_tier.run(bench, wanted, SERVER_CORES)
     bench_json.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_search.run(bench, arguments.row or ())  # only when named: they take minutes, and need packages of their own
     bench_text.run(bench, arguments.row or ())  # the same

@@ -14,8 +14,8 @@ sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import tree
 
 # The ladder inside engine: a rung may include itself and the rungs before it.
-LADDER = ["base", "env", "fiber", "config", "acl", "shared_config", "elastic", "meter", "tls", "structs", "compression", "keyspace",
-          "types", "session", "script", "pubsub", "persist",
+LADDER = ["base", "env", "fiber", "config", "acl", "shared_config", "elastic", "meter", "tls", "structs", "compression", "tier",
+          "keyspace", "types", "session", "script", "pubsub", "persist",
           "command", "search", "families", "metrics", "replication", "cluster", "exec", "node"]
 
 _ENGINE = ["engine/" + rung for rung in LADDER]

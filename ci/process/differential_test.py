@@ -6,6 +6,7 @@ does by default.
 """
 
 import os
+import tempfile
 import unittest
 
 import differential
@@ -46,6 +47,12 @@ class Differential(unittest.TestCase):
         self.compare_with("/usr/bin/redis-server", 3, COMPRESS_ALL, only=() if harness.FULL else STRING_TABLES)
         if harness.FULL:
             self.compare_with(SECOND_PEER or "/usr/bin/redis-server", 2 if SECOND_PEER else 1, COMPRESS_ALL)
+
+    @unittest.skipUnless(harness.is_norn(), "reason: the option is norn's; owner: ci")
+    def test_with_every_value_cold(self):
+        with tempfile.TemporaryDirectory(prefix="norn-tier-", dir="/var/tmp") as directory:
+            flags = {"tier-dir": directory, "tier-size": "128mb", "debug-tier-interval": "0", "shards-per-thread": "2"}
+            self.compare_with(SECOND_PEER or "/usr/bin/redis-server", 2, flags)
 
 
 if __name__ == "__main__":

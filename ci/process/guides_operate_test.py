@@ -66,6 +66,9 @@ class Guides(GuideCase):
         output = self.play("compression.md")
         self.assertLess(number(r"compressed_stored_bytes:(\d+)", output), number(r"compressed_plain_bytes:(\d+)", output) / 2)
 
+    def test_tiering(self):
+        self.assertAlmostEqual(number(r"tier_cold_values:(\d+)", self.play("tiering.md")), 17000, delta=1000)
+
     def test_metering(self):
         self.play("metering.md")
 

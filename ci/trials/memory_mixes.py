@@ -47,11 +47,13 @@ class Mix:
     operation: str
     loads: list[Load]
     record_size: int  # of the strings that norn compresses; 0: value-compression is off
+    tier_mib: int = 0  # the tier-size of norn; 0: no tier-dir
 
     def __str__(self) -> str:
         return (f"seed {self.seed}: {self.threads} threads, {self.percent}%, {self.policy}, {self.kind} of {self.size}, {self.operation}; "
                 + ", ".join(load.__name__ for load in self.loads)
-                + (f"; value-compression, records of {self.record_size}" if self.record_size else ""))
+                + (f"; value-compression, records of {self.record_size}" if self.record_size else "")
+                + (f"; tier of {self.tier_mib} MiB" if self.tier_mib else ""))
 
 
 def draw(seed: int) -> Mix:
@@ -59,7 +61,8 @@ def draw(seed: int) -> Mix:
     return Mix(seed, rng.choice((2, 16)), rng.choice((75, 75, 75, 80, 85, 90)), "allkeys-" + rng.choice(("lru", "lru", "lfu", "random")),
                rng.choice([kind for kind in memory_loads.CORE_KINDS if kind != "expiring"]), rng.choice(memory_loads.SIZES),
                rng.choice(OPERATIONS), [memory_loads.writes, *rng.sample(memory_loads.CORE_LOADS + memory_loads.MODULE_LOADS, rng.randint(1, 3))],
-               rng.choice((800, 3000, 17_000, 50_000)) if rng.random() < 1 / 3 else 0)
+               rng.choice((800, 3000, 17_000, 50_000)) if rng.random() < 1 / 3 else 0,
+               rng.choice((128, 512)) if rng.random() < 1 / 3 else 0)
 
 
 def record_writes(mix: Mix) -> Iterator[memory_loads.Command]:
@@ -81,6 +84,8 @@ class Node:
                  "repl-diskless-sync-delay": "0", "appendonly": "yes" if mix.operation == "rewrite" else "no"}
         if mix.record_size and is_norn(program):
             flags["value-compression"] = "yes"
+        if mix.tier_mib and is_norn(program):
+            flags |= {"tier-dir": directory, "tier-size": f"{mix.tier_mib}mb"}
         self.start = functools.partial(Server, flags, self.group.launcher(program, directory), threads=mix.threads, folder=directory)
         self.server = self.start()
         stack.callback(self.kill)

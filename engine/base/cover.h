@@ -20,7 +20,7 @@ struct CoverRow {
 };
 
 // clang-format off
-inline constexpr std::array<CoverRow, 63> kCovers = {{
+inline constexpr std::array<CoverRow, 69> kCovers = {{
     {"vote_not_ready", "a voter denies because it started a moment ago"},
     {"vote_old_ballot", "a voter denies a ballot that it promised to somebody, or a smaller one"},
     {"vote_stale_config", "a voter denies and tells of the shard's later primary (B11)"},
@@ -72,6 +72,12 @@ inline constexpr std::array<CoverRow, 63> kCovers = {{
     {"budget_paces_for_peer", "writes are slowed to the pace of a replica or a slot migration"},
     {"budget_admits_in_turn", "a long request or reply waits for its turn because memory is short"},
     {"budget_lowers_data_limit", "a cache evicts below maxmemory because the process needs the room"},
+    {"tier_gate_reads", "a command waits for its cold values without a lock"},
+    {"tier_late_read", "a lookup reads a cold value while its thread waits"},
+    {"tier_drops_late_value", "the value of a late read becomes cold again after its command"},
+    {"tier_waits_for_room", "a client waits until values have left memory"},
+    {"tier_cleans_page", "the live records of a sparse page are written again"},
+    {"tier_reads_again", "a record is read again after an error or a wrong checksum"},
     {"budget_evicts_for_growth", "a cache evicts for a large result, request or script"},
     {"sync_stream_spooled", "the writes that wait for a syncing replica go to disk"},
     {"copy_stream_held_back", "the stream beside a copy reaches its limit"},

@@ -64,6 +64,7 @@ constexpr auto kKnobs = std::to_array<KnobRow>({
     {"commit-batches", 1, "uncommitted batches that the commit gate tells apart"},
     {"move-portion-keys", 1, "keys of one portion of a slot that moves"},
     {"move-portion-bytes", 16, "bytes of such a portion"},
+    {"tier-batch-bytes", 1, "bytes of cold values that a snapshot reads together"},
     {"move-value-bytes", 1, "bytes of a value that moves as many commands"},
     {"move-part-bytes", 64, "bytes of such a command that are sent at once"},
     {"move-queue-bytes", 16, "unsent bytes at which the copy of a moving slot waits"},

@@ -69,6 +69,7 @@ enum CommandFlag : uint64_t {
   kGetsString = 1u << 28,       // replies the string of one key, so a hot copy can answer it
   kGetsStrings = 1u << 29,      // as kGetsString, for several keys
   kBlockIsOptional = 1u << 30,  // of kBlocking: blocks only if BLOCK precedes STREAMS
+  kIgnoresValues = 1u << 31,    // reads no value of its keys, unless ReadsValues says otherwise
   kInSteps = 1ull << 32,        // a read that may go on in a further step (NextStep)
   kNotQueued = 1ull << 33,      // runs at once while a transaction is open
   kOpensMulti = 1ull << 34,     // MULTI

@@ -38,6 +38,7 @@
 #include "engine/pubsub/monitors.h"
 #include "engine/pubsub/pubsub.h"
 #include "engine/session/client_tally.h"
+#include "engine/tier/tier_stats.h"
 
 namespace norn {
 
@@ -141,6 +142,7 @@ struct NodeStats {
   uint64_t compressed_plain_bytes = 0;
   uint64_t compressed_stored_bytes = 0;
   compression::CompressorStats compressor;
+  tier::TierStats tier;
   uint64_t cluster_links = 0;  // of the cluster bus, both directions
   uint64_t cluster_link_bytes = 0;
   env::ProcessStats process;

@@ -31,6 +31,8 @@
 #include "engine/command/fake_node.h"
 #include "engine/command/reply_value.h"
 #include "engine/command/table.h"
+#include "engine/keyspace/cold_testing.h"
+#include "engine/persist/cold_codec.h"
 #include "engine/types/whole_text_testing.h"
 
 namespace norn {
@@ -86,6 +88,10 @@ class CommandTest : public ::testing::Test {
       effect_ = Effect(&scratch_, db);
       const uint64_t changes = Changes();
       if (compares_) Follow();
+      if (cold_ != nullptr) {
+        codec_.Adopt(options());
+        cold_->MoveAll(pointers_);
+      }
       resolved.spec->handler(context);
       Record(*resolved.spec, db, words, changes);
       if (compares_) ComparePropagated(*resolved.spec, words);
@@ -141,12 +147,14 @@ class CommandTest : public ::testing::Test {
 
  private:
   std::unique_ptr<Keyspace> MakeKeyspace(uint32_t shard) const {
-    auto keyspace = std::make_unique<Keyspace>(KeyspaceOptions{.hash_seed = kHashSeed,
-                                                               .prng_seed = shard + 1,
-                                                               .databases = 16,
-                                                               .slots = map_.slots,
-                                                               .shard_index = shard,
-                                                               .shard_count = map_.shard_count});
+    auto keyspace =
+        std::make_unique<Keyspace>(KeyspaceOptions{.hash_seed = kHashSeed,
+                                                   .prng_seed = shard + 1,
+                                                   .databases = 16,
+                                                   .slots = map_.slots,
+                                                   .shard_index = shard,
+                                                   .shard_count = map_.shard_count,
+                                                   .cold_store = cold_ ? &cold_->store : nullptr});
     // Shared by all tests, so that they get dictionaries.
     static compression::ValueCompressor compressor(nullptr);
     if (std::getenv("NORN_COMPRESS_ALL") != nullptr)
@@ -235,6 +243,10 @@ class CommandTest : public ::testing::Test {
   EffectLog scratch_;
   Effect effect_;
   const KeyMap map_;
+  persist::DumpCodec codec_{nullptr};
+  const std::unique_ptr<TestColdStore> cold_ =
+      std::getenv("NORN_COLD_ALL") == nullptr ? nullptr
+                                              : std::make_unique<TestColdStore>(codec_, kHashSeed);
   std::vector<std::unique_ptr<Keyspace>> keyspaces_;
   std::vector<Keyspace*> pointers_;
   norn::Session session_;

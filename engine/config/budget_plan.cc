@@ -55,4 +55,10 @@ ProcessThresholds ThresholdsOf(const Options& options, uint64_t threads) {
           .load_bytes = limit - std::min(margin, limit / 32) / 2};
 }
 
+std::string WhyTierIsInvalid(const Options& options) {
+  constexpr int64_t kTierBytesMin = int64_t{1} << 20;
+  if (options.tier_dir.empty()) return options.tier_size == 0 ? "" : "tier-size needs tier-dir";
+  return options.tier_size >= kTierBytesMin ? "" : "tier-dir needs a tier-size of at least 1mb";
+}
+
 }  // namespace norn::config

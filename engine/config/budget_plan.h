@@ -8,6 +8,7 @@
 // the program, stacks, the allocator's unused bytes, the kernel's memory, and growth between two checks.
 
 #include <cstdint>
+#include <string>
 
 #include "engine/config/options.h"
 
@@ -43,5 +44,8 @@ struct ProcessThresholds {
 };
 // Many `threads` that serve clients lower target_bytes and high_bytes.
 ProcessThresholds ThresholdsOf(const Options& options, uint64_t threads = 1);
+
+// Returns why a node cannot start with this tier-dir and tier-size, or "".
+std::string WhyTierIsInvalid(const Options& options);
 
 }  // namespace norn::config

@@ -165,6 +165,9 @@ struct Options : DataOptions, ArchiveOptions {
   bool value_compression = false;
   int64_t value_compression_min = 0;
   bool debug_compress_all = false;
+  std::string tier_dir;
+  int64_t tier_size = 0;            // bytes
+  int64_t debug_tier_interval = 0;  // milliseconds
   bool activedefrag = false;
   int64_t active_defrag_ignore_bytes = 0;
   int64_t active_defrag_threshold_lower = 0;

@@ -351,6 +351,8 @@ constexpr Row kTable[] = {
     {"lfu-log-factor", "", kShared, Int(&O::lfu_log_factor, 10, 0, kIntMax), E::kNone, G::kMemory, "Higher: more hits are needed to saturate a key's LFU counter."},
     {"lfu-decay-time", "", kShared, Int(&O::lfu_decay_time, 1, 0, kIntMax), E::kNone, G::kMemory, "Minutes after which a key's LFU counter is lowered by one; 0: never."},
     {"value-compression", "", kShared, Bool(&O::value_compression, false), E::kNone, G::kMemory, "Compress strings of up to 64 KiB in memory, with dictionaries sampled from the data. A change applies to later writes and loads."},
+    {"tier-dir", "", kFixed, Text(&O::tier_dir, ""), E::kNone, G::kMemory, "Directory on a local SSD to which unused values move when maxmemory is nearly reached; empty: all values stay in memory. Its file is temporary, and replaces neither snapshots nor the AOF."},
+    {"tier-size", "", kFixed, Bytes(&O::tier_size, 0, 0, 8192 * kGb), E::kNone, G::kMemory, "Size of the file in tier-dir, from 1mb to 8192gb. It is reserved at the start, and values can fill 70% of it."},
     {"value-compression-min", "", kShared, Bytes(&O::value_compression_min, 128, 0, 64 * kKb), E::kNone, G::kMemory, "Length from which value-compression tries a string."},
     {"activedefrag", "", kShared, Bool(&O::activedefrag, true), E::kNone, G::kMemory, "Move live memory together in the background, so that pages which deletions have thinned out go back to the system."},
     {"active-defrag-ignore-bytes", "", kShared, Bytes(&O::active_defrag_ignore_bytes, kMb, 1, kLongMax), E::kNone, G::kMemory, "Fragmentation below which defragmentation does not start."},
@@ -586,6 +588,7 @@ constexpr Row kTable[] = {
 
     {"use-exit-on-panic", "", kHidden | kUnused, Bool(&O::use_exit_on_panic, false), E::kNone, G::kDebug, "Exit instead of abort on a panic."},
     {"enable-debug-assert", "", kFixed | kHidden | kUnused, Bool(&O::enable_debug_assert, false), E::kNone, G::kDebug, "Run costly assertions."},
+    {"debug-tier-interval", "", kHidden, Int(&O::debug_tier_interval, -1, -1, 60000), E::kNone, G::kDebug, "For tests: milliseconds after which all values move to tier-dir again, however short or hot they are; 0: before each pipeline; -1: never."},
     {"debug-compress-all", "", kHidden, Bool(&O::debug_compress_all, false), E::kNone, G::kDebug, "For tests: compress strings of up to 64 KiB however short they are, even if they grow, and keep replacing the dictionaries."},
     {"debug-context", "", kHidden | kUnused, Text(&O::debug_context, ""), E::kNone, G::kDebug, "Free text for crash reports."},
     {"watchdog-period", "", kHidden, Int(&O::watchdog_period, 0, 0, kIntMax), E::kProcess, G::kDebug, "Milliseconds of a stuck loop after which its stack is logged; 0: off."},

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "engine/env/block_file.h"
 #include "engine/env/disk.h"
 
 namespace norn::env {
@@ -28,6 +29,11 @@ class ScratchDisk {
   // Creates an empty file without a name, in the file system that has `directory`. Its space is
   // freed when it is closed, or when the process ends in any way. May park.
   virtual absl::StatusOr<std::unique_ptr<File>> OpenScratch(std::string_view directory) = 0;
+  // As OpenScratch, for a file whose `size_bytes` are reserved at once. No other process can open
+  // a block file in the same directory meanwhile. FailedPrecondition: another process has one.
+  // ResourceExhausted: the file system lacks the space. May park.
+  virtual absl::StatusOr<std::unique_ptr<BlockFile>> OpenBlockFile(std::string_view directory,
+                                                                   uint64_t size_bytes) = 0;
 
  protected:
   ~ScratchDisk() = default;

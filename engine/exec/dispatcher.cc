@@ -7,6 +7,7 @@
 #include "engine/base/plant.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
+#include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/held_replies.h"
 #include "engine/exec/admit/redirect.h"
@@ -15,6 +16,7 @@
 #include "engine/exec/memory/admission.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/room.h"
+#include "engine/exec/memory/tier_worker.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/partition/script_home.h"
 #include "engine/exec/run/blocking.h"
@@ -70,6 +72,8 @@ Dispatcher::Dispatcher(ExecutorState& state) : state_(state) {}
 
 void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
                      ReplySink& sink) {
+  if (__builtin_expect(state_.tier != nullptr, 0) && state_.options().debug_tier_interval == 0)
+    state_.tier_worker->MoveAll();
   const PacedReplies paced(reply.out(), BeginPipeline(sink));
   clock_is_fresh_ = false;
   size_t at = 0;
@@ -194,6 +198,7 @@ size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
   command.is_repeated = false;
   if (next == Wave::Need::kWait) {
     if (state_.budget.tight && reply.out().size() >= kScarceReplyBytes) RefreshBudget(state_);
+    if (state_.tier != nullptr) ReadAhead(std::span(wave_).subspan(ran), session, state_);
     solo_.RunWithLocks(command, session, reply);
     return ran + 1;
   }

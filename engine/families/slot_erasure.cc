@@ -39,7 +39,7 @@ void EraseSlots(CommandContext& c, const SlotSet& slots, SlotErasure how) {
       if (db == nullptr || (!how.every_db && index != c.session.db.value)) continue;
       for (const std::string& name : KeysInSlots(c.keys.map(), *db, shard, slots)) {
         const Key key = c.keys.MakeKey(name);
-        db->Erase(key, db->FindAny(key));
+        db->Erase(key, db->Peek(key));
         const std::string_view args[] = {"UNLINK", name};
         keyspace.RecordRemoval(db->index(), args);
         if (how.notifies) c.NotifyIn(db->index(), config::kNotifyGeneric, "del", name);

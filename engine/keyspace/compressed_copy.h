@@ -9,7 +9,6 @@
 #include "engine/compression/dictionary_refs.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/entry_builder.h"
-#include "engine/keyspace/entry_pool.h"
 #include "engine/keyspace/value_views.h"
 
 namespace norn {
@@ -30,11 +29,8 @@ class CompressedCopy {
   // The entry equals the original, and is valid only during the call.
   void Visit(absl::FunctionRef<void(const Entry&)> visit) const {
     const ValueView value = CompressedView(bytes_);
-    EntryPool pool;
-    Entry* const entry = EntryBuilder::New(pool, key_, deadline_ms_, access_, value);
-    visit(*entry);
+    visit(*EntryBuilder::NewLoose(key_, deadline_ms_, access_, value));
     EntryBuilder::FreeOutside(value);
-    EntryBuilder::FreeShell(pool, entry);
   }
 
  private:

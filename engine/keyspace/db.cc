@@ -30,13 +30,18 @@ void ZeroFrom(std::span<char> bytes, size_t from) {
 }  // namespace
 
 Db::Db(Keyspace& keyspace, DbIndex index)
-    : keyspace_(&keyspace), index_(index), contents_(keyspace.hash_seed(), keyspace.slot_share()) {}
+    : keyspace_(&keyspace), index_(index), contents_(keyspace.hash_seed(), keyspace.slot_share()) {
+  contents_.cold_store = keyspace.cold_store();
+}
 
 Db::~Db() = default;
 
 // ---- lookup ----
 
-EntryRef Db::FindAny(const Key& key) const {
+// Reading a cold value back changes nothing that a caller can see.
+EntryRef Db::FindAny(const Key& key) const { return const_cast<Db*>(this)->Use(Peek(key)); }
+
+EntryRef Db::Peek(const Key& key) const {
   const EntryTables::Found found = contents_.tables.Find(key);
   return EntryRef(found.item, found.at);
 }
@@ -48,7 +53,7 @@ EntryRef Db::FindByHash(SlotId slot, uint64_t hash) const {
 }
 
 EntryRef Db::Lookup(const Key& key, const Moment& moment) {
-  const EntryRef ref = FindAny(key);
+  const EntryRef ref = Peek(key);
   if (!ref || !ref->ExpiredAt(moment.expired_up_to_ms())) return ref;
   if (!moment.deletes_expired && NORN_PLANTED("expired-shown")) return ref;
   if (moment.deletes_expired) DeleteExpired(ref, Table::kMayShrink);
@@ -62,7 +67,13 @@ void Db::Touch(Entry* entry, int64_t now_ms) {
   if (access != entry->access()) entry->set_access(access);
 }
 
-EntryRef Db::Find(const Key& key, const Moment& moment) {
+EntryRef Db::Find(const Key& key, const Moment& moment) { return Use(FindKey(key, moment)); }
+
+EntryRef Db::FindForWrite(const Key& key, const Moment& moment) {
+  return Use(FindKeyForWrite(key, moment));
+}
+
+EntryRef Db::FindKey(const Key& key, const Moment& moment) {
   const EntryRef ref = Lookup(key, moment);
   KeyspaceStats& stats = keyspace_->stats();
   if (!ref) {
@@ -77,7 +88,7 @@ EntryRef Db::Find(const Key& key, const Moment& moment) {
   return ref;
 }
 
-EntryRef Db::FindForWrite(const Key& key, const Moment& moment) {
+EntryRef Db::FindKeyForWrite(const Key& key, const Moment& moment) {
   const EntryRef ref = Lookup(key, moment);
   if (ref && moment.touch) Touch(ref.entry_, moment.now_ms);
   return ref;
@@ -94,6 +105,7 @@ void Db::TellReads(std::string_view key, const Entry* before) {
 void Db::BeforeWrite(const Entry& entry, EntryTables::Position at) {
   TellReads(entry.key(), &entry);
   contents_.tables.BeforeWrite(entry, at);
+  EntryBuilder::ClearSaved(const_cast<Entry*>(&entry));
 }
 
 void Db::BeforeObjectWrite(EntryRef found) {
@@ -104,7 +116,7 @@ void Db::BeforeObjectWrite(EntryRef found) {
 
 std::shared_ptr<HeldValue> Db::HoldBeforeWrite(const Key& key) {
   if (!keyspace_->MayHoldValues()) return nullptr;
-  const EntryRef found = FindAny(key);
+  const EntryRef found = Peek(key);
   if (!found) return nullptr;
   if (HeldValues::IsLarge(*found)) contents_.tables.BeforeWrite(*found, found.at_);
   return keyspace_->held().Find(*found);
@@ -242,7 +254,7 @@ void Db::Store(const Key& key, EntryRef found, const ValueView& value, int64_t d
 
 void Db::SetString(const Key& key, std::string_view value, const SetStringOptions& options,
                    const Moment& moment) {
-  SetString(key, FindForWrite(key, moment), value, options, moment);
+  SetString(key, FindKeyForWrite(key, moment), value, options, moment);
 }
 
 void Db::SetString(const Key& key, EntryRef found, std::string_view value,
@@ -300,8 +312,8 @@ bool Db::StoreCompressed(const Key& key, EntryRef found, std::string_view value,
 }
 
 void Db::CompressAgain(const Key& key) {
-  const EntryRef found = FindAny(key);
-  if (!found || !found->IsString() || found->IsCompressed() ||
+  const EntryRef found = Peek(key);
+  if (!found || !found->IsString() || found->IsCompressed() || found->IsCold() ||
       found->StringLength() <= kEmbeddedBytesMax)
     return;
   StoreCompressed(key, found, found->value().block()->view(), found->deadline_ms(), 0,
@@ -314,7 +326,7 @@ EntryRef Db::Expand(const Key& key, EntryRef found) {
   ValueView plain = EmbeddedOrNewBlock(found->String(scratch));
   plain.modified = true;
   Store(key, found, plain, found->deadline_ms(), 0);
-  return FindAny(key);
+  return Peek(key);
 }
 
 // A long string over one in a block of the very size that it would get anyway: no allocation.
@@ -347,7 +359,7 @@ std::span<char> Db::ResizeString(const Key& key, EntryRef found, size_t size_byt
   if (!found) {
     const uint32_t access = InitialAccess(moment.now_ms, keyspace_->access_policy());
     Store(key, {}, EmbeddedView(""), kNoDeadline, access);
-    found = FindAny(key);
+    found = Peek(key);
   } else if (has_expanded_) {
     found = Expand(key, found);
   }
@@ -403,13 +415,13 @@ EntryRef Db::SetPacked(const Key& key, EntryRef found, ValueType type, std::stri
   CHECK(type != ValueType::kString);
   Store(key, found, EmbeddedOrNewBlock(bytes, type), kNoDeadline,
         found ? 0 : InitialAccess(moment.now_ms, keyspace_->access_policy()));
-  return FindAny(key);
+  return Peek(key);
 }
 
 EntryRef Db::Pack(const Key& key, EntryRef found, std::string_view bytes) {
   CHECK(!found->IsString());
   Store(key, found, EmbeddedOrNewBlock(bytes, found->type()), found->deadline_ms(), 0);
-  return FindAny(key);
+  return Peek(key);
 }
 
 std::span<char> Db::SplicePacked(EntryRef* found, size_t at, size_t removed, size_t inserted) {
@@ -448,7 +460,7 @@ EntryRef Db::SetObject(const Key& key, EntryRef found, ValueType type,
                        std::unique_ptr<Object> object, const Moment& moment) {
   const ValueView value = ObjectView(std::move(object), type);
   Store(key, found, value, kNoDeadline, InitialAccess(moment.now_ms, keyspace_->access_policy()));
-  return FindAny(key);
+  return Peek(key);
 }
 
 void Db::ChangeObject(EntryRef found, absl::FunctionRef<void(Object&)> change) {
@@ -458,7 +470,9 @@ void Db::ChangeObject(EntryRef found, absl::FunctionRef<void(Object&)> change) {
   const bool is_named = found->type() == ValueType::kNamed;
   if (is_named) contents_.named_sums.Remove(object.Sums());
   contents_.outside_bytes -= object.UsedBytes();
+  if (contents_.cold_store != nullptr) contents_.RemoveColdOrMovable(*found);
   change(object);
+  if (contents_.cold_store != nullptr) contents_.AddColdOrMovable(*found);
   contents_.outside_bytes += object.UsedBytes();
   if (is_named) contents_.named_sums.Add(object.Sums());
   Reindex(found->key(), field_expiry_ms, FieldExpiryOf(*found));
@@ -486,6 +500,7 @@ EntryRef Db::Unpack(EntryRef found, std::unique_ptr<Object> object) {
 // ---- values between keys ----
 
 DetachedValue Db::Take(const Key& key, EntryRef found) {
+  CHECK(!found->IsCold());
   BeforeObjectWrite(found);
   DetachedValue value = DetachedValue::TakeFrom(*found);
   keyspace_->NoteKeyChange(index_, key.bytes);
@@ -513,7 +528,7 @@ bool Db::Load(const Key& key, DetachedValue value, int64_t deadline_ms, OnDuplic
 
 bool Db::Load(const Key& key, const ValueView& value, uint32_t access, int64_t deadline_ms,
               OnDuplicate on_duplicate) {
-  const EntryRef found = FindAny(key);
+  const EntryRef found = Peek(key);
   if (found && on_duplicate == OnDuplicate::kRefuse) return false;
   if (found) found.entry_->set_access(access);
   StoreOrCompress(key, found, value, deadline_ms, access);
@@ -525,13 +540,13 @@ bool Db::Load(const Key& key, const ValueView& value, uint32_t access, int64_t d
 // A replica or a pause keeps a key that has expired. The lowest bit of the version notes that, since the later deletion of such a key is
 // no change.
 uint64_t Db::Watch(const Key& key, const Moment& moment) {
-  const bool expired = !Lookup(key, moment) && FindAny(key);
+  const bool expired = !Lookup(key, moment) && Peek(key);
   return keyspace_->watch().Watch(index_, key.bytes) << 1 | (expired ? 1 : 0);
 }
 
 bool Db::ChangedSince(const Key& key, uint64_t version, const Moment& moment) const {
   const uint64_t changes = keyspace_->watch().Version(index_, key.bytes) - (version >> 1);
-  const EntryRef ref = FindAny(key);
+  const EntryRef ref = Peek(key);
   const bool had_expired = (version & 1) != 0;
   if (had_expired) return changes != (ref ? 0 : 1);
   return changes != 0 || (ref && ref->ExpiredAt(moment.expired_up_to_ms()));
@@ -543,7 +558,7 @@ void Db::Unwatch(const Key& key) { keyspace_->watch().Unwatch(index_, key.bytes)
 
 void Db::Clear(Free when) {
   keyspace_->watch().BumpIf(index_, [this](std::string_view key) {
-    return static_cast<bool>(FindAny(keyspace_->MakeKey(key)));
+    return static_cast<bool>(Peek(keyspace_->MakeKey(key)));
   });
   keyspace_->waits().TouchAll(index_);
   if (!NORN_PLANTED("flush-unheard")) keyspace_->open_reads().BeforeAll();
@@ -585,7 +600,7 @@ size_t Db::ClearSlot(SlotId slot, Free when) {
   if (keys == 0) return 0;
   keyspace_->watch().BumpIf(index_, [&](std::string_view bytes) {
     const Key key = keyspace_->MakeKey(bytes);
-    return key.slot == slot && FindAny(key);
+    return key.slot == slot && Peek(key);
   });
   keyspace_->waits().TouchAll(index_);
   keyspace_->open_reads().BeforeAll();

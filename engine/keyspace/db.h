@@ -82,6 +82,10 @@ class Db {
   EntryRef Find(const Key& key, const Moment& moment);
   // For a command that goes on to write: as Find, but never counted as hit or miss.
   EntryRef FindForWrite(const Key& key, const Moment& moment);
+  // As Find and FindForWrite, for a caller that does not read the value. The entry may be cold.
+  // Those two and FindAny read a cold value back (V4 of engine/tier/rules.md).
+  EntryRef FindKey(const Key& key, const Moment& moment);
+  EntryRef FindKeyForWrite(const Key& key, const Moment& moment);
   // Two-step prefetch of what Find will read; a batch calls each for all its keys before running the first.
   // In slot mode there is a step before them.
   void PrefetchTable(const Key& key) const { contents_.tables.PrefetchTable(key); }
@@ -171,6 +175,19 @@ class Db {
   // Shows a large value to a running snapshot, as a write would. Returns a hold that its change would have to wait for, or null.
   std::shared_ptr<HeldValue> HoldBeforeWrite(const Key& key);
 
+  // ---- cold values (engine/tier/rules.md); none of these calls is a change ----
+  // Null: no value becomes cold.
+  ColdStore* cold_store() const { return contents_.cold_store; }
+  // Replaces the key's value by the address of its record, if the entry is still saved and no copy
+  // holds the value. Returns whether it did.
+  bool MakeCold(const Key& key, tier::ColdAddress address);
+  // Puts `value` back in the place of its address, if the key still has that.
+  void Install(const Key& key, tier::ColdAddress address, DetachedValue value);
+  // Tells whether the key's value is the record at `address`.
+  bool Refers(const Key& key, tier::ColdAddress address) const;
+  // Gives the key the address of its record's copy, if it still refers to `from`.
+  void Relocate(const Key& key, tier::ColdAddress from, tier::ColdAddress to);
+
   // ---- WATCH ----
   // Begins to watch `key`; the version to compare at EXEC. A key that has expired already is deleted first, so that its
   // deletion is not taken for a change.
@@ -198,7 +215,9 @@ class Db {
   }
   // The entry, expired or not; nothing is counted, touched or deleted.
   EntryRef FindAny(const Key& key) const;
-  // As FindAny, for any key with this slot and hash.
+  // As FindAny, but the entry may be cold, as may those of Random, Sample and the walks below.
+  EntryRef Peek(const Key& key) const;
+  // As Peek, for any key with this slot and hash.
   EntryRef FindByHash(SlotId slot, uint64_t hash) const;
   // Calls visit(entry) for at least `count` entries, or all that are left, beginning at `cursor` (0: the start), and returns
   // the cursor to go on from, 0 at the end. Every entry present from the first to the last call is visited exactly once,
@@ -213,6 +232,12 @@ class Db {
   template <typename Visit>
   void ForEach(Visit&& visit) const {
     contents_.tables.ForEach([&](const Entry& entry) { visit(entry); });
+  }
+  // As ForEach, for a visitor that needs the values. Cold ones are read while the thread waits, and stay cold.
+  void ForEachValue(ValueVisitor::Visit visit) const {
+    ValueVisitor values(cold_store(), visit);
+    ForEach(values);
+    values.Finish();
   }
 
   // Deletes expired keys, going round the table, for up to `buckets` buckets or to the end of the round; returns the count
@@ -260,6 +285,10 @@ class Db {
   // The same without compression, for MEMORY USAGE: a compressed size tells something about other users' values.
   size_t PlainBytesOf(const Entry& entry) const;
   const CompressedSums& compressed() const { return contents_.compressed; }
+  ColdSums cold() const {
+    return {contents_.cold.cold_bytes,
+            contents_.cold.movable_bytes + contents_.pool.MovableBytes()};
+  }
 
   DbIndex index() const { return index_; }
 
@@ -271,6 +300,14 @@ class Db {
 
   ExpiryForecast::Version ExpiryVersion() const;
   EntryRef Lookup(const Key& key, const Moment& moment);
+  // Notes that a command needs the value of `found`, which may be empty, and reads it if it is cold.
+  EntryRef Use(EntryRef found) {
+    return found && __builtin_expect(found->IsIdle(), 0) ? UseIdle(found) : found;
+  }
+  EntryRef UseIdle(EntryRef found);
+  EntryRef Return(EntryRef cold, DetachedValue value);
+  // Gives an entry the same value in another encoding.
+  EntryRef ChangeForm(EntryRef found, ValueView view);
   void Touch(Entry* entry, int64_t now_ms);
   void NoteChange(const Key& key) { NoteChanges(key, 1); }
   // Call before an entry comes, changes or goes. BeforeWrite does, for what changes in place.

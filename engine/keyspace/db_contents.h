@@ -9,6 +9,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "engine/compression/dictionary_refs.h"
+#include "engine/keyspace/cold_values.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/entry_builder.h"
 #include "engine/keyspace/entry_pool.h"
@@ -25,7 +26,7 @@ static_assert(TimedListpack::kNoExpiry == kNoDeadline);
 
 // Returns the time under which the entry belongs in the index of field TTLs, or kNoDeadline.
 inline int64_t FieldExpiryOf(const Entry& entry) {
-  if (entry.type() != ValueType::kHash) return kNoDeadline;
+  if (entry.type() != ValueType::kHash || entry.IsCold()) return kNoDeadline;
   return entry.IsPacked() ? TimedListpack(entry.packed()).earliest_ms()
                           : entry.object()->FieldExpiryMs();
 }
@@ -50,6 +51,19 @@ struct CompressedSums {
   uint64_t stored_bytes = 0;
 };
 
+// The part of a dataset that is in the file, or may go there.
+struct ColdSums {
+  ColdSums& operator+=(const ColdSums& other) {
+    cold_bytes += other.cold_bytes;
+    movable_bytes += other.movable_bytes;
+    return *this;
+  }
+  bool operator==(const ColdSums&) const = default;
+
+  uint64_t cold_bytes = 0;     // of records
+  uint64_t movable_bytes = 0;  // of memory
+};
+
 struct DbContents {
   DbContents(uint64_t hash_seed, const std::optional<SlotShare>& share)
       : tables(hash_seed, share), labels(hash_seed) {}
@@ -64,7 +78,9 @@ struct DbContents {
         labels(std::move(other.labels)),
         compressed(std::exchange(other.compressed, {})),
         dictionaries(std::exchange(other.dictionaries, {})),
-        held(other.held) {}
+        held(other.held),
+        cold_store(other.cold_store),
+        cold(std::exchange(other.cold, {})) {}
   DbContents& operator=(DbContents&&) = delete;
   ~DbContents() { FreeSome(SIZE_MAX); }
 
@@ -80,9 +96,10 @@ struct DbContents {
     if (entry.encoding() < Encoding::kOutside) return;
     outside_bytes += entry.OutsideBytes();
     ++outside_count;
+    if (cold_store != nullptr) AddColdOrMovable(entry);
     if (entry.type() != ValueType::kNamed) return;
-    named_sums.Add(entry.object()->Sums());
-    labels.Add(entry);
+    named_sums.Add(SumsOf(entry));
+    if (!entry.IsCold()) labels.Add(entry);
   }
   void RemoveOutside(const Entry& entry) {
     if (entry.IsCompressed()) [[unlikely]]
@@ -90,10 +107,14 @@ struct DbContents {
     if (entry.encoding() < Encoding::kOutside) return;
     outside_bytes -= entry.OutsideBytes();
     --outside_count;
+    if (cold_store != nullptr) RemoveColdOrMovable(entry);
     if (entry.type() != ValueType::kNamed) return;
-    named_sums.Remove(entry.object()->Sums());
-    labels.Remove(entry);
+    named_sums.Remove(SumsOf(entry));
+    if (!entry.IsCold()) labels.Remove(entry);
   }
+  // The part of those two that an object's change in place also needs. Require cold_store.
+  void AddColdOrMovable(const Entry& entry);
+  void RemoveColdOrMovable(const Entry& entry);
 
   // Frees in steps of about `effort` allocations; true when nothing is left. Nothing else may be done with it then. A
   // snapshot of the table ends. With `later`, objects of many allocations go there instead of being freed.
@@ -113,8 +134,14 @@ struct DbContents {
   CompressedSums compressed;
   compression::DictionaryRefs dictionaries;
   HeldValues* held = nullptr;  // of discarded contents: it may keep objects instead of FreeSome
+  ColdStore* cold_store = nullptr;  // null: no value becomes cold
+  ColdSums cold;                    // without the movable bytes that `pool` counts
 
  private:
+  // Requires a value of kNamed.
+  ObjectSums SumsOf(const Entry& entry) const {
+    return entry.IsCold() ? cold_store->SumsOf(entry) : entry.object()->Sums();
+  }
   void AddCompressed(const Entry& entry);
   void RemoveCompressed(const Entry& entry);
 };

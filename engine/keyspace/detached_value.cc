@@ -50,6 +50,7 @@ DetachedValue DetachedValue::OfObject(ValueType type, std::unique_ptr<Object> ob
 }
 
 DetachedValue DetachedValue::CopyOf(const Entry& entry) {
+  CHECK(!entry.IsCold());
   if (entry.IsCompressed()) {
     StringScratch scratch;
     return DetachedValue(EmbeddedOrNewBlock(entry.String(scratch)), entry.access());

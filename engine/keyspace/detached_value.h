@@ -25,7 +25,7 @@ class DetachedValue {
   // A long string, whose bytes the caller writes to `*bytes`.
   static DetachedValue UnsetString(size_t size_bytes, char** bytes);
   static DetachedValue Integer(int64_t value);
-  // A listpack or intset that is a value of that type.
+  // A listpack or intset that is a value of that type, or the bytes of a string as they are.
   static DetachedValue Packed(ValueType type, std::string_view bytes);
   static DetachedValue OfObject(ValueType type, std::unique_ptr<Object> object);
   // A compressed string is expanded.

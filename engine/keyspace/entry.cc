@@ -9,6 +9,7 @@
 #include "engine/compression/value_codec.h"
 #include "engine/keyspace/entry_builder.h"
 #include "engine/keyspace/reclaimer.h"
+#include "engine/tier/record.h"
 
 namespace norn {
 namespace {
@@ -128,9 +129,11 @@ std::string_view Entry::String(StringScratch& scratch) const {
     case Encoding::kInt:
       return {scratch.digits, FormatInt64(Integer(), scratch.digits)};
     case Encoding::kObject:
+    case Encoding::kCold:
       break;
   }
   CHECK(IsString());
+  CHECK(!IsCold());
   return {};
 }
 
@@ -177,7 +180,7 @@ ValueView Entry::value() const {
 
 std::string_view Entry::EncodingName() const {
   constexpr size_t kEmbstrBytesMax = 44;
-  CHECK(IsString());
+  CHECK(IsString() && !IsCold());
   if (encoding() == Encoding::kInt) return "int";
   const bool embstr = encoding() == Encoding::kEmbedded && StringLength() <= kEmbstrBytesMax &&
                       (flags_ & kModified) == 0;
@@ -199,8 +202,12 @@ size_t Entry::OutsideBytes() const {
   }
 }
 
+size_t Entry::ColdBytes() const {
+  return IsCold() ? tier::ColdAddress(LoadWord(WordOffset())).size_bytes() : 0;
+}
+
 size_t Entry::PlainBytes() const {
-  if (!IsCompressed()) return SizeBytes() + OutsideBytes();
+  if (!IsCompressed()) return SizeBytes() + OutsideBytes() + ColdBytes();
   const size_t length = StringLength();
   const size_t inside = length <= kEmbeddedBytesMax ? length : sizeof(uint64_t);
   return EntryPool::RoundUp(WordOffset() + KeyBytes() + inside) + StringMemoryBytes(length) -
@@ -210,7 +217,8 @@ size_t Entry::PlainBytes() const {
 // ---- EntryBuilder ----
 
 uint8_t EntryBuilder::FlagsOf(const ValueView& value) {
-  return (value.modified ? Entry::kModified : 0) | (value.compressed ? Entry::kCompressed : 0);
+  return (value.modified ? Entry::kModified : 0) | (value.compressed ? Entry::kCompressed : 0) |
+         (value.encoding == Encoding::kCold ? Entry::kIdle : 0);
 }
 
 size_t EntryBuilder::BytesFor(size_t key_bytes, bool has_deadline, const ValueView& value) {
@@ -222,8 +230,22 @@ size_t EntryBuilder::BytesFor(size_t key_bytes, bool has_deadline, const ValueVi
 
 Entry* EntryBuilder::New(EntryPool& pool, std::string_view key, int64_t deadline_ms,
                          uint32_t access, const ValueView& value) {
+  void* const memory = pool.Allocate(BytesFor(key.size(), deadline_ms != kNoDeadline, value));
+  Entry* const entry = Construct(memory, key, deadline_ms, access, value);
+  if (const size_t bytes = entry->MovableEmbeddedBytes()) pool.AddMovable(bytes);
+  return entry;
+}
+
+EntryBuilder::Loose EntryBuilder::NewLoose(std::string_view key, int64_t deadline_ms,
+                                           uint32_t access, const ValueView& value) {
+  void* const memory = operator new(BytesFor(key.size(), deadline_ms != kNoDeadline, value));
+  return Loose(Construct(memory, key, deadline_ms, access, value));
+}
+
+[[gnu::always_inline]] inline Entry* EntryBuilder::Construct(void* memory, std::string_view key,
+                                                             int64_t deadline_ms, uint32_t access,
+                                                             const ValueView& value) {
   const bool has_deadline = deadline_ms != kNoDeadline;
-  void* memory = pool.Allocate(BytesFor(key.size(), has_deadline, value));
   Entry* entry = new (memory) Entry();
   entry->set_access(access);
   entry->kind_ = static_cast<uint32_t>(value.type) << 4 | static_cast<uint32_t>(value.encoding);
@@ -258,9 +280,14 @@ bool EntryBuilder::Overwrite(Entry* entry, const ValueView& value) {
     // The value may be a part of what it replaces.
     CopyBytes(reinterpret_cast<char*>(entry) + offset, value.embedded);
   }
-  entry->flags_ = static_cast<uint8_t>((entry->flags_ & ~(Entry::kModified | Entry::kCompressed)) |
-                                       FlagsOf(value));
+  entry->flags_ = static_cast<uint8_t>((entry->flags_ & kFlagsOfKey) | FlagsOf(value));
   return true;
+}
+
+void EntryBuilder::OverwriteForm(Entry* entry, const ValueView& value) {
+  CHECK(entry->has_word() && value.encoding != Encoding::kEmbedded);
+  entry->kind_ = static_cast<uint32_t>(value.type) << 4 | static_cast<uint32_t>(value.encoding);
+  Overwrite(entry, value);
 }
 
 void EntryBuilder::OverwriteDeadline(Entry* entry, int64_t deadline_ms) {
@@ -280,6 +307,7 @@ std::span<char> EntryBuilder::EmbeddedBytes(Entry* entry) {
 }
 
 void EntryBuilder::FreeShell(EntryPool& pool, Entry* entry) {
+  if (const size_t bytes = entry->MovableEmbeddedBytes()) pool.RemoveMovable(bytes);
   pool.Free(entry, entry->SizeBytes());
 }
 

@@ -7,12 +7,12 @@
 //
 //   access   LRU clock (seconds, 24 bits) or LFU (16 bits minutes, 8 bits logarithmic counter), as maxmemory-policy says
 //   kind     ValueType in the high, Encoding in the low four bits
-//   flags    kHasDeadline, kWide, kModified, kCompressed
+//   flags    kHasDeadline, kWide, kModified, kCompressed, kIdle, kSaved
 //   key_n    key length in bytes; kWide: u32 key length follows the header (key_n unused)
 //   val_n    bytes of the embedded value (0..255); unused when the value is not embedded
 //   then     [u64 key length]              if kWide
 //            [i64 deadline in unix ms]     if kHasDeadline
-//            [i64 integer | pointer to the outside value]  if the encoding is kInt or kOutside
+//            [i64 integer | pointer to the outside value | address in the file]  unless the value is embedded
 //            key bytes
 //            value bytes                   if embedded
 //
@@ -48,6 +48,7 @@ enum class Encoding : uint8_t {
   kEmbedded,  // bytes inside the entry: a string's, or those of a packed value
   kOutside,   // the same bytes in a block of their own (StringBlock)
   kObject,    // what is too big to be packed: an object behind a pointer
+  kCold,      // not in memory: the word is a tier::ColdAddress (engine/tier/rules.md)
 };
 
 inline constexpr int64_t kNoDeadline = -1;
@@ -62,6 +63,8 @@ struct StringScratch {
 // length) and a cache miss; a string of another length class then moves its whole entry, which at this length still
 // costs less than a miss.
 inline constexpr size_t kEmbeddedBytesMax = 255;
+// A value that takes less memory does not become cold.
+inline constexpr size_t kMovableBytesMin = 128;
 
 // A string outside its entry, with room to grow in place (APPEND, SETRANGE, SETBIT).
 //
@@ -118,8 +121,9 @@ struct ValueView {
   Encoding encoding = Encoding::kEmbedded;
   bool modified = false;      // see Entry::kModified
   std::string_view embedded;  // kEmbedded
-  uint64_t word = 0;          // kInt: the integer; kOutside: StringBlock*; kObject: Object*
-  bool compressed = false;    // see Entry::kCompressed
+  uint64_t word =
+      0;  // kInt: the integer; kOutside: StringBlock*; kObject: Object*; kCold: the address
+  bool compressed = false;  // see Entry::kCompressed
 
   int64_t integer() const { return static_cast<int64_t>(word); }
   StringBlock* block() const { return reinterpret_cast<StringBlock*>(word); }
@@ -140,7 +144,13 @@ class Entry {
   bool IsString() const { return type() == ValueType::kString; }
   bool IsCompressed() const { return (flags_ & kCompressed) != 0; }
   // A small value of another type, whose bytes are a listpack or an intset.
-  bool IsPacked() const { return !IsString() && encoding() != Encoding::kObject; }
+  bool IsPacked() const { return !IsString() && encoding() < Encoding::kObject; }
+  // The value is in the file. Of the accessors of the value, only value() may be called.
+  bool IsCold() const { return encoding() == Encoding::kCold; }
+  // No lookup has needed the value since the mover's last pass. True for every cold entry.
+  bool IsIdle() const { return (flags_ & kIdle) != 0; }
+  // The value is in memory, and has not changed since a record of it was made or read.
+  bool IsSaved() const { return (flags_ & kSaved) != 0; }
 
   bool has_deadline() const { return (flags_ & kHasDeadline) != 0; }
   // Unix ms, or kNoDeadline.
@@ -181,11 +191,21 @@ class Entry {
   size_t SizeBytes() const;
   // Bytes of the outside value (string block, object); 0 for embedded and integer values.
   size_t OutsideBytes() const;
-  // As OutsideBytes, but at least the length of a compressed string: about what a copy of the value takes.
+  // Bytes of a cold value's record; 0 for other values.
+  size_t ColdBytes() const;
+  // As OutsideBytes, but at least the length of a compressed or cold string: about what a copy of the value takes.
   size_t PlainOutsideBytes() const {
+    if (IsCold()) return ColdBytes();
     return IsCompressed() ? StringMemoryBytes(StringLength()) : OutsideBytes();
   }
-  // Both sizes together, as they would be without compression.
+  // The room of an embedded value if that is enough for it to become cold, and otherwise 0. It does
+  // not change while the entry lives.
+  size_t MovableEmbeddedBytes() const {
+    if (value_bytes_ <= kMovableBytesMin - 8) return 0;
+    const size_t bytes = SizeBytes() - ValueOffset();
+    return bytes >= kMovableBytesMin ? bytes : 0;
+  }
+  // Both sizes together, as they would be without compression and in memory.
   size_t PlainBytes() const;
 
  private:
@@ -196,6 +216,8 @@ class Entry {
   static constexpr uint8_t kModified = 4;  // built by a partial write: reports "raw"
   // A string whose bytes are those of engine/compression/value_codec.h. It is never lent, held or changed in place.
   static constexpr uint8_t kCompressed = 8;
+  static constexpr uint8_t kIdle = 16;
+  static constexpr uint8_t kSaved = 32;
 
   Entry() = default;
 

@@ -58,6 +58,10 @@ class EntryPool {
 
   // Live allocations, rounded up; slabs' unused rest not counted.
   uint64_t UsedBytes() const { return used_bytes_; }
+  // The sum of Entry::MovableEmbeddedBytes, which EntryBuilder keeps.
+  uint64_t MovableBytes() const { return movable_bytes_; }
+  void AddMovable(size_t bytes) { movable_bytes_ += bytes; }
+  void RemoveMovable(size_t bytes) { movable_bytes_ -= bytes; }
   // What the pool has taken from the allocator.
   uint64_t ReservedBytes() const;
   size_t LiveCount() const { return live_; }
@@ -140,6 +144,7 @@ class EntryPool {
   // Cells and their bytes: a ring of kQuarantine, only under AddressSanitizer.
   std::vector<std::pair<void*, size_t>> quarantine_;
   size_t quarantine_next_ = 0;
+  uint64_t movable_bytes_ = 0;
   Mixed mixed_;
   std::array<MixedClass, kClasses> mixed_classes_;
 };

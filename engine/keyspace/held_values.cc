@@ -84,7 +84,8 @@ HeldValues::~HeldValues() {
 }
 
 bool HeldValues::IsLarge(const Entry& entry) {
-  if (entry.encoding() < Encoding::kOutside || entry.IsPacked() || entry.IsCompressed())
+  if (entry.encoding() < Encoding::kOutside || entry.IsPacked() || entry.IsCompressed() ||
+      entry.IsCold())
     return false;
   if (entry.IsString() && entry.value().block()->loans == StringBlock::kLoansMax) return false;
   return entry.OutsideBytes() >= kLargeValueBytes.value();
@@ -99,7 +100,7 @@ std::shared_ptr<HeldValue> HeldValues::Hold(const Entry& entry, HeldValue::Encod
 }
 
 std::shared_ptr<HeldValue> HeldValues::Find(const Entry& entry) const {
-  if (empty() || entry.encoding() < Encoding::kOutside) return nullptr;
+  if (empty() || entry.encoding() < Encoding::kOutside || entry.IsCold()) return nullptr;
   const auto holds = by_value_.find(entry.value().word);
   return holds == by_value_.end() ? nullptr : holds->second.values.front();
 }

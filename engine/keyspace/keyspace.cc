@@ -14,7 +14,8 @@ Keyspace::Keyspace(const KeyspaceOptions& options)
       prng_(options.prng_seed),
       shard_index_(options.shard_index),
       tracking_(options.hash_seed),
-      dbs_(options.databases) {
+      dbs_(options.databases),
+      cold_store_(options.cold_store) {
   waits_.MoveFlagTo(has_ready_waiters_);
   tracking_.MoveFlagTo(has_tracked_changes_);
 }
@@ -59,6 +60,8 @@ void Keyspace::SwapDb(DbIndex a, DbIndex b, const Moment& moment) {
   BeforeKeyCountChange();
   NoteDbChange(a);
   NoteDbChange(b);
+  ++dataset_version_;
+  late_values_.Forget();
   std::swap(db(a).index_, db(b).index_);
   std::swap(dbs_[a.value], dbs_[b.value]);
   first_db_ = dbs_[0].get();
@@ -78,6 +81,9 @@ void Keyspace::Adopt(Keyspace& staged) {
   CHECK(staged.hash_seed() == hash_seed() && staged.dbs_.size() >= dbs_.size());
   CHECK(staged.slot_share_ == slot_share_);
   CHECK(!staged.snapshot_running());
+  CHECK(staged.cold_store_ == cold_store_);
+  ++dataset_version_;
+  late_values_.Forget();
   const uint64_t changes = stats_->changes;
   Flush(Db::Free::kLater);  // which tells the listener of the databases that are there
   stats_->changes = changes;
@@ -123,6 +129,14 @@ CompressedSums Keyspace::Compressed() const {
   CompressedSums sums;
   for (const auto& db : UsedDbs()) {
     if (db != nullptr) sums += db->compressed();
+  }
+  return sums;
+}
+
+ColdSums Keyspace::Cold() const {
+  ColdSums sums;
+  for (const auto& db : UsedDbs()) {
+    if (db != nullptr) sums += db->cold();
   }
   return sums;
 }

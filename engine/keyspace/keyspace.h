@@ -27,6 +27,7 @@
 #include "engine/keyspace/held_values.h"
 #include "engine/keyspace/key_events.h"
 #include "engine/keyspace/key_waits.h"
+#include "engine/keyspace/late_values.h"
 #include "engine/keyspace/open_reads.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/string_lender.h"
@@ -43,6 +44,7 @@ struct KeyspaceOptions {
   bool slots = false;
   uint32_t shard_index = 0;
   uint32_t shard_count = 1;
+  ColdStore* cold_store = nullptr;  // outlives the keyspace; null: no value becomes cold
 };
 
 // Counters of INFO.
@@ -65,6 +67,7 @@ class Keyspace {
   Keyspace& operator=(const Keyspace&) = delete;
 
   Key MakeKey(std::string_view bytes) const { return key_map_.MakeKey(bytes); }
+  const KeyMap& key_map() const { return key_map_; }
   uint64_t hash_seed() const { return key_map_.hash_seed; }
   bool slots() const { return key_map_.slots; }
   uint32_t shard_count() const { return key_map_.shard_count; }  // of its node
@@ -191,9 +194,18 @@ class Keyspace {
   KeyEvents& events() { return events_; }
   Prng& prng() { return prng_; }
 
+  // ---- cold values (engine/tier/rules.md) ----
+  ColdStore* cold_store() const { return cold_store_; }
+  LateValues& late_values() { return late_values_; }
+  // Call when a command is done with the values that it has looked up.
+  void SettleLateValues() { late_values_.Settle(*this); }
+  // Changes whenever a database gets the entries of another one.
+  uint64_t dataset_version() const { return dataset_version_; }
+
   // ---- memory ----
   uint64_t UsedBytes() const;  // keys, values, tables, tracked keys, and what awaits ReclaimSome
   CompressedSums Compressed() const;  // of all databases
+  ColdSums Cold() const;              // of all databases
   size_t KeyCount() const;
   // Frees about `effort` allocations of what was deleted lazily; true when nothing is left that may be freed now.
   bool ReclaimSome(size_t effort);
@@ -251,6 +263,9 @@ class Keyspace {
   std::unique_ptr<SnapshotVisit> snapshot_visit_;
   std::vector<std::unique_ptr<Db>> dbs_;
   EvictedKeys evicted_keys_;
+  ColdStore* const cold_store_;
+  LateValues late_values_;
+  uint64_t dataset_version_ = 0;
   KeyspaceStats own_stats_;
 };
 

@@ -7,6 +7,7 @@
 #include "engine/base/check.h"
 #include "engine/base/hash.h"
 #include "engine/command/inexact_arguments.h"
+#include "engine/config/budget_plan.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/group/transaction.h"
 #include "engine/exec/indexes/index_service.h"
@@ -15,6 +16,8 @@
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/request_memory.h"
 #include "engine/exec/memory/room.h"
+#include "engine/exec/memory/tier_account.h"
+#include "engine/exec/memory/tier_worker.h"
 #include "engine/exec/partition/locks/shared_sum.h"
 #include "engine/exec/partition/script_home.h"
 #include "engine/exec/run/subscriptions.h"
@@ -86,6 +89,7 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
   const KeyMap key_map = MakeShards(config.options);
   MakeChannels(key_map);
   MakeExecutors(config, key_map);
+  MakeTier();
   indexes_ = std::make_unique<IndexService>(*states_[0]);
   for (ExecutorState* state : states_) state->indexes = indexes_.get();
   for (Keyspace* keyspace : keyspace_pointers_) ApplyToKeyspace(*keyspace, config.options);
@@ -193,6 +197,7 @@ KeyMap Node::MakeShards(const config::Options& options) {
       .hash_seed = options.hash_seed.empty() ? drawn_seed : HashBytes(options.hash_seed, 0),
       .shard_count = count,
       .slots = HasSlotRules(options)};
+  MakeColdStore(options, key_map.hash_seed);
   for (uint32_t i = 0; i < count; ++i) {
     auto keyspace = std::make_unique<Keyspace>(
         KeyspaceOptions{.hash_seed = key_map.hash_seed,
@@ -200,7 +205,8 @@ KeyMap Node::MakeShards(const config::Options& options) {
                         .databases = static_cast<uint32_t>(options.databases),
                         .slots = key_map.slots,
                         .shard_index = i,
-                        .shard_count = count});
+                        .shard_count = count,
+                        .cold_store = cold_store_.get()});
     keyspace_pointers_.push_back(keyspace.get());
     shards_.push_back(std::make_unique<Partition>(ShardId{i}, std::move(keyspace)));
     shards_.back()->SetClock(env_.clock());
@@ -210,7 +216,46 @@ KeyMap Node::MakeShards(const config::Options& options) {
   return key_map;
 }
 
+void Node::MakeColdStore(const config::Options& options, uint64_t hash_seed) {
+  const auto size_bytes = static_cast<uint64_t>(options.tier_size);
+  if (options.tier_dir.empty() || size_bytes < tier::kFileBytesMin) return;
+  // V3 of engine/tier/rules.md. No snapshot is saved, because it would lack the value.
+  const auto stop = [this](std::string_view why) {
+    Here().state.log.Warning(
+        "A value cannot be read from tier-dir: {}. Stopping, so that a replica takes over or a "
+        "restart loads the saved data. Check the disk.",
+        why);
+    env_.Exit(1);
+    for (;;) env_.executor().Park(Instant::Never());
+  };
+  cold_codec_.Adopt(options);
+  cold_store_ = std::make_unique<ColdStore>(&env_, size_bytes, stop, cold_codec_, hash_seed);
+}
+
+void Node::MakeTier() {
+  if (cold_store_ == nullptr) return;
+  tier_account_ = std::make_unique<TierAccount>(env_.executor(), *cold_store_, shard_count());
+  tier_worker_ = std::make_unique<TierWorker>(states_.data(), *tier_account_);
+  for (ExecutorState* state : states_) {
+    state->tier = tier_account_.get();
+    state->tier_worker = tier_worker_.get();
+  }
+  for (uint32_t partition = 0; partition < shard_count(); ++partition) {
+    keyspace_pointers_[partition]->late_values().set_recount([this, partition] {
+      ExecutorState& state = Here().state;
+      if (state.options().maxmemory == 0) return true;
+      ReturnRoom(state, partition);
+      return state.memory->NodeBytes(env_.executor()) <= DataLimit(state);
+    });
+  }
+}
+
 absl::Status Node::Start() {
+  if (const std::string why = config::WhyTierIsInvalid(states_[0]->options()); !why.empty())
+    return absl::InvalidArgumentError(why);
+  if (tier_worker_ != nullptr) {
+    if (absl::Status opened = tier_worker_->Open(); !opened.ok()) return opened;
+  }
   const uint64_t startup_bytes = std::min(env_.Stats().allocated_bytes, kStartupBytesMax);
   statistics_->SetStartupBytes(startup_bytes);
   MemoryShare from_now_on;  // maxmemory limits all that used_memory shows
@@ -218,6 +263,7 @@ absl::Status Node::Start() {
   if (absl::Status loaded = persistence_->Load(); !loaded.ok()) return loaded;
   node_replication_->StartLogPositions();
   answers_->Start();
+  if (tier_worker_ != nullptr) tier_worker_->Start();
   OnEveryExecutor(env_.executor(), executor_count(), [this](uint32_t i) {
     SpawnFiber(env_.executor(), [this, i] { crons_[i]->Run(); });
   });
@@ -319,6 +365,7 @@ void Node::AdoptConfig(const config::Config& config) {
     ApplyToEngine(*executors_[i]);
   });
   OnEveryShard([&](uint32_t, Keyspace& keyspace) { ApplyToKeyspace(keyspace, config.options); });
+  if (cold_store_ != nullptr) cold_codec_.Adopt(config.options);
   CountAnew(*states_[0]);
   OnEveryExecutor(env_.executor(), executor_count(),
                   [this](uint32_t i) { RefreshBudget(*states_[i]); });

@@ -32,6 +32,7 @@
 #include "engine/node/writes/journal_switch.h"
 #include "engine/node/writes/write_holds.h"
 #include "engine/node/writes/write_throttle.h"
+#include "engine/persist/cold_codec.h"
 #include "engine/pubsub/pubsub.h"
 #include "engine/session/client_registry.h"
 
@@ -211,6 +212,8 @@ class Node : public NodeControl {
   KeyMap MakeShards(const config::Options& options);
   void MakeChannels(const KeyMap& key_map);
   void MakeExecutors(const config::Config& config, const KeyMap& key_map);
+  void MakeColdStore(const config::Options& options, uint64_t hash_seed);
+  void MakeTier();
   void MakeShutdown();
   void MakeConfig();
   void MakeHousekeeping();
@@ -229,6 +232,10 @@ class Node : public NodeControl {
   std::string run_id_;
   std::string port_ = "0";
   compression::ValueCompressor compressor_{&env_.executor()};
+  persist::DumpCodec cold_codec_{&env_.executor()};
+  std::unique_ptr<ColdStore> cold_store_;  // null without tier-dir, as are the next two
+  std::unique_ptr<TierAccount> tier_account_;
+  std::unique_ptr<TierWorker> tier_worker_;
   std::vector<std::unique_ptr<Partition>> shards_;
   std::vector<Partition*> shard_pointers_;
   std::vector<Keyspace*> keyspace_pointers_;

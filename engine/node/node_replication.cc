@@ -13,6 +13,7 @@
 #include "engine/env/allocator.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/tier_account.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/partition/script_home.h"
 #include "engine/exec/upkeep.h"
@@ -261,8 +262,9 @@ absl::Status NodeReplication::WriteSnapshot(
             journal_.Settle();
             const SnapshotPlace place = at_cut();
             SnapshotFields fields = SnapshotAux(states_[0]->env, false);
-            const uint64_t plain_bytes =
-                DataBytesOf(*states_[0]) + CompressedSumsOf(*states_[0]).SavedBytes();
+            const uint64_t plain_bytes = DataBytesOf(*states_[0]) +
+                                         CompressedSumsOf(*states_[0]).SavedBytes() +
+                                         ColdBytesOf(*states_[0]);
             fields.emplace_back("norn-data-bytes", std::to_string(plain_bytes));
             fields.emplace_back("repl-stream-db", std::to_string(place.stream_db));
             fields.emplace_back("repl-id", place.id);
@@ -305,16 +307,20 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
     const uint64_t old_bytes = MeasureOldData();
     const uint64_t used_bytes = info.used_memory_bytes.value_or(0);
     const uint64_t plain_bytes = info.data_bytes.value_or(used_bytes != 0 ? used_bytes : old_bytes);
-    const uint64_t new_bytes =
-        std::min(SaturatingSub(plain_bytes, compresses_ ? info.compressed.SavedBytes() : 0),
-                 config::MemoryLimit(options));
-    const bool both_fit = old_bytes + new_bytes <= config::CapacityForTwoDatasets(options);
+    const uint64_t cold_bytes =
+        std::min(SaturatingSub(plain_bytes, options.maxmemory), TierBytes());
+    const uint64_t new_bytes = std::min(
+        SaturatingSub(plain_bytes,
+                      std::max(cold_bytes, compresses_ ? info.compressed.SavedBytes() : 0)),
+        config::MemoryLimit(options));
+    const bool both_fit = old_bytes + new_bytes <= config::CapacityForTwoDatasets(options) &&
+                          old_cold_bytes_ + cold_bytes <= TierBytes();
     absl::Status status;
     if (options.repl_diskless_load == config::DisklessLoad::kFlushBeforeLoad) {
       status = DropOldData("repl-diskless-load is flush-before-load");
     } else if (!both_fit) {
-      status = DropOldData(
-          fmt::format("its {} bytes and the primary's {} do not both fit", old_bytes, new_bytes));
+      status = DropOldData(fmt::format("its {} bytes and the primary's {} do not both fit",
+                                       old_bytes + old_cold_bytes_, new_bytes + cold_bytes));
     }
     SetBuffer(state_, BufferKind::kFullSync, new_bytes);
     return status;
@@ -351,7 +357,14 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
     for (uint32_t i = 0; i < state_.shard_count; ++i) {
       has_old_keys_ |= state_.keyspaces[i]->KeyCount() != 0;
     }
+    old_cold_bytes_ = ColdBytesOf(state_);
     return DataBytesOf(state_);
+  }
+
+  // Returns the bytes of values that this node's tier-dir takes. A replica does not evict, so it
+  // fills as much of the file as it can.
+  uint64_t TierBytes() const {
+    return state_.tier == nullptr ? 0 : TierBytesMax(state_.tier->store().file().size_bytes());
   }
 
   bool IsNearLimit(uint64_t more_bytes) {
@@ -393,11 +406,11 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
   absl::Status CheckSize(const persist::RdbInfo& info) const {
     const config::Options& options = state_.options();
     // Only the load shows how far the primary's plain values shrink here.
-    const uint64_t bytes_min =
-        compresses_ ? info.compressed.stored_bytes : info.data_bytes.value_or(0);
+    const uint64_t bytes_min = SaturatingSub(
+        compresses_ ? info.compressed.stored_bytes : info.data_bytes.value_or(0), TierBytes());
     const bool grows = !compresses_ && info.compressed.SavedBytes() > 0;
-    std::string cause;
-    if (grows) {
+    std::string cause = state_.tier != nullptr ? " and its tier-size" : "";
+    if (grows && state_.tier == nullptr) {
       cause = fmt::format(": it takes {} bytes there and {} here, where value-compression is off",
                           SaturatingSub(bytes_min, info.compressed.SavedBytes()), bytes_min);
     }
@@ -422,6 +435,7 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
   ExecutorState& state_;
   persist::ByteSource& source_;
   const bool compresses_;
+  uint64_t old_cold_bytes_ = 0;
   std::optional<persist::RdbInfo> info_;  // from BeforeKeys on
   uint64_t unchecked_bytes_ = 0;
   bool has_old_keys_ = false;

@@ -9,6 +9,7 @@
 #include "engine/command/usage_control.h"
 #include "engine/exec/indexes/index_service.h"
 #include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/tier_account.h"
 #include "engine/exec/partition/copies/hot_copies.h"
 #include "engine/exec/partition/locks/shared_sum.h"
 #include "engine/exec/partition/partition.h"
@@ -328,6 +329,8 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
   if (details) sum.hot_keys = GatherHotKeys();
   sum.process = env_.Stats();
   sum.compressor = states_[0]->compressor->Stats();
+  if (ExecutorState& here = *states_[env_.executor().Current()]; here.tier != nullptr)
+    sum.tier = here.tier->Stats(here);
   sum.used_memory_bytes +=
       sum.script_cache_bytes + sum.snapshot_buffer_bytes + sum.compressor.dictionary_bytes;
   sum.startup_memory_bytes = startup_memory_bytes_;

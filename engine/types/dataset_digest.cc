@@ -48,7 +48,7 @@ DatasetDigest DigestOf(std::span<const Keyspace* const> shards) {
     for (const Keyspace* shard : shards) {
       const Db* db = shard->FindDb(DbIndex{at});
       if (db == nullptr) continue;
-      db->ForEach([&](const Entry& entry) {
+      db->ForEachValue([&](const Entry& entry) {
         DatasetDigest one;
         one.Mix(entry.key());
         one.MixValue(entry);

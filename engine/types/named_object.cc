@@ -2,6 +2,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/glob.h"
+#include "engine/keyspace/cold_values.h"
 
 namespace norn {
 
@@ -17,15 +18,17 @@ const NamedObject& NamedObjectOf(const Entry& entry) {
   return static_cast<const NamedObject&>(*entry.object());
 }
 
+const NamedType& NamedTypeOf(const Entry& entry) {
+  return entry.IsCold() ? *NamedTypes()[AddressOf(entry).tag()] : NamedObjectOf(entry).type();
+}
+
 const NamedObject* FindObjectOf(const Entry& entry, const NamedType& type) {
-  if (entry.type() != ValueType::kNamed) return nullptr;
-  const NamedObject& object = NamedObjectOf(entry);
-  return &object.type() == &type ? &object : nullptr;
+  const bool has_type = entry.type() == ValueType::kNamed && &NamedTypeOf(entry) == &type;
+  return has_type ? &NamedObjectOf(entry) : nullptr;
 }
 
 std::string_view TypeNameOf(const Entry& entry) {
-  return entry.type() == ValueType::kNamed ? NamedObjectOf(entry).type().name
-                                           : KindOf(entry.type()).name;
+  return entry.type() == ValueType::kNamed ? NamedTypeOf(entry).name : KindOf(entry.type()).name;
 }
 
 std::optional<TypeFilter> TypeFilterOf(std::string_view name) {

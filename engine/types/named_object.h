@@ -74,6 +74,8 @@ struct NamedType {
   std::unique_ptr<NamedObject> (*load)(int version, ValueReader& in, const TypeRules& rules);
   // Tells whether `load` knows a version other than `version`. Null: it knows no other.
   bool (*reads_other)(int version) = nullptr;
+  // Its values may leave memory (engine/tier/rules.md). They must have no labels and name no keys.
+  bool may_be_cold = false;
 
   // A value of any other version is too new, which is not damage.
   bool Reads(int stored) const {
@@ -104,8 +106,9 @@ std::span<const NamedType* const> NamedTypes();
 // Null: this build has no such type.
 const NamedType* FindNamedType(std::string_view name);
 
-// Requires entry.type() == ValueType::kNamed.
+// Both require entry.type() == ValueType::kNamed. Only the second takes a cold entry.
 const NamedObject& NamedObjectOf(const Entry& entry);
+const NamedType& NamedTypeOf(const Entry& entry);
 // The value of `entry` if it is of `type`, else null.
 const NamedObject* FindObjectOf(const Entry& entry, const NamedType& type);
 
@@ -118,7 +121,7 @@ struct TypeFilter {
   const NamedType* named = nullptr;  // of kNamed
 
   bool Has(const Entry& entry) const {
-    return entry.type() == type && (named == nullptr || &NamedObjectOf(entry).type() == named);
+    return entry.type() == type && (named == nullptr || &NamedTypeOf(entry) == named);
   }
 };
 // By its name, in any case. nullopt: this build has no such type.

@@ -49,7 +49,7 @@ inline std::vector<std::string> WholeTexts(std::span<const Keyspace* const> shar
     for (uint32_t at = 0; at < shard->database_count(); ++at) {
       const Db* db = shard->FindDb(DbIndex{at});
       if (db == nullptr) continue;
-      db->ForEach(
+      db->ForEachValue(
           [&](const Entry& entry) { texts.insert(fmt::format("db {} {}", at, WholeText(entry))); });
     }
   }

@@ -5,6 +5,7 @@
 
 #include "engine/base/cover.h"
 #include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/tier_account.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/active_defrag.h"
 
@@ -206,6 +207,7 @@ void MemoryWatcher::FindRoom(uint64_t process_bytes) {
 
 bool MemoryWatcher::MayEvict() {
   const config::Options& options = state_.options();
+  if (state_.tier != nullptr && state_.tier->MakesRoom(state_)) return true;
   return options.maxmemory_policy != config::MaxmemoryPolicy::kNoEviction &&
          !(state_.condition.replica && options.replica_ignore_maxmemory);
 }

@@ -14,6 +14,7 @@
 #include "engine/command/table.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/indexes/index_service.h"
+#include "engine/exec/memory/tier_account.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/families/reach.h"
 #include "engine/fiber/spawn.h"
@@ -278,7 +279,9 @@ cluster::DataFacts Cluster::StorageFacts() {
           .rebuilds_indexes = rebuilds,
           .keeps_files = persistence.has_files(),
           .keeps_log = KeepsLog(),
-          .disk_stalled_for = disk_watch_.StallOfWrites(persistence, options(), exit_waits, Now()),
+          .disk_stalled_for =
+              std::max(disk_watch_.StallOfWrites(persistence, options(), exit_waits, Now()),
+                       StallOfTier(context_.node.state(0))),
           .replica_gaps = terms_.replica_lags() + persistence.saves_cut(),
           .files_are_leftover = !persistence.keeps_files(),
           .thread_is_stuck = is_stuck};

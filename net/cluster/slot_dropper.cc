@@ -34,7 +34,7 @@ size_t ClearSomeOf(Keyspace& keyspace, SlotId slot, size_t count_max) {
     if (whole) cleared += db->ClearSlot(slot, Db::Free::kLater);
     for (const std::string& name : some) {
       const Key key = keyspace.MakeKey(name);
-      db->Erase(key, db->FindAny(key));
+      db->Erase(key, db->Peek(key));
     }
     cleared += some.size();
   }

@@ -19,7 +19,7 @@ constexpr Knob kPieceBytes("move-piece-bytes", 64 * 1024);
 // A piece is no longer than a message, but for its last command.
 void ExportQueue::Append(DbIndex db, std::string_view command) {
   const bool next = pieces_.empty() || pieces_.back().db != db || pieces_.back().value != nullptr ||
-                    pieces_.back().bytes.size() >= kPieceBytes.value();
+                    gap_ == pieces_.size() || pieces_.back().bytes.size() >= kPieceBytes.value();
   if (next) pieces_.push_back({db, {}});
   pieces_.back().bytes += command;
   bytes_ += command.size();
@@ -30,7 +30,20 @@ void ExportQueue::Push(Piece piece) {
   pieces_.push_back(std::move(piece));
 }
 
+void ExportQueue::OpenGap() {
+  CHECK(!gap_);
+  gap_ = pieces_.size();
+}
+
+void ExportQueue::FillGap(std::vector<Piece> pieces) {
+  if (!gap_) return;  // TakeAll has ended the migration
+  for (const Piece& piece : pieces) bytes_ += piece.bytes.size();
+  pieces_.insert(pieces_.begin() + static_cast<ptrdiff_t>(*std::exchange(gap_, std::nullopt)),
+                 std::make_move_iterator(pieces.begin()), std::make_move_iterator(pieces.end()));
+}
+
 std::string ExportQueue::TakeMessage(size_t wanted_bytes) {
+  CHECK(!gap_);
   ByteBuffer out;
   std::optional<DbIndex> selected;
   while (!pieces_.empty() && pieces_.front().value == nullptr && out.size() < wanted_bytes) {
@@ -60,6 +73,7 @@ void ExportQueue::PopValue() {
 
 std::deque<ExportQueue::Piece> ExportQueue::TakeAll() {
   bytes_ = 0;
+  gap_.reset();
   return std::exchange(pieces_, {});
 }
 

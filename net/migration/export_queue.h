@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/base/ids.h"
 #include "engine/keyspace/held_values.h"
@@ -28,6 +30,9 @@ class ExportQueue {
   // Adds a command in RESP, to the last piece if that has room.
   void Append(DbIndex db, std::string_view command);
   void Push(Piece piece);
+  // Marks the present end of the queue as the place of pieces that FillGap adds later. No message may be taken in between.
+  void OpenGap();
+  void FillGap(std::vector<Piece> pieces);
 
   // Removes whole pieces until it has `wanted_bytes` or meets a large value. The message selects its databases itself.
   std::string TakeMessage(size_t wanted_bytes);
@@ -46,6 +51,7 @@ class ExportQueue {
  private:
   std::deque<Piece> pieces_;
   uint64_t bytes_ = 0;
+  std::optional<size_t> gap_;  // the number of pieces before it
 };
 
 }  // namespace norn::net

@@ -152,7 +152,7 @@ bool KeyDiscards::HasNewerCopy(SlotId slot, DbIndex db, std::string_view name) {
   const ExecutorState& state = context_.node.state(0);
   const Keyspace& keyspace = *state.keyspaces[state.key_map.ShardOfSlot(slot)];
   const Db* const found = keyspace.FindDb(db);
-  return found != nullptr && found->FindAny(keyspace.MakeKey(name));
+  return found != nullptr && found->Peek(keyspace.MakeKey(name));
 }
 
 std::string_view KeyDiscards::Discard(const cluster::ClusterCall& call, SlotId slot,

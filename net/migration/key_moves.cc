@@ -265,7 +265,7 @@ std::vector<std::string> KeyMoves::ListSome(const Attempt& attempt, DbIndex db, 
   if (found == nullptr || found->CountInSlot(slot) == 0) return keys;
   if (attempt.inheritance == 0) {
     for (const std::string& key : attempt.doubts.keys) {
-      if (found->FindAny(keyspace.MakeKey(key))) keys.push_back(key);
+      if (found->Peek(keyspace.MakeKey(key))) keys.push_back(key);
     }
     return keys;
   }

@@ -30,7 +30,7 @@ size_t MigrationContext::DropKeys(SlotId slot, DbIndex index,
   size_t dropped = 0;
   for (const std::string_view name : names) {
     const Key key = keyspace.MakeKey(name);
-    const EntryRef found = db->FindAny(key);
+    const EntryRef found = db->Peek(key);
     if (!found) continue;
     keyspace.RecordDeletion(index, "DEL", name);
     db->Erase(key, found);

@@ -40,20 +40,26 @@ void AppendAsCommands(const Entry& entry, ByteBuffer& out, HeldValue::Step cut) 
   persist::AppendPacedCommands(entry, kCopyBytes.value() / 4, out, cut);
 }
 
-// Makes the key, as it is.
-void CopyKey(Keyspace& keyspace, DbIndex db, const Entry& entry,
-             const persist::RdbEncodeOptions& encode, Copy& copy) {
-  if (HeldValues::IsLarge(entry) && entry.OutsideBytes() >= kHeldBytesMin.value()) {
-    return copy.held.push_back(
-        {db, {}, keyspace.held().Hold(entry, AppendAsCommands), copy.shard, entry.OutsideBytes()});
-  }
+void AddRestore(DbIndex db, const Entry& entry, const persist::RdbEncodeOptions& encode,
+                EffectLog& log) {
   const bool is_object = entry.encoding() == Encoding::kObject;
   NoteWork(1 + (is_object ? entry.object()->FreeEffort() : entry.PlainOutsideBytes() / 100));
   ByteBuffer payload;
   persist::AppendDumpPayload(entry, encode, payload);
   const Int64Text deadline(
       entry.has_deadline() && !NORN_PLANTED("slot-deadline") ? entry.deadline_ms() : 0);
-  copy.log.Add(db, {"RESTORE", entry.key(), deadline.view(), payload.view(), "REPLACE", "ABSTTL"});
+  log.Add(db, {"RESTORE", entry.key(), deadline.view(), payload.view(), "REPLACE", "ABSTTL"});
+}
+
+// Makes the key, as it is.
+void CopyKey(Keyspace& keyspace, DbIndex db, const Entry& entry,
+             const persist::RdbEncodeOptions& encode, Copy& copy) {
+  if (entry.IsCold()) return copy.cold.Add(db, entry);
+  if (HeldValues::IsLarge(entry) && entry.OutsideBytes() >= kHeldBytesMin.value()) {
+    return copy.held.push_back(
+        {db, {}, keyspace.held().Hold(entry, AppendAsCommands), copy.shard, entry.OutsideBytes()});
+  }
+  AddRestore(db, entry, encode, copy.log);
 }
 
 void CopySlot(Keyspace& keyspace, SlotId slot, const persist::RdbEncodeOptions& encode,
@@ -74,7 +80,7 @@ void CopyName(Keyspace& keyspace, const std::string& key, const persist::RdbEnco
     const DbIndex index{i};
     const Db* db = keyspace.FindDb(index);
     if (db == nullptr) continue;
-    const EntryRef found = db->FindAny(keyspace.MakeKey(key));
+    const EntryRef found = db->Peek(keyspace.MakeKey(key));
     if (found) {
       CopyKey(keyspace, index, *found, encode, copy);
     } else {
@@ -91,7 +97,8 @@ bool IsBig(const Keyspace& keyspace, SlotId slot) {
     const Db* db = keyspace.FindDb(DbIndex{i});
     if (db == nullptr || db->Size() == 0) continue;
     keys += db->CountInSlot(slot);
-    bytes += (db->UsedBytes() + db->compressed().SavedBytes()) / db->Size() * db->CountInSlot(slot);
+    bytes += (db->UsedBytes() + db->compressed().SavedBytes() + db->cold().cold_bytes) /
+             db->Size() * db->CountInSlot(slot);
   }
   return keys > kCopyKeys.value() || bytes > kCopySlotBytes;
 }
@@ -104,14 +111,14 @@ uint64_t CopyFrom(Keyspace& keyspace, const Db& db, DbIndex index, SlotId slot, 
   size_t keys = 0;
   // One step even if `copy` is full: a cursor that is still 0 would mean the end.
   do {
-    if (copy.log.bytes() >= kCopyBytes.value() && NORN_PLANTED("slot-skips-db")) break;
+    if (copy.bytes() >= kCopyBytes.value() && NORN_PLANTED("slot-skips-db")) break;
     next = db.Scan(next, 1, [&](const Entry& entry) {
       if (KeySlot(entry.key()) != slot) return;  // it has gone on into the next one
       CopyKey(keyspace, index, entry, encode, copy);
       ++keys;
     });
     if (next >> Db::kScanCursorBits != slot.value || next == begin) return 0;
-  } while (keys < kCopyKeys.value() && copy.log.bytes() < kCopyBytes.value());
+  } while (keys < kCopyKeys.value() && copy.bytes() < kCopyBytes.value());
   return next - begin;
 }
 
@@ -129,7 +136,7 @@ size_t KeysInPortion(ExecutorState& state, uint32_t shard, const std::set<std::s
     ++count;
     for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
       const Db* const db = keyspace.FindDb(DbIndex{i});
-      const EntryRef found = db == nullptr ? EntryRef() : db->FindAny(keyspace.MakeKey(key));
+      const EntryRef found = db == nullptr ? EntryRef() : db->Peek(keyspace.MakeKey(key));
       // A larger value is held, not copied.
       if (found) bytes += std::min<uint64_t>(found->PlainOutsideBytes(), kHeldBytesMin.value());
     }
@@ -141,7 +148,15 @@ size_t KeysInPortion(ExecutorState& state, uint32_t shard, const std::set<std::s
 
 void SlotCopier::CopySome() {
   CHECK(!uncopied_.empty());
-  if (part_) return CopyPortion();
+  part_ ? CopyPortion() : CopySlots();
+  FillGap();
+}
+
+SlotCopier::Copy SlotCopier::NewCopy(uint32_t shard) const {
+  return {.shard = shard, .cold = ColdBatch(node_.state(0).keyspaces[shard]->cold_store())};
+}
+
+void SlotCopier::CopySlots() {
   const uint32_t shards = node_.shard_count();
   const uint32_t shard = uncopied_.NextFrom(0)->value % shards;
   std::vector<SlotId> next;
@@ -159,7 +174,7 @@ void SlotCopier::CopySome() {
       if (big) break;
       CopySlot(keyspace, slot, encode, copy);
       copied.Set(slot);
-      if (copy.log.bytes() >= kCopyBytes.value()) break;
+      if (copy.bytes() >= kCopyBytes.value()) break;
     }
     return copied;
   });
@@ -201,7 +216,7 @@ void SlotCopier::CopyPortion() {
 void SlotCopier::FinishPart() {
   const Part& part = *part_;
   const uint32_t shard = part.slot.value % node_.shard_count();
-  Copy copy{.shard = shard};
+  Copy copy = NewCopy(shard);
   LockSet tokens(node_.env().executor(), node_.state(0).partitions);
   tokens.Collect({shard});
   node_.journal().Settle();
@@ -226,11 +241,11 @@ void SlotCopier::CopyUnderToken(uint32_t shard,
   const auto keeper = static_cast<uint32_t>(shard % executor.Count());
   OnExecutorFiber(executor, keeper, [&] {
     ExecutorState& state = node_.state(keeper);
-    Copy copy{.shard = shard};
+    Copy copy = NewCopy(shard);
     LockSet tokens(executor, state.partitions);
     tokens.Collect({shard});
     const SlotSet copied = copy_some(state, copy);
-    const auto hand = [this](const SlotSet& slots, const Copy& what) {
+    const auto hand = [this](const SlotSet& slots, Copy& what) {
       uncopied_ -= slots;
       live_ |= slots;
       if (part_ && !NORN_PLANTED("slot-not-live")) live_.Set(part_->slot);
@@ -242,7 +257,7 @@ void SlotCopier::CopyUnderToken(uint32_t shard,
       arrived = true;
       return;
     }
-    PostCall(executor, 0, [&, hand, copied, copy = std::move(copy)] {
+    PostCall(executor, 0, [&, hand, copied, copy = std::move(copy)]() mutable {
       hand(copied, copy);
       arrived = true;
       executor.Wake(self);
@@ -251,11 +266,29 @@ void SlotCopier::CopyUnderToken(uint32_t shard,
   while (!arrived) executor.Park(Instant::Never());
 }
 
-void SlotCopier::Enqueue(const Copy& copy) {
+void SlotCopier::Enqueue(Copy& copy) {
   copy.log.ForEach([&](DbIndex db, std::string_view resp, bool, bool) {
     queue_.Push({db, std::string(resp)});
   });
   for (const ExportQueue::Piece& piece : copy.held) queue_.Push(piece);
+  if (copy.cold.empty()) return;
+  queue_.OpenGap();
+  gap_values_ = std::move(copy.cold);
+}
+
+void SlotCopier::FillGap() {
+  if (gap_values_.empty()) return;
+  const auto encode =
+      persist::RdbEncodeOptionsOf(node_.state(0).options(), node_.env().clock().Wall().unix_ms());
+  EffectLog log;
+  gap_values_.ReadEntries(tier::Reading::kParks, [&](DbIndex db, const Entry& entry) {
+    AddRestore(db, entry, encode, log);
+  });
+  std::vector<ExportQueue::Piece> pieces;
+  log.ForEach([&](DbIndex db, std::string_view resp, bool, bool) {
+    pieces.push_back({db, std::string(resp)});
+  });
+  queue_.FillGap(std::move(pieces));
 }
 
 void SlotCopier::OnEffect(SlotId slot, std::span<const std::string_view> words,

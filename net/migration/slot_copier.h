@@ -10,7 +10,7 @@
 // at the end, under the token and with all that ran before in the stream.
 //
 // A large value is kept as of its position in the stream (keyspace/held_values.h), and is sent as many short commands: neither node
-// handles all of it at once.
+// handles all of it at once. Cold values keep their position too, and are read after the token is given back.
 //
 // Executor 0.
 
@@ -37,6 +37,9 @@ class SlotCopier {
     uint32_t shard = 0;
     EffectLog log = {};
     std::vector<ExportQueue::Piece> held = {};
+    ColdBatch cold{nullptr};
+
+    uint64_t bytes() const { return log.bytes() + cold.bytes(); }
   };
 
   // `node` and `queue` outlive this.
@@ -62,17 +65,23 @@ class SlotCopier {
     std::set<std::string> again = {};  // its keys that are to be sent once more
   };
 
+  void CopySlots();
   void CopyPortion();
   void FinishPart();
   void CopyUnderToken(uint32_t shard,
                       const std::function<cluster::SlotSet(ExecutorState&, Copy&)>& copy_some);
-  void Enqueue(const Copy& copy);
+  Copy NewCopy(uint32_t shard) const;
+  // Leaves a gap in the queue for the copy's cold values.
+  void Enqueue(Copy& copy);
+  // Reads those values and fills the gap. Requires no lock. Parks.
+  void FillGap();
 
   Node& node_;
   ExportQueue& queue_;
   cluster::SlotSet uncopied_;
   cluster::SlotSet live_;
   std::optional<Part> part_;
+  ColdBatch gap_values_{nullptr};
 };
 
 }  // namespace norn::net

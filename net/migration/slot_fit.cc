@@ -6,6 +6,7 @@
 
 #include "engine/compression/value_codec.h"
 #include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/tier_account.h"
 #include "net/wire/info_fields.h"
 
 namespace norn::net {
@@ -62,7 +63,7 @@ std::string WhySlotsDoNotFit(MigrationContext& context, const cluster::Migration
                              ExportLink& link) {
   constexpr Duration kInfoTimeout = Duration::Seconds(1);
   ExecutorState& state = context.node.state(0);
-  if (!state.compressor->WasUsed()) return {};
+  if (!state.compressor->WasUsed() && state.tier == nullptr) return {};
   const cluster::ClusterNode* const target = context.view().Find(row.target);
   // A successor in this shard must get the slots in any case.
   if (target == nullptr || target->shard == context.view().self().shard) return {};
@@ -71,10 +72,12 @@ std::string WhySlotsDoNotFit(MigrationContext& context, const cluster::Migration
   if (!reply || reply->IsError()) return {};
   const std::string_view info = reply->text;
   const uint64_t maxmemory = NumberOfInfo(info, "maxmemory");
-  const uint64_t limit = maxmemory != 0 ? maxmemory : NumberOfInfo(info, "memory_limit");
+  const uint64_t limit = maxmemory != 0 ? maxmemory + TierCapacity(NumberOfInfo(info, "tier_size"))
+                                        : NumberOfInfo(info, "memory_limit");
   if (limit == 0 || NumberOfInfo(info, "value_compression") != 0) return {};
   const uint64_t used = SaturatingSub(NumberOfInfo(info, "used_memory"),
-                                      NumberOfInfo(info, "mem_not_counted_for_evict"));
+                                      NumberOfInfo(info, "mem_not_counted_for_evict")) +
+                        NumberOfInfo(info, "tier_cold_bytes");
   const uint64_t free_bytes = SaturatingSub(limit, used);
   const MovedBytes bytes = EstimateMovedBytes(state, row.slots);
   if (bytes.plain <= std::max(bytes.stored, free_bytes)) return {};

@@ -311,7 +311,7 @@ abi::Inspection MakeInspection() {
     return PeekEntry(NodeOf(node).host(), db, abi::ViewOf(key)) ? 1 : 0;
   };
   inspection.elements = [](void* node, abi::Text key, abi::TextSink sink) {
-    PeekElements(PeekEntry(NodeOf(node).host(), 0, abi::ViewOf(key)),
+    PeekElements(NodeOf(node).host(), abi::ViewOf(key),
                  [sink](std::string_view element) { sink.put(sink.to, TextOf(element)); });
   };
   inspection.sync_facts = [](void* node, abi::SyncFacts* facts) {

@@ -11,22 +11,33 @@
 
 namespace norn::net {
 
-// Also returns a key that has expired.
+// Also returns a key that has expired. The entry may be cold.
 inline EntryRef PeekEntry(NodeHost& host, int64_t db, std::string_view name) {
   const KeyspaceView keys = host.node().state(0).view();
   const Key key = keys.MakeKey(name);
   const Db* const found =
       std::as_const(keys.ShardFor(key)).FindDb(DbIndex{static_cast<uint32_t>(db)});
-  return found == nullptr ? EntryRef() : found->FindAny(key);
+  return found == nullptr ? EntryRef() : found->Peek(key);
 }
 
-// Calls `visit` with each element of a list, or with a string as one element. Other types have none.
+// Calls `visit` with the entry and its value, if there is an entry. A cold value stays cold.
+inline void PeekValue(NodeHost& host, const EntryRef& entry, ValueVisitor::Visit visit) {
+  if (!entry) return;
+  ValueVisitor values(host.node().state(0).keyspaces[0]->cold_store(), visit);
+  values(*entry);
+  values.Finish();
+}
+
+// Calls `visit` with each element of a list in database 0, or with a string as one element. Other types have none.
 template <typename Visit>
-void PeekElements(const EntryRef& entry, const Visit& visit) {
+void PeekElements(NodeHost& host, std::string_view name, const Visit& visit) {
+  const EntryRef entry = PeekEntry(host, 0, name);
   if (!entry || (entry->type() != ValueType::kList && entry->type() != ValueType::kString)) return;
   // Each command is RPUSH or SET, the key, and some elements.
-  EmitRebuild(*entry, [&visit](std::span<const std::string_view> arguments) {
-    for (const std::string_view element : arguments.subspan(2)) visit(element);
+  PeekValue(host, entry, [&visit](const Entry& whole) {
+    EmitRebuild(whole, [&visit](std::span<const std::string_view> arguments) {
+      for (const std::string_view element : arguments.subspan(2)) visit(element);
+    });
   });
 }
 

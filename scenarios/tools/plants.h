@@ -253,6 +253,8 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"script-unlocked", "scenarios/production/undeclared_keys.toml", "connection or hang"},
     {"script-lets-go", "scenarios/production/undeclared_keys.toml", "replies_true"},
     {"starved-waiter", "scenarios/production/hot_keys.toml", "replies_true"},
+    {"tier-page-reused", "scenarios/production/cold_copies.toml", "exit"},
+    {"tier-stale-install", "scenarios/production/cold_reads.toml", "linearizability"},
     {"stale-copy", "scenarios/production/hot_keys.toml", "replies_true"},
     {"torn-copies", "scenarios/production/hot_keys.toml", "replies_true"},
     {"copy-in-transaction", "scenarios/production/hot_keys.toml", "replies_true"},

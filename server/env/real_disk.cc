@@ -440,4 +440,16 @@ absl::StatusOr<std::unique_ptr<env::File>> RealDisk::OpenScratch(std::string_vie
   });
 }
 
+absl::StatusOr<std::unique_ptr<env::BlockFile>> RealDisk::OpenBlockFile(std::string_view directory,
+                                                                        uint64_t size_bytes) {
+  const std::string name(directory);
+  const absl::StatusOr<int> fd = OnPool(pool_, [&]() -> absl::StatusOr<int> {
+    const int opened = OpenUnnamed(name);
+    if (opened < 0) return ErrnoStatus(errno, "a file cannot be created there");
+    return opened;
+  });
+  if (!fd.ok()) return fd.status();
+  return MakeBlockFile(*fd, name, size_bytes, pool_, aio_queues_);
+}
+
 }  // namespace norn::server

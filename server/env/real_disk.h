@@ -9,6 +9,7 @@
 #include "engine/env/page_cache.h"
 #include "engine/env/scratch_disk.h"
 #include "server/env/io_pool.h"
+#include "server/env/real_block_file.h"
 
 namespace norn::server {
 
@@ -50,10 +51,13 @@ class RealDisk : public env::Disk, public env::PageCache, public env::ScratchDis
   absl::StatusOr<uint64_t> CacheId(std::string_view path) override;
   absl::StatusOr<Space> SpaceOf(std::string_view directory) override;
   absl::StatusOr<std::unique_ptr<env::File>> OpenScratch(std::string_view directory) override;
+  absl::StatusOr<std::unique_ptr<env::BlockFile>> OpenBlockFile(std::string_view directory,
+                                                                uint64_t size_bytes) override;
 
  private:
   IoPool& pool_;
   QuickWrites quick_writes_;
+  AioQueues aio_queues_;
 };
 
 }  // namespace norn::server

@@ -39,6 +39,7 @@ _UNUSUAL: Object = {
                 "nodePorts": {"redis": 30079}, "externalTrafficPolicy": "Local", "headlessAnnotations": {"a": "b"}},
     "archive": {"url": "s3://b/new", "keySecret": "own", "s3": {"endpoint": "https://s3.example", "credentialsSecret": "own", "caSecret": "own", "kmsKey": "alias/a"}},
     "restore": {"url": "s3://b/old", "at": "deploy", "keepExisting": True, "extraArgs": ["--partial"]},
+    "tier": {"sizeGi": 100, "storageClass": "local"},
     "extraEnv": [{"name": "A", "value": "b"}], "extraConfig": "hz 20\nloglevel verbose", "metrics": {"dashboard": {"enabled": True}},
     "extraVolumes": [{"name": "more", "emptyDir": {}}], "extraVolumeMounts": [{"name": "more", "mountPath": "/more"}],
     "networkPolicy": {"enabled": True, "clients": [{"namespaceSelector": {}}], "metrics": [{"podSelector": {}}]}, "commonAnnotations": {"a": "1"}}

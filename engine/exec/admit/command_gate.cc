@@ -7,6 +7,7 @@
 #include "engine/command/table.h"
 #include "engine/config/node_timeout.h"
 #include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/held_replies.h"
 #include "engine/exec/admit/held_writes.h"
@@ -262,13 +263,17 @@ GateResult CommandGate::Lock(PreparedCommand& prepared, const std::vector<uint32
   const bool refusable = is_client && (!command.spec->Has(kRunsMulti) || session.watched.empty());
   PrefetchPartitions(partitions, state_);
   if (command.spec->placement == Placement::kKeys) locks.KeepCopies();
-  for (;;) {
+  // A command waits for tier-dir once, so that a full node cannot starve it.
+  for (bool may_await_tier = state_.tier != nullptr;;) {
     const std::string_view busy = AwaitLocks(locks, partitions, refusable, session);
     if (!busy.empty()) {
       prepared.refusal = Refusal(std::string(busy));
       return GateResult::kRefused;
     }
     if (is_client) PrefetchTables(partitions, state_, session.db);
+    if (std::exchange(may_await_tier, false) &&
+        AwaitTier(command, session, partitions, locks, state_))
+      continue;
     if (AwaitHeldValue(command, session, partitions, locks, state_)) {
       if (is_client && session.close_after_reply) return GateResult::kClosed;
       continue;

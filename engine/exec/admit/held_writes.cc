@@ -3,13 +3,12 @@
 #include <algorithm>
 #include <exception>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "engine/base/number.h"
 #include "engine/command/access.h"
+#include "engine/exec/admit/queued_commands.h"
 #include "engine/exec/memory/admission.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/families/linked_keys.h"
@@ -53,23 +52,7 @@ class HeldValueSearch {
     return {};
   }
 
-  AwaitedValue OfQueue(const Session& session) const {
-    DbIndex db = session.db;
-    for (const QueuedCommand& queued : session.transaction.queue) {
-      const std::vector<std::string_view> args(queued.words.begin(), queued.words.end());
-      if (queued.spec->Has(kSelectsDb)) db = Selected(args[1]).value_or(db);
-      if (AwaitedValue awaited = OfCommand(*queued.spec, args, db)) return awaited;
-    }
-    return {};
-  }
-
  private:
-  std::optional<DbIndex> Selected(std::string_view arg) const {
-    const std::optional<uint64_t> index = ParseUint64(arg);
-    if (!index || *index >= state_.keyspaces[0]->database_count()) return std::nullopt;
-    return DbIndex{static_cast<uint32_t>(*index)};
-  }
-
   AwaitedValue OfKey(std::string_view name, DbIndex index, bool follows_links) const {
     const Key key = state_.view().MakeKey(name);
     const uint32_t partition = state_.view().ShardOf(key);
@@ -77,7 +60,7 @@ class HeldValueSearch {
     Db* const db = state_.keyspaces[partition]->FindDb(index);
     if (db == nullptr) return {};
     if (std::shared_ptr<HeldValue> value = db->HoldBeforeWrite(key)) return {value, partition};
-    const EntryRef found = follows_links ? db->FindAny(key) : EntryRef();
+    const EntryRef found = follows_links ? db->Peek(key) : EntryRef();
     if (!found) return {};
     for (const std::string& linked : LinkedKeysOf(*found)) {
       if (AwaitedValue awaited = OfKey(linked, index, false)) return awaited;
@@ -214,9 +197,13 @@ bool AwaitHeldValue(const CommandRef& command, Session& session,
   const HeldValueSearch search(partitions, state);
   if (!search.MayFind()) return false;
   if (AwaitSnapshotRoom(command, session, locks, state)) return true;
-  const AwaitedValue awaited = command.spec->Has(kRunsMulti)
-                                   ? search.OfQueue(session)
-                                   : search.OfCommand(*command.spec, command.Words(), session.db);
+  AwaitedValue awaited;
+  ForEachCommandOf(
+      command, session, state.keyspaces[0]->database_count(),
+      [&](const CommandSpec& spec, std::span<const std::string_view> args, DbIndex db) {
+        awaited = search.OfCommand(spec, args, db);
+        return !awaited;
+      });
   if (!awaited) return false;
   AwaitEncoded(awaited, session, locks, state);
   return true;

@@ -477,7 +477,7 @@ void AddLinkedKeys(Surveyed& surveyed, ExecutorState& state) {
   for (const PlacedKey& placed : surveyed.keys) {
     const Key key = state.view().MakeKey(placed.key);
     if (!placed.follows_links) continue;
-    const EntryRef found = state.view().DbFor(key, placed.db).FindAny(key);
+    const EntryRef found = state.view().DbFor(key, placed.db).Peek(key);
     if (!found) continue;
     for (std::string& name : LinkedKeysOf(*found)) {
       if (name.empty() || KeySlot(name) != query.slot) continue;
@@ -567,10 +567,10 @@ bool NamesExpired(const CommandRef& command, const Surveyed& surveyed, ExecutorS
   return !surveyed.query.keyless &&
          std::ranges::any_of(surveyed.keys, [&](const PlacedKey& placed) {
            const Key key = state.view().MakeKey(placed.key);
-           const EntryRef found = state.view().DbFor(key, placed.db).FindAny(key);
-           return found &&
-                  (found->ExpiredAt(moment.now_ms) ||
-                   ReadsExpiredField(*command.spec, command.Words(), *found, moment.now_ms));
+           const EntryRef found = state.view().DbFor(key, placed.db).Peek(key);
+           return found && (found->ExpiredAt(moment.now_ms) ||
+                            (!found->IsCold() && ReadsExpiredField(*command.spec, command.Words(),
+                                                                   *found, moment.now_ms)));
          });
 }
 

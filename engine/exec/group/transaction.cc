@@ -81,7 +81,7 @@ bool IsWrittenElsewhere(const WatchedKey& watched, ExecutorState& state, const M
   if (!state.slot_rules || routes.importing.contains(watched.slot)) return false;
   if (!routes.ShardServes(watched.slot)) return true;
   if (!routes.migrating.contains(watched.slot)) return false;
-  const EntryRef found = DbOf(watched, state).FindAny(KeyOf(watched));
+  const EntryRef found = DbOf(watched, state).Peek(KeyOf(watched));
   return !found || found->ExpiredAt(moment.now_ms);
 }
 

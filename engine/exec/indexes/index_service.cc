@@ -84,6 +84,21 @@ LiveIndex::Update UpdateOf(const search::Definition& definition, std::string_vie
   return update;
 }
 
+// Builds the update from the key's present value, which stays cold if it is. `db` may be null.
+LiveIndex::Update UpdateOfKey(const search::Definition& definition, const Db* db, const Key& key,
+                              int64_t expired_up_to_ms = INT64_MIN) {
+  const EntryRef found = db == nullptr ? EntryRef() : db->Peek(key);
+  if (!found) return UpdateOf(definition, key.bytes, nullptr);
+  LiveIndex::Update update;
+  const auto read = [&](const Entry& entry) {
+    update = UpdateOf(definition, key.bytes, &entry, expired_up_to_ms);
+  };
+  ValueVisitor values(db->cold_store(), read);
+  values(*found);
+  values.Finish();
+  return update;
+}
+
 // Returns the completed fraction of a backfill. The result stays below 1 until the backfill ends,
 // even if keys were added after it began.
 double ShareOf(const LiveIndex::Progress& progress) {
@@ -238,9 +253,8 @@ bool IndexService::Publish(std::span<const uint32_t> partitions) {
     for (const ChangedKey* change : changes) {
       if (change->db != entry.db || !entry.definition->Covers(change->key)) continue;
       const Key key = first_.key_map.MakeKey(change->key);
-      const EntryRef found =
-          first_.keyspaces[first_.key_map.ShardOf(key)]->db(entry.db).FindAny(key);
-      batch.updates.push_back(UpdateOf(*entry.definition, change->key, found ? &*found : nullptr));
+      const Db* const db = &first_.keyspaces[first_.key_map.ShardOf(key)]->db(entry.db);
+      batch.updates.push_back(UpdateOfKey(*entry.definition, db, key));
     }
     if (batch.updates.empty()) continue;
     entry.live->Queue(std::move(batch));  // X1
@@ -421,16 +435,22 @@ size_t IndexService::ScanSome(const search::CatalogEntry& entry, uint32_t partit
   LiveIndex::Batch batch{entry.definition};
   const Db* const db = first_.keyspaces[partition]->FindDb(entry.db);
   size_t bytes = 0;
+  const auto read = [&](const Entry& key) {
+    batch.updates.push_back(UpdateOf(*entry.definition, key.key(), &key));
+    if (batch.updates.back().document) bytes += batch.updates.back().document->Bytes();
+  };
+  ValueVisitor values(first_.keyspaces[partition]->cold_store(), read);
   const auto visit = [&](const Entry& key) {
     ++backfill.progress.keys_seen;
     if (!entry.definition->Covers(key.key())) return;
-    batch.updates.push_back(UpdateOf(*entry.definition, key.key(), &key));
-    if (batch.updates.back().document) bytes += batch.updates.back().document->Bytes();
+    // A cold string cannot be a document, and need not be read.
+    if (!key.IsCold() || !key.IsString()) values(key);
   };
   size_t left = kBackfillStepKeys.value();
   do {
     const size_t count = std::min(left, kKeysPerLook);
     backfill.cursor = db == nullptr ? 0 : db->Scan(backfill.cursor, count, visit);
+    values.Finish();
     left -= count;
   } while (backfill.cursor != 0 && left > 0 && bytes < kBackfillStepBytes);
   NoteWork(kBackfillStepKeys.value() - left + batch.updates.size() * kWorkPerDocument +
@@ -691,10 +711,8 @@ bool IndexService::Review(const search::CatalogEntry& entry, HeldTokens held,
       listed = current != catalog_->entries.end();
       if (!listed) return;
       const Db* const db = first_.keyspaces[partition]->FindDb(current->db);
-      const EntryRef found = db == nullptr ? EntryRef() : db->FindAny(key);
       LiveIndex::Batch batch{current->definition};
-      batch.updates.push_back(
-          UpdateOf(*current->definition, name, found ? &*found : nullptr, expired_up_to_ms));
+      batch.updates.push_back(UpdateOfKey(*current->definition, db, key, expired_up_to_ms));
       current->live->Queue(std::move(batch));  // X1
       NoteWork(kWorkPerDocument);
     });

@@ -8,6 +8,7 @@
 #include "engine/env/allocator.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/reachable_partitions.h"
+#include "engine/exec/memory/tier_account.h"
 #include "engine/keyspace/defragmenter.h"
 
 namespace norn {
@@ -100,9 +101,12 @@ class RoomMaker {
     return fits;
   }
 
+  bool TierMakesRoom() { return state_.tier != nullptr && state_.tier->MakesRoom(state_); }
+
   bool MayFit(const Growth& growth) {
     const uint64_t data_bytes = DataBytes();
-    const uint64_t evictable = VolatileOnly(PolicyOf(state_)) ? BytesWithTtl() : data_bytes;
+    const bool needs_ttl = VolatileOnly(PolicyOf(state_)) && !TierMakesRoom();
+    const uint64_t evictable = needs_ttl ? BytesWithTtl() : data_bytes;
     const uint64_t kept = std::max({SaturatingSub(data_bytes, evictable), growth.source_bytes,
                                     std::min(growth.data_bytes_min, data_bytes)});
     return std::max(growth.bytes, growth.source_bytes) <= SaturatingSub(DataRoom(state_), kept);
@@ -142,9 +146,16 @@ class RoomMaker {
       if (free_bytes >= bytes) return true;
       // The node's total includes the room so far, so that other writers evict instead of using it.
       if (free_bytes > claim_.counted) state_.memory->Count(executor_, claim_, free_bytes);
+      if (TierMakesRoom()) {  // V8 of engine/tier/rules.md
+        const uint64_t missing = bytes + DataLimit(state_) - DataRoom(state_) - claim_.counted;
+        return holds_locks_ ? host_.AwaitTierIfAllowed(missing)
+                            : state_.tier->AwaitRoom(state_, missing);
+      }
+      // Evicting a cold key frees almost no memory.
+      if (state_.tier != nullptr && state_.tier->HasColdValues()) return false;
       // While a snapshot is behind, an eviction would copy more into it than it frees.
-      if (!EvictsForGrowth(state_) || state_.PauseInForce().mode != PauseMode::kNone ||
-          state_.budget.snapshot_is_behind) {
+      if (!EvictsForGrowth(state_) || PolicyOf(state_) == EvictionPolicy::kNoEviction ||
+          state_.PauseInForce().mode != PauseMode::kNone || state_.budget.snapshot_is_behind) {
         return false;  // G2
       }
       if (partitions_.Reclaim()) {
@@ -205,7 +216,7 @@ class RoomMaker {
 
 bool EvictsForGrowth(const ExecutorState& state) {
   return state.budget.on() && !state.condition.replica &&
-         PolicyOf(state) != EvictionPolicy::kNoEviction;
+         (PolicyOf(state) != EvictionPolicy::kNoEviction || state.tier != nullptr);
 }
 
 bool MakeRoomFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,

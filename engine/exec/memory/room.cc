@@ -7,6 +7,7 @@
 #include "engine/base/work.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/reachable_partitions.h"
+#include "engine/exec/memory/tier_account.h"
 #include "engine/keyspace/eviction.h"
 
 namespace norn {
@@ -63,6 +64,12 @@ bool Draw(ExecutorState& state, uint32_t partition) {
   return lock != nullptr && sum - maxmemory < lock->GrowthBytes(executor);  // L5 of script_lock.h
 }
 
+// Tells whether the partition may grow without an eviction (V8 of engine/tier/rules.md).
+bool MayGrow(ExecutorState& state, uint32_t partition) {
+  if (__builtin_expect(state.tier == nullptr, 1)) return Draw(state, partition);
+  return !state.tier->IsFull(state) && (Draw(state, partition) || state.tier->MakesRoom(state));
+}
+
 uint64_t NodeBytes(ExecutorState& state) { return state.memory->NodeBytes(state.env.executor()); }
 
 // Search indexes free the memory of an evicted key only later. Until then, further keys must not be
@@ -77,6 +84,8 @@ bool FitsOnceIndexesCatchUp(ExecutorState& state, EvictionHost& host) {
 bool LeavesBacklog(ExecutorState& state, RoomFor purpose) {
   if (state.eviction_ceiling == 0 || purpose == RoomFor::kUpkeep) return false;
   if (PolicyOf(state) == EvictionPolicy::kNoEviction) return false;
+  // The memory of a node with a full tier stays the same while its file grows.
+  if (state.tier != nullptr) return purpose == RoomFor::kOther;
   const uint64_t bytes = NodeBytes(state);
   if (bytes > state.eviction_ceiling) return purpose == RoomFor::kOther;
   state.eviction_ceiling = bytes;
@@ -98,7 +107,7 @@ Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t
   uint64_t units = 0;
   int steps = 0;  // since the last look at the clock
   for (const uint32_t partition : held.subspan(first)) {
-    for (; !Draw(state, partition); ++steps) {
+    for (; !MayGrow(state, partition); ++steps) {
       if (limit != kUntilItFits && LeavesBacklog(state, purpose)) return {Room::kBehind, units};
       // An eviction would copy more into the snapshot than it frees.
       if (state.budget.snapshot_is_behind && purpose != RoomFor::kGrowth &&
@@ -196,7 +205,7 @@ Duration EvictionLimit(int64_t tenacity) {
 Room MakeRoom(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
               Duration limit, RoomFor purpose) {
   size_t first = 0;
-  while (first < held.size() && __builtin_expect(Draw(state, held[first]), 1)) ++first;
+  while (first < held.size() && __builtin_expect(MayGrow(state, held[first]), 1)) ++first;
   if (first == held.size() && purpose != RoomFor::kUpkeep) return {};
   std::optional<ExcusedWork> by_tenacity;
   if (purpose != RoomFor::kUpkeep && limit > kUsualLimitMax) by_tenacity.emplace();
@@ -216,8 +225,9 @@ void ReturnRoom(ExecutorState& state, uint32_t partition) {
   state.memory->NoteGarbage(state.env.executor(), share, HasGarbage(keyspace));
   NoteVictims(state, partition);
   const uint64_t used = keyspace.UsedBytes();
-  if (used <= share.counted && used + 2 * PieceOf(state) >= share.counted) return;
-  state.memory->Count(state.env.executor(), share, used);
+  if (used > share.counted || used + 2 * PieceOf(state) < share.counted)
+    state.memory->Count(state.env.executor(), share, used);
+  if (__builtin_expect(state.tier != nullptr, 0)) state.tier->Publish(state, partition);
 }
 
 void ReturnRoom(ExecutorState& state, uint32_t partition, ScriptLock& lock) {
@@ -236,6 +246,7 @@ void TakeBackRoom(ExecutorState& state, uint32_t partition) {
   NoteVictims(state, partition);
   state.memory->Count(state.env.executor(), state.partitions[partition]->memory(),
                       state.keyspaces[partition]->UsedBytes());
+  if (state.tier != nullptr) state.tier->Publish(state, partition);
 }
 
 void CountAnew(ExecutorState& state) {

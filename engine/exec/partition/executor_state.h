@@ -93,6 +93,8 @@ class HotCopies;
 class IndexService;
 class ScriptHome;
 class PartitionSummary;
+class TierAccount;
+class TierWorker;
 
 struct ExecutorState {
   ExecutorState(env::Env& env, NodeControl& node, uint32_t index, config::Config config,
@@ -169,6 +171,7 @@ struct ExecutorState {
   Duration write_time;  // of commands since the write throttle last took it
 
   PartitionSummary* summary = nullptr;  // the node's; null: commands visit every partition
+  TierAccount* tier = nullptr;          // the node's; null without tier-dir
   WaitQueues waits{env.executor()};
   ExecutorStats stats;
   meter::Meter meter{env.executor()};
@@ -208,6 +211,7 @@ struct ExecutorState {
   MemoryAccount* memory = &own_memory;                 // the node's, if there is a node
   IndexService* indexes = nullptr;                     // the node's search indexes
   compression::ValueCompressor* compressor = nullptr;  // the node's
+  TierWorker* tier_worker = nullptr;                   // as `tier`
 };
 
 // One reading of both clocks. Later wall times are derived from the monotonic clock, so that a

@@ -75,7 +75,7 @@ void NoteReplicaWrite(ExecutorState& state, const CommandSpec& spec,
       continue;
     }
     const Db* const db = std::as_const(*state.keyspaces[partition]).FindDb(session.db);
-    if (db == nullptr || !db->FindAny(key)) local.Add(session.db, key.bytes);
+    if (db == nullptr || !db->Peek(key)) local.Add(session.db, key.bytes);
   }
 }
 

@@ -118,7 +118,7 @@ void BlockedCommand::ServeKey(Serving& serving, uint32_t partition, const DbKey&
   for (int served = 0; at != queue->end(); ++served) {
     if (NORN_PLANTED("deep-waiters") && served == 16) return;
     BlockedCommand& waiter = Of(**at++);
-    const EntryRef found = keyspace.db(key.db).FindAny(name);
+    const EntryRef found = keyspace.db(key.db).Peek(name);
     // An expired key is as good as none, and goes when somebody else meets it. S9 of sync_keeper.h: the waiter does.
     const bool present = found && (!found->ExpiredAt(here.env.clock().Wall().unix_ms()) ||
                                    here.options().target_sync_replicas != 0);

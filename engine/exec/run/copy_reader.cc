@@ -61,8 +61,8 @@ bool CopyReader::ServeGet(const CommandRef& command, Session& session, ReplyWrit
 void CopyReader::NoteRead(const Key& key, uint32_t partition, DbIndex db) {
   if (!copies_.IsContended(partition, runner_.instant()) || !copies_.Vote(key.hash)) return;
   Keyspace& keyspace = *state_.keyspaces[partition];
-  const EntryRef found = keyspace.db(db).FindAny(key);
-  if (!found) return;
+  const EntryRef found = keyspace.db(db).Peek(key);
+  if (!found || found->IsCold()) return;
   copies_.Add(key, db,
               {*found, keyspace.access_policy(), state_.partitions[partition]->copy_versions()},
               runner_.wall().unix_ms(), CopiedBytesMax(state_));
@@ -101,8 +101,8 @@ bool CopyReader::AreSimple(std::span<const Read> reads, DbIndex db) {
   }
   return std::ranges::all_of(reads, [&](const Read& read) {
     if (read.copy) return copies_.Find(read.key, db, now_ms).has_value();
-    const EntryRef found = db_of(read).FindAny(read.key);
-    return !found || (!found->ExpiredAt(now_ms) && found->IsString() &&
+    const EntryRef found = db_of(read).Peek(read.key);
+    return !found || (!found->ExpiredAt(now_ms) && found->IsString() && !found->IsCold() &&
                       found->StringLength() <= HotCopies::kValueBytesMax);
   });
 }

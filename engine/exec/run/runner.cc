@@ -109,6 +109,9 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
   const bool writes = command.spec->Has(kWrite);
   const bool has_budget = writes && state_.budget.on() && command.spec->key_spec_count != 0;
   if (has_budget && HasIndexes(state_) && RunsWithRoomForIndexes(command, session, reply)) return;
+  if (__builtin_expect(state_.tier != nullptr, 0) &&
+      RunsWithRoomForColdValues(command, session, reply))
+    return;
   touched_.reset();
   if (__builtin_expect(session.executing, 0)) FindTouched(command);
   const WallTime now = stopped_ && command.spec->placement == Placement::kHome ? told_ : wall();
@@ -145,6 +148,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
   Handle(context, command);
   if (reply.errors() > 0 && RetryWithRoom(command, context, reply_before, changes_before)) return;
   if (listened) Record(command, db, effect, changes_before);
+  if (__builtin_expect(state_.tier != nullptr, 0)) SettleLateValues(command);
   TellOthers(command, session, db);
   // A transaction or script tells trackers and serves blocked clients when it ends.
   const auto held = session.executing ? std::span<const uint32_t>() : HeldBy(command);

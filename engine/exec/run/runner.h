@@ -271,10 +271,17 @@ class Runner final : private ReplyPace, public EvictionHost {
   // Returns false if the search indexes have room for the command's documents. Otherwise refuses
   // the command, or makes room and runs it, and returns true.
   bool RunsWithRoomForIndexes(const CommandRef& command, Session& session, ReplyWriter& reply);
+  // As RunsWithRoomForIndexes, for the cold values that a command needs in memory at once.
+  bool RunsWithRoomForColdValues(const CommandRef& command, Session& session, ReplyWriter& reply);
+  // The part of both that makes room for `bytes` and runs the command, or refuses it.
+  void RunWithRoomFor(uint64_t bytes, const CommandRef& command, Session& session,
+                      ReplyWriter& reply);
+  void SettleLateValues(const CommandRef& command);
   void RunAgain(const CommandRef& command, Session& session, ReplyWriter& reply);
 
   void JournalDeletions(uint32_t partition) override;
   void GiveWayIfAllowed() override;
+  bool AwaitTierIfAllowed(uint64_t bytes) override;
   void CatchUpIndexes() override;
   void OnStep() override;
   void PublishToIndexes(std::span<const uint32_t> partitions) override;

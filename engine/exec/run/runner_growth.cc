@@ -11,7 +11,9 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/command/access.h"
 #include "engine/command/command_budget.h"
+#include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/tier_account.h"
 #include "engine/exec/run/runner.h"
 
 namespace norn {
@@ -53,7 +55,7 @@ bool Runner::MakeRoomForCommand(const CommandRef& command, DbIndex db, uint64_t 
     if (own.Has(key.hash)) continue;
     own.Add(key.hash);
     if (std::ranges::count(held, state_.view().ShardOf(key)) == 0) continue;
-    const EntryRef found = state_.view().DbFor(key, db).FindAny(key);
+    const EntryRef found = state_.view().DbFor(key, db).Peek(key);
     if (found && (position.flags & kKeyOw) == 0) growth.source_bytes += found->OutsideBytes();
   }
   // A result that was refused before is still growing, so it gets more if that is possible.
@@ -94,12 +96,38 @@ bool Runner::MakeRoomForCommand(const CommandRef& command, DbIndex db, uint64_t 
   const uint64_t bytes =
       state_.indexes->BytesForWrite(*command.spec, command.Words(), session.db, small_bytes);
   if (bytes <= small_bytes || BudgetAllowsGrowth(state_, bytes)) return false;
-  if (MakeRoomForCommand(command, session.db, bytes)) {
-    RunAgain(command, session, reply);
-  } else {
-    Refuse(command.spec, kNoRoomInProcess, reply);
-  }
+  RunWithRoomFor(bytes, command, session, reply);
   return true;
+}
+
+// V9 of engine/tier/rules.md. MGET settles its values key by key.
+[[gnu::noinline]] bool Runner::RunsWithRoomForColdValues(const CommandRef& command,
+                                                         Session& session, ReplyWriter& reply) {
+  const CommandSpec& spec = *command.spec;
+  const bool has_one_key = spec.simple_keys && spec.first_key == spec.last_key;
+  if (has_one_key || spec.Has(kPausesBetweenKeys) || session.from_primary || !state_.budget.on())
+    return false;
+  const uint64_t bytes = ColdBytesOf(command, session.db, HeldBy(command), state_);
+  if (bytes <= state_.budget.budget_bytes / 16 || BudgetAllowsGrowth(state_, bytes)) return false;
+  RunWithRoomFor(bytes, command, session, reply);
+  return true;
+}
+
+void Runner::RunWithRoomFor(uint64_t bytes, const CommandRef& command, Session& session,
+                            ReplyWriter& reply) {
+  if (MakeRoomForCommand(command, session.db, bytes)) return RunAgain(command, session, reply);
+  Refuse(command.spec, kNoRoomInProcess, reply);
+}
+
+[[gnu::noinline]] void Runner::SettleLateValues(const CommandRef& command) {
+  for (const uint32_t partition : TouchedBy(command))
+    state_.keyspaces[partition]->SettleLateValues();
+}
+
+bool Runner::AwaitTierIfAllowed(uint64_t bytes) {
+  bool has_room = false;
+  if (yields()) Aside([&] { has_room = state_.tier->AwaitRoom(state_, bytes); });
+  return has_room;
 }
 
 [[gnu::noinline]] void Runner::RunAgain(const CommandRef& command, Session& session,

@@ -21,7 +21,7 @@ void BreakWatchesIn(Keyspace& keyspace, const SlotSet& slots, const cluster::Slo
     keyspace.watch().BumpIf(DbIndex{i}, [&](std::string_view name) {
       const Key key = keyspace.MakeKey(name);
       return slots.Contains(key.slot) &&
-             !(routes.ShardServes(key.slot) && keyspace.db(DbIndex{i}).FindAny(key));
+             !(routes.ShardServes(key.slot) && keyspace.db(DbIndex{i}).Peek(key));
     });
   }
 }
@@ -116,7 +116,7 @@ void NoteRedirectedWrite(ExecutorState& state, DbIndex db, std::string_view name
   const uint32_t partition = state.key_map.ShardOf(key);
   Keyspace& keyspace = *state.keyspaces[partition];
   if (db.value >= keyspace.database_count()) return;
-  if (keyspace.db(db).FindAny(key)) {  // it has expired, and clients may have cached it
+  if (keyspace.db(db).Peek(key)) {  // it has expired, and clients may have cached it
     keyspace.tracking().Changed(name);
     Runner(state).TellTrackers({&partition, 1}, ClientId{});
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "engine/base/plant.h"
+#include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/held_writes.h"
 #include "engine/exec/admit/lease_wait.h"
 #include "engine/exec/admit/routing.h"
@@ -42,6 +43,8 @@ size_t Wave::TakeLocks(std::span<CommandRef> commands, bool uses_copies) {
                                                       ReplyWriter& reply) {
   NoteCommand(*command.spec, session);
   if (ChangesHeldValue(command, session.db, state_)) return Need::kWait;
+  if (__builtin_expect(state_.tier != nullptr, 0) && WaitsForTier(command, session.db, state_))
+    return Need::kWait;
   if (__builtin_expect(runner_.instant() >= state_.fence.until, 0) && command.has_slot() &&
       AwaitsLease(command, session, state_))
     return Need::kWait;

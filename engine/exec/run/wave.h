@@ -26,7 +26,7 @@ class Wave {
   // the command.
   enum class Need : uint8_t {
     kNothing,  // there is no such command, or the gate must check it again
-    kWait,     // a wait for its lock, for a held value or for the lease
+    kWait,     // a wait for its lock, a held value, tier-dir or the lease
     kRerun,    // a second run, alone: its reply is long, or it needs more partitions
   };
   struct End {

@@ -44,6 +44,7 @@ inline constexpr WaitRow kWaitRows[] = {
     // ---- around the handler ----
     {"lock",          OnLeave::kUnnoticed,    0,                                 ""},       // the lock of a partition, or the script lock
     {"held_value",    OnLeave::kUnnoticed,    0,                                 ""},       // the copy of a large value that it would change
+    {"tier",          OnLeave::kUnnoticed,    0,                                 ""},       // its cold values, or room that unused values make
     {"memory_reply",  OnLeave::kUnnoticed,    0,                                 ""},       // the turn to build a long reply
     {"write_hold",    OnLeave::kUnnoticed,    0,                                 "pause"},  // in a transaction or script: the end of a failover or shutdown
     {"keys",          OnLeave::kSeenByWaiter, kMayGiveUpFiber,                   ""},       // an element, in BLPOP and its like

@@ -25,8 +25,10 @@ bool IsFieldDue(const std::optional<HashField>& field, int64_t now_ms) {
 // Returns the entry if it is a live hash with deadlines whose expired fields must be erased.
 EntryRef HashToClean(CommandContext& c, const Key& key) {
   if (!ErasesExpired(c) || NORN_PLANTED("sync-hidden-field")) return {};
-  const EntryRef found = c.DbFor(key).FindAny(key);
-  return found && !found->ExpiredAt(c.moment.now_ms) && TimedHashOf(*found) ? found : EntryRef();
+  const EntryRef found = c.DbFor(key).Peek(key);
+  return found && !found->IsCold() && !found->ExpiredAt(c.moment.now_ms) && TimedHashOf(*found)
+             ? found
+             : EntryRef();
 }
 
 }  // namespace

@@ -234,7 +234,8 @@ class Sequences {
 
 }  // namespace
 
-const NamedType kDocumentType = {"ReJSON-RL", kTextVersion, Load, ReadsOtherVersion};
+const NamedType kDocumentType = {"ReJSON-RL", kTextVersion, Load, ReadsOtherVersion,
+                                 /*may_be_cold=*/true};
 
 void SaveDocument(const Document& document, ValueWriter& out) {
   constexpr size_t kPartBytes = 16 * 1024;

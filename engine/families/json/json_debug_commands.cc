@@ -23,7 +23,7 @@ void ReplyGreatest(CommandContext& c, size_t (*measure)(const Document& document
   size_t greatest = 0;
   std::string name;
   for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
-    c.keys.shard(shard).db(c.session.db).ForEach([&](const Entry& entry) {
+    c.keys.shard(shard).db(c.session.db).ForEachValue([&](const Entry& entry) {
       const NamedObject* object = FindObjectOf(entry, kDocumentType);
       if (object == nullptr || entry.ExpiredAt(c.moment.now_ms)) return;
       const size_t measured = measure(*static_cast<const Document*>(object));

@@ -55,7 +55,7 @@ EntryRef DrawLiveKey(CommandContext& c, uint32_t shard, size_t* deleted) {
     const EntryRef found = db.Sample(keyspace.prng(), /*volatile_only=*/false);
     if (!found || !found->ExpiredAt(c.moment.expired_up_to_ms())) return found;
     const std::string key(found->key());
-    db.FindForWrite(c.keys.MakeKey(key), WithoutTouch(c));
+    db.FindKeyForWrite(c.keys.MakeKey(key), WithoutTouch(c));
     NoteWork(8);
     if (++*deleted % kDrawnExpiredInSlice == 0) c.by_key->HoldOnly(shard, /*yields=*/true);
   }
@@ -97,7 +97,7 @@ void DrawInOneShard(CommandContext& c) {
     if (keyspace.Hides(found->key())) continue;
     if (!found->ExpiredAt(c.moment.expired_up_to_ms())) return c.reply.Bulk(found->key());
     const std::string key(found->key());
-    db.FindForWrite(c.keys.MakeKey(key), WithoutTouch(c));
+    db.FindKeyForWrite(c.keys.MakeKey(key), WithoutTouch(c));
   }
   c.next->asked = true;
 }

@@ -35,7 +35,7 @@ void SetExpiry(CommandContext& c, TimeForm form) {
   if (!deadline_ms) return;
   const Key key = c.KeyAt(1);
   Db& db = c.DbFor(key);
-  const EntryRef found = db.FindForWrite(key, c.moment);
+  const EntryRef found = db.FindKeyForWrite(key, c.moment);
   if (!found) return c.reply.Integer(0);
   const auto now_has = found->has_deadline() ? std::optional(found->deadline_ms()) : std::nullopt;
   if (!conditions->Allow(now_has, *deadline_ms)) return c.reply.Integer(0);
@@ -52,7 +52,7 @@ void SetExpiry(CommandContext& c, TimeForm form) {
 
 void ReplyLife(CommandContext& c, TimeForm form) {
   const Key key = c.KeyAt(1);
-  const EntryRef found = c.DbFor(key).Find(key, WithoutTouch(c));
+  const EntryRef found = c.DbFor(key).FindKey(key, WithoutTouch(c));
   if (!found) return c.reply.Integer(-2);
   if (!found->has_deadline()) return c.reply.Integer(-1);
   // A key may be past its deadline where nothing is hidden (Moment::expires).
@@ -84,7 +84,7 @@ void PExpireTime(CommandContext& c) { ReplyLife(c, {.seconds = false, .relative 
 void Persist(CommandContext& c) {
   const Key key = c.KeyAt(1);
   Db& db = c.DbFor(key);
-  const EntryRef found = db.FindForWrite(key, c.moment);
+  const EntryRef found = db.FindKeyForWrite(key, c.moment);
   if (!found || !found->has_deadline()) return c.reply.Integer(0);
   db.SetDeadline(key, found, kNoDeadline);
   c.Notify(config::kNotifyGeneric, "persist", key.bytes);

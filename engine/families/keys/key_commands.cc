@@ -36,7 +36,7 @@ int64_t CountExisting(CommandContext& c, const Moment& moment) {
   int64_t existing = 0;
   for (size_t i = 1; i < c.count(); ++i) {
     const Key key = c.KeyAt(i);
-    if (c.DbFor(key).Find(key, moment)) ++existing;
+    if (c.DbFor(key).FindKey(key, moment)) ++existing;
   }
   return existing;
 }
@@ -63,7 +63,7 @@ void RenameKey(CommandContext& c, bool only_if_absent) {
   if (!found) return c.reply.Error(kNoSuchKey);
   if (!HoldsLinkedKeys(c, *found)) return;
   const bool same = from.bytes == to.bytes;
-  const bool taken = same || c.DbFor(to).FindForWrite(to, c.moment);
+  const bool taken = same || c.DbFor(to).FindKeyForWrite(to, c.moment);
   if (only_if_absent && taken) return c.reply.Integer(0);
   if (!same) MoveValue(c, from, to, taken);
   if (only_if_absent) return c.reply.Integer(1);
@@ -235,7 +235,7 @@ void Touch(CommandContext& c) {
 
 void Type(CommandContext& c) {
   const Key key = c.KeyAt(1);
-  const EntryRef found = c.DbFor(key).Find(key, WithoutTouch(c));
+  const EntryRef found = c.DbFor(key).FindKey(key, WithoutTouch(c));
   c.reply.Simple(found ? TypeNameOf(*found) : "none");
 }
 
@@ -255,7 +255,7 @@ void Move(CommandContext& c) {
   Db& destination = c.keys.DbFor(key, *to);
   const EntryRef found = source.FindForWrite(key, c.moment);
   if (!found) return c.reply.Integer(0);
-  if (const EntryRef old = destination.FindForWrite(key, c.moment)) {
+  if (const EntryRef old = destination.FindKeyForWrite(key, c.moment)) {
     if (!may_replace) return c.reply.Integer(0);
     destination.Erase(key, old);
     c.effect.InsteadIn(*to, {DeletionWord(c.options.lazyfree_lazy_server_del), key.bytes});
@@ -278,7 +278,7 @@ void Copy(CommandContext& c) {
   Db& source = c.DbFor(from);
   if (!source.Find(from, c.moment)) return c.reply.Integer(0);
   Db& destination = c.keys.DbFor(to, options->db);
-  const bool replaces = static_cast<bool>(destination.FindForWrite(to, c.moment));
+  const bool replaces = static_cast<bool>(destination.FindKeyForWrite(to, c.moment));
   if (replaces && !options->replace) return c.reply.Integer(0);
   const Moment moment = WithoutTouch(c);
   const EntryRef found = source.FindForWrite(from, moment);
@@ -311,7 +311,7 @@ void Restore(CommandContext& c) {
     return c.reply.Error(kMoveOvertaken);
   }
   Db& db = c.DbFor(key);
-  if (!options->replace && db.FindForWrite(key, c.moment)) return c.reply.Error(kBusyKey);
+  if (!options->replace && db.FindKeyForWrite(key, c.moment)) return c.reply.Error(kBusyKey);
   const std::optional<int64_t> deadline_ms = ReadDeadline(c, options->absolute);
   if (!deadline_ms) return;
   std::optional<RestoredValue> decoded_now;

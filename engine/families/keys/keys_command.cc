@@ -119,7 +119,7 @@ class KeyListing {
     };
     listing.cursor = std::as_const(db).Scan(listing.cursor, kListedInSlice.value(), visit);
     listing.walked = listing.cursor == 0;
-    for (const std::string& key : expired) db.Find(c_.keys.MakeKey(key), WithoutTouch(c_));
+    for (const std::string& key : expired) db.FindKey(c_.keys.MakeKey(key), WithoutTouch(c_));
     return visited;
   }
 

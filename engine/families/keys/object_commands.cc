@@ -11,7 +11,9 @@ namespace {
 // Replies null when there is no such key.
 EntryRef FindOrReplyNull(CommandContext& c) {
   const Key key = c.KeyAt(2);
-  const EntryRef found = c.DbFor(key).Find(key, WithoutTouch(c));
+  Db& db = c.DbFor(key);
+  const EntryRef found = c.spec->Has(kIgnoresValues) ? db.FindKey(key, WithoutTouch(c))
+                                                     : db.Find(key, WithoutTouch(c));
   if (!found) c.reply.Null();
   return found;
 }

@@ -89,7 +89,7 @@ uint64_t ScanOneShard(CommandContext& c, uint32_t shard, uint64_t cursor, const 
     }
   });
   // Looking at a key deletes it when its time is over, and SCAN has looked.
-  for (const std::string& key : expired) db.Find(c.keys.MakeKey(key), WithoutTouch(c));
+  for (const std::string& key : expired) db.FindKey(c.keys.MakeKey(key), WithoutTouch(c));
   if (next == 0) return shard + 1 < c.keys.shard_count() ? FirstScanCursorOf(shard + 1) : 0;
   return c.keys.map().slots ? next : next | FirstScanCursorOf(shard);
 }

@@ -88,7 +88,7 @@ std::optional<DetachedValue> Decode(uint8_t rdb_type, RdbInput& in, const TypeRu
       rdb_type == kRdbTypeListQuicklist ? DecodeZiplist(in, writer) : DecodeNode(in, writer);
     }
   }
-  writer.Settle();
+  if (rules.packs_lists) writer.Settle();
   if (!place.exists()) return std::nullopt;
   return place.Take(ValueType::kList);
 }

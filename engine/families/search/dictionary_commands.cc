@@ -25,7 +25,7 @@ void PropagateAsSetCommand(CommandContext& c, std::string_view name) {
 bool MayChangeDictionary(CommandContext& c, const Key& key, bool creates) {
   RedisSource* const redis = c.session.redis;
   if (redis == nullptr || redis->dictionaries.contains(key.bytes)) return true;
-  if (c.DbFor(key).FindAny(key)) {
+  if (c.DbFor(key).Peek(key)) {
     c.reply.Error(std::string(kUnknownInRedis) + "a key has the name of the dictionary");
     return false;
   }

@@ -192,7 +192,7 @@ void DeleteDocuments(CommandContext& c, const CatalogEntry& entry, const SlotSet
     Db* const db = c.keys.shard(shard).FindDb(entry.db);
     if (db == nullptr) continue;
     std::vector<std::string> names;
-    db->ForEach([&](const Entry& key) {
+    db->ForEachValue([&](const Entry& key) {
       if (!definition.Covers(key.key())) return;
       if (slots != nullptr && !slots->Contains(KeySlot(key.key()))) return;
       const KeyReader reader(definition, key, c.moment.expired_up_to_ms());

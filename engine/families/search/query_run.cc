@@ -335,11 +335,12 @@ void QueryRun::VisitEntry(std::string_view name,
   const Key key = c_.keys.MakeKey(name);
   const uint32_t shard = c_.keys.ShardOf(key);
   index_.control.VisitShard(shard, TokensOf(c_), mark_.value_or(0), [&](bool unchanged) {
-    const Db* const db = c_.keys.shard(shard).FindDb(index_.entry.db);
+    Keyspace& keyspace = c_.keys.shard(shard);
+    const Db* const db = keyspace.FindDb(index_.entry.db);
     const EntryRef found = db == nullptr ? EntryRef() : db->FindAny(key);
-    if (!found || (found->has_deadline() && found->deadline_ms() <= c_.moment.expired_up_to_ms()))
-      return;
-    Guarded([&] { visit(*found, unchanged); });
+    if (found && !found->ExpiredAt(c_.moment.expired_up_to_ms()))
+      Guarded([&] { visit(*found, unchanged); });
+    keyspace.SettleLateValues();
   });
 }
 

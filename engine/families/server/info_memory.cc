@@ -47,6 +47,26 @@ void AddCompression(const InfoFacts& facts, InfoLines& lines) {
       .Add("compression_skipped_values", stats.compressor.skipped);
 }
 
+void AddTier(const tier::TierStats& tier, InfoLines& lines) {
+  lines.Add("tier_size", tier.size_bytes)
+      .Add("tier_cold_values", tier.cold_values)
+      .Add("tier_cold_bytes", tier.cold_bytes)
+      .Add("tier_movable_bytes", tier.movable_bytes)
+      .Add("tier_resident_only_bytes", tier.resident_only_bytes)
+      .Add("tier_fill_percent", tier.fill_percent)
+      .Add("tier_full", tier.is_full ? 1 : 0)
+      .Add("tier_room_waits", tier.room_waits)
+      .Add("tier_values_read", tier.values_read)
+      .Add("tier_late_reads", tier.late_reads)
+      .Add("tier_reads", tier.reads)
+      .Add("tier_read_bytes", tier.read_bytes)
+      .Add("tier_read_errors", tier.read_errors)
+      .Add("tier_moved_bytes", tier.moved_bytes)
+      .Add("tier_written_bytes", tier.written_bytes)
+      .Add("tier_write_errors", tier.write_errors)
+      .Add("tier_write_failing", tier.is_write_failing ? 1 : 0);
+}
+
 }  // namespace
 
 std::string InfoMemory(const InfoFacts& facts) {
@@ -100,6 +120,7 @@ std::string InfoMemory(const InfoFacts& facts) {
       .Add("mem_aof_buffer", memory.aof_buffer_bytes)
       .Add("mem_allocator", memory.mapped_bytes > 0 ? "jemalloc" : "libc");
   AddCompression(facts, lines);
+  AddTier(facts.stats.tier, lines);
   return lines.Take();
 }
 

@@ -67,6 +67,7 @@ std::optional<std::string> LookUp(CommandContext& c, const SortPattern& pattern,
   if (!pattern.ReachesKeys()) return std::nullopt;
   const std::string name = pattern.KeyFor(element);
   const Key key = c.keys.MakeKey(name);
+  c.keys.ShardFor(key).SettleLateValues();  // of earlier lookups
   if (const std::string_view field = pattern.field; !field.empty()) {
     EraseExpiredFields(c, key, {&field, 1});
   }

@@ -129,7 +129,9 @@ void StoreAndTell(CommandContext& c, Db& db, const Key& key, EntryRef found, std
   const std::optional<int64_t> deadline = DeadlineOrReply(c, options.expiry);
   if (!deadline) return;
   Db& db = c.DbFor(key);
-  const EntryRef found = options.get ? db.Find(key, c.moment) : db.FindForWrite(key, c.moment);
+  const EntryRef found = options.get                   ? db.Find(key, c.moment)
+                         : Compares(options.condition) ? db.FindForWrite(key, c.moment)
+                                                       : db.FindKeyForWrite(key, c.moment);
   if (const ErrorText refusal = RefuseCondition(options, found); refusal != kNoError) {
     return c.reply.Error(refusal);
   }
@@ -172,7 +174,7 @@ void SetPairs(CommandContext& c) {
   KeysAhead keys(c, 1, 2);
   for (size_t i = 1; i < c.count(); i += 2) {
     const Key key = keys.Next();
-    SetPlainly(c, key, c.DbFor(key).FindForWrite(key, c.moment), c.word(i + 1));
+    SetPlainly(c, key, c.DbFor(key).FindKeyForWrite(key, c.moment), c.word(i + 1));
   }
 }
 
@@ -180,7 +182,7 @@ void SetPairs(CommandContext& c) {
 bool AnyExists(CommandContext& c, size_t first, size_t end) {
   for (size_t i = first; i < end; i += 2) {
     const Key key = c.KeyAt(i);
-    if (c.DbFor(key).FindForWrite(key, c.moment)) return true;
+    if (c.DbFor(key).FindKeyForWrite(key, c.moment)) return true;
   }
   return false;
 }
@@ -188,7 +190,7 @@ bool AnyExists(CommandContext& c, size_t first, size_t end) {
 bool AllExist(CommandContext& c, size_t first, size_t end) {
   for (size_t i = first; i < end; i += 2) {
     const Key key = c.KeyAt(i);
-    if (!c.DbFor(key).FindForWrite(key, c.moment)) return false;
+    if (!c.DbFor(key).FindKeyForWrite(key, c.moment)) return false;
   }
   return true;
 }
@@ -216,7 +218,7 @@ uint32_t SetKeyFlags(std::span<const std::string_view> words) {
     if (c.word(2).size() <= kEmbeddedBytesMax) {
       db.SetString(key, c.word(2), {}, c.moment);
     } else {
-      StoreArg(c, db, key, db.FindForWrite(key, c.moment), c.word(2), {});
+      StoreArg(c, db, key, db.FindKeyForWrite(key, c.moment), c.word(2), {});
     }
     c.Notify(config::kNotifyString, "set", key.bytes);
     return c.reply.Ok();
@@ -235,7 +237,7 @@ void PSetEx(CommandContext& c) { SetWithTime(c, false); }
 
 void SetNx(CommandContext& c) {
   const Key key = c.KeyAt(1);
-  const EntryRef found = c.DbFor(key).FindForWrite(key, c.moment);
+  const EntryRef found = c.DbFor(key).FindKeyForWrite(key, c.moment);
   if (found) return c.reply.Integer(0);
   SetPlainly(c, key, found, c.word(2));
   c.reply.Integer(1);
@@ -341,8 +343,8 @@ static void PrepareStringsFrom(CommandContext& c, size_t first) {
   size_t bytes = 0, copied_bytes = 0;
   for (size_t i = first; i < c.count(); ++i) {
     const Key key = c.KeyAt(i);
-    const EntryRef found = c.DbFor(key).FindAny(key);
-    if (!found || !found->IsString()) continue;
+    const EntryRef found = c.DbFor(key).Peek(key);
+    if (!found || !found->IsString() || found->IsCold()) continue;
     const size_t length = found->StringLength();
     bytes += length;
     if (length < StringLender::kBytesMin || found->IsCompressed() ||
@@ -377,6 +379,7 @@ void MGet(CommandContext& c) {
     } else {
       c.reply.Null();
     }
+    c.keys.ShardFor(key).SettleLateValues();
   }
 }
 
@@ -413,7 +416,7 @@ void MSetEx(CommandContext& c) {
   for (size_t i = 2; i < end; i += 2) {
     const Key key = c.KeyAt(i);
     Db& db = c.DbFor(key);
-    StoreAndTell(c, db, key, db.FindForWrite(key, c.moment), c.word(i + 1), store);
+    StoreAndTell(c, db, key, db.FindKeyForWrite(key, c.moment), c.word(i + 1), store);
   }
   c.reply.Integer(1);
 }

@@ -132,7 +132,7 @@ class SlotWalk {
       const bool has_expired = entry->ExpiredAt(c_.moment.expired_up_to_ms());
       (has_expired ? expired : keys_).emplace_back(entry->key());
     }
-    for (const std::string& key : expired) db.Find(c_.keys.MakeKey(key), WithoutTouch(c_));
+    for (const std::string& key : expired) db.FindKey(c_.keys.MakeKey(key), WithoutTouch(c_));
   }
 
   CommandContext& c_;

@@ -9,8 +9,10 @@
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
+#include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/held_writes.h"
 #include "engine/exec/admit/routing.h"
+#include "engine/exec/memory/tier_account.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/run/key_prefetch.h"
 #include "engine/exec/run/runner.h"
@@ -171,6 +173,16 @@ bool ChangesAnyHeldValue(const ApplyPlan& plan, std::span<const uint32_t> shards
   });
 }
 
+// A wave waits for room and for cold values without its locks, and reads the values in batches.
+bool WaitsForAnyTier(const ApplyPlan& plan, std::span<const uint32_t> partitions,
+                     ExecutorState& state) {
+  if (state.tier == nullptr) return false;
+  return state.tier->LacksRoom(state, 0) ||
+         std::ranges::any_of(plan.steps(), [&](const ApplyPlan::Step& step) {
+           return ColdBytesOf(step.command, step.db, partitions, state) != 0;
+         });
+}
+
 }  // namespace
 
 bool MayApplyInParallel(const ExecutorState& state, size_t bytes) {
@@ -192,7 +204,8 @@ ParallelResult ApplyInParallel(ExecutorState* const* states, const ApplyPlan& pl
   LockSet tokens(executor, state.partitions);
   tokens.Collect(shards);  // P1
   // The options may have changed during the wait.
-  if (!MayApplyInParallel(state, plan.bytes()) || ChangesAnyHeldValue(plan, shards, state))
+  if (!MayApplyInParallel(state, plan.bytes()) || ChangesAnyHeldValue(plan, shards, state) ||
+      WaitsForAnyTier(plan, shards, state))
     return {};
   if (NORN_PLANTED("apply-no-prefix")) tokens.Release();
   const auto job = std::make_shared<ApplyJob>(states, plan.steps(), std::move(parts));

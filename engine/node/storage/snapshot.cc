@@ -48,13 +48,15 @@ constexpr Duration kCommandTime =
 
 // One shard's part. Touched under the shard's token.
 struct SnapshotWriter::Part {
-  explicit Part(const SnapshotRequest& request)
+  Part(const SnapshotRequest& request, ColdStore* store)
       : format(request.format),
         has_keys(request.content == CopyContent::kAll),
-        encode(request.encode) {}
+        encode(request.encode),
+        cold(store) {}
 
   void Add(DbIndex db, const Entry& entry, HeldValues& values, persist::RdbEncoder& encoder) {
     if (!has_keys) return;
+    if (entry.IsCold()) return cold.Add(db, entry);
     if (HeldValues::IsLarge(entry)) {
       held_bytes.push_back(0);
       return held.push_back(values.Hold(entry, EncoderOf(db)));
@@ -80,7 +82,11 @@ struct SnapshotWriter::Part {
     }
   }
 
-  bool HasUnencoded() const { return !held.empty() || !deferred.empty(); }
+  // Cold values wait until there are enough to find neighbours in the file, or S5 counts them.
+  bool HasColdBatch() const {
+    return !cold.empty() && (is_walked || cold.IsFull() || cold_counted_bytes != 0);
+  }
+  bool HasUnencoded() const { return !held.empty() || !deferred.empty() || HasColdBatch(); }
 
   void Encode(DbIndex db, const Entry& entry, persist::RdbEncoder& encoder) {
     const bool is_object = entry.encoding() == Encoding::kObject;
@@ -111,6 +117,12 @@ struct SnapshotWriter::Part {
     const size_t held_before = held.size();
     const size_t deferred_before = deferred.size();
     Add(db, entry, values, encoder);
+    if (entry.IsCold() && has_keys) {
+      cold_uncounted_bytes += 2 * sizeof(ColdValue);  // a vector grows by doubling
+      if (cold_uncounted_bytes < kCountedAtOnceBytes) return 0;
+      cold_counted_bytes += cold_uncounted_bytes;
+      return std::exchange(cold_uncounted_bytes, 0);
+    }
     if (deferred.size() > deferred_before)
       return deferred.back().counted_bytes = deferred.back().copy.UsedBytes();
     if (held.size() > held_before) {
@@ -169,7 +181,11 @@ struct SnapshotWriter::Part {
   std::deque<uint64_t> held_bytes;              // S5: of each of those
   uint64_t counted_bytes = 0;                   // S5: of the buffer
   uint64_t uncounted_bytes = 0;
-  bool walking = false;  // the walker shows entries, not a command
+  ColdBatch cold;                   // shown, and not read yet
+  uint64_t cold_counted_bytes = 0;  // S5
+  uint64_t cold_uncounted_bytes = 0;
+  bool is_walked = false;  // every entry was shown
+  bool walking = false;    // the walker shows entries, not a command
   DbIndex selected_db;
   bool selected = false;
   uint64_t keys = 0;   // since the last handing-over
@@ -194,7 +210,9 @@ struct SnapshotWriter::Run {
   explicit Run(env::Executor& executor) : arrived(executor) {}
 
   std::vector<std::unique_ptr<Part>> parts;  // by shard
-  std::vector<Walker> walkers;               // by executor
+  std::vector<std::unique_ptr<Part>>
+      cold_parts;               // by executor: for the values that its walker reads
+  std::vector<Walker> walkers;  // by executor
   // By executor, not by shard: each has a compression table, which the memory budget does not count.
   std::deque<persist::RdbEncoder> encoders;
   BufferKind kind = BufferKind::kSavedSnapshot;
@@ -304,10 +322,11 @@ const Entry* SnapshotWriter::FindTimedHashAnywhere() const {
 absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
                                         const SnapshotRequest& request, ByteBuffer* head) {
   for (uint32_t i = 0; i < shards_; ++i) {
-    run->parts.push_back(std::make_unique<Part>(request));
+    run->parts.push_back(std::make_unique<Part>(request, states_[0]->keyspaces[i]->cold_store()));
   }
   while (run->encoders.size() < states_[0]->env.executor().Count()) {
     run->encoders.emplace_back(request.encode);
+    run->cold_parts.push_back(std::make_unique<Part>(request, nullptr));
   }
   LockSet tokens(states_[0]->env.executor(), states_[0]->partitions);
   tokens.Collect(EveryPartition(shards_));
@@ -484,10 +503,9 @@ Instant SnapshotWriter::RestAfter(Walker& walker, const ExecutorState& state, Du
   return walker.rest_until;
 }
 
-// Requires the token.
-void SnapshotWriter::Hand(const std::shared_ptr<Run>& run, uint32_t shard, ExecutorState& state,
+// Requires the token, if the part is a shard's.
+void SnapshotWriter::Hand(const std::shared_ptr<Run>& run, Part& part, ExecutorState& state,
                           bool last) {
-  Part& part = *run->parts[shard];
   for (auto& [bytes, counted_bytes] : std::exchange(part.full, {})) {
     Run::Post(run, state, {state.index, std::move(bytes), 0, false, false, counted_bytes});
   }
@@ -519,7 +537,7 @@ void SnapshotWriter::Rest(const std::shared_ptr<Run>& run, ExecutorState& state,
     for (const uint32_t shard : walker.left) {
       LockSet token(executor, state.partitions);
       if (!token.TryTake(shard)) continue;  // the next turn finds it
-      if (run->parts[shard]->HasPiece()) Hand(run, shard, state, false);
+      if (run->parts[shard]->HasPiece()) Hand(run, *run->parts[shard], state, false);
     }
   }
   walker.rest_until = std::min(walker.rest_until, state.env.clock().Now());
@@ -566,7 +584,7 @@ bool SnapshotWriter::HandShown(const std::shared_ptr<Run>& run, ExecutorState& s
       walker.shown_seen = part.shown;
     }
     if (part.counted_bytes == 0 && part.full.empty()) continue;
-    Hand(run, shard, state, false);
+    Hand(run, *run->parts[shard], state, false);
     has_handed = true;
   }
   if (with_held != nullptr) std::swap(*with_held, walker.left.back());
@@ -614,6 +632,31 @@ void SnapshotWriter::WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& st
   part.held_bytes.pop_front();
 }
 
+// Reads and hands on the cold values that the walker's shard has shown. Releases `token` first.
+void SnapshotWriter::WalkCold(const std::shared_ptr<Run>& run, ExecutorState& state,
+                              LockSet& token) {
+  Walker& walker = run->walkers[state.index];
+  const uint32_t shard = walker.left.back();
+  Part& part = *run->parts[shard];
+  ColdBatch batch = std::exchange(part.cold, ColdBatch(state.keyspaces[shard]->cold_store()));
+  const uint64_t counted_bytes = std::exchange(part.cold_counted_bytes, 0);
+  token.Release();
+  Part& own = *run->cold_parts[state.index];
+  env::Clock& clock = state.env.clock();
+  Instant begin = clock.Now();
+  batch.ReadEntries(tier::Reading::kParks, [&](DbIndex db, const Entry& entry) {
+    if (walker.stop) return;
+    own.Encode(db, entry, run->encoders[state.index]);
+    if (!own.HasPiece()) return;
+    Hand(run, own, state, false);
+    GiveWay(run, state, std::max(begin, clock.Now() - kSlice), 0);  // the disk's time is no work
+    AwaitCredit(walker, state);
+    begin = clock.Now();
+  });
+  own.counted_bytes = counted_bytes;
+  Hand(run, own, state, false);
+}
+
 // True: the shard that it is at is done.
 bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& state) {
   Walker& walker = run->walkers[state.index];
@@ -631,19 +674,25 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
     GiveWay(run, state, std::max(begin, clock.Now() - kSlice), 0);  // only its last slice is new
     return false;
   }
+  if (part.HasColdBatch() && !walker.stop) {
+    WalkCold(run, state, token);
+    return false;
+  }
   // Writes fall on all shards alike; those that were walked through show no more.
   const uint64_t by_writes = (part.shown - walker.shown_seen) * walker.left.size();
   Keyspace& keyspace = *state.keyspaces[shard];
   if (!walker.stop) part.EncodeDeferred(run->encoders[state.index]);
   part.walking = true;
-  const bool done = walker.stop || (WalkSlice(part, keyspace, clock) && !part.HasUnencoded());
+  part.is_walked |= !walker.stop && WalkSlice(part, keyspace, clock);
+  const bool done = walker.stop || (part.is_walked && !part.HasUnencoded());
   part.walking = false;
   walker.shown_seen = part.shown;
   if (done) {
     keyspace.EndSnapshot();
     for (const std::shared_ptr<HeldValue>& value : part.held) value->Abandon();
+    part.cold = ColdBatch(nullptr);
   }
-  if (done || part.HasPiece()) Hand(run, shard, state, done);
+  if (done || part.HasPiece()) Hand(run, *run->parts[shard], state, done);
   if (done) return true;
   token.Release();
   GiveWay(run, state, begin, by_writes);

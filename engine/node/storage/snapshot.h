@@ -18,6 +18,7 @@
 //       nothing else between them.
 //   S5  What commands show counts in the memory budget until it is written. While that is much, walkers hand it on before they show
 //       more, and writes wait for the sink. A persist::RemoteSink that makes no progress is dropped.
+//   S6  A cold value is noted when it is shown, and the walker reads such values in batches, without the token.
 
 #include <cstdint>
 #include <functional>
@@ -120,6 +121,7 @@ class SnapshotWriter {
   static void Walk(const std::shared_ptr<Run>& run, ExecutorState& state);
   static bool WalkSome(const std::shared_ptr<Run>& run, ExecutorState& state);
   static void WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& state, LockSet& token);
+  static void WalkCold(const std::shared_ptr<Run>& run, ExecutorState& state, LockSet& token);
   static bool HandShown(const std::shared_ptr<Run>& run, ExecutorState& state);
   static void AwaitCredit(Walker& walker, ExecutorState& state);
   static void GiveWay(const std::shared_ptr<Run>& run, ExecutorState& state, Instant begin,
@@ -128,8 +130,7 @@ class SnapshotWriter {
   static void Rest(const std::shared_ptr<Run>& run, ExecutorState& state, Instant until);
   static Instant RestAfter(Walker& walker, const ExecutorState& state, Duration walked,
                            uint64_t by_writes, Instant now);
-  static void Hand(const std::shared_ptr<Run>& run, uint32_t shard, ExecutorState& state,
-                   bool last);
+  static void Hand(const std::shared_ptr<Run>& run, Part& part, ExecutorState& state, bool last);
 
   ExecutorState* const* states_;
   const uint32_t shards_;

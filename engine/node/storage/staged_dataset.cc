@@ -14,6 +14,7 @@
 #include "engine/exec/group/command_group.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/room.h"
+#include "engine/exec/memory/tier_worker.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/partition/script_home.h"
 #include "engine/families/bloom/bloom_value.h"
@@ -88,7 +89,7 @@ void Recompress(Keyspace& keyspace, Strings which, env::Executor& executor) {
     do {
       std::vector<std::string> names;
       cursor = db->Scan(cursor, kKeysAtOnce, [&](const Entry& entry) {
-        if (which == Strings::kPlain && entry.IsCompressed()) return;
+        if (entry.IsCold() || (which == Strings::kPlain && entry.IsCompressed())) return;
         const size_t length = entry.IsString() ? entry.StringLength() : 0;
         if (length >= policy.bytes_min && length <= policy.plain_bytes_max)
           names.emplace_back(entry.key());
@@ -149,7 +150,8 @@ StagedDataset::StagedDataset(ExecutorState* const* states, Takes takes) : states
                                                    .databases = static_cast<uint32_t>(databases),
                                                    .slots = node.key_map.slots,
                                                    .shard_index = i,
-                                                   .shard_count = node.shard_count}));
+                                                   .shard_count = node.shard_count,
+                                                   .cold_store = node.keyspaces[i]->cold_store()}));
     keyspaces_.back()->set_access_policy(node.keyspaces[i]->access_policy());
     keyspaces_.back()->set_compression(node.keyspaces[i]->compression());
     pointers_.push_back(keyspaces_.back().get());
@@ -184,6 +186,10 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
   env::Allocator* const allocator = env::Allocator::Of(state_->env);
   bool watches_maxmemory = compresses() && maxmemory != 0 && allocator != nullptr;
   YieldingSource yielding(source, state_->env.executor(), [&](uint64_t bytes) {
+    if (states_[0]->tier != nullptr) {
+      loader.Settle();
+      MoveToTier();
+    }
     if (watches_maxmemory && allocator->ResidentBytes() > maxmemory) {
       watches_maxmemory = false;
       loader.Settle();
@@ -227,6 +233,12 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
                 .unread = std::string(reader.unread())};
 }
 
+void StagedDataset::MoveToTier() {
+  const uint64_t maxmemory = states_[0]->options().maxmemory;
+  if (states_[0]->tier == nullptr || maxmemory == 0) return;
+  states_[0]->tier_worker->MoveStaged(pointers_, tier_pass_, maxmemory / 10 * 9);
+}
+
 absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
   const config::Options& options = states_[0]->options();
   env::Allocator* const allocator = env::Allocator::Of(state_->env);
@@ -264,7 +276,11 @@ absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
   return absl::ResourceExhaustedError(fmt::format(
       "the data does not fit this node's memory limit of {} bytes. No file was changed: "
       "raise the limit{}",
-      limit, compresses() ? "" : ", or set value-compression yes if the data was written with it"));
+      limit,
+      states_[0]->tier != nullptr ? " or tier-size"
+      : compresses()
+          ? ", or set tier-dir if the data was written with it"
+          : ", or set value-compression yes or tier-dir if the data was written with it"));
 }
 
 void StagedDataset::Compact() {
@@ -414,6 +430,7 @@ absl::Status StagedDataset::Run(std::span<const std::string_view> words) {
   if (std::max(unchecked_bytes_, grown_bytes_) >= kCheckedLogBytes) {
     grown_bytes_ = 0;
     states_[0]->compressor->FreeUnused();  // no housekeeping runs before the start has loaded
+    MoveToTier();
     const uint64_t bytes = std::exchange(unchecked_bytes_, 0);
     if (!CheckMemory(bytes).ok()) {
       Compact();
@@ -485,10 +502,13 @@ absl::Status StagedDataset::Save(const SlotSet& slots, persist::ByteSink& sink) 
       if (db == nullptr || db->Size() == 0) continue;
       encoder.SelectDb(DbIndex{index}, bytes);
       uint64_t cursor = 0;
+      const auto add = [&](const Entry& entry) { encoder.AddEntry(entry, bytes); };
+      ValueVisitor values(db->cold_store(), add);
       do {
         cursor = db->Scan(cursor, kScanEntries, [&](const Entry& entry) {
-          if (slots.Contains(KeySlot(entry.key()))) encoder.AddEntry(entry, bytes);
+          if (slots.Contains(KeySlot(entry.key()))) values(entry);
         });
+        if (cursor == 0) values.Finish();
         if (absl::Status status = stream.Write(bytes.view()); !status.ok()) return status;
         bytes.Clear();
       } while (cursor != 0);
@@ -534,8 +554,18 @@ CompressedSums CompressedSumsOf(const ExecutorState& state) {
   return sums;
 }
 
+uint64_t ColdBytesOf(const ExecutorState& state) {
+  uint64_t bytes = 0;
+  for (uint32_t i = 0; i < state.shard_count; ++i) bytes += state.keyspaces[i]->Cold().cold_bytes;
+  return bytes;
+}
+
 absl::Status CheckRoomForSecondDataset(ExecutorState* const* states) {
   ExecutorState& state = *states[0];
+  if (state.tier != nullptr &&
+      state.tier->Stats(state).cold_bytes >
+          TierCapacity(static_cast<uint64_t>(state.options().tier_size)) / 2)
+    return absl::ResourceExhaustedError("a second copy of the data does not fit tier-size");
   if (!state.budget.on()) return absl::OkStatus();
   const uint64_t bytes = state.memory->NodeBytes(state.env.executor());
   const uint64_t capacity = config::CapacityForTwoDatasets(state.options());

@@ -17,6 +17,7 @@
 #include "engine/command/table.h"
 #include "engine/exec/partition/executor_state.h"
 #include "engine/exec/run/runner.h"
+#include "engine/keyspace/cold_mover.h"
 #include "engine/persist/aof/aof_writer.h"
 #include "engine/persist/byte_sink.h"
 #include "engine/persist/byte_source.h"
@@ -81,10 +82,13 @@ class StagedDataset {
   absl::Status CheckMemory(uint64_t more_bytes);
   // Frees what the commands of a log have deleted, and closes the holes. Parks.
   void Compact();
+  // Moves values to tier-dir, if the node has one, while the dataset is close to maxmemory. Parks.
+  void MoveToTier();
 
   ExecutorState* const* states_;
   std::vector<std::unique_ptr<Keyspace>> keyspaces_;
   std::vector<Keyspace*> pointers_;
+  MoverPass tier_pass_;
   // An executor's state of its own, so that commands run on these keyspaces and count nowhere.
   std::unique_ptr<ExecutorState> state_;
   std::optional<IndexService> indexes_;
@@ -112,6 +116,8 @@ uint64_t ChangesOf(const ExecutorState& state);
 uint64_t DataBytesOf(const ExecutorState& state);
 // Summed over the shards. Requires every token.
 CompressedSums CompressedSumsOf(const ExecutorState& state);
+// Returns the bytes of the records of cold values. Requires every lock.
+uint64_t ColdBytesOf(const ExecutorState& state);
 // ResourceExhausted: under a memory budget, a copy of the node's data would not fit beside it. Requires that no token is held. May park.
 absl::Status CheckRoomForSecondDataset(ExecutorState* const* states);
 

@@ -34,6 +34,8 @@ int64_t TotalOfIntegers(std::string_view title, std::string_view name, const Fie
     const int64_t value = ParseInt64(values[i]).value_or(0);
     if (name == "rdb_last_save_time" || name == "aof_enabled" || name == "value_compression") {
       total = std::min(total, value);
+    } else if (name == "tier_fill_percent" || name == "tier_full" || name == "tier_write_failing") {
+      total = std::max(total, value);
     } else if (name == "maxmemory" && (total == 0 || value == 0)) {
       total = 0;  // no limit
     } else {

@@ -7,6 +7,7 @@
 #include "engine/config/budget_plan.h"
 #include "engine/env/metered_executor.h"
 #include "engine/exec/indexes/index_service.h"
+#include "engine/exec/memory/tier_account.h"
 #include "engine/fiber/gather.h"
 
 namespace norn::net::elastic {
@@ -33,7 +34,8 @@ Gauge::Holdings Gauge::Look() {
   for (uint32_t i = 0; i < state.shard_count; ++i) {
     state.partitions[i]->lock().Visit(context_.executor(), [&] {
       const Keyspace& keyspace = state.partitions[i]->keyspace();
-      sum.bytes += keyspace.UsedBytes() + (i == 0 ? state.indexes->UsedBytes() : 0);
+      sum.bytes += keyspace.UsedBytes() + keyspace.Cold().cold_bytes +
+                   (i == 0 ? state.indexes->UsedBytes() : 0);
       sum.keys += keyspace.KeyCount();
       sum.has_garbage |= keyspace.HasDeleted();
       sum.snapshots |= keyspace.snapshot_running();
@@ -102,7 +104,10 @@ void Gauge::Fill(planning::Report& report) {
   const Holdings holdings = Look();
   NoteSlots(holdings);
   const config::Options& options = context_.options();
-  const uint64_t limit = options.maxmemory != 0 ? options.maxmemory : config::MemoryLimit(options);
+  uint64_t limit = options.maxmemory != 0 ? options.maxmemory : config::MemoryLimit(options);
+  if (ExecutorState& state = context_.node.state(0);
+      state.tier != nullptr && options.maxmemory != 0)
+    limit = state.tier->DataCapacity(state);
   // maxmemory also counts the node's memory at startup.
   report.limit = {.bytes = static_cast<double>(limit - std::min(*startup_bytes_, limit / 2)),
                   .load = static_cast<double>(context_.node.executor_count())};

@@ -79,7 +79,7 @@ SlotEstimate EstimateSlot(const Keyspace& keyspace, std::span<const IndexShare> 
     SlotEstimate sum;
     size_t looked = 0;
     db->VisitSlot(slot, sample, [&](const Entry& entry) {
-      sum.data_bytes += db->UsedBytesOf(entry);
+      sum.data_bytes += db->UsedBytesOf(entry) + entry.ColdBytes();
       for (const IndexShare& index : indexes) {
         if (index.db.value == i && index.definition->Covers(entry.key())) {
           sum.index_bytes += index.bytes;
@@ -193,8 +193,9 @@ void SlotScale::EstimateShard(uint32_t shard, const std::vector<SlotId>& slots,
           estimate += static_cast<double>(one.data_bytes);
         }
         truth = 0;
-        ForEachUsedDb(own.keyspace(),
-                      [&](const Db& db) { truth += static_cast<double>(db.UsedBytes()); });
+        ForEachUsedDb(own.keyspace(), [&](const Db& db) {
+          truth += static_cast<double>(db.UsedBytes() + db.cold().cold_bytes);
+        });
         keys = own.keyspace().KeyCount();
       });
     }

@@ -1,4 +1,5 @@
 #include "net/tools/backup/target_memory.h"
+#include "engine/exec/memory/tier_account.h"
 
 #include <fmt/format.h>
 
@@ -31,8 +32,11 @@ absl::StatusOr<std::vector<TargetMemory::Usage>> TargetMemory::AskUsage() {
     // What the node compares with maxmemory, which includes its overhead.
     const uint64_t used = NumberOfInfo(info.text, "used_memory");
     const uint64_t exempt = NumberOfInfo(info.text, "mem_not_counted_for_evict");
-    usage.push_back({used - std::min(used, exempt), NumberOfInfo(info.text, "maxmemory"),
-                     NumberOfInfo(info.text, "value_compression") != 0});
+    const uint64_t maxmemory = NumberOfInfo(info.text, "maxmemory");
+    const uint64_t tier_bytes =
+        maxmemory == 0 ? 0 : TierCapacity(NumberOfInfo(info.text, "tier_size"));
+    usage.push_back({used - std::min(used, exempt) + NumberOfInfo(info.text, "tier_cold_bytes"),
+                     maxmemory + tier_bytes, NumberOfInfo(info.text, "value_compression") != 0});
   }
   return usage;
 }

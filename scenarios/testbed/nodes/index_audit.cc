@@ -85,7 +85,7 @@ std::string CompareIndex(const ExecutorState& first, const search::CatalogEntry&
     const Db* const db = std::as_const(*first.keyspaces[shard]).FindDb(entry.db);
     if (db == nullptr) continue;
     *keys_read += db->Size();
-    db->ForEach([&](const Entry& key) {
+    db->ForEachValue([&](const Entry& key) {
       const std::optional<search::Document> document = DocumentOf(*entry.definition, key);
       if (!document) return;
       const std::optional<search::DocId> doc = state.index.Find(key.key());

@@ -120,13 +120,17 @@ class NornServer : public Server {
   std::optional<KeyState> Peek(int64_t db, std::string_view name) override {
     const EntryRef entry = net::PeekEntry(*host_, db, name);
     if (!entry || entry->ExpiredAt(env_.clock().Wall().us / 1000)) return KeyState{};
-    if (IsTooLargeToPeek(*entry)) return std::nullopt;
-    return KeyState{.digest = PeekDigest(*entry), .deadline_ms = entry->deadline_ms()};
+    std::optional<KeyState> state;
+    net::PeekValue(*host_, entry, [&state](const Entry& whole) {
+      if (!IsTooLargeToPeek(whole))
+        state = KeyState{.digest = PeekDigest(whole), .deadline_ms = whole.deadline_ms()};
+    });
+    return state;
   }
 
   std::vector<std::string> PeekList(std::string_view name) override {
     std::vector<std::string> elements;
-    net::PeekElements(net::PeekEntry(*host_, 0, name),
+    net::PeekElements(*host_, name,
                       [&elements](std::string_view element) { elements.emplace_back(element); });
     return elements;
   }

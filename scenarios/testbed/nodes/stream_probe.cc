@@ -21,7 +21,7 @@ bool AllTokensAreFree(const ExecutorState& state) {
 // Does not depend on the order of the keys.
 uint64_t DigestOfDatabase(const Db& db, uint32_t index) {
   uint64_t sum = 0;
-  db.ForEach([&](const Entry& entry) {
+  db.ForEachValue([&](const Entry& entry) {
     DatasetDigest value;
     value.MixValue(entry);
     const uint64_t key = HashBytes(entry.key(), index);
@@ -84,7 +84,7 @@ KeyDigests DigestsOfSlotsOf(net::NodeHost& host, const cluster::SlotSet& slots) 
     for (uint32_t i = 0; i < keyspace->database_count(); ++i) {
       const Db* const db = keyspace->FindDb(DbIndex{i});
       if (db == nullptr) continue;
-      db->ForEach([&](const Entry& entry) {
+      db->ForEachValue([&](const Entry& entry) {
         if (entry.deadline_ms() >= 0 || !slots.Contains(KeySlot(entry.key()))) return;
         DatasetDigest value;
         value.MixValue(entry);

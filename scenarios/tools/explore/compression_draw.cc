@@ -18,14 +18,6 @@ constexpr auto kCompressedWorkloads = std::to_array<std::string_view>(
      "hot_slot", "log_switches", "long_reads", "metering", "parallel_apply", "propagation",
      "typed_slots", "undeclared_keys"});
 
-bool MayCompress(const Scenario& scenario) {
-  const auto names_release = [](const OptionChoice& option) { return option.name == "release"; };
-  return !scenario.fleet.enabled() &&
-         std::ranges::count(kCompressedWorkloads, scenario.drill.kind) > 0 &&
-         std::ranges::none_of(scenario.node.options, names_release) &&
-         std::ranges::none_of(scenario.node.replica_options, names_release);
-}
-
 // Any other step would end the stricter checks of a script whose steps are all planned.
 bool MaySwitchCompression(const Scenario& scenario) {
   return std::ranges::any_of(scenario.drill.steps, [](const std::string& line) {
@@ -35,6 +27,14 @@ bool MaySwitchCompression(const Scenario& scenario) {
 
 }  // namespace
 
+bool IgnoresValueMemory(const Scenario& scenario) {
+  const auto names_release = [](const OptionChoice& option) { return option.name == "release"; };
+  return !scenario.fleet.enabled() &&
+         std::ranges::count(kCompressedWorkloads, scenario.drill.kind) > 0 &&
+         std::ranges::none_of(scenario.node.options, names_release) &&
+         std::ranges::none_of(scenario.node.replica_options, names_release);
+}
+
 bool IsOfCompression(std::string_view name) {
   return name.starts_with("value-compression") || name == "debug-compress-all" ||
          name == "dictionary-bytes";
@@ -42,7 +42,7 @@ bool IsOfCompression(std::string_view name) {
 
 void DrawCompression(Scenario* scenario) {
   Prng prng(static_cast<uint64_t>(scenario->seed) ^ 0x636f6d7072657373ULL);
-  if (!prng.OneIn(5) || !MayCompress(*scenario)) return;
+  if (!prng.OneIn(5) || !IgnoresValueMemory(*scenario)) return;
   const bool forced = !prng.OneIn(3);
   const std::string option = forced ? "debug-compress-all" : "value-compression";
   const bool switches = MaySwitchCompression(*scenario) && prng.OneIn(2);

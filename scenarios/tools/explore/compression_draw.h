@@ -10,7 +10,10 @@ namespace norn::scenarios {
 // Tells whether only DrawCompression may draw this option or knob.
 bool IsOfCompression(std::string_view name);
 
-// Leaves a scenario alone that has an earlier release, or whose workload depends on the memory of its values.
+// Returns false for a scenario that has an earlier release, or whose workload depends on the memory of its values.
+bool IgnoresValueMemory(const Scenario& scenario);
+
+// Changes only scenarios for which IgnoresValueMemory holds.
 void DrawCompression(Scenario* scenario);
 
 }  // namespace norn::scenarios

@@ -30,6 +30,7 @@
 #include "scenarios/tools/explore/plan_draw.h"
 #include "scenarios/tools/explore/release_faults.h"
 #include "scenarios/tools/explore/settings.h"
+#include "scenarios/tools/explore/tier_draw.h"
 #include "sim/seed.h"
 
 namespace norn::scenarios {
@@ -360,7 +361,7 @@ class ScenarioDrawer {
   void DrawKnobs() {
     const uint64_t quarters = prng_.Below(4);
     for (const KnobRow& knob : KnobTable()) {
-      if (IsOfCompression(knob.id) || prng_.Below(4) >= quarters) continue;
+      if (IsOfCompression(knob.id) || IsOfTier(knob.id) || prng_.Below(4) >= quarters) continue;
       const size_t value = knob.least * Pick(std::array<size_t, 4>{1, 1, 2, 7});
       scenario_.drill.knobs.push_back(fmt::format("{} {}", knob.id, value));
     }
@@ -684,6 +685,7 @@ Scenario DrawWithoutDurations(uint64_t seed, std::string_view release) {
   if (is_exact) return scenario;
   // Fault patterns are about elections, and their clients write lists.
   if (ProfileOf(seed) != Profile::kPatterns) DrawCompression(&scenario);
+  if (ProfileOf(seed) != Profile::kPatterns) DrawTier(&scenario);
   return scenario;
 }
 

@@ -114,6 +114,11 @@ persistence:
   # With another value, a shard whose pods all crash at once may wait for an operator.
   appendfsync: always
 
+# Moves unused values to a temporary volume, so that a pod holds more data than its memory. The volume is no copy of the data.
+tier:
+  sizeGi: 0         # of the file; values can fill 70% of it. 0: all values stay in memory
+  storageClass: ""  # of an ephemeral claim, on local SSDs; empty: the host's own disk, as an emptyDir
+
 # The continuous backup, and the store that `restore` reads too.
 archive:
   url: ""  # s3://BUCKET/PREFIX, which no other release may use; empty: none

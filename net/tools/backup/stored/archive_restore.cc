@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "engine/base/version.h"
+#include "engine/exec/memory/tier_worker.h"
 #include "engine/node/storage/staged_dataset.h"
 #include "engine/persist/file_sink.h"
 #include "net/archive/restore_plan.h"
@@ -61,7 +62,8 @@ class PartReplay {
 
   // Aborted: as for PassOver.
   absl::Status Run(const archive::Chain& chain) {
-    absl::Status status = PassOver(view_, chain.base, LoadBase(chain.base));
+    absl::Status status = state_.tier == nullptr ? absl::OkStatus() : state_.tier_worker->Open();
+    if (status.ok()) status = PassOver(view_, chain.base, LoadBase(chain.base));
     for (const archive::Chain::Link& link : chain.links) {
       if (status.ok()) status = Replay(link);
     }

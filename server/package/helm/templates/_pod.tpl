@@ -111,6 +111,11 @@ topologySpreadConstraints:
 {{- end }}
 {{- end }}
 
+{{/* The size of the file for unused values in GiB, or empty. Takes the root and a component. */}}
+{{- define "norn.tierGi" -}}
+{{- if not (has (last .) (list "endpoint" "witness")) }}{{ with ((first .).Values.tier).sizeGi }}{{ int . }}{{ end }}{{ end }}
+{{- end }}
+
 {{/*
 The server's variables. Takes the root and a component. Options that an older image lacks are set here, where it ignores them: in the
 ConfigMap they would keep its pods from restarting.
@@ -135,6 +140,10 @@ ConfigMap they would keep its pods from restarting.
 {{- with $v.state.surplus }}
 - {name: NORN_ELASTIC_DRAIN, value: {{ quote . }}}
 {{- end }}
+{{- end }}
+{{- with include "norn.tierGi" . }}
+- {name: NORN_TIER_DIR, value: /tier}
+- {name: NORN_TIER_SIZE, value: {{ . }}gb}
 {{- end }}
 {{- if eq (last .) "witness" }}
 - {name: NORN_THREADS, value: "1"}
@@ -267,6 +276,9 @@ template:
         volumeMounts:
           - {name: data, mountPath: /data}
           - {name: config, mountPath: /etc/norn, readOnly: true}
+          {{- if include "norn.tierGi" (list $root $component) }}
+          - {name: tier, mountPath: /tier}
+          {{- end }}
           {{- if $secrets }}
           - {name: secrets, mountPath: /etc/norn-secrets, readOnly: true}
           {{- end }}
@@ -284,6 +296,20 @@ template:
       {{- end }}
     volumes:
       - {name: config, configMap: {name: {{ include "norn.fullname" $root | quote }}}}
+      {{- with include "norn.tierGi" (list $root $component) }}
+      {{- if $v.tier.storageClass }}
+      - name: tier
+        ephemeral:
+          volumeClaimTemplate:
+            spec:
+              accessModes: [ReadWriteOnce]
+              storageClassName: {{ quote $v.tier.storageClass }}
+              # The file system needs a tenth more than the file.
+              resources: {requests: {storage: {{ add1 (div (mul . 11) 10) }}Gi}}
+      {{- else }}
+      - {name: tier, emptyDir: {}}
+      {{- end }}
+      {{- end }}
       {{- if or (eq $component "endpoint") (not $v.persistence.enabled) }}
       - {name: data, emptyDir: {}}
       {{- else if $v.persistence.existingClaim }}

@@ -1,0 +1,140 @@
+#include "engine/exec/admit/cold_gate.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "engine/base/cover.h"
+#include "engine/base/work.h"
+#include "engine/command/access.h"
+#include "engine/exec/admit/queued_commands.h"
+#include "engine/exec/admit/script_flags.h"
+#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/room.h"
+#include "engine/exec/memory/tier_account.h"
+#include "engine/families/strings/value_reads.h"
+
+namespace norn {
+namespace {
+
+constexpr uint64_t kGateBytesMax = uint64_t{64} << 20;
+
+// Calls `visit` for the cold entries whose values the command would read.
+void ForEachColdEntry(const CommandSpec& spec, std::span<const std::string_view> args,
+                      DbIndex index, std::span<const uint32_t> partitions, ExecutorState& state,
+                      absl::FunctionRef<void(const Entry&)> visit) {
+  if (spec.key_spec_count == 0 || spec.Has(kPubSub) || !ReadsValues(spec, args)) return;
+  for (const KeyPosition& position : FindKeysForAccess(spec, args)) {
+    const Key key = state.key_map.MakeKey(args[position.word]);
+    const uint32_t partition = state.key_map.ShardOf(key);
+    if (!std::binary_search(partitions.begin(), partitions.end(), partition)) continue;
+    const Db* const db = state.keyspaces[partition]->FindDb(index);
+    const EntryRef found = db == nullptr ? EntryRef() : db->Peek(key);
+    if (found && found->IsCold()) visit(*found);
+  }
+}
+
+// The cold values that one wait reads.
+class ColdFetch {
+ public:
+  explicit ColdFetch(ExecutorState& state) : state_(state), batch_(&state.tier->store()) {
+    if (state.budget.on())  // V9
+      bytes_max_ = std::min({bytes_max_, state.budget.budget_bytes / 8, DataLimit(state) / 8});
+  }
+
+  // Requires the locks of `partitions`. Returns false once the fetch takes no more values.
+  bool Add(const CommandSpec& spec, std::span<const std::string_view> args, DbIndex db,
+           std::span<const uint32_t> partitions) {
+    ForEachColdEntry(spec, args, db, partitions, state_, [&](const Entry& entry) {
+      if (batch_.bytes() <= bytes_max_) batch_.Add(db, entry);
+    });
+    return batch_.bytes() <= bytes_max_;
+  }
+  bool empty() const { return batch_.empty(); }
+
+  // Waits for room, reads the values and installs them. Requires no lock.
+  void Run() {
+    const uint64_t bytes = batch_.bytes();
+    env::Executor& executor = state_.env.executor();
+    // Where no room can be made, late reads keep the values out of memory.
+    if (!state_.tier->AwaitRoom(state_, bytes) &&
+        state_.memory->NodeBytes(executor) >= DataLimit(state_) / 16 * 17) {
+      return;
+    }
+    NORN_COVER("tier_gate_reads");
+    MemoryShare claim;
+    const absl::Cleanup release = [&] { state_.memory->Count(executor, claim, 0); };
+    state_.memory->Count(executor, claim, bytes);
+    batch_.ReadValues(tier::Reading::kParks,
+                      [this](const ColdValue& cold, std::string_view key, DetachedValue value) {
+                        Install(cold, state_.key_map.MakeKey(key), std::move(value));
+                      });
+  }
+
+ private:
+  void Install(const ColdValue& cold, const Key& key, DetachedValue value) {
+    const uint32_t partition = state_.key_map.ShardOf(key);
+    LockSet lock(state_.env.executor(), state_.partitions);
+    lock.KeepCopies();
+    if (!lock.TryTake(partition) && lock.TryCollect({partition}) != BusyWith::kNothing) return;
+    NoteWork(1 + cold.ref.address().size_bytes() / 100);
+    state_.keyspaces[partition]->db(cold.db).Install(key, cold.ref.address(), std::move(value));
+    if (state_.options().maxmemory != 0) ReturnRoom(state_, partition);
+  }
+
+  ExecutorState& state_;
+  ColdBatch batch_;
+  uint64_t bytes_max_ = kGateBytesMax;
+};
+
+}  // namespace
+
+uint64_t ColdBytesOf(const CommandRef& command, DbIndex db, std::span<const uint32_t> partitions,
+                     ExecutorState& state) {
+  uint64_t bytes = 0;
+  ForEachColdEntry(*command.spec, command.Words(), db, partitions, state,
+                   [&](const Entry& entry) { bytes += entry.ColdBytes(); });
+  return bytes;
+}
+
+[[gnu::noinline]] bool WaitsForTier(const CommandRef& command, DbIndex db, ExecutorState& state) {
+  const CommandSpec& spec = *command.spec;
+  if (spec.Has(kDenyOom) && state.tier->LacksRoom(state, 0)) return true;
+  const bool has_one_key =
+      command.has_first_key_hash && spec.simple_keys && spec.first_key == 1 && spec.last_key == 1;
+  if (!has_one_key) return ColdBytesOf(command, db, {&command.partition, 1}, state) != 0;
+  if (!ReadsValues(spec, command.Words())) return false;
+  const EntryRef found = state.keyspaces[command.partition]->db(db).Peek(
+      {command.words[1], command.first_key_hash, command.first_key_slot});
+  return found && found->IsCold();
+}
+
+bool AwaitTier(const CommandRef& command, Session& session, std::span<const uint32_t> partitions,
+               LockSet& locks, ExecutorState& state) {
+  ColdFetch fetch(state);
+  ForEachCommandOf(command, session, state.keyspaces[0]->database_count(),
+                   [&](const CommandSpec& spec, std::span<const std::string_view> args,
+                       DbIndex db) { return fetch.Add(spec, args, db, partitions); });
+  const bool lacks_room =
+      state.tier->LacksRoom(state, 0) && !command.spec->Has(kPubSub) &&
+      (FlagsWithScripts(command, session, state) & (kDenyOom | kMayReplicate)) != 0;
+  if (fetch.empty() && !lacks_room) return false;
+  locks.Release();
+  Wait("tier", session, [&] { fetch.Run(); });
+  return true;
+}
+
+void ReadAhead(std::span<const CommandRef> commands, Session& session, ExecutorState& state) {
+  ColdFetch fetch(state);
+  for (const CommandRef& command : commands) {
+    if (!ReadsValues(*command.spec, command.Words())) continue;
+    LockSet lock(state.env.executor(), state.partitions);
+    lock.KeepCopies();
+    if (!lock.TryTake(command.partition)) continue;
+    if (!fetch.Add(*command.spec, command.Words(), session.db, {&command.partition, 1})) break;
+  }
+  if (!fetch.empty()) Wait("tier", session, [&] { fetch.Run(); });
+}
+
+}  // namespace norn
