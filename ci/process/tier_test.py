@@ -136,7 +136,8 @@ class OneNode(ReplicationCase):
 
     def test_a_damaged_file_ends_the_process_without_a_reply_or_a_snapshot(self) -> None:
         for command in (["GET", "k0"], ["SAVE"]):
-            server = self.filled(8000)
+            server = self.enterContext(Server({**tier_flags(self), "save": ""}))
+            fill(server, 8000)
             directory = server.argv[server.argv.index("--tier-dir") + 1]
             links = (f"/proc/{server.pid}/fd/{name}" for name in os.listdir(f"/proc/{server.pid}/fd"))
             (path,) = [link for link in links if os.path.exists(link) and os.readlink(link).startswith(directory + "/")]
