@@ -16,7 +16,6 @@ import time
 import bench_access
 import bench_bloom
 import bench_compression
-import bench_tier
 import bench_data
 import bench_endpoint
 import bench_hits
@@ -29,6 +28,7 @@ import bench_sync
 import bench_text
 import bench_thread_cost
 import bench_threads
+import bench_tier
 import bench_types
 import bench_wide
 import bench_writes

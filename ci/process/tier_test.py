@@ -91,6 +91,33 @@ class OneNode(ReplicationCase):
         self.assertLess(peak_bytes(server), MEMORY_LIMIT)
         self.assertEqual(server.ask("DBSIZE"), 20_002)
 
+    def test_a_command_that_holds_all_locks_gets_its_room(self) -> None:
+        server = self.filled(8000, threads="1", maxmemory="32mb")
+        self.assertEqual(run_all(server, [["SETRANGE", "long", 22 * MIB, "x"]]), [22 * MIB + 1])
+        self.assertTrue(holds(server, 8000))
+
+    def test_cold_tables_count_with_the_memory_that_they_take_again(self) -> None:
+        server, names = self.serve(tier_flags(self)), [f"z{number}" for number in range(500)]
+        members = [word for number in range(3000) for word in (1, f"m{number}")]
+        self.assertEqual(set(run_all(server, (["ZADD", name, *members] for name in names))), {3000})
+        self.assertRegex(str(run_all(server, [["ZUNION", len(names), *names]])), "OOM")
+        self.assertLess(peak_bytes(server), MEMORY_LIMIT)
+
+    def test_an_index_reads_no_value_that_cannot_be_its_document(self) -> None:
+        server = self.filled(8000)
+        server.ask("HSET", "k", "n", 1)
+        server.ask("FT.CREATE", "index", "PREFIX", 1, "k", "SCHEMA", "n", "NUMERIC")
+        run_all(server, (["EXPIRE", f"k{number}", 1000] for number in range(100)))
+        self.assertEqual(server.ask("FT.DROPINDEX", "index", "DD"), "OK")
+        self.assertEqual((server.ask("DBSIZE"), figure(server, "tier_values_read")), (8000, 0))
+
+    def test_hashes_that_could_not_leave_stop_counting_when_they_are_gone(self) -> None:
+        server = self.filled(8000)
+        run_all(server, (["HSETEX", f"h{number}", "EX", 1000, "FIELDS", 1, "f", value(number)] for number in range(4000)))
+        wait_for(lambda: figure(server, "tier_full") == 1, "the hashes fill the memory")
+        server.ask("DEL", *(f"h{number}" for number in range(4000)))
+        wait_for(lambda: set(fill(server, 4000, prefix="s")) == {"OK"}, "strings take their place")
+
     def test_a_full_file_refuses_writes_and_serves_reads(self) -> None:
         server = self.serve(tier_flags(self, "32mb"))
         replies = fill(server, 10_000)

@@ -52,9 +52,11 @@ void ForEachKey(MoverDataset& dataset, std::string_view records, size_t count,
   dataset.Leave();
 }
 
-// Returns the database whose entry refers to the record, with its keyspace entered, or null.
-Db* OwnerOf(MoverDataset& dataset, const Key& key, ColdAddress address) {
+// Returns the database whose entry refers to the record, with its keyspace entered, or null. Sets
+// `was_locked` if the key's partition cannot be entered.
+Db* OwnerOf(MoverDataset& dataset, const Key& key, ColdAddress address, bool& was_locked) {
   Keyspace* const keyspace = dataset.Enter(dataset.PartitionOf(key));
+  was_locked |= keyspace == nullptr;
   for (uint32_t index = 0; keyspace != nullptr && index < keyspace->databases_used(); ++index) {
     Db* const db = keyspace->FindDb(DbIndex{index});
     if (db != nullptr && db->Refers(key, address)) return db;
@@ -75,7 +77,7 @@ absl::Status ColdMover::MoveSome(std::span<MoverDataset* const> datasets, MoverP
   CHECK(!pass.ended);
   for (size_t count = 0; count < kPagesCleanedAtOnce; ++count) {
     const std::optional<size_t> page = writer_.PageToClean();
-    if (!page || !Clean(datasets, *page).ok()) break;
+    if (!page || !Clean(datasets, *page)) break;
   }
   MoverDataset& dataset = *datasets[0];
   Block block{.wanted_bytes = block_bytes};
@@ -105,6 +107,7 @@ absl::Status ColdMover::MoveSome(std::span<MoverDataset* const> datasets, MoverP
 
 size_t ColdMover::CopySome(MoverDataset& dataset, MoverPass& pass, Block& block) {
   Keyspace* const keyspace = dataset.Enter(pass.partition);
+  pass.skipped_some |= keyspace == nullptr;
   if (keyspace == nullptr || pass.db >= keyspace->databases_used()) {
     NextPartition(pass, dataset.partition_count());
     return 1;
@@ -116,7 +119,7 @@ size_t ColdMover::CopySome(MoverDataset& dataset, MoverPass& pass, Block& block)
   size_t entries = 0;
   const auto visit = [&](const Entry& entry) {
     ++entries;
-    if (Copy(*keyspace, entry, pass, block))
+    if (!dataset.Spares(entry) && Copy(*keyspace, entry, pass, block))
       block.origins.push_back({pass.partition, db->index(), keyspace->dataset_version()});
   };
   pass.cursor = db == nullptr ? 0 : db->Scan(pass.cursor, kEntriesPerScan, visit);
@@ -150,9 +153,10 @@ bool ColdMover::Copy(Keyspace& keyspace, const Entry& entry, MoverPass& pass, Bl
   return true;
 }
 
-absl::Status ColdMover::Clean(std::span<MoverDataset* const> datasets, size_t page) {
+bool ColdMover::Clean(std::span<MoverDataset* const> datasets, size_t page) {
   NORN_COVER("tier_cleans_page");
   absl::Status status;
+  bool was_locked = false;
   for (MoverDataset* const dataset : datasets) {
     if (store_.file().ReferencedBytes(page) == 0) break;
     std::string records;
@@ -162,7 +166,7 @@ absl::Status ColdMover::Clean(std::span<MoverDataset* const> datasets, size_t pa
       std::vector<ColdAddress> written;
       status = writer_.Append(records, Purpose::kCleaning, &written);
       ForEachKey(*dataset, records, written.size(), [&](size_t index, const Key& key) {
-        if (Db* const db = OwnerOf(*dataset, key, old[index]))
+        if (Db* const db = OwnerOf(*dataset, key, old[index], was_locked))
           db->Relocate(key, old[index], written[index]);
       });
       records.clear();
@@ -171,7 +175,7 @@ absl::Status ColdMover::Clean(std::span<MoverDataset* const> datasets, size_t pa
     MoverTurn turn(*dataset);
     writer_.ForEachRecord(page, [&](ColdAddress address, const tier::Record& record) {
       if (!status.ok()) return;
-      if (OwnerOf(*dataset, dataset->MakeKey(record.key), address) != nullptr) {
+      if (OwnerOf(*dataset, dataset->MakeKey(record.key), address, was_locked) != nullptr) {
         records.append(record.whole);
         old.push_back(address);
       }
@@ -184,7 +188,8 @@ absl::Status ColdMover::Clean(std::span<MoverDataset* const> datasets, size_t pa
     write();
   }
   for (MoverDataset* const dataset : datasets) dataset->Leave();
-  return status;
+  if (was_locked) writer_.CleanAgain(page);  // V7
+  return status.ok() && !was_locked;
 }
 
 }  // namespace norn

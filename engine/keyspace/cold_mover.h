@@ -33,6 +33,8 @@ class MoverDataset {
   // Returns the keyspace, or null if it stays locked. Leaves the keyspace that was entered before.
   // May park.
   virtual Keyspace* Enter(uint32_t partition) { return keyspaces_[partition]; }
+  // Tells whether the value of an entry of the entered keyspace must stay in memory for now.
+  virtual bool Spares(const Entry& /*entry*/) const { return false; }
   // Leaves the keyspace that is entered, if any.
   virtual void Leave() {}
   // Leaves, and lets other fibers run.
@@ -55,6 +57,7 @@ struct MoverPass {
   uint32_t db = 0;
   uint64_t cursor = 0;
   bool ended = false;
+  bool skipped_some = false;  // a partition was locked
   uint64_t moved_values = 0;
   uint64_t pinned_bytes = 0;  // of values that count as movable, but turned out not to be
 };
@@ -87,7 +90,8 @@ class ColdMover {
   size_t CopySome(MoverDataset& dataset, MoverPass& pass, Block& block);
   // Returns true if it has added the entry's record.
   bool Copy(Keyspace& keyspace, const Entry& entry, MoverPass& pass, Block& block);
-  absl::Status Clean(std::span<MoverDataset* const> datasets, size_t page);
+  // Returns false if a write has failed, or a record's partition was locked.
+  bool Clean(std::span<MoverDataset* const> datasets, size_t page);
 
   ColdStore& store_;
   tier::PageWriter writer_;

@@ -40,6 +40,19 @@ class InterruptedDataset final : public MoverDataset {
   std::function<void()> during_write_;
 };
 
+// Finds its partition locked at every fifth attempt.
+class BusyDataset final : public MoverDataset {
+ public:
+  using MoverDataset::MoverDataset;
+
+  Keyspace* Enter(uint32_t partition) override {
+    return ++attempts_ % 5 == 0 ? nullptr : MoverDataset::Enter(partition);
+  }
+
+ private:
+  int attempts_ = 0;
+};
+
 class ColdMoverTest : public ::testing::Test {
  protected:
   Db& db(uint32_t index = 0) { return keyspace_.db(DbIndex{index}); }
@@ -160,6 +173,39 @@ TEST_F(ColdMoverTest, OverwritesOfManyTimesTheFileKeepEveryValue) {
   for (const auto& [name, value] : model) ASSERT_EQ(Get(name), value);
   keyspace_.SettleLateValues();
   EXPECT_EQ(Count(tier::Counter::kValueBytes) + Count(tier::Counter::kRefBytes), 0U);
+}
+
+TEST_F(ColdMoverTest, LockedPartitionsDoNotMakeTheCleanerUseUpTheFreePages) {
+  Prng prng(1);
+  const auto overwrite = [&] {
+    for (int write = 0; write < 40; ++write) Set(std::to_string(prng.Below(600)), long_a_);
+  };
+  for (int round = 0; round < 100; ++round) {
+    overwrite();
+    ASSERT_TRUE(Pass(Takes::kMovable).ok());
+  }
+  BusyDataset busy({&pointer_, 1});
+  for (int round = 0; round < 200; ++round) {
+    overwrite();
+    cold_.Pass(busy, Takes::kMovable).IgnoreError();
+  }
+  for (int round = 0; round < 3; ++round) Pass(Takes::kMovable).IgnoreError();
+  EXPECT_EQ(Count(tier::Counter::kValues), db().Size());
+}
+
+TEST_F(ColdMoverTest, APausedReadCanTellALeavingValueFromAWrite) {
+  struct Read final : OpenRead {
+    void BeforeWrite(DbIndex, const Key&, const Entry* before) override {
+      told += before->IsSaved() ? "leaves " : "changes ";
+    }
+    void BeforeAll() override {}
+    std::string told;
+  } read;
+  for (const char* name : {"kept", "deleted"}) Set(name, long_a_);
+  keyspace_.open_reads().Open(read);
+  EXPECT_TRUE(Pass(Takes::kMovable, [&] { db().Erase(keyspace_.MakeKey("deleted"), {}); }).ok());
+  keyspace_.open_reads().Close(read);
+  EXPECT_EQ(read.told, "changes leaves ");
 }
 
 TEST_F(ColdMoverTest, AFlushReleasesAllRecords) {

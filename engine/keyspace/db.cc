@@ -99,6 +99,8 @@ EntryRef Db::FindKeyForWrite(const Key& key, const Moment& moment) {
 void Db::TellReads(std::string_view key, const Entry* before) {
   OpenReads& reads = keyspace_->open_reads();
   if (__builtin_expect(reads.empty(), 1)) return;
+  // To a read, the saved mark means that the value only becomes cold (V1 of engine/tier/rules.md).
+  if (before != nullptr) EntryBuilder::ClearSaved(const_cast<Entry*>(before));
   reads.BeforeWrite(index_, keyspace_->MakeKey(key), before);
 }
 

@@ -5,6 +5,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
+#include "engine/keyspace/cold_size.h"
 #include "engine/keyspace/cold_values.h"
 #include "engine/keyspace/db.h"
 #include "engine/keyspace/keyspace.h"
@@ -46,8 +47,10 @@ bool Db::MakeCold(const Key& key, tier::ColdAddress address) {
   if (found->type() == ValueType::kNamed) {
     const NamedType& type = *found->object()->Sums().type;
     address = address.WithTag(contents_.cold_store->codec().TagOf(type).value());
+  } else if (found->encoding() == Encoding::kObject) {
+    address = address.WithTag(RatioTagOf(*found, address));
   }
-  TellReads(key.bytes, &*found);  // V1
+  keyspace_->open_reads().BeforeWrite(index_, key, &*found);  // V1: the entry keeps its saved mark
   ChangeForm(
       found,
       {.type = found->type(), .encoding = Encoding::kCold, .embedded = {}, .word = address.word()});

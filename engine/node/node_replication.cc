@@ -364,7 +364,8 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
   // Returns the bytes of values that this node's tier-dir takes. A replica does not evict, so it
   // fills as much of the file as it can.
   uint64_t TierBytes() const {
-    return state_.tier == nullptr ? 0 : TierBytesMax(state_.tier->store().file().size_bytes());
+    if (state_.tier == nullptr || state_.options().maxmemory == 0) return 0;
+    return TierBytesMax(state_.tier->store().file().size_bytes());
   }
 
   bool IsNearLimit(uint64_t more_bytes) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/work.h"
@@ -83,6 +84,7 @@ void PageWriter::Survey(size_t count, std::optional<size_t>& best, uint64_t& bes
     if (bytes == 0) {
       page.is_listed = true;
       free_.push_back(survey_at_);
+      if (unfinished_ == survey_at_) unfinished_.reset();
     } else if (!page.was_tried && bytes < best_bytes && bytes <= page.written_bytes / 16 * 15) {
       best = survey_at_;
       best_bytes = bytes;
@@ -101,6 +103,7 @@ std::optional<size_t> PageWriter::PageToClean() {
     Survey(count, best, best_bytes);
     left -= count;
   }
+  if (unfinished_) best = std::exchange(unfinished_, std::nullopt);
   if (free_.size() >= kFreePagesWanted || !best) return std::nullopt;
   pages_[*best].was_tried = true;
   return best;

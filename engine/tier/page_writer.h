@@ -38,6 +38,9 @@ class PageWriter {
   // if there are enough or no page is worth cleaning. Returns no page twice before ForgetAttempts.
   std::optional<size_t> PageToClean();
   void ForgetAttempts();
+  // Has PageToClean return this page next, because some of its records could not be moved yet.
+  // Cleaning further pages in part could use up the free pages without freeing one.
+  void CleanAgain(size_t page) { unfinished_ = page; }
 
   // Calls `visit` for the records of a page, up to the first damaged one. Parks, and `visit` may
   // call Append.
@@ -58,6 +61,7 @@ class PageWriter {
   std::vector<Page> pages_;
   std::deque<size_t> free_;
   std::optional<size_t> open_;
+  std::optional<size_t> unfinished_;
   size_t survey_at_ = 0;
 };
 

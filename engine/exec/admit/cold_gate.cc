@@ -14,6 +14,7 @@
 #include "engine/exec/memory/room.h"
 #include "engine/exec/memory/tier_account.h"
 #include "engine/families/strings/value_reads.h"
+#include "engine/keyspace/cold_size.h"
 
 namespace norn {
 namespace {
@@ -47,25 +48,29 @@ class ColdFetch {
   bool Add(const CommandSpec& spec, std::span<const std::string_view> args, DbIndex db,
            std::span<const uint32_t> partitions) {
     ForEachColdEntry(spec, args, db, partitions, state_, [&](const Entry& entry) {
-      if (batch_.bytes() <= bytes_max_) batch_.Add(db, entry);
+      const bool takes = bytes_ <= bytes_max_;
+      (takes ? bytes_ : late_bytes_) += ReturnedBytesOf(entry);
+      if (takes) batch_.Add(db, entry);
     });
-    return batch_.bytes() <= bytes_max_;
+    return bytes_ <= bytes_max_;
   }
   bool empty() const { return batch_.empty(); }
 
   // Waits for room, reads the values and installs them. Requires no lock.
-  void Run() {
-    const uint64_t bytes = batch_.bytes();
+  void Run(const Session& session) {
     env::Executor& executor = state_.env.executor();
+    // A primary's command cannot be refused, so it also needs room for its late reads (V9).
+    if (session.from_primary && late_bytes_ != 0)
+      state_.tier->AwaitRoom(state_, bytes_ + late_bytes_);
     // Where no room can be made, late reads keep the values out of memory.
-    if (!state_.tier->AwaitRoom(state_, bytes) &&
+    if (!state_.tier->AwaitRoom(state_, bytes_) &&
         state_.memory->NodeBytes(executor) >= DataLimit(state_) / 16 * 17) {
       return;
     }
     NORN_COVER("tier_gate_reads");
     MemoryShare claim;
     const absl::Cleanup release = [&] { state_.memory->Count(executor, claim, 0); };
-    state_.memory->Count(executor, claim, bytes);
+    state_.memory->Count(executor, claim, bytes_);
     batch_.ReadValues(tier::Reading::kParks,
                       [this](const ColdValue& cold, std::string_view key, DetachedValue value) {
                         Install(cold, state_.key_map.MakeKey(key), std::move(value));
@@ -85,6 +90,9 @@ class ColdFetch {
 
   ExecutorState& state_;
   ColdBatch batch_;
+  // The memory of the values in the batch, and of those that it has not taken.
+  uint64_t bytes_ = 0;
+  uint64_t late_bytes_ = 0;
   uint64_t bytes_max_ = kGateBytesMax;
 };
 
@@ -94,7 +102,7 @@ uint64_t ColdBytesOf(const CommandRef& command, DbIndex db, std::span<const uint
                      ExecutorState& state) {
   uint64_t bytes = 0;
   ForEachColdEntry(*command.spec, command.Words(), db, partitions, state,
-                   [&](const Entry& entry) { bytes += entry.ColdBytes(); });
+                   [&](const Entry& entry) { bytes += ReturnedBytesOf(entry); });
   return bytes;
 }
 
@@ -121,7 +129,7 @@ bool AwaitTier(const CommandRef& command, Session& session, std::span<const uint
       (FlagsWithScripts(command, session, state) & (kDenyOom | kMayReplicate)) != 0;
   if (fetch.empty() && !lacks_room) return false;
   locks.Release();
-  Wait("tier", session, [&] { fetch.Run(); });
+  Wait("tier", session, [&] { fetch.Run(session); });
   return true;
 }
 
@@ -134,7 +142,7 @@ void ReadAhead(std::span<const CommandRef> commands, Session& session, ExecutorS
     if (!lock.TryTake(command.partition)) continue;
     if (!fetch.Add(*command.spec, command.Words(), session.db, {&command.partition, 1})) break;
   }
-  if (!fetch.empty()) Wait("tier", session, [&] { fetch.Run(); });
+  if (!fetch.empty()) Wait("tier", session, [&] { fetch.Run(session); });
 }
 
 }  // namespace norn

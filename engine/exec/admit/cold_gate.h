@@ -13,7 +13,7 @@
 
 namespace norn {
 
-// Returns the bytes of the cold values that the command would read. Requires the locks of
+// Returns the memory of the cold values that the command would read. Requires the locks of
 // `partitions`; keys of other partitions are ignored.
 uint64_t ColdBytesOf(const CommandRef& command, DbIndex db, std::span<const uint32_t> partitions,
                      ExecutorState& state);

@@ -88,7 +88,7 @@ LiveIndex::Update UpdateOf(const search::Definition& definition, std::string_vie
 LiveIndex::Update UpdateOfKey(const search::Definition& definition, const Db* db, const Key& key,
                               int64_t expired_up_to_ms = INT64_MIN) {
   const EntryRef found = db == nullptr ? EntryRef() : db->Peek(key);
-  if (!found) return UpdateOf(definition, key.bytes, nullptr);
+  if (!found || !search::MayBeDocument(*found)) return UpdateOf(definition, key.bytes, nullptr);
   LiveIndex::Update update;
   const auto read = [&](const Entry& entry) {
     update = UpdateOf(definition, key.bytes, &entry, expired_up_to_ms);
@@ -443,8 +443,7 @@ size_t IndexService::ScanSome(const search::CatalogEntry& entry, uint32_t partit
   const auto visit = [&](const Entry& key) {
     ++backfill.progress.keys_seen;
     if (!entry.definition->Covers(key.key())) return;
-    // A cold string cannot be a document, and need not be read.
-    if (!key.IsCold() || !key.IsString()) values(key);
+    if (!key.IsCold() || search::MayBeDocument(key)) values(key);
   };
   size_t left = kBackfillStepKeys.value();
   do {

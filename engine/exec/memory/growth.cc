@@ -38,7 +38,7 @@ class RoomMaker {
         executor_(state.env.executor()),
         host_(host),
         partitions_(state, host, held, RoomFor::kLargeGrowth),
-        holds_locks_(!held.empty()) {}
+        held_(held) {}
   ~RoomMaker() { state_.memory->Count(executor_, claim_, 0); }
   RoomMaker(const RoomMaker&) = delete;
   RoomMaker& operator=(const RoomMaker&) = delete;
@@ -85,7 +85,7 @@ class RoomMaker {
   // The list of indexes may be read only under some partition's lock. While none is within reach,
   // the last result stands.
   uint64_t IndexBytesToBeFreed() {
-    if (holds_locks_) return host_.IndexBytesToBeFreed();
+    if (!held_.empty()) return host_.IndexBytesToBeFreed();
     if (partitions_.Enter(0) == nullptr) return index_bytes_;
     index_bytes_ = host_.IndexBytesToBeFreed();
     partitions_.Leave(0, /*changed=*/false);
@@ -148,11 +148,14 @@ class RoomMaker {
       if (free_bytes > claim_.counted) state_.memory->Count(executor_, claim_, free_bytes);
       if (TierMakesRoom()) {  // V8 of engine/tier/rules.md
         const uint64_t missing = bytes + DataLimit(state_) - DataRoom(state_) - claim_.counted;
-        return holds_locks_ ? host_.AwaitTierIfAllowed(missing)
-                            : state_.tier->AwaitRoom(state_, missing);
+        return held_.empty() ? state_.tier->AwaitRoom(state_, missing)
+                             : host_.AwaitTierIfAllowed(missing, held_, growth.spared);
       }
-      // Evicting a cold key frees almost no memory.
-      if (state_.tier != nullptr && state_.tier->HasColdValues()) return false;
+      // Evicting a cold key frees almost no memory, so a large part would cost most of the keys.
+      if (state_.tier != nullptr && state_.tier->HasColdValues() &&
+          bytes - free_bytes > DataBytes() / 2) {
+        return false;
+      }
       // While a snapshot is behind, an eviction would copy more into it than it frees.
       if (!EvictsForGrowth(state_) || PolicyOf(state_) == EvictionPolicy::kNoEviction ||
           state_.PauseInForce().mode != PauseMode::kNone || state_.budget.snapshot_is_behind) {
@@ -199,14 +202,14 @@ class RoomMaker {
 
   void GiveWay() {
     turn_units_ = 0;
-    holds_locks_ ? host_.GiveWayIfAllowed() : executor_.Yield();
+    held_.empty() ? executor_.Yield() : host_.GiveWayIfAllowed();
   }
 
   ExecutorState& state_;
   env::Executor& executor_;
   EvictionHost& host_;
   ReachablePartitions partitions_;
-  const bool holds_locks_;
+  const std::span<const uint32_t> held_;
   MemoryShare claim_;
   uint64_t turn_units_ = 0;
   uint64_t index_bytes_ = 0;

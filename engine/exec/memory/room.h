@@ -26,8 +26,9 @@ class EvictionHost {
   // Yields the thread with the locks held, unless the command must not.
   virtual void GiveWayIfAllowed() = 0;
   // Waits with the locks held until unused values have made room for `bytes`, unless the command
-  // must not. Returns whether there is room. Requires tier-dir.
-  virtual bool AwaitTierIfAllowed(uint64_t bytes) = 0;
+  // must not. Returns whether there is room. Requires tier-dir. See TierAccount::AwaitRoomLending.
+  virtual bool AwaitTierIfAllowed(uint64_t bytes, std::span<const uint32_t> held,
+                                  const SparedKeys* spared) = 0;
   // Tells whether this fiber holds the partition's lock for a command of its wave (wave.h).
   virtual bool IsLockedByWave(uint32_t partition) const = 0;
   // Queues the changed keys of these locked partitions for the search indexes.

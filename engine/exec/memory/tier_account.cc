@@ -6,6 +6,7 @@
 #include "engine/base/cover.h"
 #include "engine/base/number.h"
 #include "engine/exec/memory/memory_budget.h"
+#include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
 
 namespace norn {
@@ -50,6 +51,7 @@ TierAccount::TierAccount(env::Executor& executor, ColdStore& store, uint32_t par
       store_(store),
       worker_executor_(static_cast<uint32_t>(executor.Count() - 1)),  // 0 has the journal
       shares_(partition_count),
+      loans_(partition_count),
       worker_state_{kTierWorkerAwake},
       worker_queue_(executor) {}
 
@@ -128,7 +130,25 @@ bool TierAccount::AwaitRoom(ExecutorState& state, uint64_t bytes) {
   return state.options().maxmemory == 0 || UsedBytesOfNode(state) + bytes < DataLimit(state);
 }
 
+bool TierAccount::AwaitRoomLending(ExecutorState& state, uint64_t bytes,
+                                   std::span<const uint32_t> held, const SparedKeys* spared) {
+  OnExecutorFiber(executor_, worker_executor_, [&] {
+    for (const uint32_t partition : held)
+      loans_[partition] = {.is_offered = true, .spared = spared};
+  });
+  const bool has_room = AwaitRoom(state, bytes);
+  OnExecutorFiber(executor_, worker_executor_, [&] {
+    for (const uint32_t partition : held) {
+      while (loans_[partition].is_entered) executor_.Yield();
+      loans_[partition] = {};
+    }
+  });
+  return has_room;
+}
+
 bool TierAccount::WantsMoves(ExecutorState& state, bool ignores_pinned) {
+  // Only a pass notices that the pinned values which make the node full are gone.
+  if (ignores_pinned && PinnedBytes() != 0 && IsFull(state) && FileTakesMore()) return true;
   const uint64_t limit = DataLimit(state);
   if (limit == 0 || UsedBytesOfNode(state) + wanted_bytes_.Load(executor_) < limit / 20 * 19)
     return false;

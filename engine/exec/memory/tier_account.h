@@ -6,12 +6,14 @@
 // leave. All calls may be made on any executor, with that executor's state.
 
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "engine/exec/partition/executor_state.h"
 #include "engine/exec/partition/locks/shared_sum.h"
 #include "engine/fiber/wait_queue.h"
 #include "engine/keyspace/cold_values.h"
+#include "engine/keyspace/spared_keys.h"
 #include "engine/tier/tier_stats.h"
 
 namespace norn {
@@ -46,6 +48,10 @@ class TierAccount {
   bool LacksRoom(ExecutorState& state, uint64_t bytes);
   // Parks while LacksRoom, for a few seconds at most. Returns whether `bytes` more fit the limit.
   bool AwaitRoom(ExecutorState& state, uint64_t bytes);
+  // As AwaitRoom, for a fiber that has locked the partitions `held`. The worker may use those
+  // meanwhile, and leaves the values of `spared` (may be null) in memory.
+  bool AwaitRoomLending(ExecutorState& state, uint64_t bytes, std::span<const uint32_t> held,
+                        const SparedKeys* spared);
 
   // Returns the bytes of data, in memory and in the file, from which maxmemory-policy applies if
   // further keys resemble the present ones. Requires maxmemory.
@@ -53,6 +59,13 @@ class TierAccount {
   tier::TierStats Stats(ExecutorState& state);
 
   // ---- for the worker, on its executor ----
+  // A partition whose holder waits in AwaitRoomLending. The worker enters it without its lock.
+  struct Loan {
+    bool is_offered = false;
+    bool is_entered = false;
+    const SparedKeys* spared = nullptr;
+  };
+  Loan& LoanOf(uint32_t partition) { return loans_[partition]; }
   uint32_t worker_executor() const { return worker_executor_; }
   // Tells whether the memory is nearly full, and the file takes more. `ignores_pinned`: also values
   // that could not leave in the last pass are worth a pass.
@@ -61,6 +74,7 @@ class TierAccount {
   void WakeWaiters(ExecutorState* const* states);
   // Parks until a client may need the worker, or until `deadline`.
   void Sleep(ExecutorState& state, Instant deadline);
+  uint64_t PinnedBytes() { return pinned_bytes_.Load(executor_); }
   void SetPinnedBytes(uint64_t bytes) { pinned_bytes_.Store(executor_, bytes); }
   void SetWriteFailing(bool failing) { is_write_failing_.Store(executor_, failing ? 1 : 0); }
   // Call with true if live records occupy all pages. The capacity then drops below their bytes.
@@ -84,6 +98,7 @@ class TierAccount {
   ColdStore& store_;
   const uint32_t worker_executor_;
   std::vector<Share> shares_;  // by partition, under its lock
+  std::vector<Loan> loans_;    // by partition, on the worker's executor
   SharedSum movable_bytes_{SharedSum::NeverZero()};
   SharedSum resident_only_bytes_{SharedSum::NeverZero()};
   SharedSum pinned_bytes_{SharedSum::NeverZero()};  // MoverPass::pinned_bytes

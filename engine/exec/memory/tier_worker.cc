@@ -30,7 +30,7 @@ constexpr Duration kAfterPageShortage = Duration::Millis(10);
 constexpr Duration kAfterFailedWrite = Duration::Millis(200);
 
 // The node's own dataset. A partition that stays locked is skipped, because a script may hold it
-// for seconds, and may itself wait for room.
+// for seconds. A holder that waits for room lends its partitions (TierAccount::Loan).
 class LockedDataset final : public MoverDataset {
  public:
   explicit LockedDataset(ExecutorState& state)
@@ -43,7 +43,9 @@ class LockedDataset final : public MoverDataset {
   Keyspace* Enter(uint32_t partition) override {
     if (entered_ == partition) return state_.keyspaces[partition];
     Leave();
-    for (int attempt = 1; !lock_.TakeSpinning(partition); ++attempt) {
+    TierAccount::Loan& loan = state_.tier->LoanOf(partition);
+    loan.is_entered = loan.is_offered;
+    for (int attempt = 1; !loan.is_entered && !lock_.TakeSpinning(partition); ++attempt) {
       if (attempt == kTierLockAttempts || missed_ == partition) {
         missed_ = partition;
         return nullptr;
@@ -54,10 +56,16 @@ class LockedDataset final : public MoverDataset {
     return state_.keyspaces[partition];
   }
 
+  bool Spares(const Entry& entry) const override {
+    const SparedKeys* const spared = state_.tier->LoanOf(entered_.value()).spared;
+    return spared != nullptr && spared->Has(MakeKey(entry.key()).hash);
+  }
+
   void Leave() override {
     if (!entered_) return;
-    TakeBackRoom(state_, *std::exchange(entered_, std::nullopt));
-    lock_.Release();
+    const uint32_t partition = *std::exchange(entered_, std::nullopt);
+    TakeBackRoom(state_, partition);
+    if (!std::exchange(state_.tier->LoanOf(partition).is_entered, false)) lock_.Release();
   }
 
   void GiveWay() override {
@@ -153,7 +161,8 @@ Duration TierWorker::Step() {
   const bool has_moved = pass_.moved_values != moved_before;
   if (has_moved || !status.ok()) NoteOutcome(status);
   if (pass_.ended) {
-    account_.SetPinnedBytes(pass_.pinned_bytes);
+    account_.SetPinnedBytes(
+        std::max(pass_.pinned_bytes, pass_.skipped_some ? account_.PinnedBytes() : 0));
     next_recount_ = state_.env.clock().Now() + kPinnedRecountPeriod;
     fruitless_passes_ = pass_.moved_values == 0 ? fruitless_passes_ + 1 : 0;
     // The first pass only sets marks. After a second one, all values are in constant use.

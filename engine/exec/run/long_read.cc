@@ -118,6 +118,7 @@ void LongRead::Writes::BeforeWrite(DbIndex db, const Key& key, const Entry* befo
     outdated_ = key.hash == *key_hash_ && !NORN_PLANTED("N04");
     return;
   }
+  if (before != nullptr && before->IsSaved()) return;  // V1 of engine/tier/rules.md
   outdated_ = before != nullptr && before->IsCold();
   if (outdated_) return;
   const auto [row, is_first] = before_.try_emplace(std::string(key.bytes));

@@ -281,7 +281,8 @@ class Runner final : private ReplyPace, public EvictionHost {
 
   void JournalDeletions(uint32_t partition) override;
   void GiveWayIfAllowed() override;
-  bool AwaitTierIfAllowed(uint64_t bytes) override;
+  bool AwaitTierIfAllowed(uint64_t bytes, std::span<const uint32_t> held,
+                          const SparedKeys* spared) override;
   void CatchUpIndexes() override;
   void OnStep() override;
   void PublishToIndexes(std::span<const uint32_t> partitions) override;

@@ -124,9 +124,11 @@ void Runner::RunWithRoomFor(uint64_t bytes, const CommandRef& command, Session& 
     state_.keyspaces[partition]->SettleLateValues();
 }
 
-bool Runner::AwaitTierIfAllowed(uint64_t bytes) {
+bool Runner::AwaitTierIfAllowed(uint64_t bytes, std::span<const uint32_t> held,
+                                const SparedKeys* spared) {
   bool has_room = false;
-  if (yields()) Aside([&] { has_room = state_.tier->AwaitRoom(state_, bytes); });
+  if (yields())
+    Aside([&] { has_room = state_.tier->AwaitRoomLending(state_, bytes, held, spared); });
   return has_room;
 }
 

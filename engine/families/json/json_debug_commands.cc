@@ -22,15 +22,21 @@ void ReplyMeasured(CommandContext& c,
 void ReplyGreatest(CommandContext& c, size_t (*measure)(const Document& document)) {
   size_t greatest = 0;
   std::string name;
+  const auto compare = [&](const Entry& entry) {
+    const NamedObject* object = FindObjectOf(entry, kDocumentType);
+    if (object == nullptr || entry.ExpiredAt(c.moment.now_ms)) return;
+    const size_t measured = measure(*static_cast<const Document*>(object));
+    if (measured <= greatest) return;
+    greatest = measured;
+    name = entry.key();
+  };
   for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
-    c.keys.shard(shard).db(c.session.db).ForEachValue([&](const Entry& entry) {
-      const NamedObject* object = FindObjectOf(entry, kDocumentType);
-      if (object == nullptr || entry.ExpiredAt(c.moment.now_ms)) return;
-      const size_t measured = measure(*static_cast<const Document*>(object));
-      if (measured <= greatest) return;
-      greatest = measured;
-      name = entry.key();
+    const Db& db = c.keys.shard(shard).db(c.session.db);
+    ValueVisitor values(db.cold_store(), compare);
+    db.ForEach([&](const Entry& entry) {
+      if (entry.type() == ValueType::kNamed) values(entry);
     });
+    values.Finish();
   }
   c.reply.Array(2);
   c.reply.Integer(static_cast<int64_t>(greatest));

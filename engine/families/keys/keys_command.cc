@@ -42,6 +42,7 @@ class ShardListing final : public OpenRead {
   void BeforeWrite(DbIndex db, const Key& key, const Entry* before) override {
     if (db != db_ || walked || outdated || HasPassed(key)) return;
     if (NORN_PLANTED("keys-torn")) return;
+    if (before != nullptr && before->IsSaved()) return;  // V1 of engine/tier/rules.md
     if (!MatchesPattern(c_, key.bytes) || keyspace_.Hides(key.bytes)) return;
     const bool was_there = before != nullptr && !before->ExpiredAt(c_.moment.expired_up_to_ms());
     if (!written.contains(key.bytes)) written.emplace(key.bytes, was_there);

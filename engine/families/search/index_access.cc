@@ -192,12 +192,16 @@ void DeleteDocuments(CommandContext& c, const CatalogEntry& entry, const SlotSet
     Db* const db = c.keys.shard(shard).FindDb(entry.db);
     if (db == nullptr) continue;
     std::vector<std::string> names;
-    db->ForEachValue([&](const Entry& key) {
-      if (!definition.Covers(key.key())) return;
-      if (slots != nullptr && !slots->Contains(KeySlot(key.key()))) return;
+    const auto note_document = [&](const Entry& key) {
       const KeyReader reader(definition, key, c.moment.expired_up_to_ms());
       if (reader.IsMember() && reader.Read().ok()) names.emplace_back(key.key());
+    };
+    ValueVisitor values(db->cold_store(), note_document);
+    db->ForEach([&](const Entry& key) {
+      if (!definition.Covers(key.key()) || !MayBeDocument(key)) return;
+      if (slots == nullptr || slots->Contains(KeySlot(key.key()))) values(key);
     });
+    values.Finish();
     for (const std::string& name : names) {
       if (!db->Erase(c.keys.MakeKey(name), c.moment)) continue;
       c.NotifyIn(entry.db, config::kNotifyGeneric, "del", name);

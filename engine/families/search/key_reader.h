@@ -13,6 +13,11 @@
 
 namespace norn::search {
 
+// Tells by the type alone whether an index could have the key, so a cold value need not be read.
+inline bool MayBeDocument(const Entry& entry) {
+  return entry.type() == ValueType::kHash || entry.type() == ValueType::kNamed;
+}
+
 class KeyReader {
  public:
   // A hash's fields with a deadline up to `expired_up_to_ms` are not there.
