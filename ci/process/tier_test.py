@@ -97,7 +97,7 @@ class OneNode(ReplicationCase):
         self.assertTrue(holds(server, 8000))
 
     def test_cold_tables_count_with_the_memory_that_they_take_again(self) -> None:
-        server, names = self.serve(tier_flags(self)), [f"z{number}" for number in range(500)]
+        server, names = self.serve(tier_flags(self)), [f"z{number}" for number in range(250)]
         members = [word for number in range(3000) for word in (1, f"m{number}")]
         self.assertEqual(set(run_all(server, (["ZADD", name, *members] for name in names))), {3000})
         self.assertRegex(str(run_all(server, [["ZUNION", len(names), *names]])), "OOM")

@@ -203,7 +203,8 @@ TEST_F(ColdMoverTest, APausedReadCanTellALeavingValueFromAWrite) {
   } read;
   for (const char* name : {"kept", "deleted"}) Set(name, long_a_);
   keyspace_.open_reads().Open(read);
-  EXPECT_TRUE(Pass(Takes::kMovable, [&] { db().Erase(keyspace_.MakeKey("deleted"), {}); }).ok());
+  EXPECT_TRUE(
+      Pass(Takes::kMovable, [&] { db().Erase(keyspace_.MakeKey("deleted"), Moment{}); }).ok());
   keyspace_.open_reads().Close(read);
   EXPECT_EQ(read.told, "changes leaves ");
 }
