@@ -59,6 +59,12 @@ import pytest
 def test_set(norn, _):
     assert norn.client().set("a", 1)
 """
+LIKE_MOCHA = """
+fail() { echo "  1) a lock"; echo "     Uncaught $1"; for line in $(seq 15); do echo "      at step (lock.js:$line:1)"; done; exit 1; }
+cli() { reply=$(redis-cli -e -u $REDIS_URL "$@" 2>/dev/null) || fail "Error: read ECONNRESET"; }
+cli get a; cli set lock ann nx; cli set lock bob nx
+test "$reply" != OK || fail "AssertionError: two holders"
+"""
 
 
 def findings(report: str) -> set[str]:
@@ -72,7 +78,8 @@ class SweepCase(unittest.TestCase):
         self.folder = pathlib.Path(folder.name)
 
     def call(self, *argv: str, code: int, **variables: str) -> str:
-        env = {**os.environ, "NORN_SIM": NORN_SIM, "PYTHONDONTWRITEBYTECODE": "1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", **variables}
+        env = {**os.environ, "NORN_SIM": NORN_SIM, "PYTHONDONTWRITEBYTECODE": "1", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+               "TMPDIR": str(self.folder), **variables}
         done = subprocess.run(argv, cwd=self.folder, env=env, capture_output=True, text=True, timeout=LIMIT_S, check=False)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stderr + done.stdout
@@ -169,6 +176,24 @@ class Reports(SweepCase):
         self.assertIn("1 accepted", self.sweep(CLI + "retry get x; " + counts, *words, code=0))
         said = self.sweep(CLI + "test $(retry rpush q 1) = 1 && " + counts, *words, code=1)
         self.assertEqual(findings(said), {"lost reply | RPUSH q | exit code 1"})
+
+    def test_the_summary_ranks_a_wrong_result_first_and_names_the_details(self) -> None:
+        (self.folder / "suite.sh").write_text(LIKE_MOCHA)
+        said = self.sweep(". ./suite.sh", "--faults", "drop-reply,lose-write", code=1)
+        self.assertEqual(findings(said), {"lost write | SET lock | AssertionError"})
+        self.assertIn("Uncaught AssertionError: two holders", said)
+        self.assertIn("only surfaced in the tests: 3 runs (connection error: 3)", said)
+        details = pathlib.Path(re.findall(r"^Details: (.*)", said, re.M)[0]).read_text()
+        self.assertIn("lost reply | GET a | connection error", findings(details))
+        self.assertIn("Is a directory", self.sweep(". ./suite.sh", "--details", ".", code=2))
+
+    def test_surfaced_errors_fail_the_sweep_and_older_lines_accept_them(self) -> None:
+        (self.folder / "suite.sh").write_text(LIKE_MOCHA)
+        words = (". ./suite.sh", "--faults", "drop-reply,lose-write", "--accept", "accepted.txt")
+        (self.folder / "accepted.txt").write_text("lost write | SET lock | exit code 1\n")
+        self.assertIn("3 failed, 1 cause, 1 accepted", self.sweep(*words, code=1))
+        (self.folder / "accepted.txt").write_text("any | any | exit code 1\n")
+        self.assertIn("also accepts a wrong result: lost write | SET lock | AssertionError", self.sweep(*words, code=0))
 
     def test_any_output_stays_text(self) -> None:
         self.sweep(CLI + r"cli get '<a&' || { printf ']]><b>\0\377\033[31m\357\277\277\303\251'; exit 3; }", "--faults", "drop-reply",

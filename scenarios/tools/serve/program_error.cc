@@ -3,15 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <initializer_list>
 #include <optional>
 #include <set>
 #include <span>
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
 #include "engine/base/plain_text.h"
-#include "engine/base/words.h"
+#include "scenarios/tools/serve/basic_error.h"
 
 namespace norn::scenarios::suite {
 namespace {
@@ -19,7 +19,6 @@ namespace {
 constexpr size_t kOutputLineBytesMax = 240;
 constexpr size_t kExcerptLines = 14;
 constexpr size_t kLinesAfterError = 4;
-constexpr std::string_view kAssertionError = "AssertionError";
 static_assert(kExcerptLines * (kOutputLineBytesMax + 8) <= ProgramError::kExcerptBytesMax);
 
 // Drops colours, and replaces what a terminal would act on or XML cannot hold.
@@ -64,71 +63,35 @@ std::string WithoutDigits(std::string line) {
   return line;
 }
 
-bool HasAnyOf(std::string_view text, std::initializer_list<std::string_view> parts) {
-  return std::ranges::any_of(parts, [text](auto part) { return text.find(part) != text.npos; });
-}
-
-bool NamesConnectionError(std::string_view line) {
-  return HasAnyOf(
-      Lower(line),
-      {"connectionerror", "connectionexception", "connection reset", "connection lost",
-       "connection refused", "connection closed", "connection is closed", "closed the connection",
-       "socket closed", "broken pipe", "econnreset", "econnrefused", " epipe", "eoferror", ": eof",
-       "maxretriesperrequest", "max retries per request", "clusterdown", "masternotfound"});
-}
-
-// The type of the exception that the line reports, without its module; "": it reports none. Source lines in a trace do not count.
-std::string_view ExceptionType(std::string_view line) {
-  const auto skip = [&line](std::string_view prefix) {
-    line.remove_prefix(std::min(line.find_first_not_of(" \t#"), line.size()));
-    const bool found = line.starts_with(prefix);
-    if (found) line.remove_prefix(prefix.size());
-    return found;
-  };
-  if ((skip("E ") && (skip("assert ") || skip("Failed: "))) || skip("expect(received)"))
-    return kAssertionError;
-  if (skip("error: '")) return NamesConnectionError(line) ? "Error" : "";  // TAP
-  skip("name: '");
-  std::string_view type = line.substr(0, line.find_first_of(" '"));
-  const std::string_view after = line.substr(type.size());
-  const bool has_colon = type.ends_with(':');
-  if (!has_colon && !after.empty() && after != "'" && !after.starts_with(" [")) return "";
-  type.remove_suffix(has_colon ? 1 : 0);
-  type.remove_prefix(type.find_last_of(".:") + 1);
-  const bool plain =
-      type.size() <= ProgramError::kNameBytesMax && std::ranges::all_of(type, absl::ascii_isalnum);
-  return plain && (type.ends_with("Error") || type.ends_with("Exception")) ? type : "";
-}
-
-// With --tb=line, pytest has "test_x.py:12: ERROR", and with --tb=no only "FAILED test_x.py::test_y - ERROR", cut to the terminal's width.
-std::string_view PytestTypeAfter(std::string_view line, std::string_view separator) {
-  const size_t at = line.find(separator, line.find(".py:"));
-  if (at == std::string_view::npos) return "";
-  line.remove_prefix(at + separator.size());
-  return line.starts_with("assert ") || line.starts_with("Failed: ") ? kAssertionError
-                                                                     : ExceptionType(line);
-}
-
-using TypeReader = std::string_view (*)(std::string_view line);
-// The first one that finds an error counts.
-constexpr TypeReader kTypeReaders[] = {
-    ExceptionType,
-    [](std::string_view line) { return PytestTypeAfter(line, ": "); },
-    [](std::string_view line) { return PytestTypeAfter(line, " - "); },
-};
-
-// The first failed assertion, or else the last exception: programs also log errors from which they recover.
-std::optional<size_t> ErrorLine(std::span<const std::string> lines,
-                                const std::set<std::string>& harmless, TypeReader type_of) {
-  std::optional<size_t> found;
+// Returns the first failed assertion, or else the last error: programs also log errors from which they recover.
+std::optional<BasicError> DecisiveError(std::span<const std::string> lines,
+                                        const IsHarmless& is_harmless) {
+  std::optional<BasicError> found;
+  bool test_failed = false;
   for (size_t i = 0; i < lines.size(); ++i) {
-    const std::string_view type = type_of(lines[i]);
-    if (type.empty() || harmless.contains(WithoutDigits(lines[i]))) continue;
-    if (type.starts_with("Assertion")) return i;
-    const bool has_trace = i + 1 < lines.size() && lines[i + 1].starts_with("  ");
-    if (type != "Error" || has_trace) found = i;
+    if (is_harmless(lines[i])) continue;
+    const std::optional<ReportedError> error = ErrorReportedAt(lines, i);
+    if (!error) continue;
+    // A failed test can leave its client unusable, so that later tests time out. An error without a type explains no more than that.
+    if (test_failed && (error->name == kTimeoutError || error->name == "Error")) continue;
+    found = {std::string(error->name), i};
+    if (IsAssertionName(error->name)) break;
+    test_failed |= error->fails_test;
   }
   return found;
+}
+
+// Sets the excerpt to the lines around `lines[at]`. Of each stack it keeps only the first frame.
+void SetExcerpt(std::span<const std::string> lines, size_t at, ProgramError& error) {
+  std::vector<std::string> kept;
+  size_t lines_after = 0;
+  for (size_t i = 0; i < lines.size() && lines_after < kLinesAfterError; ++i) {
+    if (i > 0 && IsStackFrame(lines[i]) && IsStackFrame(lines[i - 1])) continue;
+    kept.push_back(lines[i]);
+    if (i > at) ++lines_after;
+  }
+  error.excerpt = LastLines(kept, kExcerptLines);
+  error.lines_after = lines_after;
 }
 
 }  // namespace
@@ -138,23 +101,28 @@ ProgramError ReadProgramError(std::string_view output, int exit_code,
   std::set<std::string> harmless;
   for (const std::string& line : PrintableLines(passing_output))
     harmless.insert(WithoutDigits(line));
+  const IsHarmless is_harmless = [&harmless](const std::string& line) {
+    return harmless.contains(WithoutDigits(line));
+  };
   const std::vector<std::string> lines = PrintableLines(output);
-  std::string name = fmt::format("exit code {}", exit_code);
-  if (lines.empty()) return {name, ""};
-  size_t at = lines.size() - 1;
-  for (const TypeReader type_of : kTypeReaders) {
-    const std::optional<size_t> found = ErrorLine(lines, harmless, type_of);
-    if (!found) continue;
-    at = *found;
-    name = type_of(lines[at]);
-    break;
-  }
-  if (!name.starts_with("Assertion") && !harmless.contains(WithoutDigits(lines[at]))) {
-    if (NamesConnectionError(lines[at])) name = kConnectionError;
-    if (HasAnyOf(lines[at], {kUncommittedError})) name = kUncommittedError;
-  }
-  const size_t end = std::min(at + 1 + kLinesAfterError, lines.size());
-  return {name, LastLines(std::span(lines).first(end), kExcerptLines)};
+  const std::string unnamed = fmt::format("exit code {}", exit_code);
+  if (lines.empty()) return {unnamed, "", unnamed};
+  const BasicError basic = ReadBasicError(lines, is_harmless);
+  // An assertion in a form that only the basic reader knows outranks the other errors.
+  const bool only_basic = IsAssertionName(basic.name) && !ErrorReportedAt(lines, basic.line);
+  const BasicError decisive =
+      only_basic ? basic : DecisiveError(lines, is_harmless).value_or(basic);
+  ProgramError error{decisive.name.empty() ? unnamed : decisive.name, "",
+                     basic.name.empty() ? unnamed : basic.name};
+  SetExcerpt(lines, decisive.line, error);
+  return error;
+}
+
+std::string ProgramError::ShortExcerpt(size_t before_max, size_t after_max) const {
+  const std::vector<std::string> lines = absl::StrSplit(excerpt, '\n', absl::SkipEmpty());
+  const size_t after = std::min(lines_after, after_max);
+  const size_t end = lines.size() - std::min(lines_after - after, lines.size());
+  return LastLines(std::span(lines).first(end), before_max + 1 + after);
 }
 
 std::string OutputTail(std::string_view output, size_t lines_max) {

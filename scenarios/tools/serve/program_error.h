@@ -5,20 +5,27 @@
 #include <string>
 #include <string_view>
 
+#include "scenarios/tools/serve/runner_output.h"
+
 namespace norn::scenarios::suite {
 
-inline constexpr std::string_view kConnectionError = "connection error";
-inline constexpr std::string_view kUncommittedError = "UNCOMMITTED";
 inline constexpr std::string_view kNoEnd = "no end";
 
 struct ProgramError {
-  static constexpr size_t kNameBytesMax = 80;
+  static constexpr size_t kNameBytesMax = kErrorNameBytesMax;
   static constexpr size_t kExcerptBytesMax = 4000;
 
-  // The same in each run: one of the above, the type of an exception, or "exit code 7".
+  // The same in each run: a ReportedError::name, kNoEnd, or "exit code 7".
   std::string name;
   // The lines around the error, or the last ones: UTF-8 without control characters, each line ended.
   std::string excerpt;
+  // The name that release 0.6.0 gives the error, by which a file of accepted findings may know it.
+  std::string basic_name = {};
+  // The number of lines of the excerpt that follow the error's line.
+  size_t lines_after = 0;
+
+  // Returns the error's line of the excerpt, with at most these numbers of lines before and after it.
+  std::string ShortExcerpt(size_t before_max, size_t after_max) const;
 };
 
 // An error that `passing_output` has too is not the cause.

@@ -123,6 +123,9 @@ void ServeCommand::AddSweep(CLI::App& serve) {
       "time, and 6; at least 30 until a run has hung)")
       ->check(CLI::Range(0.01, 86'400.0));
   add("--junit", suite_.junit_path, "write the result to this file as JUnit XML");
+  add("--details", suite_.details_path,
+      "write every cause in full to this file (default: a temporary file, if the summary leaves "
+      "something out)");
   add("--accept", suite_.accept_path, "a file of findings for which the sweep does not fail");
   serve.add_flag("--accept-new", suite_.accept_new, "add the new findings to that file")
       ->needs("--accept")

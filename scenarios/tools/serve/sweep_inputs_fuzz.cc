@@ -19,6 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   CHECK(error.name.size() <= ProgramError::kNameBytesMax);
   CHECK(error.excerpt.size() <= ProgramError::kExcerptBytesMax);
   CHECK(norn::IsUtf8(error.excerpt));
+  CHECK(error.excerpt.find(error.ShortExcerpt(2, 2)) != std::string::npos);
 
   const norn::scenarios::SentCommand first[] = {{"", "set", bytes.substr(size / 2)}};
   const norn::scenarios::SentCommand second[] = {{"", bytes.substr(0, 3), bytes}};

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <map>
 
 #include "scenarios/tools/campaign/campaign_junit.h"
@@ -12,15 +13,78 @@ namespace {
 
 constexpr size_t kListedOfCauseMax = 6;
 
-// A client that does not retry fails at every command, for one reason.
-std::string CauseName(const FaultRun& run) {
+// The lines of a short excerpt before and after the error's line. Runners print the test's name before it, and its place after it.
+constexpr size_t kShortLinesBefore = 2;
+constexpr size_t kShortLinesAfter = 2;
+
+// Whether the client gets no error from the fault.
+bool IsSilentFault(const FaultRun& run) {
   using Kind = CommandFault::Kind;
   const Kind kind = run.point.fault->kind;
-  const std::string& error = run.error.name;
-  if (error == kConnectionError) return kind == Kind::kOutage ? "outage" : "closed connection";
-  const bool times_out = kind == Kind::kLateReply && error.find("Timeout") != std::string::npos;
-  if (times_out || error == kUncommittedError) return error;
-  return run.key().Text();
+  return kind == Kind::kLoseWrite || kind == Kind::kLoseLater || kind == Kind::kStaleRead;
+}
+
+bool TimedOut(const FaultRun& run) {
+  return run.error.name == kTimeoutError || run.error.name.find("Timeout") != std::string::npos;
+}
+
+// The order of causes in a report.
+enum class CauseRank : uint8_t {
+  kSilentWrongResult,  // an assertion failed, and the client had no error to handle
+  kWrongResult,        // an assertion failed after another fault
+  kSilentFailure,      // the client had no error to handle, and the tests failed in another way
+  kOtherFailure,
+  kSurfacedError,
+};
+
+CauseRank RankOfRun(const FaultRun& run) {
+  if (run.ErrorSurfaced()) return CauseRank::kSurfacedError;
+  if (IsAssertionName(run.error.name))
+    return IsSilentFault(run) ? CauseRank::kSilentWrongResult : CauseRank::kWrongResult;
+  return IsSilentFault(run) ? CauseRank::kSilentFailure : CauseRank::kOtherFailure;
+}
+
+// A client that does not retry fails at every command, for one reason.
+std::string CauseName(const FaultRun& run) {
+  if (!run.ErrorSurfaced()) return run.key().Text();
+  if (run.error.name != kConnectionError) return run.error.name;
+  return run.point.fault->kind == CommandFault::Kind::kOutage ? "outage" : "closed connection";
+}
+
+size_t LinesOfText(std::string_view text) {
+  return static_cast<size_t>(std::ranges::count(text, '\n'));
+}
+
+std::string AcceptLines(const std::vector<const FaultRun*>& runs) {
+  std::set<std::string> lines, general;
+  for (const FaultRun* const run : runs) {
+    FindingKey key = run->key();
+    lines.insert(key.Text());
+    key.pattern = "any";
+    general.insert(key.Text());
+  }
+  std::string text;
+  for (const std::string& line : lines.size() > kListedOfCauseMax ? general : lines)
+    text += "  accept: " + line + "\n";
+  return text;
+}
+
+// Returns the one line for all surfaced errors, or "" if there are none.
+std::string SurfacedLine(const std::vector<std::vector<const FaultRun*>>& causes) {
+  std::map<std::string, size_t> counts;
+  size_t total = 0;
+  for (const auto& runs : causes) {
+    if (!runs.front()->ErrorSurfaced()) continue;
+    counts[runs.front()->error.name] += runs.size();
+    total += runs.size();
+  }
+  if (total == 0) return "";
+  std::string text =
+      fmt::format("Errors that only surfaced in the tests: {} run{}", total, total == 1 ? "" : "s");
+  const char* separator = " (";
+  for (const auto& [name, count] : counts)
+    text += fmt::format("{}{}: {}", std::exchange(separator, ", "), name, count);
+  return text + ")\n";
 }
 
 std::string JunitCase(std::string_view group, std::string_view name, std::string_view body) {
@@ -34,6 +98,20 @@ std::string JunitFailure(std::string_view text) {
 }
 
 }  // namespace
+
+bool FaultRun::IsAcceptedBy(const FindingKey& line) const {
+  FindingKey basic_key = key();
+  basic_key.error = error.basic_name;
+  return line.Accepts(key()) || line.Accepts(basic_key);
+}
+
+bool FaultRun::ErrorSurfaced() const {
+  using Kind = CommandFault::Kind;
+  const Kind kind = point.fault->kind;
+  const bool delays = kind == Kind::kLateReply || kind == Kind::kOutage;
+  return error.name == kConnectionError || error.name == kUncommittedError ||
+         (delays && TimedOut(*this));
+}
 
 std::string QuotedOutput(const std::string& excerpt) {
   std::string text;
@@ -71,7 +149,7 @@ size_t SweepReport::injected() const {
 bool SweepReport::IsNew(const FaultRun& run) const {
   return run.result == FaultRun::Result::kFailed &&
          std::ranges::none_of(accepted_,
-                              [key = run.key()](const auto& line) { return line.Accepts(key); });
+                              [&run](const auto& line) { return run.IsAcceptedBy(line); });
 }
 
 std::set<std::string> SweepReport::NewFindings() const {
@@ -86,7 +164,7 @@ std::vector<std::string> SweepReport::UnusedAccepted() const {
   std::vector<std::string> lines;
   for (const FindingKey& line : accepted_) {
     const auto uses = [&line](const FaultRun& run) {
-      return run.result == FaultRun::Result::kFailed && line.Accepts(run.key());
+      return run.result == FaultRun::Result::kFailed && run.IsAcceptedBy(line);
     };
     const auto tests = [&line](const FaultRun& run) {
       const bool struck =
@@ -100,13 +178,13 @@ std::vector<std::string> SweepReport::UnusedAccepted() const {
 }
 
 std::vector<SweepReport::Runs> SweepReport::Causes() const {
-  std::multimap<uint64_t, const FaultRun*> by_command;
+  std::multimap<std::pair<CauseRank, uint64_t>, const FaultRun*> ranked;
   for (const FaultRun& run : runs_) {
-    if (IsNew(run)) by_command.emplace(run.point.number, &run);
+    if (IsNew(run)) ranked.emplace(std::pair(RankOfRun(run), run.point.number), &run);
   }
   std::vector<Runs> causes;
   std::map<std::string, size_t> indexes;
-  for (const auto& [number, run] : by_command) {
+  for (const auto& [rank, run] : ranked) {
     const auto [entry, added] = indexes.emplace(CauseName(*run), causes.size());
     if (added) causes.emplace_back();
     causes[entry->second].push_back(run);
@@ -114,32 +192,66 @@ std::vector<SweepReport::Runs> SweepReport::Causes() const {
   return causes;
 }
 
-std::string SweepReport::CauseText(const Runs& runs) const {
+std::string SweepReport::CauseText(const Runs& runs, Detail detail) const {
   const FaultRun& first = *runs.front();
-  std::string text = fmt::format("FAILS at command {}, {}: {}\n  {}", first.point.number,
-                                 first.point.fault->doc, first.command, first.end);
+  std::string text = fmt::format("FAILS at command {}, {}: {}\n", first.point.number,
+                                 first.point.fault->doc, first.command);
+  if (detail == Detail::kBrief)
+    return text + QuotedOutput(first.error.ShortExcerpt(0, 0)) + AcceptLines(runs);
+  text += "  " + first.end;
   if (!first.end.starts_with(first.error.name)) text += ", " + first.error.name;
-  text += "\n" + QuotedOutput(first.error.excerpt);
+  text += "\n" + QuotedOutput(detail == Detail::kFull
+                                  ? first.error.excerpt
+                                  : first.error.ShortExcerpt(kShortLinesBefore, kShortLinesAfter));
   if (runs.size() > 1) {
     text += fmt::format("  the same in {} more:", runs.size() - 1);
     for (size_t i = 1; i < std::min(runs.size(), kListedOfCauseMax + 1); ++i)
       text += " " + runs[i]->point.Text();
     text += runs.size() > kListedOfCauseMax + 1 ? " ...\n" : "\n";
   }
-  text += "  repeat: " + repeat_line_(first.point) + "\n";
-  std::set<std::string> lines, general;
-  for (const FaultRun* const run : runs) {
-    FindingKey key = run->key();
-    lines.insert(key.Text());
-    key.pattern = "any";
-    general.insert(key.Text());
+  return text + "  repeat: " + repeat_line_(first.point) + "\n" + AcceptLines(runs);
+}
+
+std::vector<std::string> SweepReport::FitCauses(const std::vector<Runs>& causes,
+                                                size_t lines_max) const {
+  std::vector<std::string> texts;
+  size_t lines = 0;
+  for (const Runs& runs : causes) {
+    std::string text =
+        texts.empty() ? CauseText(runs, Detail::kShort) + "\n" : CauseText(runs, Detail::kBrief);
+    if (!texts.empty() && lines + LinesOfText(text) > lines_max) break;
+    lines += LinesOfText(text);
+    texts.push_back(std::move(text));
   }
-  for (const std::string& line : lines.size() > kListedOfCauseMax ? general : lines)
-    text += "  accept: " + line + "\n";
+  // Spare lines go to more detail, in the order of rank.
+  for (const Detail detail : {Detail::kShort, Detail::kFull}) {
+    for (size_t i = 0; i < texts.size(); ++i) {
+      std::string text = CauseText(causes[i], detail) + "\n";
+      lines = lines - LinesOfText(texts[i]) + LinesOfText(text);
+      if (lines > lines_max) return texts;
+      texts[i] = std::move(text);
+    }
+  }
+  return texts;
+}
+
+std::string SweepReport::Remarks() const {
+  std::string text;
+  for (const FaultRun& run : runs_) {
+    const auto names_it = [&run](const FindingKey& line) { return line.Accepts(run.key()); };
+    if (run.result != FaultRun::Result::kFailed || !IsAssertionName(run.error.name) || IsNew(run) ||
+        std::ranges::any_of(accepted_, names_it))
+      continue;
+    text = fmt::format("A line for \"{}\" also accepts a wrong result: {}\n", run.error.basic_name,
+                       run.key().Text());
+    break;
+  }
+  for (const std::string& problem : problems_)
+    text += "ERROR: " + problem + (problem.ends_with('\n') ? "" : "\n");
   return text;
 }
 
-std::string SweepReport::Summary() const {
+std::string SweepReport::Counts() const {
   using Result = FaultRun::Result;
   const std::vector<Runs> causes = Causes();
   size_t failed = 0;
@@ -158,11 +270,32 @@ std::string SweepReport::Summary() const {
 }
 
 std::string SweepReport::Text() const {
+  const std::vector<Runs> causes = Causes();
   std::string text;
-  for (const Runs& runs : Causes()) text += CauseText(runs) + "\n";
-  for (const std::string& problem : problems_)
-    text += "ERROR: " + problem + (problem.ends_with('\n') ? "" : "\n");
-  return text + Summary();
+  for (const Runs& runs : causes) text += CauseText(runs, Detail::kFull) + "\n";
+  return text + SurfacedLine(causes) + Remarks() + Counts();
+}
+
+std::string SweepReport::Summary(const std::function<std::string()>& save_details) const {
+  std::vector<Runs> causes = Causes();
+  const std::string surfaced = SurfacedLine(causes), end = Remarks() + Counts();
+  // If all errors only surfaced, the first one serves as an example of why the sweep fails.
+  while (causes.size() > 1 && causes.back().front()->ErrorSurfaced()) causes.pop_back();
+  // Two lines name the causes that are left out, and the place of the details.
+  const size_t other_lines = std::min(LinesOfText(surfaced + end) + 2, kScreenLines);
+  const std::vector<std::string> shown = FitCauses(causes, kScreenLines - other_lines);
+  std::string text;
+  for (const std::string& cause : shown) text += cause;
+  if (const size_t more = causes.size() - shown.size(); more > 0) {
+    const auto wrong =
+        std::count_if(causes.begin() + static_cast<std::ptrdiff_t>(shown.size()), causes.end(),
+                      [](const Runs& runs) { return IsAssertionName(runs.front()->error.name); });
+    text += fmt::format("Not shown: {} more cause{}, {} with a failed assertion\n", more,
+                        more == 1 ? "" : "s", wrong);
+  }
+  text += surfaced;
+  if (text + end != Text()) text += "Details: " + save_details() + "\n";
+  return text + end;
 }
 
 std::string SweepReport::Junit() const {
@@ -182,7 +315,8 @@ std::string SweepReport::Junit() const {
     std::string body;
     if (!runs.empty()) {
       ++failures;
-      body = JunitFailure(CauseText(runs));
+      std::ranges::stable_sort(runs, {}, [](const FaultRun* run) { return RankOfRun(*run); });
+      body = JunitFailure(CauseText(runs, Detail::kFull));
     } else if (fails) {
       ++skipped;
       body = "<skipped message=\"an accepted finding\"/>";

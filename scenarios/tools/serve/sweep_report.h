@@ -1,5 +1,6 @@
 #pragma once
-// Collects the runs of a sweep, groups the failures by cause, and writes the result as text and as JUnit XML.
+// Collects the runs of a sweep, groups the failures by cause, ranks the causes, and writes the result as text and as JUnit XML.
+// Wrong results come first, then other failures, and last the errors that the client only passed on to the tests.
 
 #include <cstddef>
 #include <cstdint>
@@ -32,10 +33,17 @@ struct FaultRun {
   std::string end = {};  // "exit code 1", "no end within 7 s"
 
   FindingKey key() const { return {std::string(point.fault->outcome), pattern, error.name}; }
+  // Whether the line of a file of accepted findings covers this run's failure.
+  bool IsAcceptedBy(const FindingKey& line) const;
+  // Whether the run failed only because the fault's own error reached the tests.
+  bool ErrorSurfaced() const;
 };
 
 class SweepReport {
  public:
+  // The height of a terminal, which the summary does not exceed unless the sweep has problems.
+  static constexpr size_t kScreenLines = 24;
+
   // Returns the command line that repeats a run.
   using RepeatLine = std::function<std::string(const FaultPoint&)>;
 
@@ -57,20 +65,32 @@ class SweepReport {
   // Those whose outcome and command were tried, and which no failure needs.
   std::vector<std::string> UnusedAccepted() const;
 
-  // Its last line has the counts.
+  // Every cause in full, in the order of rank. The last line has the counts.
   std::string Text() const;
+  // The causes of the highest rank that fit a screen, one line for all surfaced errors, and the counts. If that leaves out a part of
+  // Text(), calls `save_details`, and prints the place that it returns.
+  std::string Summary(const std::function<std::string()>& save_details) const;
   // A test case for each outcome and pattern, so that names stay the same from run to run.
   std::string Junit() const;
 
  private:
   using Runs = std::vector<const FaultRun*>;
+  enum class Detail : uint8_t {
+    kBrief,  // the error's line and the accept lines
+    kShort,  // everything, with a short excerpt
+    kFull,
+  };
 
   size_t Count(FaultRun::Result result) const;
   bool IsNew(const FaultRun& run) const;
-  // The new failures, in the order of their first commands.
+  // The new failures, in the order of rank, and then of their first commands.
   std::vector<Runs> Causes() const;
-  std::string CauseText(const Runs& runs) const;
-  std::string Summary() const;
+  std::string CauseText(const Runs& runs, Detail detail) const;
+  // Returns as many of the first causes as fit into `lines_max` lines, and at least one.
+  std::vector<std::string> FitCauses(const std::vector<Runs>& causes, size_t lines_max) const;
+  // The notes and problems that follow the causes.
+  std::string Remarks() const;
+  std::string Counts() const;
 
   std::vector<FindingKey> accepted_;
   const RepeatLine repeat_line_;

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@ namespace {
 
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+using ::testing::Not;
 
 SentCommand WriteOf(const std::string& name, const std::string& key) {
   return {name + " " + key, name, key, true};
@@ -83,6 +85,91 @@ TEST(ProgramError, IsNamedByItsException) {
     EXPECT_EQ(ReadProgramError(output, 7, "ValueError: expected 1\n").name, name) << output;
 }
 
+TEST(ProgramError, FailedAssertionsOfOtherRunnersAreRecognized) {
+  const char* const outputs[] = {
+      "  1) a lock\n     Uncaught AssertionError: two holders\n      at f (a.js:1:1)\n",
+      "Uncaught AssertionError [ERR_ASSERTION]: 2 == 1\nError: Timeout of 2000ms\n  at f (a:1)\n",
+      "error: Uncaught (in promise) AssertionError: Values are not equal.\n",
+      "[AssertionError: two holders] {\n  actual: 2\n}\n",
+      "  ● a lock\n    expect(jest.fn()).toHaveBeenCalledTimes(expected)\n",
+      "  ● a lock\n    assert.strictEqual(received, expected)\n",
+      "    Error: expect(received).toBe(expected)\n    at a.js:1\n",
+      "error: expect(received).toBe(expected)\n",
+      "  Message:\n    Expected 2 to be 1.\n",
+      "not ok 1 holders\n  ---\n    operator: deepEqual\n",
+      "--- FAIL: TestLock (0.00s)\n    lock_test.go:12: got 2, want 1\nFAIL\n",
+      "    lock_test.go:12:\n    \tError Trace:\tlock_test.go:12\n    \tError:  \tNot equal:\n",
+      "thread 'lock' panicked at src/lib.rs:9:5:\nassertion `left == right` failed\n",
+      "thread 'lock' panicked at src/lib.rs:9:5:\ntwo holders\n",
+      "Exception in thread \"main\" java.lang.AssertionError: two holders\n\tat A.main(A.java:3)\n",
+      "LockTest > holders FAILED\n    java.lang.AssertionError at LockTest.java:12\n",
+      "[ERROR]   LockTest.holders:12 expected: <1> but was: <2>\n",
+      "     Failure/Error: expect(holders).to eq(1)\n\n       expected: 1\n            got: 2\n",
+      "  1) Failure:\nLockTest#test_holders [lock_test.rb:5]:\nExpected: 1\n",
+      "1) LockTest::testHolders\nFailed asserting that 2 is identical to 1.\n",
+      "  Error Message:\n   Assert.Equal() Failure: Values differ\n",
+      "  Expected: 1\n  But was:  2\n",
+      "     Assertion with == failed\n     code:  assert holders == 1\n",
+      "lock: lock.c:9: main: Assertion `holders == 1' failed.\n",
+      // A wrong result stays one if its message or the log mentions an error.
+      "Uncaught AssertionError: two holders after a connection reset\n",
+      "    lock_test.go:12: after connection reset: got 2, want 1\n",
+      "E   assert get() is None\n--- Captured log ---\nConnectionError: retrying\n",
+      "Uncaught Error: read ECONNRESET\n  at f (a.js:1)\nUncaught AssertionError: two holders\n",
+  };
+  for (const char* const output : outputs)
+    EXPECT_EQ(ReadProgramError(output, 1, "").name, "AssertionError") << output;
+}
+
+TEST(ProgramError, OtherErrorsOfOtherRunnersAreNamed) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"  Uncaught TypeError: unlock is not a function\n", "TypeError"},
+      {"  Error: Timeout of 2000ms exceeded.\n   at f (a.js:1)\n", "timeout"},
+      {"  Uncaught AssertionError: expected AbortError {\n  code: 'UNCERTAIN_STATE'\n} to "
+       "not exist\n"
+       "  at f (a.js:1)\n  Error: Timeout of 2000ms exceeded.\n   at f (a.js:1)\n",
+       "connection error"},
+      {"AssertionError [ERR_ASSERTION]: ifError got unwanted exception: read ECONNRESET\n"
+       "    at f (a.js:1) {\n  code: 'ERR_ASSERTION',\n}\n",
+       "connection error"},
+      {"  error: 'ifError got unwanted exception: Socket closed'\n  code: 'ERR_ASSERTION'\n"
+       "  name: 'AssertionError'\n",
+       "connection error"},
+      {"  ● a lock\n    Connection is closed.\n      at f (a.js:1)\nTests: 1 failed\n",
+       "connection error"},
+      {"--- FAIL: TestLock\n    lock_test.go:12: EOF\nFAIL\n", "connection error"},
+      {"    lock_test.go:12: read tcp: i/o timeout\nFAIL\n", "timeout"},
+      {"  a_test.go:9:\n  Error Trace: a_test.go:9\n  Error: Received unexpected error:\n  "
+       "EOF\nFAIL\n",
+       "connection error"},
+      {"thread 'a' panicked at a.rs:9:5:\ncalled `Result::unwrap()` on an `Err` value: Broken "
+       "pipe\nFAILED\n",
+       "connection error"},
+      {"thread 'a' panicked at a.rs:9:5:\ncalled `Option::unwrap()` on a `None` value\n", "panic"},
+      {"Exception in thread \"main\" java.lang.IllegalStateException: no job\n",
+       "IllegalStateException"},
+      {"     Failure/Error: redis.get(1)\n     Redis::CannotConnectError:\n       no\n",
+       "connection error"},
+      {"a.rb:3:in `fetch': key not found (KeyError)\n\tfrom a.rb:9\n", "KeyError"},
+      {"PHP Fatal error:  Uncaught App\\LockException: busy\n#0 {main}\n", "LockException"},
+      {"   StackExchange.Redis.RedisTimeoutException : no reply\nFailed!\n",
+       "RedisTimeoutException"},
+      {"     ** (Redix.ConnectionError) closed\n1 failure\n", "connection error"},
+  };
+  for (const auto& [output, name] : cases)
+    EXPECT_EQ(ReadProgramError(output, 1, "").name, name) << output;
+}
+
+TEST(ProgramError, AStackDoesNotDisplaceTheMessage) {
+  std::string output = "start\n1) a lock\nUncaught AssertionError: two holders\n";
+  for (int i = 0; i < 20; ++i) output += "  at f (a.js:" + std::to_string(i) + ")\n";
+  const ProgramError error = ReadProgramError(output + "end\n", 1, "");
+  EXPECT_EQ(error.excerpt,
+            "start\n1) a lock\nUncaught AssertionError: two holders\n  at f (a.js:0)\nend\n");
+  EXPECT_EQ(error.ShortExcerpt(1, 1),
+            "1) a lock\nUncaught AssertionError: two holders\n  at f (a.js:0)\n");
+}
+
 FaultRun FailedAt(const char* point, const char* pattern, const char* error) {
   return {*FaultPoint::Parse(point),
           FaultRun::Result::kFailed,
@@ -125,6 +212,60 @@ TEST(SweepReport, AcceptsAFindingOnlyWithItsError) {
   EXPECT_THAT(report.UnusedAccepted(), ElementsAre("lost write | INCR n | connection error"));
   EXPECT_THAT(report.Junit(), HasSubstr(R"(tests="5" failures="1" skipped="3")"));
   EXPECT_THAT(report.Junit(), HasSubstr("&lt;out&gt;"));
+}
+
+std::string SummaryOf(const SweepReport& report) {
+  return report.Summary([] { return "all.txt"; });
+}
+
+TEST(SweepReport, WrongResultsComeFirstAndSurfacedErrorsAreOneLine) {
+  SweepReport report({}, &FaultPoint::Text);
+  report.Add(FailedAt("1:drop-reply", "GET a", "connection error"));
+  report.Add(FailedAt("1:outage", "GET a", "timeout"));
+  report.Add(FailedAt("2:lose-write", "SET b", "KeyError"));
+  report.Add(FailedAt("3:drop-reply", "INCR n", "AssertionError"));
+  report.Add(FailedAt("4:lose-write", "SET lock", "AssertionError"));
+  const std::string summary = SummaryOf(report);
+  EXPECT_TRUE(summary.starts_with("FAILS at command 4")) << summary;
+  EXPECT_LT(summary.find("INCR n"), summary.find("SET b"));
+  EXPECT_THAT(summary, HasSubstr("accept: lost write | SET b | KeyError\n"));
+  EXPECT_THAT(summary, HasSubstr(": 2 runs (connection error: 1, timeout: 1)\nDetails: all.txt\n"));
+  EXPECT_THAT(summary, Not(HasSubstr("GET a")));
+  EXPECT_THAT(report.Text(), HasSubstr("accept: outage | GET a | timeout\n"));
+  EXPECT_EQ(report.NewFindings().size(), 5);
+}
+
+TEST(SweepReport, TheSummaryFitsAScreenAndCountsTheRest) {
+  SweepReport report({}, &FaultPoint::Text);
+  for (int count = 1; count <= 40; ++count) {
+    FaultRun run =
+        FailedAt("1:lose-write", ("SET " + std::to_string(count)).c_str(), "AssertionError");
+    for (int i = 0; i < 13; ++i) run.error.excerpt += "more\n";
+    report.Add(run);
+    EXPECT_LE(std::ranges::count(SummaryOf(report), '\n'), SweepReport::kScreenLines) << count;
+  }
+  EXPECT_THAT(SummaryOf(report),
+              HasSubstr("Not shown: 35 more causes, 35 with a failed assertion\n"));
+  EXPECT_THAT(report.Text(), HasSubstr("accept: lost write | SET 40 | AssertionError\n"));
+}
+
+TEST(SweepReport, ACompleteSummaryNeedsNoDetails) {
+  SweepReport report({}, &FaultPoint::Text);
+  report.Add(FailedAt("1:drop-reply", "GET a", "connection error"));
+  EXPECT_EQ(SummaryOf(report), report.Text());
+}
+
+TEST(SweepReport, ALineWithTheFormerNameOfAnErrorStillAcceptsIt) {
+  FaultRun run = FailedAt("1:lose-write", "SET lock", "");
+  run.error = ReadProgramError("Uncaught AssertionError: two holders\n", 1, "");
+  for (const std::string name : {"exit code 1", "AssertionError", "exit code 2"}) {
+    SweepReport report({{"lost write", "SET lock", name}}, &FaultPoint::Text);
+    report.Add(run);
+    EXPECT_EQ(report.NewFindings().empty(), name != "exit code 2") << name;
+    EXPECT_EQ(report.UnusedAccepted().empty(), name != "exit code 2") << name;
+    EXPECT_EQ(report.Text().find("also accepts a wrong result") != std::string::npos,
+              name == "exit code 1");
+  }
 }
 
 TEST(AcceptedFindings, ABadLineIsNamed) {

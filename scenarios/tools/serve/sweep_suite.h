@@ -18,6 +18,7 @@ struct SuiteOptions {
   std::string accept_path;
   bool accept_new = false;
   std::string junit_path;
+  std::string details_path;  // "": a temporary file, if the summary leaves something out
   // The program is one test of a runner. A line of JSON precedes the report, and the runner judges whether any test got a fault.
   bool driven = false;
 };

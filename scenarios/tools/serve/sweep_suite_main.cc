@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -36,6 +37,8 @@ constexpr Duration kBackoffMargin = Duration::Seconds(10);
 constexpr Duration kFirstHangLimit = Duration::Seconds(30);
 constexpr size_t kBaselineLinesShown = 40;
 constexpr size_t kHangLinesShown = 10;
+// The number of causes that are announced while the sweep runs.
+constexpr size_t kAnnouncedMax = 5;
 
 template <size_t kBytesMax>
 struct FixedText {
@@ -49,8 +52,9 @@ struct FixedText {
 struct PackedRun {
   FaultRun::Result result;
   FixedText<600> command, pattern, end;
-  FixedText<ProgramError::kNameBytesMax> error;
+  FixedText<ProgramError::kNameBytesMax> error, basic_error;
   FixedText<ProgramError::kExcerptBytesMax> excerpt;
+  size_t lines_after_error;
   FixedText<600> problem;  // why there was no run
 };
 
@@ -64,6 +68,18 @@ absl::Status WriteText(const std::string& path, const std::string& text, std::io
   std::ofstream file(path, std::ios::binary | mode);
   file << text << std::flush;
   return file ? absl::OkStatus() : FileError(path, std::strerror(errno));
+}
+
+// Writes the text to a new temporary file. Returns its path, or else advice for the user.
+std::string SaveTemporary(const std::string& text) {
+  constexpr std::string_view kSuffix = ".txt";
+  std::error_code error;
+  std::string path = std::filesystem::temp_directory_path(error) / "norn-sweep-XXXXXX";
+  path += kSuffix;
+  const int file = error ? -1 : ::mkstemps(path.data(), kSuffix.size());
+  if (file >= 0) ::close(file);
+  if (file >= 0 && WriteText(path, text, std::ios::trunc).ok()) return path;
+  return "no temporary file can be written; use --details FILE";
 }
 
 absl::StatusOr<std::vector<FindingKey>> ReadAccepted(const SuiteOptions& options) {
@@ -283,7 +299,9 @@ class SuiteSweeper {
                       : ReadProgramError(end.output, end.code, baseline_.end.output);
     packed.end.Set(EndText(end));
     packed.error.Set(error.name);
+    packed.basic_error.Set(error.basic_name);
     packed.excerpt.Set(error.excerpt);
+    packed.lines_after_error = error.lines_after;
     return packed;
   }
 
@@ -299,14 +317,26 @@ class SuiteSweeper {
       return true;
     }
     if (run.error.Get() == kNoEnd) hung_.insert(HangGroup(point));
-    const ProgramError error{run.error.Get(), run.excerpt.Get()};
+    const ProgramError error{run.error.Get(), run.excerpt.Get(), run.basic_error.Get(),
+                             run.lines_after_error};
     const FaultRun unpacked{point, run.result,   run.command.Get(), run.pattern.Get(),
                             error, run.end.Get()};
-    if (report_.Add(unpacked)) {  // a sweep that is interrupted prints no report
+    // A sweep that is interrupted prints no report.
+    if (report_.Add(unpacked) && !unpacked.ErrorSurfaced() && announced_++ < kAnnouncedMax) {
       progress.Clear();
       fmt::print(stderr, "Found at {}: {}\n", point.Text(), unpacked.key().Text());
     }
     return true;
+  }
+
+  // Prints the report, and writes the file of details.
+  absl::Status PrintReport() const {
+    const std::string& path = options_.details_path;
+    const std::string details = report_.Text();
+    const auto save = [&] { return path.empty() ? SaveTemporary(details) : path; };
+    // A test runner shows the report of each test by itself.
+    fmt::print("{}", options_.driven ? details : report_.Summary(save));
+    return path.empty() ? absl::OkStatus() : WriteText(path, details, std::ios::trunc);
   }
 
   absl::StatusOr<int> Conclude() {
@@ -316,7 +346,7 @@ class SuiteSweeper {
       for (const std::string& line : report_.UnusedAccepted())
         fmt::print("accepted, and not found: {}", OutputTail(line, 1));
     }
-    fmt::print("{}", report_.Text());
+    if (absl::Status status = PrintReport(); !status.ok()) return status;
     const std::set<std::string> findings = report_.NewFindings();
     if (options_.accept_new && !report_.has_problems()) report_.AcceptAll();
     if (!options_.junit_path.empty()) {
@@ -342,6 +372,7 @@ class SuiteSweeper {
   Duration limit_;                               // of the current run
   Duration fault_limit_;                         // the default for runs with a fault
   std::set<std::string> hung_, hung_in_worker_;  // by HangGroup
+  size_t announced_ = 0;
 };
 
 }  // namespace
@@ -353,8 +384,9 @@ int SweepSuite(Program& program, std::span<const SweepTarget> targets,
   for (const int signal : {SIGTERM, SIGINT}) std::signal(signal, [](int) { ::_exit(1); });
   auto accepted = ReadAccepted(options);
   if (!accepted.ok()) return ReportServeError(accepted.status());
-  if (!options.junit_path.empty()) {
-    const absl::Status writable = WriteText(options.junit_path, "", std::ios::trunc);
+  for (const std::string& path : {options.junit_path, options.details_path}) {
+    if (path.empty()) continue;
+    const absl::Status writable = WriteText(path, "", std::ios::trunc);
     if (!writable.ok()) return ReportServeError(writable);
   }
   const auto code = SuiteSweeper(program, options, *std::move(accepted)).Run(targets);
