@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`norn-sim serve --sweep` on suites that do not know norn, and `pytest --norn-sweep`."""
+"""`norn-sim serve --sweep` on suites that do not know norn, its GitHub action, and `pytest --norn-sweep`."""
 
 import os
 import pathlib
@@ -8,6 +8,7 @@ import shlex
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 import unittest
 from xml.etree import ElementTree
@@ -18,6 +19,11 @@ from harness import HOST, ROOT, free_port, require_application, wait_for
 from node_client_test import NODE, install_client
 from serve_test import EXAMPLES, NORN_SIM, PLUGIN, PYTHON
 
+sys.path += [os.path.join(ROOT, "ci", "checks"), os.path.join(ROOT, "ci", "stages")]
+import conda_forge
+from check_workflows import ACTIONLINT
+
+ACTION = os.path.join(ROOT, ".github", "actions", "sweep")
 LIMIT_S = 300
 # No run of these tests counts as hanging because the machine is busy.
 PATIENT = ("--sweep-timeout", "100")
@@ -236,6 +242,72 @@ class Reports(SweepCase):
                 run.settimeout(LIMIT_S)
                 wait_for(lambda: not run.recv(100), "the end of a run")
         self.assertEqual(sweep.returncode, -9)
+
+
+class Action(SweepCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.action = yaml.safe_load(pathlib.Path(ACTION, "action.yml").read_text(encoding="utf-8"))
+        page = pathlib.Path(ROOT, "server", "manual", "sweep.md").read_text(encoding="utf-8")
+        self.steps_of_manual = yaml.safe_load(re.findall(r"```yaml\n(.*?)```", page, re.S)[1])
+
+    def step(self, inputs: dict[str, object], code: int) -> str:
+        """Runs the action's step as GitHub's runner does."""
+        values = {name: row.get("default", "") for name, row in self.action["inputs"].items()} | inputs
+        (step,) = self.action["runs"]["steps"]
+        self.assertNotIn("${{", step["run"])
+        variables = {name: str(values[re.fullmatch(r"\${{ inputs\.(\S+) }}", text)[1]]) for name, text in step["env"].items()}
+        return self.call("bash", "-eo", "pipefail", "-c", step["run"], code=code, **variables, GITHUB_ACTION_PATH=ACTION, RUNNER_TEMP=str(self.folder),
+                         GITHUB_OUTPUT="outputs", GITHUB_STEP_SUMMARY="summary.md")
+
+    def outputs(self) -> dict[str, str]:
+        return dict(line.split("=", 1) for line in (self.folder / "outputs").read_text().splitlines())
+
+    def test_the_step_of_the_manual_fails_until_its_findings_are_accepted(self) -> None:
+        inputs = self.steps_of_manual[0]["with"] | {"run": LIKE_MOCHA, "norn-sim": NORN_SIM, "junit": "$(touch ran) a.xml"}
+        inputs["arguments"] += "--faults=lose-write\n--skip=$(touch ran)\n" + "\n".join(PATIENT)
+        (self.folder / "sweep-accepted.txt").touch()
+        self.assertIn("two holders", self.step(inputs, code=1))
+        self.assertIn("\n    FAILS at command 2", (self.folder / "summary.md").read_text())
+        self.assertEqual(self.outputs()["exit-code"], "1")
+        self.assertEqual(ElementTree.parse(self.folder / inputs["junit"]).getroot().get("failures"), "1")
+        self.assertFalse((self.folder / "ran").exists())
+        (self.folder / "sweep-accepted.txt").write_text(findings(pathlib.Path(self.outputs()["details"]).read_text()).pop())
+        self.step(inputs, code=0)
+        self.assertEqual(self.outputs()["exit-code"], "0")
+
+    def test_the_simulator_may_come_from_a_tarball(self) -> None:
+        (self.folder / "norn_1" / "bin").mkdir(parents=True)
+        (self.folder / "norn_1" / "bin" / "norn-sim").symlink_to(os.path.abspath(NORN_SIM))
+        self.call("tar", "-czf", "norn.tar.gz", "norn_1", code=0)
+        inputs = {"run": CLI + "retry get a", "norn-sim": "norn.tar.gz", "arguments": "\n".join(["--port=0", "--faults=drop-reply", *PATIENT])}
+        self.assertIn("1 runs with a fault: 0 failed", self.step(inputs, code=0))
+
+    def test_a_bad_input_is_named(self) -> None:
+        for inputs, why in (({}, "'run' must have"), ({"run": "true", "norn-sim": "./none"}, "norn-sim is not found"),
+                            ({"run": "true", "norn-sim": "none.tar.gz"}, "cannot be unpacked")):
+            with self.subTest(why):
+                self.assertIn(why, self.step(inputs, code=2))
+
+    def test_actionlint_passes_the_action_and_the_steps_of_the_manual(self) -> None:
+        try:
+            actionlint = os.path.join(conda_forge.programs([ACTIONLINT]), "actionlint")
+        except conda_forge.Unavailable as why:
+            # reason: actionlint comes from conda-forge, which needs micromamba; owner: ci
+            self.skipTest(str(why))
+        shutil.copytree(ACTION, self.folder / ".github" / "actions" / "sweep")
+        (self.folder / ".git").mkdir()
+        (self.folder / ".github" / "workflows").mkdir()
+
+        def lint(steps: list[object], code: int) -> str:
+            # actionlint reads only an action's metadata, so a second job has the action's own steps.
+            jobs = {name: {"runs-on": "ubuntu-24.04", "steps": rows} for name, rows in (("user", steps), ("action", self.action["runs"]["steps"]))}
+            on = {"workflow_call": {"inputs": {name: {"type": "string"} for name in self.action["inputs"]}}}
+            (self.folder / ".github" / "workflows" / "sweep.yml").write_text(yaml.safe_dump({"on": on, "jobs": jobs}))
+            return self.call(actionlint, "-oneline", "-no-color", code=code)
+
+        lint(self.steps_of_manual, code=0)
+        self.assertIn('missing input "run"', lint([{"uses": "./.github/actions/sweep"}], code=1))
 
 
 class Plugin(SweepCase):
