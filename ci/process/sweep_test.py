@@ -186,7 +186,7 @@ class Reports(SweepCase):
     def test_the_summary_ranks_a_wrong_result_first_and_names_the_details(self) -> None:
         (self.folder / "suite.sh").write_text(LIKE_MOCHA)
         said = self.sweep(". ./suite.sh", "--faults", "drop-reply,lose-write", code=1)
-        self.assertEqual(findings(said), {"lost write | SET lock | AssertionError"})
+        self.assertEqual(findings(said), {"lost write | SET lock | failed assertion"})
         self.assertIn("Uncaught AssertionError: two holders", said)
         self.assertIn("only surfaced in the tests: 3 runs (connection error: 3)", said)
         details = pathlib.Path(re.findall(r"^Details: (.*)", said, re.M)[0]).read_text()
@@ -199,7 +199,15 @@ class Reports(SweepCase):
         (self.folder / "accepted.txt").write_text("lost write | SET lock | exit code 1\n")
         self.assertIn("3 failed, 1 cause, 1 accepted", self.sweep(*words, code=1))
         (self.folder / "accepted.txt").write_text("any | any | exit code 1\n")
-        self.assertIn("also accepts a wrong result: lost write | SET lock | AssertionError", self.sweep(*words, code=0))
+        self.assertIn("also accepts a wrong result: lost write | SET lock | failed assertion (1 such run", self.sweep(*words, code=0))
+
+    def test_the_word_surfaced_leaves_the_wrong_result_and_unused_lines_are_counted(self) -> None:
+        (self.folder / "suite.sh").write_text(LIKE_MOCHA)
+        (self.folder / "accepted.txt").write_text("any | any | surfaced\n" + "".join(f"any | any | exit code {code}\n" for code in range(2, 32)))
+        said = self.sweep(". ./suite.sh", "--faults", "drop-reply,lose-write", "--accept", "accepted.txt", "--details", "all.txt", code=1)
+        self.assertIn("1 failed, 1 cause, 3 accepted", said)
+        self.assertIn("accepted, and not found: 30 lines\n", said)
+        self.assertEqual((self.folder / "all.txt").read_text().count("accepted, and not found: any"), 30)
 
     def test_any_output_stays_text(self) -> None:
         self.sweep(CLI + r"cli get '<a&' || { printf ']]><b>\0\377\033[31m\357\277\277\303\251'; exit 3; }", "--faults", "drop-reply",
@@ -288,6 +296,12 @@ class Action(SweepCase):
                             ({"run": "true", "norn-sim": "none.tar.gz"}, "cannot be unpacked")):
             with self.subTest(why):
                 self.assertIn(why, self.step(inputs, code=2))
+                self.assertIn(why, (self.folder / "summary.md").read_text())
+
+    def test_the_page_says_why_the_sweep_cannot_start(self) -> None:
+        self.assertIn("none.txt: no such file", self.step({"run": "true", "norn-sim": NORN_SIM, "accept": "none.txt"}, code=2))
+        self.assertIn("none.txt: no such file", (self.folder / "summary.md").read_text())
+        self.assertEqual(self.outputs(), {"exit-code": "2"})
 
     def test_actionlint_passes_the_action_and_the_steps_of_the_manual(self) -> None:
         try:

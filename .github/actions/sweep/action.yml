@@ -29,7 +29,7 @@ outputs:
     description: The sweep's exit code, which is 0 if there is no new finding.
     value: ${{ steps.sweep.outputs.exit-code }}
   details:
-    description: The path of a text file that has every cause in full.
+    description: The path of a text file that has every cause in full. It is empty if the sweep wrote no report.
     value: ${{ steps.sweep.outputs.details }}
 
 runs:

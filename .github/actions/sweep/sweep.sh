@@ -3,8 +3,17 @@
 # The inputs arrive in the variables SWEEP_*.
 set -euo pipefail
 
+# Adds the exit code $1 and the standard input to the job's page. The text is an indented code block, which no output of a test can end.
+add_to_page() {
+  {
+    printf '### norn sweep: exit code %s\n\n' "$1"
+    tr '\r' '\n' | sed 's/^/    /'
+  } >>"$GITHUB_STEP_SUMMARY"
+}
+
 refuse() {
   echo "::error title=norn sweep::$1"
+  add_to_page 2 <<<"$1"
   echo "exit-code=2" >>"$GITHUB_OUTPUT"
   exit 2
 }
@@ -27,13 +36,14 @@ while read -r argument; do
 done <<<"$SWEEP_ARGUMENTS"
 
 code=0
-"$simulator" serve --sweep "${arguments[@]}" --run "$SWEEP_RUN" >"$directory/summary.txt" || code=$?
+"$simulator" serve --sweep "${arguments[@]}" --run "$SWEEP_RUN" 2>&1 >"$directory/summary.txt" | tee "$directory/errors.txt" >&2 || code=$?
 cat "$directory/summary.txt"
 
-# The summary is an indented code block, which no output of a test can end.
-{
-  printf '### norn sweep: exit code %s\n\n' "$code"
-  sed 's/^/    /' "$directory/summary.txt"
-} >>"$GITHUB_STEP_SUMMARY"
-printf 'exit-code=%s\ndetails=%s\n' "$code" "$directory/details.txt" >>"$GITHUB_OUTPUT"
+if [[ -s $directory/summary.txt ]]; then
+  add_to_page "$code" <"$directory/summary.txt"
+else
+  tail -n 20 "$directory/errors.txt" | add_to_page "$code"
+fi
+echo "exit-code=$code" >>"$GITHUB_OUTPUT"
+[[ ! -s $directory/details.txt ]] || echo "details=$directory/details.txt" >>"$GITHUB_OUTPUT"
 exit "$code"

@@ -3,7 +3,7 @@
 //
 //   # Counters may be off after a failover.
 //   lost reply | INCR visits:* | AssertionError
-//   outage | any | connection error
+//   outage | any | surfaced
 //
 // A line has no command number, value or port, so it stays true when tests are added or reordered.
 
@@ -15,10 +15,14 @@
 
 namespace norn::scenarios::suite {
 
+// Words for groups of errors. Release 0.6.0 wrote neither, so its lines do not get a wider meaning.
+inline constexpr std::string_view kSurfacedWord = "surfaced";
+inline constexpr std::string_view kFailedAssertionWord = "failed assertion";
+
 struct FindingKey {
   std::string outcome;  // CommandFault::outcome
   std::string pattern;  // CommandPatterns::Of
-  std::string error;    // ProgramError::name
+  std::string error;    // ProgramError::name, or one of the words above
 
   std::string Text() const;
   // Whether each field is "any" or that of `finding`, whatever the case.

@@ -81,6 +81,15 @@ std::optional<BasicError> DecisiveError(std::span<const std::string> lines,
   return found;
 }
 
+bool ReportsFailedAssertion(std::span<const std::string> lines, const IsHarmless& is_harmless) {
+  for (size_t i = 0; i < lines.size(); ++i) {
+    if (is_harmless(lines[i])) continue;
+    const std::optional<ReportedError> error = ErrorReportedAt(lines, i);
+    if (error && error->from_assertion) return true;
+  }
+  return false;
+}
+
 // Sets the excerpt to the lines around `lines[at]`. Of each stack it keeps only the first frame.
 void SetExcerpt(std::span<const std::string> lines, size_t at, ProgramError& error) {
   std::vector<std::string> kept;
@@ -114,6 +123,7 @@ ProgramError ReadProgramError(std::string_view output, int exit_code,
       only_basic ? basic : DecisiveError(lines, is_harmless).value_or(basic);
   ProgramError error{decisive.name.empty() ? unnamed : decisive.name, "",
                      basic.name.empty() ? unnamed : basic.name};
+  error.has_assertion = IsAssertionName(basic.name) || ReportsFailedAssertion(lines, is_harmless);
   SetExcerpt(lines, decisive.line, error);
   return error;
 }

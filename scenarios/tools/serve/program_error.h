@@ -23,6 +23,8 @@ struct ProgramError {
   std::string basic_name = {};
   // The number of lines of the excerpt that follow the error's line.
   size_t lines_after = 0;
+  // Whether any assertion failed, including one that quotes a client's error.
+  bool has_assertion = false;
 
   // Returns the error's line of the excerpt, with at most these numbers of lines before and after it.
   std::string ShortExcerpt(size_t before_max, size_t after_max) const;

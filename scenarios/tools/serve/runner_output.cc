@@ -11,6 +11,7 @@ namespace {
 
 // An assertion's message can have many lines, such as those of a printed object.
 constexpr size_t kMessageLinesMax = 12;
+constexpr std::string_view kRustPanic = "panic";
 
 // clang-format off
 // Text that runners print before an error, in the order in which they combine it.
@@ -127,12 +128,24 @@ std::string_view ThrownType(std::string_view line) {
   return reports ? UnqualifiedType(word) : "";
 }
 
-// Returns the lines of the message of the error at `lines[at]`, up to a stack frame or the next section of the report.
+// Whether the unindented line is source code with its number, as in "12 | code" and "> 12 | code".
+bool IsCodeFrameLine(std::string_view line) {
+  if (line.starts_with('>')) line = Unindented(line.substr(1));
+  const size_t digits = std::min(line.find_first_not_of("0123456789"), line.size());
+  return digits > 0 && Unindented(line.substr(digits)).starts_with('|');
+}
+
+bool EndsErrorMessage(std::string_view line) {
+  return IsStackFrame(line) || IsCodeFrameLine(line) || line.starts_with("--") ||
+         line.starts_with("==") || line.starts_with("___");
+}
+
+// Returns the lines of the message of the error at `lines[at]`, up to a stack frame, source code or the next section of the report.
 std::string ErrorMessageAt(std::span<const std::string> lines, size_t at, size_t lines_max) {
   std::string message;
   for (size_t i = at; i < std::min(at + lines_max, lines.size()); ++i) {
     const std::string_view line = Unindented(lines[i]);
-    if (i > at && (IsStackFrame(line) || line.starts_with("--") || line.starts_with("=="))) break;
+    if (i > at && EndsErrorMessage(line)) break;
     message.append(line).append("\n");
   }
   return message;
@@ -155,7 +168,10 @@ std::string_view ClientErrorOrTimeoutIn(std::string_view text) {
 }
 
 std::string_view AssertionName(std::string_view type, const std::string& message) {
-  const std::string_view quoted = ClientErrorOrTimeoutIn(message);
+  // In "TEXT: expected VALUE to be null", the text is the test's own and quotes no error.
+  const size_t value = message.find(": expected ");
+  const std::string_view quoted =
+      ClientErrorOrTimeoutIn(std::string_view(message).substr(value == message.npos ? 0 : value));
   if (!quoted.empty() && HasPhrase(message, kNoErrorPhrases)) return quoted;
   return IsAssertionName(type) ? type : kAssertionError;
 }
@@ -166,7 +182,7 @@ std::string_view FreeTextName(std::span<const std::string> lines, size_t at) {
     return AssertionName("", message);
   const std::string_view error = ClientErrorOrTimeoutIn(message);
   if (!error.empty()) return error;
-  return message.find("unwrap()") == message.npos ? kAssertionError : "panic";
+  return message.find("unwrap()") == message.npos ? kAssertionError : kRustPanic;
 }
 
 }  // namespace
@@ -181,9 +197,12 @@ std::optional<ReportedError> ErrorReportedAt(std::span<const std::string> lines,
     if (line.starts_with("code: ") && TapMessageAbove(lines, at).empty()) return std::nullopt;
     const std::string message =
         TapMessageAbove(lines, at) + ErrorMessageAt(lines, at, kMessageLinesMax);
-    return ReportedError{AssertionName(type, message), true};
+    return ReportedError{AssertionName(type, message), true, true};
   }
-  if (MatchesForm(lines, at, kFreeTextGlobs)) return ReportedError{FreeTextName(lines, at), true};
+  if (MatchesForm(lines, at, kFreeTextGlobs)) {
+    const std::string_view name = FreeTextName(lines, at);
+    return ReportedError{name, true, name != kRustPanic};
+  }
 
   const std::string message = TapMessageAbove(lines, at) + lines[at];
   const bool below_jest_title = at > 0 && Unindented(lines[at - 1]).starts_with("● ");

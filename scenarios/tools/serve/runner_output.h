@@ -21,6 +21,8 @@ struct ReportedError {
   std::string_view name;
   // Whether the error is known to have failed a test. Other errors may be log lines of a program that recovered.
   bool fails_test = false;
+  // Whether a check of the test reported it, also if `name` is the error that the check quotes.
+  bool from_assertion = false;
 };
 
 // Returns the error that `lines[at]` reports, if any. The name may point into `lines`, which has no blank lines.

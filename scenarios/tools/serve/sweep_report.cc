@@ -12,6 +12,7 @@ namespace norn::scenarios::suite {
 namespace {
 
 constexpr size_t kListedOfCauseMax = 6;
+constexpr size_t kUnusedInSummaryMax = 2;
 
 // The lines of a short excerpt before and after the error's line. Runners print the test's name before it, and its place after it.
 constexpr size_t kShortLinesBefore = 2;
@@ -61,6 +62,7 @@ std::string AcceptLines(const std::vector<const FaultRun*>& runs) {
     FindingKey key = run->key();
     lines.insert(key.Text());
     key.pattern = "any";
+    if (run->ErrorSurfaced()) key.error = kSurfacedWord;
     general.insert(key.Text());
   }
   std::string text;
@@ -97,12 +99,31 @@ std::string JunitFailure(std::string_view text) {
                      XmlText(text.substr(0, text.find('\n'))), XmlText(text));
 }
 
+bool AcceptsRunAs(const FindingKey& line, const FaultRun& run, std::string_view error) {
+  return line.Accepts({std::string(run.point.fault->outcome), run.pattern, std::string(error)});
+}
+
+// Whether the line accepts the run by other means than the error's name in release 0.6.0.
+bool LineDescribesRun(const FindingKey& line, const FaultRun& run) {
+  return line.Accepts(run.key()) ||
+         (run.ErrorSurfaced() && AcceptsRunAs(line, run, kSurfacedWord)) ||
+         (run.error.has_assertion && AcceptsRunAs(line, run, kFailedAssertionWord));
+}
+
 }  // namespace
 
+FindingKey FaultRun::key() const {
+  FindingKey key{std::string(point.fault->outcome), pattern, error.name};
+  if (IsAssertionName(error.basic_name)) {
+    key.error = error.basic_name;
+  } else if (error.has_assertion) {
+    key.error = ErrorSurfaced() ? kSurfacedWord : kFailedAssertionWord;
+  }
+  return key;
+}
+
 bool FaultRun::IsAcceptedBy(const FindingKey& line) const {
-  FindingKey basic_key = key();
-  basic_key.error = error.basic_name;
-  return line.Accepts(key()) || line.Accepts(basic_key);
+  return LineDescribesRun(line, *this) || AcceptsRunAs(line, *this, error.basic_name);
 }
 
 bool FaultRun::ErrorSurfaced() const {
@@ -235,17 +256,32 @@ std::vector<std::string> SweepReport::FitCauses(const std::vector<Runs>& causes,
   return texts;
 }
 
-std::string SweepReport::Remarks() const {
+std::string SweepReport::UnusedLines(size_t lines_max) const {
+  if (!shows_unused_) return "";
+  const std::vector<std::string> lines = UnusedAccepted();
+  if (lines.size() > lines_max)
+    return fmt::format("accepted, and not found: {} lines\n", lines.size());
   std::string text;
+  for (const std::string& line : lines) text += "accepted, and not found: " + OutputTail(line, 1);
+  return text;
+}
+
+std::string SweepReport::HiddenWrongResultsLine() const {
+  Runs hidden;
   for (const FaultRun& run : runs_) {
-    const auto names_it = [&run](const FindingKey& line) { return line.Accepts(run.key()); };
-    if (run.result != FaultRun::Result::kFailed || !IsAssertionName(run.error.name) || IsNew(run) ||
-        std::ranges::any_of(accepted_, names_it))
-      continue;
-    text = fmt::format("A line for \"{}\" also accepts a wrong result: {}\n", run.error.basic_name,
-                       run.key().Text());
-    break;
+    const auto describes = [&run](const FindingKey& line) { return LineDescribesRun(line, run); };
+    if (run.result == FaultRun::Result::kFailed && IsAssertionName(run.error.name) && !IsNew(run) &&
+        std::ranges::none_of(accepted_, describes))
+      hidden.push_back(&run);
   }
+  if (hidden.empty()) return "";
+  return fmt::format("A line for \"{}\" also accepts a wrong result: {} ({} such run{} in all)\n",
+                     hidden.front()->error.basic_name, hidden.front()->key().Text(), hidden.size(),
+                     hidden.size() == 1 ? "" : "s");
+}
+
+std::string SweepReport::Remarks() const {
+  std::string text = HiddenWrongResultsLine();
   for (const std::string& problem : problems_)
     text += "ERROR: " + problem + (problem.ends_with('\n') ? "" : "\n");
   return text;
@@ -273,12 +309,13 @@ std::string SweepReport::Text() const {
   const std::vector<Runs> causes = Causes();
   std::string text;
   for (const Runs& runs : causes) text += CauseText(runs, Detail::kFull) + "\n";
-  return text + SurfacedLine(causes) + Remarks() + Counts();
+  return text + SurfacedLine(causes) + UnusedLines(accepted_.size()) + Remarks() + Counts();
 }
 
 std::string SweepReport::Summary(const std::function<std::string()>& save_details) const {
   std::vector<Runs> causes = Causes();
-  const std::string surfaced = SurfacedLine(causes), end = Remarks() + Counts();
+  const std::string surfaced = SurfacedLine(causes);
+  const std::string end = UnusedLines(kUnusedInSummaryMax) + Remarks() + Counts();
   // If all errors only surfaced, the first one serves as an example of why the sweep fails.
   while (causes.size() > 1 && causes.back().front()->ErrorSurfaced()) causes.pop_back();
   // Two lines name the causes that are left out, and the place of the details.

@@ -32,7 +32,8 @@ struct FaultRun {
   ProgramError error = {};
   std::string end = {};  // "exit code 1", "no end within 7 s"
 
-  FindingKey key() const { return {std::string(point.fault->outcome), pattern, error.name}; }
+  // The line that accepts this run's failure. For a failed assertion, its error is the name in release 0.6.0, or a word that 0.6.0 lacks.
+  FindingKey key() const;
   // Whether the line of a file of accepted findings covers this run's failure.
   bool IsAcceptedBy(const FindingKey& line) const;
   // Whether the run failed only because the fault's own error reached the tests.
@@ -55,6 +56,8 @@ class SweepReport {
   bool Add(FaultRun run);
   // A reason why the sweep has no valid result. No file can accept it.
   void AddProblem(std::string text) { problems_.push_back(std::move(text)); }
+  // Makes Text() and Summary() report UnusedAccepted().
+  void ShowUnusedAccepted() { shows_unused_ = true; }
   void AcceptAll() { accepted_.push_back({"any", "any", "any"}); }
 
   bool has_problems() const { return !problems_.empty(); }
@@ -88,12 +91,16 @@ class SweepReport {
   std::string CauseText(const Runs& runs, Detail detail) const;
   // Returns as many of the first causes as fit into `lines_max` lines, and at least one.
   std::vector<std::string> FitCauses(const std::vector<Runs>& causes, size_t lines_max) const;
+  // A line for each unused accepted finding, or one line with their number if there are more than `lines_max`.
+  std::string UnusedLines(size_t lines_max) const;
+  std::string HiddenWrongResultsLine() const;
   // The notes and problems that follow the causes.
   std::string Remarks() const;
   std::string Counts() const;
 
   std::vector<FindingKey> accepted_;
   const RepeatLine repeat_line_;
+  bool shows_unused_ = false;
   size_t commands_ = 0;
   size_t skipped_commands_ = 0;
   std::vector<FaultRun> runs_;

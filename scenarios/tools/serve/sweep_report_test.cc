@@ -114,6 +114,10 @@ TEST(ProgramError, FailedAssertionsOfOtherRunnersAreRecognized) {
       // A wrong result stays one if its message or the log mentions an error.
       "Uncaught AssertionError: two holders after a connection reset\n",
       "    lock_test.go:12: after connection reset: got 2, want 1\n",
+      "AssertionError: lock still held after connection reset: expected 'bob' to be null\n",
+      "expect(received).toBeNull()\nReceived: \"bob\"\n  11 | // ECONNRESET\n> 12 | check()\n",
+      "expect(received).toBeNull()\nReceived: \"bob\"\n> 12 | check('ECONNRESET')\n",
+      "E   assert get() is None\n_____ test_b _____\nE   ConnectionError: closed\n",
       "E   assert get() is None\n--- Captured log ---\nConnectionError: retrying\n",
       "Uncaught Error: read ECONNRESET\n  at f (a.js:1)\nUncaught AssertionError: two holders\n",
   };
@@ -258,13 +262,69 @@ TEST(SweepReport, ACompleteSummaryNeedsNoDetails) {
 TEST(SweepReport, ALineWithTheFormerNameOfAnErrorStillAcceptsIt) {
   FaultRun run = FailedAt("1:lose-write", "SET lock", "");
   run.error = ReadProgramError("Uncaught AssertionError: two holders\n", 1, "");
-  for (const std::string name : {"exit code 1", "AssertionError", "exit code 2"}) {
+  for (const std::string name : {"exit code 1", "failed assertion", "exit code 2"}) {
     SweepReport report({{"lost write", "SET lock", name}}, &FaultPoint::Text);
     report.Add(run);
     EXPECT_EQ(report.NewFindings().empty(), name != "exit code 2") << name;
     EXPECT_EQ(report.UnusedAccepted().empty(), name != "exit code 2") << name;
     EXPECT_EQ(report.Text().find("also accepts a wrong result") != std::string::npos,
               name == "exit code 1");
+  }
+}
+
+FaultRun FailedWithOutput(const char* output) {
+  FaultRun run = FailedAt("1:drop-reply", "SET lock", "");
+  run.error = ReadProgramError(output, 1, "");
+  return run;
+}
+
+TEST(FaultRun, AnOlderLineAcceptsNoFurtherAssertion) {
+  const char* const outputs[] = {
+      "AssertionError: ifError got unwanted exception: read ECONNRESET\n",
+      "Uncaught AssertionError: ifError got unwanted exception: read ECONNRESET\n",
+      "Uncaught AssertionError: expected EOFError to not exist\nUncaught TypeError: x\nend\n",
+      "Uncaught AssertionError: two holders\n",
+      "  lock_test.go:12: two holders after a connection reset\n",
+  };
+  for (const char* const output : outputs) {
+    const FaultRun run = FailedWithOutput((std::string(output) + "1 failing\n").c_str());
+    EXPECT_TRUE(run.IsAcceptedBy(run.key())) << output;
+    for (const char* const name :
+         {"connection error", "AssertionError", "TypeError", "exit code 1"})
+      EXPECT_EQ(run.IsAcceptedBy({"any", "any", name}), name == run.error.basic_name) << output;
+  }
+  EXPECT_EQ(FailedWithOutput(outputs[0]).key().error, "AssertionError");
+  EXPECT_TRUE(FailedWithOutput(outputs[0]).ErrorSurfaced());
+}
+
+TEST(SweepReport, TheWordSurfacedAcceptsNoWrongResult) {
+  const auto report_for = [](const char* error) {
+    SweepReport report({{"any", "any", error}}, &FaultPoint::Text);
+    report.Add(FailedWithOutput("Error: read ECONNRESET\n  at f (a.js:1)\n"));
+    for (int i = 0; i < 2; ++i) {
+      report.Add(FailedWithOutput(
+          "Error: read ECONNRESET\n  at f (a.js:1)\nUncaught AssertionError: two holders\n"));
+    }
+    return report;
+  };
+  EXPECT_THAT(report_for("surfaced").NewFindings(),
+              ElementsAre("lost reply | SET lock | failed assertion"));
+  EXPECT_THAT(report_for("connection error").Text(), HasSubstr("(2 such runs in all)\n"));
+}
+
+TEST(SweepReport, ManyUnusedLinesAreCountedInTheSummary) {
+  std::vector<FindingKey> accepted;
+  for (int count = 1; count <= 30; ++count) {
+    accepted.push_back({"any", "any", "exit code " + std::to_string(count)});
+    SweepReport report(accepted, &FaultPoint::Text);
+    for (int i = 0; i < 20; ++i)
+      report.Add(FailedAt("1:lose-write", std::to_string(i).c_str(), "KeyError"));
+    EXPECT_THAT(report.Text(), Not(HasSubstr("not found")));
+    report.ShowUnusedAccepted();
+    const std::string last = "not found: " + accepted.back().Text(), summary = SummaryOf(report);
+    EXPECT_LE(std::ranges::count(summary, '\n'), SweepReport::kScreenLines) << count;
+    EXPECT_THAT(summary, HasSubstr(count <= 2 ? last : std::to_string(count) + " lines\n"));
+    EXPECT_THAT(report.Text(), HasSubstr(last));
   }
 }
 

@@ -55,6 +55,7 @@ struct PackedRun {
   FixedText<ProgramError::kNameBytesMax> error, basic_error;
   FixedText<ProgramError::kExcerptBytesMax> excerpt;
   size_t lines_after_error;
+  bool has_assertion;
   FixedText<600> problem;  // why there was no run
 };
 
@@ -302,6 +303,7 @@ class SuiteSweeper {
     packed.basic_error.Set(error.basic_name);
     packed.excerpt.Set(error.excerpt);
     packed.lines_after_error = error.lines_after;
+    packed.has_assertion = error.has_assertion;
     return packed;
   }
 
@@ -318,7 +320,7 @@ class SuiteSweeper {
     }
     if (run.error.Get() == kNoEnd) hung_.insert(HangGroup(point));
     const ProgramError error{run.error.Get(), run.excerpt.Get(), run.basic_error.Get(),
-                             run.lines_after_error};
+                             run.lines_after_error, run.has_assertion};
     const FaultRun unpacked{point, run.result,   run.command.Get(), run.pattern.Get(),
                             error, run.end.Get()};
     // A sweep that is interrupted prints no report.
@@ -343,8 +345,7 @@ class SuiteSweeper {
     if (options_.driven) {
       fmt::print("{}\n", JsonObject({{"injected", report_.injected()}}).text());
     } else if (!report_.has_problems()) {
-      for (const std::string& line : report_.UnusedAccepted())
-        fmt::print("accepted, and not found: {}", OutputTail(line, 1));
+      report_.ShowUnusedAccepted();
     }
     if (absl::Status status = PrintReport(); !status.ok()) return status;
     const std::set<std::string> findings = report_.NewFindings();
