@@ -268,8 +268,11 @@ TEST_F(FieldCommands, ATableWhoseTtlWasExtendedIsNotDueAfterOneVisit) {
 
 TEST_F(FieldCommands, ATtlAddsLittleToASmallHash) {
   constexpr uint64_t kHashes = 1000;
-  const Db& db = keyspace().db(DbIndex{0});
+  Db& db = keyspace().db(DbIndex{0});
   for (uint64_t i = 0; i < kHashes; ++i) Run("HSET h" + std::to_string(i) + " f 1 g 2 k 3");
+  // With NORN_COLD_ALL, these lookups bring the hashes back into memory.
+  for (uint64_t i = 0; i < kHashes; ++i)
+    ASSERT_TRUE(db.FindAny(keyspace().MakeKey("h" + std::to_string(i))));
   const uint64_t before = db.UsedBytes();
   for (uint64_t i = 0; i < kHashes; ++i) Run("HEXPIRE h" + std::to_string(i) + " 99 FIELDS 1 k");
   EXPECT_LE(db.UsedBytes() - before, 40 * kHashes);
