@@ -2,10 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
+#include <fstream>
 
 #include "engine/base/status.h"
 #include "engine/node/storage/file_check.h"
+#include "engine/node/storage/file_kind.h"
 #include "net/tools/backup/manifest.h"
 #include "net/tools/backup/shard_file.h"
 #include "net/tools/backup/stored/archive_check.h"
@@ -64,6 +67,35 @@ FileCheck::Result CheckStored(Node& node, const FileCheckRequest& request) {
   return status.ok() ? FileCheck::Result::kWhole : ResultOfError(status);
 }
 
+// Returns true if the manifest's directory has a file from which a repair could rebuild the manifest.
+bool HasLogFiles(const std::filesystem::path& manifest) {
+  std::error_code unknown;
+  const std::filesystem::directory_iterator files(
+      std::filesystem::absolute(manifest, unknown).parent_path(), unknown);
+  return std::any_of(begin(files), end(files), [&](const std::filesystem::directory_entry& file) {
+    const std::filesystem::path name = file.path().filename();
+    if (name == manifest.stem()) return true;
+    return name.string().starts_with(manifest.stem().string() + ".") &&
+           (name.extension() == ".aof" || name.extension() == ".rdb");
+  });
+}
+
+// Returns false if `path`, or the snapshot in that directory, has a format that a repair refuses.
+bool MayBeRepaired(std::filesystem::path path, const config::Options& options) {
+  std::error_code unknown;
+  if (std::filesystem::is_directory(path, unknown)) path /= options.dbfilename;
+  const std::string name = path.filename().string();
+  std::ifstream file(path, std::ios::binary);
+  if (!file) return true;
+  if (name.ends_with(".manifest")) return HasLogFiles(path);
+  std::string head(kFileHeadBytes, '\0');
+  file.read(head.data(), kFileHeadBytes);
+  head.resize(static_cast<size_t>(file.gcount()));
+  const std::string manifest = ManifestNameOf(name);
+  return HasDataFormat(name, head) ||
+         (!manifest.empty() && std::filesystem::exists(path.parent_path() / manifest, unknown));
+}
+
 }  // namespace
 
 std::optional<FileCheckRequest> TakeFileCheck(std::vector<std::string>* args) {
@@ -93,7 +125,8 @@ int RunFileCheck(const FileCheckRequest& request, const config::Config& config) 
       return static_cast<int>(CheckStored(node, request));
     const FileCheck::Result result =
         FileCheck(node.states(), PrintLine).Run(request.path, request.repair);
-    if (result == FileCheck::Result::kDamaged && !request.repair) {
+    if (result == FileCheck::Result::kDamaged && !request.repair &&
+        MayBeRepaired(request.path, config.options)) {
       PrintLine("To repair it, with no server running on it: norn-server --repair " + request.path);
     }
     return static_cast<int>(result);

@@ -9,6 +9,7 @@
 #include "engine/config/path.h"
 #include "engine/config/table.h"
 #include "engine/exec/partition/executor_state.h"
+#include "engine/node/storage/file_kind.h"
 #include "engine/node/storage/log_lock.h"
 #include "engine/node/storage/staged_dataset.h"
 #include "engine/persist/aof/aof_repair.h"
@@ -46,6 +47,19 @@ std::pair<std::string, std::string> SplitPath(const std::string& path) {
 }
 
 bool IsManifestName(const std::string& name) { return name.ends_with(kManifestEnd); }
+
+bool IsPartOfLog(env::Disk& disk, const std::string& folder, const std::string& name) {
+  const std::string manifest = ManifestNameOf(name);
+  return !manifest.empty() && persist::FileExists(disk, JoinPath(folder, manifest)).value_or(false);
+}
+
+std::string UnknownFormatLine(const std::string& path, std::string_view head) {
+  const std::string_view compressor = CompressorOf(head);
+  return fmt::format("{}: not a snapshot or an append-only log, so it is left unchanged. {}", path,
+                     compressor.empty()
+                         ? "If it was one, restore the file from a copy."
+                         : fmt::format("It is compressed with {}: unpack it first.", compressor));
+}
 
 std::string Describe(const AofFault& fault) {
   const uint64_t bytes = fault.end - fault.begin;
@@ -173,10 +187,17 @@ FileCheck::Result FileCheck::CheckFile(const std::string& file, bool repair) {
   }
   const auto opened = disk().Open(file, env::OpenMode::kRead);
   if (!opened.ok()) return Fail(opened.status());
-  char magic[6] = {};
-  const auto read = (*opened)->Read(0, magic);
+  std::string head(kFileHeadBytes, '\0');
+  const auto read = (*opened)->Read(0, {head.data(), head.size()});
   if (!read.ok()) return Fail(read.status());
-  const std::string_view head(magic, *read);
+  head.resize(*read);
+  if (!HasDataFormat(name, head) && !IsPartOfLog(disk(), folder, name)) {
+    tell_(UnknownFormatLine(file, head));
+    // A server would try to load a file of such a name, and fail.
+    const bool named_as_data =
+        name.ends_with(".rdb") || name.ends_with(".aof") || name == options().dbfilename;
+    return named_as_data ? Result::kDamaged : Result::kFailed;
+  }
   const bool begins_as_snapshot = persist::BeginsAsSnapshot(head);
   // A log may begin with a snapshot, and is told by its name.
   if (begins_as_snapshot && !name.ends_with(".aof")) return CheckSnapshot(file, repair);
