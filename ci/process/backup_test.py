@@ -154,7 +154,7 @@ class Backup(EndpointCase):
 
     def test_a_damaged_or_unfinished_backup_is_none(self):
         server, folder = self.server("server", {"requirepass": "sesame"}), self.path("backup")
-        self.fails("--primaryauth", "--backup", address(server), folder)
+        self.fails("VALKEYCLI_AUTH", "--backup", address(server), folder)
         self.succeeds("--backup", address(server), folder, "--primaryauth", "sesame")
         self.assertIn("a whole backup", self.succeeds("--check", folder))
         self.fails("is not empty", "--backup", address(server), folder, "--primaryauth", "sesame")

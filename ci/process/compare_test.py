@@ -98,7 +98,7 @@ class Compare(PeerCase):
         self.assertEqual((code, said.splitlines()[-1]), (0, "No differences found."))
         code, said = compare(*ports)
         self.assertEqual(code, 1)
-        self.assertIn("--tls-replication yes", said)
+        self.assertIn("give --tls", said)
 
     def test_every_primary_of_a_cluster_is_compared(self):
         old = [self.node(path=PEER) for _ in range(3)]

@@ -112,7 +112,7 @@ class GeneratedPages(unittest.TestCase):
                           "metrics: gone has a meaning, but does not exist"])
 
     def test_a_flag_and_its_meaning_need_each_other(self):
-        verb = sim_help.read_verb("", "Options:\n  --mute\n  --jobs UINT:UINT in [1 - 8]\n      workers (default 2)\n  --json  print JSON\n")
+        verb = sim_help.read_verb("", "Options:\n  --mute\n  --jobs N  workers (default 2)\n      [from 1 to 8]\n  --json  print JSON\n")
         section, = meanings.parse("[tool verb]\n--jobs N = The default is 1.\n--gone = Gone.")
         self.assertEqual(tools.verb_problems(verb, section),
                          ["verb: --gone has a meaning, but does not exist", "verb: --mute has no meaning",

@@ -5,6 +5,7 @@
 #include "engine/base/suggestion.h"
 #include "engine/base/version.h"
 #include "engine/config/foreign.h"
+#include "engine/config/load_report.h"
 #include "engine/config/path.h"
 #include "engine/config/words.h"
 
@@ -95,6 +96,16 @@ class Loader {
   // errors.
   Loader(const FileAccess& files, Config& config, FileContents* contents = nullptr)
       : files_(files), config_(config), contents_(contents) {}
+  // Adds each error to `report`, and continues.
+  Loader(const FileAccess& files, LoadReport& report)
+      : files_(files), config_(report.config), contents_(nullptr), report_(&report) {}
+
+  // Returns the error, or adds it to the report and returns OK. `header` begins the message of a returned error.
+  absl::Status Error(const std::string& header, const std::string& message) {
+    if (report_ == nullptr) return absl::InvalidArgumentError(header + message);
+    report_->errors.push_back(including_ == nullptr ? message : ErrorLine(*including_, message));
+    return absl::OkStatus();
+  }
 
   // `shown` is the path as errors name it.
   absl::Status File(const std::string& path, const std::string& shown, int depth) {
@@ -136,8 +147,11 @@ class Loader {
   // After all sources: an option of a module says nothing where no module is loaded, and is a mistake then.
   absl::Status Finish() {
     for (const Directive& where : of_modules_) {
-      if (!loads_module_) return Fail(where, UnknownReason(where));
-      Remark(where, "is passed over: norn loads no modules");
+      if (loads_module_) {
+        Remark(where, "is passed over: norn loads no modules");
+      } else if (absl::Status status = Fail(where, UnknownReason(where)); !status.ok()) {
+        return status;
+      }
     }
     return absl::OkStatus();
   }
@@ -146,20 +160,20 @@ class Loader {
   absl::Status Bytes(std::string_view bytes, const std::string& source, int depth) {
     const absl::StatusOr<std::string> text = PlainText(bytes);
     if (text.ok()) return Text(*text, source, depth);
-    return absl::InvalidArgumentError(
-        fmt::format("{}Reading {}: {}", FatalHeader(), source, MessageOf(text.status())));
+    return Error(FatalHeader(), fmt::format("Reading {}: {}", source, MessageOf(text.status())));
   }
 
  private:
   absl::Status OneFile(const std::string& path, const std::string& shown, int depth) {
     if (++files_read_ > kIncludeFilesMax) {
+      // Even a report ends here, because files that include each other could branch without limit.
       return absl::InvalidArgumentError(
           fmt::format("Fatal error, can't open config file '{}': too many included files", shown));
     }
     const absl::StatusOr<std::string> text = files_.read_file(path);
     if (!text.ok()) {
-      return absl::InvalidArgumentError(fmt::format("Fatal error, can't open config file '{}': {}",
-                                                    shown, std::string(text.status().message())));
+      return Error("Fatal error, ",
+                   fmt::format("can't open config file '{}': {}", shown, MessageOf(text.status())));
     }
     return Bytes(*text, path, depth);
   }
@@ -203,13 +217,17 @@ class Loader {
     if (contents_ != nullptr && reason.empty() && row.name == "dir") {
       contents_->relative_dir = values[0][0] != '/';
     }
+    if (report_ != nullptr && reason.empty()) report_->lines[row.name] = where;
     return reason.empty() ? absl::OkStatus() : Fail(where, reason);
   }
 
   absl::Status Include(const Directive& where, int depth) {
     if (depth == kIncludeDepthMax) return Fail(where, "includes are nested too deeply");
     const std::string& path = where.words[1];
-    return File(PathFrom(config_.options.dir, path), path, depth + 1);
+    const Directive* const outer = std::exchange(including_, &where);
+    absl::Status status = File(PathFrom(config_.options.dir, path), path, depth + 1);
+    including_ = outer;
+    return status;
   }
 
   // What other rungs must judge, and what other servers know.
@@ -270,35 +288,50 @@ class Loader {
     config_.remarks.push_back(fmt::format("'{}' {} {}", where.words[0], place, what));
   }
 
-  static absl::Status Fail(const Directive& where, std::string_view reason) {
-    return absl::InvalidArgumentError(FatalFileError(where, reason));
+  absl::Status Fail(const Directive& where, std::string_view reason) {
+    if (report_ == nullptr) return absl::InvalidArgumentError(FatalFileError(where, reason));
+    report_->errors.push_back(ErrorLine(where, reason));
+    return absl::OkStatus();
   }
 
   const FileAccess& files_;
   Config& config_;
   FileContents* const contents_;
+  LoadReport* const report_ = nullptr;
+  const Directive* including_ = nullptr;   // the include line whose file is being read
   std::set<std::string_view> set_before_;  // names of rows that a line has set
   std::vector<Directive> of_modules_;
   bool loads_module_ = false;
   int files_read_ = 0;
 };
 
-}  // namespace
-
-std::string FatalFileError(const Directive& where, std::string_view reason) {
-  const std::string place = where.file == kCommandLine
-                                ? kCommandLine
-                                : fmt::format("the configuration file, at line {}{}", where.line,
-                                              where.file.empty() ? "" : " of " + where.file);
-  return fmt::format("{}Reading {}\n>>> '{}'\n{}", FatalHeader(), place,
-                     MayBeStrayPassword(where) ? "(redacted)" : WithoutSecrets(where.text), reason);
+std::string ShownLine(const Directive& where) {
+  return MayBeStrayPassword(where) ? "(redacted)" : WithoutSecrets(where.text);
 }
 
-absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view stdin_text,
-                            const FileAccess& files, const Variables& variables) {
-  Config config;
+struct Conflict {
+  std::string_view option;
+  std::string reason;
+};
+
+std::vector<Conflict> ConflictsOf(const Options& options) {
+  std::vector<Conflict> conflicts;
+  if (options.cluster_bus_port_protected_mode && options.cluster_enabled && !options.tls_cluster) {
+    conflicts.push_back({"cluster-bus-port-protected-mode",
+                         "cluster-bus-port-protected-mode needs tls-cluster: whoever reaches the "
+                         "bus port could change the cluster"});
+  }
+  if (options.cluster_enabled && !options.replicaof.host.empty()) {
+    conflicts.push_back({"replicaof", "replicaof directive not allowed in cluster mode"});
+  }
+  return conflicts;
+}
+
+// Reads the file, standard input, the flags and the variables into `config`, which is the loader's.
+absl::Status ReadSources(const CommandLine& command_line, std::string_view stdin_text,
+                         const FileAccess& files, const Variables& variables, Loader& loader,
+                         Config& config) {
   config.options.dir = config.working_dir = files.working_dir;
-  Loader loader(files, config);
   if (command_line.file) {
     config.file = PathFrom(files.working_dir, *command_line.file);
     if (absl::Status status = loader.File(config.file, config.file, 0); !status.ok()) return status;
@@ -312,22 +345,68 @@ absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view st
   if (absl::Status status = loader.Finish(); !status.ok()) return status;
   if (absl::Status status = ApplyVariables(variables, loader.options_set(), files, config);
       !status.ok()) {
-    return absl::InvalidArgumentError(FatalHeader() + std::string(MessageOf(status)));
+    return loader.Error(FatalHeader(), std::string(MessageOf(status)));
   }
   loader.RemarkOnDatabases();
-  const Options& options = config.options;
-  if (options.cluster_bus_port_protected_mode && options.cluster_enabled && !options.tls_cluster) {
-    return absl::InvalidArgumentError(FatalHeader() +
-                                      "cluster-bus-port-protected-mode needs tls-cluster: whoever "
-                                      "reaches the bus port could change "
-                                      "the cluster");
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::string FatalFileError(const Directive& where, std::string_view reason) {
+  const std::string place = where.file == kCommandLine
+                                ? kCommandLine
+                                : fmt::format("the configuration file, at line {}{}", where.line,
+                                              where.file.empty() ? "" : " of " + where.file);
+  return fmt::format("{}Reading {}\n>>> '{}'\n{}", FatalHeader(), place, ShownLine(where), reason);
+}
+
+std::string ErrorLine(const Directive& where, std::string_view reason) {
+  const std::string place =
+      where.file == kCommandLine ? kCommandLine : fmt::format("{}:{}", where.file, where.line);
+  return fmt::format("{}: '{}': {}", place, ShownLine(where), reason);
+}
+
+bool HasDirective(std::string_view text) {
+  while (!text.empty()) {
+    const size_t end = std::min(text.find('\n'), text.size());
+    const std::string_view line = Trim(text.substr(0, end));
+    const std::string name = Lower(line.substr(0, line.find_first_of(" \t")));
+    const bool is_known =
+        FindOption(name) != nullptr || std::ranges::count(kOtherDirectives, name) > 0;
+    if (is_known && name.size() < line.size()) return true;
+    text.remove_prefix(std::min(end + 1, text.size()));
   }
-  if (config.options.cluster_enabled && !config.options.replicaof.host.empty()) {
-    return absl::InvalidArgumentError(FatalHeader() +
-                                      "replicaof directive not allowed in cluster mode");
+  return false;
+}
+
+absl::StatusOr<Config> Load(const CommandLine& command_line, std::string_view stdin_text,
+                            const FileAccess& files, const Variables& variables) {
+  Config config;
+  Loader loader(files, config);
+  const absl::Status read = ReadSources(command_line, stdin_text, files, variables, loader, config);
+  if (!read.ok()) return read;
+  if (const std::vector<Conflict> conflicts = ConflictsOf(config.options); !conflicts.empty()) {
+    return absl::InvalidArgumentError(FatalHeader() + conflicts.front().reason);
   }
   Settle(config.options);
   return config;
+}
+
+LoadReport LoadWithReport(const CommandLine& command_line, std::string_view stdin_text,
+                          const FileAccess& files, const Variables& variables) {
+  LoadReport report;
+  Loader loader(files, report);
+  const absl::Status read =
+      ReadSources(command_line, stdin_text, files, variables, loader, report.config);
+  if (!read.ok()) report.errors.emplace_back(MessageOf(read));
+  for (const Conflict& conflict : ConflictsOf(report.config.options)) {
+    const auto line = report.lines.find(conflict.option);
+    report.errors.push_back(line == report.lines.end() ? conflict.reason
+                                                       : ErrorLine(line->second, conflict.reason));
+  }
+  Settle(report.config.options);
+  return report;
 }
 
 FileContents ReadContents(std::string_view text, const FileAccess& files) {

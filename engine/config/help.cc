@@ -89,14 +89,13 @@ std::string ByGroup(std::string_view heading, PrintRow print) {
 
 constexpr std::string_view kUsage =
     R"(Usage: norn-server [FILE] [--option value ...] [-]
-       norn-server --status HOST:PORT        health, risks and recent failovers
-           ... --json | --web PORT | --html FILE | --bundle DIR
-       norn-server --backup HOST:PORT URL    save a cluster or server
-       norn-server --restore HOST:PORT URL   load a backup, archive or RDB file
-       norn-server --check PATH              check any of these, or a log
-           ... --partial                     these three accept missing slots
-       norn-server --list|--forget URL       show an archive; remove an owner
+       norn-server --status ADDRESS          health, risks and recent failovers
+       norn-server --backup ADDRESS URL      save a cluster or server
+       norn-server --restore ADDRESS URL     load a backup, archive or RDB file
+       norn-server --check PATH              check a configuration or data files
        norn-server --repair PATH             cut damage that prevents a start
+       norn-server --list URL                show what an archive can restore
+       norn-server --forget URL OWNER        delete an owner's data from it
        norn-server --compare OLD [NEW]       differences; saving by compression
        norn-server --check-system            check this machine's settings
        norn-server --print-config | --version | --help
@@ -108,6 +107,7 @@ Write an option as "name value" in FILE, or as "--name value"; "-" reads a file
 from standard input. The last value wins. A variable such as NORN_MAXMEMORY sets
 an option that neither names, and NORN_REQUIREPASS_FILE reads one from a file.
 
+Each tool explains its flags, as in norn-server --status --help.
 --print-config lists every option with its default and its description.
 The manual is in share/doc/norn/manual, under /usr or in the unpacked tarball,
 and in server/manual of the source.

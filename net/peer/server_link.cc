@@ -37,11 +37,11 @@ absl::StatusOr<ServerLink> ServerLink::Open(env::Env& env, const Dialer& dialer,
   const Reply pong = link.Ask({"PING"});
   if (!link.status().ok()) {
     return absl::UnavailableError(
-        fmt::format("{} does not answer. For TLS, give --tls-replication yes", link.address()));
+        fmt::format("{} does not answer. For TLS, give --tls", link.address()));
   }
   if (!pong.text.starts_with("NOAUTH")) return link;
   return absl::UnauthenticatedError(fmt::format(
-      "{} {}. Give a file with requirepass, or with masterauth and masteruser", link.address(),
+      "{} {}. Set VALKEYCLI_AUTH or give -a, with --user for an ACL user", link.address(),
       dialer.credentials.empty() ? "wants a password" : "refuses the password"));
 }
 

@@ -27,6 +27,7 @@
 #include "engine/base/cover.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
+#include "engine/base/version.h"
 #include "scenarios/testbed/nodes/load_engine.h"
 #include "scenarios/testbed/run/drawn.h"
 #include "scenarios/testbed/run/report.h"
@@ -47,6 +48,7 @@
 #include "scenarios/tools/explore/explore_command.h"
 #include "scenarios/tools/failover/failover_command.h"
 #include "scenarios/tools/failover/failover_words.h"
+#include "scenarios/tools/help_format.h"
 #include "scenarios/tools/minimise/minimise_command.h"
 #include "scenarios/tools/plants.h"
 #include "scenarios/tools/processes/own_process.h"
@@ -708,10 +710,18 @@ int ReportUsage(const CLI::App& app, const CLI::ParseError& error,
   return kUsage;
 }
 
+// Must run before the verbs are added, because they inherit the help format.
+void ConfigureParser(CLI::App& app) {
+  app.formatter(std::make_shared<HelpFormat>());
+  app.set_version_flag("-v,--version", fmt::format("norn-sim v={}", kVersion),
+                       "Print the release and exit");
+  app.require_subcommand(1);
+}
+
 int Main(int argc, char** argv) {
   CLI::App app("Simulates norn clusters under faults, and explains failovers of real ones.",
                "norn-sim");
-  app.require_subcommand(1);
+  ConfigureParser(app);
   Arguments arguments;
   arguments.program = argv[0];
   WhatIfCommand what_if;

@@ -17,7 +17,8 @@ namespace norn::scenarios {
 inline void SuggestCorrections(const CLI::App& app, const std::vector<std::string_view>& args) {
   if (args.empty()) return;
   std::vector<std::string_view> verbs;
-  std::vector<std::string_view> options;
+  std::vector<std::string_view> options = {"help"};
+  if (args[0].starts_with("--")) options.emplace_back("version");
   for (const CLI::App* const verb : app.get_subcommands([](const CLI::App*) { return true; })) {
     verbs.emplace_back(verb->get_name());
     if (verb->get_name() != args[0]) continue;

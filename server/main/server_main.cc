@@ -23,6 +23,7 @@
 #include "engine/cluster/flight/sources.h"
 #include "engine/config/file.h"
 #include "engine/config/help.h"
+#include "engine/config/load_report.h"
 #include "engine/families/acl/configured_users.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/storage/log_lock.h"
@@ -45,8 +46,10 @@
 #include "server/tools/backup_tool.h"
 #include "server/tools/claim_tool.h"
 #include "server/tools/compare_tool.h"
+#include "server/tools/config_check.h"
 #include "server/tools/file_check.h"
 #include "server/tools/status_tool.h"
+#include "server/tools/tool_command.h"
 
 // jemalloc reads it before main: freed pages go back after a second, from a thread of its own. With the default ten
 // seconds a node that has just loaded its data holds a tenth more than it uses.
@@ -155,6 +158,31 @@ void LogStart(env::Logger& log, const config::Config& config, size_t threads,
   for (const std::string& notice : config.notices) log.Notice("{}", notice);
   for (const std::string& remark : config.remarks) log.Warning("{}", remark);
   for (const std::string& warning : StartWarnings(config.options)) log.Warning("{}", warning);
+}
+
+// States the settings that decide what a crash loses, and what happens when memory is full.
+void LogSettings(env::Logger& log, const config::Options& options) {
+  const auto setting = [&options](std::string_view name) {
+    const std::string value = config::Format(*config::FindOption(name), options);
+    return fmt::format("{} {}", name, name == "save" ? fmt::format("\"{}\"", value) : value);
+  };
+  const std::string_view loss = options.appendonly ? ""
+                                : options.save.empty()
+                                    ? " (no write is saved automatically)"
+                                    : " (a crash loses the writes since the last snapshot)";
+  log.Notice("Persistence: {}{}, {}{}", setting("appendonly"),
+             options.appendonly ? ", " + setting("appendfsync") : "", setting("save"), loss);
+  if (options.cluster_enabled) {
+    log.Notice(
+        "Replication: {}, {}{}", setting("target-sync-replicas"), setting("min-sync-replicas"),
+        options.target_sync_replicas == 0 ? " (a failover can lose acknowledged writes)" : "");
+  }
+  const std::string limit =
+      options.maxmemory == 0
+          ? "no limit"
+          : fmt::format("{:.1f} MiB", static_cast<double>(options.maxmemory) / (1024 * 1024));
+  log.Notice("Memory: maxmemory {} ({}), {}", options.maxmemory, limit,
+             setting("maxmemory-policy"));
 }
 
 // Returns the option that has opened the address, or "" if none names its port.
@@ -274,6 +302,7 @@ constexpr std::string_view kReadyStatus = "STATUS=Ready to accept connections";
 
 // `nodes`: of elastic-provider local, or null. Parks.
 absl::Status StartHost(net::NodeHost& host, net::ProcessHooks hooks, local::LocalCluster* nodes) {
+  LogSettings(host.node().state(0).log, host.node().config().options);
   if (nodes != nullptr) nodes->AddHooks(host, &hooks);
   host.SetProcessHooks(std::move(hooks));
   const absl::Status started = host.Start();
@@ -420,38 +449,92 @@ std::optional<int> PrintOnly(config::Action action) {
   return std::nullopt;
 }
 
+// Reports a wrong command line, and returns the tool's exit code for that.
+int FailCommand(const Tool* tool, std::string_view message) {
+  const bool is_usage = message.starts_with("usage:");
+  fmt::print(stderr, "{}{}\nSee norn-server {}--help\n", is_usage ? "" : "norn-server: ", message,
+             tool == nullptr ? "" : fmt::format("{} ", tool->name));
+  return tool != nullptr && tool->name == "--status" ? 2 : 1;
+}
+
+// `args` are the arguments after the path.
+int CheckConfigFile(const Tool& tool, const FileCheckRequest& request,
+                    const std::vector<std::string>& args, const config::Variables& variables) {
+  if (request.repair) {
+    PrintLine(request.path +
+              ": a configuration file is not repaired, and is left unchanged. "
+              "norn-server --check lists its errors.");
+    return 2;
+  }
+  config::CommandLine command_line = config::ParseCommandLine(args);
+  if (command_line.file) return FailCommand(&tool, "--check takes one configuration file");
+  command_line.from_stdin |= request.path == "-";
+  if (request.path != "-") command_line.file = request.path;
+  return RunConfigCheck(command_line, command_line.from_stdin ? ReadStandardInput() : "",
+                        {ReadFile, Glob, WorkingDirectory()}, variables,
+                        {local::IsParent, local::CheckParentOptions});
+}
+
+absl::Status CheckRenamesAndUsers(const config::Config& config) {
+  const absl::Status renames = CommandNames::Check(config.renames);
+  return renames.ok() ? ConfiguredUsers(config).status() : renames;
+}
+
+// Runs a tool in place of the server, and returns its exit code.
+int RunTool(const ToolCommand& command, std::vector<std::string> args,
+            const config::Variables& variables) {
+  const Tool& tool = *command.tool;
+  const std::optional<FileCheckRequest> file_check = TakeFileCheck(&args);
+  if (file_check && IsConfigFile(file_check->path)) {
+    return CheckConfigFile(tool, *file_check, args, variables);
+  }
+  const auto backup = TakeBackupRequest(&args);
+  const auto comparison = TakeCompareRequest(&args);
+  const auto status_request = TakeStatusRequest(&args);
+  const bool claims = TakeClaimRequest(&args);
+  for (const absl::Status& usage :
+       {backup.status(), comparison.status(), status_request.status()}) {
+    if (!usage.ok()) return FailCommand(&tool, MessageOf(usage));
+  }
+  const config::CommandLine command_line = config::ParseCommandLine(args);
+  if (const std::optional<int> code = PrintOnly(command_line.action)) return *code;
+  if (!file_check && !*backup && !*comparison && !*status_request && !claims) {
+    return FailCommand(&tool, fmt::format("usage: norn-server {} {}", tool.name, tool.arguments));
+  }
+  const config::LoadReport loaded =
+      config::LoadWithReport(command_line, command_line.from_stdin ? ReadStandardInput() : "",
+                             {ReadFile, Glob, WorkingDirectory()}, variables);
+  if (!loaded.errors.empty()) return FailCommand(&tool, loaded.errors.front());
+  const config::Config& config = loaded.config;
+  if (*status_request) return RunStatusTool(**status_request, config, command.login);
+  if (absl::Status s = CheckRenamesAndUsers(config); !s.ok()) return Fail(std::string(s.message()));
+  if (file_check) return RunFileCheck(*file_check, config);
+  if (*backup) return RunBackupTool(**backup, config, command.login);
+  if (*comparison) return RunCompareTool(**comparison, config, command.login);
+  return RunClaimTool(config);
+}
+
 int Main(int argc, char** argv) {
   const config::Variables variables = config::VariablesOf(environ);
   absl::StatusOr<std::vector<std::string>> given = ServerArgs(argc, argv, variables);
   if (!given.ok()) return Fail(std::string(MessageOf(given.status())));
   std::vector<std::string> args = *std::move(given);
-  const std::optional<FileCheckRequest> file_check = TakeFileCheck(&args);
-  const auto backup = TakeBackupRequest(&args);
-  if (!backup.ok()) return Fail(std::string(MessageOf(backup.status())));
-  const auto comparison = TakeCompareRequest(&args);
-  if (!comparison.ok()) return Fail(std::string(MessageOf(comparison.status())));
-  const auto status_request = TakeStatusRequest(&args);
-  if (!status_request.ok()) return FailStatusTool(status_request.status());
-  const bool claims = TakeClaimRequest(&args);
+  const ToolCommand command = TakeToolCommand(&args);
+  if (!command.error.ok()) return FailCommand(command.tool, MessageOf(command.error));
+  if (command.tool != nullptr && command.wants_help) {
+    std::fputs(HelpOf(*command.tool).c_str(), stdout);
+    return 0;
+  }
+  if (command.tool != nullptr) return RunTool(command, std::move(args), variables);
   const config::CommandLine command_line = config::ParseCommandLine(args);
   if (const std::optional<int> code = PrintOnly(command_line.action)) return *code;
   const config::FileAccess files{ReadFile, Glob, WorkingDirectory()};
   auto config = config::Load(command_line, command_line.from_stdin ? ReadStandardInput() : "",
                              files, variables);
-  if (*status_request)
-    return config.ok() ? RunStatusTool(**status_request, *config) : FailStatusTool(config.status());
   if (!config.ok()) return Fail(std::string(config.status().message()));
-
-  if (absl::Status renames = CommandNames::Check(config->renames); !renames.ok()) {
-    return Fail(std::string(renames.message()));
+  if (absl::Status status = CheckRenamesAndUsers(*config); !status.ok()) {
+    return Fail(std::string(status.message()));
   }
-  if (const auto users = ConfiguredUsers(*config); !users.ok()) {
-    return Fail(std::string(users.status().message()));
-  }
-  if (file_check) return RunFileCheck(*file_check, *config);
-  if (*backup) return RunBackupTool(**backup, *config);
-  if (*comparison) return RunCompareTool(**comparison, *config);
-  if (claims) return RunClaimTool(*config);
   config::Options& options = config->options;
   const auto nodes = local::IsParent(options) ? local::LocalCluster::Prepare(&*config)
                                               : std::unique_ptr<local::LocalCluster>();

@@ -116,12 +116,12 @@ bool TakeRestoreFlags(std::vector<std::string>* args, BackupRequest* request) {
 
 class BackupTool {
  public:
-  BackupTool(const BackupRequest& request, Node& node, net::TlsEndpoint& tls)
+  BackupTool(const BackupRequest& request, Node& node, const ToolLogin& login)
       : request_(request),
         place_(request.places.front()),
         node_(node),
         env_(node.env()),
-        tls_(tls) {}
+        dialer_(env_, node.config(), login) {}
 
   absl::Status Run() {
     if (request_.mode == BackupMode::kList || request_.mode == BackupMode::kForget)
@@ -131,21 +131,13 @@ class BackupTool {
   }
 
  private:
-  // With endpoint-tls alone, only the given address speaks TLS, as on the servers.
   absl::Status MakeAccess() {
-    const config::Options& options = node_.config().options;
-    if (absl::Status status = tls_.Apply(WithTlsFor(request_.address, options)); !status.ok())
-      return status;
+    if (absl::Status status = dialer_.Prepare(); !status.ok()) return status;
     access_ = {.address = request_.address,
-               .credentials = net::NodeCredentials(options),
-               .tls = NodesSpeakTls(options),
+               .credentials = dialer_.SingleLogin(),
+               .tls = dialer_.nodes_use_tls(),
                .partial = request_.moment.partial,
-               .connect = [this](std::string_view address, Instant deadline) {
-                 const bool may_be_tls = access_.tls || address == access_.address;
-                 return may_be_tls ? tls_.Connect(address, net::PeerLinkPurpose(tls_), deadline)
-                                   : env_.network().Connect(address, deadline);
-               }};
-    if (options.primaryauth.empty()) access_.credentials = {.password = options.requirepass};
+               .connect = dialer_.ForLinks().connect};
     return absl::OkStatus();
   }
 
@@ -270,7 +262,7 @@ class BackupTool {
   const std::string& place_;
   Node& node_;
   env::Env& env_;
-  net::TlsEndpoint& tls_;
+  ToolDialer dialer_;
   net::backup::Access access_;
   const WallTime started_ = env_.clock().Wall();
 };
@@ -325,13 +317,12 @@ absl::StatusOr<std::optional<BackupRequest>> TakeBackupRequest(std::vector<std::
   return std::optional(std::move(request));
 }
 
-int RunBackupTool(const BackupRequest& request, const config::Config& config) {
+int RunBackupTool(const BackupRequest& request, const config::Config& config,
+                  const ToolLogin& login) {
   IgnoreNuisanceSignals();
   ::umask(S_IRWXG | S_IRWXO);  // the files have all data
-  std::unique_ptr<net::TlsEndpoint> tls;
   return RunWithIdleNode(config, [&](Node& node) {
-    tls = std::make_unique<net::TlsEndpoint>(node);
-    const absl::Status status = BackupTool(request, node, *tls).Run();
+    const absl::Status status = BackupTool(request, node, login).Run();
     if (status.ok()) return 0;
     constexpr std::string_view kNouns[] = {"backup", "restore", "listing", "removal"};
     fmt::print(stderr, "norn-server: the {} failed: {}\n",

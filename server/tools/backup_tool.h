@@ -11,6 +11,7 @@
 #include "engine/config/config.h"
 #include "net/tools/backup/restore.h"
 #include "net/tools/backup/stored/archive_restore.h"
+#include "server/tools/tool_login.h"
 
 namespace norn::server {
 
@@ -32,6 +33,7 @@ bool TakeFlagValue(std::vector<std::string>* args, std::string_view flag, std::s
 absl::StatusOr<std::optional<BackupRequest>> TakeBackupRequest(std::vector<std::string>* args);
 
 // Prints progress, and returns the exit code: 0 done, 1 not.
-int RunBackupTool(const BackupRequest& request, const config::Config& config);
+int RunBackupTool(const BackupRequest& request, const config::Config& config,
+                  const ToolLogin& login);
 
 }  // namespace norn::server

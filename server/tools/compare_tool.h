@@ -1,11 +1,10 @@
 #pragma once
-// norn-server --compare OLD [NEW] [CONFIG] [options] (net/tools/compare). The options give passwords and TLS, as they do to a replica.
+// norn-server --compare OLD [NEW] [CONFIG] [options] (net/tools/compare).
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdio>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -37,14 +36,14 @@ inline absl::StatusOr<std::optional<net::compare::Request>> TakeCompareRequest(
 }
 
 // Returns the exit code: 0 without differences, 2 with some, and 1, as for a wrong option, if the servers could not be compared.
-inline int RunCompareTool(net::compare::Request request, const config::Config& config) {
+inline int RunCompareTool(net::compare::Request request, const config::Config& config,
+                          const ToolLogin& login) {
   IgnoreNuisanceSignals();
-  std::unique_ptr<net::TlsEndpoint> tls;
   const auto compare = [&](Node& node) -> absl::StatusOr<size_t> {
     const config::Options& options = node.config().options;
-    tls = std::make_unique<net::TlsEndpoint>(node);
-    if (absl::Status status = tls->Apply(options); !status.ok()) return status;
-    const net::Dialer dialer = ToolDialer(config, *tls);
+    ToolDialer tool_dialer(node.env(), config, login);
+    if (absl::Status status = tool_dialer.Prepare(); !status.ok()) return status;
+    const net::Dialer dialer = tool_dialer.ForLinks();
     request.compression_bytes_min =
         static_cast<size_t>(std::max<int64_t>(options.value_compression_min, 1));
     return net::compare::CompareServers(node.env(), dialer, request, PrintLine);

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <fstream>
-#include <memory>
 #include <string_view>
 #include <utility>
 #include "engine/base/number.h"
@@ -41,6 +40,12 @@ void RaiseOpenFilesLimit() {
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
   limit.rlim_cur = limit.rlim_max;
   ::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+// Prints the error, and returns the exit code for it.
+int FailStatusTool(const absl::Status& error) {
+  fmt::print(stderr, "norn-server: {}\n", MessageOf(error));
+  return static_cast<int>(Verdict::kDown);
 }
 
 int ReportStatus(env::Env& env, const StatusRequest& request, const net::status::Target& target) {
@@ -97,28 +102,14 @@ absl::StatusOr<std::optional<StatusRequest>> TakeStatusRequest(std::vector<std::
   return std::optional(std::move(request));
 }
 
-int FailStatusTool(const absl::Status& error) {
-  fmt::print(stderr, "norn-server: {}\n", MessageOf(error));
-  return static_cast<int>(Verdict::kDown);
-}
-
-int RunStatusTool(const StatusRequest& request, const config::Config& config) {
+int RunStatusTool(const StatusRequest& request, const config::Config& config,
+                  const ToolLogin& login) {
   IgnoreNuisanceSignals();
   RaiseOpenFilesLimit();
-  std::unique_ptr<net::TlsEndpoint> tls;
   return RunWithIdleNode(config, [&](Node& node) {
-    tls = std::make_unique<net::TlsEndpoint>(node);
-    net::status::Target target{request.address, ToolDialer(config, *tls),
-                               NodesSpeakTls(config.options)};
-    if (absl::Status applied = tls->Apply(WithTlsFor(request.address, config.options));
-        !applied.ok())
-      return FailStatusTool(applied);
-    target.dialer.connect = [&, secure = target.dialer.connect](std::string_view address,
-                                                                Instant deadline) {
-      return target.tls || address == target.address
-                 ? secure(address, deadline)
-                 : node.env().network().Connect(address, deadline);
-    };
+    ToolDialer dialer(node.env(), config, login);
+    if (absl::Status status = dialer.Prepare(); !status.ok()) return FailStatusTool(status);
+    const net::status::Target target{request.address, dialer.ForLinks(), dialer.nodes_use_tls()};
     return ReportStatus(node.env(), request, target);
   });
 }

@@ -1,11 +1,12 @@
 #pragma once
-// norn-server --status HOST:PORT [CONFIG] [options] (net/tools/status). The options give passwords and TLS, as they do to a replica.
+// norn-server --status HOST:PORT [CONFIG] [options] (net/tools/status).
 
 #include <absl/status/statusor.h>
 #include <optional>
 #include <string>
 #include <vector>
 #include "engine/config/config.h"
+#include "server/tools/tool_login.h"
 
 namespace norn::server {
 
@@ -21,8 +22,7 @@ struct StatusRequest {
 absl::StatusOr<std::optional<StatusRequest>> TakeStatusRequest(std::vector<std::string>* args);
 
 // Returns the exit code: 0 for healthy, 1 for degraded, and 2 for down, unreachable or any error.
-int RunStatusTool(const StatusRequest& request, const config::Config& config);
-// Prints the error, and returns the exit code for it.
-int FailStatusTool(const absl::Status& error);
+int RunStatusTool(const StatusRequest& request, const config::Config& config,
+                  const ToolLogin& login);
 
 }  // namespace norn::server

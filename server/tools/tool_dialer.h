@@ -1,46 +1,59 @@
 #pragma once
-// How the tools connect and log in: by the options of a replica, or by the variable of redis-cli.
+// Connects a tool to servers and chooses its login, from the tool's flags and URLs, a configuration and valkey-cli's variables.
 
-#include <fmt/format.h>
-#include <cstdlib>
+#include <map>
+#include <memory>
+#include <string>
 #include <string_view>
-#include "engine/base/words.h"
+#include <vector>
+
+#include "absl/status/statusor.h"
 #include "engine/config/config.h"
+#include "engine/env/env.h"
+#include "engine/tls/context.h"
+#include "engine/tls/handshake_turns.h"
 #include "net/peer/server_link.h"
+#include "server/tools/tool_login.h"
 
 namespace norn::server {
 
-inline bool NodesSpeakTls(const config::Options& options) {
-  return options.tls_cluster || options.tls_replication;
-}
+// Runs on the fibers of one executor.
+class ToolDialer {
+ public:
+  // All arguments outlive the dialer.
+  ToolDialer(env::Env& env, const config::Config& config, const ToolLogin& login);
 
-// Returns options under which a tool speaks TLS to that address if it may be an endpoint with endpoint-tls.
-inline config::Options WithTlsFor(std::string_view address, config::Options options) {
-  const auto is_port = [address](int64_t port) {
-    return address.ends_with(fmt::format(":{}", port));
-  };
-  const bool may_be_endpoint = options.endpoint_port == 0 || is_port(options.endpoint_port) ||
-                               is_port(options.endpoint_read_port);
-  options.tls_cluster |= options.endpoint_tls && may_be_endpoint;
-  return options;
-}
+  // Checks the login and loads the TLS files. Must succeed before the first connection. Parks.
+  absl::Status Prepare();
 
-// `tls` outlives the result.
-inline net::Dialer ToolDialer(const config::Config& config, net::TlsEndpoint& tls) {
-  const config::Options& options = config.options;
-  net::Dialer dialer;
-  dialer.connect = [&tls](std::string_view address, Instant deadline) {
-    return tls.Connect(address, net::PeerLinkPurpose(tls), deadline);
-  };
-  if (!options.requirepass.empty()) dialer.credentials.push_back({.password = options.requirepass});
-  if (!options.primaryauth.empty()) dialer.credentials.push_back(net::NodeCredentials(options));
-  if (const char* const password = std::getenv("REDISCLI_AUTH")) {
-    dialer.credentials.push_back({.password = password});
-  }
-  for (const config::Directive& rename : config.renames) {
-    if (!rename.words[2].empty()) dialer.renames[Lower(rename.words[1])] = rename.words[2];
-  }
-  return dialer;
-}
+  // Returns true if the tool uses TLS for the nodes that it discovers.
+  bool nodes_use_tls() const { return nodes_use_tls_; }
+  // Returns the one login for a tool that cannot try several. The login of replication comes before requirepass.
+  net::Credentials SingleLogin() const;
+  // The result refers to this object.
+  net::Dialer ForLinks();
+
+ private:
+  std::vector<net::Credentials> GivenLogins() const;
+  std::vector<net::Credentials> Logins() const;
+  bool UsesTls(std::string_view address) const;
+  absl::StatusOr<std::shared_ptr<const tls::Context>> ContextFor(const std::string& host);
+  absl::StatusOr<std::unique_ptr<env::Stream>> Connect(std::string_view address, Instant deadline);
+  // `host` is the name that the server's certificate must have, if names are checked.
+  absl::StatusOr<std::unique_ptr<env::Stream>> ConnectWithTls(std::string_view address,
+                                                              const std::string& host,
+                                                              Instant deadline);
+
+  env::Env& env_;
+  const config::Config& config_;
+  const ToolLogin& login_;
+  config::Options tls_options_;
+  bool nodes_use_tls_ = false;
+  // The system's CAs sign for anyone, so with them a certificate must also name the server. With the operator's own CAs the signature
+  // is enough, as it is for valkey-cli and between nodes.
+  bool checks_names_ = false;
+  std::map<std::string, std::shared_ptr<const tls::Context>> contexts_;  // by host
+  tls::HandshakeTurns turns_;
+};
 
 }  // namespace norn::server

@@ -1,6 +1,6 @@
 """Reads the verbs of norn-sim and their flags from its help texts.
 
-The layout of these texts is CLI11's, and differs between its versions. So only names, choices, ranges and descriptions are kept.
+scenarios/tools/help_format.h formats each flag.
 """
 
 import dataclasses
@@ -12,23 +12,18 @@ from harness import ROOT
 
 NORN_SIM = os.environ.get("NORN_SIM", os.path.join(ROOT, "build", "release", "norn-sim"))
 
-_FLAG = r"(?:--[a-z-]+|[A-Z][A-Z_]+(?= ))"
-_ENTRY = re.compile(rf"""
+_ENTRY = re.compile(r"""
     (?P<name>\S+)
-    (?:\ (?P<type>TEXT|UINT|INT|FLOAT|TIME|BOOLEAN)
-        (?P<checks>(?::(?:\{{[^}}]*\}}|\w+\ in\ \[[^]]*\]|\w+(?:\ \[UNIT\])?))*))?
+    (?:\ (?P<value>VALUE|NUMBER|N|TIME)(?=\ |$))?
     (?P<repeats>\ \.\.\.)?
-    (?:\ x\ \d+)?
-    (?P<required>\ REQUIRED)?
-    (?:\ Needs:(?P<needs>(?:\ {_FLAG})+))?
-    (?:\ Excludes:(?P<excludes>(?:\ {_FLAG})+))?
-    (?:\ (?P<text>.*))?""", re.X)
+    (?:\ (?P<text>.*?))??
+    (?:\ \[(?P<notes>(?:required|one\ of|from|needs|not\ with)[^]]*)\])?""", re.X)
 
 
 @dataclasses.dataclass
 class Flag:
     name: str  # without dashes: a positional argument
-    type: str  # empty: the flag takes no value
+    value: str  # the placeholder for the flag's value; empty: the flag takes none
     text: str
     choices: list[str]
     bounds: tuple[str, ...]  # the minimum and the maximum, or nothing
@@ -59,11 +54,12 @@ def read_flag(entry: str) -> Flag:
     if match is None:
         raise ValueError(f"not an entry of a help text: {entry}")
     parts = match.groupdict(default="")
-    choices, bounds = re.search(r"\{(.*)\}", parts["checks"]), re.search(r"\[(\S+) - (\S+)\]", parts["checks"])
-    return Flag(parts["name"], "TIME" if "UNIT" in parts["checks"] else parts["type"], parts["text"], choices[1].split(",") if choices else [],
-                bounds.groups() if bounds else (), bool(parts["repeats"]), bool(parts["required"]),
-                # CLI11 prints these in the order of their addresses.
-                sorted(parts["needs"].split()), sorted(parts["excludes"].split()))
+    notes = parts["notes"].split("; ")
+
+    def listed(label: str, separator: str = ", ") -> list[str]:
+        return [item for note in notes if note.startswith(label) for item in note.removeprefix(label).split(separator)]
+    return Flag(parts["name"], parts["value"], parts["text"], listed("one of "), tuple(listed("from ", " to ")), bool(parts["repeats"]),
+                "required" in notes, listed("needs "), listed("not with "))
 
 
 def read_verb(summary: str, text: str) -> Verb:

@@ -18,7 +18,12 @@ repeats. In a JSON table, `nodes[].role` is the member `role` of each element of
 The tools of `norn-server` do one job and exit. After its own arguments, a tool takes a configuration file (`CONFIG`) and [options](options.md),
 which give it passwords, certificates and the settings for S3. A file keeps a password out of the process list.
 
-`norn-sim help VERB` prints the flags of one verb, and `norn-sim help keys` the keys of scenario files.
+`norn-server --status --help` explains the flags of that tool, and the other tools have `--help` too.
+
+`--status`, `--backup`, `--restore` and `--compare` connect to servers. Their `ADDRESS` is `HOST:PORT`, or a URL such as
+`redis://USER:PASSWORD@HOST:PORT` with the scheme `redis`, `valkey`, `rediss` or `valkeys`. See [Passwords and TLS](backup.md#passwords-and-tls).
+
+`norn-sim --version` prints the release. `norn-sim help VERB` prints the flags of one verb, and `norn-sim help keys` the keys of scenario files.
 """
 
 # The file that writes each tool's JSON.
@@ -28,17 +33,14 @@ JSON_SOURCES = {"norn-server --status": "net/tools/status/status_json.cc",
                 "norn-sim serve": "scenarios/tools/serve/serve_once_main.cc",
                 "norn-sim explain": "scenarios/tools/explain/telling.cc",
                 "norn-sim campaign": "scenarios/tools/campaign/campaign_summary.cc"}
-# Without their arguments, these tools print their usage. The other tools have none, or would run.
-TOOLS_WITH_USAGE = ("--status", "--backup", "--restore", "--list", "--forget", "--compare")
-VALUE_NAMES = {"TEXT": "VALUE", "UINT": "N", "INT": "N", "FLOAT": "NUMBER", "TIME": "TIME"}
 
 
 def flags_in(text: str) -> set[str]:
     return set(re.findall(r"--[a-z][a-z-]*", text))
 
 
-def server_output(flag: str) -> str:
-    return subprocess.run([NORN, flag], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60,
+def server_output(*flags: str) -> str:
+    return subprocess.run([NORN, *flags], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60,
                           check=False).stdout
 
 
@@ -48,8 +50,9 @@ def server_problems(tools: list[Section]) -> list[str]:
     flags = (flags_in(usage) - {"--option"}) | sources.server_flags()
     every = {flag for own in documented.values() for flag in own}
     problems = without_meaning("norn-server", flags, every) + without_name("norn-server", flags, sorted(every))
-    for flag in TOOLS_WITH_USAGE:
-        name, flags = f"norn-server {flag}", flags_in(server_output(flag))
+    for name in sorted(documented.keys() - {"norn-server"}):
+        # The first column of a tool's help has its flags.
+        flags = flags_in(" ".join([name, *re.findall(r"^  (-\S.*?)(?:  |$)", server_output(name.split()[1], "--help"), re.M)]))
         problems += without_meaning(name, flags, documented.get(name, ())) + without_name(name, flags, sorted(documented.get(name, ())))
     return problems
 
@@ -97,7 +100,7 @@ def codes(names: list[str]) -> str:
 
 
 def flag_row(flag: sim_help.Flag, replacements: dict[str, tuple[str, str]]) -> tuple[str, str]:
-    value = f" {VALUE_NAMES[flag.type]}" if flag.type and flag.name.startswith("-") else ""
+    value = f" {flag.value}" if flag.value else ""
     name, meaning = replacements.get(flag.name, (flag.name + value, sentence(flag.text)))
     lacks_choices = any(f"`{choice}`" not in meaning for choice in flag.choices)
     parts = [meaning,

@@ -38,7 +38,8 @@ absl::Status ErrorOfReply(std::string_view address, std::string_view error) {
   if (code == "BUSY") return absl::ResourceExhaustedError(text);
   if (std::ranges::find(kPassing, code) != kPassing.end()) return absl::UnavailableError(text);
   if (code == "NOAUTH") {
-    return absl::UnauthenticatedError(text + " Give --primaryauth, and --primaryuser if needed.");
+    return absl::UnauthenticatedError(
+        text + " Set VALKEYCLI_AUTH or give -a, with --user for an ACL user.");
   }
   if (error.starts_with("ERR unknown command")) {
     return absl::UnimplementedError(text +
@@ -56,10 +57,18 @@ absl::Status Primaries::Dial(const std::string& address, RespClient& link) {
             stream.status().message()};
   }
   link = RespClient(*std::move(stream));
-  const absl::Status status = LogIn({.credentials = access_.credentials}, link, Deadline());
-  return status.ok()
-             ? status
-             : absl::Status(status.code(), fmt::format("{}: {}", address, MessageOf(status)));
+  const absl::Status status = LogIn(
+      {.credentials = access_.credentials},
+      [&](std::span<const std::string_view> args) { return AskPeer(link, args, Deadline()); });
+  // VALKEYCLI_AUTH may be set for another server, so a server that needs no password is accepted.
+  const std::string_view reply = MessageOf(status);
+  const bool needs_no_password = reply.starts_with("ERR AUTH <password> called without");
+  if (status.ok() || needs_no_password) return absl::OkStatus();
+  link.Close();
+  // A server without AUTH repeats the arguments in its error.
+  const bool may_show_password = reply.starts_with("ERR unknown command");
+  return {status.code(), fmt::format("{}: {}", address,
+                                     may_show_password ? "the server has no AUTH command" : reply)};
 }
 
 absl::Status Primaries::Send(const std::string& address, std::string_view bytes) {
@@ -113,9 +122,8 @@ std::vector<std::string> Primaries::Addresses() const {
 absl::Status Primaries::Refresh() {
   absl::Status status = RefreshAt(access_.address);
   if (list_.empty() && absl::IsUnavailable(status) && !links_[access_.address].connected()) {
-    return absl::FailedPreconditionError(
-        fmt::format("{}. Is that a port of norn's clients? For TLS, give --tls-cluster yes.",
-                    MessageOf(status)));
+    return absl::FailedPreconditionError(fmt::format(
+        "{}. Is that a port of norn's clients? For TLS, give --tls.", MessageOf(status)));
   }
   for (const std::string& address : Addresses()) {
     if (absl::IsUnavailable(status) && RefreshAt(address).ok()) status = absl::OkStatus();
@@ -179,8 +187,8 @@ absl::StatusOr<std::vector<Primary>> Primaries::SourcesAt(const std::string& add
     if (at != address && *port == 0 && has_other_port) {
       return absl::FailedPreconditionError(
           access_.tls ? "the nodes do not speak TLS. If only their endpoint does, give "
-                        "--endpoint-tls yes in place of --tls-cluster yes."
-                      : "the nodes speak only TLS: give --tls-cluster yes.");
+                        "--endpoint-tls yes in place of --tls, rediss:// or --tls-cluster yes."
+                      : "the nodes speak only TLS: give --tls.");
     }
     list.push_back({source.elements[0].text, std::move(at), *slots});
   }

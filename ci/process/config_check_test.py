@@ -1,0 +1,121 @@
+#!/usr/bin/env python3
+"""norn-server --check reports every error of a configuration, and --repair changes no file that is not a snapshot or an AOF."""
+
+import gzip
+import os
+import subprocess
+import unittest
+from pathlib import Path
+
+from certificates import Certificates
+from harness import NORN, ROOT, FolderCase
+from wire import encode
+
+
+class CheckCase(FolderCase):
+    def write(self, name, content):
+        Path(self.path(name)).write_bytes(content.encode() if isinstance(content, str) else content)
+        return self.path(name)
+
+    def tool(self, *words, code, stdin=""):
+        done = subprocess.run([NORN, *words], cwd=self.folder, input=stdin, capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return (done.stdout + done.stderr).replace(os.path.realpath(self.folder) + "/", "")
+
+    def places(self, *words):
+        """Returns FILE:LINE of each error."""
+        said = self.tool("--check", *words, code=1)
+        self.assertNotIn("sesame", said)
+        return sorted(line.split(": ")[0] for line in said.splitlines()[:-1])
+
+
+class Configurations(CheckCase):
+    def test_a_valid_one_passes_beside_its_running_server_and_creates_no_file(self):
+        server = self.start({"appendonly": "yes"})
+        self.write("norn.conf", f"port {server.port}\nappendonly yes\nlogfile new.log\npidfile new.pid\n")
+        before = sorted(Path(self.folder).rglob("*"))
+        for words in (("--check", "norn.conf"), ("norn.conf", "--check"), ("--check", "norn.conf", "--maxmemory", "1gb")):
+            self.assertIn("the configuration is valid", self.tool(*words, code=0))
+        self.assertEqual(sorted(Path(self.folder).rglob("*")), before)
+
+    def test_the_packaged_file_and_the_defaults_are_valid(self):
+        self.tool("--check", os.path.join(ROOT, "server/package/norn.conf"), "--dir", self.folder, "--logfile", "", code=0)
+        self.tool("--check", "-", stdin=self.tool("--print-config", code=0), code=0)
+
+    def test_every_error_has_its_line_in_any_encoding(self):
+        self.write("more.conf", "# included\nhz many\n")
+        lines = ["# a comment", "port none", "requirpass sesame", "include more.conf", "include missing.conf", 'requirepass "sesame',
+                 "user a on >sesame +gte", "user b on +get", "user b on", "rename-command NOSUCH x", "min-sync-replicas 1", "dir nowhere"]
+        expected = sorted(["more.conf:2", *(f"settings:{number}" for number in (2, 3, 5, 6, 7, 9, 10, 11, 12))])
+        for encoding, end in (("utf-8", "\n"), ("utf-8", "\r\n"), ("utf-8-sig", "\n"), ("utf-16", "\r\n"), ("utf-32-be", "\r")):
+            with self.subTest(encoding=encoding, end=end):
+                self.write("settings", end.join(lines).encode(encoding))
+                self.assertEqual(self.places("settings"), expected)
+
+    def test_a_file_that_includes_itself_ends(self):
+        self.write("norn.conf", "include norn.conf\ninclude norn.conf\n")
+        self.assertIn("too many included files", self.tool("--check", "norn.conf", code=1))
+
+    def test_errors_in_the_acl_file(self):
+        self.write("norn.conf", "aclfile users.acl\n")
+        self.assertEqual(self.places("norn.conf"), ["norn.conf:1"])
+        self.write("users.acl", "role r +gte\r\nuser a on >sesame role=r\r\nuser b on +nosuch\r\nusr c >sesame\r\n")
+        self.assertEqual(self.places("norn.conf"), ["users.acl:1", "users.acl:3", "users.acl:4"])
+        self.write("users.acl", "user a on >sesame +get\n")
+        self.tool("--check", "norn.conf", code=0)
+
+    def test_errors_in_tls_files_which_are_relative_to_dir(self):
+        certificates = Certificates(self.path("data"))
+        certificates.make("node")
+        certificates.make("old", days=-1)
+        self.write("norn.conf", "dir data\ntls-port 1\ntls-cert-file node.crt\ntls-key-file node.key\ntls-ca-cert-file ca.crt\n")
+        self.tool("--check", "norn.conf", code=0)
+        self.assertIn("expired", self.tool("--check", "norn.conf", "--tls-cert-file", "old.crt", "--tls-key-file", "old.key", code=1))
+        os.replace(certificates.path("old.key"), certificates.path("node.key"))
+        self.assertEqual(self.places("norn.conf"), ["norn.conf:4"])
+        os.remove(certificates.path("ca.crt"))
+        self.write("data/node.crt", "sesame")
+        self.assertEqual(self.places("norn.conf"), ["norn.conf:3", "norn.conf:5"])
+
+    def test_errors_in_the_options_of_a_cluster(self):
+        self.write("norn.conf", "cluster-enabled yes\ncluster-founders 3\ncluster-secret-file missing\nreplicaof 127.0.0.1 1\n")
+        self.assertEqual(self.places("norn.conf"), ["norn.conf:2", "norn.conf:3", "norn.conf:4"])
+
+    def test_errors_in_the_options_of_the_tier(self):
+        self.write("norn.conf", "tier-size 1gb\n")
+        self.assertEqual(self.places("norn.conf"), ["norn.conf:1"])
+        self.write("norn.conf", "tier-size 1gb\ntier-dir missing\n")
+        self.assertEqual(self.places("norn.conf"), ["norn.conf:2"])
+        self.tool("--check", "norn.conf", "--tier-dir", ".", code=0)
+
+
+class OtherFiles(CheckCase):
+    def test_no_repair_is_advised_or_made(self):
+        packed = gzip.compress(b"REDIS0011\xff" + bytes(8))
+        files = {"norn.conf": (b"# TS:1\r\nport 1\r\n", 0, 2), "wide.conf": ("port 1\n".encode("utf-16"), 0, 2), "empty.conf": (b"", 0, 2),
+                 "dump.rdb.gz": (packed, 2, 2), "dump.rdb": (packed, 1, 1), "appendonly.aof": (packed, 1, 1), "norn.conf.gz": (packed, 2, 2),
+                 "notes.md": (b"# Notes\r\n* one\r\n", 2, 2), "env": (b"REDIS_URL=sesame\n", 2, 2), "password": (b"open sesame\n", 2, 2),
+                 "zeros": (bytes(5000), 2, 2), "app.manifest": (b"<assembly/>\n", 1, 1)}
+        for name, (content, checked, repaired) in files.items():
+            with self.subTest(name):
+                self.write(name, content)
+                said = self.tool("--check", name, code=checked) + self.tool("--repair", name, code=repaired)
+                self.assertNotIn("--repair", said)
+                self.assertNotIn("sesame", said)
+                self.assertEqual(Path(self.path(name)).read_bytes(), content)
+        self.assertEqual(sorted(os.listdir(self.folder)), sorted(files))
+
+    def test_a_compressed_snapshot_in_a_directory_is_named_as_such(self):
+        self.write("dump.rdb", gzip.compress(b"REDIS0011"))
+        said = self.tool("--check", ".", code=1)
+        self.assertIn("gzip", said)
+        self.assertNotIn("--repair", said)
+
+    def test_an_aof_is_recognised_under_any_name(self):
+        self.write("copy.conf", b"#TS:1\r\n" + encode(["SET", "a", "\nport 1\n"]) + b"?junk" + encode(["SET", "b", "2"]))
+        self.assertIn("--repair", self.tool("--check", "copy.conf", code=1))
+        self.assertIn("1 keys", self.tool("--repair", "copy.conf", code=0))
+
+
+if __name__ == "__main__":
+    unittest.main()

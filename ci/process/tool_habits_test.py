@@ -1,0 +1,167 @@
+#!/usr/bin/env python3
+"""The tools take valkey-cli's addresses, logins and TLS flags, show no password, and explain their own flags."""
+
+import itertools
+import os
+import subprocess
+import unittest
+from pathlib import Path
+
+from certificates import Certificates, openssl
+from harness import HOST, NORN, FolderCase, free_port, wait_for
+from reference import sim_help
+
+PASSWORD = "se:sa@me/%"
+ENCODED = "se%3Asa%40me%2F%25"
+
+
+class ToolCase(FolderCase):
+    numbers = itertools.count()
+
+    def tool(self, *words, code=0, **variables):
+        environment = {name: value for name, value in os.environ.items() if not name.endswith("CLI_AUTH")}
+        done = subprocess.run([NORN, *words], env=environment | variables, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60,
+                              check=False)
+        said = done.stdout + done.stderr
+        self.assertEqual(done.returncode, code, said)
+        for secret in ("se:sa", "se%3A", "sesame"):
+            self.assertNotIn(secret, said)
+        return said
+
+    def new_directory(self):
+        return self.path(f"out{next(self.numbers)}")
+
+    def all_tools(self, address, *flags, **variables):
+        backup = self.new_directory()
+        self.assertIn("HEALTHY", self.tool("--status", address, *flags, **variables))
+        self.tool("--backup", address, backup, *flags, **variables)
+        self.tool("--restore", address, backup, "--replace", *flags, **variables)
+        self.tool("--compare", address, *flags, **variables)
+
+
+class Logins(ToolCase):
+    def test_each_way_to_give_a_password(self):
+        at = f"{HOST}:{self.start({'requirepass': PASSWORD}).port}"
+        self.all_tools(at, "-a", PASSWORD, "--no-auth-warning", VALKEYCLI_AUTH="wrong")
+        self.all_tools(at, VALKEYCLI_AUTH=PASSWORD, REDISCLI_AUTH="wrong")
+        self.all_tools(f"valkey://{at}/0", REDISCLI_AUTH=PASSWORD)
+        self.all_tools(f"redis://:{ENCODED}@{at}")
+        self.tool("-a", PASSWORD, "--status", f"redis://wrong@{at}")
+        self.tool("--status", "--json", "-u", f"redis://:{ENCODED}@{at}")
+        self.tool("--backup", "--partial", at, self.new_directory(), "-a", PASSWORD)
+        self.assertIn("refuses the password", self.tool("--status", f"redis://:sesame@{at}", code=2))
+        self.assertIn("WRONGPASS", self.tool("--backup", at, self.new_directory(), "-a", "sesame", code=1))
+
+    def test_user_is_a_directive_for_the_server_and_a_login_for_a_tool(self):
+        server = self.start(config="user default off\nuser ops on >sesame ~* &* +@all\n", wait=False)
+        at = f"{HOST}:{server.port}"
+        wait_for(lambda: "Ready to accept" in server.log(), "the start")
+        self.all_tools(at, "--user", "ops", VALKEYCLI_AUTH="sesame")
+        self.all_tools(f"redis://ops:sesame@{at}")
+        self.assertIn("needs a password", self.tool("--status", at, "--user", "ops", code=2))
+        bundle = self.new_directory()
+        self.tool("--status", at, "--user=ops", "--pass=sesame", "--bundle", bundle)
+        self.assertEqual([path for path in Path(bundle).rglob("*") if path.is_file() and b"sesame" in path.read_bytes()], [])
+        self.assertIn(b"ops", self.start({"user": "ops"}).ask("ACL", "USERS"))
+
+    def test_a_variable_for_another_server_does_no_harm(self):
+        self.all_tools(f"{HOST}:{self.start().port}", VALKEYCLI_AUTH="sesame")
+
+    def test_a_server_without_auth_does_not_echo_the_password(self):
+        at = f"{HOST}:{self.start(config='rename-command AUTH LOGIN').port}"
+        self.assertIn("no AUTH", self.tool("--backup", at, self.new_directory(), "-a", "sesame", code=1))
+
+    def test_no_error_shows_the_password(self):
+        at = f"{HOST}:{free_port()}"
+        for address in (f"redis://:sesame@{at}", f"http://u:sesame@{at}", f"u:sesame@{at}", "redis://:sesame", f"redis://u:sesame%@{at}",
+                        f"redis://{at}?password=sesame", f"redis://:sesame@{HOST}:99999", f"redis://{at}/sesame"):
+            self.tool("--status", address, code=2)
+            self.tool("--backup", address, self.new_directory(), code=1)
+            self.tool("--compare", at, address, code=1)
+        for words in (["--stauts"], ["--list"], ["--check"], ["--backup", at], []):
+            self.tool(*words, f"redis://:sesame@{at}", code=1)
+        for words in (["-asesame"], ["--pas", "sesame"], ["--password=sesame"], ["-p", "sesame"], ["--tls=sesame"]):
+            self.tool("--status", at, *words, code=2)
+        self.assertIn("all databases", self.tool("--restore", f"redis://{at}/3", self.folder, code=1))
+
+
+class Tls(ToolCase):
+    def setUp(self):
+        super().setUp()
+        self.certificates = Certificates(self.path("ca"))
+        self.certificates.make("node")
+        self.ca = self.certificates.path("ca.crt")
+
+    def serve(self, name="node", **more):
+        port = free_port()
+        os.mkdir(folder := self.new_directory())
+        server = self.start(self.certificates.flags(name, port, **{"tls_auth_clients": "no", **more}), folder=folder)
+        return server, f"{HOST}:{port}"
+
+    def test_a_ca_is_enough_unless_the_server_asks_for_a_certificate(self):
+        _, at = self.serve()
+        self.all_tools(f"rediss://{at}", "--cacert", self.ca)
+        self.assertIn("need --tls", self.tool("--status", at, "--cacert", self.ca, code=2))
+        _, at = self.serve(tls_auth_clients="yes")
+        self.tool("--status", at, "--tls", "--cacert", self.ca, code=2)
+        self.all_tools(at, *self.certificates.cli("node"))
+
+    def test_a_certificate_of_another_ca_is_refused(self):
+        _, at = self.serve()
+        other = Certificates(self.path("other")).path("ca.crt")
+        self.assertIn("certificate verify failed", self.tool("--status", at, "--tls", "--cacert", other, code=2))
+        self.assertIn("--cacert", self.tool("--backup", f"rediss://{at}", self.new_directory(), code=1, SSL_CERT_FILE=other))
+
+    def test_with_the_systems_cas_the_certificate_must_name_the_host(self):
+        _, at = self.serve()
+        self.assertIn("mismatch", self.tool("--status", f"rediss://{at}", code=2, SSL_CERT_FILE=self.ca))
+        Path(self.certificates.path("node.ext")).write_text(f"subjectAltName=IP:{HOST}\n", encoding="ascii")
+        openssl("x509", "-req", "-in", "node.csr", "-CA", "ca.crt", "-CAkey", "ca.key", "-extfile", "node.ext", "-out", "node.crt",
+                folder=self.certificates.folder)
+        _, at = self.serve()
+        self.tool("--status", f"rediss://{at}", SSL_CERT_FILE=self.ca)
+
+    def test_a_discovered_node_is_verified_too(self):
+        primary, at = self.serve()
+        other = Certificates(self.path("other"))
+        other.make("node")
+        self.serve(tls_cert_file=other.path("node.crt"), tls_key_file=other.path("node.key"), tls_replication="yes",
+                   replicaof=at.replace(":", " "))
+        wait_for(lambda: "state=online" in primary.info("replication").get("slave0", ""), "the replica")
+        self.assertIn("certificate verify failed", self.tool("--status", f"rediss://{at}", "--cacert", self.ca, "--json", code=1))
+
+
+class Help(ToolCase):
+    def test_each_tool_explains_its_flags_within_80_columns(self):
+        for tool in ("status", "backup", "restore", "compare", "check", "repair", "list", "forget"):
+            text = self.tool(f"--{tool}", "--help")
+            self.assertIn(f"Usage: norn-server --{tool} ", text)
+            self.assertEqual([line for line in text.splitlines()[1:] if len(line) > 80], [])
+        self.assertRegex(self.tool("--restore", "x:1", "-h"), r"--dry-run +print what")
+
+    def test_a_mistyped_flag_gets_the_nearest_one(self):
+        for words, meant, code in ((["--stauts", "x:1"], "--status", 1), (["--status", "x:1", "--jsno"], "--json", 2),
+                                   (["--status", "x:1", "-json"], "--json", 2), (["--restore", "x:1", "d", "--dryrun"], "--dry-run", 1),
+                                   (["--backup", "x:1", "d", "--requirpass", "sesame"], "--requirepass", 1)):
+            said = self.tool(*words, code=code)
+            self.assertIn(f"did you mean '{meant}'?", said)
+            self.assertNotIn("FATAL", said)
+
+    def test_the_simulator_has_the_servers_version_and_a_plain_help(self):
+        version = subprocess.run([sim_help.NORN_SIM, "--version"], capture_output=True, text=True, timeout=60, check=True).stdout
+        self.assertEqual(version.split(), ["norn-sim", self.tool("--version").split()[1]])
+        self.assertRegex(sim_help.help_text("serve"), r"(?s)--zones N .*\[from 1 to 26\].*--stepped  ")
+        for verb in sim_help.verbs():
+            self.assertNotRegex(sim_help.help_text(verb), r"\b(UINT|INT|FLOAT|TEXT|REQUIRED)\b|Excludes:|Needs:")
+
+    def test_the_log_states_the_persistence_and_memory_settings(self):
+        log = self.start({"save": ""}).log()
+        self.assertIn('Persistence: appendonly no, save "" (no write is saved automatically)', log)
+        self.assertIn("Memory: maxmemory 0 (no limit), maxmemory-policy noeviction", log)
+        log = self.start({"appendonly": "yes", "save": "60 1", "memory-limit": "1gb", "maxmemory": "50%"}).log()
+        self.assertIn('Persistence: appendonly yes, appendfsync everysec, save "60 1"\n', log)
+        self.assertIn("Memory: maxmemory 536870912 (512.0 MiB)", log)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,212 @@
+#include "server/tools/tool_command.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "engine/base/suggestion.h"
+#include "engine/config/table.h"
+
+namespace norn::server {
+namespace {
+
+using Args = std::vector<std::string>;
+
+std::string_view FlagName(std::string_view arg) { return arg.substr(0, arg.find_first_of("= ")); }
+
+std::optional<ToolFlag> FindFlag(const Tool& tool, std::string_view name) {
+  for (const ToolFlag& flag : FlagsOf(tool)) {
+    if (flag.name == name) return flag;
+  }
+  return std::nullopt;
+}
+
+bool IsServerOption(std::string_view flag) {
+  return flag.starts_with("--") && config::FindOption(flag.substr(2)) != nullptr;
+}
+
+// Returns true if the next argument is a value, even if it looks like a flag. Only --save may lack its value.
+bool TakesValue(std::string_view arg) {
+  if (IsServerOption(arg)) return arg.substr(2) != "save";
+  return std::ranges::any_of(Tools(), [arg](const Tool& tool) {
+    const std::optional<ToolFlag> flag = FindFlag(tool, arg);
+    return flag && !flag->value.empty();
+  });
+}
+
+// Returns the indexes of all arguments except the values that TakesValue announces.
+std::vector<size_t> NonValues(const Args& args) {
+  std::vector<size_t> indexes;
+  for (size_t i = 0; i < args.size(); i += TakesValue(args[i]) ? 2 : 1) indexes.push_back(i);
+  return indexes;
+}
+
+// Returns the closest of `flags` and the server's options, if `flag` looks like a mistyped one; otherwise "".
+std::string ClosestFlag(std::string_view flag, const std::vector<std::string_view>& flags) {
+  std::vector<std::string_view> names = {"help"};
+  for (const std::string_view one : flags) {
+    if (one.starts_with("--")) names.push_back(one.substr(2));
+  }
+  for (const config::Row& row : config::OptionTable()) names.push_back(row.name);
+  const std::string_view name = flag.substr(flag.starts_with("--") ? 2 : 1);
+  const bool lacks_dash = !flag.starts_with("--") && std::ranges::count(names, name) > 0;
+  const std::string_view closest = lacks_dash ? name : ClosestName(name, names);
+  return closest.empty() ? "" : fmt::format("--{}", closest);
+}
+
+absl::Status UnknownFlag(std::string_view flag, std::string_view meant) {
+  return absl::InvalidArgumentError(
+      fmt::format("unknown flag {} (did you mean '{}'?)", flag, meant));
+}
+
+// Later errors would repeat such an argument as the name of a file or an archive.
+absl::Status RefuseUrlWithLogin(std::string_view arg) {
+  const size_t scheme_end = arg.find("://");
+  if (scheme_end == std::string_view::npos || arg.starts_with("--") ||
+      arg.find('@', scheme_end) == std::string_view::npos) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      "a URL with a login is allowed only as the address after --status, --backup, --restore or "
+      "--compare");
+}
+
+// The loader of the configuration reports a server's other mistakes.
+absl::Status CheckServerArgs(const Args& args) {
+  std::vector<std::string_view> tools;
+  for (const Tool& tool : Tools()) tools.push_back(tool.name);
+  for (const size_t i : NonValues(args)) {
+    const std::string_view flag = FlagName(args[i]);
+    if (!flag.starts_with("--") || IsServerOption(flag)) continue;
+    const std::string meant = ClosestFlag(flag, tools);
+    if (FindTool(meant) != nullptr) return UnknownFlag(flag, meant);
+  }
+  return args.empty() ? absl::OkStatus() : RefuseUrlWithLogin(args.front());
+}
+
+absl::Status CheckToolArg(const Tool& tool, std::string_view arg) {
+  if (absl::Status status = RefuseUrlWithLogin(arg); !status.ok()) return status;
+  const std::string_view flag = FlagName(arg);
+  if (!flag.starts_with('-') || flag == tool.name || FindFlag(tool, flag) || IsServerOption(flag)) {
+    return absl::OkStatus();
+  }
+  std::vector<std::string_view> flags;
+  for (const ToolFlag& own : FlagsOf(tool)) flags.push_back(own.name);
+  if (const std::string meant = ClosestFlag(flag, flags); !meant.empty()) {
+    return UnknownFlag(flag, meant);
+  }
+  if (flag.starts_with("-a") && tool.addresses_max > 0) {
+    return absl::InvalidArgumentError("-a needs a space before the password");
+  }
+  return absl::OkStatus();
+}
+
+// Returns false if `name` is no flag for logins or TLS.
+bool SetLoginFlag(std::string_view name, const std::string& value, ToolLogin* login) {
+  if (name == "-a" || name == "--pass") {
+    login->password = value;
+  } else if (name == "--user") {
+    login->user = value;
+  } else if (name == "--cacert") {
+    login->ca_file = value;
+  } else if (name == "--cert") {
+    login->cert_file = value;
+  } else if (name == "--key") {
+    login->key_file = value;
+  } else if (name == "--tls") {
+    login->tls = true;
+  } else {
+    return name == "-u" || name == "--no-auth-warning";
+  }
+  return true;
+}
+
+absl::Status TakeLoginFlags(const Tool& tool, Args* args, ToolLogin* login) {
+  Args rest;
+  for (const size_t i : NonValues(*args)) {
+    const std::string& arg = (*args)[i];
+    const std::string_view name = FlagName(arg);
+    const bool has_next = TakesValue(arg) && i + 1 < args->size();
+    const std::string value =
+        has_next ? (*args)[i + 1] : arg.substr(std::min(name.size() + 1, arg.size()));
+    if (!SetLoginFlag(name, value, login)) {
+      rest.push_back(arg);
+      if (has_next) rest.push_back(value);
+      continue;
+    }
+    const bool needs_value = !FindFlag(tool, name).value_or(ToolFlag{}).value.empty();
+    if (needs_value != (has_next || name != arg)) {
+      return absl::InvalidArgumentError(
+          fmt::format("{} {}", name, needs_value ? "needs a value" : "takes no value"));
+    }
+  }
+  *args = std::move(rest);
+  return absl::OkStatus();
+}
+
+// Moves the addresses directly after the tool's name, before any of the tool's own flags. Requires: the name is the first argument.
+absl::Status TakeAddresses(const Tool& tool, Args* args, ToolLogin* login) {
+  for (const size_t i : NonValues(*args)) {
+    if (std::ssize(login->servers) == tool.addresses_max) break;
+    std::string& arg = (*args)[i];
+    if (i == 0 || FindFlag(tool, arg)) continue;
+    if (arg.starts_with("--") || arg.find(':') == std::string::npos) break;
+    absl::StatusOr<ServerUrl> url = ParseServerUrl(arg);
+    if (!url.ok()) return url.status();
+    if (url->names_database && (tool.name == "--backup" || tool.name == "--restore")) {
+      return absl::InvalidArgumentError(fmt::format(
+          "{} works on all databases: remove the database number from the URL", tool.name));
+    }
+    arg = url->address;
+    login->servers.push_back(*std::move(url));
+    const auto address = args->begin() + static_cast<ptrdiff_t>(i);
+    std::rotate(args->begin() + std::ssize(login->servers), address, address + 1);
+  }
+  return absl::OkStatus();
+}
+
+// Moves the tool's name and the arguments after it before the others, so that `norn.conf --check` is `--check norn.conf`.
+void MoveToolToFront(const Tool& tool, Args* args) {
+  for (const size_t i : NonValues(*args)) {
+    if ((*args)[i] != tool.name) continue;
+    const auto name = args->begin() + static_cast<ptrdiff_t>(i);
+    const bool has_arguments = name + 1 != args->end() && !name[1].starts_with("--");
+    const auto end =
+        has_arguments ? std::find_if(name + 1, args->end(),
+                                     [](const std::string& arg) { return arg.starts_with("--"); })
+                      : name + 1;
+    std::rotate(args->begin(), name, end);
+    return;
+  }
+}
+
+absl::Status TakeToolArgs(const Tool& tool, Args* args, ToolLogin* login) {
+  if (tool.addresses_max > 0) {
+    if (absl::Status status = TakeLoginFlags(tool, args, login); !status.ok()) return status;
+  }
+  MoveToolToFront(tool, args);
+  absl::Status status = TakeAddresses(tool, args, login);
+  for (const size_t i : NonValues(*args)) status.Update(CheckToolArg(tool, (*args)[i]));
+  return status;
+}
+
+}  // namespace
+
+ToolCommand TakeToolCommand(Args* args) {
+  ToolCommand command;
+  for (const size_t i : NonValues(*args)) {
+    const std::string& arg = (*args)[i];
+    if (command.tool == nullptr) command.tool = FindTool(arg);
+    // valkey-cli takes -h HOST, so only a final -h asks for help.
+    command.wants_help |= arg == "--help" || (arg == "-h" && i + 1 == args->size());
+  }
+  if (command.tool == nullptr) return {.error = CheckServerArgs(*args)};
+  if (!command.wants_help) command.error = TakeToolArgs(*command.tool, args, &command.login);
+  return command;
+}
+
+}  // namespace norn::server

@@ -1,0 +1,36 @@
+#pragma once
+// Lists the tools of norn-server and their flags, for --help and for the check of a command line.
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace norn::server {
+
+struct ToolFlag {
+  std::string_view name;
+  std::string_view value;  // the placeholder for its value; empty: the flag takes none
+  std::string_view meaning;
+};
+
+struct Tool {
+  std::string_view name;
+  std::string_view arguments;
+  std::string_view summary;
+  std::span<const ToolFlag> own_flags = {};
+  int addresses_max = 0;  // how many of its first arguments may be addresses of servers
+};
+
+std::span<const Tool> Tools();
+
+// Returns the tool that `flag` starts, or null.
+const Tool* FindTool(std::string_view flag);
+
+// Returns the tool's own flags and, if it connects to servers, the flags for logins and TLS.
+std::vector<ToolFlag> FlagsOf(const Tool& tool);
+
+// Returns the text for `norn-server TOOL --help`.
+std::string HelpOf(const Tool& tool);
+
+}  // namespace norn::server
