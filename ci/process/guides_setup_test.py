@@ -24,8 +24,8 @@ class Guides(GuideCase):
         self.assertEqual(server.ask("GET", "greeting"), b"hello")
 
     def test_a_shard_with_a_password_and_tls(self):
-        # The runner refuses the machine's directories, so the files get the paths that the page's `sed` would give them.
-        directories = dict.fromkeys(("/etc/norn", "/var/lib/norn", "/var/log/norn"), "$PWD/$ip")
+        # The runner refuses the machine's directories, so the file gets a placeholder for the page's `sed` to replace.
+        directories = dict.fromkeys(("/etc/norn", "/var/lib/norn", "/var/log/norn", "/(etc|var/lib|var/log)/norn"), "NODE_DIRECTORY")
         self.assertIn('"paid"', self.play("shard.md", replace=directories))
 
     def test_synchronous_replication_goes_on_and_off(self):
