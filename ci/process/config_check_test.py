@@ -95,6 +95,7 @@ class OtherFiles(CheckCase):
         files = {"norn.conf": (b"# TS:1\r\nport 1\r\n", 0, 2), "wide.conf": ("port 1\n".encode("utf-16"), 0, 2), "empty.conf": (b"", 0, 2),
                  "dump.rdb.gz": (packed, 2, 2), "dump.rdb": (packed, 1, 1), "appendonly.aof": (packed, 1, 1), "norn.conf.gz": (packed, 2, 2),
                  "notes.md": (b"# Notes\r\n* one\r\n", 2, 2), "env": (b"REDIS_URL=sesame\n", 2, 2), "password": (b"open sesame\n", 2, 2),
+                 "dump.rdb.bak": (b"?EDIS0011\nport 1\n", 1, 1), "appendonly.aof.1": (b"?3\r\n", 1, 1),
                  "zeros": (bytes(5000), 2, 2), "app.manifest": (b"<assembly/>\n", 1, 1)}
         for name, (content, checked, repaired) in files.items():
             with self.subTest(name):
@@ -104,6 +105,30 @@ class OtherFiles(CheckCase):
                 self.assertNotIn("sesame", said)
                 self.assertEqual(Path(self.path(name)).read_bytes(), content)
         self.assertEqual(sorted(os.listdir(self.folder)), sorted(files))
+
+    def test_a_foreign_manifest_and_the_file_of_its_name_are_left_unchanged(self):
+        for manifest in (b"sha256 0123\n", b""):
+            files = {"norn.conf": b"port 1\n", "norn.conf.manifest": manifest}
+            for name, content in files.items():
+                self.write(name, content)
+            for path in ("norn.conf.manifest", "."):
+                with self.subTest(manifest=manifest, path=path):
+                    self.assertNotIn("--repair", self.tool("--check", path, code=2) + self.tool("--repair", path, code=2))
+                    self.assertEqual({file.name: file.read_bytes() for file in Path(self.folder).iterdir()}, files)
+
+    def test_the_manifest_of_an_old_servers_aof_is_rebuilt(self):
+        self.write("appendonly.aof", encode(["SET", "a", "1"]))
+        self.write("appendonly.aof.manifest", "junk\n")
+        self.assertIn("--repair", self.tool("--check", "appendonly.aof.manifest", code=1))
+        self.assertIn("1 keys", self.tool("--repair", "appendonly.aof.manifest", code=0))
+
+    def test_only_a_configuration_is_checked_from_a_pipe(self):
+        inputs = {b"": 2, b"REDIS0011\nsesame": 2, encode(["SET", "a", "sesame"]): 2, gzip.compress(b"port 1\n"): 2, b"port 1\n": 0, b"prot 1\n": 1}
+        for path in ("-", "/dev/stdin"):
+            for text, code in inputs.items():
+                done = subprocess.run([NORN, "--check", path], input=text, capture_output=True, timeout=60, check=False)
+                self.assertEqual((done.returncode, b"not checked" in done.stdout), (code, code == 2), (path, text, done.stdout))
+                self.assertNotIn(b"sesame", done.stdout + done.stderr)
 
     def test_a_compressed_snapshot_in_a_directory_is_named_as_such(self):
         self.write("dump.rdb", gzip.compress(b"REDIS0011"))

@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -287,6 +288,33 @@ std::string Printable(std::string line) {
   return line;
 }
 
+// Returns why the text from a pipe cannot be checked as a configuration, or "" if it can.
+std::string WhyNoConfig(std::string_view text) {
+  if (text.find_first_not_of(" \t\r\n") == std::string_view::npos) return "it is empty";
+  if (HasDataFormat("", text)) return "it is a snapshot or an append-only log";
+  const std::string_view compressor = CompressorOf(text);
+  return compressor.empty() ? "" : fmt::format("it is compressed with {}", compressor);
+}
+
+// Returns `files`, changed to store the text of the first pipe that is read, because a pipe can be read only once.
+config::FileAccess KeepingPipedText(config::FileAccess files, std::optional<std::string>* piped) {
+  files.read_file = [read = files.read_file, piped](const std::string& path) {
+    absl::StatusOr<std::string> text = read(path);
+    std::error_code unknown;
+    if (text.ok() && !*piped && std::filesystem::is_fifo(path, unknown)) *piped = *text;
+    return text;
+  };
+  return files;
+}
+
+int RefusePipedText(std::string_view name, std::string_view why) {
+  PrintLine(
+      fmt::format("{}: not checked, because {}. Only a configuration can be checked from a pipe: "
+                  "unpack data into a file, and check that file.",
+                  name, why));
+  return 2;
+}
+
 }  // namespace
 
 bool IsConfigFile(const std::string& path) {
@@ -303,7 +331,9 @@ bool IsConfigFile(const std::string& path) {
   if (HasDataFormat(name.string(), head) || !CompressorOf(head).empty()) return false;
   if (name.extension() == ".conf") return true;
   // The values in a damaged data file may look like directives.
-  if (name.extension() == ".aof" || name.extension() == ".rdb") return false;
+  for (const std::string_view part : {".aof.", ".rdb."}) {
+    if ((name.string() + ".").find(part) != std::string::npos) return false;
+  }
   const absl::StatusOr<std::string> text = PlainText(head);
   return text.ok() && text->find('\0') == std::string::npos && config::HasDirective(*text);
 }
@@ -312,14 +342,24 @@ int RunConfigCheck(const config::CommandLine& command_line, std::string_view std
                    const config::FileAccess& files, const config::Variables& variables,
                    LocalProviderRules local) {
   IgnoreNuisanceSignals();
-  config::LoadReport report = config::LoadWithReport(command_line, stdin_text, files, variables);
+  const std::string name = command_line.file.value_or("standard input");
+  if (const std::string why = WhyNoConfig(stdin_text); !command_line.file && !why.empty()) {
+    return RefusePipedText(name, why);
+  }
+  std::error_code unknown;
+  const bool is_pipe = command_line.file && std::filesystem::is_fifo(name, unknown);
+  std::optional<std::string> piped;
+  config::LoadReport report = config::LoadWithReport(
+      command_line, stdin_text, is_pipe ? KeepingPipedText(files, &piped) : files, variables);
+  if (const std::string why = piped ? WhyNoConfig(*piped) : ""; !why.empty()) {
+    return RefusePipedText(name, why);
+  }
   // The idle node gets the defaults, because it could not be made from a wrong configuration.
   return RunWithIdleNode(config::Config(), [&](Node& node) {
     ConfigChecker(node.env(), files, report, local).Run();
     for (const std::string& remark : report.config.remarks)
       PrintLine(Printable("Warning: " + remark));
     for (const std::string& error : report.errors) PrintLine(Printable(error));
-    const std::string name = command_line.file.value_or("standard input");
     const size_t count = report.errors.size();
     PrintLine(count == 0 ? name + ": the configuration is valid"
                          : fmt::format("{}: the configuration has {} error{}", name, count,

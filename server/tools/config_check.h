@@ -19,7 +19,7 @@ struct LocalProviderRules {
 // Returns true if `path` is a configuration by its content or its name, or is "-" or a pipe.
 bool IsConfigFile(const std::string& path);
 
-// Prints the errors and a summary. Returns the exit code: 0 without errors, otherwise 1.
+// Prints the errors and a summary. Returns the exit code: 0 without errors, 1 with errors, and 2 if a pipe holds no configuration.
 int RunConfigCheck(const config::CommandLine& command_line, std::string_view stdin_text,
                    const config::FileAccess& files, const config::Variables& variables,
                    LocalProviderRules local);

@@ -67,6 +67,14 @@ FileCheck::Result CheckStored(Node& node, const FileCheckRequest& request) {
   return status.ok() ? FileCheck::Result::kWhole : ResultOfError(status);
 }
 
+bool BeginsAsData(const std::filesystem::path& path) {
+  std::ifstream file(path, std::ios::binary);
+  std::string head(kFileHeadBytes, '\0');
+  file.read(head.data(), kFileHeadBytes);
+  head.resize(static_cast<size_t>(file.gcount()));
+  return HasDataFormat(path.filename().string(), head);
+}
+
 // Returns true if the manifest's directory has a file from which a repair could rebuild the manifest.
 bool HasLogFiles(const std::filesystem::path& manifest) {
   std::error_code unknown;
@@ -74,7 +82,7 @@ bool HasLogFiles(const std::filesystem::path& manifest) {
       std::filesystem::absolute(manifest, unknown).parent_path(), unknown);
   return std::any_of(begin(files), end(files), [&](const std::filesystem::directory_entry& file) {
     const std::filesystem::path name = file.path().filename();
-    if (name == manifest.stem()) return true;
+    if (name == manifest.stem()) return BeginsAsData(file.path());
     return name.string().starts_with(manifest.stem().string() + ".") &&
            (name.extension() == ".aof" || name.extension() == ".rdb");
   });
@@ -85,14 +93,10 @@ bool MayBeRepaired(std::filesystem::path path, const config::Options& options) {
   std::error_code unknown;
   if (std::filesystem::is_directory(path, unknown)) path /= options.dbfilename;
   const std::string name = path.filename().string();
-  std::ifstream file(path, std::ios::binary);
-  if (!file) return true;
+  if (!std::ifstream(path)) return true;
   if (name.ends_with(".manifest")) return HasLogFiles(path);
-  std::string head(kFileHeadBytes, '\0');
-  file.read(head.data(), kFileHeadBytes);
-  head.resize(static_cast<size_t>(file.gcount()));
   const std::string manifest = ManifestNameOf(name);
-  return HasDataFormat(name, head) ||
+  return BeginsAsData(path) ||
          (!manifest.empty() && std::filesystem::exists(path.parent_path() / manifest, unknown));
 }
 

@@ -61,6 +61,26 @@ std::string UnknownFormatLine(const std::string& path, std::string_view head) {
                          : fmt::format("It is compressed with {}: unpack it first.", compressor));
 }
 
+absl::StatusOr<std::string> ReadHead(env::Disk& disk, const std::string& path) {
+  const auto file = disk.Open(path, env::OpenMode::kRead);
+  if (!file.ok()) return file.status();
+  std::string head(kFileHeadBytes, '\0');
+  const auto read = (*file)->Read(0, {head.data(), head.size()});
+  if (!read.ok()) return read.status();
+  head.resize(*read);
+  return head;
+}
+
+// A file of unknown format counts as damaged if its name is that of a data file, or of an uncompressed copy such as dump.rdb.bak.
+FileCheck::Result ResultOfUnknownFormat(std::string_view name, std::string_view head,
+                                        const config::Options& options) {
+  const bool is_data =
+      name.ends_with(".rdb") || name.ends_with(".aof") || name == options.dbfilename;
+  const bool is_copy = name.find(".rdb.") != name.npos || name.find(".aof.") != name.npos;
+  return is_data || (is_copy && CompressorOf(head).empty()) ? FileCheck::Result::kDamaged
+                                                            : FileCheck::Result::kFailed;
+}
+
 std::string Describe(const AofFault& fault) {
   const uint64_t bytes = fault.end - fault.begin;
   switch (fault.kind) {
@@ -185,20 +205,13 @@ FileCheck::Result FileCheck::CheckFile(const std::string& file, bool repair) {
     return CheckManifest(NamesIn(folder, name.substr(0, name.size() - kManifestEnd.size())),
                          repair);
   }
-  const auto opened = disk().Open(file, env::OpenMode::kRead);
-  if (!opened.ok()) return Fail(opened.status());
-  std::string head(kFileHeadBytes, '\0');
-  const auto read = (*opened)->Read(0, {head.data(), head.size()});
-  if (!read.ok()) return Fail(read.status());
-  head.resize(*read);
-  if (!HasDataFormat(name, head) && !IsPartOfLog(disk(), folder, name)) {
-    tell_(UnknownFormatLine(file, head));
-    // A server would try to load a file of such a name, and fail.
-    const bool named_as_data =
-        name.ends_with(".rdb") || name.ends_with(".aof") || name == options().dbfilename;
-    return named_as_data ? Result::kDamaged : Result::kFailed;
+  const absl::StatusOr<std::string> head = ReadHead(disk(), file);
+  if (!head.ok()) return Fail(head.status());
+  if (!HasDataFormat(name, *head) && !IsPartOfLog(disk(), folder, name)) {
+    tell_(UnknownFormatLine(file, *head));
+    return ResultOfUnknownFormat(name, *head, options());
   }
-  const bool begins_as_snapshot = persist::BeginsAsSnapshot(head);
+  const bool begins_as_snapshot = persist::BeginsAsSnapshot(*head);
   // A log may begin with a snapshot, and is told by its name.
   if (begins_as_snapshot && !name.ends_with(".aof")) return CheckSnapshot(file, repair);
   persist::AofManifest one;
@@ -244,6 +257,15 @@ FileCheck::Result FileCheck::CheckManifest(const persist::AofNames& names, bool 
   if (!manifest.ok()) {
     const Result failed = Fail(manifest.status());
     return absl::IsDataLoss(manifest.status()) ? Result::kDamaged : failed;
+  }
+  // Any file NAME beside a file NAME.manifest looks like the base of an old server, so its content decides.
+  if (manifest->base && manifest->base->name == names.prefix) {
+    const absl::StatusOr<std::string> head = ReadHead(disk(), names.Path(names.prefix));
+    if (!head.ok()) return Fail(head.status());
+    if (!HasDataFormat(names.prefix, *head)) {
+      tell_(UnknownFormatLine(names.Path(names.prefix), *head));
+      return ResultOfUnknownFormat(names.prefix, *head, options());
+    }
   }
   tell_("A repair writes the manifest again, from the files that are there:");
   if (manifest->base) tell_("  " + manifest->base->name);
