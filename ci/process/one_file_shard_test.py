@@ -11,6 +11,7 @@ from harness import EVENT_LOOP, NORN, FolderCase, free_port, wait_for
 from wire import Wire
 
 HOSTS = ("127.0.0.1", "127.0.0.2", "127.0.0.3")
+ABSENT = ("192.0.2.1", "192.0.2.2")  # reserved for documentation, so no machine has them
 
 
 class OneFile(FolderCase):
@@ -24,7 +25,12 @@ class OneFile(FolderCase):
 
     def start_node(self, host, *flags):
         os.makedirs(self.path(host), exist_ok=True)
-        node = subprocess.Popen([NORN, self.path("norn.conf"), "--dir", self.path(host), "--bind", host, "--bind-source-addr", host, *flags])
+        # As in the guide, `bind` has three optional addresses, of which the machine has one.
+        bind = [f"-{address}" for address in ABSENT]
+        bind.insert(HOSTS.index(host), f"-{host}")
+        # The first host is the kernel's own choice of source address, as a machine's only address would be.
+        source = [] if host == HOSTS[0] else ["--bind-source-addr", host]
+        node = subprocess.Popen([NORN, self.path("norn.conf"), "--dir", self.path(host), "--bind", *bind, *source, *flags])
         self.addCleanup(node.wait)
         self.addCleanup(node.kill)
         self.nodes[host] = node
