@@ -110,6 +110,18 @@ class Compare(PeerCase):
         code, said = compare(old[0].port, new.port)
         self.assertEqual((code, said.count(" -> norn"), said.count("is not a replica"), said.count("maxmemory-policy")), (2, 3, 2, 1), said)
 
+    def test_the_nodes_of_one_cluster_get_the_logins_of_both_urls(self):
+        old, new = [self.node(path=PEER) for _ in range(3)], [self.node(), self.node()]
+        self.create(old, 0)
+        for node, primary in zip(new, old):
+            self.cli("add-node", f"{HOST}:{node.port}", f"{HOST}:{primary.port}", "--cluster-slave", "--cluster-master-id", me(primary).id)
+            wait_for(lambda node=node: linked(node), "the new node has a copy", 60)
+        for node in old + new:
+            node.ask("CONFIG", "SET", "requirepass", "old" if node in old else "new")
+        done = subprocess.run([NORN, "--compare", f"redis://:old@{HOST}:{old[0].port}", f"redis://:new@{HOST}:{new[0].port}"], text=True,
+                              capture_output=True, timeout=120, check=False)
+        self.assertEqual((done.returncode, done.stdout.count(" -> norn")), (2, 3), done.stdout + done.stderr)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -3,7 +3,10 @@
 
 import itertools
 import os
+import socket
+import ssl
 import subprocess
+import threading
 import unittest
 from pathlib import Path
 
@@ -30,6 +33,10 @@ class ToolCase(FolderCase):
 
     def new_directory(self):
         return self.path(f"out{next(self.numbers)}")
+
+    def made_directory(self):
+        os.mkdir(folder := self.new_directory())
+        return folder
 
     def all_tools(self, address, *flags, **variables):
         backup = self.new_directory()
@@ -64,6 +71,19 @@ class Logins(ToolCase):
         self.assertEqual([path for path in Path(bundle).rglob("*") if path.is_file() and b"sesame" in path.read_bytes()], [])
         self.assertIn(b"ops", self.start({"user": "ops"}).ask("ACL", "USERS"))
 
+    def test_a_unix_socket_as_a_url(self):
+        self.start({"unixsocket": self.path("norn@1.sock")})
+        self.all_tools("unix://" + self.path("norn@1.sock"))
+        self.tool("--status", "unix://:sesame@" + self.path("norn@1.sock"), code=2)
+
+    def test_compare_sends_the_login_of_a_url_only_to_its_server(self):
+        servers = {password: self.start({"requirepass": password}, folder=self.made_directory()) for password in ("sesame1", "sesame2")}
+        self.tool("--compare", *(f"redis://:{password}@{HOST}:{server.port}" for password, server in servers.items()), code=2)
+        for password, server in servers.items():
+            with server.wire() as wire:
+                wire.run("AUTH", password)
+                self.assertEqual(wire.run("ACL", "LOG"), [])
+
     def test_a_variable_for_another_server_does_no_harm(self):
         self.all_tools(f"{HOST}:{self.start().port}", VALKEYCLI_AUTH="sesame")
 
@@ -94,8 +114,7 @@ class Tls(ToolCase):
 
     def serve(self, name="node", **more):
         port = free_port()
-        os.mkdir(folder := self.new_directory())
-        server = self.start(self.certificates.flags(name, port, **{"tls_auth_clients": "no", **more}), folder=folder)
+        server = self.start(self.certificates.flags(name, port, **{"tls_auth_clients": "no", **more}), folder=self.made_directory())
         return server, f"{HOST}:{port}"
 
     def test_a_ca_is_enough_unless_the_server_asks_for_a_certificate(self):
@@ -120,6 +139,35 @@ class Tls(ToolCase):
                 folder=self.certificates.folder)
         _, at = self.serve()
         self.tool("--status", f"rediss://{at}", SSL_CERT_FILE=self.ca)
+        self.tool("--status", f"rediss://{at}", "--cacert", self.ca, SSL_CERT_FILE=self.ca)
+
+    def test_with_public_cas_in_cacert_the_certificate_must_name_the_host(self):
+        _, at = self.serve()
+        cas = [self.ca] + [Certificates(self.path(f"ca{i}")).path("ca.crt") for i in range(9)]
+        for count, system, code in ((2, cas[2], 0), (2, cas[1], 2), (10, self.path("none"), 2)):
+            Path(self.path("bundle")).write_bytes(b"".join(Path(ca).read_bytes() for ca in cas[:count]))
+            said = self.tool("--status", f"rediss://{at}", "--cacert", self.path("bundle"), code=code, SSL_CERT_FILE=system)
+            self.assertEqual("mismatch" in said, code == 2, said)
+
+    def test_compare_ignores_endpoint_tls(self):
+        port = self.start().port
+        self.tool("--compare", f"{HOST}:{port}", "--endpoint-port", str(port), "--endpoint-tls", "yes")
+
+    def test_a_host_name_is_sent_as_sni_with_a_client_certificate(self):
+        names, context = [], ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(self.certificates.path("node.crt"), self.certificates.path("node.key"))
+        context.sni_callback = lambda _socket, name, _context: names.append(name)
+        with socket.create_server((HOST, free_port())) as listener:
+            listener.settimeout(60)
+
+            def accept_one():
+                with listener.accept()[0] as connection, listener:
+                    context.wrap_socket(connection, server_side=True).close()
+            thread = threading.Thread(target=accept_one)
+            thread.start()
+            self.tool("--compare", f"localhost:{listener.getsockname()[1]}", *self.certificates.cli("node"), code=1)
+            thread.join()
+        self.assertEqual(names, ["localhost"])
 
     def test_a_discovered_node_is_verified_too(self):
         primary, at = self.serve()

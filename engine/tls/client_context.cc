@@ -55,15 +55,18 @@ ContextOrError MakeClientContext(env::Env& env, const config::Options& options,
   ContextOrError context = has_only_ca ? WithoutCertificate(env, options.tls_ca_cert_file, host)
                                        : WithCertificate(env, options);
   if (!context.ok()) return context;
-  // No connection uses the context yet, so its parameters may still change.
+  // No connection uses the context yet, so its parameters and its server name (SNI) may still change.
   X509_VERIFY_PARAM* const check = SSL_CTX_get0_param((*context)->for_made());
   X509_VERIFY_PARAM_set1_host(check, nullptr, 0);
   X509_VERIFY_PARAM_set1_ip(check, nullptr, 0);
-  if (!checks_name || X509_VERIFY_PARAM_set1_ip_asc(check, host.c_str()) == 1 ||
-      X509_VERIFY_PARAM_set1_host(check, host.data(), host.size()) == 1) {
-    return context;
+  const bool is_ip = X509_VERIFY_PARAM_set1_ip_asc(check, host.c_str()) == 1;
+  if (!is_ip) const_cast<std::string&>((*context)->server_name()) = host;
+  if (!checks_name) {
+    X509_VERIFY_PARAM_set1_ip(check, nullptr, 0);
+  } else if (!is_ip && X509_VERIFY_PARAM_set1_host(check, host.data(), host.size()) != 1) {
+    return absl::InvalidArgumentError(fmt::format("'{}' is no host name", host));
   }
-  return absl::InvalidArgumentError(fmt::format("'{}' is no host name", host));
+  return context;
 }
 
 }  // namespace norn::tls

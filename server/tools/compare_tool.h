@@ -42,11 +42,13 @@ inline int RunCompareTool(net::compare::Request request, const config::Config& c
   const auto compare = [&](Node& node) -> absl::StatusOr<size_t> {
     const config::Options& options = node.config().options;
     ToolDialer tool_dialer(node.env(), config, login);
+    tool_dialer.IgnoreEndpointTls();
     if (absl::Status status = tool_dialer.Prepare(); !status.ok()) return status;
-    const net::Dialer dialer = tool_dialer.ForLinks();
+    const net::compare::Dialers dialers{.for_old = tool_dialer.ForLinks(login.servers.front()),
+                                        .for_new = tool_dialer.ForLinks(login.servers.back())};
     request.compression_bytes_min =
         static_cast<size_t>(std::max<int64_t>(options.value_compression_min, 1));
-    return net::compare::CompareServers(node.env(), dialer, request, PrintLine);
+    return net::compare::CompareServers(node.env(), dialers, request, PrintLine);
   };
   return RunWithIdleNode(config, [&](Node& node) {
     const absl::StatusOr<size_t> differences = compare(node);

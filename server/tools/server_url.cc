@@ -69,6 +69,15 @@ absl::Status ParseHostAndPort(std::string_view text, ServerUrl* url) {
   return absl::OkStatus();
 }
 
+// `path` is the text after "unix://". It is taken as an absolute path.
+absl::StatusOr<ServerUrl> ParseUnixUrl(std::string_view path) {
+  const bool has_slash = path.starts_with('/');
+  if ((!has_slash && path.find('@') != kNone) || path.find('?') != kNone) {
+    return absl::InvalidArgumentError("a unix:// URL must have no login and no query");
+  }
+  return ServerUrl{fmt::format("unix:{}{}", has_slash ? "" : "/", path)};
+}
+
 }  // namespace
 
 absl::StatusOr<ServerUrl> ParseServerUrl(std::string_view text) {
@@ -78,9 +87,10 @@ absl::StatusOr<ServerUrl> ParseServerUrl(std::string_view text) {
     return BadUrl("an address with a login needs a scheme");
   }
   const std::string scheme = Lower(text.substr(0, scheme_end));
+  if (scheme == "unix") return ParseUnixUrl(text.substr(scheme_end + kSchemeEnd.size()));
   ServerUrl url{.address = {}, .tls = scheme == "rediss" || scheme == "valkeys"};
   if (!url.tls && scheme != "redis" && scheme != "valkey") {
-    return BadUrl("the URL's scheme must be redis, rediss, valkey or valkeys");
+    return BadUrl("the URL's scheme must be redis, rediss, valkey, valkeys or unix");
   }
   text.remove_prefix(scheme_end + kSchemeEnd.size());
   // The last '@' ends the login, so that a password may have an unencoded '@' or '/'.

@@ -1,5 +1,5 @@
 #pragma once
-// Parses the address that a tool is given: HOST:PORT, unix:PATH, or a URL as valkey-cli takes it.
+// Parses the address that a tool is given: HOST:PORT, unix:PATH, unix://PATH, or a URL as valkey-cli takes it.
 
 #include <optional>
 #include <string>

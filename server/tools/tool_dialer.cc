@@ -1,9 +1,14 @@
 #include "server/tools/tool_dialer.h"
 
+#include <absl/strings/str_split.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <set>
+#include <sstream>
 #include <utility>
 
 #include "engine/base/status.h"
@@ -22,6 +27,37 @@ std::string VariableOr(const char* name, std::string_view fallback) {
 
 std::string PasswordInVariable() {
   return VariableOr("VALKEYCLI_AUTH", VariableOr("REDISCLI_AUTH", ""));
+}
+
+std::string SystemCaFile() {
+  return VariableOr("SSL_CERT_FILE", config::Defaults().s3_ca_cert_file);
+}
+
+// Returns the base64 text of each certificate in a PEM file, and none if the file cannot be read.
+std::set<std::string> CertificatesInFile(const std::string& path) {
+  std::error_code unknown;
+  if (!std::filesystem::is_regular_file(path, unknown)) return {};
+  std::ostringstream text;
+  text << std::ifstream(path).rdbuf();
+  std::vector<std::string> parts = absl::StrSplit(text.str(), "-----");
+  std::set<std::string> certificates;
+  for (size_t i = 1; i < parts.size(); ++i) {
+    if (!parts[i - 1].starts_with("BEGIN ") || !parts[i - 1].ends_with("CERTIFICATE")) continue;
+    std::erase_if(parts[i], [](char c) { return c <= ' '; });
+    certificates.insert(parts[i]);
+  }
+  return certificates;
+}
+
+// Returns true if the file has one of the system's CAs, or so many CAs that it is probably the bundle of another system.
+bool MayHavePublicCas(const std::string& path) {
+  constexpr size_t kBundleSizeMin = 10;
+  const std::set<std::string> given = CertificatesInFile(path);
+  if (given.size() >= kBundleSizeMin) return true;
+  std::set<std::string> system = CertificatesInFile(config::Defaults().s3_ca_cert_file);
+  system.merge(CertificatesInFile(SystemCaFile()));
+  return std::ranges::any_of(given,
+                             [&system](const std::string& ca) { return system.contains(ca); });
 }
 
 bool MayBeEndpoint(std::string_view address, const config::Options& options) {
@@ -53,16 +89,16 @@ ToolDialer::ToolDialer(env::Env& env, const config::Config& config, const ToolLo
     options.tls_client_cert_file = options.tls_client_key_file = "";
     options.tls_alt_cert_file = options.tls_alt_key_file = "";
   }
-  checks_names_ = options.tls_ca_cert_file.empty() && options.tls_ca_cert_dir.empty();
-  if (checks_names_) {
-    options.tls_ca_cert_file = VariableOr("SSL_CERT_FILE", config::Defaults().s3_ca_cert_file);
-  }
+  const bool names_no_ca = options.tls_ca_cert_file.empty() && options.tls_ca_cert_dir.empty();
+  if (names_no_ca) options.tls_ca_cert_file = SystemCaFile();
+  checks_names_ = names_no_ca || (!login.ca_file.empty() && MayHavePublicCas(login.ca_file));
 }
 
 absl::Status ToolDialer::Prepare() {
   if (login_.servers.empty()) return absl::InvalidArgumentError("the address must come first");
-  for (const net::Credentials& given : GivenLogins()) {
-    if (!given.password.empty()) continue;
+  for (const ServerUrl& server : login_.servers) {
+    const std::optional<net::Credentials> given = GivenLogin(server);
+    if (!given || !given->password.empty()) continue;
     return absl::InvalidArgumentError("a user needs a password: give -a, or set VALKEYCLI_AUTH");
   }
   if (login_.cert_file.empty() != login_.key_file.empty()) {
@@ -76,25 +112,18 @@ absl::Status ToolDialer::Prepare() {
   return absl::InvalidArgumentError("--cacert and --cert need --tls or a rediss:// address");
 }
 
-// Returns the logins of the command line, one for each address at most. Flags win over the parts of a URL.
-std::vector<net::Credentials> ToolDialer::GivenLogins() const {
-  std::vector<net::Credentials> logins;
-  for (const ServerUrl& server : login_.servers) {
-    net::Credentials given{.user = login_.user.empty() ? server.user : login_.user,
-                           .password = login_.password.value_or(server.password.value_or(""))};
-    if (given == net::Credentials()) continue;
-    if (given.password.empty()) given.password = PasswordInVariable();
-    if (std::ranges::count(logins, given) == 0) logins.push_back(std::move(given));
-  }
-  return logins;
+// Returns the command line's login for one address, if it has one. Flags win over the parts of a URL.
+std::optional<net::Credentials> ToolDialer::GivenLogin(const ServerUrl& server) const {
+  net::Credentials given{.user = login_.user.empty() ? server.user : login_.user,
+                         .password = login_.password.value_or(server.password.value_or(""))};
+  if (given == net::Credentials()) return std::nullopt;
+  if (given.password.empty()) given.password = PasswordInVariable();
+  return given;
 }
 
-std::vector<net::Credentials> ToolDialer::Logins() const {
-  std::vector<net::Credentials> logins = GivenLogins();
-  const auto has_login = [this](const ServerUrl& server) {
-    return login_.password || !login_.user.empty() || server.password || !server.user.empty();
-  };
-  if (!logins.empty() && std::ranges::all_of(login_.servers, has_login)) return logins;
+std::vector<net::Credentials> ToolDialer::Logins(const ServerUrl& server) const {
+  if (const std::optional<net::Credentials> given = GivenLogin(server)) return {*given};
+  std::vector<net::Credentials> logins;
   const config::Options& options = config_.options;
   if (!options.requirepass.empty()) logins.push_back({.password = options.requirepass});
   if (!options.primaryauth.empty()) logins.push_back(net::NodeCredentials(options));
@@ -105,19 +134,19 @@ std::vector<net::Credentials> ToolDialer::Logins() const {
 }
 
 net::Credentials ToolDialer::SingleLogin() const {
-  if (GivenLogins().empty() && !config_.options.primaryauth.empty()) {
+  if (!GivenLogin(login_.servers.front()) && !config_.options.primaryauth.empty()) {
     return net::NodeCredentials(config_.options);
   }
-  const std::vector<net::Credentials> logins = Logins();
+  const std::vector<net::Credentials> logins = Logins(login_.servers.front());
   return logins.empty() ? net::Credentials() : logins.front();
 }
 
-net::Dialer ToolDialer::ForLinks() {
+net::Dialer ToolDialer::ForLinks(const ServerUrl& server) {
   net::Dialer dialer;
   dialer.connect = [this](std::string_view address, Instant deadline) {
     return Connect(address, deadline);
   };
-  dialer.credentials = Logins();
+  dialer.credentials = Logins(server);
   for (const config::Directive& rename : config_.renames) {
     if (!rename.words[2].empty()) dialer.renames[Lower(rename.words[1])] = rename.words[2];
   }
@@ -126,10 +155,9 @@ net::Dialer ToolDialer::ForLinks() {
 
 // With endpoint-tls alone, only the given address speaks TLS, as on the servers.
 bool ToolDialer::UsesTls(std::string_view address) const {
-  const config::Options& options = config_.options;
   if (nodes_use_tls_) return true;
-  return options.endpoint_tls && login_.servers.size() == 1 &&
-         address == login_.servers.front().address && MayBeEndpoint(address, options);
+  return tls_options_.endpoint_tls && address == login_.servers.front().address &&
+         MayBeEndpoint(address, tls_options_);
 }
 
 absl::StatusOr<std::shared_ptr<const tls::Context>> ToolDialer::ContextFor(
@@ -164,10 +192,13 @@ absl::StatusOr<std::unique_ptr<env::Stream>> ToolDialer::ConnectWithTls(std::str
                                     tls::Stream::Side::kMade, tls::Stream::PeerCheck::kRequired);
   const absl::Status agreed = stream->Handshake(turns_, deadline);
   if (agreed.ok()) return stream;
-  const bool may_lack_ca = checks_names_ && absl::IsPermissionDenied(agreed);
+  const std::string_view hint = login_.ca_file.empty()
+                                    ? " (for a CA of your own, give --cacert FILE)"
+                                    : " (--cacert has a CA of the system, or many CAs, so the "
+                                      "certificate must name the host)";
+  const bool has_hint = checks_names_ && absl::IsPermissionDenied(agreed);
   return absl::FailedPreconditionError(
-      fmt::format("{}: TLS handshake: {}{}", address, MessageOf(agreed),
-                  may_lack_ca ? " (for a CA of your own, give --cacert FILE)" : ""));
+      fmt::format("{}: TLS handshake: {}{}", address, MessageOf(agreed), has_hint ? hint : ""));
 }
 
 }  // namespace norn::server

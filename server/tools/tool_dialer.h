@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +24,8 @@ class ToolDialer {
   // All arguments outlive the dialer.
   ToolDialer(env::Env& env, const config::Config& config, const ToolLogin& login);
 
+  // Makes endpoint-tls have no effect, for a tool whose addresses are not those of the configuration's node. Call it before Prepare.
+  void IgnoreEndpointTls() { tls_options_.endpoint_tls = false; }
   // Checks the login and loads the TLS files. Must succeed before the first connection. Parks.
   absl::Status Prepare();
 
@@ -30,12 +33,13 @@ class ToolDialer {
   bool nodes_use_tls() const { return nodes_use_tls_; }
   // Returns the one login for a tool that cannot try several. The login of replication comes before requirepass.
   net::Credentials SingleLogin() const;
-  // The result refers to this object.
-  net::Dialer ForLinks();
+  // Returns the dialer for one of the tool's addresses and the nodes of its cluster. The result refers to this object.
+  net::Dialer ForLinks(const ServerUrl& server);
+  net::Dialer ForLinks() { return ForLinks(login_.servers.front()); }
 
  private:
-  std::vector<net::Credentials> GivenLogins() const;
-  std::vector<net::Credentials> Logins() const;
+  std::optional<net::Credentials> GivenLogin(const ServerUrl& server) const;
+  std::vector<net::Credentials> Logins(const ServerUrl& server) const;
   bool UsesTls(std::string_view address) const;
   absl::StatusOr<std::shared_ptr<const tls::Context>> ContextFor(const std::string& host);
   absl::StatusOr<std::unique_ptr<env::Stream>> Connect(std::string_view address, Instant deadline);
@@ -49,7 +53,7 @@ class ToolDialer {
   const ToolLogin& login_;
   config::Options tls_options_;
   bool nodes_use_tls_ = false;
-  // The system's CAs sign for anyone, so with them a certificate must also name the server. With the operator's own CAs the signature
+  // Public CAs sign for anyone, so with them a certificate must also name the server. With the operator's own CAs the signature
   // is enough, as it is for valkey-cli and between nodes.
   bool checks_names_ = false;
   std::map<std::string, std::shared_ptr<const tls::Context>> contexts_;  // by host

@@ -47,9 +47,9 @@ def fields_of_metrics() -> dict[str, str]:
 
 def server_flags() -> set[str]:
     """Returns the flags that norn-server compares its arguments with, apart from options."""
-    actions = re.findall(r'"(--[a-z-]+)"\) return Action::', code("engine/config/command_line.cc"))
-    return {*actions, *re.findall(r'"(--[a-z-]+)"', code(*(f"server/{folder}/*.{suffix}" for folder in ("process", "tools") for suffix in ("cc", "h")),
-                                                         "server/main/*.cc"))}
+    actions = re.findall(r'"(--[a-z][a-z-]*)"\) return Action::', code("engine/config/command_line.cc"))
+    files = (f"server/{folder}/*.{suffix}" for folder in ("process", "tools") for suffix in ("cc", "h"))
+    return {*actions, *re.findall(r'"(--[a-z][a-z-]*)"', code(*files, "server/main/*.cc"))}
 
 
 def json_members(path: str) -> set[str]:

@@ -82,13 +82,17 @@ absl::Status CheckInfoAllowed(ServerLink& link) {
 
 class Comparer {
  public:
-  Comparer(env::Env& env, const Dialer& dialer, const Tell& tell)
-      : env_(env), dialer_(dialer), tell_(tell) {}
+  Comparer(env::Env& env, const Dialers& dialers, const Request& given, const Tell& tell)
+      : env_(env),
+        dialers_(dialers),
+        given_(given),
+        cluster_dialer_(dialers.for_old),
+        tell_(tell) {}
 
   size_t differences() const { return differences_; }
 
   absl::Status Run(const Request& request) {
-    absl::StatusOr<ServerLink> old = ServerLink::Open(env_, dialer_, request.old_address);
+    absl::StatusOr<ServerLink> old = Open(request.old_address);
     if (!old.ok()) return old.status();
     const absl::StatusOr<bool> new_is_norn = IsNorn(request.new_address);
     if (!new_is_norn.ok()) return new_is_norn.status();
@@ -96,6 +100,7 @@ class Comparer {
       return absl::InvalidArgumentError(fmt::format(
           "{} does not say that it is norn: name the old server first", request.new_address));
     }
+    if (absl::Status status = ShareLoginsInOneCluster(*old); !status.ok()) return status;
     const absl::StatusOr<std::vector<ListedNode>> listed = ListNodes(*old);
     if (!listed.ok()) return listed.status();
     if (absl::Status status = CompareShards(*listed, request); !status.ok()) return status;
@@ -105,7 +110,7 @@ class Comparer {
   }
 
   absl::Status RunEstimate(const Request& request) {
-    absl::StatusOr<ServerLink> old = ServerLink::Open(env_, dialer_, request.old_address);
+    absl::StatusOr<ServerLink> old = Open(request.old_address);
     if (!old.ok()) return old.status();
     const absl::StatusOr<std::vector<ListedNode>> listed = ListNodes(*old);
     if (!listed.ok()) return listed.status();
@@ -118,6 +123,28 @@ class Comparer {
   }
 
  private:
+  absl::StatusOr<ServerLink> Open(const std::string& address) {
+    if (address == given_.old_address) return ServerLink::Open(env_, dialers_.for_old, address);
+    return ServerLink::Open(
+        env_, address == given_.new_address ? dialers_.for_new : cluster_dialer_, address);
+  }
+
+  // If both servers are in one cluster, its other nodes may want the login of either.
+  absl::Status ShareLoginsInOneCluster(ServerLink& old) {
+    const std::vector<Credentials>& logins = dialers_.for_new.credentials;
+    if (logins == cluster_dialer_.credentials) return absl::OkStatus();
+    absl::StatusOr<ServerLink> coming = Open(given_.new_address);
+    if (!coming.ok()) return coming.status();
+    const Reply id = old.Ask({"CLUSTER", "MYID"});
+    const std::vector<ListedNode> known =
+        ParseListedNodes(coming->Ask({"CLUSTER", "NODES"}).text, coming->address());
+    if (!id.IsError() && std::ranges::count(known, id.text, &ListedNode::id) > 0) {
+      cluster_dialer_.credentials.insert(cluster_dialer_.credentials.end(), logins.begin(),
+                                         logins.end());
+    }
+    return absl::OkStatus();
+  }
+
   // Returns none outside a cluster.
   absl::StatusOr<std::vector<ListedNode>> ListNodes(ServerLink& link) {
     if (ReadInfo(link, "cluster")["cluster_enabled"] != "1") return std::vector<ListedNode>();
@@ -147,7 +174,7 @@ class Comparer {
       if (node.has_slots) addresses.push_back(node.address);
     }
     if (addresses.empty()) addresses.push_back(request.old_address);
-    return SampleValues(env_, dialer_, addresses, request.compression_bytes_min);
+    return SampleValues(env_, cluster_dialer_, addresses, request.compression_bytes_min);
   }
 
   // The estimate is no difference, and neither is its failure.
@@ -167,7 +194,7 @@ class Comparer {
   absl::Status JoinViews(std::vector<ListedNode>& nodes) {
     for (size_t i = 0; i < nodes.size() && !SlotsWithoutOwner(nodes).empty(); ++i) {
       if (!nodes[i].has_slots) continue;
-      absl::StatusOr<ServerLink> link = ServerLink::Open(env_, dialer_, nodes[i].address);
+      absl::StatusOr<ServerLink> link = Open(nodes[i].address);
       if (!link.ok()) return link.status();
       const Reply view = link->Ask({"CLUSTER", "NODES"});
       if (view.IsError()) continue;
@@ -180,7 +207,7 @@ class Comparer {
   }
 
   absl::StatusOr<bool> IsNorn(const std::string& address) {
-    absl::StatusOr<ServerLink> link = ServerLink::Open(env_, dialer_, address);
+    absl::StatusOr<ServerLink> link = Open(address);
     if (!link.ok()) return link.status();
     if (absl::Status status = CheckInfoAllowed(*link); !status.ok()) return status;
     const bool is_norn = ReadInfo(*link, "server").contains("norn_version");
@@ -217,9 +244,9 @@ class Comparer {
   }
 
   absl::Status ComparePair(const Request& pair) {
-    absl::StatusOr<ServerLink> old_link = ServerLink::Open(env_, dialer_, pair.old_address);
+    absl::StatusOr<ServerLink> old_link = Open(pair.old_address);
     if (!old_link.ok()) return old_link.status();
-    absl::StatusOr<ServerLink> new_link = ServerLink::Open(env_, dialer_, pair.new_address);
+    absl::StatusOr<ServerLink> new_link = Open(pair.new_address);
     if (!new_link.ok()) return new_link.status();
     ServerFacts old = ReadFacts(*old_link), coming = ReadFacts(*new_link);
     const std::vector<std::string> names = CommandsToLookUp(old);
@@ -238,16 +265,18 @@ class Comparer {
   }
 
   env::Env& env_;
-  const Dialer& dialer_;
+  const Dialers& dialers_;
+  const Request& given_;
+  Dialer cluster_dialer_;  // for the nodes that the old server lists
   const Tell& tell_;
   size_t differences_ = 0;
 };
 
 }  // namespace
 
-absl::StatusOr<size_t> CompareServers(env::Env& env, const Dialer& dialer, const Request& request,
+absl::StatusOr<size_t> CompareServers(env::Env& env, const Dialers& dialers, const Request& request,
                                       const Tell& tell) {
-  Comparer comparer(env, dialer, tell);
+  Comparer comparer(env, dialers, request, tell);
   if (request.new_address.empty()) {
     if (absl::Status status = comparer.RunEstimate(request); !status.ok()) return status;
     return size_t{0};

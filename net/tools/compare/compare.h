@@ -16,8 +16,14 @@ struct Request {
   size_t compression_bytes_min = 1;  // value-compression-min; at least 1
 };
 
+// Each dialer's logins go only to its address and to the nodes of that server's cluster.
+struct Dialers {
+  Dialer for_old;
+  Dialer for_new;
+};
+
 // Prints the report, and returns the number of differences. Returns an error if a server could not be queried. Parks.
-absl::StatusOr<size_t> CompareServers(env::Env& env, const Dialer& dialer, const Request& request,
+absl::StatusOr<size_t> CompareServers(env::Env& env, const Dialers& dialers, const Request& request,
                                       const Tell& tell);
 
 }  // namespace norn::net::compare
