@@ -5,6 +5,7 @@ import random
 import re
 import shutil
 import tempfile
+import time
 import unittest
 from collections.abc import Iterable, Sequence
 
@@ -90,6 +91,14 @@ class OneNode(ReplicationCase):
         self.assertEqual(run_all(server, [["BITOP", "OR", "some", *names[:2400]]]), [4000])
         self.assertLess(peak_bytes(server), MEMORY_LIMIT)
         self.assertEqual(server.ask("DBSIZE"), 20_002)
+
+    def test_an_unread_reply_above_maxmemory_evicts_nothing(self) -> None:
+        server = self.filled(10_000, **{"maxmemory-policy": "allkeys-lru", "memory-limit": "1gb"})
+        with server.wire() as wire:
+            wire.send(encode(["MGET", *(f"k{number}" for number in range(10_000))]))
+            wait_for(lambda: figure(server, "mem_clients_normal") > MAXMEMORY, "the reply waits")
+            time.sleep(0.3)  # clients' memory is counted every 100 ms
+            self.assertEqual((server.ask("SET", "a", "b"), server.ask("DBSIZE")), ("OK", 10_001))
 
     def test_a_command_that_holds_all_locks_gets_its_room(self) -> None:
         server = self.filled(8000, threads="1", maxmemory="32mb")

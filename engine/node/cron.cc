@@ -268,7 +268,9 @@ void Cron::CountClientMemory() {
   RefreshBudget(state_);
   uint64_t bytes = ScriptCacheBytes(state_);
   if (state_.index == 0) bytes += state_.compressor->Stats().dictionary_bytes;
-  if (!state_.budget.tight) bytes += ClientMemoryBytes(clients_, ReplicaBuffers::kLeaveOut);
+  // Evicting cold keys frees almost no memory, so one long reply would cost all of them.
+  if (!state_.budget.tight && state_.tier == nullptr)
+    bytes += ClientMemoryBytes(clients_, ReplicaBuffers::kLeaveOut);
   if (NORN_PLANTED("gone-clients") && bytes < clients_memory_.counted) return;
   state_.memory->Count(env_.executor(), clients_memory_, bytes);
 }

@@ -112,7 +112,10 @@ absl::Status TierWorker::Open() {
   env::ScratchDisk* const disk = env::ScratchDisk::Of(here.env.disk());
   if (disk == nullptr) return refuse("this environment has no scratch files");
   const absl::StatusOr<env::ScratchDisk::Space> space = disk->SpaceOf(directory);
-  if (absl::IsNotFound(space.status())) return refuse("the directory does not exist");
+  if (absl::IsNotFound(space.status())) {
+    return refuse(directory.starts_with('/') ? "the directory does not exist"
+                                             : "the directory does not exist within dir");
+  }
   if (!space.ok()) return refuse(MessageOf(space.status()));
   auto opened = disk->OpenBlockFile(directory, file.size_bytes());
   if (absl::IsResourceExhausted(opened.status())) {
