@@ -190,13 +190,25 @@ class NoElection(unittest.TestCase):
         story = paste(listed(A, 7001, "master,fail?", slots="0-8191"), listed(B, 7002, "master", slots="8192-16383"),
                       listed(C, 7003, "slave", A))
         self.assertIn("slots 0-8191 still on 192.0.2.1:7001, which does not answer", story)
-        self.assertIn("shows 1 of 2 as reachable, and a failover takes 2", story)
+        self.assertIn("have 1 of 2 votes, and an election needs 2", story)
         self.assertIn("redis-cli -h 192.0.2.1 -p 7003 BGSAVE", story)
 
     def test_a_part_of_the_list_proves_no_lost_majority(self) -> None:
         story = paste(listed("M1", 7001, "master,fail", slots="0-5460"), listed("S1", 7003, "slave,nofailover", "M1"))
-        self.assertIn("it has cluster-replica-no-failover yes", story)
-        self.assertNotIn("No majority is left", story)
+        self.assertIn("192.0.2.1:7003 has cluster-replica-no-failover yes", story)
+        self.assertNotIn("No majority", story)
+
+    def test_norn_nodes_are_judged_by_the_rules_of_norn(self) -> None:
+        story = paste(*log("b", "1 M norn is starting: version=0.7.0", f"1 M Node configuration loaded, I'm {B}"),
+                      listed(A, 7001, "master,fail?", slots="0-8191"), listed(B, 7002, "master", slots="8192-16383"), listed(C, 7003, "slave,fail?", A))
+        self.assertIn("an estimated 1 of 3 votes", story)
+        for wrong in ("only primaries vote", "BGSAVE", "empties its replicas"):
+            self.assertNotIn(wrong, story)
+
+    def test_a_server_that_cannot_start_is_no_replica(self) -> None:
+        lines = log("v", f"1 C {STARTS}", "1 M Can't handle RDB format version 70", "1 M Fatal error loading the DB, check server logs. Exiting.")
+        self.assertIn("""v could not start ("Can't handle RDB format version 70")""", paste(*lines))
+        self.assertEqual(explain("-", "--exit-code", text="\n".join(lines) + "\n").returncode, 4)
 
     def test_a_suspicion(self) -> None:
         self.assertIn("r got no answer from a1a1a1a1, and no line says that a majority declared it failed",

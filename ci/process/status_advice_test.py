@@ -32,11 +32,10 @@ class Advice(StatusCase):
 
     def follow(self, server, code):
         """Waits for that problem, and runs the printed commands."""
-        status = self.await_status(server, lambda status: any(one["code"] == code and one["commands"] for one in status["problems"]))
-        self.assertEqual(status["verdict"], "down")
+        self.await_status(server, lambda status: status["verdict"] == "down" and any(one["code"] == code and one["commands"] for one in status["problems"]))
         text = run_status(address(server)).stdout
-        self.assertIn("That can lose", text)
-        commands = re.findall(r"^ {6}(\S.*)$", text.split("\n\n")[1], re.M)
+        self.assertIn("That can lose", " ".join(text.split()))
+        commands = re.findall(r"^ {9}(\S.*)$", text.split("\n\n")[1], re.M)
         self.assertTrue(commands, text)
         subprocess.run(["bash", "-e", "-c", "\n".join(commands)], capture_output=True, timeout=60, check=True)
 

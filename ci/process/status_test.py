@@ -1,6 +1,7 @@
 """norn-server --status: its ways in, its page in a browser, and its bundle. Screenshots go to build/ci/status."""
 
 import http.client
+import json
 import os
 import pathlib
 import re
@@ -13,6 +14,7 @@ from browser import Browser
 from certificates import Certificates
 from cluster import REDIS, free_node_port
 from harness import HOST, NORN, ROOT, free_port, wait_for
+from link import Link
 from references_test import undocumented_members
 from statuses import StatusCase, address, codes, run_status
 
@@ -83,6 +85,49 @@ class Status(StatusCase):
             self.assertEqual(done.returncode, 0, done.stderr)
             self.assertIn(said, done.stdout)
         self.assertIn("is not empty", run_status(address(servers[0]), "--bundle", bundle).stderr)
+
+    def test_explain_repeats_the_diagnosis_of_a_bundle(self):
+        primary, replica, witness = self.shard()
+        primary.kill()
+        witness.kill()
+        problem = self.await_status(replica, lambda status: any("TAKEOVER" in line for line in status["problems"][0]["commands"]))["problems"][0]
+        run_status(address(replica), "--bundle", self.path("bundle"))
+        done = subprocess.run([NORN_SIM, "explain", self.path("bundle"), "--json"], capture_output=True, text=True, timeout=120, check=True)
+        advised, = [episode for episode in json.loads(done.stdout)["episodes"] if episode["steps"]]
+        self.assertEqual((advised["state"], advised["causes"]), ("down", [problem["text"]]))
+        self.assertEqual([step["command"] or "" for step in advised["steps"]], ["\n".join(step["commands"]) for step in problem["steps"]])
+
+    def test_settings_that_differ_are_a_note_and_decide_what_can_be_lost(self):
+        primary, replica, _ = self.shard({"target-sync-replicas": "1", "appendonly": "yes", "appendfsync": "always"})
+        status = self.await_status(primary, lambda status: not status["problems"])
+        self.assertEqual([" can lose no acknowledged write" in line for line in status["exposure"]], [True, True])
+        primary.ask("CONFIG", "SET", "appendfsync", "everysec")
+        status = self.await_status(primary, lambda status: codes(status) == ["settings-differ"])
+        self.assertEqual(status["verdict"], "healthy")
+        self.assertIn(f'appendfsync is "always" on {address(replica)}, and "everysec" on {address(primary)}', status["problems"][0]["text"])
+        self.assertIn("if the power fails", status["exposure"][0])
+
+    def test_a_replica_that_stays_behind_is_degraded_until_it_catches_up(self):
+        primary = self.node(flags={"cluster-enabled": "no"})
+        link = Link(primary.port)
+        self.addCleanup(link.close)
+        self.node(flags={"cluster-enabled": "no", "replicaof": f"{HOST} {link.port}"})
+        self.await_status(primary, lambda status: len(status["nodes"]) == 2 and status["verdict"] == "healthy")
+        link.hold("replies")
+        primary.ask("SET", "k", "1")
+        problems = self.status(address(primary))["problems"]
+        self.assertEqual([one["severity"] for one in problems if one["code"] == "replica-lag"], ["degraded"])
+        link.release()
+        self.await_status(primary, lambda status: status["verdict"] == "healthy")
+
+    def test_values_on_ssd_are_shown_and_a_replica_without_a_tier_is_named(self):
+        os.mkdir(self.path("tier"))
+        primary = self.node(flags={"cluster-enabled": "no", "tier-dir": self.path("tier"), "tier-size": "16mb", "debug-tier-interval": "0"})
+        self.node(flags={"cluster-enabled": "no", "replicaof": f"{HOST} {primary.port}"})
+        primary.ask("SET", "k", "v" * 4000)
+        status = self.await_status(primary, lambda status: codes(status) == ["tier-differs"] and status["nodes"][0]["tier_cold_values"] == 1)
+        self.assertEqual([node["tier_size"] for node in status["nodes"]], [16 << 20, None])
+        self.assertIn(f"Values on SSD\n  {address(primary)}: 1 value in", run_status(address(primary)).stdout)
 
     def test_whatif_plays_the_witness_of_a_bundle(self) -> None:
         witness = self.shard()[2]

@@ -89,6 +89,9 @@ void TakeOwnFacts(const NodeReport& report, LayoutNode& node) {
 
 // `is_heard`: another node has a working link to it.
 NodeState StateOf(const NodeReport& report, const LayoutNode& listed, bool is_heard) {
+  // A node clears the address of a member when another id answers there.
+  if ((listed.line.flags & cluster::node_flag::kNoAddress) != 0 && !HasAnswered(report))
+    return NodeState::kReplaced;
   switch (report.outcome) {
     case NodeReport::Outcome::kAnswered:
       return listed.up ? NodeState::kUp : NodeState::kCutOff;
@@ -111,34 +114,6 @@ void AddNode(ClusterStatus& status, LayoutNode listed, NodeStatus node) {
   node.report.view = {};
   status.layout.nodes.push_back(std::move(listed));
   status.nodes.push_back(std::move(node));
-}
-
-// Without NODESTATUS: Valkey's votes, or those that norn nodes settle on.
-void DeriveVotes(ClusterStatus& status) {
-  Layout& layout = status.layout;
-  const std::vector<LayoutShard> shards = layout.Shards();
-  std::vector<size_t> others = status.NodesWhere([&](size_t i) { return layout.nodes[i].witness; });
-  bool all_norn = true;
-  for (const LayoutShard& shard : shards) {
-    for (const size_t member : shard.members) {
-      const NodeStatus& node = status.nodes[member];
-      all_norn &=
-          !node.report.fields.contains("role") || node.report.fields.contains("norn_version");
-      if (member != shard.primary() &&
-          (layout.nodes[member].line.flags & cluster::node_flag::kFailed) == 0)
-        others.push_back(member);
-    }
-  }
-  if (!all_norn) others.clear();
-  status.votes_estimated = all_norn;
-  layout.electorate = {.norn_rules = all_norn, .table = all_norn ? 1U : 0U};
-  for (const size_t other : others) layout.nodes[other].votes = 1;
-  for (const LayoutShard& shard : shards) {
-    layout.nodes[shard.primary()].votes = cluster::VotesOfPrimary(
-        static_cast<uint32_t>(shards.size()), static_cast<uint32_t>(others.size()));
-  }
-  for (const LayoutNode& node : layout.nodes)
-    layout.electorate.size += static_cast<uint32_t>(node.votes);
 }
 
 void AddClusterNodes(ClusterStatus& status, const std::deque<NodeReport>& reports,
@@ -168,7 +143,10 @@ void AddClusterNodes(ClusterStatus& status, const std::deque<NodeReport>& report
     AddNode(status, std::move(listed), std::move(node));
   }
   status.layout.electorate = best.view.electorate;
-  if (!best.has_votes) DeriveVotes(status);
+  const auto may_be_norn = [](const NodeStatus& node) {
+    return !node.report.fields.contains("role") || node.report.fields.contains("norn_version");
+  };
+  if (!best.has_votes) DeriveVotes(std::ranges::all_of(status.nodes, may_be_norn), status);
 }
 
 // A server and its replicas are one shard with all slots. Their ids are made up from their addresses.
@@ -278,6 +256,28 @@ std::vector<size_t> ClusterStatus::NodesWhere(absl::FunctionRef<bool(size_t)> ho
   return found;
 }
 
+void DeriveVotes(bool all_norn, ClusterStatus& status) {
+  Layout& layout = status.layout;
+  const std::vector<LayoutShard> shards = layout.Shards();
+  std::vector<size_t> others = status.NodesWhere([&](size_t i) { return layout.nodes[i].witness; });
+  for (const LayoutShard& shard : shards) {
+    for (const size_t member : std::span(shard.members).subspan(1)) {
+      if ((layout.nodes[member].line.flags & cluster::node_flag::kFailed) == 0)
+        others.push_back(member);
+    }
+  }
+  if (!all_norn) others.clear();
+  status.votes_estimated = all_norn;
+  layout.electorate = {.norn_rules = all_norn, .table = all_norn ? 1U : 0U};
+  for (const size_t other : others) layout.nodes[other].votes = 1;
+  for (const LayoutShard& shard : shards) {
+    layout.nodes[shard.primary()].votes = cluster::VotesOfPrimary(
+        static_cast<uint32_t>(shards.size()), static_cast<uint32_t>(others.size()));
+  }
+  for (const LayoutNode& node : layout.nodes)
+    layout.electorate.size += static_cast<uint32_t>(node.votes);
+}
+
 ClusterStatus StatusOf(const Target& target, const std::deque<NodeReport>& reports, WallTime now) {
   CHECK(!reports.empty());
   ClusterStatus status{.unix_ms = now.unix_ms(),
@@ -302,12 +302,13 @@ ClusterStatus StatusOf(const Target& target, const std::deque<NodeReport>& repor
   for (const LayoutNode& node : status.layout.nodes) status.unassigned -= node.line.slots;
   status.losses = SingleLosses(status.layout);
   status.failovers = MergedFailovers(reports);
-  FindOutages(status);
-  FindForgotten(reports, status);
+  FindOutages(reports, status);
   FindWarnings(status);
-  std::ranges::stable_sort(status.problems, {}, &Problem::severity);
-  const Problem::Severity worst =
-      status.problems.empty() ? Problem::Severity::kNote : status.problems[0].severity;
+  std::ranges::stable_sort(status.problems, {}, [](const Problem& problem) {
+    return std::pair(problem.code != kTwoPrimaries, problem.severity);
+  });
+  Problem::Severity worst = Problem::Severity::kNote;
+  for (const Problem& problem : status.problems) worst = std::min(worst, problem.severity);
   status.verdict = std::array{Verdict::kDown, Verdict::kDegraded, Verdict::kHealthy}.at(
       static_cast<size_t>(worst));
   return status;

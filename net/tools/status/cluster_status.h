@@ -34,7 +34,20 @@ struct NodeStatus {
   std::string name;  // its address, or else the beginning of its id
   NodeState state = NodeState::kUp;
   bool suspected = false;  // by the best view
+  bool is_rival = false;   // the node is one of two RivalPrimaries
   NodeReport report = {};
+};
+
+// One item of advice.
+struct Step {
+  // Returns the text, followed by what the step can lose.
+  std::string Sentences() const {
+    return risk.empty() ? text : text + " That can lose " + risk + ".";
+  }
+
+  std::string text;
+  std::vector<std::string> commands = {};  // for a shell, in this order
+  std::string risk = {};                   // the data that the step can lose; empty: none
 };
 
 struct Problem {
@@ -43,9 +56,7 @@ struct Problem {
   Severity severity = Severity::kDown;
   std::string_view code;
   std::string text;
-  std::string advice = {};
-  std::vector<std::string> commands = {};  // for a shell, in this order
-  std::string risk = {};                   // what they can lose
+  std::vector<Step> steps = {};  // the safest first
 };
 
 struct ClusterStatus {
@@ -71,6 +82,9 @@ struct ClusterStatus {
   std::vector<Loss> losses = {};
   std::vector<Failover> failovers = {};  // the latest first
 };
+
+// Sets the votes of nodes that do not report them: Valkey's, or those that norn nodes settle on.
+void DeriveVotes(bool all_norn, ClusterStatus& status);
 
 // Requires the reports of SurveyNodes.
 ClusterStatus StatusOf(const Target& target, const std::deque<NodeReport>& reports, WallTime now);

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <deque>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 #include "net/tools/status/status_page.h"
 #include "net/tools/status/status_text.h"
@@ -13,6 +15,7 @@
 namespace norn::net::status {
 namespace {
 
+using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
@@ -59,6 +62,17 @@ class StatusOfReports : public ::testing::Test {
     return StatusOf({reports[0].at.address}, reports, WallTime{0});
   }
 
+  // Adds lines of INFO to a report.
+  static void Say(NodeReport& report, const std::string& info) {
+    for (const auto& [name, value] : ParseInfoFields(info)) report.fields[name] = value;
+  }
+
+  static std::vector<std::string_view> Codes(const std::deque<NodeReport>& reports) {
+    std::vector<std::string_view> codes;
+    for (const Problem& problem : Of(reports).problems) codes.push_back(problem.code);
+    return codes;
+  }
+
   Layout layout_;
 };
 
@@ -88,7 +102,7 @@ TEST_F(StatusOfReports, AShardThatServesAfterATakeoverStillNeedsForget) {
   layout_.nodes[0].votes = 1;
   std::deque<NodeReport> reports = Reports();
   reports[1].outcome = NodeReport::Outcome::kSilent;
-  EXPECT_THAT(Of(reports).problems.at(0).advice, HasSubstr("CLUSTER FORGET"));
+  EXPECT_THAT(Of(reports).problems.at(0).steps.at(1).commands.at(0), HasSubstr("CLUSTER FORGET"));
 }
 
 TEST_F(StatusOfReports, AForgottenNodeShowsTheSurvivorsViewAndHowToRejoin) {
@@ -102,9 +116,8 @@ TEST_F(StatusOfReports, AForgottenNodeShowsTheSurvivorsViewAndHowToRejoin) {
   const ClusterStatus status = Of(reports);
   EXPECT_EQ(status.nodes.size(), 1U);
   EXPECT_EQ(status.problems.at(0).code, "forgotten");
-  EXPECT_THAT(
-      status.problems.at(0).commands,
-      ::testing::ElementsAre("redis-cli -h 10.0.0.0 -p 6379 CLUSTER MEET 10.0.0.1 6379 16379"));
+  EXPECT_THAT(status.problems.at(0).steps.back().commands,
+              ElementsAre("redis-cli -h 10.0.0.0 -p 6379 CLUSTER MEET 10.0.0.1 6379 16379"));
 }
 
 TEST_F(StatusOfReports, AWipedPrimaryNeedsItsOldDirectory) {
@@ -114,7 +127,8 @@ TEST_F(StatusOfReports, AWipedPrimaryNeedsItsOldDirectory) {
   std::deque<NodeReport> reports = Reports();
   reports[4].outcome = NodeReport::Outcome::kSilent;
   reports[5].fields["cluster_recovery_wait"] = "primary";
-  EXPECT_THAT(Of(reports).problems.at(0).advice, HasSubstr("on its old directory"));
+  EXPECT_THAT(Of(reports).problems.at(0).steps.at(0).text, HasSubstr("on its old directory"));
+  EXPECT_EQ(Of(reports).nodes.at(4).state, NodeState::kReplaced);
 }
 
 TEST_F(StatusOfReports, ANodeThatKnowsNoOtherIsNotToldToTakeAllSlots) {
@@ -122,8 +136,8 @@ TEST_F(StatusOfReports, ANodeThatKnowsNoOtherIsNotToldToTakeAllSlots) {
   layout_.nodes.pop_back();
   layout_.nodes[0].line.slots = {};
   const Problem problem = Of(Reports()).problems.at(0);
-  EXPECT_THAT(problem.advice, HasSubstr("CLUSTER MEET"));
-  EXPECT_TRUE(problem.commands.empty());
+  EXPECT_THAT(problem.steps.back().text, HasSubstr("CLUSTER MEET"));
+  EXPECT_TRUE(problem.steps.back().commands.empty());
 }
 
 TEST_F(StatusOfReports, TheNodeWithTheOlderViewDisagrees) {
@@ -151,6 +165,93 @@ TEST_F(StatusOfReports, BehindALoadBalancerTheEndpointsViewCounts) {
   EXPECT_EQ(Of(reports).serves, std::vector({true, true, false}));
 }
 
+TEST_F(StatusOfReports, TwoPrimariesComeBeforeEveryOtherProblem) {
+  Create(1);
+  std::deque<NodeReport> reports = Reports();
+  std::vector<LayoutNode>& second = reports[1].view.nodes;
+  std::swap(second[0].line.slots, second[1].line.slots);
+  second[0].line.replica_of = Id(1);
+  second[1].line.replica_of = {};
+  second[1].line.config_epoch = 2;
+  reports[1].failovers = {{.from = Id(0), .to = Id(1)}};
+  for (const size_t i : {0, 1}) {
+    reports[i].view.nodes[i].line.flags |= cluster::node_flag::kMyself;
+    Say(reports[i], "role:master\r\naof_last_write_status:err\r\n");
+  }
+  const ClusterStatus status = Of(reports);
+  EXPECT_EQ(
+      Summary(status),
+      "Two primaries take writes for the same slots (0-16383): 10.0.0.1:6379 and 10.0.0.0:6379.");
+  EXPECT_EQ(status.verdict, Verdict::kDown);
+  EXPECT_THAT(status.problems.at(0).steps.at(0).commands,
+              ElementsAre("redis-cli -h 10.0.0.0 -p 6379 CLIENT PAUSE 3600000 WRITE"));
+  for (const NodeRow& row : NodeRows(status)) EXPECT_EQ(row.role, "primary");
+  EXPECT_TRUE(status.failovers.empty());
+  Say(reports[0], "cluster_lease_milliseconds:0\r\n");
+  EXPECT_THAT(StatusText(Of(reports)), Not(HasSubstr("Two primaries")));
+}
+
+TEST_F(StatusOfReports, InValkeyARestartComesAfterABackupAndAPromotion) {
+  Create(3);
+  layout_.electorate.norn_rules = false;
+  layout_.nodes[4].up = false;
+  layout_.nodes[5].eligible = false;
+  std::deque<NodeReport> reports = Reports();
+  reports[4].outcome = NodeReport::Outcome::kSilent;
+  const std::vector<Step> steps = Of(reports).problems.at(0).steps;
+  ASSERT_EQ(steps.size(), 3U);
+  EXPECT_THAT(steps[0].commands, ElementsAre(HasSubstr("10.0.0.5 -p 6379 BGSAVE")));
+  EXPECT_THAT(steps[1].commands, ElementsAre(HasSubstr("FORCE")));
+  EXPECT_THAT(steps[2].risk, HasSubstr("empties its replicas"));
+}
+
+TEST_F(StatusOfReports, ACauseThatNoNodeNamesIsUnknown) {
+  Create(1);
+  std::deque<NodeReport> reports = Reports();
+  Say(reports[0], "cluster_state:fail\r\n");
+  EXPECT_THAT(Of(reports).problems.at(0).text, HasSubstr("unknown (cluster_state:fail)"));
+  Say(reports[0], "cluster_lease_milliseconds:0\r\n");
+  EXPECT_THAT(Codes(reports), ElementsAre("no-lease"));
+}
+
+TEST_F(StatusOfReports, LossesWithTheSameConsequenceShareALine) {
+  Create(1);
+  layout_.nodes[1].eligible = false;
+  EXPECT_THAT(StatusText(Of(Reports())),
+              HasSubstr("Losing zone a or node 10.0.0.0:6379 would stop shard 1"));
+}
+
+TEST_F(StatusOfReports, EveryCauseOfAFailoverHasWords) {
+  Create(1);
+  EXPECT_THAT(FailoverLine(Of(Reports()), {.cause = FailoverCause::kGaveWay}),
+              HasSubstr("it gave way"));
+}
+
+TEST_F(StatusOfReports, ValuesOnSsdAreShownAndMustFitTheReplica) {
+  Create(1);
+  std::deque<NodeReport> reports = Reports();
+  EXPECT_THAT(StatusText(Of(reports)), Not(HasSubstr("SSD")));
+  Say(reports[0],
+      "used_memory:2048\r\nused_memory_dataset:1024\r\ntier_size:1048576\r\ntier_cold_values:7\r\n"
+      "tier_cold_bytes:4096\r\ntier_resident_only_bytes:512\r\ntier_reads:9\r\n"
+      "tier_late_reads:2\r\ntier_written_bytes:8192\r\n");
+  Say(reports[1], "used_memory:2048\r\nmaxmemory:5120\r\ntier_size:0\r\n");
+  EXPECT_THAT(TierLines(Of(reports)),
+              ElementsAre("10.0.0.0:6379: 7 values in 4.00K of 1.00M; 512B must stay in memory; 9 "
+                          "reads, 2 late; 8.00K written."));
+  EXPECT_THAT(StatusText(Of(reports)), HasSubstr("  on SSD\n"));
+  EXPECT_THAT(StatusJson(Of(reports)), HasSubstr(R"("tier_cold_values":7,"tier_cold_bytes":4096)"));
+  EXPECT_THAT(StatusJson(Of(reports)), HasSubstr(R"("tier_size":null)"));
+  Say(reports[0], "tier_full:1\r\n");
+  EXPECT_THAT(Codes(reports), ElementsAre("tier-differs", "tier-full"));
+  EXPECT_EQ(Of(reports).verdict, Verdict::kHealthy);
+  Say(reports[1], "maxmemory:5119\r\n");
+  EXPECT_THAT(Codes(reports), ElementsAre("tier-needed", "tier-full"));
+  Say(reports[1], "tier_size:1048576\r\ntier_write_failing:1\r\n");
+  EXPECT_THAT(Codes(reports), ElementsAre("tier-failing", "tier-full"));
+  EXPECT_EQ(Of(reports).verdict, Verdict::kDegraded);
+}
+
 TEST_F(StatusOfReports, NamesStayText) {
   Create(3);
   layout_.nodes[4].up = false;
@@ -162,7 +263,7 @@ TEST_F(StatusOfReports, NamesStayText) {
   EXPECT_THAT(StatusText(status), HasSubstr("<img>?[2J"));
   std::deque<NodeReport> reports = Reports();
   reports[4].outcome = NodeReport::Outcome::kSilent;
-  EXPECT_EQ(Of(reports).problems.at(0).commands.at(0),
+  EXPECT_EQ(Of(reports).problems.at(0).steps.back().commands.at(0),
             "redis-cli -h _id_ -p 6379 CLUSTER FAILOVER FORCE");
 }
 

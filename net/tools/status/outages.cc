@@ -1,9 +1,10 @@
-// Why a shard does not serve, and the commands that end that.
+// Why a shard does not serve, and the steps that end that, the safest first.
 
 #include <absl/strings/ascii.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <algorithm>
+#include <deque>
 #include <optional>
 #include <set>
 #include <span>
@@ -14,6 +15,7 @@
 #include <vector>
 #include "engine/cluster/slots/slot_migration.h"
 #include "net/tools/status/problems.h"
+#include "net/tools/status/status_text.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net::status {
@@ -29,56 +31,94 @@ std::string ShellWord(std::string text) {
   return text;
 }
 
+// Returns " (TEXT)", or "" for no text.
+std::string InBrackets(const std::string& text) { return text.empty() ? "" : " (" + text + ")"; }
+
 class OutageFinder {
  public:
-  explicit OutageFinder(ClusterStatus& status) : status_(status), layout_(status.layout) {}
+  // `inference` is null if the nodes were asked.
+  explicit OutageFinder(const ClusterStatus& status, const Inference* inference = nullptr)
+      : status_(status), layout_(status.layout), inference_(inference) {}
 
-  void Run() {
-    for (const LayoutShard& shard : status_.shards) status_.serves.push_back(Serves(shard));
-    const bool lacks_majority =
-        layout_.is_cluster && !status_.shards.empty() && !layout_.HasMajority();
-    if (lacks_majority) status_.problems.push_back(NoMajority());
+  bool Serves(const LayoutShard& shard) const {
+    const size_t primary = shard.primary();
+    if (status_.nodes[primary].state >= NodeState::kSilent || RefusalOf(primary)) return false;
+    if (!layout_.is_cluster) return true;
+    if (!status_.nodes[primary].has_answered()) {
+      return node(primary).up && node(primary).eligible &&
+             PresentCause(layout_, shard) == StopCause::kNone;
+    }
+    return report(primary).Text("cluster_state") == "ok" &&
+           report(primary).Number("sync_writes_refused") == 0;
+  }
+
+  // Requires `serves` of the status.
+  std::vector<Problem> Outages() const {
+    std::vector<Problem> problems;
+    const bool lacks_majority = LacksMajority();
+    if (lacks_majority) problems.push_back(NoMajority());
     std::vector<size_t> unexplained;
     for (size_t i = 0; i < status_.shards.size(); ++i) {
       if (status_.serves[i]) continue;
       const LayoutShard& shard = status_.shards[i];
-      std::optional<Problem> problem;
-      if (node(shard.primary()).up) {
-        problem = RefusalOf(shard.primary());
-        if (!problem && !lacks_majority) problem = WaitOf(shard);
-      } else if (!lacks_majority) {
-        problem = WithoutPrimary(shard);
-      }
+      std::optional<Problem> problem = OutageOf(shard, lacks_majority);
       if (!problem && !lacks_majority) unexplained.push_back(i);
       if (!problem) continue;
-      if (layout_.is_cluster) problem->text = fmt::format("Shard {}: {}", i + 1, problem->text);
-      status_.problems.push_back(*std::move(problem));
+      // A shard's number changes when an earlier shard loses its slots, so the slots identify it.
+      if (layout_.is_cluster) {
+        problem->text = fmt::format("Shard {} ({}): {}", i + 1,
+                                    SlotsText(node(shard.primary()).line.slots), problem->text);
+      }
+      problems.push_back(*std::move(problem));
     }
-    if (!status_.unassigned.empty()) status_.problems.push_back(Unassigned());
-    if (!unexplained.empty()) status_.problems.push_back(Unexplained(unexplained));
+    if (!status_.unassigned.empty()) problems.push_back(Unassigned());
+    if (!unexplained.empty()) problems.push_back(Unexplained(unexplained));
+    return problems;
+  }
+
+  // Requires a shard whose primary is away, or reports why it does not serve.
+  Problem Diagnose(const LayoutShard& shard) const {
+    return LacksMajority() ? NoMajority() : OutageOf(shard, false).value();
   }
 
   // Within a minute of the FORGET, a survivor admits the node only by a MEET that the survivor has been sent itself.
-  void AddForgotten(const NodeReport& forgotten) {
-    const LayoutNode* const self = forgotten.view.Self();
-    if (self == nullptr) return;
-    const std::string& address = forgotten.at.address;
-    Problem problem{
+  Problem Forgotten(const NodeReport& forgotten) const {
+    Step rejoin{
+        .text = "Otherwise let it rejoin.",
+        .risk =
+            "nothing that the cluster has. A node with files saves aside the writes that only "
+            "it has"};
+    for (const size_t survivor : NodesUp()) {
+      if (!report(survivor).is_forgotten())
+        rejoin.commands.push_back(Command(survivor, MeetCommand(forgotten)));
+    }
+    return {
         .severity = Problem::Severity::kDegraded,
         .code = "forgotten",
         .text = fmt::format("The cluster has forgotten {}, which takes no writes and has no vote.",
-                            address),
-        .advice = "If it was replaced, stop it. To let it rejoin:",
-        .risk =
-            "nothing that the cluster has. A node with files saves writes that only it has aside"};
-    const std::string meet =
-        fmt::format("CLUSTER MEET {} {} {}",
-                    ShellWord(self->host.empty() ? HostOfAddress(address) : self->host),
-                    status_.tls ? self->line.tls_port : self->line.tcp_port, self->line.bus_port);
-    for (const size_t survivor : NodesUp()) {
-      if (!report(survivor).is_forgotten()) problem.commands.push_back(Command(survivor, meet));
-    }
-    status_.problems.push_back(std::move(problem));
+                            forgotten.at.address),
+        .steps = {{"If it was replaced, stop it."}, rejoin}};
+  }
+
+  // When the two primaries hear each other, the one with the older epoch gives way.
+  Problem TwoPrimaries(const RivalPrimaries& rivals) const {
+    const std::string& older = rivals.older->at.address;
+    const std::string& newer = rivals.newer->at.address;
+    return {
+        .severity = Problem::Severity::kDegraded,
+        .code = kTwoPrimaries,
+        .text = fmt::format("Two primaries {} the same slots ({}): {} and {}.",
+                            rivals.both_write ? "take writes for" : "claim",
+                            SlotsText(rivals.slots), newer, older),
+        .steps = {
+            {fmt::format("Stop the writes at {}, which has the older epoch, for an hour.", older),
+             {CommandAt(older, "CLIENT PAUSE 3600000 WRITE")}},
+            {"Save its keys, and copy the snapshot out of its directory.",
+             {CommandAt(older, "BGSAVE")}},
+            {"Repair the network between them, and introduce them. Send CLIENT UNPAUSE when only "
+             "one is a primary.",
+             {CommandAt(newer, MeetCommand(*rivals.older))},
+             fmt::format("the writes that only {} has", older)}}};
   }
 
  private:
@@ -86,10 +126,36 @@ class OutageFinder {
   const NodeReport& report(size_t i) const { return status_.nodes[i].report; }
   const std::string& name(size_t i) const { return status_.nodes[i].name; }
 
-  std::string Command(size_t at, std::string_view words) const {
+  bool LacksMajority() const {
+    return layout_.is_cluster && !status_.shards.empty() && !layout_.HasMajority() &&
+           (inference_ == nullptr || inference_->has_all_nodes);
+  }
+
+  // Returns nullopt if the shard has no cause of its own.
+  std::optional<Problem> OutageOf(const LayoutShard& shard, bool lacks_majority) const {
+    if (!node(shard.primary()).up)
+      return lacks_majority ? std::nullopt : std::optional(WithoutPrimary(shard));
+    std::optional<Problem> refusal = RefusalOf(shard.primary());
+    return refusal || lacks_majority ? std::move(refusal) : WaitOf(shard);
+  }
+
+  std::string CommandAt(const std::string& address, std::string_view words) const {
     return fmt::format("redis-cli{} -h {} -p {} {}", status_.tls ? " --tls" : "",
-                       ShellWord(HostOfAddress(name(at))),
-                       ShellWord(name(at).substr(name(at).rfind(':') + 1)), words);
+                       ShellWord(HostOfAddress(address)),
+                       ShellWord(address.substr(address.rfind(':') + 1)), words);
+  }
+
+  std::string Command(size_t at, std::string_view words) const {
+    return inference_ == nullptr ? CommandAt(name(at), words)
+                                 : inference_->shell_command(at, words);
+  }
+
+  // Requires that the report has the node's own line.
+  std::string MeetCommand(const NodeReport& met) const {
+    const LayoutNode& self = *met.view.Self();
+    return fmt::format("CLUSTER MEET {} {} {}",
+                       ShellWord(self.host.empty() ? HostOfAddress(met.at.address) : self.host),
+                       status_.tls ? self.line.tls_port : self.line.tcp_port, self.line.bus_port);
   }
 
   // Appends the commands by which the nodes `at` forget those that are `lost`.
@@ -152,19 +218,7 @@ class OutageFinder {
     return {.code = "loading",
             .text = fmt::format("{}, and files are being loaded by {}.", what,
                                 status_.NamesOf(Loaders(shard))),
-            .advice = "Wait for the load to end."};
-  }
-
-  bool Serves(const LayoutShard& shard) const {
-    const size_t primary = shard.primary();
-    if (status_.nodes[primary].state >= NodeState::kSilent || RefusalOf(primary)) return false;
-    if (!layout_.is_cluster) return true;
-    if (!status_.nodes[primary].has_answered()) {
-      return node(primary).up && node(primary).eligible &&
-             PresentCause(layout_, shard) == StopCause::kNone;
-    }
-    return report(primary).Text("cluster_state") == "ok" &&
-           report(primary).Number("sync_writes_refused") == 0;
+            .steps = {{"Wait for the load to end."}}};
   }
 
   // ---- a primary that is up ----
@@ -172,71 +226,76 @@ class OutageFinder {
   // Returns a cause that has nothing to do with elections.
   std::optional<Problem> RefusalOf(size_t primary) const {
     const NodeReport& said = report(primary);
-    const auto problem = [&](std::string_view code, std::string_view what, std::string advice) {
+    const auto problem = [&](std::string_view code, std::string_view what,
+                             std::vector<Step> steps) {
       return Problem{.code = code,
                      .text = fmt::format("The primary {} {}.", name(primary), what),
-                     .advice = std::move(advice)};
+                     .steps = std::move(steps)};
     };
-    const auto with = [&](Problem base, std::string_view command, std::string risk) {
-      base.commands = {Command(primary, command)};
-      base.risk = std::move(risk);
-      return base;
+    const auto too_few = [&](std::string_view option) {
+      return problem("too-few-replicas", fmt::format("has fewer replicas than {}", option),
+                     {{"Start or add a replica."},
+                      {"Or accept fewer copies.",
+                       {Command(primary, fmt::format("CONFIG SET {} 0", option))},
+                       "later writes, if the primary fails before it has a replica again"}});
     };
     if (node(primary).loading)
-      return problem("loading", "loads its files", "Wait for the load to end.");
+      return problem("loading", "loads its files", {{"Wait for the load to end."}});
     if (status_.nodes[primary].state == NodeState::kBusy) {
       return problem(
           "busy", "runs, but is busy with a slow command or a slow disk",
-          "Wait: its clients' writes do too. It is replaced after 15 s, or after a longer "
-          "cluster-node-timeout. SLOWLOG GET there then shows a slow command.");
+          {{"Wait: its clients' writes do too. It is replaced after 15 s, or after a longer "
+            "cluster-node-timeout. SLOWLOG GET there then shows a slow command."}});
     }
     if (status_.nodes[primary].has_answered() && !said.error.empty()) {
-      return with(
-          problem("busy", "is busy with a long command or script", "If it is a script, end it:"),
-          "SCRIPT KILL", "nothing; it is refused if the script has written");
+      return problem("busy", "does not answer INFO" + InBrackets(said.error),
+                     {{"If a script runs, end it. That is refused if the script has written.",
+                       {Command(primary, "SCRIPT KILL")}}});
     }
     if (node(primary).disk_stalled || said.ping.starts_with("MISCONF") ||
         said.Text("aof_last_write_status") == "err") {
-      Problem disk = problem("disk-stalled", "takes no writes, because its disk takes none",
-                             "Free or repair the disk.");
-      if (said.Number("rdb_bgsave_in_progress") == 1)
-        disk.advice += " If the node is shutting down, wait for its final snapshot instead.";
-      if (said.Text("rdb_last_bgsave_status") != "err" ||
-          said.Text("aof_last_write_status") == "err")
-        return disk;
-      disk.advice += " Or go on without snapshots:";
-      return with(disk, "CONFIG SET stop-writes-on-bgsave-error no",
-                  "all writes since the last snapshot, if the shard's nodes restart");
+      return problem("disk-stalled",
+                     "takes no writes, because its disk takes none" +
+                         InBrackets(said.ping.starts_with("MISCONF") ? said.ping : ""),
+                     DiskSteps(primary));
     }
     if (said.fields.contains("min_slaves_good_slaves") &&
         said.Number("min_slaves_good_slaves") <
-            std::max<int64_t>(node(primary).min_replicas_to_write, 1)) {
-      return with(problem("too-few-replicas", "has fewer replicas than min-replicas-to-write",
-                          kFewerCopies),
-                  "CONFIG SET min-replicas-to-write 0", kSingleCopyRisk);
-    }
+            std::max<int64_t>(node(primary).min_replicas_to_write, 1))
+      return too_few("min-replicas-to-write");
     if (said.Number("cluster_follows_outside") == 1 && said.Text("master_link_status") == "down" &&
         said.Number("master_sync_in_progress") == 0) {
-      return with(
-          problem("no-upstream", "takes no writes, and has lost the server that it replicates",
-                  "Start that server. If it is lost for good:"),
-          "REPLICAOF NO ONE", "the writes that have not arrived from there");
+      return problem("no-upstream", "takes no writes, and has lost the server that it replicates",
+                     StandaloneSteps("that server", primary, true));
     }
     const std::string state = said.Text("sync_state");
-    if (state == "too-few-replicas") {
-      return with(
-          problem("too-few-replicas", "has fewer replicas than min-sync-replicas", kFewerCopies),
-          "CONFIG SET min-sync-replicas 0", kSingleCopyRisk);
-    }
+    if (state == "too-few-replicas") return too_few("min-sync-replicas");
     if (state == "lagging")
       return problem("lagging",
                      "refuses writes: a replica is behind by more than durability-max-lag",
-                     "Check that replica's network, disk and load.");
+                     {{"Check that replica's network, disk and load."}});
     if (state == "old-nodes")
       return problem("old-nodes",
                      "serves nothing: a member of the cluster has no synchronous replication",
-                     "Upgrade or forget that node.");
+                     {{"Upgrade or forget that node."},
+                      {"Or end synchronous replication.",
+                       {Command(primary, "CONFIG SET target-sync-replicas 0")},
+                       "later writes, in a failover"}});
     return std::nullopt;
+  }
+
+  std::vector<Step> DiskSteps(size_t primary) const {
+    const NodeReport& said = report(primary);
+    std::vector<Step> steps = {{"Free or repair the disk. The node's log names the error."}};
+    if (said.Number("rdb_bgsave_in_progress") == 1)
+      steps[0].text += " If the node is shutting down, wait for its final snapshot instead.";
+    if (said.Text("rdb_last_bgsave_status") == "err" &&
+        said.Text("aof_last_write_status") != "err") {
+      steps.push_back({"Or go on without snapshots.",
+                       {Command(primary, "CONFIG SET stop-writes-on-bgsave-error no")},
+                       "all writes since the last snapshot, if the shard's nodes restart"});
+    }
+    return steps;
   }
 
   std::optional<Problem> WaitOf(const LayoutShard& shard) const {
@@ -246,263 +305,381 @@ class OutageFinder {
         !status_.nodes[primary].has_answered()) {
       return Problem{.code = "too-few-replicas",
                      .text = "Too few replicas are up for writes.",
-                     .advice = "Start or add a replica."};
+                     .steps = {{"Start or add a replica."}}};
     }
+    const auto waits = [&](std::string_view code, std::string_view what, std::string first,
+                           size_t at) {
+      return Problem{
+          .code = code,
+          .text = fmt::format("The primary {} has restarted, and {}.", name(primary), what),
+          .steps = {{std::move(first)}, Promotion(kIfStillDown, at, shard)}};
+    };
     if (report(primary).Text("sync_state") == "may-lack-writes") {
       if (!Loaders(shard).empty())
         return AwaitsLoad(shard, "No member is known to have every write");
       if (node(best).eligible && best != primary)
-        return Forced("failover",
-                      fmt::format("The primary {} has restarted, and gives way.", name(primary)),
-                      kIfNoElection, best, shard);
-      return Forced("may-lack-writes", "No member can prove that it has every acknowledged write.",
-                    "Start every member that still has its data. If the shard then still waits:",
-                    best, shard);
+        return waits("failover", "gives way", kAwaitElection, best);
+      return Problem{.code = "may-lack-writes",
+                     .text = "No member can prove that it has every acknowledged write.",
+                     .steps = {{"Start every member that still has its data, and ask again."},
+                               Promotion(kIfStillDown, best, shard)}};
     }
     const std::string wait = report(primary).Text("cluster_recovery_wait");
-    const auto waits = [&](std::string_view what) {
-      return fmt::format("The primary {} has restarted, and waits for {}.", name(primary), what);
-    };
     if (wait == "member-ahead")
-      return Forced("member-ahead", waits(name(best) + ", which has more data"), kIfNoElection,
-                    best, shard);
+      return waits("member-ahead", "waits for " + name(best) + ", which has more data",
+                   kAwaitElection, best);
     if (wait == "loading-member")
-      return Forced("awaits-member", waits("a member that loads"), kEndsByItself, primary, shard);
+      return waits("awaits-member", "waits for a member that loads", kEndsByItself, primary);
     if (wait == "silent-member")
-      return Forced("awaits-member", waits("a silent member"),
-                    "Start that member, or the shard soon goes on without its data. To go on now:",
-                    primary, shard);
+      return waits("awaits-member", "waits for a silent member",
+                   "Start that member, or the shard soon goes on without its data.", primary);
     return std::nullopt;
   }
 
-  Problem Forced(std::string_view code, std::string text, std::string advice, size_t at,
-                 const LayoutShard& shard) const {
+  // Returns the step that makes a member the primary. From logs, it gives FORCE only if they prove that this is safe.
+  Step Promotion(std::string_view condition, size_t at, const LayoutShard& shard) const {
     std::string risk = fmt::format("the writes that {} lacks", name(at));
+    if (inference_ != nullptr && !node(at).has_data) {
+      return {fmt::format("Do not promote {} manually before you have counted its keys: it may "
+                          "have no copy.",
+                          name(at)),
+              {Command(at, "DBSIZE")}};
+    }
+    if (inference_ != nullptr && HasNoFailover(at)) {
+      return {fmt::format("{}, let {} ask for votes.", condition, name(at)),
+              {Command(at, "CONFIG SET cluster-replica-no-failover no")},
+              risk};
+    }
+    if (inference_ != nullptr && !inference_->proves_promotion) return AskNodes(at);
     const LayoutNode& furthest = node(std::ranges::max(
         shard.members, {}, [this](size_t i) { return std::pair(node(i).term, node(i).offset); }));
     if (furthest.term == node(at).term && furthest.offset > node(at).offset)
       risk += fmt::format(", at least {} bytes of the stream", furthest.offset - node(at).offset);
-    if (!node(at).has_data) risk = "all keys of the shard";
-    return {.code = code,
-            .text = std::move(text),
-            .advice = std::move(advice),
-            .commands = {Command(at, "CLUSTER FAILOVER FORCE")},
-            .risk = risk};
+    return {fmt::format("{}, promote {}.", condition, name(at)),
+            {Command(at, "CLUSTER FAILOVER FORCE")},
+            node(at).has_data ? risk : "all keys of the shard"};
+  }
+
+  Step AskNodes(size_t at) const {
+    return {
+        "These logs do not prove that a manual promotion is safe. Run norn-server --status, or "
+        "give explain this output too.",
+        {Command(at, "CLUSTER NODES")}};
+  }
+
+  bool HasNoFailover(size_t i) const {
+    return (node(i).line.flags & cluster::node_flag::kNoFailover) != 0;
   }
 
   // ---- a primary that is away ----
 
-  // Returns what has happened to the primary, and how to bring it back.
-  std::pair<std::string_view, std::string> AbsenceOf(size_t primary) const {
+  // Returns the steps that bring the nodes `away` back. A norn cluster compares the data of a shard's members before one leads. Valkey does
+  // not, so there the replicas that have the only copy are saved first.
+  std::vector<Step> RestartSteps(std::span<const size_t> away) const {
+    const std::string names = status_.NamesOf(away);
+    const auto all_are = [&](NodeState state) {
+      return std::ranges::all_of(away, [&](size_t i) { return status_.nodes[i].state == state; });
+    };
+    if (all_are(NodeState::kCutOff))
+      return {{fmt::format("Repair the network to {}, or wait after a start.", names)}};
+    const std::string how = all_are(NodeState::kReplaced)
+                                ? "on its old directory: without nodes.conf, a node gets a new id"
+                                : "again, or repair the network";
+    std::vector<size_t> copies;
+    Step save;
+    for (const LayoutShard& shard : status_.shards) {
+      const std::optional<size_t> best = BestMember(shard);
+      if (!best || std::ranges::count(away, shard.primary()) == 0) continue;
+      copies.push_back(*best);
+      save.commands.push_back(Command(*best, "BGSAVE"));
+    }
+    if (layout_.electorate.norn_rules || copies.empty())
+      return {{fmt::format("Start {} {}.", names, how)}};
+    save.text =
+        fmt::format("Copy the data directory of {}. Then save a snapshot, and copy that too.",
+                    status_.NamesOf(copies));
+    return {save, {fmt::format("Then start {} {}.", names, how), {}, kRestartRisk}};
+  }
+
+  // Outside a cluster, a replica copies whatever its primary has after a restart. So a promotion comes first, which deletes no key.
+  std::vector<Step> StandaloneSteps(const std::string& primary, size_t replica,
+                                    bool may_run) const {
+    const Step promote = {
+        fmt::format("Promote {}, and point the clients and any other replica at it. Before {} "
+                    "starts again, copy its directory, and give it replicaof.",
+                    name(replica), primary),
+        {Command(replica, "REPLICAOF NO ONE")},
+        fmt::format("the writes that {} has not received", name(replica))};
+    if (report(replica).Keys() == 0) {
+      return {{fmt::format("Start {} again, or repair the network: {} has no keys.", primary,
+                           name(replica))},
+              {"If its files are lost, go on without them.", promote.commands, "all keys"}};
+    }
+    std::vector<Step> steps = {
+        promote,
+        {fmt::format("Instead, start {} as it is, but only if its files have all writes.", primary),
+         {},
+         kRestartRisk}};
+    if (may_run) {
+      steps.insert(steps.begin(), {fmt::format("If {} still runs, wait for it or repair the "
+                                               "network, and do not restart it. Go on only when "
+                                               "its process has ended.",
+                                               primary)});
+    }
+    return steps;
+  }
+
+  // Returns what the tool and the cluster have seen of a primary that is away.
+  std::string AbsenceOf(size_t primary) const {
     const NodeState state = status_.nodes[primary].state;
-    if (state == NodeState::kCutOff)
-      return {"is cut off from the other nodes",
-              "Repair the network, or wait if it has just started. Otherwise:"};
-    if (state == NodeState::kReplaced ||
-        (node(primary).line.flags & cluster::node_flag::kNoAddress) != 0)
-      return {"has lost its address to a node with another id",
-              "A node that starts without its nodes.conf gets a new id. Start the primary on its "
-              "old directory. If that is lost:"};
-    return {"does not answer", "Start the primary. If it is lost for good:"};
+    if (state == NodeState::kCutOff) return "is cut off from the other nodes";
+    if (state == NodeState::kReplaced) return "has lost its address to a node with another id";
+    return "does not answer" + InBrackets(report(primary).ShortError());
+  }
+
+  // Returns the code and the reason for which the best member does not replace its primary.
+  std::pair<std::string_view, std::string> ReasonOf(size_t best, const LayoutShard& shard) const {
+    const std::string wait = report(best).Text("cluster_recovery_wait");
+    if (!node(best).has_data)
+      return {"no-copy", inference_ == nullptr ? "has no copy of its data" : "may have no copy"};
+    if (wait == "primary")
+      return {"awaits-primary", "has restarted since, so that its files may be older"};
+    if (wait == "data-too-old")
+      return {"data-too-old", "has missed more than cluster-replica-validity-factor allows"};
+    if (wait.ends_with("-member"))
+      return {"awaits-member", "waits for another member to report its data"};
+    if (std::ranges::any_of(shard.members,
+                            [this](size_t i) { return node(i).up && node(i).eligible; }))
+      return {"failover", "has not replaced it yet. If that lasts, the replica's log says why"};
+    if (HasNoFailover(best)) return {"no-failover", "has cluster-replica-no-failover yes"};
+    if (!report(best).Text("sync_set").empty())
+      return {"may-lack-writes", "is not in the in-sync set"};
+    return {"unknown", "does not replace it. The cause is unknown" + StatesOf(best)};
   }
 
   Problem WithoutPrimary(const LayoutShard& shard) const {
     const size_t primary = shard.primary();
-    const auto [absence, restore] = AbsenceOf(primary);
-    const std::string away = fmt::format("The primary {} {}", name(primary), absence);
+    const std::string away = fmt::format("The primary {} {}", name(primary), AbsenceOf(primary));
     const std::optional<size_t> best = BestMember(shard);
     if (!layout_.is_cluster) {
       if (!best) return {.code = "no-primary", .text = away + "."};
+      if (!Loaders(shard).empty()) return AwaitsLoad(shard, away + ", and must not be started yet");
+      const bool has_ended = report(primary).error.find("refused") != std::string::npos;
       return {.code = "no-primary",
               .text = away + ", and only a cluster elects another.",
-              .advice = restore,
-              .commands = {Command(*best, "REPLICAOF NO ONE")},
-              .risk = fmt::format("the writes that {} lacks", name(*best))};
+              .steps = StandaloneSteps(name(primary), *best, !has_ended)};
     }
     if (!status_.nodes[primary].suspected) {
       return {.code = "unnoticed",
               .text = away + ", and the cluster has not noticed that.",
-              .advice = kAskAgain};
+              .steps = {{"Ask again after cluster-node-timeout. If nothing changes, check the "
+                         "network from here to that node."}}};
     }
     if (!best) return WithoutMembers(shard, away);
-    const auto forced = [&](std::string_view code, std::string_view why,
-                            const std::string& advice) {
-      return Forced(code, fmt::format("{}, and {} {}.", away, name(*best), why), advice, *best,
-                    shard);
-    };
-    const std::string wait = report(*best).Text("cluster_recovery_wait");
     if (!Loaders(shard).empty()) return AwaitsLoad(shard, away);
+    const std::string wait = report(*best).Text("cluster_recovery_wait");
     if (wait == "shutdown") {
       return {.code = "shutting-down",
               .text = fmt::format("{}, and {} is shutting down.", away, name(*best)),
-              .advice = "Bring the primary back, or ask again when the replica has exited."};
+              .steps = {{"Bring the primary back, or ask again when the replica has exited."}}};
     }
-    if (!node(*best).has_data)
-      return forced("no-copy", "has no copy of its data",
-                    wait.ends_with("-member") ? kEndsByItself : restore);
-    if (wait == "primary")
-      return forced("awaits-primary", "has restarted since, so that its files may be older",
-                    restore);
-    if (wait == "data-too-old")
-      return forced("data-too-old", "has missed more than cluster-replica-validity-factor allows",
-                    restore);
-    if (wait.ends_with("-member"))
-      return forced("awaits-member", "waits for another member to report its data", kEndsByItself);
-    if (std::ranges::any_of(shard.members,
-                            [this](size_t i) { return node(i).up && node(i).eligible; }))
-      return forced("failover", "has not replaced it yet", kIfNoElection);
-    if (!report(*best).Text("sync_set").empty() &&
-        (node(*best).line.flags & cluster::node_flag::kNoFailover) == 0) {
-      return forced("may-lack-writes", "is not in the in-sync set", restore);
+    const auto [code, reason] = ReasonOf(*best, shard);
+    std::vector<Step> steps = RestartSteps({&primary, 1});
+    // In Valkey a restart can lose all keys, and the promotion of a replica with data only the last writes.
+    const Step promotion = Promotion("If the primary cannot return with its data", *best, shard);
+    if (!steps.back().risk.empty() && !promotion.risk.empty() && node(*best).has_data) {
+      steps.back().text = fmt::format(
+          "Instead, start {} again, but only if its files have all writes.", name(primary));
+      steps.insert(steps.end() - 1, promotion);
+    } else {
+      steps.push_back(promotion);
     }
-    return forced("no-failover", "has cluster-replica-no-failover", restore);
+    if (wait.ends_with("-member")) steps.insert(steps.begin(), {kEndsByItself});
+    if (code == "failover" && inference_ == nullptr) steps.insert(steps.begin(), {kAwaitElection});
+    return {.code = code,
+            .text = fmt::format("{}, and {} {}.", away, name(*best), reason),
+            .steps = std::move(steps)};
   }
 
   Problem WithoutMembers(const LayoutShard& shard, const std::string& away) const {
     Problem problem{.code = "no-copy",
                     .text = away + ", and no other member is up.",
-                    .advice = "Bring one of its nodes back."};
+                    .steps = RestartSteps(shard.members)};
     const std::optional<size_t> taker = SlotTaker();
     if (!taker || !AreGone(shard.members)) return problem;
-    problem.advice += " If all their disks are lost:";
-    AddForgetting(shard.members, NodesUp(), problem.commands);
-    problem.commands.push_back(AddSlotsCommand(*taker, node(shard.primary()).line.slots));
-    problem.risk =
-        "all keys of the shard. --restore with --keep-existing brings back those of a backup";
+    Step& give = problem.steps.emplace_back(
+        Step{.text = "If all their disks are lost, give the slots to another shard.",
+             .risk = "all keys of the shard. --restore with --keep-existing brings back those of a "
+                     "backup"});
+    AddForgetting(shard.members, NodesUp(), give.commands);
+    give.commands.push_back(AddSlotsCommand(*taker, node(shard.primary()).line.slots));
     return problem;
   }
 
   // ---- the whole cluster ----
 
-  // Tells whether neither the tool nor the cluster hears any of them.
+  // Tells whether neither the tool nor the cluster hears any of the nodes. Logs do not prove that.
   bool AreGone(std::span<const size_t> some) const {
-    return std::ranges::all_of(some, [this](size_t i) {
-      return status_.nodes[i].state >= NodeState::kSilent && status_.nodes[i].suspected;
-    });
+    return inference_ == nullptr && std::ranges::all_of(some, [this](size_t i) {
+             return status_.nodes[i].state >= NodeState::kSilent && status_.nodes[i].suspected;
+           });
   }
 
   Problem NoMajority() const {
     const std::vector<size_t> lost =
         status_.NodesWhere([this](size_t i) { return !node(i).up && node(i).votes > 0; });
-    const bool all_serve = std::ranges::count(status_.serves, false) == 0;
-    Problem problem{.severity = all_serve ? Problem::Severity::kDegraded : Problem::Severity::kDown,
-                    .code = "no-majority",
-                    .text = fmt::format("No majority: the nodes that are up have {} of {} votes, "
-                                        "and an election needs {}. The other {} are with {}.",
-                                        layout_.ReachableVotes(), layout_.electorate.size,
-                                        layout_.electorate.quorum(),
-                                        layout_.electorate.size - layout_.ReachableVotes(),
-                                        lost.empty() ? "forgotten nodes" : status_.NamesOf(lost)),
-                    .advice = "Start those nodes, or repair the network to them."};
+    const cluster::Electorate& electorate = layout_.electorate;
+    const bool all_serve = inference_ == nullptr && std::ranges::count(status_.serves, false) == 0;
+    Problem problem{
+        .severity = all_serve ? Problem::Severity::kDegraded : Problem::Severity::kDown,
+        .code = "no-majority",
+        .text = fmt::format(
+            "No majority: the nodes that are up have {}{} of {} votes, and an election needs {}. "
+            "The other {} are with {}.{}",
+            status_.votes_estimated ? "an estimated " : "", layout_.ReachableVotes(),
+            electorate.size, electorate.quorum(), electorate.size - layout_.ReachableVotes(),
+            lost.empty() ? "forgotten nodes" : status_.NamesOf(lost),
+            electorate.norn_rules ? "" : " In Valkey and Redis, only primaries vote.")};
+    if (!lost.empty()) problem.steps = RestartSteps(lost);
+    if (inference_ != nullptr && !NodesUp().empty())
+      problem.steps.push_back(AskNodes(NodesUp()[0]));
     if (!AreGone(lost)) return problem;
-    if (!lost.empty())
-      problem.advice =
-          "Start those nodes, or repair the network to them. Even after CLUSTER FAILOVER TAKEOVER "
-          "they have their votes, until every other node gets CLUSTER FORGET of them.";
-    if (!all_serve) AdviseTakeover(lost, problem);
+    if (!all_serve) {
+      problem.steps.push_back(Takeover(lost));
+    } else if (!lost.empty()) {
+      Step& forget = problem.steps.emplace_back(
+          Step{.text = "If they are lost for good, take their votes away with CLUSTER FORGET.",
+               .risk = kLostNodesRisk});
+      AddForgetting(lost, NodesUp(), forget.commands);
+    }
     return problem;
   }
 
-  void AdviseTakeover(std::span<const size_t> lost, Problem& problem) const {
-    std::vector<size_t> leaders;
+  Step Takeover(std::span<const size_t> lost) const {
+    Step step{
+        .text = "If they are lost for good, make sure that no client reaches them, and take over.",
+        .risk = kLostNodesRisk};
     std::vector<size_t> emptied;  // shards
     for (size_t i = 0; i < status_.shards.size(); ++i) {
       const LayoutShard& shard = status_.shards[i];
-      if (!Loaders(shard).empty()) {
-        problem.advice += " Ask again when the other nodes have loaded their files.";
-        return;
-      }
+      if (!Loaders(shard).empty())
+        return {"Ask again when the other nodes have loaded their files."};
       const std::optional<size_t> best = BestMember(shard);
       if (!best || !node(*best).has_data) emptied.push_back(i);
-      if (!best) continue;
       const size_t primary = shard.primary();
-      if (!node(primary).up) leaders.push_back(*best);
       // A primary that has restarted may have less than a replica. Valkey's primaries take no such order.
+      if (!best || (node(primary).up && !layout_.electorate.norn_rules)) continue;
       const std::string wait = report(primary).Text("cluster_recovery_wait");
-      const bool has_restarted = !node(primary).eligible || (!wait.empty() && wait != "none");
-      if (node(primary).up && layout_.electorate.norn_rules)
-        leaders.push_back(has_restarted ? *best : primary);
+      const bool leads =
+          node(primary).up && node(primary).eligible && (wait.empty() || wait == "none");
+      step.commands.push_back(Command(leads ? primary : *best, "CLUSTER FAILOVER TAKEOVER"));
     }
-    if (emptied.size() == status_.shards.size()) {
-      problem.advice +=
-          " No data is left: if they are lost for good, create a new cluster from a backup.";
-      return;
-    }
-    problem.advice += " If they are lost, make sure that no client reaches them, and then:";
-    for (const size_t leader : leaders)
-      problem.commands.push_back(Command(leader, "CLUSTER FAILOVER TAKEOVER"));
+    if (emptied.size() == status_.shards.size())
+      return {"If they are lost for good, no data is left: create a new cluster from a backup."};
     // A replica cannot forget its primary before it follows the new one.
-    problem.commands.emplace_back("sleep 1");
-    AddForgetting(lost, NodesUp(), problem.commands);
-    problem.risk =
-        "the writes that only the lost nodes have. While those nodes run and reach none of these, "
-        "a "
-        "shard can have two primaries, and the writes of the old one are lost";
-    if (emptied.empty()) return;
-    problem.risk =
+    step.commands.emplace_back("sleep 1");
+    AddForgetting(lost, NodesUp(), step.commands);
+    if (emptied.empty()) return step;
+    step.risk =
         fmt::format("all keys of {}, and {}. Ask again afterwards, for the slots without an owner",
-                    ClusterStatus::ShardNames(emptied), problem.risk);
+                    ClusterStatus::ShardNames(emptied), step.risk);
+    return step;
   }
 
   Problem Unassigned() const {
     Problem problem{
         .code = "unassigned-slots",
         .text = fmt::format("{} slots have no owner.", status_.unassigned.count()),
-        .advice = "If the cluster is being created or this node has yet to join it, wait."};
+        .steps = {{"If the cluster is being created or this node has yet to join it, wait."}}};
     if (layout_.nodes.size() == 1 && status_.shards.empty()) {
-      problem.advice +=
-          " It knows no other node. If it was a member and has lost its directory, give it no "
-          "slots: ask another member for the status, and then send this node CLUSTER MEET and "
-          "CLUSTER REPLICATE.";
+      problem.steps.push_back(
+          {"The node knows no other node. If it was a member and has lost its directory, give it "
+           "no slots: ask another member for the status, and then send this node CLUSTER MEET and "
+           "CLUSTER REPLICATE."});
     } else if (const std::optional<size_t> taker = SlotTaker()) {
-      problem.advice += " If their shard is lost:";
-      problem.commands = {AddSlotsCommand(*taker, status_.unassigned)};
-      problem.risk = "the keys of these slots, which begin empty";
+      problem.steps.push_back({"If their shard is lost, give them to another shard.",
+                               {AddSlotsCommand(*taker, status_.unassigned)},
+                               "the keys of these slots, which begin empty"});
     }
     return problem;
   }
 
+  // Returns the fields in which a node reports why it does not serve, in brackets.
+  std::string StatesOf(size_t i) const {
+    std::vector<std::string> states;
+    for (const std::string_view field :
+         {"cluster_state", "cluster_recovery_wait", "sync_state", "master_link_error"}) {
+      if (report(i).fields.contains(field))
+        states.push_back(fmt::format("{}:{}", field, report(i).Text(field)));
+    }
+    return InBrackets(fmt::format("{}", fmt::join(states, ", ")));
+  }
+
   Problem Unexplained(std::span<const size_t> shards) const {
     const std::string names = ClusterStatus::ShardNames(shards);
-    const bool is_uncovered =
-        !status_.unassigned.empty() ||
-        report(status_.shards[shards[0]].primary()).Number("cluster_slots_fail") > 0;
-    if (is_uncovered) {
+    const size_t primary = status_.shards[shards[0]].primary();
+    const NodeReport& said = report(primary);
+    if (!status_.unassigned.empty() || said.Number("cluster_slots_fail") > 0) {
       return {.code = "full-coverage",
               .text = fmt::format("With cluster-require-full-coverage yes, that also stops {}.",
                                   names)};
     }
-    return {
-        .code = "no-lease",
-        .text = fmt::format("The primary of {} is up, but no majority has confirmed it.", names),
-        .advice =
-            "That ends within seconds after a start or a partition. Otherwise check its links on "
-            "the cluster bus."};
+    const bool lacks_lease = said.Text("cluster_lease_milliseconds") == "0" ||
+                             said.Text("cluster_recovery_wait") == "quorum" ||
+                             said.Text("sync_state") == "no-quorum";
+    return {.code = lacks_lease ? "no-lease" : "unknown",
+            .text = fmt::format("The primary of {} is up, but {}{}.", names,
+                                lacks_lease ? "no majority has confirmed it"
+                                            : "takes no writes. The cause is unknown",
+                                StatesOf(primary)),
+            .steps = {{"After a start or a partition, wait a few seconds."},
+                      {fmt::format("Otherwise read the log of {}, and check its links on the "
+                                   "cluster bus.",
+                                   name(primary))}}};
   }
 
-  static constexpr const char* kFewerCopies = "Start or add a replica. Or accept fewer copies:";
-  static constexpr const char* kSingleCopyRisk =
-      "later writes, if the primary fails before it has a replica again";
-  static constexpr const char* kIfNoElection = "An election takes a few seconds. If none follows:";
-  static constexpr const char* kEndsByItself = "That ends by itself. To end it now:";
-  static constexpr const char* kAskAgain =
-      "Ask again after cluster-node-timeout. If nothing changes, check the network from here to "
-      "that node.";
+  static constexpr const char* kAwaitElection =
+      "Wait a few seconds for the election, and ask again.";
+  static constexpr const char* kEndsByItself = "Wait: that ends by itself.";
+  static constexpr const char* kIfStillDown = "If the shard must not wait longer";
+  static constexpr const char* kLostNodesRisk =
+      "the writes that only the lost nodes have. While those nodes run and reach none of these, a "
+      "shard can have two primaries, and the writes of the old one are lost";
+  static constexpr const char* kRestartRisk =
+      "every key that a primary's files lack: if it starts empty, it empties its replicas";
 
-  ClusterStatus& status_;
+  const ClusterStatus& status_;
   const Layout& layout_;
+  const Inference* const inference_;
 };
 
 }  // namespace
 
-void FindOutages(ClusterStatus& status) { OutageFinder(status).Run(); }
-
-void FindForgotten(const std::deque<NodeReport>& reports, ClusterStatus& status) {
+void FindOutages(const std::deque<NodeReport>& reports, ClusterStatus& status) {
+  const OutageFinder finder(status);
+  for (const LayoutShard& shard : status.shards) status.serves.push_back(finder.Serves(shard));
+  status.problems = finder.Outages();
+  for (const RivalPrimaries& rivals : FindRivalPrimaries(reports)) {
+    status.problems.push_back(finder.TwoPrimaries(rivals));
+    const auto is_rival = [&rivals](const cluster::NodeId& id) {
+      return id == rivals.older->at.id || id == rivals.newer->at.id;
+    };
+    for (NodeStatus& node : status.nodes) node.is_rival |= is_rival(node.report.at.id);
+    // Neither primary has replaced the other.
+    std::erase_if(status.failovers,
+                  [&](const Failover& one) { return is_rival(one.from) && is_rival(one.to); });
+  }
   std::set<std::string> seen;  // a node can be asked twice, under two addresses
   for (const NodeReport& report : reports) {
-    if (report.is_forgotten() && !report.is_endpoint && seen.insert(report.Text("run_id")).second)
-      OutageFinder(status).AddForgotten(report);
+    if (report.is_forgotten() && !report.is_endpoint && report.view.Self() != nullptr &&
+        seen.insert(report.Text("run_id")).second)
+      status.problems.push_back(finder.Forgotten(report));
   }
+}
+
+Problem DiagnoseShard(const ClusterStatus& status, const LayoutShard& shard,
+                      const Inference& inference) {
+  return OutageFinder(status, &inference).Diagnose(shard);
 }
 
 }  // namespace norn::net::status

@@ -35,19 +35,36 @@ JsonText NamesJson(const ClusterStatus& status, std::span<const size_t> nodes) {
   return JsonArray(nodes, [&status](size_t node) { return status.nodes[node].name; });
 }
 
+JsonText StepJson(const Step& step) {
+  return JsonObject({{"text", step.text},
+                     {"can_lose", OrNull(step.risk)},
+                     {"commands", JsonArray(step.commands)}});
+}
+
+// For programs that do not know `steps`, `advice` joins them, and `commands` and `can_lose` are those of the last step that has commands.
 JsonText ProblemJson(const Problem& problem) {
+  std::string advice;
+  Step last;
+  for (const Step& step : problem.steps) {
+    advice += (advice.empty() ? "" : " ") + step.Sentences();
+    if (!step.commands.empty()) last = step;
+  }
   return JsonObject({{"severity", std::array{"down", "degraded", "note"}.at(
                                       static_cast<size_t>(problem.severity))},
                      {"code", problem.code},
                      {"text", problem.text},
-                     {"advice", OrNull(problem.advice)},
-                     {"commands", JsonArray(problem.commands)},
-                     {"can_lose", OrNull(problem.risk)}});
+                     {"advice", OrNull(advice)},
+                     {"commands", JsonArray(last.commands)},
+                     {"can_lose", OrNull(last.risk)},
+                     {"steps", JsonArray(problem.steps, StepJson)}});
 }
 
 JsonText NodeJson(const ClusterStatus& status, const NodeRow& row) {
   const LayoutNode& node = status.layout.nodes[row.node];
   const NodeStatus& found = status.nodes[row.node];
+  const auto tier = [&found](std::string_view field) {
+    return found.report.Number("tier_size") > 0 ? JsonText(found.report.Number(field)) : nullptr;
+  };
   return JsonObject({{"address", found.name},
                      {"id", OrNull(status.layout.is_cluster ? node.line.id.str() : "")},
                      {"shard", row.shard ? ShardNumber(*row.shard) : nullptr},
@@ -63,6 +80,16 @@ JsonText NodeJson(const ClusterStatus& status, const NodeRow& row) {
                      {"memory_max_bytes", OrNull(row.memory_max_bytes)},
                      {"value_compression", OrNull(row.value_compression)},
                      {"compression_saved_bytes", OrNull(row.compression_saved_bytes)},
+                     {"tier_size", tier("tier_size")},
+                     {"tier_cold_values", tier("tier_cold_values")},
+                     {"tier_cold_bytes", tier("tier_cold_bytes")},
+                     {"tier_resident_only_bytes", tier("tier_resident_only_bytes")},
+                     {"tier_reads", tier("tier_reads")},
+                     {"tier_late_reads", tier("tier_late_reads")},
+                     {"tier_written_bytes", tier("tier_written_bytes")},
+                     {"keys", OrNull(row.keys)},
+                     {"clients", OrNull(row.clients)},
+                     {"uptime_s", OrNull(row.uptime_s)},
                      {"ops_per_second", OrNull(row.ops_per_second)},
                      {"snapshot_age_s", OrNull(row.snapshot_age_s)},
                      {"archive_lag_ms", OrNull(row.archive_lag_ms)},
@@ -125,6 +152,7 @@ std::string StatusJson(const ClusterStatus& status) {
                   {"verdict", NameOf(status.verdict)},
                   {"summary", Summary(status)},
                   {"problems", JsonArray(status.problems, ProblemJson)},
+                  {"exposure", JsonArray(ExposureLines(status))},
                   {"shards", ShardsJson(status)},
                   {"unassigned_slots", SlotsJson(status.unassigned)},
                   {"nodes", JsonArray(NodeRows(status), of_status(NodeJson))},

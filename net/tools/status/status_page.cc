@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <optional>
 #include <span>
 #include <vector>
 #include "net/tools/status/status_text.h"
@@ -16,6 +17,7 @@ namespace {
 constexpr size_t kNamedShardsMax = 6;
 constexpr size_t kTilesInRow = 34;
 constexpr size_t kPageEventsMax = 12;
+constexpr size_t kLabelledBarsMax = 12;
 
 constexpr std::string_view kPageStyle = R"(
 :root{color-scheme:light dark;--ok:#1a7f4b;--warn:#a86400;--bad:#c62f2f;--line:#8884;--soft:#8881;--plot:#3572c6}
@@ -33,13 +35,17 @@ h2{font-size:15px;margin:22px 0 6px}p{margin:4px 0}small,th,time,figcaption{opac
 .small{margin-bottom:8px;font-size:11px}.small td,.small th{padding:0 4px 0 0;text-align:center}.small .tile{padding:0;width:22px}
 svg{display:block;width:100%;background:var(--soft)}rect{fill:var(--c,var(--plot))}rect.odd{opacity:.7}
 polyline{fill:none;stroke:var(--plot);stroke-width:2;vector-effect:non-scaling-stroke}
-.columns{display:grid;grid-template-columns:repeat(auto-fit,minmax(240px,1fr));gap:0 24px}figure{margin:0}
+.columns{display:grid;grid-template-columns:repeat(auto-fit,minmax(240px,1fr));gap:0 24px}ol{margin:4px 0;padding-left:24px}li b{color:var(--bad)}
+figure{margin:0 0 8px;display:grid;grid-template-columns:auto 1fr;gap:0 6px}figcaption{grid-column:1/3}figure svg{border:solid #888;border-width:0 0 1px 1px}
+.x,.y{display:flex;justify-content:space-between;font-size:11px;opacity:.75;white-space:nowrap}.y{flex-direction:column;text-align:right;line-height:1}
+figure .x{grid-column:2}.x.bars{justify-content:space-around}.key{color:var(--c)}
 )";
 
 std::string_view ColorOf(const ClusterStatus& status, size_t node) {
   const LayoutNode& listed = status.layout.nodes[node];
   if (!listed.up) return "bad";
-  const bool is_well = status.nodes[node].state != NodeState::kDisagrees && !listed.link_broken &&
+  const bool is_well = !status.nodes[node].is_rival && !status.nodes[node].report.is_lagging &&
+                       status.nodes[node].state != NodeState::kDisagrees && !listed.link_broken &&
                        !listed.loading && !listed.disk_stalled;
   return is_well ? "ok" : "warn";
 }
@@ -47,15 +53,26 @@ std::string_view ColorOf(const ClusterStatus& status, size_t node) {
 std::string ProblemsHtml(const ClusterStatus& status) {
   std::string html;
   for (const Problem& problem : status.problems) {
-    html += fmt::format("<div class='problem {}'><p>{} {}</p>",
+    html += fmt::format("<div class='problem {}'><p>{}</p><ol>",
                         std::array{"bad", "warn", "note"}.at(static_cast<size_t>(problem.severity)),
-                        HtmlText(problem.text), HtmlText(problem.advice));
-    for (const std::string& command : problem.commands)
-      html += "<pre>" + HtmlText(command) + "</pre>";
-    if (!problem.risk.empty()) html += "<p>That can lose " + HtmlText(problem.risk) + ".</p>";
-    html += "</div>\n";
+                        HtmlText(problem.text));
+    for (const Step& step : problem.steps) {
+      html += "<li>" + HtmlText(step.text);
+      if (!step.risk.empty()) html += " <b>That can lose</b> " + HtmlText(step.risk) + ".";
+      for (const std::string& command : step.commands)
+        html += "<pre>" + HtmlText(command) + "</pre>";
+    }
+    html += "</ol></div>\n";
   }
   return html;
+}
+
+std::string SectionHtml(std::string_view id, std::string_view title,
+                        const std::vector<std::string>& lines) {
+  if (lines.empty()) return {};
+  std::string html = fmt::format("<div id={}><h2>{}</h2>", id, title);
+  for (const std::string& line : lines) html += "<p>" + HtmlText(line) + "</p>\n";
+  return html + "</div>";
 }
 
 std::string TileHtml(const ClusterStatus& status, const NodeRow& row, bool small) {
@@ -115,30 +132,46 @@ std::string SlotsHtml(const ClusterStatus& status) {
           range.last.value - range.first.value + 1, range.first.value, range.last.value, i + 1);
     }
   }
-  return html + "</svg>\n";
+  return html +
+         "</svg><div class=x><span>0</span><span>8192</span><span>16383</span></div><small>"
+         "<span class='key ok'>&#9632;</span> served, in a shade for each shard &nbsp; "
+         "<span class='key bad'>&#9632;</span> takes no writes &nbsp; &#9633; no owner</small>\n";
 }
 
-enum class PlotForm : uint8_t { kBars, kLine };
+// The vertical axis of a plot. It reaches at least `top_min`, so that a small value looks small.
+struct Scale {
+  int64_t top_min;
+  std::string (*label)(int64_t);
+};
+constexpr Scale kLoadScale = {100, [](int64_t ops) { return fmt::format("{} ops/s", ops); }};
+constexpr Scale kLagScale = {1 << 20, BytesText};
 
-std::string PlotHtml(std::string_view title, std::string_view unit, std::span<const int64_t> values,
-                     PlotForm form) {
+// Draws a bar for each shard or, with `span_s`, a line over that time.
+std::string PlotHtml(std::string_view title, const Scale& scale, std::span<const int64_t> values,
+                     std::optional<int64_t> span_s = {}) {
   if (values.empty()) return {};
-  const int64_t most = std::ranges::max(values);
+  int64_t top = scale.top_min;
+  while (top < std::ranges::max(values) && top < INT64_MAX / 2) top *= 2;
   std::string marks;
+  std::string ticks;
   for (size_t i = 0; i < values.size(); ++i) {
-    const int64_t y = 98 - values[i] * 94 / std::max<int64_t>(most, 1);
-    marks +=
-        form == PlotForm::kLine
-            ? fmt::format("{}.5,{} ", i, y)
-            : fmt::format(
-                  "<rect x={}.1 y={} width=0.8 height=100><title>shard {}: {} {}</title></rect>", i,
-                  y, i + 1, values[i], unit);
+    const double y = 99 - 98 * static_cast<double>(values[i]) / static_cast<double>(top);
+    marks += span_s ? fmt::format("{}.5,{:.1f} ", i, y)
+                    : fmt::format(
+                          "<rect x={}.1 y={:.1f} width=0.8 height=100><title>shard {}: {}"
+                          "</title></rect>",
+                          i, y, i + 1, scale.label(values[i]));
+    if (values.size() <= kLabelledBarsMax || i == 0 || i + 1 == values.size())
+      ticks += fmt::format("<span>{}</span>", i + 1);
   }
-  if (form == PlotForm::kLine) marks = "<polyline points='" + marks + "'/>";
+  if (span_s) marks = "<polyline points='" + marks + "'/>";
+  if (span_s) ticks = fmt::format("<span>{} s ago</span><span>now</span>", *span_s);
   return fmt::format(
-      "<figure><svg height=56 viewBox='0 0 {} 100' "
-      "preserveAspectRatio=none>{}</svg><figcaption>{}, up to {} {}</figcaption></figure>\n",
-      values.size(), marks, title, most, unit);
+      "<figure><figcaption>{}</figcaption><div class=y><span>{}</span><span>{}</span><span>0</span>"
+      "</div><svg height=72 viewBox='0 0 {} 100' preserveAspectRatio=none>{}</svg>"
+      "<div class='x{}'>{}</div></figure>\n",
+      title, scale.label(top), scale.label(top / 2), values.size(), marks,
+      span_s || values.size() > kLabelledBarsMax ? "" : " bars", ticks);
 }
 
 std::string PlotsHtml(const ClusterStatus& status, std::span<const NodeRow> rows,
@@ -151,8 +184,8 @@ std::string PlotsHtml(const ClusterStatus& status, std::span<const NodeRow> rows
     lag[*row.shard] = std::max(lag[*row.shard], row.lag_bytes.value_or(0));
   }
   std::string html = "<h2>Load and lag</h2><div class=columns>" +
-                     PlotHtml("Load by shard", "ops/s", load, PlotForm::kBars) +
-                     PlotHtml("Lag by shard", "bytes", lag, PlotForm::kBars);
+                     PlotHtml("Load by shard", kLoadScale, load) +
+                     PlotHtml("Lag by shard, in bytes", kLagScale, lag);
   if (timeline == nullptr || timeline->samples.empty()) return html + "</div>";
   load.clear();
   lag.clear();
@@ -160,10 +193,9 @@ std::string PlotsHtml(const ClusterStatus& status, std::span<const NodeRow> rows
     load.push_back(sample.ops_per_second);
     lag.push_back(sample.lag_bytes);
   }
-  const std::string span =
-      fmt::format(" over {} s", (status.unix_ms - timeline->samples.front().unix_ms) / 1000);
-  return html + PlotHtml("Load" + span, "ops/s", load, PlotForm::kLine) +
-         PlotHtml("Lag" + span, "bytes", lag, PlotForm::kLine) + "</div>";
+  const int64_t span_s = (status.unix_ms - timeline->samples.front().unix_ms) / 1000;
+  return html + PlotHtml("Load of all nodes", kLoadScale, load, span_s) +
+         PlotHtml("Greatest lag, in bytes", kLagScale, lag, span_s) + "</div>";
 }
 
 std::string EventsHtml(const ClusterStatus& status, const Timeline* timeline) {
@@ -226,11 +258,13 @@ std::string StatusPage(const ClusterStatus& status, const Timeline* timeline) {
     html += EventsHtml(status, timeline);
   } else {
     const std::vector<NodeRow> rows = NodeRows(status);
-    html += ProblemsHtml(status) + ZonesHtml(status, rows) + SlotsHtml(status) +
-            PlotsHtml(status, rows, timeline);
-    html += "<div class=columns><div id=survival><h2>What it would survive</h2>";
-    for (const std::string& line : SurvivalLines(status)) html += "<p>" + HtmlText(line) + "</p>\n";
-    html += "</div>" + EventsHtml(status, timeline) + "</div>" + NodesHtml(status, rows);
+    html += ProblemsHtml(status) +
+            SectionHtml("exposure", "What a failure can lose", ExposureLines(status)) +
+            ZonesHtml(status, rows) + SlotsHtml(status) + PlotsHtml(status, rows, timeline) +
+            "<div class=columns>" +
+            SectionHtml("survival", "What it would survive", SurvivalLines(status)) +
+            EventsHtml(status, timeline) + "</div>" + NodesHtml(status, rows) +
+            SectionHtml("tiers", "Values on SSD", TierLines(status));
   }
   html += "</main>";
   if (timeline != nullptr) html += fmt::format("<script src='{}'></script>", kRefreshPath);

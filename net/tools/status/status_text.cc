@@ -12,6 +12,7 @@
 #include "engine/elastic/round.h"
 #include "engine/families/server/info.h"
 #include "net/store/utc_time.h"
+#include "net/tools/status/problems.h"
 
 namespace norn::net::status {
 namespace {
@@ -21,7 +22,9 @@ using ::norn::elastic::Counted;
 constexpr size_t kTextWidth = 110;
 constexpr size_t kShownRowsMax = 18;
 constexpr size_t kShownProblemsMax = 8;
-constexpr size_t kShownLossesMax = 4;  // of each kind
+constexpr size_t kShownLossesMax = 6;
+constexpr size_t kNamedPlacesMax = 4;
+constexpr size_t kShownTiersMax = 6;
 constexpr size_t kShownFailoversMax = 4;
 
 std::string AgeText(int64_t seconds) {
@@ -37,8 +40,6 @@ std::string MillisText(int64_t ms) {
                    : fmt::format("{:.1f} s", static_cast<double>(ms) / 1000);
 }
 
-std::string BytesText(int64_t bytes) { return HumanBytes(static_cast<uint64_t>(bytes)); }
-
 NodeRow RowOf(const ClusterStatus& status, size_t index, std::optional<size_t> shard) {
   const LayoutNode& node = status.layout.nodes[index];
   const NodeReport& report = status.nodes[index].report;
@@ -51,6 +52,9 @@ NodeRow RowOf(const ClusterStatus& status, size_t index, std::optional<size_t> s
               .memory_bytes = figure("used_memory"),
               .memory_max_bytes = figure("maxmemory"),
               .compression_saved_bytes = figure("compression_saved_bytes"),
+              .keys = report.Keys(),
+              .clients = figure("connected_clients"),
+              .uptime_s = figure("uptime_in_seconds"),
               .ops_per_second = figure("instantaneous_ops_per_sec")};
   if (const auto on = figure("value_compression")) row.value_compression = *on == 1;
   if (node.witness) row.role = "witness";
@@ -66,7 +70,8 @@ NodeRow RowOf(const ClusterStatus& status, size_t index, std::optional<size_t> s
         0);
   }
   if (report.Number("archive_active") == 1) row.archive_lag_ms = figure("archive_lag_milliseconds");
-  if (!shard) return row;
+  row.role = status.nodes[index].is_rival ? "primary" : row.role;
+  if (!shard || status.nodes[index].is_rival) return row;
   const LayoutNode& primary = status.layout.nodes[status.shards[*shard].primary()];
   row.role = &primary == &node ? "primary" : "replica";
   if (primary.in_sync_set || node.in_sync_set)
@@ -81,29 +86,86 @@ std::string PlaceName(const ClusterStatus& status, const Loss& loss) {
                      loss.kind == LossKind::kNode ? status.nodes[loss.nodes[0]].name : loss.place);
 }
 
-std::string LossLine(const ClusterStatus& status, const Loss& loss) {
-  const std::string losing = "Losing " + PlaceName(status, loss);
-  if (loss.is_everything) return losing + " would lose every copy: no node is elsewhere.";
-  const std::string erased = "lose the only copy of " + ClusterStatus::ShardNames(loss.erased);
-  if (loss.stopped.empty() || loss.stopped == loss.erased)
-    return fmt::format("{} would {}.", losing, erased);
-  const std::string stops =
-      fmt::format("{} would stop {}", losing, ClusterStatus::ShardNames(loss.stopped));
+// Returns the words that follow "Losing PLACE would".
+std::string Consequence(const ClusterStatus& status, const Loss& loss) {
+  if (loss.is_everything) return "lose every copy: no node is elsewhere";
+  std::string erased = "lose the only copy of " + ClusterStatus::ShardNames(loss.erased);
+  if (loss.stopped.empty() || loss.stopped == loss.erased) return erased;
+  const std::string stops = "stop " + ClusterStatus::ShardNames(loss.stopped);
   switch (loss.cause) {
     case StopCause::kTooFewReplicas:
-      return stops + ": too few replicas would be left for writes.";
+      return stops + ": too few replicas would be left for writes";
     case StopCause::kNoSuccessor:
-      return stops + ": no replica that can be elected would be left.";
+      return stops + ": no replica that can be elected would be left";
     case StopCause::kNoMajority:
-      return fmt::format("{}: {} would be left, and {} are needed.", stops,
+      return fmt::format("{}: {} would be left, and {} are needed", stops,
                          Counted(static_cast<uint64_t>(loss.votes_left), "vote"),
                          status.layout.electorate.quorum());
     case StopCause::kNoElections:
-      return losing +
-             " would stop writes until a replica is promoted: only a cluster has elections.";
+      return "stop writes until a replica is promoted: only a cluster has elections";
     default:
-      return fmt::format("{}, and {}.", stops, erased);
+      return fmt::format("{}, and {}", stops, erased);
   }
+}
+
+// Returns one line for all fatal losses that have the same consequence.
+std::vector<std::string> LossLines(const ClusterStatus& status) {
+  std::vector<std::string> lines;
+  std::map<std::string, std::vector<std::string>> places;  // by consequence
+  for (const Loss& loss : status.losses) {
+    if (!loss.is_fatal()) continue;
+    const std::string consequence = Consequence(status, loss);
+    if (!places.contains(consequence)) lines.push_back(consequence);
+    places[consequence].push_back(PlaceName(status, loss));
+  }
+  for (std::string& line : lines) {
+    std::vector<std::string>& names = places[line];
+    if (const size_t count = names.size(); count > kNamedPlacesMax) {
+      names.resize(kNamedPlacesMax);
+      names.back() = fmt::format("one of {} more", count - kNamedPlacesMax + 1);
+    }
+    const std::string last = (names.size() > 1 ? " or " : "") + names.back();
+    names.pop_back();
+    line = fmt::format("Losing {}{} would {}.", fmt::join(names, ", "), last, line);
+  }
+  return lines;
+}
+
+// Returns what a failover can lose under the settings of one member, as server/manual/guarantees.md states it.
+std::string FailoverExposure(const NodeReport& member) {
+  if (member.Text("sync_set").empty())
+    return "the writes that the replica has not received: replication is asynchronous";
+  if (member.Number("sync_replicas") == 0)
+    return "the writes since the last replica left the in-sync set, if you force it";
+  const auto lag = member.settings.find("durability-max-lag");
+  if (lag == member.settings.end())
+    return "the writes that durability-max-lag allows, if it is set";
+  return lag->second == "0" ? "no acknowledged write: replication is synchronous"
+                            : fmt::format("{} s of writes: see durability-max-lag", lag->second);
+}
+
+// Returns what a crash of all members can lose under the settings of one of them.
+std::string RestartExposure(const NodeReport& member) {
+  const bool has_aof = member.Number("aof_enabled") == 1;
+  const auto found = member.settings.find(has_aof ? "appendfsync" : "save");
+  if (found == member.settings.end())
+    return fmt::format("an unknown amount: the AOF is {}, and CONFIG GET is refused",
+                       has_aof ? "on" : "off");
+  if (!has_aof) {
+    return found->second.empty() ? "all keys: there are no save points, and the AOF is off"
+                                 : "the writes since the last snapshot: the AOF is off";
+  }
+  if (found->second == "always") return "no acknowledged write: appendfsync is always";
+  return fmt::format("the last {} of writes, if the power fails: appendfsync is {}",
+                     found->second == "no" ? "30 s or so" : "second or two", found->second);
+}
+
+// Keeps the first lines, and points to the JSON for the others.
+std::vector<std::string> Shortened(std::vector<std::string> lines, size_t count) {
+  if (lines.size() <= count) return lines;
+  lines[count] = "--json lists more.";
+  lines.resize(count + 1);
+  return lines;
 }
 
 // Nodes choose parts of the text, and it goes to a terminal.
@@ -123,13 +185,22 @@ void AppendWrapped(std::string& out, std::string line, const std::string& text) 
   AppendLine(out, line);
 }
 
+void AppendSection(std::string& out, std::string_view title,
+                   const std::vector<std::string>& lines) {
+  if (!lines.empty()) out += fmt::format("\n{}\n", title);
+  for (const std::string& line : lines) AppendWrapped(out, "  ", line);
+}
+
 void AppendProblems(std::string& out, std::span<const Problem> problems) {
   if (!problems.empty()) out += '\n';
   for (const Problem& problem : problems.first(std::min(problems.size(), kShownProblemsMax))) {
     AppendWrapped(out, problem.severity == Problem::Severity::kNote ? "  - " : "  ! ",
-                  problem.text + " " + problem.advice);
-    for (const std::string& command : problem.commands) AppendLine(out, "      " + command);
-    if (!problem.risk.empty()) AppendWrapped(out, "    ", "That can lose " + problem.risk + ".");
+                  problem.text);
+    size_t number = 0;
+    for (const Step& step : problem.steps) {
+      AppendWrapped(out, fmt::format("    {}. ", ++number), step.Sentences());
+      for (const std::string& command : step.commands) AppendLine(out, "         " + command);
+    }
   }
   if (problems.size() > kShownProblemsMax)
     out += fmt::format("  --json lists {} more.\n", problems.size() - kShownProblemsMax);
@@ -183,7 +254,8 @@ std::vector<NodeRow> NodeRows(const ClusterStatus& status) {
 
 TextTable NodeTable(const ClusterStatus& status, std::span<const NodeRow> rows) {
   TextTable table = {{"shard", "node", "role", "state", "zone", "version", "votes", "in sync",
-                      "lag", "memory", "compression", "ops/s", "saved", "archive"}};
+                      "lag", "keys", "memory", "compression", "on SSD", "clients", "ops/s",
+                      "uptime", "saved", "archive"}};
   const auto shown = [](std::optional<int64_t> figure, std::string (*text)(int64_t)) {
     return figure ? text(*figure) : "";
   };
@@ -195,6 +267,7 @@ TextTable NodeTable(const ClusterStatus& status, std::span<const NodeRow> rows) 
       memory += fmt::format(" {}%", row.memory_bytes.value_or(0) * 100 / limit);
     const int64_t saved = row.compression_saved_bytes.value_or(0);
     const bool compresses = saved > 0 || row.value_compression.value_or(false);
+    const NodeReport& report = status.nodes[row.node].report;
     const bool begins_shard = is_cluster && row.shard && !node.line.slots.empty();
     table.push_back(
         {begins_shard ? fmt::format("{}: {}", *row.shard + 1, SlotsText(node.line.slots))
@@ -202,9 +275,12 @@ TextTable NodeTable(const ClusterStatus& status, std::span<const NodeRow> rows) 
          status.nodes[row.node].name, std::string(row.role),
          std::string(NameOf(status.nodes[row.node].state)), node.line.availability_zone,
          row.version, is_cluster ? std::to_string(node.votes) : "",
-         row.in_sync ? (*row.in_sync ? "yes" : "no") : "", shown(row.lag_bytes, BytesText), memory,
-         compresses ? "saves " + BytesText(saved) : "", shown(row.ops_per_second, std::to_string),
-         shown(row.snapshot_age_s, AgeText), shown(row.archive_lag_ms, MillisText)});
+         row.in_sync ? (*row.in_sync ? "yes" : "no") : "", shown(row.lag_bytes, BytesText),
+         shown(row.keys, std::to_string), memory, compresses ? "saves " + BytesText(saved) : "",
+         report.Number("tier_size") > 0 ? BytesText(report.Number("tier_cold_bytes")) : "",
+         shown(row.clients, std::to_string), shown(row.ops_per_second, std::to_string),
+         shown(row.uptime_s, AgeText), shown(row.snapshot_age_s, AgeText),
+         shown(row.archive_lag_ms, MillisText)});
   }
   for (size_t column = table[0].size(); column-- > 0;) {
     if (std::any_of(table.begin() + 1, table.end(),
@@ -216,7 +292,9 @@ TextTable NodeTable(const ClusterStatus& status, std::span<const NodeRow> rows) 
 }
 
 std::string Summary(const ClusterStatus& status) {
-  if (status.verdict == Verdict::kUnreachable) return status.problems.at(0).text;
+  if (status.verdict == Verdict::kUnreachable ||
+      (!status.problems.empty() && status.problems[0].code == kTwoPrimaries))
+    return status.problems.at(0).text;
   const auto serving = std::ranges::count(status.serves, true);
   std::string text = fmt::format("{} of {} shards serve", serving, status.shards.size());
   if (status.shards.size() == 1)
@@ -235,6 +313,50 @@ std::string Summary(const ClusterStatus& status) {
   return fmt::format("{}. It would not survive the loss of {}.", text, PlaceName(status, *fatal));
 }
 
+std::vector<std::string> ExposureLines(const ClusterStatus& status) {
+  // The shards, by event and loss.
+  std::map<std::pair<std::string_view, std::string>, std::vector<size_t>> shards;
+  for (size_t i = 0; i < status.shards.size(); ++i) {
+    const std::vector<size_t>& members = status.shards[i].members;
+    const auto member = std::ranges::find_if(members, [&](size_t node) {
+      return status.nodes[node].report.fields.contains("aof_enabled");
+    });
+    if (member == members.end()) continue;
+    const NodeReport& report = status.nodes[*member].report;
+    if (members.size() > 1) shards[{"A failover", FailoverExposure(report)}].push_back(i);
+    shards[{members.size() > 1 ? "A crash of all members" : "A crash", RestartExposure(report)}]
+        .push_back(i);
+  }
+  std::vector<std::string> lines;
+  lines.reserve(shards.size());
+  for (const auto& [exposure, some] : shards) {
+    const bool is_all = some.size() == status.shards.size();
+    lines.push_back(fmt::format("{}{} can lose {}.", exposure.first,
+                                is_all ? "" : " in " + ClusterStatus::ShardNames(some),
+                                exposure.second));
+  }
+  return lines;
+}
+
+std::vector<std::string> TierLines(const ClusterStatus& status) {
+  std::vector<std::string> lines;
+  for (const NodeStatus& node : status.nodes) {
+    const auto bytes = [&node](std::string_view field) {
+      return BytesText(node.report.Number(field));
+    };
+    const auto count = [&node](std::string_view field, std::string_view noun) {
+      return Counted(static_cast<uint64_t>(node.report.Number(field)), noun);
+    };
+    if (node.report.Number("tier_size") == 0) continue;
+    lines.push_back(fmt::format(
+        "{}: {} in {} of {}; {} must stay in memory; {}, {} late; {} written.", node.name,
+        count("tier_cold_values", "value"), bytes("tier_cold_bytes"), bytes("tier_size"),
+        bytes("tier_resident_only_bytes"), count("tier_reads", "read"),
+        node.report.Number("tier_late_reads"), bytes("tier_written_bytes")));
+  }
+  return lines;
+}
+
 std::vector<std::string> SurvivalLines(const ClusterStatus& status) {
   std::vector<std::string> lines;
   if (status.shards.empty()) return lines;
@@ -247,21 +369,18 @@ std::vector<std::string> SurvivalLines(const ClusterStatus& status) {
         status.votes_estimated ? " That is an estimate: nodes before 0.6.0 do not report votes."
                                : ""));
   }
+  for (std::string& line : Shortened(LossLines(status), kShownLossesMax))
+    lines.push_back(std::move(line));
   std::vector<std::string> survived;
   for (const LossKind kind : {LossKind::kZone, LossKind::kHost, LossKind::kNode}) {
-    size_t fatal = 0;
+    bool any_fatal = false;
     bool any_survived = false;
     for (const Loss& loss : status.losses) {
-      if (loss.kind != kind) continue;
-      any_survived |= !loss.is_fatal();
-      if (loss.is_fatal() && ++fatal <= kShownLossesMax) lines.push_back(LossLine(status, loss));
+      if (loss.kind == kind) (loss.is_fatal() ? any_fatal : any_survived) = true;
     }
-    if (fatal > kShownLossesMax)
-      lines.push_back(
-          fmt::format("--json lists {} more such {}s.", fatal - kShownLossesMax, NameOf(kind)));
     if (any_survived)
       survived.push_back(
-          fmt::format("any {} {}", fatal == 0 ? "one" : "other",
+          fmt::format("any {} {}", any_fatal ? "other" : "one",
                       kind == LossKind::kHost ? "host with several nodes" : NameOf(kind)));
   }
   if (!survived.empty() && status.verdict != Verdict::kDown)
@@ -270,13 +389,15 @@ std::vector<std::string> SurvivalLines(const ClusterStatus& status) {
 }
 
 std::string FailoverLine(const ClusterStatus& status, const Failover& failover) {
-  constexpr std::array kCauses = {"planned", "it fell silent", "its process ended", "it restarted",
-                                  "its disk stalled"};
+  constexpr std::array kCauses = {"planned",      "it fell silent",   "its process ended",
+                                  "it restarted", "its disk stalled", "it gave way"};
   return fmt::format("{} replaced {}{}: {}", status.NameOfId(failover.to),
                      status.NameOfId(failover.from),
                      failover.duration_ms < 0 ? "" : " in " + MillisText(failover.duration_ms),
                      kCauses.at(static_cast<size_t>(failover.cause)));
 }
+
+std::string BytesText(int64_t bytes) { return HumanBytes(static_cast<uint64_t>(bytes)); }
 
 std::string SlotsText(const SlotSet& slots) {
   return slots.Ranges().size() == 1 ? cluster::RangesText(slots) : Counted(slots.count(), "slot");
@@ -294,9 +415,10 @@ std::string StatusText(const ClusterStatus& status) {
              absl::AsciiStrToUpper(std::string(NameOf(status.verdict))) + ": " + Summary(status));
   if (status.verdict == Verdict::kUnreachable) return out;
   AppendProblems(out, status.problems);
+  AppendSection(out, "What a failure can lose", ExposureLines(status));
   AppendNodes(out, status);
-  if (!status.shards.empty()) out += "\nWhat it would survive\n";
-  for (const std::string& line : SurvivalLines(status)) AppendWrapped(out, "  ", line);
+  AppendSection(out, "Values on SSD", Shortened(TierLines(status), kShownTiersMax));
+  AppendSection(out, "What it would survive", SurvivalLines(status));
   if (!status.failovers.empty()) out += "\nLast failovers\n";
   for (const Failover& failover :
        std::span(status.failovers).first(std::min(status.failovers.size(), kShownFailoversMax))) {

@@ -22,6 +22,9 @@ struct NodeRow {
   std::optional<int64_t> memory_max_bytes = {};
   std::optional<bool> value_compression = {};
   std::optional<int64_t> compression_saved_bytes = {};
+  std::optional<int64_t> keys = {};
+  std::optional<int64_t> clients = {};
+  std::optional<int64_t> uptime_s = {};
   std::optional<int64_t> ops_per_second = {};
   std::optional<int64_t> snapshot_age_s = {};
   std::optional<int64_t> archive_lag_ms = {};
@@ -36,8 +39,13 @@ TextTable NodeTable(const ClusterStatus& status, std::span<const NodeRow> rows);
 
 // What follows the verdict in the first line.
 std::string Summary(const ClusterStatus& status);
+// Returns what a failover and a restart can lose under the present settings.
+std::vector<std::string> ExposureLines(const ClusterStatus& status);
+// Returns a line for each node that keeps values on SSD.
+std::vector<std::string> TierLines(const ClusterStatus& status);
 std::vector<std::string> SurvivalLines(const ClusterStatus& status);
 std::string FailoverLine(const ClusterStatus& status, const Failover& failover);
+std::string BytesText(int64_t bytes);
 std::string SlotsText(const SlotSet& slots);
 // Returns "2027-01-01 14:03:10 UTC".
 std::string ClockText(int64_t unix_ms);

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include <functional>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -23,6 +25,19 @@ constexpr Duration kNodeAnswersWithin = Duration::Seconds(2);
 constexpr size_t kViewLinesMax = 10'000;
 constexpr size_t kSurveyedMax = 2000;
 constexpr size_t kErrorBytesMax = 160;
+constexpr Duration kAskAgainAfter = Duration::Millis(100);
+
+bool ClaimsSlots(const NodeReport& report) {
+  const LayoutNode* const self = report.view.Self();
+  return report.outcome == Outcome::kAnswered && !report.is_endpoint && self != nullptr &&
+         !self->line.slots.empty() && !report.is_forgotten();
+}
+
+bool TakesWrites(const NodeReport& primary) {
+  return primary.Text("role") == "master" && primary.Text("cluster_state") == "ok" &&
+         primary.Text("cluster_lease_milliseconds") != "0" &&
+         primary.Number("sync_writes_refused") == 0;
+}
 
 class Survey {
  public:
@@ -32,19 +47,76 @@ class Survey {
   void Add(const NodeAddress& at) {
     if (at.address.empty() || reports_.size() == kSurveyedMax || answered_.contains(at.id)) return;
     if (!asked_.emplace(at.address, at.id).second) return;
-    ++running_;
-    SpawnFiber(env_.executor(), [this, report = &reports_.emplace_back(NodeReport{.at = at})] {
-      Ask(*report);
-      if (--running_ == 0) env_.executor().Wake(waiter_);
-    });
+    Spawn([this, report = &reports_.emplace_back(NodeReport{.at = at})] { Ask(*report); });
   }
 
-  std::deque<NodeReport> Await() {
-    while (running_ > 0) env_.executor().Park(Instant::Never());
+  std::deque<NodeReport> Finish() {
+    Await();
+    std::map<std::string, int64_t> offsets;  // of the primaries, by replication id
+    for (const NodeReport& report : reports_) {
+      if (report.Text("role") == "master")
+        offsets.emplace(report.Text("master_replid"), report.Number("master_repl_offset"));
+    }
+    for (NodeReport& report : reports_) {
+      const int64_t offset = offsets[report.Text("master_replid")];
+      if (report.Text("master_link_status") == "up" && report.Number("slave_repl_offset") < offset)
+        Spawn([this, &report, offset] { report.is_lagging = StaysBehind(report, offset); });
+    }
+    if (!FindRivalPrimaries(reports_).empty()) Spawn([this] { ConfirmRivals(); });
+    Await();
     return std::move(reports_);
   }
 
  private:
+  void Spawn(std::function<void()> work) {
+    ++running_;
+    SpawnFiber(env_.executor(), [this, work = std::move(work)] {
+      work();
+      if (--running_ == 0) env_.executor().Wake(waiter_);
+    });
+  }
+
+  void Await() {
+    while (running_ > 0) env_.executor().Park(Instant::Never());
+  }
+
+  // Waits before the next question. Returns false at once if the state has lasted long enough.
+  bool Pause() {
+    if (env_.clock().Now() >= lasts_at_) return false;
+    env_.executor().Park(env_.clock().Now() + kAskAgainAfter);
+    return true;
+  }
+
+  bool StaysBehind(const NodeReport& replica, int64_t offset) {
+    auto link = ServerLink::Open(env_, target_.dialer, replica.at.address, until_);
+    if (!link.ok()) return false;
+    do {
+      const NodeReport now{.at = {},
+                           .fields = ParseInfoFields(link->Ask({"INFO", "replication"}).text)};
+      if (now.Text("master_link_status") != "up" || now.Number("slave_repl_offset") >= offset)
+        return false;
+    } while (Pause());
+    return true;
+  }
+
+  // Renews the reports of rival primaries. In a failover or a slot move, the old owner may have answered just before the new one.
+  void ConfirmRivals() {
+    do {
+      std::set<const NodeReport*> rivals;
+      for (const RivalPrimaries& pair : FindRivalPrimaries(reports_))
+        rivals.insert({pair.older, pair.newer});
+      if (rivals.empty()) return;
+      view_lines_ = 0;
+      // Ask may add reports, so this loop uses no iterators.
+      for (size_t i = 0, count = reports_.size(); i < count; ++i) {
+        if (!rivals.contains(&reports_[i])) continue;
+        NodeReport again{.at = reports_[i].at};
+        Ask(again);
+        if (again.fields.contains("role")) reports_[i] = std::move(again);
+      }
+    } while (Pause());
+  }
+
   void Ask(NodeReport& report) {
     Dialer dialer = target_.dialer;
     dialer.rights_probe = {"NODESTATUS", "SELF"};  // INFO waits for a busy thread
@@ -76,7 +148,7 @@ class Survey {
     ServerLink::Command command = {"NODESTATUS"};
     if (!report.lists_all) command.emplace_back("SELF");
     const std::vector<Reply> replies = link.AskAll({{"PING"}, command});
-    report.ping = replies[0].text;
+    report.ping = replies[0].text.substr(0, kErrorBytesMax);
     std::string nodes;
     if (const std::vector<Reply>& parts = replies[1].elements; parts.size() >= 3) {
       report.fields = ParseInfoFields(parts[0].text);
@@ -152,6 +224,12 @@ class Survey {
                          !link.status().ok();
     if (!report.error.empty() && !is_busy) report.outcome = Outcome::kDenied;
     if (!in_cluster && report.Text("cluster_enabled") != "1") FollowReplication(report);
+    if (!report.error.empty()) return;
+    ServerLink::Command get = {"CONFIG", "GET"};
+    std::ranges::copy(kComparedSettings, std::back_inserter(get));
+    const std::vector<Reply> pairs = link.Ask(get).elements;
+    for (size_t i = 0; i + 1 < pairs.size(); i += 2)
+      report.settings[pairs[i].text] = pairs[i + 1].text;
   }
 
   void FollowReplication(const NodeReport& report) {
@@ -169,6 +247,7 @@ class Survey {
   env::Env& env_;
   const Target& target_;
   const Instant until_;
+  const Instant lasts_at_ = env_.clock().Now() + kLastsAfter;
   const env::FiberId waiter_ = env_.executor().Self();
   std::deque<NodeReport> reports_;
   std::set<std::pair<std::string, cluster::NodeId>> asked_;
@@ -189,6 +268,51 @@ int64_t NodeReport::Number(std::string_view field) const {
   return std::clamp<int64_t>(ParseInt64(Text(field)).value_or(0), 0, kSummableMax);
 }
 
+std::string NodeReport::ShortError() const {
+  if (outcome == Outcome::kSilent) return "it accepts connections";
+  return error.starts_with(at.address + ": ") ? error.substr(at.address.size() + 2) : error;
+}
+
+std::optional<int64_t> NodeReport::Keys() const {
+  if (!fields.contains("role")) return std::nullopt;
+  int64_t keys = 0;
+  for (const auto& [name, value] : fields) {
+    constexpr std::string_view kKeys = "keys=";
+    if (!name.starts_with("db") || !value.starts_with(kKeys)) continue;
+    const std::string count = value.substr(kKeys.size(), value.find(',') - kKeys.size());
+    keys += std::clamp<int64_t>(ParseInt64(count).value_or(0), 0, int64_t{1} << 40);
+  }
+  return keys;
+}
+
+std::vector<RivalPrimaries> FindRivalPrimaries(const std::deque<NodeReport>& reports) {
+  std::vector<RivalPrimaries> rivals;
+  std::map<cluster::NodeId, const NodeReport*> owners;  // a node can be asked under two addresses
+  SlotSet taken;
+  for (const NodeReport& report : reports) {
+    if (!ClaimsSlots(report) || owners.contains(report.at.id)) continue;
+    const cluster::NodeLine& line = report.view.Self()->line;
+    const auto shared_with = [&line](const SlotSet& others) {
+      SlotSet own = line.slots;
+      own -= others;
+      SlotSet shared = line.slots;
+      shared -= own;
+      return shared;
+    };
+    const bool has_rival = !shared_with(taken).empty();
+    for (auto other = owners.begin(); has_rival && other != owners.end(); ++other) {
+      const cluster::NodeLine& other_line = other->second->view.Self()->line;
+      RivalPrimaries pair{&report, other->second, shared_with(other_line.slots)};
+      if (line.config_epoch > other_line.config_epoch) std::swap(pair.older, pair.newer);
+      pair.both_write = TakesWrites(*pair.newer);
+      if (!pair.slots.empty() && TakesWrites(*pair.older)) rivals.push_back(pair);
+    }
+    owners[report.at.id] = &report;
+    taken |= line.slots;
+  }
+  return rivals;
+}
+
 std::string ClientAddress(const LayoutNode& node, bool tls) {
   const cluster::NodeLine& line = node.line;
   const std::string& host = line.client_ipv4.empty() ? node.host : line.client_ipv4;
@@ -204,7 +328,7 @@ std::deque<NodeReport> SurveyNodes(env::Env& env, const Target& target,
   Survey survey(env, target);
   survey.Add({target.address});
   for (const NodeAddress& at : known) survey.Add(at);
-  return survey.Await();
+  return survey.Finish();
 }
 
 }  // namespace norn::net::status

@@ -1,10 +1,13 @@
 #include "scenarios/tools/explain/advice.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cctype>
+#include <map>
+#include <utility>
 
+#include "net/tools/status/problems.h"
 #include "scenarios/tools/explain/sentences.h"
 #include "scenarios/tools/processes/shell_word.h"
 
@@ -33,8 +36,8 @@ constexpr CopyObstacle kCopyObstacles[] = {
      "Allow the replica's user PSYNC, REPLCONF and PING, from the replica's address."},
     {{"output buffer"},
      "{p} closed the connection of {r}: new writes overflowed its output buffer",
-     "Raise client-output-buffer-limit above what is written during a full sync. Price: that much "
-     "memory.",
+     "Raise client-output-buffer-limit above what is written during a full sync. That takes as "
+     "much memory.",
      "CONFIG SET client-output-buffer-limit 'slave 2gb 1gb 300'",
      true},
     {{"timedout", "Timeout receiving bulk"},
@@ -53,115 +56,55 @@ constexpr CopyObstacle kCopyObstacles[] = {
      "Give the node disk space and memory, or sync without a disk (repl-diskless-sync)."},
 };
 
-class Adviser {
- public:
-  Adviser(const Incident& incident, const Failover& failover)
-      : incident_(incident), failover_(failover), replica_(failover.replicas.front()) {}
+// Tells whether the replica gave that reason, or was given it.
+bool HasReason(const Incident& incident, const Failover& failover, size_t replica, Reason reason) {
+  const auto gives_it = [&](const Event& event) {
+    return event.reason == reason &&
+           (event.kind == Kind::kDeniesVote ? event.about : event.node) == replica;
+  };
+  return incident.LastUntil(failover.to_ns(), gives_it, failover.from_ns()) != nullptr;
+}
 
-  std::vector<Step> Advise() {
-    const bool refused = LineOf(Reason::kOldSlots) != nullptr;
-    if (refused) AddOldSlots();
-    // What is not known is for the logs that are missing.
-    if (failover_.outcome != Failover::Outcome::kNobody || (failover_.manual && !refused))
-      return steps_;
-    // It still needs the votes, so this cannot make a second primary.
-    if (const Event* const line = LineOf(Reason::kForbidden)) {
-      steps_.push_back(
-          {fmt::format(
-               "Let {} ask for votes, if it may take over. Price: the writes that it lacks.",
-               NameOf(incident_, line->node)),
-           CommandFor(incident_, line->node, "CONFIG SET cluster-replica-no-failover no")});
-    }
-    if (failover_.primary != Incident::kNoNode) {
-      for (Step& step : RestartAdvice(incident_, failover_.primary, replica_))
-        steps_.push_back(std::move(step));
-    }
-    if (!refused) AddPromotion();
-    return steps_;
-  }
+// Tells whether the primary's process has ended, by its own log or by its port, and CLUSTER NODES agrees that it still has its slots and
+// only this replica.
+bool HasOnlyOneSuccessor(const Incident& incident, const Failover& failover) {
+  if (failover.replicas.size() != 1) return false;
+  const size_t primary = failover.primary, replica = failover.replicas[0];
+  const Event* const last = incident.LastUntil(Failover::kNever, [&](const Event& event) {
+    return event.node == primary || (event.kind == Kind::kSeesAgain && event.about == primary) ||
+           (event.is_connection_refused() && event.node == replica &&
+            event.at_ns >= failover.from_ns());
+  });
+  return last != nullptr && last->Is({Kind::kStopped, Kind::kCrashed, Kind::kCannotReachPrimary}) &&
+         incident.all_nodes && !failover.guessed &&
+         std::ranges::all_of(incident.listed, [&](const auto& entry) {
+           return (entry.second.primary == primary) == (entry.first == replica);
+         });
+}
 
- private:
-  const Event* LineOf(Reason reason) const {
-    const auto gives_it = [&](const Event& event) {
-      return event.reason == reason &&
-             failover_.HasReplica(event.kind == Kind::kDeniesVote ? event.about : event.node);
-    };
-    return incident_.LastUntil(failover_.to_ns(), gives_it, failover_.from_ns());
-  }
+// Adds what a replica's log says about its data and its right to take over.
+void AddLoggedFacts(const Incident& incident, const Failover& failover, size_t replica,
+                    net::status::LayoutNode& node, net::status::NodeReport& report) {
+  const auto has = [&](Reason reason) { return HasReason(incident, failover, replica, reason); };
+  const Event* const last = incident.LastUntil(Failover::kNever, [replica](const Event& event) {
+    return event.node == replica &&
+           (event.is_connection() ||
+            event.Is({Kind::kStarted, Kind::kCopiesAll, Kind::kNeedsCopy}));
+  });
+  node.has_data = (last == nullptr || last->is_connection()) && !has(Reason::kNoData) &&
+                  !has(Reason::kForeignData);
+  if (has(Reason::kForbidden)) node.line.flags |= cluster::node_flag::kNoFailover;
+  if (has(Reason::kDataTooOld)) report.fields["cluster_recovery_wait"] = "data-too-old";
+}
 
-  void Add(std::string text, std::string_view command) {
-    steps_.push_back({std::move(text), CommandFor(incident_, replica_, command)});
-  }
-
-  // Tells whether the primary's process has ended, by its own log or by its port, and CLUSTER NODES agrees that it still has its slots
-  // and only this replica.
-  bool IsOnlyHeir() const {
-    const size_t primary = failover_.primary;
-    const Event* const last = incident_.LastUntil(Failover::kNever, [&](const Event& event) {
-      return event.node == primary || (event.kind == Kind::kSeesAgain && event.about == primary) ||
-             (event.is_connection_refused() && event.node == replica_ &&
-              event.at_ns >= failover_.from_ns());
-    });
-    return last != nullptr &&
-           last->Is({Kind::kStopped, Kind::kCrashed, Kind::kCannotReachPrimary}) &&
-           failover_.replicas.size() == 1 && incident_.all_nodes && !failover_.guessed &&
-           incident_.listed.contains(primary) &&
-           std::ranges::all_of(incident_.listed, [&](const auto& entry) {
-             if (entry.first == primary)
-               return !entry.second.slots.empty() && !entry.second.answers();
-             return (entry.second.primary == primary) == (entry.first == replica_);
-           });
-  }
-
-  void AddOldSlots() {
-    Add(fmt::format("Never send {} CLUSTER REPLICATE or RESET: it may hold the only copy. See who "
-                    "owns the slots:",
-                    name_),
-        "CLUSTER NODES");
-    Add("Only if the failed primary owns them, and is down for good (these logs do not prove it). "
-        "Price: the writes that the replica lacks; if the primary lives, those of one of the two.",
-        "CLUSTER FAILOVER TAKEOVER");
-    steps_.push_back({"From Valkey 7.2.10, 8.0.5 and 8.1.2 on, the next attempt wins."});
-  }
-
-  // The replica with the data, by a command that needs less than an election.
-  void AddPromotion() {
-    const bool too_old = LineOf(Reason::kDataTooOld) != nullptr;
-    if (!too_old && !LineOf(Reason::kNoMajority) && !LineOf(Reason::kExpired) &&
-        !LineOf(Reason::kMinority) && failover_.declared_ns != Failover::kNever)
-      return;
-    const Event* const last = incident_.LastUntil(Failover::kNever, [this](const Event& event) {
-      return event.node == replica_ &&
-             (event.is_connection() ||
-              event.Is({Kind::kStarted, Kind::kCopiesAll, Kind::kNeedsCopy}));
-    });
-    if ((last != nullptr && !last->is_connection()) || LineOf(Reason::kNoData) ||
-        LineOf(Reason::kForeignData)) {
-      return Add(
-          fmt::format(
-              "Do not promote {} manually before you have counted its keys: it may have no copy.",
-              name_),
-          "DBSIZE");
-    }
-    if (IsOnlyHeir()) {
-      return Add(fmt::format(
-                     "If {} cannot be started again. Price: the writes that {} had not received{}.",
-                     NameOf(incident_, failover_.primary), name_,
-                     too_old ? ""
-                             : "; there is no vote, so the old primary must stay down until it can "
-                               "see the others"),
-                 too_old ? "CLUSTER FAILOVER FORCE" : "CLUSTER FAILOVER TAKEOVER");
-    }
-    Add("These logs do not prove that a manual promotion is safe. Give explain this output too:",
-        "CLUSTER NODES");
-  }
-
-  const Incident& incident_;
-  const Failover& failover_;
-  const size_t replica_;
-  const std::string name_ = NameOf(incident_, replica_);
-  std::vector<Step> steps_;
-};
+// Returns lines of CLUSTER NODES, by node, for a failed primary and its replicas.
+std::map<size_t, Incident::Listing> ListingOf(const Failover& failover) {
+  const cluster::NodeId id = *cluster::NodeId::Parse(std::string(cluster::kNodeIdChars, '1'));
+  std::map<size_t, Incident::Listing> listed;
+  for (const size_t replica : failover.replicas) listed[replica].line.replica_of = id;
+  listed[failover.primary] = {.failed = true, .line = {.id = id, .slots = cluster::SlotSet::All()}};
+  return listed;
+}
 
 }  // namespace
 
@@ -178,19 +121,96 @@ std::string CommandFor(const Incident& incident, size_t node, std::string_view c
                      ShellWord(address.substr(colon + 1)), command);
 }
 
-std::vector<Step> RestartAdvice(const Incident& incident, size_t primary, size_t replica) {
-  return {
-      {fmt::format("First copy the data folder of {}. Then save a new snapshot, and copy that too:",
-                   NameOf(incident, replica)),
-       CommandFor(incident, replica, "BGSAVE")},
-      {fmt::format("Then start {} again, only if it has its data on disk: if it starts empty, "
-                   "it empties its replicas.",
-                   NameOf(incident, primary))}};
+Step StepOf(const net::status::Step& step) {
+  return {step.Sentences(), fmt::format("{}", fmt::join(step.commands, "\n"))};
+}
+
+bool HasValkeyLines(const Incident& incident) {
+  return std::ranges::any_of(incident.events, [](const Event& event) {
+    return event.kind == Kind::kPlansElection || event.Says("oO0");
+  });
+}
+
+Incident::Finding Diagnose(const Incident& incident, size_t primary, const Failover* failover) {
+  namespace shared = net::status;
+  const auto entry = incident.listed.find(primary);
+  const bool is_listed =
+      entry != incident.listed.end() && !entry->second.answers() && !entry->second.slots.empty();
+  shared::ClusterStatus status;
+  std::vector<size_t> nodes;  // of the incident, by their index in the status
+  for (const auto& [node, listing] : is_listed ? incident.listed : ListingOf(*failover)) {
+    nodes.push_back(node);
+    auto& shown = status.layout.nodes.emplace_back(
+        shared::LayoutNode{.line = listing.line, .up = listing.answers()});
+    auto& seen = status.nodes.emplace_back(shared::NodeStatus{
+        .name = node == Incident::kNoNode ? "the old primary" : NameOf(incident, node),
+        .state = shown.up ? shared::NodeState::kUp : shared::NodeState::kSilent,
+        .suspected = !shown.up});
+    if (failover != nullptr && failover->HasReplica(node))
+      AddLoggedFacts(incident, *failover, node, shown, seen.report);
+    shown.eligible = (shown.line.flags & cluster::node_flag::kNoFailover) == 0;
+  }
+  // A recording has no lines. If no line names the server, Valkey's rules give the more careful advice.
+  const bool is_norn = std::ranges::any_of(incident.events, [](const Event& event) {
+    return event.kind == Kind::kBeginsTerm ||
+           (event.kind == Kind::kStarted && (event.line.empty() || event.Says("norn is")));
+  });
+  DeriveVotes(is_norn && !HasValkeyLines(incident), status);
+  status.shards = status.layout.Shards();
+  const auto shard = std::ranges::find_if(status.shards, [&](const shared::LayoutShard& one) {
+    return nodes[one.primary()] == primary;
+  });
+  const shared::Problem problem =
+      DiagnoseShard(status, *shard,
+                    {.shell_command =
+                         [&](size_t node, std::string_view command) {
+                           return CommandFor(incident, nodes[node], command);
+                         },
+                     .has_all_nodes = is_listed && incident.all_nodes,
+                     .proves_promotion = is_listed && failover != nullptr &&
+                                         HasOnlyOneSuccessor(incident, *failover)});
+  Incident::Finding finding{.is_down = true, .text = problem.text};
+  if (problem.code == "no-majority" && !is_norn && !HasValkeyLines(incident))
+    finding.text += " Which server runs is unknown: in norn, replicas vote too.";
+  for (const shared::Step& step : problem.steps) finding.steps.push_back(StepOf(step));
+  return finding;
+}
+
+std::vector<Step> SyncAdvice(const Incident& incident, size_t node, std::string_view sync_state) {
+  const net::status::ClusterStatus status{
+      .layout = {.nodes = {{}}},
+      .nodes = {{.name = NameOf(incident, node),
+                 .report = {.at = {}, .fields = {{"sync_state", std::string(sync_state)}}}}}};
+  const auto command = [&](size_t, std::string_view text) {
+    return CommandFor(incident, node, text);
+  };
+  std::vector<Step> steps;
+  for (const net::status::Step& step : DiagnoseShard(status, {{0}}, {command}).steps)
+    steps.push_back(StepOf(step));
+  return steps;
 }
 
 std::vector<Step> AdviceOf(const Incident& incident, const Failover& failover) {
-  if (failover.winner != Incident::kNoNode || failover.replicas.empty()) return {};
-  return Adviser(incident, failover).Advise();
+  if (incident.findings || failover.winner != Incident::kNoNode || failover.replicas.empty())
+    return {};
+  const auto refused = std::ranges::find_if(failover.replicas, [&](size_t replica) {
+    return HasReason(incident, failover, replica, Reason::kOldSlots);
+  });
+  if (refused != failover.replicas.end()) {
+    return {{fmt::format("Never send {} CLUSTER REPLICATE or RESET: it may hold the only copy. See "
+                         "who owns the slots:",
+                         NameOf(incident, *refused)),
+             CommandFor(incident, *refused, "CLUSTER NODES")},
+            {"From Valkey 7.2.10, 8.0.5 and 8.1.2 on, wait: the next attempt wins."},
+            {"Take over only if the failed primary owns them, and is down for good (these logs do "
+             "not prove it). "
+             "That can lose the writes that the replica lacks; if the primary lives, those of one "
+             "of the two.",
+             CommandFor(incident, *refused, "CLUSTER FAILOVER TAKEOVER")}};
+  }
+  // What is not known is for the logs that are missing.
+  if (failover.outcome != Failover::Outcome::kNobody || failover.manual) return {};
+  return Diagnose(incident, failover.primary, &failover).steps;
 }
 
 std::optional<Evidence> ObstacleOf(const Incident& incident, size_t replica, size_t primary,

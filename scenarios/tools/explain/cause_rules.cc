@@ -145,10 +145,7 @@ std::string OthersLostText(const Scene& s) {
 
 // In norn, replicas and witnesses vote too.
 std::string_view Voters(const Scene& s) {
-  const auto is_foreign = [](const Event& event) {
-    return event.kind == Kind::kPlansElection || event.Says("oO0");
-  };
-  return s.First(INT64_MIN, kNever, is_foreign) ? "primaries" : "voters";
+  return HasValkeyLines(s.incident) ? "primaries" : "voters";
 }
 
 Found TooFewVotes(const Scene& s) {

@@ -51,12 +51,6 @@ enum class Claim : uint8_t {
 // Whether acknowledged writes were lost; the worst first.
 enum class WriteLoss : uint8_t { kLost, kNotKnown, kNone };
 
-// What to do, with its condition and its price.
-struct Step {
-  std::string text = {};
-  std::string command = {};  // for a shell; "": there is none
-};
-
 struct Evidence {
   std::string_view rule = {};
   Claim claim{};

@@ -1,6 +1,8 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <rapidjson/document.h>
+#include <rapidjson/pointer.h>
 #include <spawn.h>
 #include <sys/ioctl.h>
 #include <sys/wait.h>
@@ -21,8 +23,10 @@
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
 #include "net/tools/status/bundle.h"
+#include "net/tools/status/problems.h"
 #include "scenarios/testbed/trace/page/run_page.h"
 #include "scenarios/testbed/trace/recordings/recorded_files.h"
+#include "scenarios/tools/explain/advice.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/explain_command.h"
 #include "scenarios/tools/explain/incident_page.h"
@@ -157,6 +161,41 @@ std::vector<std::string> ExpandBundles(const std::vector<std::string>& paths) {
   return expanded;
 }
 
+// Returns the outages and rival primaries in the status of a bundle. nullopt: `path` is no bundle, or one of norn 0.6.0, which has no steps.
+std::optional<std::vector<Incident::Finding>> ReadFindings(const fs::path& path) {
+  std::ifstream in(path / net::status::kBundleStatusFile, std::ios::binary);
+  const std::string json(std::istreambuf_iterator<char>(in), {});
+  rapidjson::Document status;
+  if (status.Parse<rapidjson::kParseIterativeFlag>(json.c_str()).HasParseError())
+    return std::nullopt;
+  const auto find = [&status](const std::string& at) {
+    return rapidjson::Pointer(at.c_str()).Get(status);
+  };
+  const auto text = [&find](const std::string& at) {
+    std::string found = find(at) != nullptr && find(at)->IsString() ? find(at)->GetString() : "";
+    std::ranges::replace_if(
+        found, [](char c) { return c < ' ' || c > '~'; }, '?');
+    return found;
+  };
+  if (find("/exposure") == nullptr) return std::nullopt;
+  std::vector<Incident::Finding> findings;
+  for (size_t i = 0; find(fmt::format("/problems/{}", i)) != nullptr; ++i) {
+    const std::string problem = fmt::format("/problems/{}", i);
+    const bool is_down = text(problem + "/severity") == "down";
+    if (!is_down && text(problem + "/code") != net::status::kTwoPrimaries) continue;
+    std::vector<Step>& steps =
+        findings.emplace_back(Incident::Finding{is_down, text(problem + "/text")}).steps;
+    while (find(fmt::format("{}/steps/{}", problem, steps.size())) != nullptr) {
+      const std::string at = fmt::format("{}/steps/{}", problem, steps.size());
+      net::status::Step step{.text = text(at + "/text"), .risk = text(at + "/can_lose")};
+      for (size_t line = 0; find(fmt::format("{}/commands/{}", at, line)) != nullptr; ++line)
+        step.commands.push_back(text(fmt::format("{}/commands/{}", at, line)));
+      steps.push_back(StepOf(step));
+    }
+  }
+  return findings;
+}
+
 // Takes the folders with recordings out of `paths`. False: one cannot be read, and it was said why.
 bool TakeRecordings(std::vector<std::string>& paths, RecordedIncident& recorded) {
   bool readable = true;
@@ -248,7 +287,10 @@ int ExplainCommand::Run() const {
     files.push_back({path, *std::move(text)});
   }
   std::vector<std::string> unread;
-  const Incident incident = recorded.Finish(files, &unread);
+  Incident incident = recorded.Finish(files, &unread);
+  for (const std::string& path : paths_) {
+    if (auto findings = ReadFindings(path)) incident.findings = std::move(findings);
+  }
   for (const std::string& path : unread) {
     Complain(path + ": no line in it is one of a norn, Valkey or Redis log");
   }

@@ -14,9 +14,16 @@
 #include <utility>
 #include <vector>
 
+#include "engine/cluster/file/node_line.h"
 #include "scenarios/tools/explain/reasons.h"
 
 namespace norn::scenarios {
+
+// What to do, with its condition and what it can lose.
+struct Step {
+  std::string text = {};
+  std::string command = {};  // for a shell, in one or more lines; "": there is none
+};
 
 struct Incident {
   static constexpr size_t kNoNode = SIZE_MAX;
@@ -35,6 +42,8 @@ struct Incident {
   static constexpr int64_t kToOrphan = 2;
   // The details of kCannotReachPrimary where the primary answered.
   static constexpr std::string_view kLoadFailed = "it could not load the copy";
+  // The details of kCrashed where the server exits during its start.
+  static constexpr std::string_view kCannotStart = "it cannot start";
   // Time zones differ by quarters of an hour.
   static constexpr int64_t kZoneStepNs = 900'000'000'000;
 
@@ -60,9 +69,16 @@ struct Incident {
     std::string slots = {};
     bool failed = false;
     bool suspected = false;
-    bool no_failover = false;
+    cluster::NodeLine line = {};
 
     bool answers() const { return !failed && !suspected; }
+  };
+
+  // A problem that `norn-server --status` found when it collected a bundle.
+  struct Finding {
+    bool is_down = false;
+    std::string text = {};
+    std::vector<Step> steps = {};
   };
 
   // `about` is the other node, `from` a third one.
@@ -189,7 +205,8 @@ struct Incident {
 
   std::vector<Node> nodes;
   std::vector<Event> events;
-  std::map<size_t, Listing> listed;  // by node; of several lists, the last
+  std::map<size_t, Listing> listed;              // by node; of several lists, the last
+  std::optional<std::vector<Finding>> findings;  // the worst first; nullopt: there is no bundle
   // Known from messages of which both ends tell: how much later, by the clocks of the first and the second node, one arrived at least.
   std::map<std::pair<size_t, size_t>, int64_t> message_ns;
   int64_t begin_ns = 0;

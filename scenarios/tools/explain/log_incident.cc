@@ -161,7 +161,7 @@ class Assembly {
           .slots = SlotsText(line.slots.Ranges()),
           .failed = (line.flags & cluster::node_flag::kFailed) != 0,
           .suspected = (line.flags & cluster::node_flag::kPossiblyFailed) != 0,
-          .no_failover = (line.flags & cluster::node_flag::kNoFailover) != 0};
+          .line = line};
     }
   }
 
@@ -309,6 +309,12 @@ class Assembly {
       namings_[node] = {line.at_ns, INT64_MAX};
     }
     MarkIfUnnamed(event);
+    // Valkey has the same line for a snapshot of its own as for one from a primary. That line names the cause.
+    if (event.details == Incident::kCannotStart && !incident_.events.empty() &&
+        incident_.events.back().node == node && incident_.events.back().Says("RDB format")) {
+      event.line = incident_.events.back().line;
+      incident_.events.pop_back();
+    }
     if (said.kind == Kind::kServesReplica) {
       const NodeBook::Place replica = book_.OfAddress(said.details, line.at_ns);
       if (replica.since_ns <= line.at_ns && replica.node != node) event.about = replica.node;

@@ -111,6 +111,12 @@ const Sample kSamples[] = {
     {"Slow script detected: still in execution after 5001 milliseconds.", Kind::kSlowScript,
      Reason::kNone, 0, 5001},
     {"=== RECURSIVE ASSERTION FAILED ===", Kind::kCrashed},
+    {"Fatal error loading the DB, check server logs. Exiting.", Kind::kCrashed},
+    {"Bad file format reading the append only file a.aof: make a backup of your AOF file",
+     Kind::kCrashed},
+    {"Failed listening on port 6379 (tcp), aborting.", Kind::kCrashed},
+    {"dump.rdb: Can't handle RDB format version 70: it is of a Redis newer than 8.10.",
+     Kind::kCrashed},
     {"Clear FAIL state for node A: is reachable again and nobody is serving its slots after some "
      "time.",
      Kind::kSeesAgain, Reason::kNone, 0, 1},

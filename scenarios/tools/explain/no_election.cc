@@ -183,47 +183,27 @@ class RestartWatch {
   std::vector<Restart> restarts_;
 };
 
-// Returns "" if enough voters are left, or if the list does not show all of them.
-std::string MajorityText(const Incident& incident) {
-  size_t voters = 0, reachable = 0;
-  for (const auto& [node, listing] : incident.listed) {
-    voters += listing.slots.empty() ? 0 : 1;
-    reachable += !listing.slots.empty() && listing.answers() ? 1 : 0;
+// Adds what --status found when it collected the bundle. That is later than every line, so no earlier episode says that slots are served.
+void AddFindings(const Incident& incident, Episodes& episodes) {
+  const bool is_down = std::ranges::any_of(*incident.findings, &Incident::Finding::is_down);
+  for (Episode& one : episodes) {
+    if (is_down && one.state == State::kServed) one.state = State::kPast;
   }
-  const size_t needed = voters / 2 + 1;
-  if (!incident.all_nodes || reachable >= needed) return "";
-  return fmt::format(
-      "No majority is left: in Redis and Valkey only primaries with slots vote, the list shows {} "
-      "of {} as reachable, and a failover takes {}.{}",
-      reachable, voters, needed, voters < 3 ? " Automatic failover needs at least three." : "");
-}
-
-// Says why no replica has the slots of a primary that CLUSTER NODES shows as failed or suspected.
-void ExplainListed(const Incident& incident, size_t primary, Episode& episode) {
-  std::vector<size_t> replicas, fit;
-  if (std::string text = MajorityText(incident); !text.empty())
-    episode.causes.insert(episode.causes.begin(), std::move(text));
-  for (const auto& [node, listing] : incident.listed) {
-    if (listing.primary != primary) continue;
-    replicas.push_back(node);
-    if (listing.answers() && !listing.no_failover) {
-      fit.push_back(node);
-      continue;
-    }
-    episode.causes.push_back(fmt::format(
-        "Its replica {} {}.", NameOf(incident, node),
-        listing.answers() ? "never asks for votes: it has cluster-replica-no-failover yes"
-                          : "does not answer either"));
+  // Of episodes that are equally bad, the last is told first.
+  for (auto one = incident.findings->rbegin(); one != incident.findings->rend(); ++one) {
+    episodes.push_back({.at_ns = incident.end_ns,
+                        .state = one->is_down ? State::kDown : State::kAtRisk,
+                        .now = one->is_down
+                                   ? "Slots took no writes when the bundle was collected."
+                                   : "Slots had two primaries when the bundle was collected.",
+                        .causes = {one->text},
+                        .steps = one->steps,
+                        .data_unknown = true});
   }
-  if (replicas.empty()) return episode.causes.push_back("The list shows no replica of it.");
-  if (episode.causes.empty())
-    episode.causes = {"Not in the list: the log of " + NamesText(incident, fit) +
-                      " would say why it did not take over."};
-  if (episode.steps.empty())
-    episode.steps = RestartAdvice(incident, primary, fit.empty() ? replicas[0] : fit[0]);
 }
 
 void AddListedOutages(const Incident& incident, Episodes& episodes) {
+  if (incident.findings) return AddFindings(incident, episodes);
   for (const auto& entry : incident.listed) {
     const size_t node = entry.first;
     if (entry.second.slots.empty() || entry.second.answers()) continue;
@@ -239,13 +219,21 @@ void AddListedOutages(const Incident& incident, Episodes& episodes) {
         fmt::format("CLUSTER NODES shows slots {} still on {}, which {}.", entry.second.slots,
                     NameOf(incident, node),
                     entry.second.failed ? "is declared failed (fail)" : "does not answer (fail?)");
-    ExplainListed(incident, node, episode);
+    Incident::Finding finding = Diagnose(incident, node, episode.failover);
+    episode.causes.insert(
+        finding.text.starts_with("No majority") ? episode.causes.begin() : episode.causes.end(),
+        finding.text);
+    if (episode.steps.empty()) episode.steps = std::move(finding.steps);
+    for (Episode& won : episodes) {
+      if (won.state == State::kServed && won.failover != nullptr && won.failover->winner == node)
+        won.state = State::kPast;
+    }
   }
 }
 
 // Replicas that are without their primary at the end of their logs. Unless an obstacle says why, only where no other episode does.
 void AddCutOffReplicas(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
-  const bool explained = !episodes.empty();
+  const bool explained = !episodes.empty() || (incident.findings && !incident.findings->empty());
   std::map<size_t, std::pair<const Event*, const Event*>>
       losses;  // by replica: the first sign, the last
   for (const Event& event : incident.events) {

@@ -167,6 +167,8 @@ std::string LifeSentence(const Event& event, const std::string& who) {
     case Kind::kStopped:
       return fmt::format("{} shut down{}", who, undated);
     case Kind::kCrashed:
+      if (event.details == Incident::kCannotStart)
+        return fmt::format("{} could not start (\"{}\")", who, event.line);
       return fmt::format("{} crashed{}{}", who, undated,
                          !event.details.empty() ? ", signal " + event.details
                          : event.Says("ASSERT") ? ": an assertion failed"

@@ -57,8 +57,8 @@ constexpr Abort kAborts[] = {
     {"-failover-abort-no-good-slave",
      "each replica is down, unknown, has replica-priority 0, or was without the primary for too "
      "long",
-     "Start a replica, or raise a replica-priority of 0. Price: the writes that it lacks. See "
-     "which applies:",
+     "Start a replica, or raise a replica-priority of 0. That can lose the writes that it "
+     "lacks. See which applies:",
      "SENTINEL SLAVES {}"},
     {"-failover-abort-slave-timeout",
      "the chosen replica died, or refuses the Sentinels' commands (password, ACL, rename-command)",
@@ -66,7 +66,7 @@ constexpr Abort kAborts[] = {
      "configuration.",
      ""},
     {"-failover-abort-master-timeout", "the old primary did not hand over in time",
-     "Repeat it, as the old primary still serves. Price: writes pause meanwhile.",
+     "Repeat it, as the old primary still serves. Writes pause meanwhile.",
      "SENTINEL FAILOVER {} COORDINATED"},
 };
 

@@ -28,27 +28,18 @@ std::string SyncDetail(const Incident& incident, const Incident::Event& event,
   return text;
 }
 
-// Returns what helps a node that takes no writes for this reason; no text if it is no such reason.
-Step SyncAdvice(const Incident& incident, const Incident::Event& event) {
-  const auto command = [&](std::string_view text) {
-    return CommandFor(incident, event.node, text);
-  };
+// Returns what helps a node that takes no writes for this reason; no steps if it is no such reason.
+std::vector<Step> RefusalSteps(const Incident& incident, const Incident::Event& event) {
   switch (SyncNewsOf(event)) {
     case SyncNews::kTooFew:
-      return {"Start a replica, or accept a single copy:",
-              command("CONFIG SET min-sync-replicas 0")};
+      return SyncAdvice(incident, event.node, "too-few-replicas");
     case SyncNews::kStalled:
-      return {"Bring back the node that is named, or a majority of the voters."};
+      return {{"Bring back the node that is named, or a majority of the voters."}};
     case SyncNews::kUnfit:
     case SyncNews::kOutsider:
-      return {
-          "Start a member of the in-sync set with its data. If none can return, promote the node "
-          "with the most data. "
-          "Price: the writes that it lacks.",
-          CommandFor(incident, Incident::kNoNode, "CLUSTER FAILOVER FORCE")};
+      return SyncAdvice(incident, event.node, "may-lack-writes");
     case SyncNews::kOldNodes:
-      return {"Upgrade or forget that node, or end synchronous replication:",
-              command("CONFIG SET target-sync-replicas 0")};
+      return SyncAdvice(incident, event.node, "old-nodes");
     default:
       return {};
   }
@@ -146,20 +137,20 @@ void AddSyncEpisodes(const Incident& incident, int64_t to_ns, Episodes& episodes
       return (later.node == event->node && EndsRefusal(news, later)) ||
              (news == SyncNews::kOutsider && later.is_victory());
     };
-    const Step advice = SyncAdvice(incident, *event);
+    const std::vector<Step> steps = RefusalSteps(incident, *event);
     // A primary that is still cut off does not know of its successor.
     const auto replaces_it = [&](const Episode& one) {
       return one.failover && one.failover->is_takeover() && one.failover->primary == event->node &&
              one.failover->served_ns >= event->at_ns && one.failover->served_ns <= to_ns;
     };
-    if (advice.text.empty() || std::any_of(event + 1, end, ends_it) ||
+    if (steps.empty() || std::any_of(event + 1, end, ends_it) ||
         std::ranges::any_of(episodes, replaces_it))
       continue;
     episodes.push_back(
         {.at_ns = event->at_ns,
          .state = Episode::State::kDown,
          .now = fmt::format("No writes: {}. Its log does not show that this ended.", sentence),
-         .steps = {advice}});
+         .steps = steps});
   }
 }
 

@@ -21,7 +21,7 @@ std::string SyncAnswersOf(const std::vector<std::string>& messages) {
   Episodes episodes;
   AddSyncEpisodes(incident, INT64_MAX, episodes);
   for (const Episode& one : episodes)
-    text += one.now + (one.steps.empty() ? "" : one.steps[0].command);
+    text += one.now + (one.steps.empty() ? "" : one.steps.back().command);
   return text;
 }
 

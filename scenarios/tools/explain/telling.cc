@@ -1,5 +1,6 @@
 #include "scenarios/tools/explain/telling.h"
 
+#include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -191,6 +192,9 @@ std::string ReasonsText(const std::string& told, size_t width) {
 constexpr std::array<std::string_view, 5> kStateLabels = {"DOWN", "DATA LOST", "NOT KNOWN",
                                                           "AT RISK", "SERVED"};
 
+constexpr int kFirstStepRank = 3;
+constexpr int kSecondStepRank = 6;
+
 // Lines of an episode that stay together.
 struct Piece {
   std::string text;
@@ -211,10 +215,16 @@ std::vector<Piece> PiecesOf(const Incident& incident, const Episode& episode, si
   add("  Data:  ", episode.data, 4);
   for (const std::string& cause : episode.causes)
     add("  Cause: ", cause, &cause == &episode.causes[0] ? 2 : 7);
+  const std::string indent(9, ' ');
   for (const Step& step : episode.steps) {
     const std::ptrdiff_t index = &step - episode.steps.data();
-    add("  Do:    ", step.text, index == 0 ? 3 : index == 1 ? 6 : 0);
-    if (!step.command.empty()) pieces.back().text += "         " + step.command + "\n";
+    add(fmt::format("  Do: {}. ", index + 1), step.text,
+        index == 0   ? kFirstStepRank
+        : index == 1 ? kSecondStepRank
+                     : 0);
+    if (!step.command.empty())
+      pieces.back().text +=
+          absl::StrReplaceAll(indent + step.command, {{"\n", "\n" + indent}}) + "\n";
   }
   for (const std::string& detail : episode.details) {
     const bool answers = detail.starts_with("- ");
@@ -252,6 +262,9 @@ std::string TakeSummary(const Episodes& episodes, std::vector<std::vector<Piece>
     for (const Piece* piece : shown) {
       const std::ptrdiff_t lines = std::ranges::count(piece->text, '\n');
       if (piece->rank != rank || (lines > room && rank > 1)) continue;
+      // A riskier step is never shown without the safer one.
+      if (rank == kSecondStepRank && std::ranges::count(taken, kFirstStepRank, &Piece::rank) == 0)
+        continue;
       room -= lines;
       taken.insert(piece);
     }
