@@ -24,6 +24,13 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "Slots are without a working owner"}
+      # More primaries hold a lease for writes than there are shards.
+      # If one job has several clusters, give their targets a label `cluster`.
+      - alert: NornTwoPrimaries
+        expr: count by (job, namespace, cluster) (norn_cluster_lease_seconds > 0 and norn_cluster_ok == 1 and norn_cluster_own_votes > 0) > max by (job, namespace, cluster) (norn_cluster_shards)
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Two primaries take writes for the same slots: see norn-server --status"}
       - alert: NornReplicaDisconnected
         expr: norn_primary_link_up == 0
         for: 1m
@@ -34,6 +41,12 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "Replica {{ $labels.replica }} has acknowledged nothing for {{ $value }} s"}
+      # The replica lacks more than its primary has written in the last minute.
+      - alert: NornReplicaBehind
+        expr: norn_replica_behind_bytes > ignoring (replica) group_left () delta(norn_replication_offset_bytes[1m])
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "Replica {{ $labels.replica }} is over a minute behind, and a failover would lose those writes"}
       - alert: NornPersistenceFailing
         expr: norn_last_save_ok == 0 or norn_aof_last_write_ok == 0 or norn_aof_last_rewrite_ok == 0
         for: 1m
