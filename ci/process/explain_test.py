@@ -4,6 +4,7 @@ import glob
 import gzip
 import json
 import os
+import pathlib
 import re
 import subprocess
 import tempfile
@@ -183,6 +184,13 @@ STARTS = "oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo"
 FAILS = f"Marking node {A} as failing (quorum reached)."
 
 
+ONE_SHARD = [listed(A, 7001, "master,fail", slots="0-16383"), listed(B, 7002, "slave", A)]
+
+
+def norn_log(node: str, node_id: str, *more: str, version: str = "0.7.0") -> list[str]:
+    return log(node, f"1 M norn is starting: version={version}", f"1 M Node configuration loaded, I'm {node_id}", *more)
+
+
 class NoElection(unittest.TestCase):
     """Pastes without a line of an election."""
 
@@ -192,6 +200,8 @@ class NoElection(unittest.TestCase):
         self.assertIn("slots 0-8191 still on 192.0.2.1:7001, which does not answer", story)
         self.assertIn("have 1 of 2 votes, and an election needs 2", story)
         self.assertIn("redis-cli -h 192.0.2.1 -p 7003 BGSAVE", story)
+        self.assertIn("Run norn-server --status with the address of 192.0.2.1:7003", story)
+        self.assertNotIn("-p 7003 CLUSTER NODES", story)
 
     def test_a_part_of_the_list_proves_no_lost_majority(self) -> None:
         story = paste(listed("M1", 7001, "master,fail", slots="0-5460"), listed("S1", 7003, "slave,nofailover", "M1"))
@@ -199,11 +209,43 @@ class NoElection(unittest.TestCase):
         self.assertNotIn("No majority", story)
 
     def test_norn_nodes_are_judged_by_the_rules_of_norn(self) -> None:
-        story = paste(*log("b", "1 M norn is starting: version=0.7.0", f"1 M Node configuration loaded, I'm {B}"),
-                      listed(A, 7001, "master,fail?", slots="0-8191"), listed(B, 7002, "master", slots="8192-16383"), listed(C, 7003, "slave,fail?", A))
+        story = paste(*norn_log("a", A), listed(A, 7001, "master,fail?", slots="0-8191"), listed(B, 7002, "master", slots="8192-16383"),
+                      listed(C, 7003, "slave,fail?", A))
         self.assertIn("an estimated 1 of 3 votes", story)
         for wrong in ("only primaries vote", "BGSAVE", "empties its replicas"):
             self.assertNotIn(wrong, story)
+
+    def test_a_witness_votes(self) -> None:
+        for lines in (norn_log("c", C, "1 M This node is a witness: it only votes."), norn_log("a", A)):
+            self.assertNotIn("No majority", paste(*lines, *ONE_SHARD, listed(C, 7003, "master")))
+        self.assertIn("1 of 3 votes", paste(*norn_log("c", C, "1 M This node is a witness: it only votes."), ONE_SHARD[0],
+                                            listed(B, 7002, "slave,fail?", A), listed(C, 7003, "master")))
+
+    def test_a_restart_is_safe_only_if_the_primary_is_known_to_be_a_recent_norn(self) -> None:
+        for lines, is_risky in ((norn_log("a", A), False), (norn_log("a", A, version="0.5.1"), True), (norn_log("b", B), True)):
+            self.assertEqual("empties its replicas" in paste(*lines, *ONE_SHARD), is_risky, lines)
+
+    def test_a_takeover_is_given_if_the_primary_has_ended_and_has_one_replica(self) -> None:
+        replica = log("b", f"1 S Node configuration loaded, I'm {B}", "2 S Connecting to MASTER 192.0.2.1:7001",
+                      "2 S Successful partial resynchronization with master.", "10 S Connection with master lost.",
+                      "11 S Connecting to MASTER 192.0.2.1:7001", "11 S Error condition on socket for SYNC: Connection refused",
+                      f"20 S FAIL message received from {C} about {A}", "50 S Error condition on socket for SYNC: Connection refused")
+        self.assertIn("-p 7002 CLUSTER FAILOVER TAKEOVER", paste(*replica, *ONE_SHARD))
+
+    def test_the_logs_give_the_advice_unless_a_bundle_has_findings_for_that_time(self) -> None:
+        down = {"severity": "down", "text": "Found by the status.", "steps": [{"text": "Wait."}]}
+        with tempfile.TemporaryDirectory() as bundle:
+            os.mkdir(os.path.join(bundle, "nodes"))
+
+            def story(problems: list[object], *more: str) -> str:
+                pathlib.Path(bundle, "status.json").write_text(json.dumps({"exposure": [], "problems": problems}), encoding="utf-8")
+                return told(bundle, "-", *more, text="\n".join([*lines, *ONE_SHARD]) + "\n")
+            lines = log("b", f"1 S Node configuration loaded, I'm {B}", "2 S Connecting to MASTER 192.0.2.1:7001",
+                        "2 S Successful partial resynchronization with master.", "10 S Connection with master lost.",
+                        f"20 S FAIL message received from {C} about {A}", "50 S Error condition on socket for SYNC: Connection refused")
+            self.assertIn("Found by the status.", story([down]))
+            self.assertIn("BGSAVE", story([]))
+            self.assertIn("BGSAVE", story([down], "--to", "10:00:30"))
 
     def test_a_server_that_cannot_start_is_no_replica(self) -> None:
         lines = log("v", f"1 C {STARTS}", "1 M Can't handle RDB format version 70", "1 M Fatal error loading the DB, check server logs. Exiting.")

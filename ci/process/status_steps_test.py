@@ -118,7 +118,7 @@ class Steps(StatusCase):
     def test_too_few_replicas_2_accept_one_copy(self):
         self.too_few_replicas(2)
 
-    def test_two_primaries_all_steps_keep_the_writes_of_the_older_one_in_a_snapshot(self):
+    def test_two_primaries_all_steps_keep_the_writes_of_both_in_snapshots(self):
         older, newer, witness = self.filled(AOF)
         ids = [server.ask("CLUSTER", "MYID") for server in (older, witness)]
         newer.ask("CONFIG", "SET", "cluster-secret", "a secret that the others lack")
@@ -133,15 +133,18 @@ class Steps(StatusCase):
         self.assertEqual([bool(step["can_lose"]) for step in (pause, save, meet)], [False, False, True])
         run_commands(pause)
         run_commands(save)
-        wait_for(lambda: older.info("persistence")["rdb_changes_since_last_save"] == "0", "the snapshot is saved")
-        os.mkdir(self.path("copy"))
-        shutil.copy(f"{older.folder}/dump.rdb", self.path("copy"))
+        copies = [self.path("older"), self.path("newer")]
+        for server, copy in zip((older, newer), copies):
+            wait_for(lambda server=server: server.info("persistence")["rdb_bgsave_in_progress"] == "0", "the snapshot is saved")
+            os.mkdir(copy)
+            shutil.copy(f"{server.folder}/dump.rdb", copy)
         newer.ask("CONFIG", "SET", "cluster-secret", "")
         run_commands(meet)
         self.await_status(older, lambda status: "two-primaries" not in codes(status))
-        older.ask("CLIENT", "UNPAUSE")
-        wait_for(lambda: keys_of(older) == EARLY, "the older primary has the keys of the newer one")
-        self.assertEqual(keys_of(self.start(folder=self.path("copy"))), ALL)
+        for server in (older, newer):
+            server.ask("CLIENT", "UNPAUSE")
+        wait_for(lambda: keys_of(older) == keys_of(newer), "one has the keys of the other")
+        self.assertEqual([keys_of(self.start(folder=copy)) for copy in copies], [ALL, EARLY])
 
     def standalone(self, number):
         """Returns the step, and the replica after the primary has returned without its keys."""

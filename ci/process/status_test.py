@@ -1,12 +1,15 @@
 """norn-server --status: its ways in, its page in a browser, and its bundle. Screenshots go to build/ci/status."""
 
+import contextlib
 import http.client
 import json
 import os
 import pathlib
 import re
 import shutil
+import socketserver
 import subprocess
+import threading
 import time
 import unittest
 
@@ -20,6 +23,47 @@ from statuses import StatusCase, address, codes, run_status
 
 NORN_SIM = os.environ.get("NORN_SIM", os.path.join(ROOT, "build", "release", "norn-sim"))
 SCREENSHOTS = os.path.join(ROOT, "build", "ci", "status")
+
+
+class InfoServer(socketserver.ThreadingTCPServer):
+    """Answers INFO with the fields that `info(arguments)` returns, or not at all for None. It knows no other command."""
+
+    daemon_threads = True
+
+    def __init__(self, info):
+        super().__init__((HOST, 0), socketserver.StreamRequestHandler)
+        self.info, self.port = info, self.server_address[1]
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, request, client_address):
+        with request.makefile("rb") as lines, contextlib.suppress(OSError):
+            while head := lines.readline():
+                words = [lines.readline().decode().strip() for _ in range(2 * int(head[1:]))][1::2]
+                if words[0] != "INFO":
+                    request.sendall(b"-ERR unknown command\r\n")
+                elif (fields := self.info(words[1:])) is not None:
+                    text = "".join(f"{field}\r\n" for field in ["cluster_enabled:0", "master_replid:1", *fields.split()])
+                    request.sendall(f"${len(text)}\r\n{text}\r\n".encode())
+
+
+class Lag(StatusCase):
+    def replica_behind(self, primary_delay_s, answers_again):
+        def primary_info(arguments):
+            time.sleep(0 if arguments else primary_delay_s)
+            return "role:master master_repl_offset:9"
+        primary = InfoServer(primary_info)
+        fields = f"role:slave master_host:{HOST} master_port:{primary.port} master_link_status:up slave_repl_offset:5"
+        replica = InfoServer(lambda arguments: fields if answers_again or arguments != ["replication"] else None)
+        for server in (primary, replica):
+            self.addCleanup(server.server_close)
+            self.addCleanup(server.shutdown)
+        return replica
+
+    def test_a_replica_that_stops_answering_is_still_behind(self):
+        self.await_status(self.replica_behind(0, answers_again=False), lambda status: "replica-lag" in codes(status))
+
+    def test_a_replica_that_was_watched_only_briefly_is_not_lagging(self):
+        self.assertNotIn("replica-lag", codes(self.status(address(self.replica_behind(1.7, answers_again=True)))))
 
 
 class Status(StatusCase):
@@ -115,7 +159,7 @@ class Status(StatusCase):
         self.await_status(primary, lambda status: len(status["nodes"]) == 2 and status["verdict"] == "healthy")
         link.hold("replies")
         primary.ask("SET", "k", "1")
-        problems = self.status(address(primary))["problems"]
+        problems = self.await_status(primary, lambda status: "replica-lag" in codes(status))["problems"]
         self.assertEqual([one["severity"] for one in problems if one["code"] == "replica-lag"], ["degraded"])
         link.release()
         self.await_status(primary, lambda status: status["verdict"] == "healthy")

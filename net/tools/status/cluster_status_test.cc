@@ -73,6 +73,31 @@ class StatusOfReports : public ::testing::Test {
     return codes;
   }
 
+  // Both nodes of one shard claim its slots. The first has epoch 0.
+  std::deque<NodeReport> Rivals(uint64_t second_epoch) {
+    Create(1);
+    std::deque<NodeReport> reports = Reports();
+    std::vector<LayoutNode>& second = reports[1].view.nodes;
+    std::swap(second[0].line.slots, second[1].line.slots);
+    second[0].line.replica_of = Id(1);
+    second[1].line.replica_of = {};
+    second[1].line.config_epoch = second_epoch;
+    for (const size_t i : {0, 1}) {
+      reports[i].view.nodes[i].line.flags |= cluster::node_flag::kMyself;
+      Say(reports[i], "role:master\r\n");
+    }
+    return reports;
+  }
+
+  // The primary of the last of three shards is silent.
+  std::deque<NodeReport> WithoutLastPrimary() {
+    Create(3);
+    layout_.nodes[4].up = false;
+    std::deque<NodeReport> reports = Reports();
+    reports[4].outcome = NodeReport::Outcome::kSilent;
+    return reports;
+  }
+
   Layout layout_;
 };
 
@@ -103,6 +128,8 @@ TEST_F(StatusOfReports, AShardThatServesAfterATakeoverStillNeedsForget) {
   std::deque<NodeReport> reports = Reports();
   reports[1].outcome = NodeReport::Outcome::kSilent;
   EXPECT_THAT(Of(reports).problems.at(0).steps.at(1).commands.at(0), HasSubstr("CLUSTER FORGET"));
+  EXPECT_THAT(StatusJson(Of(reports)), HasSubstr(R"("commands":[],"can_lose":null,"steps":[{)"));
+  EXPECT_THAT(StatusJson(Of(reports)), Not(HasSubstr(R"(done; done"],"can_lose")")));
 }
 
 TEST_F(StatusOfReports, AForgottenNodeShowsTheSurvivorsViewAndHowToRejoin) {
@@ -166,25 +193,17 @@ TEST_F(StatusOfReports, BehindALoadBalancerTheEndpointsViewCounts) {
 }
 
 TEST_F(StatusOfReports, TwoPrimariesComeBeforeEveryOtherProblem) {
-  Create(1);
-  std::deque<NodeReport> reports = Reports();
-  std::vector<LayoutNode>& second = reports[1].view.nodes;
-  std::swap(second[0].line.slots, second[1].line.slots);
-  second[0].line.replica_of = Id(1);
-  second[1].line.replica_of = {};
-  second[1].line.config_epoch = 2;
+  std::deque<NodeReport> reports = Rivals(2);
   reports[1].failovers = {{.from = Id(0), .to = Id(1)}};
-  for (const size_t i : {0, 1}) {
-    reports[i].view.nodes[i].line.flags |= cluster::node_flag::kMyself;
-    Say(reports[i], "role:master\r\naof_last_write_status:err\r\n");
-  }
+  for (NodeReport& report : reports) Say(report, "aof_last_write_status:err\r\n");
   const ClusterStatus status = Of(reports);
   EXPECT_EQ(
       Summary(status),
       "Two primaries take writes for the same slots (0-16383): 10.0.0.1:6379 and 10.0.0.0:6379.");
   EXPECT_EQ(status.verdict, Verdict::kDown);
   EXPECT_THAT(status.problems.at(0).steps.at(0).commands,
-              ElementsAre("redis-cli -h 10.0.0.0 -p 6379 CLIENT PAUSE 3600000 WRITE"));
+              ElementsAre("redis-cli -h 10.0.0.0 -p 6379 CLIENT PAUSE 3600000 WRITE",
+                          "redis-cli -h 10.0.0.1 -p 6379 CLIENT PAUSE 3600000 WRITE"));
   for (const NodeRow& row : NodeRows(status)) EXPECT_EQ(row.role, "primary");
   EXPECT_TRUE(status.failovers.empty());
   Say(reports[0], "cluster_lease_milliseconds:0\r\n");
@@ -203,6 +222,69 @@ TEST_F(StatusOfReports, InValkeyARestartComesAfterABackupAndAPromotion) {
   EXPECT_THAT(steps[0].commands, ElementsAre(HasSubstr("10.0.0.5 -p 6379 BGSAVE")));
   EXPECT_THAT(steps[1].commands, ElementsAre(HasSubstr("FORCE")));
   EXPECT_THAT(steps[2].risk, HasSubstr("empties its replicas"));
+}
+
+TEST_F(StatusOfReports, TwoPrimariesWithEqualEpochsAreBothSaved) {
+  std::deque<NodeReport> reports = Rivals(0);
+  const std::vector<Step> steps = Of(reports).problems.at(0).steps;
+  EXPECT_EQ(steps.at(0).commands.size(), 2U);
+  EXPECT_THAT(steps.at(1).commands, ElementsAre(HasSubstr("10.0.0.1 -p 6379 BGSAVE"),
+                                                HasSubstr("10.0.0.0 -p 6379 BGSAVE")));
+  EXPECT_THAT(steps.at(2).risk, ::testing::EndsWith("one of the two has"));
+  EXPECT_THAT(steps.at(2).text, HasSubstr("when the status no longer reports this"));
+  Say(reports[1], "cluster_lease_milliseconds:0\r\n");
+  EXPECT_EQ(Codes(reports).at(0), "two-primaries");
+}
+
+TEST_F(StatusOfReports, TheJsonCommandsSaveBothPrimariesBeforeTheyMeet) {
+  EXPECT_THAT(StatusJson(Of(Rivals(2))),
+              ::testing::ContainsRegex(R"(WRITE","[^"]*BGSAVE","[^"]*BGSAVE","[^"]*MEET)"));
+}
+
+TEST_F(StatusOfReports, InValkeyAReplicaThatIsDownIsCopiedBeforeARestart) {
+  std::deque<NodeReport> reports = WithoutLastPrimary();
+  reports[5].outcome = NodeReport::Outcome::kSilent;
+  for (const size_t i : {0, 1, 2}) {
+    reports[i].view.electorate.norn_rules = false;
+    reports[i].view.nodes[5].up = false;
+  }
+  const std::vector<Step> steps = Of(reports).problems.at(0).steps;
+  EXPECT_EQ(steps.at(0).text, "Copy the data directory of 10.0.0.5:6379.");
+  EXPECT_TRUE(steps.at(0).commands.empty());
+  EXPECT_THAT(steps.at(1).risk, HasSubstr("empties its replicas"));
+}
+
+TEST_F(StatusOfReports, ARestartOfAnOlderNornNamesItsRisk) {
+  std::deque<NodeReport> reports = WithoutLastPrimary();
+  EXPECT_THAT(StatusText(Of(reports)), Not(HasSubstr("BGSAVE")));
+  for (NodeReport& report : reports) report.has_votes = false;
+  ASSERT_TRUE(Of(reports).layout.electorate.norn_rules);
+  EXPECT_THAT(Of(reports).problems.at(0).steps.back().risk, HasSubstr("empties its replicas"));
+}
+
+TEST_F(StatusOfReports, WaitingForASilentMemberNamesWhatItCosts) {
+  std::deque<NodeReport> reports = WithoutLastPrimary();
+  Say(reports[5], "cluster_recovery_wait:silent-member\r\n");
+  EXPECT_THAT(Of(reports).problems.at(0).steps.at(0).text, HasSubstr("without its data"));
+}
+
+TEST_F(StatusOfReports, AnEmptyReplicaOutsideAClusterMayHaveASiblingWithTheKeys) {
+  std::deque<NodeReport> reports = {
+      {.at = {"10.0.0.1:6379"}, .outcome = NodeReport::Outcome::kAnswered},
+      {.at = {"10.0.0.0:6379"}}};
+  Say(reports[0],
+      "cluster_enabled:0\r\nrole:slave\r\nmaster_host:10.0.0.0\r\nmaster_port:6379\r\n");
+  const std::vector<Step> steps = Of(reports).problems.at(0).steps;
+  EXPECT_THAT(steps.at(0).text, HasSubstr("Ask every other replica"));
+  EXPECT_THAT(steps.at(1).risk, HasSubstr("empties its replicas"));
+}
+
+TEST_F(StatusOfReports, ALogThatIsNotSyncedDuringARewriteCanLoseWrites) {
+  Create(1);
+  std::deque<NodeReport> reports = Reports();
+  Say(reports[0], "aof_enabled:1\r\n");
+  reports[0].settings = {{"appendfsync", "always"}, {"no-appendfsync-on-rewrite", "yes"}};
+  EXPECT_THAT(ExposureLines(Of(reports)).at(0), HasSubstr("no-appendfsync-on-rewrite is yes"));
 }
 
 TEST_F(StatusOfReports, ACauseThatNoNodeNamesIsUnknown) {

@@ -78,7 +78,7 @@ class OutageFinder {
 
   // Requires a shard whose primary is away, or reports why it does not serve.
   Problem Diagnose(const LayoutShard& shard) const {
-    return LacksMajority() ? NoMajority() : OutageOf(shard, false).value();
+    return LacksMajority() ? InferredNoMajority(shard) : OutageOf(shard, false).value();
   }
 
   // Within a minute of the FORGET, a survivor admits the node only by a MEET that the survivor has been sent itself.
@@ -100,25 +100,29 @@ class OutageFinder {
         .steps = {{"If it was replaced, stop it."}, rejoin}};
   }
 
-  // When the two primaries hear each other, the one with the older epoch gives way.
+  // When the two primaries hear each other, the one with the older epoch usually gives way. But it may win an election at that moment, so
+  // both are saved.
   Problem TwoPrimaries(const RivalPrimaries& rivals) const {
     const std::string& older = rivals.older->at.address;
     const std::string& newer = rivals.newer->at.address;
-    return {
-        .severity = Problem::Severity::kDegraded,
-        .code = kTwoPrimaries,
-        .text = fmt::format("Two primaries {} the same slots ({}): {} and {}.",
-                            rivals.both_write ? "take writes for" : "claim",
-                            SlotsText(rivals.slots), newer, older),
-        .steps = {
-            {fmt::format("Stop the writes at {}, which has the older epoch, for an hour.", older),
-             {CommandAt(older, "CLIENT PAUSE 3600000 WRITE")}},
-            {"Save its keys, and copy the snapshot out of its directory.",
-             {CommandAt(older, "BGSAVE")}},
-            {"Repair the network between them, and introduce them. Send CLIENT UNPAUSE when only "
-             "one is a primary.",
-             {CommandAt(newer, MeetCommand(*rivals.older))},
-             fmt::format("the writes that only {} has", older)}}};
+    const auto at_both = [&](std::string_view words) {
+      return std::vector{CommandAt(older, words), CommandAt(newer, words)};
+    };
+    return {.severity = Problem::Severity::kDegraded,
+            .code = kTwoPrimaries,
+            .text = fmt::format("Two primaries {} the same slots ({}): {} and {}.",
+                                rivals.both_write ? "take writes for" : "claim",
+                                SlotsText(rivals.slots), newer, older),
+            .steps = {{"Stop the writes at both for an hour, because either may give way.",
+                       at_both("CLIENT PAUSE 3600000 WRITE")},
+                      {"Save the keys of both, and copy each snapshot out of its directory.",
+                       at_both("BGSAVE")},
+                      {"Repair the network between them, and introduce them. Send both CLIENT "
+                       "UNPAUSE when the "
+                       "status no longer reports this.",
+                       {CommandAt(newer, MeetCommand(*rivals.older))},
+                       "the writes that only one of the two has" +
+                           (rivals.is_tie ? "" : ", most likely those of " + older)}}};
   }
 
  private:
@@ -331,8 +335,7 @@ class OutageFinder {
     if (wait == "loading-member")
       return waits("awaits-member", "waits for a member that loads", kEndsByItself, primary);
     if (wait == "silent-member")
-      return waits("awaits-member", "waits for a silent member",
-                   "Start that member, or the shard soon goes on without its data.", primary);
+      return waits("awaits-member", "waits for a silent member", kStartSilentMember, primary);
     return std::nullopt;
   }
 
@@ -361,6 +364,13 @@ class OutageFinder {
   }
 
   Step AskNodes(size_t at) const {
+    if (!inference_->lacks_listing) {
+      return {
+          fmt::format("These logs do not prove that a manual promotion is safe. Run "
+                      "norn-server --status with the address of {}: it compares the nodes, and "
+                      "gives the command.",
+                      name(at))};
+    }
     return {
         "These logs do not prove that a manual promotion is safe. Run norn-server --status, or "
         "give explain this output too.",
@@ -373,8 +383,36 @@ class OutageFinder {
 
   // ---- a primary that is away ----
 
-  // Returns the steps that bring the nodes `away` back. A norn cluster compares the data of a shard's members before one leads. Valkey does
-  // not, so there the replicas that have the only copy are saved first.
+  // Since 0.6.0, a norn cluster compares the data of a shard's members before one leads. Older nodes and Valkey do not.
+  bool IsRestartSafe(const LayoutShard& shard) const {
+    if (!layout_.electorate.norn_rules) return false;
+    if (inference_ != nullptr) return inference_->restarts_safely(shard.primary());
+    return !status_.votes_estimated && std::ranges::none_of(shard.members, [this](size_t i) {
+      return status_.nodes[i].has_answered() && !report(i).has_votes;
+    });
+  }
+
+  // Returns the step that saves the replicas which a restart of the nodes `away` can empty; nullopt if there are none.
+  std::optional<Step> BackupStep(std::span<const size_t> away) const {
+    std::vector<size_t> copies;
+    Step save;
+    for (const LayoutShard& shard : status_.shards) {
+      if (std::ranges::count(away, shard.primary()) == 0 || IsRestartSafe(shard)) continue;
+      if (const std::optional<size_t> best = BestMember(shard)) {
+        copies.push_back(*best);
+        save.commands.push_back(Command(*best, "BGSAVE"));
+      } else {
+        copies.insert(copies.end(), shard.members.begin() + 1, shard.members.end());
+      }
+    }
+    if (copies.empty()) return std::nullopt;
+    save.text =
+        fmt::format("Copy the data directory of {}.{}", status_.NamesOf(copies),
+                    save.commands.empty() ? "" : " Then save a snapshot, and copy that too.");
+    return save;
+  }
+
+  // Returns the steps that bring the nodes `away` back.
   std::vector<Step> RestartSteps(std::span<const size_t> away) const {
     const std::string names = status_.NamesOf(away);
     const auto all_are = [&](NodeState state) {
@@ -385,20 +423,9 @@ class OutageFinder {
     const std::string how = all_are(NodeState::kReplaced)
                                 ? "on its old directory: without nodes.conf, a node gets a new id"
                                 : "again, or repair the network";
-    std::vector<size_t> copies;
-    Step save;
-    for (const LayoutShard& shard : status_.shards) {
-      const std::optional<size_t> best = BestMember(shard);
-      if (!best || std::ranges::count(away, shard.primary()) == 0) continue;
-      copies.push_back(*best);
-      save.commands.push_back(Command(*best, "BGSAVE"));
-    }
-    if (layout_.electorate.norn_rules || copies.empty())
-      return {{fmt::format("Start {} {}.", names, how)}};
-    save.text =
-        fmt::format("Copy the data directory of {}. Then save a snapshot, and copy that too.",
-                    status_.NamesOf(copies));
-    return {save, {fmt::format("Then start {} {}.", names, how), {}, kRestartRisk}};
+    const std::optional<Step> save = BackupStep(away);
+    if (!save) return {{fmt::format("Start {} {}.", names, how)}};
+    return {*save, {fmt::format("Then start {} {}.", names, how), {}, kRestartRisk}};
   }
 
   // Outside a cluster, a replica copies whatever its primary has after a restart. So a promotion comes first, which deletes no key.
@@ -411,8 +438,13 @@ class OutageFinder {
         {Command(replica, "REPLICAOF NO ONE")},
         fmt::format("the writes that {} has not received", name(replica))};
     if (report(replica).Keys() == 0) {
-      return {{fmt::format("Start {} again, or repair the network: {} has no keys.", primary,
-                           name(replica))},
+      return {{fmt::format(
+                  "{} has no keys, but another replica of {} may have the only copy. Ask every "
+                  "other replica for its status first, and promote one that has keys.",
+                  name(replica), primary)},
+              {fmt::format("If none has keys, start {} again, or repair the network.", primary),
+               {},
+               kRestartRisk},
               {"If its files are lost, go on without them.", promote.commands, "all keys"}};
     }
     std::vector<Step> steps = {
@@ -494,7 +526,8 @@ class OutageFinder {
     } else {
       steps.push_back(promotion);
     }
-    if (wait.ends_with("-member")) steps.insert(steps.begin(), {kEndsByItself});
+    if (wait.ends_with("-member"))
+      steps.insert(steps.begin(), {wait == "silent-member" ? kStartSilentMember : kEndsByItself});
     if (code == "failover" && inference_ == nullptr) steps.insert(steps.begin(), {kAwaitElection});
     return {.code = code,
             .text = fmt::format("{}, and {} {}.", away, name(*best), reason),
@@ -541,8 +574,6 @@ class OutageFinder {
             lost.empty() ? "forgotten nodes" : status_.NamesOf(lost),
             electorate.norn_rules ? "" : " In Valkey and Redis, only primaries vote.")};
     if (!lost.empty()) problem.steps = RestartSteps(lost);
-    if (inference_ != nullptr && !NodesUp().empty())
-      problem.steps.push_back(AskNodes(NodesUp()[0]));
     if (!AreGone(lost)) return problem;
     if (!all_serve) {
       problem.steps.push_back(Takeover(lost));
@@ -551,6 +582,21 @@ class OutageFinder {
           Step{.text = "If they are lost for good, take their votes away with CLUSTER FORGET.",
                .risk = kLostNodesRisk});
       AddForgetting(lost, NodesUp(), forget.commands);
+    }
+    return problem;
+  }
+
+  Problem InferredNoMajority(const LayoutShard& shard) const {
+    Problem problem = NoMajority();
+    const std::optional<size_t> best = BestMember(shard);
+    if (inference_->proves_promotion && best && node(*best).has_data) {
+      problem.steps.push_back({fmt::format("If they are lost for good, make sure that no client "
+                                           "reaches them, and let {} take over.",
+                                           name(*best)),
+                               {Command(*best, "CLUSTER FAILOVER TAKEOVER")},
+                               kLostNodesRisk});
+    } else if (!NodesUp().empty()) {
+      problem.steps.push_back(AskNodes(best.value_or(NodesUp()[0])));
     }
     return problem;
   }
@@ -641,6 +687,8 @@ class OutageFinder {
   static constexpr const char* kAwaitElection =
       "Wait a few seconds for the election, and ask again.";
   static constexpr const char* kEndsByItself = "Wait: that ends by itself.";
+  static constexpr const char* kStartSilentMember =
+      "Start that member, or the shard soon goes on without its data.";
   static constexpr const char* kIfStillDown = "If the shard must not wait longer";
   static constexpr const char* kLostNodesRisk =
       "the writes that only the lost nodes have. While those nodes run and reach none of these, a "

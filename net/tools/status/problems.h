@@ -24,6 +24,9 @@ struct Inference {
   std::function<std::string(size_t node, std::string_view command)> shell_command;
   bool has_all_nodes = false;     // so the votes can be counted
   bool proves_promotion = false;  // the primary's process has ended, and it has one replica
+  bool lacks_listing = false;     // the output of CLUSTER NODES may prove more
+  // Tells whether a node is known to run norn 0.6.0 or later.
+  std::function<bool(size_t node)> restarts_safely = [](size_t) { return false; };
 };
 
 // Returns why a shard does not serve (outages.cc). Requires that its primary is away, or reports a `sync_state` that refuses writes.

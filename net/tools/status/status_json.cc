@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 #include "net/store/utc_time.h"
+#include "net/tools/status/problems.h"
 #include "net/tools/status/status_text.h"
 #include "net/wire/json_text.h"
 
@@ -41,21 +42,32 @@ JsonText StepJson(const Step& step) {
                      {"commands", JsonArray(step.commands)}});
 }
 
-// For programs that do not know `steps`, `advice` joins them, and `commands` and `can_lose` are those of the last step that has commands.
+// Returns what a program that does not know `steps` should run: the last step that has commands, with two exceptions.
+Step SingleStep(const Problem& problem) {
+  Step single;
+  // Every shard serves, so a program must not be led to forget nodes.
+  if (problem.code == "no-majority" && problem.severity != Problem::Severity::kDown) return single;
+  for (const Step& step : problem.steps) {
+    if (step.commands.empty()) continue;
+    // The steps for two primaries are a sequence. All others are alternatives.
+    if (problem.code != kTwoPrimaries) single.commands.clear();
+    single.commands.insert(single.commands.end(), step.commands.begin(), step.commands.end());
+    single.risk = step.risk;
+  }
+  return single;
+}
+
 JsonText ProblemJson(const Problem& problem) {
   std::string advice;
-  Step last;
-  for (const Step& step : problem.steps) {
-    advice += (advice.empty() ? "" : " ") + step.Sentences();
-    if (!step.commands.empty()) last = step;
-  }
+  for (const Step& step : problem.steps) advice += (advice.empty() ? "" : " ") + step.Sentences();
+  const Step single = SingleStep(problem);
   return JsonObject({{"severity", std::array{"down", "degraded", "note"}.at(
                                       static_cast<size_t>(problem.severity))},
                      {"code", problem.code},
                      {"text", problem.text},
                      {"advice", OrNull(advice)},
-                     {"commands", JsonArray(last.commands)},
-                     {"can_lose", OrNull(last.risk)},
+                     {"commands", JsonArray(single.commands)},
+                     {"can_lose", OrNull(single.risk)},
                      {"steps", JsonArray(problem.steps, StepJson)}});
 }
 

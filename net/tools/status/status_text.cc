@@ -155,6 +155,9 @@ std::string RestartExposure(const NodeReport& member) {
     return found->second.empty() ? "all keys: there are no save points, and the AOF is off"
                                  : "the writes since the last snapshot: the AOF is off";
   }
+  const auto pauses = member.settings.find("no-appendfsync-on-rewrite");
+  if (pauses != member.settings.end() && pauses->second == "yes")
+    return "the last 30 s or so of writes, if the power fails: no-appendfsync-on-rewrite is yes";
   if (found->second == "always") return "no acknowledged write: appendfsync is always";
   return fmt::format("the last {} of writes, if the power fails: appendfsync is {}",
                      found->second == "no" ? "30 s or so" : "second or two", found->second);

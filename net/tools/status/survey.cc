@@ -52,15 +52,11 @@ class Survey {
 
   std::deque<NodeReport> Finish() {
     Await();
-    std::map<std::string, int64_t> offsets;  // of the primaries, by replication id
-    for (const NodeReport& report : reports_) {
-      if (report.Text("role") == "master")
-        offsets.emplace(report.Text("master_replid"), report.Number("master_repl_offset"));
-    }
     for (NodeReport& report : reports_) {
-      const int64_t offset = offsets[report.Text("master_replid")];
-      if (report.Text("master_link_status") == "up" && report.Number("slave_repl_offset") < offset)
-        Spawn([this, &report, offset] { report.is_lagging = StaysBehind(report, offset); });
+      const Position goal = positions_[report.Text("master_replid")];
+      if (report.Text("master_link_status") == "up" &&
+          report.Number("slave_repl_offset") < goal.offset)
+        Spawn([this, &report, goal] { report.is_lagging = StaysBehind(report, goal); });
     }
     if (!FindRivalPrimaries(reports_).empty()) Spawn([this] { ConfirmRivals(); });
     Await();
@@ -68,6 +64,12 @@ class Survey {
   }
 
  private:
+  // How far a primary had written.
+  struct Position {
+    int64_t offset = 0;
+    Instant read_at = Instant::Never();
+  };
+
   void Spawn(std::function<void()> work) {
     ++running_;
     SpawnFiber(env_.executor(), [this, work = std::move(work)] {
@@ -80,23 +82,31 @@ class Survey {
     while (running_ > 0) env_.executor().Park(Instant::Never());
   }
 
-  // Waits before the next question. Returns false at once if the state has lasted long enough.
-  bool Pause() {
-    if (env_.clock().Now() >= lasts_at_) return false;
+  // Waits before the next question. Returns false at once if the watch has reached its `end`.
+  bool Pause(Instant end) {
+    if (env_.clock().Now() >= end) return false;
     env_.executor().Park(env_.clock().Now() + kAskAgainAfter);
     return true;
   }
 
-  bool StaysBehind(const NodeReport& replica, int64_t offset) {
+  // While the replica does not answer, its last answer stands.
+  bool StaysBehind(const NodeReport& replica, const Position& goal) {
+    const Instant began = env_.clock().Now();
+    Instant behind_at = goal.read_at;
     auto link = ServerLink::Open(env_, target_.dialer, replica.at.address, until_);
-    if (!link.ok()) return false;
     do {
+      if (!link.ok() || !link->status().ok())
+        link = ServerLink::Open(env_, target_.dialer, replica.at.address, until_);
+      if (!link.ok()) continue;
+      const Instant asked_at = env_.clock().Now();
       const NodeReport now{.at = {},
                            .fields = ParseInfoFields(link->Ask({"INFO", "replication"}).text)};
-      if (now.Text("master_link_status") != "up" || now.Number("slave_repl_offset") >= offset)
+      if (now.Text("role") == "master" || now.Number("slave_repl_offset") >= goal.offset)
         return false;
-    } while (Pause());
-    return true;
+      if (now.fields.contains("role")) behind_at = asked_at;
+    } while (Pause(std::min(goal.read_at + kLastsAfter, until_ - kAskAgainAfter)));
+    return behind_at >= goal.read_at + kLagWatchedMin ||
+           env_.clock().Now() >= began + kLagWatchedMin;
   }
 
   // Renews the reports of rival primaries. In a failover or a slot move, the old owner may have answered just before the new one.
@@ -114,7 +124,7 @@ class Survey {
         Ask(again);
         if (again.fields.contains("role")) reports_[i] = std::move(again);
       }
-    } while (Pause());
+    } while (Pause(lasts_at_));
   }
 
   void Ask(NodeReport& report) {
@@ -132,8 +142,8 @@ class Survey {
       if (absl::IsUnauthenticated(link.status())) report.outcome = Outcome::kDenied;
       if (report.outcome == Outcome::kSilent)
         report.error =
-            "it accepts connections and does not answer. Ask another node, or give --tls-cluster "
-            "yes for a TLS port";
+            "it accepts connections and does not answer. Ask another node, or give --tls for a TLS "
+            "port";
       return;
     }
     report.outcome = Outcome::kAnswered;
@@ -215,6 +225,10 @@ class Survey {
       if (reply->IsError()) report.error = reply->text.substr(0, kErrorBytesMax);
       if (!reply->IsError()) report.fields.merge(ParseInfoFields(reply->text));
     }
+    if (report.Text("role") == "master") {
+      positions_.try_emplace(report.Text("master_replid"),
+                             Position{report.Number("master_repl_offset"), env_.clock().Now()});
+    }
     // The error of a replicated command may repeat its arguments.
     const std::string link_error = report.Text("master_link_error");
     if (const size_t at = link_error.find(" at offset "); at != std::string::npos)
@@ -252,6 +266,7 @@ class Survey {
   std::deque<NodeReport> reports_;
   std::set<std::pair<std::string, cluster::NodeId>> asked_;
   std::set<cluster::NodeId> answered_;
+  std::map<std::string, Position> positions_;  // by replication id
   size_t running_ = 0;
   size_t view_lines_ = 0;
 };
@@ -303,7 +318,9 @@ std::vector<RivalPrimaries> FindRivalPrimaries(const std::deque<NodeReport>& rep
     for (auto other = owners.begin(); has_rival && other != owners.end(); ++other) {
       const cluster::NodeLine& other_line = other->second->view.Self()->line;
       RivalPrimaries pair{&report, other->second, shared_with(other_line.slots)};
-      if (line.config_epoch > other_line.config_epoch) std::swap(pair.older, pair.newer);
+      pair.is_tie = line.config_epoch == other_line.config_epoch;
+      if (pair.is_tie ? !TakesWrites(report) : line.config_epoch > other_line.config_epoch)
+        std::swap(pair.older, pair.newer);
       pair.both_write = TakesWrites(*pair.newer);
       if (!pair.slots.empty() && TakesWrites(*pair.older)) rivals.push_back(pair);
     }

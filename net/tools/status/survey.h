@@ -15,20 +15,16 @@ namespace norn::net::status {
 
 // No survey takes longer.
 inline constexpr Duration kSurveyTime = Duration::Millis(2500);
-// Nodes answer at different moments, so a survey reports lag and rival primaries only if they last this long.
+// Nodes answer at different moments, so a survey watches lag and rival primaries for this long.
 inline constexpr Duration kLastsAfter = Duration::Seconds(2);
+// The end of the survey may shorten the watch of a replica. Lag that was watched for less than this is not reported.
+inline constexpr Duration kLagWatchedMin = Duration::Seconds(1);
 
 // The options that decide what a failure loses, and that the members of a shard should share.
-inline constexpr std::string_view kComparedSettings[] = {"appendonly",
-                                                         "appendfsync",
-                                                         "save",
-                                                         "maxmemory",
-                                                         "maxmemory-policy",
-                                                         "min-replicas-to-write",
-                                                         "target-sync-replicas",
-                                                         "min-sync-replicas",
-                                                         "durability-max-lag",
-                                                         "cluster-node-timeout"};
+inline constexpr std::string_view kComparedSettings[] = {
+    "appendonly",        "appendfsync",        "no-appendfsync-on-rewrite", "save",
+    "maxmemory",         "maxmemory-policy",   "min-replicas-to-write",     "target-sync-replicas",
+    "min-sync-replicas", "durability-max-lag", "cluster-node-timeout"};
 
 struct Target {
   std::string address;  // of any node or endpoint
@@ -63,7 +59,7 @@ struct NodeReport {
   bool lists_all = false;  // in a large cluster, most nodes are asked only about themselves
   bool has_votes = false;  // the view is from NODESTATUS, not from CLUSTER NODES
   bool is_endpoint = false;
-  bool is_lagging = false;  // the replica lacks writes that its primary had kLastsAfter ago
+  bool is_lagging = false;  // the replica has not confirmed writes that are kLagWatchedMin old
   std::vector<Failover> failovers = {};
 };
 
@@ -73,6 +69,7 @@ struct RivalPrimaries {
   const NodeReport* newer;
   SlotSet slots;
   bool both_write = false;
+  bool is_tie = false;  // the epochs are equal, so either node may give way
 };
 
 std::vector<RivalPrimaries> FindRivalPrimaries(const std::deque<NodeReport>& reports);

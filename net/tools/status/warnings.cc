@@ -94,7 +94,7 @@ bool NeedsTier(const Subject& s) {
 std::string EffectiveSetting(const NodeReport& report, std::string_view option) {
   const auto found = report.settings.find(option);
   if (found == report.settings.end() ||
-      (option == "appendfsync" && report.Number("aof_enabled") == 0) ||
+      (option.find("appendfsync") != std::string_view::npos && report.Number("aof_enabled") == 0) ||
       (option == "maxmemory-policy" && report.Number("maxmemory") == 0) ||
       (option == "cluster-node-timeout" && report.Number("cluster_enabled") == 0))
     return "";
@@ -148,7 +148,7 @@ constexpr Warning kWarnings[] = {
     {Severity::kDegraded, "replica-busy", "INFO is not answered by", "", [](const Subject& s) { return s.state == NodeState::kUp && s.node.line.slots.empty() && !s.report.error.empty(); }, kError},
     {Severity::kDegraded, "full-sync", "A full sync or a load runs on", "", [](const Subject& s) { return s.node.up && !s.node.is_primary() && (Syncs(s) || s.node.loading); }},
     {Severity::kDegraded, "link-down", "Replication is interrupted on", "If its primary is up, the replica's log names the cause.", [](const Subject& s) { return s.node.up && s.node.link_broken && !Syncs(s) && !s.node.loading; }, "master_link_error"},
-    {Severity::kDegraded, "replica-lag", "Writes that are over 2 s old have not reached", "Check the replica's network, disk and load. A failover would lose those writes.", [](const Subject& s) { return s.report.is_lagging; }},
+    {Severity::kDegraded, "replica-lag", "Writes that are over a second old are not confirmed by", "Check the replica's network, disk and load. A failover can lose those writes.", [](const Subject& s) { return s.report.is_lagging; }},
     {Severity::kDegraded, "single-copy", "No replica confirms the writes of", "Start or add a replica.", [](const Subject& s) { return s.report.Text("sync_state") == "ok" && s.report.Text("sync_replicas") == "0"; }},
     {Severity::kDegraded, "persistence", "Snapshots or the log cannot be written on", "The node's log names the cause.", FailsToPersist},
     {Severity::kDegraded, "memory-full", "Memory is full, and noeviction refuses new data, on", "Delete keys, or raise maxmemory.", IsFull},

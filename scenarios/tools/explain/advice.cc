@@ -106,6 +106,41 @@ std::map<size_t, Incident::Listing> ListingOf(const Failover& failover) {
   return listed;
 }
 
+bool IsWitness(const Incident& incident, size_t node) {
+  const Event* const last = incident.LastUntil(Failover::kNever, [node](const Event& event) {
+    return event.node == node &&
+           (event.is_victory() || event.Is({Kind::kIsWitness, Kind::kFollows}));
+  });
+  return last != nullptr && last->kind == Kind::kIsWitness;
+}
+
+// Tells whether the node's last start line names norn 0.6.0 or later.
+bool RestartsSafely(const Incident& incident, size_t node) {
+  const Event* const start = incident.LastUntil(Failover::kNever, [node](const Event& event) {
+    return event.node == node && event.kind == Kind::kStarted && !event.line.empty();
+  });
+  const auto runs = [start](std::string_view version) {
+    return start->Says(fmt::format("norn is starting: version={}", version));
+  };
+  constexpr std::string_view kOlder[] = {"0.0.", "0.1.", "0.2.", "0.3.", "0.4.", "0.5."};
+  return start != nullptr && runs("") && std::ranges::none_of(kOlder, runs);
+}
+
+// A recording has no lines.
+bool HasNornEvents(const Incident& incident) {
+  return std::ranges::any_of(incident.events, [](const Event& event) {
+    return event.Is({Kind::kBeginsTerm, Kind::kIsWitness}) ||
+           (event.kind == Kind::kStarted && (event.line.empty() || event.Says("norn is")));
+  });
+}
+
+// CLUSTER NODES shows a witness, which votes, as a primary without slots.
+bool HasUnknownVoter(const net::status::Layout& layout) {
+  return layout.electorate.norn_rules && std::ranges::any_of(layout.nodes, [](const auto& node) {
+           return node.is_primary() && node.line.slots.empty() && !node.witness;
+         });
+}
+
 }  // namespace
 
 std::string CommandFor(const Incident& incident, size_t node, std::string_view command) {
@@ -148,27 +183,27 @@ Incident::Finding Diagnose(const Incident& incident, size_t primary, const Failo
         .suspected = !shown.up});
     if (failover != nullptr && failover->HasReplica(node))
       AddLoggedFacts(incident, *failover, node, shown, seen.report);
+    shown.witness = shown.is_primary() && shown.line.slots.empty() && IsWitness(incident, node);
     shown.eligible = (shown.line.flags & cluster::node_flag::kNoFailover) == 0;
   }
-  // A recording has no lines. If no line names the server, Valkey's rules give the more careful advice.
-  const bool is_norn = std::ranges::any_of(incident.events, [](const Event& event) {
-    return event.kind == Kind::kBeginsTerm ||
-           (event.kind == Kind::kStarted && (event.line.empty() || event.Says("norn is")));
-  });
+  // If no line names the server, Valkey's rules give the more careful advice.
+  const bool is_norn = HasNornEvents(incident);
   DeriveVotes(is_norn && !HasValkeyLines(incident), status);
   status.shards = status.layout.Shards();
   const auto shard = std::ranges::find_if(status.shards, [&](const shared::LayoutShard& one) {
     return nodes[one.primary()] == primary;
   });
-  const shared::Problem problem =
-      DiagnoseShard(status, *shard,
-                    {.shell_command =
-                         [&](size_t node, std::string_view command) {
-                           return CommandFor(incident, nodes[node], command);
-                         },
-                     .has_all_nodes = is_listed && incident.all_nodes,
-                     .proves_promotion = is_listed && failover != nullptr &&
-                                         HasOnlyOneSuccessor(incident, *failover)});
+  const shared::Problem problem = DiagnoseShard(
+      status, *shard,
+      {.shell_command =
+           [&](size_t node, std::string_view command) {
+             return CommandFor(incident, nodes[node], command);
+           },
+       .has_all_nodes = is_listed && incident.all_nodes && !HasUnknownVoter(status.layout),
+       .proves_promotion =
+           is_listed && failover != nullptr && HasOnlyOneSuccessor(incident, *failover),
+       .lacks_listing = !is_listed || !incident.all_nodes,
+       .restarts_safely = [&](size_t node) { return RestartsSafely(incident, nodes[node]); }});
   Incident::Finding finding{.is_down = true, .text = problem.text};
   if (problem.code == "no-majority" && !is_norn && !HasValkeyLines(incident))
     finding.text += " Which server runs is unknown: in norn, replicas vote too.";

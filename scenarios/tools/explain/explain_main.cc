@@ -196,6 +196,15 @@ std::optional<std::vector<Incident::Finding>> ReadFindings(const fs::path& path)
   return findings;
 }
 
+// Returns the findings of the last bundle among `paths`; nullopt if it has none, so that the logs give the advice.
+std::optional<std::vector<Incident::Finding>> LastFindings(const std::vector<std::string>& paths) {
+  std::optional<std::vector<Incident::Finding>> last;
+  for (const std::string& path : paths) {
+    if (auto findings = ReadFindings(path)) last = std::move(findings);
+  }
+  return last && !last->empty() ? last : std::nullopt;
+}
+
 // Takes the folders with recordings out of `paths`. False: one cannot be read, and it was said why.
 bool TakeRecordings(std::vector<std::string>& paths, RecordedIncident& recorded) {
   bool readable = true;
@@ -288,9 +297,6 @@ int ExplainCommand::Run() const {
   }
   std::vector<std::string> unread;
   Incident incident = recorded.Finish(files, &unread);
-  for (const std::string& path : paths_) {
-    if (auto findings = ReadFindings(path)) incident.findings = std::move(findings);
-  }
   for (const std::string& path : unread) {
     Complain(path + ": no line in it is one of a norn, Valkey or Redis log");
   }
@@ -305,6 +311,8 @@ int ExplainCommand::Run() const {
     if (!ns) return Complain(*text + ": is no time like 23:12, 23:12:30 or 2026-12-21 23:12");
     *at = *ns;
   }
+  // A status describes only the moment at which its bundle was collected.
+  if (options.to_ns >= incident.end_ns) incident.findings = LastFindings(paths_);
   const Telling telling(incident, options);
   fmt::print("{}", json_ ? telling.Json() : telling.Text());
   if (!report_.empty() && WriteReport(report_, incident, telling.Text()) != kDone) return kUsage;

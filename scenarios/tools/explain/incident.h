@@ -206,7 +206,7 @@ struct Incident {
   std::vector<Node> nodes;
   std::vector<Event> events;
   std::map<size_t, Listing> listed;              // by node; of several lists, the last
-  std::optional<std::vector<Finding>> findings;  // the worst first; nullopt: there is no bundle
+  std::optional<std::vector<Finding>> findings;  // the worst first; nullopt: no bundle has any
   // Known from messages of which both ends tell: how much later, by the clocks of the first and the second node, one arrived at least.
   std::map<std::pair<size_t, size_t>, int64_t> message_ns;
   int64_t begin_ns = 0;

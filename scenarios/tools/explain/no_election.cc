@@ -233,7 +233,7 @@ void AddListedOutages(const Incident& incident, Episodes& episodes) {
 
 // Replicas that are without their primary at the end of their logs. Unless an obstacle says why, only where no other episode does.
 void AddCutOffReplicas(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
-  const bool explained = !episodes.empty() || (incident.findings && !incident.findings->empty());
+  const bool explained = !episodes.empty() || incident.findings.has_value();
   std::map<size_t, std::pair<const Event*, const Event*>>
       losses;  // by replica: the first sign, the last
   for (const Event& event : incident.events) {

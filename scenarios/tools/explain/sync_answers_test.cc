@@ -1,5 +1,6 @@
 // From the lines that nodes log about synchronous replication to the answers of explain.
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -21,7 +22,7 @@ std::string SyncAnswersOf(const std::vector<std::string>& messages) {
   Episodes episodes;
   AddSyncEpisodes(incident, INT64_MAX, episodes);
   for (const Episode& one : episodes)
-    text += one.now + (one.steps.empty() ? "" : one.steps.back().command);
+    text += one.now + (one.steps.empty() ? "" : one.steps.back().text + one.steps.back().command);
   return text;
 }
 
@@ -35,6 +36,13 @@ TEST(SyncAnswers, ARefusalIsNamedUntilItEnds) {
                   "No writes: one could not commit its writes after offset 5, up to 9: why."));
   EXPECT_EQ(SyncAnswersOf({few, stalled, enough, "Writes are committed again, up to offset 9."}),
             "");
+}
+
+TEST(SyncAnswers, AMemberThatMayLackWritesIsSentToTheStatus) {
+  const std::string told =
+      SyncAnswersOf({"A voter denied this replica's election: it is not in the in-sync set"});
+  EXPECT_THAT(told, ::testing::HasSubstr("Run norn-server --status with the address of one"));
+  EXPECT_THAT(told, ::testing::Not(::testing::HasSubstr("CLUSTER NODES")));
 }
 
 TEST(SyncAnswers, WritesAtRiskAreNamedByTheirOffsets) {
