@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 #include "net/store/utc_time.h"
+#include "net/tools/status/problems.h"
 #include "net/tools/status/status_text.h"
 #include "net/wire/json_text.h"
 
@@ -35,19 +36,47 @@ JsonText NamesJson(const ClusterStatus& status, std::span<const size_t> nodes) {
   return JsonArray(nodes, [&status](size_t node) { return status.nodes[node].name; });
 }
 
+JsonText StepJson(const Step& step) {
+  return JsonObject({{"text", step.text},
+                     {"can_lose", OrNull(step.risk)},
+                     {"commands", JsonArray(step.commands)}});
+}
+
+// Returns what a program that does not know `steps` should run: the last step that has commands, with two exceptions.
+Step SingleStep(const Problem& problem) {
+  Step single;
+  // Every shard serves, so a program must not be led to forget nodes.
+  if (problem.code == "no-majority" && problem.severity != Problem::Severity::kDown) return single;
+  for (const Step& step : problem.steps) {
+    if (step.commands.empty()) continue;
+    // The steps for two primaries are a sequence. All others are alternatives.
+    if (problem.code != kTwoPrimaries) single.commands.clear();
+    single.commands.insert(single.commands.end(), step.commands.begin(), step.commands.end());
+    single.risk = step.risk;
+  }
+  return single;
+}
+
 JsonText ProblemJson(const Problem& problem) {
+  std::string advice;
+  for (const Step& step : problem.steps) advice += (advice.empty() ? "" : " ") + step.Sentences();
+  const Step single = SingleStep(problem);
   return JsonObject({{"severity", std::array{"down", "degraded", "note"}.at(
                                       static_cast<size_t>(problem.severity))},
                      {"code", problem.code},
                      {"text", problem.text},
-                     {"advice", OrNull(problem.advice)},
-                     {"commands", JsonArray(problem.commands)},
-                     {"can_lose", OrNull(problem.risk)}});
+                     {"advice", OrNull(advice)},
+                     {"commands", JsonArray(single.commands)},
+                     {"can_lose", OrNull(single.risk)},
+                     {"steps", JsonArray(problem.steps, StepJson)}});
 }
 
 JsonText NodeJson(const ClusterStatus& status, const NodeRow& row) {
   const LayoutNode& node = status.layout.nodes[row.node];
   const NodeStatus& found = status.nodes[row.node];
+  const auto tier = [&found](std::string_view field) {
+    return found.report.Number("tier_size") > 0 ? JsonText(found.report.Number(field)) : nullptr;
+  };
   return JsonObject({{"address", found.name},
                      {"id", OrNull(status.layout.is_cluster ? node.line.id.str() : "")},
                      {"shard", row.shard ? ShardNumber(*row.shard) : nullptr},
@@ -63,6 +92,16 @@ JsonText NodeJson(const ClusterStatus& status, const NodeRow& row) {
                      {"memory_max_bytes", OrNull(row.memory_max_bytes)},
                      {"value_compression", OrNull(row.value_compression)},
                      {"compression_saved_bytes", OrNull(row.compression_saved_bytes)},
+                     {"tier_size", tier("tier_size")},
+                     {"tier_cold_values", tier("tier_cold_values")},
+                     {"tier_cold_bytes", tier("tier_cold_bytes")},
+                     {"tier_resident_only_bytes", tier("tier_resident_only_bytes")},
+                     {"tier_reads", tier("tier_reads")},
+                     {"tier_late_reads", tier("tier_late_reads")},
+                     {"tier_written_bytes", tier("tier_written_bytes")},
+                     {"keys", OrNull(row.keys)},
+                     {"clients", OrNull(row.clients)},
+                     {"uptime_s", OrNull(row.uptime_s)},
                      {"ops_per_second", OrNull(row.ops_per_second)},
                      {"snapshot_age_s", OrNull(row.snapshot_age_s)},
                      {"archive_lag_ms", OrNull(row.archive_lag_ms)},
@@ -125,6 +164,7 @@ std::string StatusJson(const ClusterStatus& status) {
                   {"verdict", NameOf(status.verdict)},
                   {"summary", Summary(status)},
                   {"problems", JsonArray(status.problems, ProblemJson)},
+                  {"exposure", JsonArray(ExposureLines(status))},
                   {"shards", ShardsJson(status)},
                   {"unassigned_slots", SlotsJson(status.unassigned)},
                   {"nodes", JsonArray(NodeRows(status), of_status(NodeJson))},
