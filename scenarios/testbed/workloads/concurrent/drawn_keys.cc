@@ -18,6 +18,8 @@ namespace {
 constexpr size_t kDrawnKeysOfTagMax = 8;
 constexpr size_t kInitialDrawnKeysOfTag = 4;
 constexpr uint64_t kNewKeyOneIn = 5;
+constexpr int64_t kJsonDepthMin =
+    2;  // of json.max-path-limit: a drawn document is an object of strings
 // A writer tries so often to give a key its size. Later writes are small, so that an outage costs little work.
 constexpr size_t kFillAttemptsMax = 3;
 // MIGRATE sends a relative TTL, so the expiry shifts by the time on the way and by the difference of the two clocks.
@@ -47,6 +49,7 @@ DrawnKeys::DrawnKeys(Stage& stage) : stage_(stage), site_(stage.site) {
   // A limit on documents would refuse the writes to a JSON key.
   choices_.recent_types =
       HasRecentCommands(scenario) &&
+      ParseInt64(site_.Option("json.max-path-limit", "128")) >= kJsonDepthMin &&
       ScenarioText(scenario).find("json.max-document-size") == std::string::npos;
 }
 
