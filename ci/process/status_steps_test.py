@@ -6,6 +6,7 @@ The primary has `ALL` keys. A replica that has missed the last writes has `EARLY
 import glob
 import os
 import shutil
+import signal
 import subprocess
 import unittest
 
@@ -37,7 +38,7 @@ class Steps(StatusCase):
         self.await_status(witness, lambda status: status["verdict"] == "healthy" and status["votes"]["total"] == 3)
         return primary, replica, witness
 
-    def follow(self, asked, code, number, of):
+    def follow(self, asked, code, number, of, ends_outage=True):
         """Runs the commands of one step, and returns the step. The text must name the step's risk before them."""
         def steps(status):
             return [step for problem in status["problems"] if problem["code"] == code for step in problem["steps"]]
@@ -45,7 +46,7 @@ class Steps(StatusCase):
         risk = [f"That can lose {step['can_lose']}."] if step["can_lose"] else []
         self.assertIn(" ".join([f"{number}.", step["text"], *risk, *step["commands"]]), " ".join(run_status(address(asked)).stdout.split()))
         run_commands(step)
-        if step["commands"]:
+        if step["commands"] and ends_outage:
             self.await_status(asked, lambda status: status["verdict"] != "down")
         return step
 
@@ -153,18 +154,42 @@ class Steps(StatusCase):
         self.write(primary, ALL)
         wait_for(lambda: keys_of(replica) == ALL, "the replica has the keys")
         primary.kill()
-        step = self.follow(replica, "no-primary", number, of=2)
+        before = self.await_status(replica, lambda status: status["verdict"] == "down")
+        step = self.follow(replica, "no-primary", number, of=3, ends_outage=number == 3)
+        self.assertIn(f"{address(replica)} has {ALL} keys", before["problems"][0]["text"])
+        if number == 1:
+            wait_for(lambda: os.path.exists(f"{replica.folder}/dump.rdb"), "the snapshot is saved")
+            os.mkdir(self.path("copy"))
+            shutil.copy(f"{replica.folder}/dump.rdb", self.path("copy"))
         self.again(primary, STANDALONE)
         self.await_status(replica, lambda status: status["verdict"] == "healthy")
         return step, replica
 
-    def test_standalone_1_promote_the_replica(self):
-        self.assertEqual(keys_of(self.standalone(1)[1]), ALL)
+    def test_standalone_1_keep_both_copies(self):
+        self.assertFalse(self.standalone(1)[0]["can_lose"])
+        self.assertEqual(keys_of(self.start(folder=self.path("copy"))), ALL)
 
     def test_standalone_2_start_the_primary(self):
         step, replica = self.standalone(2)
         self.assertEqual(keys_of(replica), 0)
+        self.assertIn("only if it is itself a replica, or if its AOF has all writes", step["text"])
         self.assertIn("it empties its replicas", step["can_lose"])
+
+    def test_standalone_3_promote_the_replica(self):
+        self.assertEqual(keys_of(self.standalone(3)[1]), ALL)
+
+    def test_a_suspended_replica_returns_before_its_primary(self):
+        primary, replica, witness = self.filled({"save": "3600 1"})
+        os.kill(replica.pid, signal.SIGSTOP)
+        self.addCleanup(os.kill, replica.pid, signal.SIGCONT)
+        primary.kill()
+        step = self.follow(witness, "no-majority", 1, of=2)
+        self.assertRegex(step["text"], f"Begin with {address(replica)}, and resume .* Start {address(primary)} only after that")
+        self.assertRegex(run_status(address(witness)).stdout, rf"{address(replica)}:\s+(?!connect:\s+Connection\s+refused)")
+        os.kill(replica.pid, signal.SIGCONT)
+        self.await_status(witness, lambda status: status["verdict"] != "down")
+        self.restart(primary)
+        self.await_status(witness, lambda status: [node["keys"] for node in status["nodes"][:2]] == [EARLY, EARLY])
 
 
 if __name__ == "__main__":

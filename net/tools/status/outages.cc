@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 #include <algorithm>
 #include <deque>
+#include <iterator>
 #include <optional>
 #include <set>
 #include <span>
@@ -412,6 +413,25 @@ class OutageFinder {
     return save;
   }
 
+  // A restarted primary waits only briefly for a silent member, which may have the only copy. Returns the sentences that say so, or "".
+  std::string OrderOfStarts(std::span<const size_t> away) const {
+    const auto is_away = [away](size_t i) { return std::ranges::count(away, i) != 0; };
+    std::vector<size_t> primaries;
+    std::vector<size_t> replicas;
+    for (const LayoutShard& shard : status_.shards) {
+      if (!is_away(shard.primary())) continue;
+      const size_t before = replicas.size();
+      std::copy_if(shard.members.begin() + 1, shard.members.end(), std::back_inserter(replicas),
+                   is_away);
+      if (replicas.size() != before) primaries.push_back(shard.primary());
+    }
+    if (primaries.empty()) return "";
+    return fmt::format(
+        " Begin with {}, and resume a process that still runs instead of restarting it. Start {} "
+        "only after that: a restarted primary soon goes on without the data of a silent replica.",
+        status_.NamesOf(replicas), status_.NamesOf(primaries));
+  }
+
   // Returns the steps that bring the nodes `away` back.
   std::vector<Step> RestartSteps(std::span<const size_t> away) const {
     const std::string names = status_.NamesOf(away);
@@ -424,16 +444,25 @@ class OutageFinder {
                                 ? "on its old directory: without nodes.conf, a node gets a new id"
                                 : "again, or repair the network";
     const std::optional<Step> save = BackupStep(away);
-    if (!save) return {{fmt::format("Start {} {}.", names, how)}};
+    if (!save) return {{fmt::format("Start {} {}.{}", names, how, OrderOfStarts(away))}};
     return {*save, {fmt::format("Then start {} {}.", names, how), {}, kRestartRisk}};
   }
 
-  // Outside a cluster, a replica copies whatever its primary has after a restart. So a promotion comes first, which deletes no key.
+  // Returns a sentence on how recent a replica's data is.
+  std::string CopyOf(size_t replica) const {
+    const int64_t down_s = report(replica).Number("master_link_down_since_seconds");
+    const auto keys = report(replica).Keys();
+    return fmt::format("{} has {} keys{}.", name(replica), keys ? std::to_string(*keys) : "its",
+                       down_s > 0 ? fmt::format(", and no write of the last {} s", down_s) : "");
+  }
+
+  // Outside a cluster, a replica copies whatever its primary has after a restart, and a promoted replica replaces the primary's data. The
+  // tool cannot see which of the two has more, so both are saved first.
   std::vector<Step> StandaloneSteps(const std::string& primary, size_t replica,
                                     bool may_run) const {
     const Step promote = {
-        fmt::format("Promote {}, and point the clients and any other replica at it. Before {} "
-                    "starts again, copy its directory, and give it replicaof.",
+        fmt::format("Otherwise promote {}, and point the clients and any other replica at it. Give "
+                    "{} replicaof before it starts again.",
                     name(replica), primary),
         {Command(replica, "REPLICAOF NO ONE")},
         fmt::format("the writes that {} has not received", name(replica))};
@@ -448,10 +477,16 @@ class OutageFinder {
               {"If its files are lost, go on without them.", promote.commands, "all keys"}};
     }
     std::vector<Step> steps = {
-        promote,
-        {fmt::format("Instead, start {} as it is, but only if its files have all writes.", primary),
+        {fmt::format("Keep both copies, because either may have more. Copy the data directory of "
+                     "{}. Save a snapshot at {}, and copy that too.",
+                     primary, name(replica)),
+         {Command(replica, "BGSAVE")}},
+        {fmt::format("Start {} as it is only if it is itself a replica, or if its AOF has all "
+                     "writes.",
+                     primary),
          {},
-         kRestartRisk}};
+         kRestartRisk},
+        promote};
     if (may_run) {
       steps.insert(steps.begin(), {fmt::format("If {} still runs, wait for it or repair the "
                                                "network, and do not restart it. Go on only when "
@@ -498,7 +533,7 @@ class OutageFinder {
       if (!Loaders(shard).empty()) return AwaitsLoad(shard, away + ", and must not be started yet");
       const bool has_ended = report(primary).error.find("refused") != std::string::npos;
       return {.code = "no-primary",
-              .text = away + ", and only a cluster elects another.",
+              .text = away + ", and only a cluster elects another. " + CopyOf(*best),
               .steps = StandaloneSteps(name(primary), *best, !has_ended)};
     }
     if (!status_.nodes[primary].suspected) {

@@ -169,6 +169,21 @@ constexpr Warning kWarnings[] = {
 };
 // clang-format on
 
+// Returns " (ERROR)" if the nodes share it, else each node's own error, or "" if there is none.
+std::string ErrorsOf(const ClusterStatus& status, const std::vector<size_t>& nodes) {
+  const std::string first = status.nodes[nodes[0]].report.ShortError();
+  bool are_equal = true;
+  std::string each;
+  for (const size_t i : nodes) {
+    const NodeReport& report = status.nodes[i].report;
+    are_equal = are_equal && report.ShortError() == first;
+    if (!report.error.empty())
+      each +=
+          fmt::format("{}{}: {}", each.empty() ? "" : "; ", report.at.address, report.ShortError());
+  }
+  return each.empty() ? "" : " (" + (are_equal ? first : each) + ")";
+}
+
 }  // namespace
 
 void FindWarnings(ClusterStatus& status) {
@@ -188,8 +203,7 @@ void FindWarnings(ClusterStatus& status) {
     const NodeReport& first = status.nodes[nodes[0]].report;
     std::string detail = first.Text(warning.detail_field);
     if (!detail.empty()) detail = fmt::format(" ({}: {})", warning.detail_field, detail);
-    if (warning.detail_field == kError && !first.error.empty())
-      detail = " (" + first.ShortError() + ")";
+    if (warning.detail_field == kError) detail = ErrorsOf(status, nodes);
     status.problems.push_back(
         {warning.severity, warning.code,
          fmt::format("{} {}{}.", warning.text, status.NamesOf(nodes), detail)});
