@@ -3,6 +3,7 @@
 
 import json
 import os
+import shutil
 import subprocess
 import unittest
 from pathlib import Path
@@ -69,6 +70,15 @@ class OneFile(FolderCase):
         for host in HOSTS:
             self.start_node(host)
         self.assertEqual(self.ask(self.await_shard()["witness"], "GET", "order"), b"paid")
+
+    def test_a_new_node_does_not_log_that_it_is_not_empty(self):
+        log = Path(self.path(HOSTS[0]), "log")
+        for _ in range(6):
+            self.start_node(HOSTS[0])
+            wait_for(lambda: log.exists() and "seed 2 does not answer" in log.read_text(encoding="utf-8"), "the reason")
+            self.kill(HOSTS[0])
+            self.assertNotIn("is not empty", log.read_text(encoding="utf-8"))
+            shutil.rmtree(log.parent)
 
     def test_one_more_line_chooses_the_witness(self):
         self.start_node(HOSTS[0])

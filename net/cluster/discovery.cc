@@ -214,7 +214,11 @@ void Discovery::FoundIfDue(const std::vector<std::optional<cluster::SeedAnswer>>
       node_.state(0).log.Notice("Founded the cluster: all {} founders are empty.", founders);
     }
   }
-  if (!obstacle_.empty() && obstacle_pace_.Due(obstacle_, Now())) {
+  // The bus answers "not empty" until it has learned the first count of keys, so this node's own answer can be out of date.
+  const bool is_outdated = std::ranges::any_of(answers, [&](const auto& answer) {
+    return answer && answer->id == member_->view().self().id && answer->standing != own;
+  });
+  if (!obstacle_.empty() && !is_outdated && obstacle_pace_.Due(obstacle_, Now())) {
     node_.state(0).log.Notice("This node founds no cluster: {}.", obstacle_);
   }
 }
