@@ -52,6 +52,16 @@ class Configurations(CheckCase):
                 self.write("settings", end.join(lines).encode(encoding))
                 self.assertEqual(self.places("settings"), expected)
 
+    def test_errors_in_listening_addresses_come_in_line_order(self):
+        self.write("norn.conf", "unixsocket missing/s\nbind 127.0.0.1,127.0.0.2\n" + "\n" * 7 + "hz many\n")
+        said = self.tool("--check", "norn.conf", code=1)
+        self.assertEqual([line.split(": ")[0] for line in said.splitlines()[:-1]], ["norn.conf:1", "norn.conf:2", "norn.conf:10"])
+        self.write("norn.conf", "unixsocket s\nbind * -::* ::1 -wrong\n")
+        self.tool("--check", "norn.conf", code=0)
+        for words in (("--bind", "-wrong"), ("--unixsocket", "s" * 200), ("--unixsocket", ".")):
+            self.tool("--check", "norn.conf", *words, code=1)
+        self.assertEqual(os.listdir(self.folder), ["norn.conf"])
+
     def test_a_file_that_includes_itself_ends(self):
         self.write("norn.conf", "include norn.conf\ninclude norn.conf\n")
         self.assertIn("too many included files", self.tool("--check", "norn.conf", code=1))

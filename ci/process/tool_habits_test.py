@@ -53,7 +53,9 @@ class Logins(ToolCase):
         self.all_tools(at, VALKEYCLI_AUTH=PASSWORD, REDISCLI_AUTH="wrong")
         self.all_tools(f"valkey://{at}/0", REDISCLI_AUTH=PASSWORD)
         self.all_tools(f"redis://:{ENCODED}@{at}")
-        self.tool("-a", PASSWORD, "--status", f"redis://wrong@{at}")
+        self.tool("-a", PASSWORD, "--status", f"redis://:wrong@{at}")
+        self.all_tools(f"redis://{ENCODED}@{at}")
+        self.tool("--status", f"redis://{ENCODED}@{at}", VALKEYCLI_AUTH="wrong")
         self.tool("--status", "--json", "-u", f"redis://:{ENCODED}@{at}")
         self.tool("--backup", "--partial", at, self.new_directory(), "-a", PASSWORD)
         self.assertIn("refuses the password", self.tool("--status", f"redis://:sesame@{at}", code=2))
@@ -65,6 +67,9 @@ class Logins(ToolCase):
         wait_for(lambda: "Ready to accept" in server.log(), "the start")
         self.all_tools(at, "--user", "ops", VALKEYCLI_AUTH="sesame")
         self.all_tools(f"redis://ops:sesame@{at}")
+        self.all_tools(f"redis://ops@{at}", "-a", "sesame")
+        self.all_tools(f"redis://ops@{at}", VALKEYCLI_AUTH="sesame")
+        self.tool("--backup", f"redis://sesame@{at}", self.new_directory(), code=1, VALKEYCLI_AUTH="wrong")
         self.assertIn("needs a password", self.tool("--status", at, "--user", "ops", code=2))
         bundle = self.new_directory()
         self.tool("--status", at, "--user=ops", "--pass=sesame", "--bundle", bundle)
@@ -104,6 +109,24 @@ class Logins(ToolCase):
             self.tool("--status", at, *words, code=2)
         self.assertIn("all databases", self.tool("--restore", f"redis://{at}/3", self.folder, code=1))
 
+    def test_a_misplaced_password_is_not_shown(self):
+        at = f"{HOST}:{free_port()}"
+        Path(conf := self.path("norn.conf")).write_text(f"port {free_port()}\n", encoding="ascii")
+        for words in ([conf], ["--check", conf]):
+            self.assertIn("requirepass", self.tool(*words, "--bind", HOST, "-a", "sesame", code=1))
+        self.assertIn("not shown", self.tool("--backup", at, self.new_directory(), "--user", "backup", "sesame", code=1))
+        self.assertIn("not shown", self.tool("--status", at, "--user", "backup", "sesame", code=2))
+        self.tool("--restore", at, self.folder, "--user", "backup", "sesame", code=1)
+        self.tool("--compare", at, "--user", "backup", "sesame", code=1)
+        self.assertIn("missing.conf", self.tool("--status", at, "missing.conf", code=2))
+        self.assertIn("'--pass' or '-a'", self.tool("--status", at, "--password", "sesame", code=2))
+
+    def test_a_configuration_error_hides_the_login_of_a_url(self):
+        for line in ("replicaof {}", "include {}", "{} 1", "port={}"):
+            Path(conf := self.path("norn.conf")).write_text(line.format(f"redis://u:a@sesame@{HOST}:1"), encoding="ascii")
+            for words in ([conf], ["--check", conf]):
+                self.assertIn(f"redis://(redacted)@{HOST}:1", self.tool(*words, code=1))
+
 
 class Tls(ToolCase):
     def setUp(self):
@@ -124,6 +147,14 @@ class Tls(ToolCase):
         _, at = self.serve(tls_auth_clients="yes")
         self.tool("--status", at, "--tls", "--cacert", self.ca, code=2)
         self.all_tools(at, *self.certificates.cli("node"))
+
+    def test_tls_takes_no_value(self):
+        self.assertIn("--tls takes no value", self.tool("--status", f"{HOST}:{free_port()}", "--tls", "yes", code=2))
+
+    def test_a_handshake_without_an_answer_asks_about_the_port(self):
+        with socket.create_server((HOST, free_port())) as silent:
+            said = self.tool("--status", f"rediss://{HOST}:{silent.getsockname()[1]}", "--cacert", self.ca, code=2)
+        self.assertIn("Does this port use TLS?", said)
 
     def test_a_certificate_of_another_ca_is_refused(self):
         _, at = self.serve()

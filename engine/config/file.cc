@@ -75,6 +75,14 @@ std::string WithoutSecrets(std::string_view line) {
   return std::string(line);
 }
 
+// Hides the login of each URL. A password may have any character, so the last '@' ends what is hidden.
+std::string WithoutUrlLogins(std::string_view text) {
+  const size_t scheme_end = text.find("://");
+  const size_t at = text.rfind('@');
+  if (at == text.npos || at < scheme_end) return std::string(text);
+  return fmt::format("{}://(redacted){}", text.substr(0, scheme_end), text.substr(at));
+}
+
 // A word that is alone on its line, and resembles no option, may be the password of the line before.
 bool MayBeStrayPassword(const Directive& where) {
   const std::string_view text = Trim(where.text);
@@ -101,7 +109,8 @@ class Loader {
       : files_(files), config_(report.config), contents_(nullptr), report_(&report) {}
 
   // Returns the error, or adds it to the report and returns OK. `header` begins the message of a returned error.
-  absl::Status Error(const std::string& header, const std::string& message) {
+  absl::Status Error(const std::string& header, std::string_view text) {
+    const std::string message = WithoutUrlLogins(text);
     if (report_ == nullptr) return absl::InvalidArgumentError(header + message);
     report_->errors.push_back(including_ == nullptr ? message : ErrorLine(*including_, message));
     return absl::OkStatus();
@@ -306,7 +315,7 @@ class Loader {
 };
 
 std::string ShownLine(const Directive& where) {
-  return MayBeStrayPassword(where) ? "(redacted)" : WithoutSecrets(where.text);
+  return MayBeStrayPassword(where) ? "(redacted)" : WithoutSecrets(WithoutUrlLogins(where.text));
 }
 
 struct Conflict {
@@ -358,13 +367,14 @@ std::string FatalFileError(const Directive& where, std::string_view reason) {
                                 ? kCommandLine
                                 : fmt::format("the configuration file, at line {}{}", where.line,
                                               where.file.empty() ? "" : " of " + where.file);
-  return fmt::format("{}Reading {}\n>>> '{}'\n{}", FatalHeader(), place, ShownLine(where), reason);
+  return fmt::format("{}Reading {}\n>>> '{}'\n{}", FatalHeader(), place, ShownLine(where),
+                     WithoutUrlLogins(reason));
 }
 
 std::string ErrorLine(const Directive& where, std::string_view reason) {
   const std::string place =
       where.file == kCommandLine ? kCommandLine : fmt::format("{}:{}", where.file, where.line);
-  return fmt::format("{}: '{}': {}", place, ShownLine(where), reason);
+  return fmt::format("{}: '{}': {}", place, ShownLine(where), WithoutUrlLogins(reason));
 }
 
 bool HasDirective(std::string_view text) {

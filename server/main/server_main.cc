@@ -480,6 +480,18 @@ absl::Status CheckRenamesAndUsers(const config::Config& config) {
   return renames.ok() ? ConfiguredUsers(config).status() : renames;
 }
 
+// After a login flag, a word that names no file may be a misplaced password, so the error does not repeat it.
+std::string ToolConfigError(const config::CommandLine& command_line, const ToolLogin& login,
+                            const std::string& error) {
+  const bool has_login = !login.user.empty() || login.password.has_value();
+  if (!has_login || !command_line.file || !error.starts_with("can't open config file") ||
+      ::access(command_line.file->c_str(), F_OK) == 0) {
+    return error;
+  }
+  return "an extra argument names no configuration file. It is not shown, because it may be a "
+         "password: give a password with -a or VALKEYCLI_AUTH";
+}
+
 // Runs a tool in place of the server, and returns its exit code.
 int RunTool(const ToolCommand& command, std::vector<std::string> args,
             const config::Variables& variables) {
@@ -504,7 +516,9 @@ int RunTool(const ToolCommand& command, std::vector<std::string> args,
   const config::LoadReport loaded =
       config::LoadWithReport(command_line, command_line.from_stdin ? ReadStandardInput() : "",
                              {ReadFile, Glob, WorkingDirectory()}, variables);
-  if (!loaded.errors.empty()) return FailCommand(&tool, loaded.errors.front());
+  if (!loaded.errors.empty()) {
+    return FailCommand(&tool, ToolConfigError(command_line, command.login, loaded.errors.front()));
+  }
   const config::Config& config = loaded.config;
   if (*status_request) return RunStatusTool(**status_request, config, command.login);
   if (absl::Status s = CheckRenamesAndUsers(config); !s.ok()) return Fail(std::string(s.message()));

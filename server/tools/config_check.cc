@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdint>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -17,6 +18,7 @@
 #include <vector>
 
 #include "engine/acl/users.h"
+#include "engine/base/number.h"
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
 #include "engine/command/access.h"
@@ -34,6 +36,8 @@
 #include "net/cluster/discovery.h"
 #include "net/replication/sync_replication.h"
 #include "net/service_list.h"
+#include "net/wire/address_text.h"
+#include "server/env/socket_address.h"
 #include "server/process/signals.h"
 #include "server/tools/tool_node.h"
 
@@ -64,6 +68,8 @@ class ConfigChecker {
       CheckDirectory();
       CheckTier();
       CheckPorts();
+      CheckBind();
+      CheckUnixSocket();
       CheckCombinations();
       CheckCluster();
     }
@@ -203,6 +209,33 @@ class ConfigChecker {
     Add(net::CheckEndpointPorts(options_));
   }
 
+  // A start skips an optional address that is wrong, but it needs one that is right.
+  void CheckBind() {
+    if (options_.port == 0 && options_.tls_port == 0) return;
+    const auto is_wrong = [](const std::string& word) {
+      return !ParseSocketAddress(net::ParseBind(word, 0).address).ok();
+    };
+    const bool all_wrong = std::ranges::all_of(options_.bind, is_wrong);
+    const auto stops_start = [&](const std::string& word) {
+      return is_wrong(word) && (all_wrong || !net::ParseBind(word, 0).optional);
+    };
+    if (std::ranges::none_of(options_.bind, stops_start)) return;
+    Add("bind", "bind takes IP addresses, separated by spaces");
+  }
+
+  void CheckUnixSocket() {
+    if (options_.unixsocket.empty()) return;
+    const absl::Status parsed = ParseSocketAddress("unix:" + options_.unixsocket).status();
+    if (!parsed.ok()) return Add("unixsocket", MessageOf(parsed));
+    const std::string path = PathOf(options_.unixsocket);
+    std::error_code unknown;
+    if (std::filesystem::is_directory(path, unknown))
+      return Add("unixsocket", "that is a directory");
+    const std::string directory = config::PathFrom(path, "..");
+    if (::access((directory + "/.").c_str(), W_OK) == 0) return;
+    Add("unixsocket", fmt::format("cannot write to '{}': {}", directory, std::strerror(errno)));
+  }
+
   void CheckCombinations() {
     Add(net::CheckSyncOptions(options_));
     for (const net::ServiceKind& kind : net::ServiceKinds()) {
@@ -278,6 +311,26 @@ class ConfigChecker {
   const config::Options& options_;
   const LocalProviderRules local_;
 };
+
+// Orders the errors that begin with "FILE:LINE: " by file and line, with `main_file` first. The other errors come last.
+std::vector<std::string> InLineOrder(const std::vector<std::string>& errors,
+                                     std::string_view main_file) {
+  std::map<std::string_view, size_t> file_ranks = {{main_file, 0}};
+  std::multimap<std::pair<size_t, uint64_t>, std::string_view> by_place;
+  for (const std::string_view error : errors) {
+    const std::string_view place = error.substr(0, error.find(": "));
+    const size_t colon = place.rfind(':');
+    const std::optional<uint64_t> line =
+        colon == place.npos ? std::nullopt : ParseUint64(place.substr(colon + 1));
+    const size_t rank =
+        line ? file_ranks.emplace(place.substr(0, colon), file_ranks.size()).first->second
+             : SIZE_MAX;
+    by_place.emplace(std::pair(rank, line.value_or(0)), error);
+  }
+  std::vector<std::string> ordered;
+  for (const auto& [place, error] : by_place) ordered.emplace_back(error);
+  return ordered;
+}
 
 // Replaces control characters, which a binary file would send to the terminal.
 std::string Printable(std::string line) {
@@ -359,7 +412,9 @@ int RunConfigCheck(const config::CommandLine& command_line, std::string_view std
     ConfigChecker(node.env(), files, report, local).Run();
     for (const std::string& remark : report.config.remarks)
       PrintLine(Printable("Warning: " + remark));
-    for (const std::string& error : report.errors) PrintLine(Printable(error));
+    for (const std::string& error : InLineOrder(report.errors, report.config.file)) {
+      PrintLine(Printable(error));
+    }
     const size_t count = report.errors.size();
     PrintLine(count == 0 ? name + ": the configuration is valid"
                          : fmt::format("{}: the configuration has {} error{}", name, count,

@@ -48,6 +48,7 @@ absl::Status ParseLogin(std::string_view login, ServerUrl* url) {
   if (!user || !password) return BadUrl("a '%' in the URL's login must be written as %25");
   url->user = *user;
   if (!password->empty()) url->password = password;
+  url->password_may_be_user = colon == kNone && !password->empty();
   return absl::OkStatus();
 }
 

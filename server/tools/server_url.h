@@ -14,7 +14,8 @@ struct ServerUrl {
   bool tls = false;
   std::string user = {};
   std::optional<std::string> password = {};
-  bool names_database = false;  // the path is a database other than 0
+  bool names_database = false;        // the path is a database other than 0
+  bool password_may_be_user = false;  // the login is one word without a colon
 };
 
 // Parses SCHEME://[[USER:]PASSWORD@]HOST[:PORT][/DB], where SCHEME is redis, rediss, valkey or valkeys, and the login may be

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "engine/base/suggestion.h"
+#include "engine/base/words.h"
 #include "engine/config/table.h"
 
 namespace norn::server {
@@ -75,6 +76,13 @@ absl::Status RefuseUrlWithLogin(std::string_view arg) {
       "--compare");
 }
 
+// The word after -a would become a value of the option before it, and errors would repeat it.
+absl::Status MisplacedPasswordFlag() {
+  return absl::InvalidArgumentError(
+      "-a is a login for --status, --backup, --restore and --compare only. A server's password is "
+      "set with requirepass");
+}
+
 // The loader of the configuration reports a server's other mistakes.
 absl::Status CheckServerArgs(const Args& args) {
   std::vector<std::string_view> tools;
@@ -85,6 +93,9 @@ absl::Status CheckServerArgs(const Args& args) {
     const std::string meant = ClosestFlag(flag, tools);
     if (FindTool(meant) != nullptr) return UnknownFlag(flag, meant);
   }
+  for (const size_t i : NonValues(args)) {
+    if (FlagName(args[i]) == "-a") return MisplacedPasswordFlag();
+  }
   return args.empty() ? absl::OkStatus() : RefuseUrlWithLogin(args.front());
 }
 
@@ -93,6 +104,10 @@ absl::Status CheckToolArg(const Tool& tool, std::string_view arg) {
   const std::string_view flag = FlagName(arg);
   if (!flag.starts_with('-') || flag == tool.name || FindFlag(tool, flag) || IsServerOption(flag)) {
     return absl::OkStatus();
+  }
+  if (flag == "-a") return MisplacedPasswordFlag();
+  if (flag == "--password" && tool.addresses_max > 0) {
+    return absl::InvalidArgumentError("unknown flag --password (did you mean '--pass' or '-a'?)");
   }
   std::vector<std::string_view> flags;
   for (const ToolFlag& own : FlagsOf(tool)) flags.push_back(own.name);
@@ -125,6 +140,13 @@ bool SetLoginFlag(std::string_view name, const std::string& value, ToolLogin* lo
   return true;
 }
 
+// Returns true for `--tls yes`, which is written like the server's TLS options.
+bool IsTlsWithValue(const Args& args, size_t i) {
+  if (args[i] != "--tls" || i + 1 == args.size()) return false;
+  const std::string next = Lower(args[i + 1]);
+  return next == "yes" || next == "no" || next == "true" || next == "false";
+}
+
 absl::Status TakeLoginFlags(const Tool& tool, Args* args, ToolLogin* login) {
   Args rest;
   for (const size_t i : NonValues(*args)) {
@@ -139,7 +161,7 @@ absl::Status TakeLoginFlags(const Tool& tool, Args* args, ToolLogin* login) {
       continue;
     }
     const bool needs_value = !FindFlag(tool, name).value_or(ToolFlag{}).value.empty();
-    if (needs_value != (has_next || name != arg)) {
+    if (needs_value != (has_next || name != arg || IsTlsWithValue(*args, i))) {
       return absl::InvalidArgumentError(
           fmt::format("{} {}", name, needs_value ? "needs a value" : "takes no value"));
     }

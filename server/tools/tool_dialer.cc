@@ -113,7 +113,15 @@ absl::Status ToolDialer::Prepare() {
 }
 
 // Returns the command line's login for one address, if it has one. Flags win over the parts of a URL.
+// NAME@ without a colon is the user if -a or the variable gives a password, and otherwise the password.
 std::optional<net::Credentials> ToolDialer::GivenLogin(const ServerUrl& server) const {
+  if (server.password_may_be_user && login_.user.empty()) {
+    std::string password = login_.password.value_or(PasswordInVariable());
+    if (!password.empty()) {
+      return net::Credentials{.user = server.password.value_or(""),
+                              .password = std::move(password)};
+    }
+  }
   net::Credentials given{.user = login_.user.empty() ? server.user : login_.user,
                          .password = login_.password.value_or(server.password.value_or(""))};
   if (given == net::Credentials()) return std::nullopt;
@@ -122,7 +130,13 @@ std::optional<net::Credentials> ToolDialer::GivenLogin(const ServerUrl& server) 
 }
 
 std::vector<net::Credentials> ToolDialer::Logins(const ServerUrl& server) const {
-  if (const std::optional<net::Credentials> given = GivenLogin(server)) return {*given};
+  if (const std::optional<net::Credentials> given = GivenLogin(server)) {
+    // The variable may be set for another server, so the URL's word is also tried as the password.
+    if (server.password_may_be_user && !login_.password && given->user == server.password) {
+      return {*given, {.password = given->user}};
+    }
+    return {*given};
+  }
   std::vector<net::Credentials> logins;
   const config::Options& options = config_.options;
   if (!options.requirepass.empty()) logins.push_back({.password = options.requirepass});
@@ -192,6 +206,10 @@ absl::StatusOr<std::unique_ptr<env::Stream>> ToolDialer::ConnectWithTls(std::str
                                     tls::Stream::Side::kMade, tls::Stream::PeerCheck::kRequired);
   const absl::Status agreed = stream->Handshake(turns_, deadline);
   if (agreed.ok()) return stream;
+  if (absl::IsDeadlineExceeded(agreed)) {
+    return absl::FailedPreconditionError(
+        fmt::format("{}: TLS handshake: {}. Does this port use TLS?", address, MessageOf(agreed)));
+  }
   const std::string_view hint = login_.ca_file.empty()
                                     ? " (for a CA of your own, give --cacert FILE)"
                                     : " (--cacert has a CA of the system, or many CAs, so the "
