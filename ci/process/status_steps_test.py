@@ -172,7 +172,7 @@ class Steps(StatusCase):
     def test_standalone_2_start_the_primary(self):
         step, replica = self.standalone(2)
         self.assertEqual(keys_of(replica), 0)
-        self.assertIn("only if it is itself a replica, or if its AOF has all writes", step["text"])
+        self.assertIn("only if its configuration has replicaof, or if its AOF has all writes", step["text"])
         self.assertIn("it empties its replicas", step["can_lose"])
 
     def test_standalone_3_promote_the_replica(self):
@@ -184,7 +184,7 @@ class Steps(StatusCase):
         self.addCleanup(os.kill, replica.pid, signal.SIGCONT)
         primary.kill()
         step = self.follow(witness, "no-majority", 1, of=2)
-        self.assertRegex(step["text"], f"Begin with {address(replica)}, and resume .* Start {address(primary)} only after that")
+        self.assertRegex(step["text"], f"^Copy the data directory of {address(primary)} first.* Begin with {address(replica)}, and resume")
         self.assertRegex(run_status(address(witness)).stdout, rf"{address(replica)}:\s+(?!connect:\s+Connection\s+refused)")
         os.kill(replica.pid, signal.SIGCONT)
         self.await_status(witness, lambda status: status["verdict"] != "down")

@@ -413,8 +413,8 @@ class OutageFinder {
     return save;
   }
 
-  // A restarted primary waits only briefly for a silent member, which may have the only copy. Returns the sentences that say so, or "".
-  std::string OrderOfStarts(std::span<const size_t> away) const {
+  // If a primary and its replica are both away, either may have the only copy of some writes. Adds the safe order to the sentence `start`.
+  std::string WithOrderOfStarts(std::span<const size_t> away, const std::string& start) const {
     const auto is_away = [away](size_t i) { return std::ranges::count(away, i) != 0; };
     std::vector<size_t> primaries;
     std::vector<size_t> replicas;
@@ -425,11 +425,12 @@ class OutageFinder {
                    is_away);
       if (replicas.size() != before) primaries.push_back(shard.primary());
     }
-    if (primaries.empty()) return "";
+    if (primaries.empty()) return start;
     return fmt::format(
-        " Begin with {}, and resume a process that still runs instead of restarting it. Start {} "
-        "only after that: a restarted primary soon goes on without the data of a silent replica.",
-        status_.NamesOf(replicas), status_.NamesOf(primaries));
+        "Copy the data directory of {0} first, because an elected replica replaces that data, "
+        "and may lack writes. {2} Begin with {1}, and resume a process that still runs. Start {0} "
+        "right after that: a restarted primary soon goes on without the data of a silent replica.",
+        status_.NamesOf(primaries), status_.NamesOf(replicas), start);
   }
 
   // Returns the steps that bring the nodes `away` back.
@@ -444,7 +445,7 @@ class OutageFinder {
                                 ? "on its old directory: without nodes.conf, a node gets a new id"
                                 : "again, or repair the network";
     const std::optional<Step> save = BackupStep(away);
-    if (!save) return {{fmt::format("Start {} {}.{}", names, how, OrderOfStarts(away))}};
+    if (!save) return {{WithOrderOfStarts(away, fmt::format("Start {} {}.", names, how))}};
     return {*save, {fmt::format("Then start {} {}.", names, how), {}, kRestartRisk}};
   }
 
@@ -481,8 +482,8 @@ class OutageFinder {
                      "{}. Save a snapshot at {}, and copy that too.",
                      primary, name(replica)),
          {Command(replica, "BGSAVE")}},
-        {fmt::format("Start {} as it is only if it is itself a replica, or if its AOF has all "
-                     "writes.",
+        {fmt::format("Start {} as it is only if its configuration has replicaof, or if its AOF has "
+                     "all writes.",
                      primary),
          {},
          kRestartRisk},
