@@ -103,6 +103,14 @@ class RoomMaker {
 
   bool TierMakesRoom() { return state_.tier != nullptr && state_.tier->MakesRoom(state_); }
 
+  // Cold keys are evicted first, and free almost no memory. So eviction is worth its cost only
+  // where what cannot leave takes most of the memory, and much more than is missing.
+  bool WouldCostColdKeys(uint64_t missing_bytes) {
+    if (state_.tier == nullptr || !state_.tier->HasColdValues()) return false;
+    return state_.tier->Stats(state_).resident_only_bytes <
+           std::max(2 * missing_bytes, DataLimit(state_) / 2);
+  }
+
   bool MayFit(const Growth& growth) {
     const uint64_t data_bytes = DataBytes();
     const bool needs_ttl = VolatileOnly(PolicyOf(state_)) && !TierMakesRoom();
@@ -151,11 +159,7 @@ class RoomMaker {
         return held_.empty() ? state_.tier->AwaitRoom(state_, missing)
                              : host_.AwaitTierIfAllowed(missing, held_, growth.spared);
       }
-      // Evicting a cold key frees almost no memory, so a large part would cost most of the keys.
-      if (state_.tier != nullptr && state_.tier->HasColdValues() &&
-          bytes - free_bytes > DataBytes() / 2) {
-        return false;
-      }
+      if (WouldCostColdKeys(bytes - free_bytes)) return false;
       // While a snapshot is behind, an eviction would copy more into it than it frees.
       if (!EvictsForGrowth(state_) || PolicyOf(state_) == EvictionPolicy::kNoEviction ||
           state_.PauseInForce().mode != PauseMode::kNone || state_.budget.snapshot_is_behind) {
