@@ -49,7 +49,8 @@ def server_flags() -> set[str]:
     """Returns the flags that norn-server compares its arguments with, apart from options."""
     actions = re.findall(r'"(--[a-z][a-z-]*)"\) return Action::', code("engine/config/command_line.cc"))
     files = (f"server/{folder}/*.{suffix}" for folder in ("process", "tools") for suffix in ("cc", "h"))
-    return {*actions, *re.findall(r'"(--[a-z][a-z-]*)"', code(*files, "server/main/*.cc"))}
+    refused = {"--password"}  # compared only to name the right flag in the error
+    return {*actions, *re.findall(r'"(--[a-z][a-z-]*)"', code(*files, "server/main/*.cc"))} - refused
 
 
 def json_members(path: str) -> set[str]:
