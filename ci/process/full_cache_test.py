@@ -192,7 +192,8 @@ class Copies(ReplicationCase):
             link.hold("replies")
             pipeline(primary.port, values("string", 10_000, 60 * MB, "new"))
             self.assertEqual(number(primary, "memory_budget_disconnections"), 1)
-            self.assertEqual(number(primary, "memory_budget_wait_usec"), waited_us)
+            # A replica that may hold writes back does so for a second. Freeing the dropped replica's buffer takes milliseconds.
+            self.assertLess(number(primary, "memory_budget_wait_usec") - waited_us, 250_000)
             self.assertTrue(linked(replica), "the replica has not learned of it yet")
 
 
