@@ -186,7 +186,7 @@ class Reports(SweepCase):
     def test_the_summary_ranks_a_wrong_result_first_and_names_the_details(self) -> None:
         (self.folder / "suite.sh").write_text(LIKE_MOCHA)
         said = self.sweep(". ./suite.sh", "--faults", "drop-reply,lose-write", code=1)
-        self.assertEqual(findings(said), {"lost write | SET lock | failed assertion"})
+        self.assertEqual(findings(said), {"lost write | SET lock | AssertionError"})
         self.assertIn("Uncaught AssertionError: two holders", said)
         self.assertIn("only surfaced in the tests: 3 runs (connection error: 3)", said)
         details = pathlib.Path(re.findall(r"^Details: (.*)", said, re.M)[0]).read_text()
@@ -199,7 +199,7 @@ class Reports(SweepCase):
         (self.folder / "accepted.txt").write_text("lost write | SET lock | exit code 1\n")
         self.assertIn("3 failed, 1 cause, 1 accepted", self.sweep(*words, code=1))
         (self.folder / "accepted.txt").write_text("any | any | exit code 1\n")
-        self.assertIn("also accepts a wrong result: lost write | SET lock | failed assertion (1 such run", self.sweep(*words, code=0))
+        self.assertIn("also accepts a wrong result: lost write | SET lock | AssertionError (1 such run", self.sweep(*words, code=0))
 
     def test_the_word_surfaced_leaves_the_wrong_result_and_unused_lines_are_counted(self) -> None:
         (self.folder / "suite.sh").write_text(LIKE_MOCHA)

@@ -15,14 +15,13 @@
 
 namespace norn::scenarios::suite {
 
-// Words for groups of errors. Release 0.6.0 wrote neither, so its lines do not get a wider meaning.
+// The word for all errors that only surfaced. Release 0.6.0 never wrote it, so its lines do not get a wider meaning.
 inline constexpr std::string_view kSurfacedWord = "surfaced";
-inline constexpr std::string_view kFailedAssertionWord = "failed assertion";
 
 struct FindingKey {
   std::string outcome;  // CommandFault::outcome
   std::string pattern;  // CommandPatterns::Of
-  std::string error;    // ProgramError::name, or one of the words above
+  std::string error;    // ProgramError::name, or kSurfacedWord
 
   std::string Text() const;
   // Whether each field is "any" or that of `finding`, whatever the case.

@@ -105,9 +105,7 @@ bool AcceptsRunAs(const FindingKey& line, const FaultRun& run, std::string_view 
 
 // Whether the line accepts the run by other means than the error's name in release 0.6.0.
 bool LineDescribesRun(const FindingKey& line, const FaultRun& run) {
-  return line.Accepts(run.key()) ||
-         (run.ErrorSurfaced() && AcceptsRunAs(line, run, kSurfacedWord)) ||
-         (run.error.has_assertion && AcceptsRunAs(line, run, kFailedAssertionWord));
+  return line.Accepts(run.key()) || (run.ErrorSurfaced() && AcceptsRunAs(line, run, kSurfacedWord));
 }
 
 }  // namespace
@@ -117,7 +115,7 @@ FindingKey FaultRun::key() const {
   if (IsAssertionName(error.basic_name)) {
     key.error = error.basic_name;
   } else if (error.has_assertion) {
-    key.error = ErrorSurfaced() ? kSurfacedWord : kFailedAssertionWord;
+    key.error = ErrorSurfaced() ? kSurfacedWord : kAssertionError;
   }
   return key;
 }

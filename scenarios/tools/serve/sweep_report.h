@@ -32,7 +32,8 @@ struct FaultRun {
   ProgramError error = {};
   std::string end = {};  // "exit code 1", "no end within 7 s"
 
-  // The line that accepts this run's failure. For a failed assertion, its error is the name in release 0.6.0, or a word that 0.6.0 lacks.
+  // The line that accepts this run's failure. For a failed assertion, its error is an assertion's name or kSurfacedWord, so that a
+  // line for another error does not accept it.
   FindingKey key() const;
   // Whether the line of a file of accepted findings covers this run's failure.
   bool IsAcceptedBy(const FindingKey& line) const;

@@ -262,7 +262,7 @@ TEST(SweepReport, ACompleteSummaryNeedsNoDetails) {
 TEST(SweepReport, ALineWithTheFormerNameOfAnErrorStillAcceptsIt) {
   FaultRun run = FailedAt("1:lose-write", "SET lock", "");
   run.error = ReadProgramError("Uncaught AssertionError: two holders\n", 1, "");
-  for (const std::string name : {"exit code 1", "failed assertion", "exit code 2"}) {
+  for (const std::string name : {"exit code 1", "AssertionError", "exit code 2"}) {
     SweepReport report({{"lost write", "SET lock", name}}, &FaultPoint::Text);
     report.Add(run);
     EXPECT_EQ(report.NewFindings().empty(), name != "exit code 2") << name;
@@ -278,7 +278,7 @@ FaultRun FailedWithOutput(const char* output) {
   return run;
 }
 
-TEST(FaultRun, AnOlderLineAcceptsNoFurtherAssertion) {
+TEST(FaultRun, AnOlderLineForAnotherErrorAcceptsNoFurtherAssertion) {
   const char* const outputs[] = {
       "AssertionError: ifError got unwanted exception: read ECONNRESET\n",
       "Uncaught AssertionError: ifError got unwanted exception: read ECONNRESET\n",
@@ -289,8 +289,7 @@ TEST(FaultRun, AnOlderLineAcceptsNoFurtherAssertion) {
   for (const char* const output : outputs) {
     const FaultRun run = FailedWithOutput((std::string(output) + "1 failing\n").c_str());
     EXPECT_TRUE(run.IsAcceptedBy(run.key())) << output;
-    for (const char* const name :
-         {"connection error", "AssertionError", "TypeError", "exit code 1"})
+    for (const char* const name : {"connection error", "TypeError", "exit code 1"})
       EXPECT_EQ(run.IsAcceptedBy({"any", "any", name}), name == run.error.basic_name) << output;
   }
   EXPECT_EQ(FailedWithOutput(outputs[0]).key().error, "AssertionError");
@@ -308,7 +307,7 @@ TEST(SweepReport, TheWordSurfacedAcceptsNoWrongResult) {
     return report;
   };
   EXPECT_THAT(report_for("surfaced").NewFindings(),
-              ElementsAre("lost reply | SET lock | failed assertion"));
+              ElementsAre("lost reply | SET lock | AssertionError"));
   EXPECT_THAT(report_for("connection error").Text(), HasSubstr("(2 such runs in all)\n"));
 }
 
