@@ -118,6 +118,18 @@ TEST_F(TierFileTest, OnlyTheCleanerTakesTheLastFreePage) {
   EXPECT_EQ(Write({Large('b')}, Purpose::kCleaning).size(), 1U);
 }
 
+TEST_F(TierFileTest, AnUnfinishedPageIsCleanedBeforeAnyOther) {
+  std::vector<ColdRef> refs;
+  while (status_.ok()) {
+    for (const ColdAddress address : Write({Large('a')})) refs.emplace_back(file_, address);
+  }
+  writer_.ForgetAttempts();
+  const size_t first = writer_.PageToClean().value();
+  writer_.CleanAgain(first);
+  EXPECT_EQ(writer_.PageToClean(), first);
+  EXPECT_NE(writer_.PageToClean(), first);
+}
+
 TEST_F(TierFileTest, AFailedWriteReturnsNoAddress) {
   disk_->failing_writes = 1;
   EXPECT_TRUE(Write({"one", "two"}).empty());
