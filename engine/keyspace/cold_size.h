@@ -11,13 +11,14 @@ namespace norn {
 
 inline constexpr uint64_t kRatioTagUnit = 4;  // the tag of a ratio of 1
 
-// Requires an object of a core type, and the address of its record.
+// Returns the tag for the address of an object's record. Requires an object of a core type.
 inline uint8_t RatioTagOf(const Entry& entry, tier::ColdAddress address) {
   const uint64_t tag = kRatioTagUnit * entry.OutsideBytes() / address.size_bytes() + 1;
   return static_cast<uint8_t>(std::min<uint64_t>(tag, tier::ColdAddress::kTagMax));
 }
 
-// Requires cold.IsCold(). The tag of a named type is taken, so its ratio is an estimate.
+// Returns the memory that the value will take. Requires cold.IsCold(). The address of a named type
+// has the type's number as its tag, so that ratio is a fixed estimate.
 inline uint64_t ReturnedBytesOf(const Entry& cold) {
   constexpr uint64_t kNamedRatio = 2;
   const tier::ColdAddress address = AddressOf(cold);

@@ -50,7 +50,8 @@ bool Db::MakeCold(const Key& key, tier::ColdAddress address) {
   } else if (found->encoding() == Encoding::kObject) {
     address = address.WithTag(RatioTagOf(*found, address));
   }
-  keyspace_->open_reads().BeforeWrite(index_, key, &*found);  // V1: the entry keeps its saved mark
+  // TellReads would clear the saved mark, by which a paused read knows the value is unchanged (V1).
+  keyspace_->open_reads().BeforeWrite(index_, key, &*found);
   ChangeForm(
       found,
       {.type = found->type(), .encoding = Encoding::kCold, .embedded = {}, .word = address.word()});

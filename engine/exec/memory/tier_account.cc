@@ -72,12 +72,12 @@ void TierAccount::Publish(ExecutorState& state, uint32_t partition) {
 }
 
 uint64_t TierAccount::MovableBytes() {
-  return SaturatingSub(movable_bytes_.Load(executor_), pinned_bytes_.Load(executor_));
+  return SaturatingSub(movable_bytes_.Load(executor_), PinnedBytes());
 }
 
 uint64_t TierAccount::ResidentOnlyBytes() {
   return resident_only_bytes_.Load(executor_) +
-         std::min(pinned_bytes_.Load(executor_), movable_bytes_.Load(executor_));
+         std::min(PinnedBytes(), movable_bytes_.Load(executor_));
 }
 
 // A dataset with few movable values may use as much memory as it would without a tier.
