@@ -11,6 +11,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -88,6 +89,17 @@ def compile_target(to: str, target: str, jobs: int) -> None:
             raise Unbuildable(done.stdout[-4000:] + done.stderr[-4000:])
 
 
+def check_seam(root: str, version: str, commit: str) -> None:
+    """Raises Unbuildable unless today's seam compiles with the release's headers."""
+    with tempfile.TemporaryDirectory(prefix="norn-seam-") as to:
+        unpack(root, version, commit, to)
+        done = subprocess.run(["g++", "-std=c++20", "-fsyntax-only", "-w", f"-I{SEAM_COPY}", "-Isource", "-isystem/usr/include/lua5.1",
+                               f"{SEAM_COPY}/net/module/engine_module.cc"], cwd=to, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise Unbuildable(done.stderr[:4000])
+    print(f"release {version}: net/module compiles with its headers")
+
+
 def is_built(root: str, version: str, commit: str, target: str = ENGINE) -> bool:
     """Whether the target exists and is up to date. Needs no git."""
     built = os.path.join(root, OUT, version, target)
@@ -118,12 +130,16 @@ def main() -> int:
     parser.add_argument("version", nargs="*", help=f"which (default: all of {RELEASES})")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="compilers at once")
     parser.add_argument("--servers", action="store_true", help="their norn-server as well (ci/upgrade)")
+    parser.add_argument("--check", action="store_true", help="build nothing; only check that net/module compiles with their headers")
     arguments = parser.parse_args()
     known = releases(tree.ROOT)
     for version in arguments.version or known:
         if version not in known:
             parser.error(f"{version} is not in {RELEASES} (there are {', '.join(known)})")
         try:
+            if arguments.check:
+                check_seam(tree.ROOT, version, known[version])
+                continue
             for target in (ENGINE, SERVER) if arguments.servers else (ENGINE,):
                 build(tree.ROOT, version, known[version], arguments.jobs, target)
         except Unbuildable as error:

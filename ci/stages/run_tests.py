@@ -296,6 +296,7 @@ def stage_simulate(run):
         return
     upgrades = has_last_release(run.tier)
     if run.tier == Tier.GATE and not upgrades:
+        run.step("ci/releases --check", [*releases_command(run), "--check"])
         run.skip("the scenarios and the seeds of explore that load the last release", f"`{shlex.join(releases_command(run))}` builds its engine")
     tools = [(Tier.FULL, lambda: pages_open(run)), (Tier.GATE, lambda: campaigns_work(run)),
              (Tier.QUICK, lambda: run.check("the minimised failures of scenarios/regress pass", functools.partial(replay.corpus_passes, "release"))),

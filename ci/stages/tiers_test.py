@@ -61,8 +61,8 @@ class Commands(unittest.TestCase):
         lowest = {Tier.QUICK: ["check_sizes", "build/release [^&\n]*net_test", "smoke.toml --seeds 1.."],
                   Tier.GATE: ["check_format", "check_lint.py --new", "scenarios_test", "explore --seeds", r"--seeds 1\.\.[2-9]", "build/debug",
                               r"process_tests.py --jobs 4(\n|$)", "abuse", "resp_parser_fuzz .*-runs="],
-                  Tier.FULL: ["(?<!`)ci/releases", "upgrade/rolling", "build/debug [^&\n]*norn-sim", "build/debug [^&\n]*_test", "site_fuzz",
-                              "valkey-server", "ci/plants"]}
+                  Tier.FULL: ["(?<!`)ci/releases(?!.*--check)", "upgrade/rolling", "build/debug [^&\n]*norn-sim", "build/debug [^&\n]*_test",
+                              "site_fuzz", "valkey-server", "ci/plants"]}
         for tier in Tier:
             commands = self.commands(tier)
             for begins, patterns in lowest.items():
@@ -73,7 +73,7 @@ class Commands(unittest.TestCase):
                         self.assertNotRegex(commands, pattern)
 
     def test_the_gate_uses_the_last_release_if_it_is_built_and_otherwise_reports_a_skip(self):
-        self.assertRegex(self.commands(Tier.GATE), "SKIPPED .* last release")
+        self.assertRegex(self.commands(Tier.GATE), "ci/releases .* --check\nSKIPPED .* last release")
         built = self.commands(Tier.GATE, engine_is_built=True)
         self.assertIn("upgrade/rolling", built)
         self.assertNotRegex(built, "SKIPPED|ci/releases")
