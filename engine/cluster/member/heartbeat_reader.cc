@@ -47,6 +47,14 @@ std::optional<TableNews> SetNewsFor(const MemberContext& context, const ClusterN
   return news;
 }
 
+// Tells whether a node that is marked as failed claims its shard with a later term than is known here.
+bool LeadsLaterTerm(const Topology& view, const ClusterNode& sender, const Claim& claim) {
+  if (sender.health != Health::kFailed || !claim.replica_of.empty() || claim.slots.empty())
+    return false;
+  const ClusterNode* const primary = view.PrimaryOfShard(sender.shard);
+  return primary != nullptr && claim.config_epoch > primary->config_epoch;
+}
+
 // Forgotten nodes rejoin one by one (W10 of voter_change.h), so the first of them hears that the others are forgotten. Tells whether
 // this node is such a one, and hears that node.
 bool RejoinsWith(const MemberContext& context, const NodeId& id, Instant now) {
@@ -245,6 +253,8 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
         .has_data = true, .reign = header.config_epoch, .offset = header.replication_offset};
     claim.data = {.has_data = true, .keeps_files = true};
   }
+  if (LeadsLaterTerm(*context_.view, known, claim))
+    reactions_.Apply(context_.detector->OnLaterTerm(known, arrival.now), arrival.now);
   reactions_.Apply(context_.view->claims().ApplyClaim(claim, arrival.now), arrival.now);
   if (norn_level >= LevelOf(Feature::kLaterClaims)) {
     for (const LaterClaim& later : context_.view->claims().LaterClaims(claim)) {

@@ -43,6 +43,49 @@ TEST(Handover, TheClusterOutlivesAPrimaryThatHandedOverToANewReplica) {
   }
 }
 
+// The spare has granted the old primary a lease, and has no vote in the handover.
+TEST(Handover, ASpareThatJoinsAfterwardsVotesAtOnce) {
+  MemberRoom room(4);
+  for (int node = 1; node <= 4; ++node) {
+    MemberOptions& options = room.PlaceOf(node).options;
+    options.topology.node_timeout = options.election.node_timeout = Duration::Seconds(15);
+    room.Start(node, std::nullopt);
+    if (node > 1) room.Meet(1, node);
+  }
+  ASSERT_TRUE(room.RunUntil(20000, [&] { return room.AreOne(); }));
+  room.Of(1).slots().SetOwner(Slots(0, kSlotCount - 1), Node(1), room.now());
+  const auto follow = [&](int replica, int primary) {
+    room.Of(replica).Replicate(Node(primary), room.now());
+    room.PlaceOf(replica).data.synced_since = true;
+  };
+  room.Run(4000);
+  for (const int replica : {2, 3}) follow(replica, 1);
+  room.Run(20000);
+  HandOver(room, 1, 2);
+  follow(4, 2);
+  ASSERT_TRUE(room.RunUntil(
+      3000, [&] { return room.Of(4).view().voters().IsVoter(room.Of(4).view().self()); }));
+  room.PlaceOf(4).data.offset = 500;
+  room.Stop(2);
+  EXPECT_TRUE(room.RunUntil(2000, [&] { return room.CanWrite(4); }));
+}
+
+TEST(Handover, AVerdictOnAReplicaDoesNotDeposeItAfterItsTakeover) {
+  MemberRoom room(3);
+  room.Form(1);
+  room.PlaceOf(2).cut = true;
+  const auto health = [&] { return room.Of(1).view().Find(Node(2))->health; };
+  room.Run(5000);
+  ASSERT_EQ(health(), Health::kFailed);
+  room.PlaceOf(2).cut = false;
+  room.Of(2).Failover(ManualMode::kTakeover, room.now());
+  room.Settle();
+  ASSERT_EQ(room.Of(1).view().self().primary, Node(2));
+  EXPECT_EQ(health(), Health::kUp);
+  room.Run(5000);
+  EXPECT_TRUE(room.CanWrite(2));
+}
+
 TEST(Handover, APauseEndsWhenItsReplicaRestarts) {
   MemberRoom room(6);
   room.Form(3);

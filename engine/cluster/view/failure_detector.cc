@@ -196,6 +196,16 @@ DetectorActions FailureDetector::OnPong(Facts& facts, Instant now) {
   return actions;
 }
 
+DetectorActions FailureDetector::OnLaterTerm(const ClusterNode& node, Instant now) {
+  DetectorActions actions;
+  CHECK(node.health == Health::kFailed);
+  if (!view_.voters().electorate().norn_rules) return actions;
+  view_.SetHealth(node.id, Health::kUp, now);
+  VisitAt(Of(node, now), now, now);
+  actions.cleared.push_back(node.id);
+  return actions;
+}
+
 DetectorActions FailureDetector::OnRefused(const NodeId& id, Instant now, Duration took) {
   DetectorActions actions;
   Facts* facts = Find(id, now);

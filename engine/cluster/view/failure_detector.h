@@ -33,6 +33,7 @@
 //   Undo       A suspect that answers is up. A failed one that answers is up if it does not own slots; an owner after two
 //              timeouts (nobody replaced it), or, under norn rules, after 5 s or when no replica is left that could. A primary that
 //              has died in a load stays a suspect while it loads again, for the sake of a replica that does not hear it.
+//              A node that itself tells of a term which it has begun since is up at once: no failover of that term is under way.
 //
 //   F1  kFailed is set by a quorum of suspicions inside the window, or by a FAIL of a known node (fail_by_quorum).
 //   F2  Reports are counted only from nodes that vote when the count is taken; this node's own counts if it votes.
@@ -125,6 +126,8 @@ class FailureDetector {
   // An answer on this node's own link.
   DetectorActions OnPong(const NodeId& id, Instant now);
   DetectorActions OnPong(Facts& facts, Instant now);
+  // The node has said that it is the primary of a later term than was known here. Requires: it is marked as failed.
+  DetectorActions OnLaterTerm(const ClusterNode& node, Instant now);
   // A connection attempt, begun `took` ago, was refused by the host (not: timed out, unreachable).
   DetectorActions OnRefused(const NodeId& id, Instant now, Duration took = {});
 

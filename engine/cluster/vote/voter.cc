@@ -243,12 +243,12 @@ ElectionActions Voter::OnLeaseRequest(const LeaseRequest& request, Instant now) 
   ElectionActions actions;
   const auto latest = record_.reigns.find(request.shard);
   const uint64_t known = latest == record_.reigns.end() ? 0 : latest->second;
-  // After a TAKEOVER no vote has ended the lease of this node, which follows the new primary by now.
+  // V2: this node held the lease. Its grant frees those who granted it that, and have not voted for its successor.
   const auto given = given_.find(request.shard);
-  const bool was_deposed = given != given_.end() && !given->second.over &&
-                           given->second.holder == view_.self().id &&
-                           view_.self().primary == request.primary && request.reign > known;
-  if (was_deposed) given->second.over = true;
+  const bool was_deposed = given != given_.end() && given->second.holder == view_.self().id &&
+                           request.primary != view_.self().id && request.reign > known;
+  // After a TAKEOVER no vote has ended the lease of this node, which follows the new primary by now.
+  if (was_deposed && view_.self().primary == request.primary) given->second.over = true;
   LeaseGrant answer = Grant(request, now);
   if (answer.granted && request.reign > known) {
     record_.reigns[request.shard] = request.reign;
