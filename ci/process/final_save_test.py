@@ -7,6 +7,7 @@ import signal
 import unittest
 
 from cluster import me
+from endpoints import pipeline
 from harness import HOST, NORN, wait_for
 from planned_stops_test import SYNC, StopCase
 from replication import linked
@@ -68,6 +69,14 @@ class FinalSave(StopCase):
             self.assertEqual(primary.ask("SET", "late", "1"), "OK")
             primary.kill()
             wait_for(lambda: spare.ask("APPEND", "late", "") == 1, "it takes over with all writes", 15)
+
+    def test_wait_does_not_count_a_replica_for_writes_that_its_snapshot_lacks(self):
+        primary, replica, _ = self.shard(QUICK, witness=True)
+        with primary.wire() as wire:
+            self.assertEqual(pipeline(wire, ("SET", "early", "1"), ("WAIT", 1, 5000)), ["OK", 1])
+            with self.hanging_save(replica):
+                self.assertEqual(pipeline(wire, ("SET", "late", "1"), ("WAIT", 1, 1500)), ["OK", 0])
+                self.assertEqual(replica.ask("DBSIZE"), 3)
 
     def test_outside_a_cluster_a_replica_is_not_promoted(self):
         os.mkdir(self.path("replica"))

@@ -72,6 +72,8 @@ std::string AckCommand(const Ack& ack) {
   if (ack.rebuilding) add({"REBUILDING", "1"});
   if (ack.report == ApplyReport::kNotPromotable) {
     add({"PROMOTABLE", "0"});
+  } else if (ack.report == ApplyReport::kLeaving) {
+    add({"LEAVING", "1"});
   } else if (ack.report != ApplyReport::kNone) {
     add({"LIMITED", ack.report == ApplyReport::kLimited ? "1" : "0"});
   }
@@ -96,6 +98,8 @@ std::optional<Ack> ReadAck(std::span<const std::string_view> words) {
     ack.report = words[at + 1] == "1" ? ApplyReport::kLimited : ApplyReport::kKeepsUp;
   } else if (words.size() > at + 1 && WordIs(words[at], "promotable") && words[at + 1] == "0") {
     ack.report = ApplyReport::kNotPromotable;
+  } else if (words.size() > at + 1 && WordIs(words[at], "leaving") && words[at + 1] == "1") {
+    ack.report = ApplyReport::kLeaving;
   }
   if (words.size() >= 7 && WordIs(words[words.size() - 4], "sync")) {
     const std::span<const std::string_view> sync = words.last(3);

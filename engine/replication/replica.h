@@ -52,15 +52,16 @@ std::optional<StreamOffset> ReadCommit(std::span<const std::string_view> words);
 // Returns the offset of REPLCONF GETCOMMIT; nullopt: it is another command.
 std::optional<StreamOffset> ReadGetCommit(std::span<const std::string_view> words);
 
-// What a replica tells its primary for the write throttle (throttle.h).
+// What a replica tells its primary for the write throttle (throttle.h) and for WAIT.
 enum class ApplyReport : uint8_t {
   kNone,           // it is of another server, or of an earlier release that has nothing to report
   kNotPromotable,  // by its configuration
+  kLeaving,  // it writes its final snapshot: it cannot be promoted, and exits without later writes
   kKeepsUp,
   kLimited,  // by the speed at which it applies
 };
 
-// REPLCONF ACK <applied> [FACK <on disk>] [REBUILDING 1] [LIMITED 0|1 | PROMOTABLE 0] [SYNC <node> <data id> <safe>]
+// REPLCONF ACK <applied> [FACK <on disk>] [REBUILDING 1] [LIMITED 0|1 | PROMOTABLE 0 | LEAVING 1] [SYNC <node> <data id> <safe>]
 struct Ack {
   StreamOffset applied = 0;
   StreamOffset on_disk = -1;  // -1: no log to sync

@@ -72,6 +72,7 @@ void ReplicaTable::RecordAck(ClientId id, StreamOffset acked, StreamOffset on_di
   Replica* replica = Find(id);
   if (replica == nullptr) return;
   if (acked <= end) replica->acked = std::max(replica->acked, acked);
+  if (!replica->leaving) replica->kept = replica->acked;
   if (on_disk <= end) replica->acked_on_disk = std::max(replica->acked_on_disk, on_disk);
   replica->last_ack = now;
 }
@@ -79,7 +80,7 @@ void ReplicaTable::RecordAck(ClientId id, StreamOffset acked, StreamOffset on_di
 size_t ReplicaTable::CountAcked(StreamOffset offset) const {
   return static_cast<size_t>(
       std::count_if(replicas_.begin(), replicas_.end(), [offset](const auto& entry) {
-        return IsOnline(entry.second) && entry.second.acked >= offset;
+        return IsOnline(entry.second) && entry.second.kept >= offset;
       }));
 }
 

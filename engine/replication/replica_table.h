@@ -35,10 +35,12 @@ struct Replica {
   // it for WAIT at once, after writes that came before there was a stream, whose offset is 0.
   StreamOffset acked = -1;
   StreamOffset acked_on_disk = -1;
-  Instant last_ack;  // or when it came online, if it sent none since
+  StreamOffset kept = -1;  // `acked` as it was before the replica began its final snapshot
+  Instant last_ack;        // or when it came online, if it sent none since
   Instant state_since;
   bool rebuilding = false;  // its search indexes, by its last acknowledgement
   bool promotable = true;   // false if its last acknowledgement says so
+  bool leaving = false;     // its last acknowledgement was sent during its final snapshot
   bool in_sync = false;     // it was a member of the in-sync set at its last acknowledgement
 };
 
@@ -63,7 +65,7 @@ class ReplicaTable {
   Instant empty_since() const { return empty_since_; }
   void RestartEmptyTime(Instant now) { empty_since_ = now; }
 
-  // Online replicas that have everything before `offset`, in memory or on disk.
+  // Online replicas that keep everything before `offset`, or have it on disk.
   size_t CountAcked(StreamOffset offset) const;
   size_t CountAckedOnDisk(StreamOffset offset) const;
   // Online replicas whose last acknowledgement is at most `lag_max` seconds old.

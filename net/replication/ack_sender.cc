@@ -89,6 +89,7 @@ void AckSender::SendAck() {
                                 : options().replica_priority != 0;
   ack.report = load_.IsLimited(Now()) ? ApplyReport::kLimited : ApplyReport::kKeepsUp;
   if (!stands) ack.report = ApplyReport::kNotPromotable;
+  if (leaving_) ack.report = ApplyReport::kLeaving;
   connection_->Send(AckCommand(ack));
 }
 

@@ -38,6 +38,7 @@ class AckSender {
 
   // The caller measures, and each acknowledgement reports, whether this replica keeps up.
   ApplyLoad& load() { return load_; }
+  void set_leaving(bool leaving) { leaving_ = leaving; }
   uint64_t streams() const { return streams_; }
   StreamOffset safe_offset() const { return safe_offset_; }
 
@@ -60,6 +61,7 @@ class AckSender {
   StreamOffset logged_offset_ = 0;
   StreamOffset safe_offset_ = -1;  // for the in-sync set (D1 of data_id.h)
   bool ack_due_ = false;
+  bool leaving_ = false;          // ApplyReport::kLeaving
   bool told_rebuilding_ = false;  // in the last acknowledgement
   bool acknowledging_ = false;    // a fiber waits for the log
 };

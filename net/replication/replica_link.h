@@ -72,6 +72,8 @@ class ReplicaLink {
   }
   // While paused, the link stays up and begins no batch of commands. Never parks.
   void SetPaused(bool paused);
+  // While true, WAIT at the primary counts no further write for this replica.
+  void SetLeaving(bool leaving) { acks_.set_leaving(leaving); }
   // Counts how often a link began to apply the stream.
   uint64_t streams() const { return acks_.streams(); }
   // Ends, with the last command of the stream applied and counted. Parks. Idempotent.

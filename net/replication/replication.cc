@@ -138,10 +138,12 @@ void Replication::OnDataMissed() {
 }
 
 void Replication::OnAck(ClientId id, const Ack& ack) {
+  Replica* const replica = stream_.replicas().Find(id);
+  if (replica != nullptr) replica->leaving = ack.report == ApplyReport::kLeaving;
   feeds_.OnAck(id, ack.applied, ack.on_disk);
-  if (Replica* const replica = stream_.replicas().Find(id)) {
+  if (replica != nullptr) {
     replica->rebuilding = ack.rebuilding;
-    replica->promotable = ack.report != ApplyReport::kNotPromotable;
+    replica->promotable = ack.report != ApplyReport::kNotPromotable && !replica->leaving;
     replica->in_sync = sync_.WaitsFor(id);
     const Instant now = Now();
     if (replica->state == ReplicaState::kOnline) throttle_.OnAck(id, ack, stream_.offset(), now);
@@ -392,6 +394,7 @@ void Replication::Tick(Instant now) {
   if (finishing_since_ && !node_.IsShuttingDown()) {
     finishing_since_.reset();
     link_.SetPaused(false);
+    link_.SetLeaving(false);
   }
   sync_.SetLeaving(finishing_since_ && now - *finishing_since_ >= kLeavesSetAfter);
   node_.replication_host().RecordLogPosition();
@@ -602,6 +605,7 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
 
 void Replication::FinishFeeds() {
   finishing_since_ = Now();
+  link_.SetLeaving(true);
   // Without replicas of its own, a replica acknowledges writes for as long as it can. So does a primary that is demoted from here on.
   if (!role_.is_primary() && !stream_.replicas().empty()) link_.SetPaused(true);
   if (sync_.on() && role_.is_primary()) {
