@@ -103,11 +103,28 @@ class Handover(StopCase):
         self.shut_down(old)
         self.assert_serves(new)
 
+    def test_a_handover_logs_no_risk_of_a_loss(self):
+        old, new, _ = self.shard({**SYNC, "appendonly": "yes"}, witness=True)
+        for _ in range(10):
+            wait_for(lambda old=old: old.ask("SET", "k", "1") == "OK", "the primary takes a write")
+            self.assertEqual(new.ask("CLUSTER", "FAILOVER"), "OK")
+            wait_for(lambda new=new: new.ask("SET", "k", "1") == "OK", "its successor takes a write")
+            wait_for(lambda old=old: not me(old).is_primary() and linked(old), "the old primary follows")
+            old, new = new, old
+        self.assertNotIn("may lose writes", old.log() + new.log())
+
+    def test_a_dead_member_of_the_set_is_not_counted(self):
+        primary, replica, _ = self.shard({**SYNC, "min-sync-replicas": "1"}, witness=True)
+        members = primary.info("replication")["sync_set"]
+        replica.kill()
+        wait_for(lambda: primary.info("replication")["sync_replicas"] == "0", "the primary has noticed")
+        self.assertEqual(primary.info("replication")["sync_set"], members)
+
     def test_a_replica_outside_the_set_joins_it_and_takes_over(self):
         primary, replica, _ = self.shard({**SYNC, "appendonly": "yes", "appendfsync": "always"}, witness=True)
         primary.ask("MSET", *[word for n in range(1000) for word in (f"{{a}}{n}", "v")])
         self.terminate(replica)
-        wait_for(lambda: primary.info("replication")["sync_replicas"] == "0", "the replica has left the set")
+        wait_for(lambda: primary.info("replication")["sync_set"] == me(primary).id, "the replica has left the set")
         replica = self.again(replica, {**self.flags, "rdb-key-save-delay": "2000"})
         wait_for(lambda: linked(replica), "the replica is back")
         self.terminate(primary)

@@ -1,6 +1,8 @@
 """Options from variables, the image's entrypoint, and the probe /in-step, with real processes."""
 
 import os
+import pathlib
+import re
 import subprocess
 import tempfile
 import unittest
@@ -63,6 +65,19 @@ class InStep(unittest.TestCase):
             self.assertEqual(node.ask("CLUSTER", "ADDSLOTSRANGE", "0", "99"), "OK")
             wait_for(lambda: probe(port, "/in-step") == (200, "ready\n"), "it is in step")
             self.assertEqual(probe(port, "/ready"), (503, "the cluster does not serve\n"))
+
+    def test_a_replica_is_in_step_once_it_has_its_vote(self):
+        port = free_port()
+        flags = {"cluster-enabled": "yes", "repl-diskless-sync-delay": "0"}
+        with (Server(flags, port=free_node_port()) as primary,
+              Server({**flags, "metrics-port": str(port), "metrics-bind": HOST}, port=free_node_port()) as replica):
+            self.assertEqual(primary.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383"), "OK")
+            self.assertEqual(replica.ask("CLUSTER", "MEET", HOST, primary.port), "OK")
+            nodes_file = pathlib.Path(replica.folder, "nodes.conf")
+            wait_for(lambda: re.search(r",t\d", nodes_file.read_text()), "the cluster has a voter table")
+            wait_for(lambda: replica.ask("CLUSTER", "REPLICATE", primary.ask("CLUSTER", "MYID")) == "OK", "it knows the primary")
+            wait_for(lambda: probe(port, "/in-step") == (200, "ready\n"), "it is in step")
+            self.assertEqual(replica.info("cluster")["cluster_votes"], "3", "the primary has two votes, and the replica one")
 
 
 if __name__ == "__main__":

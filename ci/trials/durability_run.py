@@ -45,7 +45,7 @@ def state_of(host: Host) -> str:
     except (OSError, WireError) as error:
         return f"{host.name}: no answer: {error}"
     line = f"{host.name}: " + " ".join(f"{field}:{info[field]}" for field in STATE_FIELDS if field in info)
-    if info.get("sync_state") == "may-lack-writes" and info.get("sync_replicas") == "0":
+    if info.get("sync_state") == "may-lack-writes" and "," not in info.get("sync_set", ""):
         line += "\n  It was killed after its replica had left the in-sync set, as can happen on a busy machine. It waits for an operator."
     return line
 

@@ -150,7 +150,7 @@ constexpr MetricRow kRows[] = {
     {"master_sync_in_progress", "norn_primary_sync_in_progress", kGauge, "On replicas, 1: a full copy is being fetched."},
     {"sync_writes_refused", "norn_sync_writes_refused", kGauge, "1: synchronous replication keeps this primary from taking writes."},
     {"sync_member", "norn_sync_member", kGauge, "1: this node is in its shard's in-sync set."},
-    {"sync_replicas", "norn_sync_replicas", kGauge, "Replicas in the shard's in-sync set."},
+    {"sync_replicas", "norn_sync_replicas", kGauge, "Replicas in the shard's in-sync set that are up."},
     {"sync_lag_milliseconds", "norn_sync_lag_seconds", kGauge, "Age of the oldest write that is not committed.", 1e-3},
     {"sync_clients_waiting", "norn_sync_clients_waiting", kGauge, "Clients whose replies wait for a commit."},
     {"sync_uncommitted_errors", "norn_sync_uncommitted_errors", kCounter, "Waits for a commit that ended in -UNCOMMITTED."},
@@ -522,6 +522,8 @@ std::string WhyNotInStep(const Readiness& node) {
     reasons += "not yet in a cluster\n";
   } else if (node.awaits_role) {
     reasons += "waiting for a role in a shard that lacks a node\n";
+  } else if (node.awaits_vote) {
+    reasons += "waiting for its vote\n";
   }
   if (!node.indispensable_next.empty()) {
     reasons +=

@@ -32,6 +32,7 @@ struct Readiness {
   // Only for WhyNotInStep:
   int64_t joins_set_below = 0;  // a replica joins an in-sync set that has fewer replicas than this
   bool awaits_role = false;     // it has none, and a shard may need it
+  bool awaits_vote = false;     // it has just started, and the voters have yet to add it
   // The name of the node that a rolling update stops next, if the cluster cannot spare it.
   std::string indispensable_next = {};
 };

@@ -105,6 +105,7 @@ TEST_F(NodeMetricsTest, InStepDoesNotDependOnOtherShards) {
             "not yet in a cluster\n");
   EXPECT_EQ(WhyNotInStep({.awaits_role = true}),
             "waiting for a role in a shard that lacks a node\n");
+  EXPECT_EQ(WhyNotInStep({.awaits_vote = true}), "waiting for its vote\n");
   EXPECT_EQ(WhyNotInStep({.rebuilding = true, .replication = "sync_state:may-lack-writes\r\n"}),
             "rebuilding search indexes\nits data may lack writes\n");
 }

@@ -16,6 +16,14 @@ bool HasLiveSet(const cluster::NodesFile& file) {
   return memory && memory->record.SetOf(file.Myself().shard_id).live();
 }
 
+// A failed member stays in the set until the voters have removed it, or for good if min-sync-replicas needs it.
+int64_t CountReplicasUp(const cluster::Topology& view, const cluster::SyncSet& set) {
+  return std::ranges::count_if(set.members, [&view](const cluster::SyncMember& member) {
+    const cluster::ClusterNode* const node = view.Find(member.node);
+    return node != nullptr && !node->is_primary() && node->health == cluster::Health::kUp;
+  });
+}
+
 }  // namespace
 
 absl::Status ClusterSync::Prepare(const std::optional<cluster::NodesFile>& file) {
@@ -117,7 +125,7 @@ std::string ClusterSync::Info(const cluster::WriteFence& fence) {
       "sync_state:{}\r\nsync_writes_refused:{}\r\nsync_member:{}\r\nsync_replicas:{}\r\n"
       "sync_set_version:{}\r\nsync_set:{}\r\n",
       state, primary && state != "ok" ? 1 : 0, set.Has(self) ? 1 : 0,
-      set.live() ? set.members.size() - 1 : 0, set.version, cluster::NodesText(set));
+      CountReplicasUp(context_.member->view(), set), set.version, cluster::NodesText(set));
 }
 
 }  // namespace norn::net

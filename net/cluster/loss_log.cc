@@ -56,6 +56,7 @@ void LossLog::OnTermBegins(const cluster::ShardRecovery::Term& term) {
     scanned_ = stream().offset();
   }
   shard_ = shard;
+  term_began_at_ = now;
   streams_ = context_.replication.streams_followed();
   if (const std::optional<Instant> heard = std::exchange(heard_, std::nullopt)) {
     context_.state().log.Notice("The old primary's stream was last heard {} milliseconds ago.",
@@ -93,6 +94,12 @@ void LossLog::NoteWrites(Instant now) {
   while (writes_.size() > 1 && writes_[1].at + kAckOverdue <= now) writes_.pop_front();
 }
 
+// In a handover the replicas leave the old primary, which takes no writes meanwhile, and need a moment to connect to the new one.
+bool LossLog::IsChangingRoles(Instant now) const {
+  return context_.member->election().holds_writes() ||
+         !context_.member->view().self().is_primary() || now < term_began_at_ + kAckOverdue;
+}
+
 void LossLog::LogReplicas(Instant now) {
   if (writes_.empty()) return;
   const cluster::Topology& view = context_.member->view();
@@ -103,7 +110,7 @@ void LossLog::LogReplicas(Instant now) {
   const size_t lacking = replicas - current;
   if (lacking > lacking_) ++lags_;
   lacking_ = lacking;
-  if (lacking == logged_lacking_) return;
+  if (lacking == logged_lacking_ || IsChangingRoles(now)) return;
   if (lacking < logged_lacking_ && now < logged_at_ + kRecoveryLogDelay) return;
   // A replica that leaves an idle primary lacks nothing until the next write.
   if (lacking > logged_lacking_ && writes_.back().at + kAckOverdue * 2 < now) return;

@@ -36,6 +36,7 @@ class LossLog {
 
   const PrimaryStream& stream() const { return context_.replication.stream(); }
   void NoteWrites(Instant now);
+  bool IsChangingRoles(Instant now) const;
   void LogReplicas(Instant now);
   void LogDemotion();
 
@@ -46,6 +47,7 @@ class LossLog {
   std::deque<Write> writes_;  // the recent ones and one more, oldest first
   size_t lacking_ = 0;        // replicas, at the last tick
   uint64_t lags_ = 0;
+  Instant term_began_at_ = {};
   size_t logged_lacking_ = 0;     // replicas
   Instant logged_at_ = {};        // that count
   std::optional<Instant> heard_;  // of a replica: the last byte of its primary's stream

@@ -72,7 +72,6 @@ def endpoints(_site: Site, install: Install) -> Steps:
     yield from steps.helm_test(release)
     yield from steps.grow(release, 2)
     yield from steps.upgrade(release)  # each pod comes back empty
-    release.await_rest()  # the last one is ready a moment before it has its vote
     yield from steps.lose_zone(release, replaced=True)
     yield from steps.shrink(release)
 

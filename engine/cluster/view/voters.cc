@@ -59,6 +59,11 @@ bool Voters::HasQuorumUp() const {
 
 bool Voters::IsDecisive() const { return electorate().IsDecisive(VotesOf(view_.self())); }
 
+bool Voters::AwaitsVote() const {
+  const ClusterNode& self = view_.self();
+  return UsesTables() && (view_.HasSlots(self.shard) || self.told.witness) && !IsVoter(self);
+}
+
 bool Voters::Knows(const VoterTable& table) const {
   uint32_t known = 0;
   for (const VoterTable::Entry& entry : table.entries) {

@@ -47,6 +47,8 @@ class Voters {
   bool IsVoter(const ClusterNode& node) const { return VotesOf(node) > 0; }
   // Tells whether, by the voter table, there is no majority without this node.
   bool IsDecisive() const;
+  // Tells whether the voter table has yet to add this node, which is a witness or a member of a shard with slots.
+  bool AwaitsVote() const;
   // The nodes that are neither suspected nor failed are a quorum.
   bool HasQuorumUp() const;
   // Tells whether every voter knows of voter tables, so that one may decide who votes.

@@ -229,6 +229,7 @@ HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
       .cluster = ClusterInfo(),
       .cut_off_owner = CutOffOwner(),
       .joins_set_below = options.sync_eligible ? target : 0,
+      .awaits_vote = AwaitsVote(),
       .indispensable_next = IndispensableNext()};
   for (const auto& service : services_) service->AddToReadiness(readiness);
   const std::string reasons = why_not(readiness);
@@ -246,6 +247,11 @@ std::string MetricsServer::CutOffOwner() const {
   if (cluster_ == nullptr || !node_.state(0).options().endpoint_only) return "";
   const cluster::NodeId owner = hub_->CutOffOwner();
   return owner.empty() ? "" : owner.short_name();
+}
+
+// Only until this node has been in step once, like IndispensableNext.
+bool MetricsServer::AwaitsVote() const {
+  return !was_in_step_ && cluster_ != nullptr && cluster_->view().voters().AwaitsVote();
 }
 
 // A StatefulSet stops the pod below this one as soon as this one is ready, whatever the state of the pods further down. This is checked

@@ -67,6 +67,7 @@ class MetricsServer final : public Service {
   HttpResponse Scrape(const HttpRequest& request);
   HttpResponse ProbeInStep();
   std::string CutOffOwner() const;
+  bool AwaitsVote() const;
   std::string IndispensableNext() const;
   std::string ClusterInfo();
   std::string SearchInfo();

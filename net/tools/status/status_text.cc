@@ -135,7 +135,7 @@ std::vector<std::string> LossLines(const ClusterStatus& status) {
 std::string FailoverExposure(const NodeReport& member) {
   if (member.Text("sync_set").empty())
     return "the writes that the replica has not received: replication is asynchronous";
-  if (member.Number("sync_replicas") == 0)
+  if (member.Text("sync_set").find(',') == std::string::npos)
     return "the writes since the last replica left the in-sync set, if you force it";
   const auto lag = member.settings.find("durability-max-lag");
   if (lag == member.settings.end())

@@ -80,8 +80,18 @@ void SyncShard::AwaitField(size_t node, std::string_view name, std::string_view 
   });
 }
 
+size_t SyncShard::SetSize(size_t node) {
+  const std::string members = Field(node, "sync_set");
+  return members.empty() ? 0 : static_cast<size_t>(std::ranges::count(members, ',')) + 1;
+}
+
 void SyncShard::AwaitSet(size_t primary, size_t replicas) {
-  AwaitField(primary, "sync_replicas", std::to_string(replicas));
+  site_.Await(CheckId::kOptionsHold, kSetWithin, [&] {
+    const size_t size = SetSize(primary);
+    if (size == replicas + 1) return std::string();
+    return fmt::format("node{} has an in-sync set of {} nodes, not {}: {}", primary, size,
+                       replicas + 1, site_.host(primary).LastWords());
+  });
   AwaitField(primary, "sync_state", "ok");
 }
 

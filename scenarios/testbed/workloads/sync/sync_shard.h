@@ -30,6 +30,8 @@ class SyncShard {
   // Sends one command on a connection that is kept.
   Reply Call(size_t node, std::string_view line) { return links_[node].Call(line); }
   std::string Field(size_t node, std::string_view name);
+  // Returns the size of the in-sync set that the node knows, with the primary and failed members.
+  size_t SetSize(size_t node);
   // Sets an option now, and for the node's later lives.
   void Configure(size_t node, const std::string& option, const std::string& value);
   // Returns hash tags of different slots of the shard.

@@ -34,7 +34,7 @@ class SyncWindowsDrill {
     shard_.Block(0, first_);
     shard_.Append(0);
     shard_.Configure(first_, "sync-eligible", "yes");
-    Poll(Duration::Millis(1300), [&] { return shard_.Field(0, "sync_replicas") == "1"; });
+    Poll(Duration::Millis(1300), [&] { return shard_.SetSize(0) == 2; });
     site_.Kill(0);
   }
 
@@ -83,7 +83,7 @@ class SyncWindowsDrill {
     Admit(first_);
     for (const size_t node : shard_.replicas()) shard_.Call(node, "CLUSTER SAVECONFIG");
     shard_.Call(first_, "CONFIG SET sync-eligible no");  // for this life only
-    Poll(Duration::Seconds(2), [&] { return shard_.Field(0, "sync_replicas") == "0"; });
+    Poll(Duration::Seconds(2), [&] { return shard_.SetSize(0) == 1; });
     shard_.Isolate(0);
     shard_.TryAppend(0, Duration::Millis(50));
     for (size_t node = 0; node < site_.nodes(); ++node) site_.Kill(node);
@@ -97,7 +97,7 @@ class SyncWindowsDrill {
     Admit(first_);
     site_.Outside([&] { site_.host(first_).disk().SlowDown(Duration::Millis(5)); });
     site_.Kill(0);
-    Poll(Duration::Seconds(5), [&] { return shard_.Field(first_, "sync_replicas") == "0"; });
+    Poll(Duration::Seconds(5), [&] { return shard_.SetSize(first_) == 1; });
     shard_.Isolate(first_);
     shard_.TryAppend(first_, Duration::Millis(300));
     site_.Kill(first_);
