@@ -192,7 +192,7 @@ absl::Status NodeHost::RunServices(absl::Status (Service::*step)()) {
 }
 
 absl::Status NodeHost::Start() {
-  if (absl::Status s = CheckEndpointPorts(node_.config().options); !s.ok()) return s;
+  if (absl::Status s = CheckDistinctPorts(node_.config().options); !s.ok()) return s;
   if (absl::Status sync = CheckSyncOptions(node_.config().options); !sync.ok()) return sync;
   if (absl::Status s = CheckServiceOptions(node_.config().options); !s.ok()) return s;
   if (const auto series = timeseries::ReadSeriesDefaults(node_.config()); !series.ok()) {
@@ -274,7 +274,7 @@ absl::Status NodeHost::ApplyEffect(config::Effect effect, const config::Config& 
     if (absl::Status s = process_.apply_effect(effect, after.options); !s.ok()) return s;
   }
   if (effect == config::Effect::kTls || effect == config::Effect::kListeners) {
-    if (absl::Status s = CheckEndpointPorts(after.options); !s.ok()) return s;
+    if (absl::Status s = CheckDistinctPorts(after.options); !s.ok()) return s;
     if (absl::Status s = ApplyTls(after.options); !s.ok()) return s;
   }
   if (effect == config::Effect::kListeners) {

@@ -127,6 +127,11 @@ class Files(unittest.TestCase):
             self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
             return done.stdout + done.stderr
 
+    def test_a_port_serves_one_protocol(self) -> None:
+        port = str(free_port())
+        self.assertIn("port and tls-port must differ", self.refused("unused", "--port", port, "--tls-port", port))
+        self.assertIn("cluster-port must differ", self.refused("unused", "--port", port, "--cluster-enabled", "yes", "--cluster-port", port))
+
     def test_a_folder_in_the_place_of_a_file_stops_the_start(self) -> None:
         self.assertIn("dump.rdb", self.refused("dump.rdb"))
         self.assertIn("appendonly.aof.manifest", self.refused("appendonlydir/appendonly.aof.manifest", "--appendonly", "yes"))

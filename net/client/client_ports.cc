@@ -228,7 +228,13 @@ void ClientPorts::Stop() {
 
 // The listeners of one node may share an address, so the transport would not report a duplicate
 // port.
-absl::Status CheckEndpointPorts(const config::Options& options) {
+absl::Status CheckDistinctPorts(const config::Options& options) {
+  if (options.port != 0 && options.port == options.tls_port)
+    return absl::InvalidArgumentError("port and tls-port must differ");
+  if (options.cluster_enabled && options.cluster_port != 0 &&
+      (options.cluster_port == options.port || options.cluster_port == options.tls_port)) {
+    return absl::InvalidArgumentError("cluster-port must differ from port and tls-port");
+  }
   if (options.endpoint_port == 0 && options.endpoint_read_port == 0) return absl::OkStatus();
   if (!options.cluster_enabled) {
     return absl::InvalidArgumentError("endpoint-port and endpoint-read-port need cluster-enabled");

@@ -74,9 +74,9 @@ class ClientPorts {
   WaitQueue awaiting_start_;
 };
 
-// Returns InvalidArgument if a port of the endpoint is set without a cluster, or has the same
-// number as another port.
-absl::Status CheckEndpointPorts(const config::Options& options);
+// Returns InvalidArgument if two ports have the same number, or a port of the endpoint is set
+// without a cluster.
+absl::Status CheckDistinctPorts(const config::Options& options);
 // Logs a warning if other machines can use the node without a password or a certificate.
 void WarnIfOpenToAll(ExecutorState& state);
 

@@ -203,10 +203,7 @@ class ConfigChecker {
     const bool has_endpoint = options_.endpoint_port != 0 || options_.endpoint_read_port != 0;
     if (!has_tcp && !has_endpoint && options_.unixsocket.empty())
       Add("port", "Configured to not listen anywhere");
-    if (options_.port != 0 && options_.port == options_.tls_port) {
-      Add("tls-port", "port and tls-port must differ");
-    }
-    Add(net::CheckEndpointPorts(options_));
+    Add(net::CheckDistinctPorts(options_));
   }
 
   // A start skips an optional address that is wrong, but it needs one that is right.
