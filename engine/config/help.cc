@@ -62,6 +62,9 @@ std::string ConfigEntry(const Row& row) {
   std::string entry = "\n# " + Wrap(Doc(row), "# ");
   if (!row.alias.empty()) entry += fmt::format("# Also known as {}.\n", row.alias);
   const std::vector<RewriteLine> lines = RewriteLines(row, Defaults());
+  // A line in the file would fix a default that depends on other options.
+  const auto* number = std::get_if<IntKind>(&row.kind);
+  if (number != nullptr && number->derived != nullptr) entry += "# ";
   for (const RewriteLine& line : lines) {
     entry += fmt::format("{}{}\n", row.name, line.text.substr(row.FileName().size()));
   }

@@ -31,6 +31,11 @@ TEST(DefaultFile, LoadsToTheDefaults) {
   EXPECT_EQ(*config, Config());
 }
 
+TEST(DefaultFile, LeavesDefaultsThatDependOnOtherOptionsUnset) {
+  EXPECT_THAT(DefaultFile(), HasSubstr("\n# cluster-node-timeout 15000\n"));
+  EXPECT_THAT(DefaultFile(), HasSubstr("\n# repl-backlog-size 10mb\n"));
+}
+
 TEST(DefaultFile, ShowsEveryOptionWithLinesOfReadableLength) {
   const std::string file = DefaultFile();
   for (const Row& row : OptionTable()) {

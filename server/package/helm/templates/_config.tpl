@@ -32,6 +32,8 @@ cluster-secret-file /etc/norn-secrets/cluster-secret
 cluster-seeds {{- range list "0" "1" (empty ($v.witness).enabled | ternary "2" "witness-0") }} {{ include "norn.fullname" $ }}-{{ . }}.{{ include "norn.headlessHost" $ }}{{ end }}
 cluster-founders 3
 cluster-node-timeout {{ int $v.replica.nodeTimeout }}
+# An endpoint waits longer than a busy primary keeps its role.
+endpoint-timeout {{ max 20000 (add 5000 (mul 2 (int $v.replica.nodeTimeout))) }}
 # A released pod that is needed again cannot join before this has passed.
 cluster-blacklist-ttl {{ max 10 (div (int $v.replica.nodeTimeout) 200) }}
 cluster-require-full-coverage no
