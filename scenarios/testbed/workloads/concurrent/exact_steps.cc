@@ -122,7 +122,8 @@ class ExactSteps {
       bounds.delay_max = step.lasts + std::min(load, kJoinsBusWithin) + kResumeDelayMax;
     }
     // A silent host is noticed only by timeouts: that of a client, and for a primary that of the cluster.
-    if (step.act == Act::kPower) {
+    bounds.silences_host = step.act == Act::kPower;
+    if (bounds.silences_host) {
       bounds.delay_max = bounds.delay_max + kExactReplyTimeout +
                          (is_primary ? site_.settings().node_timeout : Duration());
     }

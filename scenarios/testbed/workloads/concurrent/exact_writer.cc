@@ -49,10 +49,11 @@ class ExactWriter {
   SlotId Slot() const { return SlotId{stage_.SlotOf(tag_)}; }
 
   RouterSettings Settings() {
-    // An endpoint confirms a subscription or tracking once all nodes know of it, so these commands wait for a slow load or final
-    // save (net/endpoint/push/feed_hub.h). That wait is no delay of a write.
+    // An endpoint confirms a subscription or tracking once all nodes know of it, so these commands wait for a slow load, a final
+    // save or a silent host (net/endpoint/push/feed_hub.h). That wait is no delay of a write.
     const NodeSection& node = site_.scenario().node;
-    const bool awaits_nodes = UsesEndpoint() && node.load_time_ns.high + node.save_time_ns.high > 0;
+    const bool is_slow = node.load_time_ns.high + node.save_time_ns.high > 0;
+    const bool awaits_nodes = UsesEndpoint() && (is_slow || bounds_.silences_host);
     RouterSettings settings = site_.RouterSettingsWith(
         kExactReplyTimeout + (bounds_.holds_writes ? bounds_.delay_max : Duration()),
         awaits_nodes ? connection::kTracking | connection::kSubscription : connection::kNothing);

@@ -23,6 +23,7 @@ struct StepBounds {
   bool may_refuse = false;
   std::optional<size_t> stopped_node = std::nullopt;
   bool stops_in_order = false;  // the stopped node gets SIGTERM, and saves before it ends
+  bool silences_host = false;   // the stopped node refuses no connection
   bool holds_writes = false;    // a write may wait for its reply for all of delay_max
   bool is_over = false;
 };
