@@ -27,6 +27,14 @@ std::set<std::string> TaggedKeysOf(const Commands& commands) {
   return keys;
 }
 
+// Returns `node` itself if no node is present.
+size_t PresentNodeAfter(const Site& site, size_t node) {
+  const std::vector<size_t> present = site.PresentNodes();
+  const auto next = std::ranges::upper_bound(present, node);
+  if (next != present.end()) return *next;
+  return present.empty() ? node : present.front();
+}
+
 }  // namespace
 
 std::string_view Answer::error() const {
@@ -81,6 +89,7 @@ Answer TagClient::Try(size_t tag, Commands commands, int64_t database) {
   // The next attempt may come much later, and an ASK is valid only during its move.
   const uint64_t moves = site_.moves_of(tag);
   if (std::exchange(moves_seen_[tag], moves) != moves) router_.ForgetAsk(route);
+  const Instant began = site_.Now();
   RouterAttempt attempt =
       router_.Try(site_.env(), route, TaggedKeysOf(commands), commands, database);
   // An address changes only while its node is down, so a node that has answered still has it.
@@ -88,6 +97,11 @@ Answer TagClient::Try(size_t tag, Commands commands, int64_t database) {
                 .sent = attempt.sent,
                 .replies = std::move(attempt.replies)};
   for (size_t i = 0; i < answer.replies.size(); ++i) site_.CountCommand();
+  // Several timeouts in a row at a host that is down would look like an outage of the shard.
+  const bool is_silent = !answer.answered() && site_.Now() - began > kTagClientPause &&
+                         !site_.host(answer.node).serving();
+  if (is_silent && router_.map().Find(route)->primary == attempt.node)
+    router_.Prefer(route, site_.AddressOf(PresentNodeAfter(site_, answer.node)));
   const std::string_view code = ErrorCode(answer.error());
   if (code == "MOVED" || code == "REDIRECT") {
     site_.Sleep(kTagClientPause / 5);
