@@ -61,6 +61,15 @@ class FieldExpiry(FolderCase):
                     seen.append(message[2].rpartition(b":")[2].decode())
                 self.assertEqual(" ".join(seen), events, line)
 
+    def test_a_user_who_may_only_read_cannot_expire_a_field(self):
+        server = self.start()
+        server.ask("HSET", "h", "a", "1")
+        server.ask("ACL", "SETUSER", "reader", "on", "nopass", "%R~*", "+@all")
+        with server.wire() as reader:
+            self.assertEqual(reader.run("AUTH", "reader", "any"), "OK")
+            self.assertIn("NOPERM", str(reader.run("HGETEX", "h", "EXAT", "1", "FIELDS", "1", "a")))
+            self.assertEqual(reader.run("HGET", "h", "a"), b"1")
+
     def test_the_key_goes_with_its_last_field(self):
         server = self.start(threads=3)
         for number in range(200):
