@@ -1,5 +1,6 @@
 """The row `compression` of ci/bench, on JSON records of about 800 bytes: resident memory with value-compression beside the other servers',
-and the CPU time that the option adds to a GET, to a SET, and to a SET of bytes that do not compress."""
+and the CPU time that the option adds to a GET, to a SET, and to a SET of bytes that do not compress.
+The row `compression-real` has the resident memory for real texts."""
 
 import functools
 import statistics
@@ -8,13 +9,16 @@ from typing import Any
 
 from bench_server import Server  # first: it adds ci/process to the path
 
+import debian_texts
 import records
 from wire import encode
 
-ROWS = ["compression"]
+ROWS = ["compression", "compression-real"]
 KEYS, QUICK_KEYS = 200_000, 50_000
 PIPELINE = 16
+COMPRESSES = {"value-compression": "yes"}
 MEMORY_TARGET = 0.45
+REAL_BYTES, REAL_MEMORY_TARGET = 24_000_000, 0.55
 GET_TARGET_NS, SET_TARGET_NS, NOISE_TARGET_NS = 2000, 8000, 1000
 
 
@@ -41,7 +45,28 @@ def _added_cpu(bench: Any, row: str, target_ns: int, servers: dict[str, Server],
               {"norn": statistics.median(sample["on"] - sample["off"] for sample in samples)}, None, target_ns, {"samples": samples})
 
 
+def _real_texts(bench: Any) -> None:
+    """norn has its default threads, and then 16. Each thread adds a fixed cost."""
+    for name, texts in debian_texts.SETS.items():
+        values, figures = debian_texts.first_values(texts(), REAL_BYTES), {}
+        total_bytes = sum(map(len, values))
+        if total_bytes < REAL_BYTES:
+            bench.say(f"compression-real-{name}: left out, because this machine has only {total_bytes:,} bytes of them")
+            continue
+        with Server(bench.contestants["norn"], "norn", None, threads=16, flags=COMPRESSES) as server:
+            many_threads = resident_bytes_per_key(values, server)
+        for kind, path in bench.contestants.items():
+            with Server(path, kind, None, threads=0, flags=COMPRESSES if kind == "norn" else {}) as server:
+                figures[kind] = resident_bytes_per_key(values, server)
+        base = "valkey" if "valkey" in figures else "redis"
+        bench.say(f"compression-real-{name}: {many_threads / figures[base]:.2f} with 16 threads")
+        bench.add(f"compression-real-{name}", f"resident bytes a text of {total_bytes // len(values):,} bytes, of {base}'s, {len(values):,}",
+                  figures, figures["norn"] / figures[base], REAL_MEMORY_TARGET, {"16 threads": many_threads})
+
+
 def run(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores: set[int]) -> None:
+    if "compression-real" in wanted:
+        _real_texts(bench)
     if "compression" not in wanted:
         return
     count, rounds, norn = QUICK_KEYS if bench.quick else KEYS, bench.repetitions + 1, bench.contestants["norn"]
@@ -50,7 +75,7 @@ def run(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores:
         if kind != "norn":
             with Server(path, kind, server_cores) as peer:
                 figures[kind] = resident_bytes_per_key(values, peer)
-    with Server(norn, "norn", server_cores, flags={"value-compression": "yes"}) as on, Server(norn, "norn", server_cores) as off:
+    with Server(norn, "norn", server_cores, flags=COMPRESSES) as on, Server(norn, "norn", server_cores) as off:
         figures["norn"], plain = resident_bytes_per_key(values, on), resident_bytes_per_key(values, off)
         base = "valkey" if "valkey" in figures else "redis"
         bench.say("compression-memory: " + ", ".join(f"{kind} {size:.0f} B" for kind, size in figures.items()) + f", off {plain:.0f} B")
