@@ -6,7 +6,7 @@ import threading
 import unittest
 
 from harness import Server, wait_for
-from wire import ErrorReply, encode
+from wire import ErrorReply, Wire, encode
 
 MB = 1 << 20
 
@@ -106,6 +106,25 @@ class Maxmemory(unittest.TestCase):
 
             wait_for(fits, "keys make room", 10)
             self.assertGreater(wire.run("DBSIZE"), 10)
+
+    def test_buffers_stop_counting_when_they_are_freed(self):
+        def finish(client) -> None:
+            client.send(b"$1\r\nx\r\n")
+            self.assertEqual(client.read_raw(), b":0\r\n")
+
+        # With hz 1 the next sample is up to a second away.
+        flags = {"save": "", "maxmemory": "10mb", "hz": "1"}
+        with Server(flags, threads=2) as server, server.wire() as wire:
+            for end in (Wire.close, finish) * 2:
+                with self.subTest(end.__name__), contextlib.ExitStack() as stack:
+                    clients = [stack.enter_context(server.wire()) for _ in range(10)]
+                    for client in clients:
+                        client.send(b"*1502\r\n$6\r\nEXISTS\r\n" + (b"$1000\r\n" + b"x" * 1000 + b"\r\n") * 1500)
+                    wait_for(lambda: isinstance(wire.run("SET", "k", "v"), ErrorReply), "the buffers fill maxmemory", 10)
+                    for client in clients:
+                        end(client)
+                    wait_for(lambda: int(server.info("memory")["mem_clients_normal"]) < MB, "the buffers are freed", 10)
+                    self.assertEqual(wire.raw("SET", "k", "v"), b"+OK\r\n")
 
     def test_an_empty_server_is_over_the_least_limit(self):
         with Server({"save": "", "maxmemory": "1"}, threads=2) as server, server.wire() as wire:

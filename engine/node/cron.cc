@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/room.h"
@@ -14,6 +15,7 @@
 #include "engine/exec/upkeep.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/defragmenter.h"
+#include "engine/node/client_memory.h"
 
 namespace norn {
 namespace {
@@ -59,7 +61,10 @@ Cron::Cron(ExecutorState& state, ClientRegistry& clients, const Parts& parts)
     UseWatch& uses = state.partitions[kept_[i].shard]->lock().uses();
     uses.Connect(PartitionWatcher::kHousekeeping, *used_shards_, i);
   }
+  clients_.set_on_release([this](const ClientCounts& totals) { UncountReleasedBuffers(totals); });
 }
+
+Cron::~Cron() { clients_.set_on_release(nullptr); }
 
 void Cron::Run() {
   RefreshBudget(state_);
@@ -269,10 +274,23 @@ void Cron::CountClientMemory() {
   uint64_t bytes = ScriptCacheBytes(state_);
   if (state_.index == 0) bytes += state_.compressor->Stats().dictionary_bytes;
   // Evicting cold keys frees almost no memory, so one long reply would cost all of them.
-  if (!state_.budget.tight && state_.tier == nullptr)
-    bytes += ClientMemoryBytes(clients_, ReplicaBuffers::kLeaveOut);
+  const bool counts_buffers = !state_.budget.tight && state_.tier == nullptr;
+  counted_buffer_bytes_ =
+      counts_buffers ? ClientMemoryBytes(clients_, ReplicaBuffers::kLeaveOut) : 0;
+  bytes += counted_buffer_bytes_;
   if (NORN_PLANTED("gone-clients") && bytes < clients_memory_.counted) return;
   state_.memory->Count(env_.executor(), clients_memory_, bytes);
+}
+
+// Growth is counted at the next sample. Freed buffers stop counting at once, because writes would
+// otherwise be refused, or evict keys, for memory that is free.
+void Cron::UncountReleasedBuffers(const ClientCounts& totals) {
+  const uint64_t held = totals.memory_bytes - totals.replica_memory_bytes;
+  if (held >= counted_buffer_bytes_) return;
+  if (NORN_PLANTED("gone-clients")) return;
+  const uint64_t released = std::exchange(counted_buffer_bytes_, held) - held;
+  CHECK(released <= clients_memory_.counted);
+  state_.memory->Count(env_.executor(), clients_memory_, clients_memory_.counted - released);
 }
 
 // For the save points, which look at all shards.

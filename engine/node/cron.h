@@ -38,6 +38,7 @@ class Cron {
   };
 
   Cron(ExecutorState& state, ClientRegistry& clients, const Parts& parts);
+  ~Cron();
 
   // Runs rounds until the node ends. Requires a fiber of its own.
   void Run();
@@ -70,6 +71,7 @@ class Cron {
   void TellChanges();
   void TellUsage();
   void CountClientMemory();
+  void UncountReleasedBuffers(const ClientCounts& totals);
 
   env::Env& env_;
   ExecutorState& state_;
@@ -85,8 +87,9 @@ class Cron {
   bool rests_ = false;  // it is parked for longer than a period
   // Shared with executor 0: while it rests, the executor's steps when it began to.
   env::SharedWord rests_at_step_{1};
-  size_t tracked_keys_ = 0;     // of kept_
-  MemoryShare clients_memory_;  // what its clients hold, for maxmemory
+  size_t tracked_keys_ = 0;            // of kept_
+  MemoryShare clients_memory_;         // what its clients hold, for maxmemory
+  uint64_t counted_buffer_bytes_ = 0;  // the part of clients_memory_ that clients' buffers take
   uint64_t rounds_ = 0;
   bool active_expire_ = true;
 };

@@ -53,9 +53,19 @@ void ClientRegistry::Add(ClientHandle& client) {
 }
 
 void ClientRegistry::Remove(ClientHandle& client) {
+  if (clients_.erase(client.session().id.value) == 0) return;
+  const bool was_large = WasLarge(client);
   // It stays outdated, so that NoteChange ignores it.
-  if (clients_.erase(client.session().id.value) == 1)
-    Replace(client, {.counts = {}, .outdated = true});
+  Replace(client, {.counts = {}, .outdated = true});
+  if (was_large && on_release_) on_release_(totals_);
+}
+
+void ClientRegistry::Recount(ClientHandle& client) {
+  const uint64_t bytes_before = client.tally_.counts.memory_bytes;
+  ClientTally tally = TallyOf(client);
+  tally.outdated = client.tally_.outdated;  // the flag says whether outdated_ lists the client
+  Replace(client, tally);
+  if (tally.counts.memory_bytes < bytes_before && on_release_) on_release_(totals_);
 }
 
 void ClientRegistry::MarkOutdated(ClientHandle& client) {

@@ -105,6 +105,10 @@ class ClientRegistry {
   void Add(ClientHandle& client);
   void Remove(ClientHandle& client);
   void set_on_add(std::function<void(ClientId)> on_add) { on_add_ = std::move(on_add); }
+  // Sets the function that gets the new totals when a large client has left or released memory.
+  void set_on_release(std::function<void(const ClientCounts&)> on_release) {
+    on_release_ = std::move(on_release);
+  }
   size_t size() const { return clients_.size(); }
   auto begin() const { return clients_.begin(); }
   auto end() const { return clients_.end(); }
@@ -117,6 +121,11 @@ class ClientRegistry {
   void NoteChange(ClientHandle& client) {
     if (__builtin_expect(!client.tally_.outdated, 0)) MarkOutdated(client);
   }
+  // Counts the client again if it was large when it was last counted. Call this after the client
+  // may have freed buffers.
+  void NoteRelease(ClientHandle& client) {
+    if (__builtin_expect(WasLarge(client), 0)) Recount(client);
+  }
   // Returns the totals of all clients. Looks only at those that changed, or were not settled when it last did.
   const ClientCounts& Count();
   // As of the last Count.
@@ -127,11 +136,19 @@ class ClientRegistry {
   }
 
  private:
+  // Smaller clients are counted only by Count, so that their commands do no accounting.
+  static constexpr uint64_t kLargeClientBytes = uint64_t{64} * 1024;
+  static bool WasLarge(const ClientHandle& client) {
+    return client.tally_.counts.memory_bytes >= kLargeClientBytes;
+  }
+
   void MarkOutdated(ClientHandle& client);
+  void Recount(ClientHandle& client);
   void Replace(ClientHandle& client, const ClientTally& tally);
 
   std::map<uint64_t, ClientHandle*> clients_;
   std::function<void(ClientId)> on_add_;
+  std::function<void(const ClientCounts&)> on_release_;
   ClientCounts totals_;
   WaitingClients waiting_;
   std::multiset<uint64_t> input_sizes_;  // of buffers that are not empty

@@ -71,6 +71,7 @@ bool Connection::ServeRest(WorkArea& area, bool alive) {
   FlushPushes();
   pool_->Give(std::move(used), KeepsWorkAreas(state()));
   limiter_.CountMemory();
+  client_.node.clients().registry(state().index).NoteRelease(*this);
   return alive;
 }
 
