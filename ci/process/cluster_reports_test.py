@@ -24,6 +24,10 @@ class Reports(ClusterCase):
         self.assertEqual(self.south.ask("CONFIG", "SET", "availability-zone", "not, plain"), "OK")
         wait_for(lambda: self.zones() == [[b"availability-zone", b"north"], []], "a zone that nodes.conf cannot hold is left out")
 
+    def test_a_name_that_the_bus_cannot_carry_is_left_out(self):
+        self.assertEqual(self.south.ask("CONFIG", "SET", "cluster-announce-human-nodename", "n" * 300, "availability-zone", "east"), "OK")
+        wait_for(lambda: self.zones()[1] == [b"availability-zone", b"east"], "a heartbeat has followed the change")
+
     def test_bytes_of_messages_are_counted(self):
         self.north.ask("PUBLISH", "news", "x" * 5000)
         sent = int(wait_for(lambda: int(cluster_info(self.south)["cluster_stats_pubsub_bytes_received"]), "the message has come"))

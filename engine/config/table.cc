@@ -574,7 +574,7 @@ constexpr Row kTable[] = {
     {"cluster-announce-client-ipv4", "", kMutable, Unset(&O::cluster_announce_client_ipv4, CheckIpv4), E::kCluster, G::kCluster, "IPv4 address to announce to clients."},
     {"cluster-announce-client-ipv6", "", kMutable, Unset(&O::cluster_announce_client_ipv6, CheckIpv6), E::kCluster, G::kCluster, "IPv6 address to announce to clients."},
     {"cluster-announce-hostname", "", kMutable, Unset(&O::cluster_announce_hostname, CheckHostname), E::kCluster, G::kCluster, "Host name to announce."},
-    {"cluster-announce-human-nodename", "", kMutable, Unset(&O::cluster_announce_human_nodename, CheckNodename), E::kCluster, G::kCluster, "Name of this node in logs."},
+    {"cluster-announce-human-nodename", "", kMutable, Unset(&O::cluster_announce_human_nodename, CheckNodename), E::kCluster, G::kCluster, "Name of this node in logs. Other nodes use it too, if it has at most 255 ASCII letters, digits and - _ . : /."},
     {"cluster-announce-port", "", kMutable, Int(&O::cluster_announce_port, 0, 0, kPort), E::kCluster, G::kCluster, "Client port to announce; 0: the real one."},
     {"cluster-announce-tls-port", "", kMutable, Int(&O::cluster_announce_tls_port, 0, 0, kPort), E::kCluster, G::kCluster, "Client TLS port to announce; 0: the real one."},
     {"cluster-announce-client-port", "", kMutable, Int(&O::cluster_announce_client_port, 0, 0, kPort), E::kCluster, G::kCluster, "Client port to announce to clients, where it differs from the one for nodes; 0: the same."},

@@ -64,11 +64,12 @@ BusHeader Composer::Header(const NodeId& to) const {
 
 PingExtensions Composer::ExtensionsFor(uint16_t norn_level) {
   PingExtensions extensions{.hostname = context_.options.hostname,
-                            .human_nodename = context_.options.human_name,
                             .client_ipv4 = context_.options.client_ipv4,
                             .client_ipv6 = context_.options.client_ipv6,
                             .shard_id = context_.self().shard,
                             .zone = context_.options.zone};
+  if (PingExtensions::MayCarry(context_.options.human_name))
+    extensions.human_nodename = context_.options.human_name;
   if (context_.options.client_port != 0) extensions.client_port = context_.options.client_port;
   if (context_.options.client_tls_port != 0) {
     extensions.client_tls_port = context_.options.client_tls_port;
