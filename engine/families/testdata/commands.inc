@@ -1,5 +1,5 @@
 // What the table must agree with: group, name, arity, since, flags, ACL categories, key specifications; facts of Valkey 8.1
-// (DELIFEQ, CLUSTER REPLICATE NO ONE and the life of fields: 9.0, CLUSTERSCAN, HGETDEL, MSETEX: 9.1).
+// (DELIFEQ, CLUSTER REPLICATE NO ONE and the life of fields: 9.0, CLUSTERSCAN, HGETDEL, MSETEX: 9.1, the key flags of HGETEX: 9.1.2).
 // DELEX, DIGEST, INCREX, TRIMSLOTS and the stream commands since 8.2: of Redis 8.8, but DELEX needs read access to compare.
 R"facts(connection	CLIENT|TRACKING	-3	6.0.0	NOSCRIPT,LOADING,STALE,SENTINEL	CONNECTION	
 server	MONITOR	1	1.0.0	ADMIN,NOSCRIPT,LOADING,STALE		
@@ -158,7 +158,7 @@ hash	HEXPIRETIME	-5	9.0.0	READONLY,FAST	HASH	idx:1>range:0:1:0(RO,ACCESS)
 hash	HGET	3	2.0.0	READONLY,FAST	HASH	idx:1>range:0:1:0(RO,ACCESS)
 hash	HGETALL	2	2.0.0	READONLY	HASH	idx:1>range:0:1:0(RO,ACCESS)
 hash	HGETDEL	-5	9.1.0	WRITE,FAST	HASH	idx:1>range:0:1:0(RW,ACCESS,DELETE)
-hash	HGETEX	-5	9.0.0	WRITE,FAST	HASH	idx:1>range:0:1:0(RW,ACCESS)
+hash	HGETEX	-5	9.0.0	WRITE,FAST	HASH	idx:1>range:0:1:0(RW,ACCESS,UPDATE)
 hash	HINCRBY	4	2.0.0	WRITE,DENYOOM,FAST	HASH	idx:1>range:0:1:0(RW,ACCESS,UPDATE)
 hash	HINCRBYFLOAT	4	2.6.0	WRITE,DENYOOM,FAST	HASH	idx:1>range:0:1:0(RW,ACCESS,UPDATE)
 hash	HKEYS	2	2.0.0	READONLY	HASH	idx:1>range:0:1:0(RO,ACCESS)
