@@ -112,6 +112,7 @@ class Maxmemory(unittest.TestCase):
             client.send(b"$1\r\nx\r\n")
             self.assertEqual(client.read_raw(), b":0\r\n")
 
+        value = b"v" * 10_000  # appends soon use up what the key's partition has reserved
         # With hz 1 the next sample is up to a second away.
         flags = {"save": "", "maxmemory": "10mb", "hz": "1"}
         with Server(flags, threads=2) as server, server.wire() as wire:
@@ -120,11 +121,12 @@ class Maxmemory(unittest.TestCase):
                     clients = [stack.enter_context(server.wire()) for _ in range(10)]
                     for client in clients:
                         client.send(b"*1502\r\n$6\r\nEXISTS\r\n" + (b"$1000\r\n" + b"x" * 1000 + b"\r\n") * 1500)
-                    wait_for(lambda: isinstance(wire.run("SET", "k", "v"), ErrorReply), "the buffers fill maxmemory", 10)
+                    wait_for(lambda: isinstance(wire.run("APPEND", "k", value), ErrorReply), "the buffers fill maxmemory", 10)
                     for client in clients:
                         end(client)
                     wait_for(lambda: int(server.info("memory")["mem_clients_normal"]) < MB, "the buffers are freed", 10)
-                    self.assertEqual(wire.raw("SET", "k", "v"), b"+OK\r\n")
+                    self.assertIsInstance(wire.run("APPEND", "k", value), int)
+                    wire.run("DEL", "k")
 
     def test_an_empty_server_is_over_the_least_limit(self):
         with Server({"save": "", "maxmemory": "1"}, threads=2) as server, server.wire() as wire:
