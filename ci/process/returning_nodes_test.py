@@ -19,7 +19,11 @@ SYNC = {"target-sync-replicas": "1", "appendonly": "yes", "appendfsync": "always
 
 
 def wait_of(server):
-    return server.info("cluster")["cluster_recovery_wait"]
+    """Returns None if the node closes the connection, as a single shard's primary does when it steps down."""
+    try:
+        return server.info("cluster")["cluster_recovery_wait"]
+    except ConnectionError:
+        return None
 
 
 def takes_writes(server, key="k"):
