@@ -69,8 +69,6 @@ if(NORN_SANITIZE STREQUAL "address")
   if(CMAKE_CXX_COMPILER_ID MATCHES Clang AND NOT NORN_THOROUGH)
     # Half the code to compile. A bad pointer is still found where it is used; unoptimised code has its heap and globals checked.
     add_compile_options(-fsanitize-address-outline-instrumentation -fno-sanitize=null,alignment,object-size,pointer-overflow,vptr,function)
-    # The code generator of -O0: a third less time to compile, and the same checks.
-    add_compile_options("SHELL:-mllvm -fast-isel" "SHELL:-mllvm -regalloc=fast" "SHELL:-mllvm -optimize-regalloc=false")
     list(APPEND NORN_UNOPTIMISED -mllvm -asan-stack=0 -fno-sanitize-address-use-after-scope)
   endif()
 elseif(NORN_SANITIZE STREQUAL "thread")

@@ -17,7 +17,6 @@ function(norn_precompiled NAME HEADERS OPTIONS)
     list(APPEND FLAGS -fpch-instantiate-templates)
   endif()
   get_property(DIRECTORY_OPTIONS DIRECTORY PROPERTY COMPILE_OPTIONS)
-  list(FILTER DIRECTORY_OPTIONS EXCLUDE REGEX "^SHELL:-mllvm")  # those of the code generator
   foreach(LIBRARY fmt::fmt absl::status ${ARGN})  # what these give to the sources that use them
     set(DEFINITIONS $<TARGET_PROPERTY:${LIBRARY},INTERFACE_COMPILE_DEFINITIONS>)
     set(DIRECTORIES "$<FILTER:$<TARGET_PROPERTY:${LIBRARY},INTERFACE_INCLUDE_DIRECTORIES>,EXCLUDE,/usr/include$>")
