@@ -22,7 +22,7 @@ def wait_of(server):
     """Returns None if the node closes the connection, as a single shard's primary does when it steps down."""
     try:
         return server.info("cluster")["cluster_recovery_wait"]
-    except ConnectionError:
+    except (WireError, ConnectionError):
         return None
 
 
