@@ -164,9 +164,16 @@ FeedHub::Doubt FeedHub::AdoptMap() {
   const std::shared_ptr<const ClusterMap> before = std::exchange(map_, hub_.shared_map());
   if (before == nullptr || before == map_) return Doubt::kNone;
   Doubt doubt = Doubt::kNone;
-  for (const MapNode* owner : before->shards()) {
-    const SlotSet lost = SlotsOfNode(owner) - SlotsOfNode(map_->Find(owner->id));
-    if (!lost.empty() && !ConfirmRelease(owner->id, lost)) doubt = Doubt::kAll;  // H1
+  for (const MapNode& node : before->nodes()) {
+    if (!node.primary.empty()) continue;
+    const MapNode* const after = map_->Find(node.id);
+    const SlotSet lost = SlotsOfNode(&node) - SlotsOfNode(after);
+    const auto peer = peers_.find(node.id);
+    const bool stops_importing = after != nullptr && !after->primary.empty() && node.holds_data &&
+                                 peer != peers_.end() && MayImport(peer->second);
+    if ((!lost.empty() || stops_importing) && !ConfirmRelease(node.id, lost)) {
+      doubt = Doubt::kAll;  // H1
+    }
   }
   for (auto peer = peers_.begin(); peer != peers_.end();) {
     if (map_->Find(peer->first) != nullptr) {
@@ -257,6 +264,10 @@ void FeedHub::EndLink(const MapNode& node, Peer& peer) {
   peer.retry_at = Now() + peer.backoff;
 }
 
+bool FeedHub::MayImport(const Peer& peer) const {
+  return !peer.is_new && WantsPrefixes(hub_.node().pubsub().wants().counts());
+}
+
 FeedHub::Doubt FeedHub::Judge(const MapNode& node, Peer& peer) {
   const Instant now = Now();
   const bool sure =
@@ -266,7 +277,7 @@ FeedHub::Doubt FeedHub::Judge(const MapNode& node, Peer& peer) {
   const bool is_replica = !node.primary.empty();
   const MapNode* const leader = is_replica ? map_->Find(node.primary) : &node;
   const bool has_readers = peer.may_have_readers || (leader != nullptr && !leader->slots.empty());
-  const bool may_import = !peer.is_new && WantsPrefixes(hub_.node().pubsub().wants().counts());
+  const bool may_import = MayImport(peer);
   peer.is_new &= !sure;
   const bool may_serve = has_readers && node.health != cluster::Health::kFailed;
   const bool is_due = !sure && may_serve && now - peer.doubted_at >= kFeedDoubtEvery;  // H3

@@ -4,7 +4,8 @@
 // A feed is "sure" while it is ready and no command has waited on it for two seconds. Each is pinged once a second. Clients that cache
 // are told to drop everything (N3 of engine/pubsub/invalidations.h):
 //
-//   H1  when a slot has another owner, unless the former one confirms that it has invalidated the slot's keys (cache_release.h);
+//   H1  when a slot has another owner, unless the former one confirms that it has invalidated the slot's keys (cache_release.h).
+//       A primary that may be importing a slot must confirm the same when it becomes a replica;
 //   H2  when the feed of a node with data ceases or begins to be sure;
 //   H3  each second while such a feed is not sure, if the node's shard has slots and the cluster has not declared the node failed.
 //       Reads may still reach it. This also covers older nodes, which have no feeds.
@@ -73,6 +74,8 @@ class FeedHub {
   void LookSoon();
   void Tend(const MapNode& node, Peer& peer);
   void EndLink(const MapNode& node, Peer& peer);
+  // Whether a client tracks prefixes, and could miss writes to a slot that the node imports.
+  bool MayImport(const Peer& peer) const;
   Doubt Judge(const MapNode& node, Peer& peer);
   Doubt AdoptMap();
   // H1. Returns false if the former owner cannot be asked.
