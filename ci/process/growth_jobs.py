@@ -13,7 +13,7 @@ A command of the setup is sent for each number if it has one outside of brackets
 or once if they have brackets or begin with `once`. A work that begins with `fails` must get errors.
 
 Before the setup, `tenth` divides N by ten, for what the server limits to about a thousand, and `gate` includes the job in the gate.
-`linear` admits that each command, or each argument, takes time in proportion to N; `loose` admits less than that. A comment above the job says why.
+`linear` admits that each command, or each argument, takes time in proportion to N. A comment above the job says why.
 """
 
 import os
@@ -76,7 +76,7 @@ def _parse(line: str) -> Job:
     marks, sides = set(), []
     for side in re.split(r"(?:^| )\| ", line):
         words = side.split()
-        while words and words[0] in ("gate", "linear", "loose", "tenth", "once", "fails"):
+        while words and words[0] in ("gate", "linear", "tenth", "once", "fails"):
             marks.add(words.pop(0))
         sides.append(" ".join(words).split(" ; ") if words else [])
     setup, work = sides

@@ -15,7 +15,7 @@ from wire import Wire
 SIZE = 800
 # Ten times the job, with room for logarithms and for the encodings of small values. Quadratic work grows a hundred times.
 GROWTH_MAX = 25
-GROWTH_MAX_OF = {"loose": 70, "linear": 250}
+LINEAR_GROWTH_MAX = 250
 # These write commands have no job, for the same reason in each group.
 WITHOUT_JOB = {
     "they take or replace a whole value, which the tests of snapshots cover":
@@ -68,7 +68,7 @@ class Growth(CallgrindCase):
             with self.subTest(job.line):
                 writes = "fails" not in job.marks and bool(names_in(job.work) & writing)
                 small, large = (self.measure(server, job, size, writes) for size in (SIZE, 10 * SIZE))
-                limit = max([GROWTH_MAX, *(GROWTH_MAX_OF.get(mark, 0) for mark in job.marks)])
+                limit = LINEAR_GROWTH_MAX if "linear" in job.marks else GROWTH_MAX
                 self.assertLessEqual(large / small, limit, f"from {small} to {large}")
 
 
