@@ -152,6 +152,13 @@ class Starting(unittest.TestCase):
             server.stop()
         self.assertFalse(os.path.exists(path))
 
+    def test_the_pid_file_of_the_next_server_stays(self):
+        path = f"/tmp/norn-process-{os.getpid()}.pid"
+        with Server({"pidfile": path}) as first, Server({"pidfile": path}) as second:
+            first.stop()
+            self.assertEqual(_text(path).strip(), str(second.pid))
+        self.assertFalse(os.path.exists(path))
+
     def test_version_and_help(self):
         for flags in (["--version"], ["-v"]):
             code, text = start_fails(flags)

@@ -9,7 +9,7 @@ import unittest
 from cluster import Client, ClusterCase, Writer, me, nodes_of
 from harness import HOST, NORN, wait_for
 from replication import linked
-from wire import encode, parse
+from wire import WireError, encode, parse
 
 VALKEY = os.environ.get("VALKEY_SERVER")
 # No failure is noticed within a test unless a connection is refused, and a stop that runs into its timeout fails the test.
@@ -243,6 +243,20 @@ class Words(StopCase):
 
 
 @unittest.skipUnless(VALKEY, "reason: VALKEY_SERVER names no server of Valkey 9; owner: ci")
+class Restart(StopCase):
+    def test_the_next_server_may_start_as_soon_as_shutdown_returns(self):
+        flags = {"enable-debug-command": "yes", "save": "", "disable-thp": "yes"}
+        server = self.node(flags=flags)
+        self.assertEqual(server.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383"), "OK")
+        node_id = me(server).id
+        # With this much memory, the process outlives its connections by tens of milliseconds.
+        wait_for(lambda: server.ask("DEBUG", "POPULATE", "100000", "key", "4000") == "OK", "it takes writes")
+        with self.assertRaises((WireError, ConnectionError)):
+            server.ask("SHUTDOWN")
+        self.assertEqual(me(self.again(server, flags)).id, node_id)
+        self.assertEqual(server.wait_exit(), 0)
+
+
 class BesideValkey(StopCase):
     def mixed(self, primary_path, replica_path):
         """Returns a primary with the key b and its replica, beside two primaries of Valkey."""
@@ -271,9 +285,10 @@ class BesideValkey(StopCase):
         self.assertEqual(primary.ask("DEBUG", "REPLICATE", *order, "0" * 40), "OK")
         self.assertEqual(primary.ask("SET", "{b}2", "2"), "OK")
         wait_for(lambda: replica.ask("DBSIZE") == 2, "the stream goes on")
-        self.assertNotIn("failover", replica.log())
+        self.assertNotIn("Forced failover", replica.log())
         self.assertEqual(primary.ask("DEBUG", "REPLICATE", *order, me(replica).id), "OK")
         wait_for(lambda: replica.ask("GET", "b") == b"1", "the replica takes over", 5)
+        self.assertIn("Forced failover", replica.log())
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@
 #include "engine/config/node_timeout.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/partition/lock_set.h"
+#include "engine/node/storage/file_lock.h"
 #include "net/cluster/startup_rules.h"
 #include "net/wire/address_text.h"
 
@@ -16,7 +17,7 @@ namespace norn::net {
 // A file of its own holds the lock: the config file itself is replaced by each save.
 absl::Status StartupFile::Lock() {
   const std::string& path = context_.options().cluster_config_file;
-  const absl::Status locked = context_.node.env().disk().Lock(path + ".lock");
+  const absl::Status locked = AwaitFileLock(context_.node.env(), path + ".lock", kFileLockPatience);
   if (locked.ok()) return locked;
   if (!absl::IsFailedPrecondition(locked)) {
     return absl::InvalidArgumentError(

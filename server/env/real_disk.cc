@@ -362,6 +362,13 @@ absl::Status LockFile(const std::string& path) {
   }
 }
 
+void UnlockFiles() {
+  ProcessLocks& locks = ProcessLocks::Get();
+  const std::lock_guard guard(locks.mutex);
+  for (const auto& [id, descriptor] : locks.descriptors) close(descriptor);
+  locks.descriptors.clear();
+}
+
 bool QuickWrites::Allows(size_t bytes, Instant now) const {
   return bytes <= kQuickBytesMax && enabled_.load(std::memory_order_relaxed) && pool_.idle() &&
          now.ns >= not_before_ns_.load(std::memory_order_relaxed);

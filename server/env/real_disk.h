@@ -32,6 +32,9 @@ class QuickWrites {
 
 // env::Disk::Lock on the calling thread, also before there is an Env. Locks belong to the process, whichever RealDisk took them.
 absl::Status LockFile(const std::string& path);
+// Releases all locks of this process. The kernel would release them only after it has freed the
+// process's memory, which takes seconds for a large dataset.
+void UnlockFiles();
 
 class RealDisk : public env::Disk, public env::PageCache, public env::ScratchDisk {
  public:

@@ -309,6 +309,16 @@ absl::Status StartHost(net::NodeHost& host, net::ProcessHooks hooks, local::Loca
   return started.ok() && nodes != nullptr ? nodes->Start(host) : started;
 }
 
+// Lowers maxclients to what the limits of the process allow. Returns false if no client fits.
+bool FitMaxClients(env::Env& env, size_t threads, config::Options& options) {
+  const OpenFilesLimit limit =
+      MakeRoomForClients(static_cast<uint64_t>(options.maxclients), threads,
+                         static_cast<size_t>(options.fiber_stack_size));
+  for (const OpenFilesLimit::Line& line : limit.lines) env.Log(line.level, line.text);
+  options.maxclients = static_cast<int64_t>(limit.maxclients);
+  return limit.enough;
+}
+
 // Runs the node until it ends; the process's exit code.
 int Serve(const char* program, config::Config config, local::LocalCluster* nodes) {
   const config::Options options = config.options;
@@ -338,16 +348,11 @@ int Serve(const char* program, config::Config config, local::LocalCluster* nodes
   LogStart(log, config, threads, ring);
   RemoveLeftovers(options, log);
 
-  const OpenFilesLimit limit =
-      MakeRoomForClients(static_cast<uint64_t>(options.maxclients), threads,
-                         static_cast<size_t>(options.fiber_stack_size));
-  for (const OpenFilesLimit::Line& line : limit.lines) env.Log(line.level, line.text);
-  if (!limit.enough) {
+  if (!FitMaxClients(env, threads, config.options)) {
     return Fail(
         "no room for a single client: raise the limits that the log names (ulimit -n) and "
         "start again");
   }
-  config.options.maxclients = static_cast<int64_t>(limit.maxclients);
 
   const Supervisor supervisor = MeetSupervisor(options, log);
   std::unique_ptr<net::NodeHost> host;
@@ -362,7 +367,7 @@ int Serve(const char* program, config::Config config, local::LocalCluster* nodes
       NotifySystemd(supervisor, kReadyStatus);
     });
   });
-  return env.Run([&](env::Env& world) {
+  const int code = env.Run([&](env::Env& world) {
     host = std::make_unique<net::NodeHost>(world, config,
                                            FactsOfHost(supervisor, ring.ok(), env.log_file()));
     const net::ProcessHooks hooks(
@@ -379,6 +384,9 @@ int Serve(const char* program, config::Config config, local::LocalCluster* nodes
     LogReady(log, options, env.real_network());
     NotifySystemd(supervisor, fmt::format("READY=1\n{}", kReadyStatus));
   });
+  // No fiber writes any more, and the client that sent SHUTDOWN may be starting the next server.
+  UnlockFiles();
+  return code;
 }
 
 // Returns the server's arguments. As the entrypoint of the image, it does not return if they name another program that can be run.
@@ -418,7 +426,7 @@ absl::Status EnterDir(const config::Options& options) {
   constexpr mode_t kLogDirMode = 0755;
   ::mkdir(options.appenddirname.c_str(), kLogDirMode);
   constexpr int64_t kRetryMs = 10;
-  for (int64_t waited_ms = 0; waited_ms < kLogLockPatience.millis(); waited_ms += kRetryMs) {
+  for (int64_t waited_ms = 0; waited_ms < kFileLockPatience.millis(); waited_ms += kRetryMs) {
     if (!absl::IsFailedPrecondition(LockFile(lock_path))) return absl::OkStatus();
     std::this_thread::sleep_for(std::chrono::milliseconds(kRetryMs));
   }

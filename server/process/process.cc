@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
 #include <optional>
 
 #include "engine/base/number.h"
@@ -134,7 +135,11 @@ absl::Status WritePidFile(const std::string& path) {
   return ErrnoStatus(error, "Failed to write PID file " + path);
 }
 
-void RemovePidFile(const std::string& path) { unlink(path.c_str()); }
+void RemovePidFile(const std::string& path) {
+  pid_t written = 0;
+  std::ifstream(path) >> written;
+  if (written == getpid()) unlink(path.c_str());
+}
 
 Supervisor DetectSupervisor() {
   if (std::getenv("UPSTART_JOB") != nullptr) return Supervisor::kUpstart;

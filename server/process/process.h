@@ -40,6 +40,7 @@ absl::Status Daemonize();
 
 // "<pid>\n".
 absl::Status WritePidFile(const std::string& path);
+// Leaves a file that another server has written since.
 void RemovePidFile(const std::string& path);
 
 enum class Supervisor : uint8_t { kNone, kUpstart, kSystemd };

@@ -164,7 +164,7 @@ absl::Status FileCheck::LockLogOf(const std::string& file, std::vector<std::stri
     if (name != prefix && !name.starts_with(prefix + ".")) continue;
     const persist::AofNames names = NamesIn(folder, prefix);
     const bool existed = persist::FileExists(disk(), LogLockPath(names)).value_or(true);
-    const absl::Status locked = LockLog(states_[0]->env, names, kLogLockPatience);
+    const absl::Status locked = LockLog(states_[0]->env, names, kFileLockPatience);
     if (absl::IsFailedPrecondition(locked)) {
       return absl::FailedPreconditionError(fmt::format(
           "{}: the append-only log is in use by another process. Stop the server before a repair.",

@@ -93,7 +93,7 @@ absl::Status LogController::Prepare(const config::Options& after) {
   if (!listed.ok()) return listed;  // a file of that name is no folder
   // Before Start, and while the log is on, there is no other log to lock.
   if (log_ == nullptr || options().appendonly) return absl::OkStatus();
-  absl::Status locked = AcquireLock(names, kLogLockPatience);
+  absl::Status locked = AcquireLock(names, kFileLockPatience);
   if (locked.ok()) reserved_lock_ = LogLockPath(names);
   return locked;
 }
@@ -192,7 +192,7 @@ absl::Status LogController::Rewrite() {
       log_->names().Path(fmt::format("temp-rewriteaof-bg-{}.aof", context_.env().Stats().pid));
   if (absl::Status made = persist::MakeAofDir(context_.disk(), log_->names()); !made.ok())
     return FailBeforeCut(made);
-  if (absl::Status locked = AcquireLock(log_->names(), kLogLockPatience); !locked.ok()) {
+  if (absl::Status locked = AcquireLock(log_->names(), kFileLockPatience); !locked.ok()) {
     return FailBeforeCut(locked);
   }
   absl::Status status = WriteBase(path);
@@ -265,7 +265,7 @@ absl::Status LogController::AcquireLock(const persist::AofNames& names, Duration
 }
 
 absl::Status LogController::WithLock(const std::function<absl::Status()>& work) {
-  if (absl::Status locked = AcquireLock(context_.LogNames(), kLogLockPatience); !locked.ok()) {
+  if (absl::Status locked = AcquireLock(context_.LogNames(), kFileLockPatience); !locked.ok()) {
     return locked;
   }
   ++lock_users_;

@@ -16,15 +16,10 @@ absl::Status LogInUseError(const persist::AofNames& names) {
 }
 
 absl::Status LockLog(env::Env& env, const persist::AofNames& names, Duration patience) {
-  constexpr Duration kLockRetry = Duration::Millis(10);
-  const Instant deadline = env.clock().Now() + patience;
   absl::Status status = env.disk().MakeDir(names.Dir());
-  while (status.ok()) {
-    status = env.disk().Lock(LogLockPath(names));
-    if (!absl::IsFailedPrecondition(status)) break;
-    if (env.clock().Now() >= deadline) return LogInUseError(names);
-    env.executor().Park(env.clock().Now() + kLockRetry);
-    status = absl::OkStatus();
+  if (status.ok()) {
+    status = AwaitFileLock(env, LogLockPath(names), patience);
+    if (absl::IsFailedPrecondition(status)) return LogInUseError(names);
   }
   return status.ok() ? status : absl::UnavailableError(status.message());
 }

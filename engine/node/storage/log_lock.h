@@ -9,12 +9,10 @@
 
 #include "absl/status/status.h"
 #include "engine/env/env.h"
+#include "engine/node/storage/file_lock.h"
 #include "engine/persist/aof/aof_directory.h"
 
 namespace norn {
-
-// How long a server waits for the lock: its holder may be switching the log off, or exiting.
-inline constexpr Duration kLogLockPatience = Duration::Millis(500);
 
 std::string LogLockPath(const persist::AofNames& names);
 // The FailedPrecondition error for a log that another process has locked.
