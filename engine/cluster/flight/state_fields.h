@@ -331,11 +331,11 @@ struct StateFields {
     auto& [context, stored, term, terms_begun, recovering_primary, caught_up, forced, overrides_age,
            synced_since, catch_up_to, failed_before_start, verdict, logged_at, quorum_since,
            vacant_since, yields_since, furthest_since, stalled_at, reported_primary, reports,
-           cut_off, member_files, stands_empty] = recovery;
+           cut_off, member_files, stands_empty, long_silence_at] = recovery;
     codec(stored, term, terms_begun, recovering_primary, caught_up, forced, overrides_age,
           synced_since, catch_up_to, failed_before_start, verdict, logged_at, quorum_since,
           vacant_since, yields_since, furthest_since, stalled_at, reported_primary, reports,
-          cut_off, member_files, stands_empty);
+          cut_off, member_files, stands_empty, long_silence_at);
   }
   template <typename Codec>
   static void Of(Codec& codec, Member& member) {

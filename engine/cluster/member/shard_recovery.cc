@@ -479,6 +479,7 @@ void ShardRecovery::NoteCutOff(const ClusterNode& primary, Instant now) {
   if (primary.starts.fails_to_start()) return cut_off_.reset();
   const Duration timeout = context_.options.election.node_timeout;
   const Instant heard_at = now - context_.detector->SilenceOf(primary.id, now);
+  if (primary.health != Health::kFailed && now - heard_at >= timeout / 2) long_silence_at_ = now;
   const bool is_back = heard_at > primary.failed_at;
   // Once it has loaded its files, the voters compare the positions (V4 of voter.h).
   if (is_back && !primary.data.loading) return cut_off_.reset();
@@ -488,9 +489,15 @@ void ShardRecovery::NoteCutOff(const ClusterNode& primary, Instant now) {
     if (cut_off_ && now - cut_off_->silent_since <= kLinkCloseMax) cut_off_.reset();
     return;
   }
-  // Silence leads to no verdict that early: the voters' connections were refused.
-  const bool is_gone =
-      primary.health == Health::kFailed && !is_back && primary.failed_at - heard_at < timeout / 2;
+  // Silence leads to no verdict that early: the voters' connections were refused. But bytes that
+  // end a long silence may have waited in the network since the primary stopped.
+  const auto is_just_before_verdict = [&](Instant at) {
+    return primary.failed_at - at < timeout / 2;
+  };
+  const bool was_delayed = long_silence_at_ && is_just_before_verdict(*long_silence_at_) &&
+                           !context_.detector->Refuses(primary.id);
+  const bool is_gone = primary.health == Health::kFailed && !is_back &&
+                       is_just_before_verdict(heard_at) && !was_delayed;
   if (!cut_off_ && is_gone && primary.data.keeps_log)
     cut_off_ = {.waits_until = heard_at + timeout};
   if (cut_off_)

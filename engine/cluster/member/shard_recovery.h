@@ -190,6 +190,7 @@ class ShardRecovery {
   std::optional<CutOff> cut_off_;
   std::map<NodeId, KeptFiles> member_files_;
   bool stands_empty_ = false;
+  MaybeInstant long_silence_at_;  // when the primary was last silent for half a node timeout
 };
 
 }  // namespace norn::cluster
