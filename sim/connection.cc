@@ -69,6 +69,13 @@ void Connection::Note(TraceKind kind, End end, uint64_t a, uint64_t b) {
                       b);
 }
 
+// The record names no executor: a crash may close a stream on its way to one, and a loaded engine
+// attaches a stream later than the simulator's own (engine/env/abi/world_calls.cc).
+void Connection::NoteClose(End end, bool resets) {
+  fabric_.trace().Add(TraceKind::kClose, at(end).party.host, Trace::kNoExecutor, TraceId(end),
+                      resets ? 1 : 0);
+}
+
 // ---- calls of the ends ----
 
 void Connection::StartConnect() {
@@ -186,7 +193,7 @@ void Connection::Close(End end) {
   // As kernels do: unread bytes make it a reset, or the peer would believe that they arrived.
   if (self.visible_bytes > 0) return Abort(end);
   self.closed = true;
-  Note(TraceKind::kClose, end, TraceId(end), 0);
+  NoteClose(end, /*resets=*/false);
   if (connect_state_ == ConnectState::kOpen && !self.reset && !self.vanished && !self.fin_sent) {
     self.fin_sent = true;
     Send(end, Segment::kFin, 0);
@@ -199,7 +206,7 @@ void Connection::Abort(End end) {
   EndState& self = at(end);
   if (self.closed) return;
   self.closed = true;
-  Note(TraceKind::kClose, end, TraceId(end), 1);
+  NoteClose(end, /*resets=*/true);
   DropVisible(end);
   if (connect_state_ == ConnectState::kOpen && !self.reset && !self.vanished) {
     Send(end, Segment::kReset, 0);

@@ -138,6 +138,7 @@ class Connection final : private EventTarget {
   const EndState& at(End end) const { return ends_[static_cast<size_t>(end)]; }
   uint64_t TraceId(End end) const { return id_ * 2 + static_cast<uint64_t>(end); }
   void Note(TraceKind kind, End end, uint64_t a, uint64_t b);
+  void NoteClose(End end, bool resets);
 
   void Fire(uint64_t arg) override;
   void Schedule(Instant when, What what, End end, Segment segment, uint32_t value);
