@@ -111,11 +111,15 @@ TEST(DocumentType, ReadsTheFirstVersionPartByPart) {
 class DocumentLog : public CommandTest {};
 
 TEST_F(DocumentLog, ABigDocumentIsMadeAgainInPieces) {
-  Run("JSON.SET k . '{\"list\":[],\"map\":{}}'");
+  std::string list;
+  std::string map;
   for (int i = 0; i < 4000; ++i) {
-    Run(fmt::format("JSON.ARRAPPEND k .list '{{\"number\":{},\"text\":\"{:>50}\"}}'", i, i));
-    Run(fmt::format("JSON.SET k $.map.key{} '\"{:>50}\"'", i, i));
+    const std::string_view comma = i == 0 ? "" : ",";
+    list += fmt::format(R"({}{{"number":{},"text":"{:>50}"}})", comma, i, i);
+    map += fmt::format(R"({}"key{}":"{:>50}")", comma, i, i);
   }
+  ASSERT_EQ(Run(fmt::format(R"(JSON.SET k . '{{"list":[{}],"map":{{{}}}}}')", list, map)).text,
+            "OK");
   const Key key = keys().MakeKey("k");
   const Entry& entry = *keyspace().db(DbIndex{0}).FindAny(key);
   std::vector<std::vector<std::string>> commands;
