@@ -42,7 +42,7 @@ SANITIZED_STORIES = ["scenarios/cluster/single_failover.toml", "scenarios/cluste
 # Planted mistakes whose failures are made small, with what they fail.
 MINIMISED = (("B41", "scenarios/durability/aof_always.toml", "durable_prefix"),
              ("B45", "scenarios/replication/links.toml", "same_history_same_data or continue_along_history"),
-             ("B28", "scenarios/cluster/manual_failover.toml", "backed_promotions"))
+             ("B28", "scenarios/cluster/late_claims.toml", "backed_promotions"))
 # They need only Python, and no tool whose verdict depends on its version.
 QUICK_CHECKS = ("house", "includes", "sizes", "tests", "options", "citations", "plants", "old_lists", "abi", "version")
 
