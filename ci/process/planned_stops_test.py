@@ -242,7 +242,6 @@ class Words(StopCase):
         wait_for(lambda: replica.ask("DBSIZE") == 1 and primary.info("replication")["sync_replicas"] == "1", "it is a member again")
 
 
-@unittest.skipUnless(VALKEY, "reason: VALKEY_SERVER names no server of Valkey 9; owner: ci")
 class Restart(StopCase):
     def test_the_next_server_may_start_as_soon_as_shutdown_returns(self):
         flags = {"enable-debug-command": "yes", "save": "", "disable-thp": "yes"}
@@ -257,6 +256,7 @@ class Restart(StopCase):
         self.assertEqual(server.wait_exit(), 0)
 
 
+@unittest.skipUnless(VALKEY, "reason: VALKEY_SERVER names no server of Valkey 9; owner: ci")
 class BesideValkey(StopCase):
     def mixed(self, primary_path, replica_path):
         """Returns a primary with the key b and its replica, beside two primaries of Valkey."""
