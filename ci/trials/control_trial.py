@@ -159,7 +159,7 @@ class Player:
 
     def take_over(self, *nodes: Host) -> None:
         for node in nodes:
-            if not eventually(lambda: node.ask("CLUSTER", "FAILOVER", "TAKEOVER").startswith("OK")):  # noqa: B023
+            if not eventually(lambda: str(node.ask("CLUSTER", "FAILOVER", "TAKEOVER")).startswith("OK")):  # noqa: B023
                 raise SystemExit(f"{node.name} refuses TAKEOVER")
 
     def forget(self, *nodes: Host) -> None:
