@@ -46,6 +46,17 @@ class FinalSave(StopCase):
             self.assertEqual(replica.ask("SET", "late", "1"), "OK")
             wait_for(lambda: primary.ask("DBSIZE") == 2, "it follows its successor, since the stop may yet be aborted")
 
+    def test_a_replica_that_returns_during_the_save_waits_for_its_primary(self):
+        primary, replica, _ = self.shard({**QUICK, "appendonly": "yes"}, witness=True)
+        self.terminate(replica)
+        wait_for(lambda: primary.ask("SET", "late", "1") == "OK", "the primary writes alone")
+        with self.hanging_save(primary):
+            replica = self.again(replica, self.flags)
+            wait_for(lambda: "Can't SYNC while shutting down" in replica.log(), "the replica is refused")
+        wait_for(lambda: replica.info("cluster")["cluster_recovery_wait"] == "primary", "the replica waits")
+        primary = self.again(primary, self.flags)
+        wait_for(lambda: primary.ask("APPEND", "late", "") == 1, "the primary serves with all its writes")
+
     def test_a_replica_does_not_replace_a_killed_primary(self):
         primary, replica, _ = self.shard({**QUICK, "appendonly": "yes"}, witness=True)
         wait_for(lambda: replica.info("persistence")["aof_rewrite_in_progress"] == "0", "the replica's log has the copy")

@@ -20,6 +20,8 @@
 //       shutdown-timeout it holds writes all the same, so that replicas have the other half to catch up.
 //   E6  Before writes are held, the commands of endpoints are finished or cancelled, and their replies sent (client_drain.h). That
 //       shares the time of E5, or all of shutdown-timeout if there is no replica. It may always take a second, and no more with NOW.
+//   E7  Once the wait for replicas is over, no replica may sync. The node could exit before that replica has caught up, and a
+//       restarted replica would then take its old data for current, and be elected.
 //
 // Executor 0.
 

@@ -395,6 +395,7 @@ void Replication::Tick(Instant now) {
     finishing_since_.reset();
     link_.SetPaused(false);
     link_.SetLeaving(false);
+    role_.SetLeaving(false);
   }
   sync_.SetLeaving(finishing_since_ && now - *finishing_since_ >= kLeavesSetAfter);
   node_.replication_host().RecordLogPosition();
@@ -606,6 +607,7 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
 void Replication::FinishFeeds() {
   finishing_since_ = Now();
   link_.SetLeaving(true);
+  role_.SetLeaving(true);
   // Without replicas of its own, a replica acknowledges writes for as long as it can. So does a primary that is demoted from here on.
   if (!role_.is_primary() && !stream_.replicas().empty()) link_.SetPaused(true);
   if (sync_.on() && role_.is_primary()) {

@@ -68,6 +68,8 @@ class RoleState {
 
   // Returns the error line for a replica that may not sync now; empty if it may.
   std::string_view SyncRefusal(const SyncRequest& request, const ReplicaFacts& facts) const;
+  // A shutdown has stopped waiting for replicas, or was called off. E7 of engine/node/shutdown.h.
+  void SetLeaving(bool leaving) { leaving_ = leaving; }
   void OnReplicaLeft() { replica_left_ = true; }
   // Call it at least for the first bytes that the stream gets after OnReplicaLeft.
   void OnStreamGrew();
@@ -83,7 +85,8 @@ class RoleState {
   std::string primary_host_;  // empty: this node is a primary
   int64_t primary_port_ = 0;
   bool link_up_ = false;
-  bool synced_ = false;                   // link_up_ was true since this primary is followed
+  bool synced_ = false;  // link_up_ was true since this primary is followed
+  bool leaving_ = false;
   bool replica_left_ = false;             // and nothing was written since
   Instant current_at_ = Instant::Past();  // the data was a primary's, or fresh from one
 };

@@ -342,6 +342,7 @@ void ShardModel::AdvancePhase(size_t node) {
     case Phase::kLeaving:
       if (!is_over && member(node).stop().Awaited(now()) != cluster::StopWait::kNothing) return;
       self.phase = Phase::kEnding;
+      self.role.SetLeaving(true);
       member(node).Stop(cluster::StopPhase::kEnding, Instant::Past(), now());
       return AfterEvent(node);
     case Phase::kEnding:

@@ -98,6 +98,13 @@ TEST(ShardWorld, APrimaryThatHasHeldALeaseHasRecoveredEvenIfItNeverServed) {
             "serves");
 }
 
+TEST(ShardWorld, AReplicaThatReturnsAsItsPrimaryExitsLosesNoWrite) {
+  ShardConfig config = kAsyncLog;
+  config.seed = 117;
+  EXPECT_EQ(OutcomeOf(config, "stop1+700 stop0+0 start1+12000"), "serves");
+  EXPECT_EQ(OutcomeOf(config, "stop1+700 start1+0 stop0+12000"), "serves");
+}
+
 TEST(ShardWorld, AResumedLinkDoesNotMakeOldFilesWin) {
   EXPECT_EQ(OutcomeOf({.layout = "ddd"}, "kill1+100 failover2+1500 power2+12000 start1+12000"),
             "serves");
