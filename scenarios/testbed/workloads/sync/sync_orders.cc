@@ -2,11 +2,14 @@
 
 #include <set>
 
+#include "scenarios/testbed/operations/steps/true_state.h"
 #include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/sync/sync_shard.h"
 
 namespace norn::scenarios::workloads {
 namespace {
+
+constexpr Duration kHeardWithin = Duration::Seconds(10);
 
 void ExpectReplyWith(Site& site, const Reply& reply, std::string_view part) {
   const bool has = FlatReply(reply).find(part) != std::string::npos;
@@ -38,11 +41,11 @@ class OldNodesDrill {
     Switch("0");
     site_.Sleep(Duration::Seconds(1));
     SetOld(true);
-    site_.Sleep(site_.settings().node_timeout);
+    AwaitHeard(/*old=*/true);
     ExpectReplyWith(site_, shard_.Call(0, "CONFIG SET target-sync-replicas 1"), "0.3.0 or later");
     shard_.Append(0);
     SetOld(false);
-    site_.Sleep(site_.settings().node_timeout);
+    AwaitHeard(/*old=*/false);
     Switch("1");
     shard_.AwaitSet(0, 1);
     shard_.Append(0);
@@ -69,6 +72,22 @@ class OldNodesDrill {
     site_.host(changing_).SetOption("target-sync-replicas", "0");
     site_.host(changing_).SetOption("cluster-old-bus", old ? "yes" : "no");
     site_.Start(changing_);
+  }
+
+  // Waits until the other nodes have had a message of the restarted one. A partition can delay that beyond a node timeout.
+  void AwaitHeard(bool old) {
+    site_.Sleep(site_.settings().node_timeout);
+    site_.Await(CheckId::kOptionsHold, kHeardWithin, [&]() -> std::string {
+      const NodeView* const restarted = RunningView(site_, changing_);
+      for (size_t node = 0; node < site_.nodes(); ++node) {
+        if (node == changing_) continue;
+        const NodeView* const view = RunningView(site_, node);
+        if (restarted == nullptr || view == nullptr ||
+            (view->nodes().at(restarted->self().id).told.norn_level == 0) != old)
+          return fmt::format("node{} has not heard node{} since its restart", node, changing_);
+      }
+      return "";
+    });
   }
 
   void Switch(const std::string& value) {
