@@ -543,6 +543,8 @@ bool ScriptSteps::Send(size_t node, const Words& command) {
     const std::vector<ListedNode> listed = ListNodes(caller, node);
     if (listed.empty() || (listed[0].primary && !listed[0].slots.empty())) costs |= cost::kRuin;
   }
+  const bool forgets = words.size() == 3 && WordIs(words[1], "forget");
+  if (forgets) NoteMovesClosedByForget(stage_, node, words[2]);
   // It may take effect before the reply is here.
   Disruption& disruption =
       stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
@@ -559,8 +561,7 @@ bool ScriptSteps::Send(size_t node, const Words& command) {
   disruption.ended = site_.Now() + (answer.answered() ? Duration() : stage_.recovery);
   // An empty primary does not wait for a member that it has forgotten.
   const auto forgotten = std::ranges::find(stage_.ids, words.back());
-  if (disruption.costs != cost::kNothing && words.size() == 3 && WordIs(words[1], "forget") &&
-      forgotten != stage_.ids.end()) {
+  if (disruption.costs != cost::kNothing && forgets && forgotten != stage_.ids.end()) {
     const auto other = static_cast<size_t>(forgotten - stage_.ids.begin());
     stage_.Begin(other, cost::kCopy).ended = site_.Now() + kStopWithin;
   }

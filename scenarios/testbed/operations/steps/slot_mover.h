@@ -2,6 +2,7 @@
 // Moves a tag's slot key by key, as redis-cli does, and goes on with a move that was broken off.
 
 #include <cstddef>
+#include <string_view>
 
 #include "scenarios/testbed/operations/steps/stage.h"
 
@@ -12,5 +13,8 @@ namespace norn::scenarios::workloads {
 bool BeginMove(Stage& stage, size_t tag, size_t to, Duration pause);
 // One more attempt at a move that is open.
 void ContinueMove(Stage& stage, size_t tag, Duration pause = {});
+// Call it before `node` is sent CLUSTER FORGET `id`. If the node moves a slot key by key to that one, the command closes the slot
+// without the keys that have moved, as CLUSTER SETSLOT STABLE does, and at the same cost.
+void NoteMovesClosedByForget(Stage& stage, size_t node, std::string_view id);
 
 }  // namespace norn::scenarios::workloads
