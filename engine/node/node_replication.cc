@@ -193,10 +193,10 @@ StreamOffset NodeReplication::WriteOffsetOf(Session& session) {
   return session.write_offset;
 }
 
-SnapshotFields NodeReplication::HistoryFields() const {
+SnapshotFields NodeReplication::HistoryFields() {
   SnapshotFields fields;
   if (stream_ != nullptr && stream_->active()) {
-    const ResumePoint point = stream_->resume_point();
+    const ResumePoint point = stream_->CutSnapshot();
     const bool selected = stream_->stream_db() || point.db != DbIndex{0};
     fields = {{"repl-stream-db", selected ? std::to_string(point.db.value) : "-1"},
               {"repl-id", point.id},

@@ -41,8 +41,9 @@ class NodeReplication : public ReplicationHost, private JournalListener, private
 
   const ReplicationGates& gates() const { return gates_; }
   PrimaryStream* stream() const { return stream_; }  // null before Attach
-  // repl-id, repl-offset and repl-stream-db, when there is a history to tell of; in a cluster, the term history.
-  SnapshotFields HistoryFields() const;
+  // repl-id, repl-offset and repl-stream-db, when there is a history to tell of; in a cluster, the term history. Call it at a
+  // snapshot's cut.
+  SnapshotFields HistoryFields();
   // The node will follow somebody from the start, though `replicaof` does not say so. Before the data is read.
   void SetStartsAsReplica() { starts_as_replica_ = true; }
   // For a cluster, which decides about the term history. Set them before the data is loaded.

@@ -37,6 +37,12 @@ ResumePoint PrimaryStream::resume_point() const {
   return {.id = lineage_.id(), .offset = offset(), .db = stream_db_.value_or(DbIndex{0})};
 }
 
+ResumePoint PrimaryStream::CutSnapshot() { return *(last_cut_ = resume_point()); }
+
+std::string PrimaryStream::SnapshotIdFor(StreamOffset end) const {
+  return last_cut_ && end <= last_cut_->offset ? last_cut_->id : resume_point().id;
+}
+
 void PrimaryStream::Append(DbIndex db, std::string_view resp) {
   if (following_) return;
   if (active_ && stream_db_ != db) {
@@ -86,6 +92,7 @@ void PrimaryStream::Deactivate() {
   backlog_.Start(offset());
   active_ = false;
   restored_.reset();
+  last_cut_.reset();
   stream_db_.reset();
 }
 
@@ -139,6 +146,7 @@ void PrimaryStream::AdoptFullCopy(std::string primary_id, StreamOffset at, DbInd
   backlog_.Start(at);
   redis_spans_ = RedisSpans();
   translated_end_ = 0;
+  last_cut_.reset();
   active_ = true;
   diverged_ = false;
   stream_db_ = db;
@@ -149,6 +157,7 @@ void PrimaryStream::LeaveHistory() {
   CHECK(feeds_.empty());
   lineage_.Renew(NewId());
   terms_.Invalidate();
+  last_cut_.reset();
   backlog_.Start(offset());
 }
 

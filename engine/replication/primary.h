@@ -56,6 +56,11 @@ class PrimaryStream {
   std::optional<DbIndex> stream_db() const { return stream_db_; }
   // Where the data stands, for this node's files. It is the loaded point until the id that RestoreAsPrimary drew is in use.
   ResumePoint resume_point() const;
+  // Returns resume_point() for a snapshot that is cut now.
+  ResumePoint CutSnapshot();
+  // Returns the replication id of a snapshot that has the writes up to `end`: that of the last snapshot if it has them, because a new
+  // term changes the id without a write. Otherwise the present id.
+  std::string SnapshotIdFor(StreamOffset end) const;
   // The data has a change that the stream lacks, so a restart must not resume. It ends with a full sync or a history without a past.
   bool diverged() const { return diverged_; }
   void MarkDiverged() {
@@ -170,6 +175,7 @@ class PrimaryStream {
   bool diverged_ = false;
   uint64_t divergences_ = 0;
   std::optional<ResumePoint> restored_;  // by RestoreAsPrimary, while no replica knows the new id
+  std::optional<ResumePoint> last_cut_;  // while the data continues that snapshot's
   Backlog backlog_;
   Lineage lineage_;
   TermHistory terms_;

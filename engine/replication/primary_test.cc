@@ -108,6 +108,19 @@ TEST_F(PrimaryStreamTest, APromotedReplicaServesTheOldHistory) {
             "56789*2\r\n$6\r\nSELECT\r\n$1\r\n3\r\n" + std::string(kIncr));
 }
 
+TEST_F(PrimaryStreamTest, ASnapshotKeepsItsIdUntilAWriteOrAFullCopy) {
+  const std::string first(40, 'a');
+  const std::string second(40, 'b');
+  stream_.Demote();
+  stream_.AdoptFullCopy(first, 500, DbIndex{0});
+  EXPECT_EQ(stream_.CutSnapshot().id, first);
+  stream_.AdoptContinue(second);
+  EXPECT_EQ(stream_.SnapshotIdFor(500), first);
+  EXPECT_EQ(stream_.SnapshotIdFor(501), second);
+  stream_.AdoptFullCopy(second, 400, DbIndex{0});
+  EXPECT_EQ(stream_.SnapshotIdFor(400), second);
+}
+
 TEST_F(PrimaryStreamTest, AFeedKeepsItsBytesUntilTheyAreReadOrSpooled) {
   stream_.Activate();
   stream_.StartFeed(replica_, 0);

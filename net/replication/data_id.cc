@@ -393,7 +393,7 @@ void DataId::Seal(StreamOffset end) {
   const Turn turn(*this);
   const absl::Status status =
       logs ? Vouch(id_, TakeMarks(Claim::kSynced))
-           : Write(fmt::format("snapshot {} {} {}\n", id_, stream_.resume_point().id, end));
+           : Write(fmt::format("snapshot {} {} {}\n", id_, stream_.SnapshotIdFor(end), end));
   if (!status.ok())
     node_.state(0).log.Warning("Could not write {}: {}", state_file_.path(), MessageOf(status));
 }
