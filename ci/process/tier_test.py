@@ -158,6 +158,19 @@ class OneNode(ReplicationCase):
         self.assertTrue(holds(plain, 10_000) and holds(tiered, 10_000))
         self.assertLess(peak_bytes(tiered), MEMORY_LIMIT)
 
+    def test_a_load_moves_values_as_the_memory_limit_requires(self) -> None:
+        flags = {**tier_flags(self), "maxmemory": str(MEMORY_LIMIT - MIB)}
+        replica = self.serve(flags, threads=16)
+        self.attach(replica, self.filled(25_000).port)
+        self.assertTrue(holds(replica, 25_000))
+
+    def test_the_replay_of_an_aof_moves_values_as_the_memory_limit_requires(self) -> None:
+        flags = {**tier_flags(self), "appendonly": "yes", "auto-aof-rewrite-percentage": "0"}
+        server = self.start(flags)
+        self.assertEqual(set(fill(server, 25_000)), {"OK"})
+        self.assertEqual(server.stop(), 0)
+        self.assertTrue(holds(self.start({**flags, "maxmemory": str(MEMORY_LIMIT - MIB)}), 25_000))
+
     def test_a_replica_without_room_refuses_the_full_sync(self) -> None:
         replica = self.serve({"maxmemory": "12mb", "memory-limit": "60mb"})
         replica.ask("REPLICAOF", HOST, self.filled().port)

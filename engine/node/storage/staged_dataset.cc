@@ -196,14 +196,12 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
       Recompress(pointers_, Strings::kPlain, state_->env.executor());
     }
     absl::Status fits = CheckMemory(bytes);
-    if (fits.ok() || !compresses()) return fits;
-    // Entry pools have taken over the dirty pages of plain values.
+    if (fits.ok() || (!compresses() && states_[0]->tier == nullptr)) return fits;
+    // Entry pools have taken over the dirty pages of values that were compressed or moved.
     loader.Settle();
-    Compact();
-    while (!(fits = CheckMemory(bytes + kCompactedRoomBytesMin)).ok() && recompressions-- > 0) {
+    while (!(fits = MakeRoom(bytes)).ok() && compresses() && recompressions-- > 0) {
       states_[0]->log.Notice("Memory is short: compressing the loaded values again");
       Recompress(pointers_, Strings::kAll, state_->env.executor());
-      Compact();
     }
     return fits;
   });
@@ -236,7 +234,20 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
 void StagedDataset::MoveToTier() {
   const uint64_t maxmemory = states_[0]->options().maxmemory;
   if (states_[0]->tier == nullptr || maxmemory == 0) return;
-  states_[0]->tier_worker->MoveStaged(pointers_, tier_pass_, maxmemory / 10 * 9);
+  states_[0]->tier_worker->MoveStaged(pointers_, tier_pass_,
+                                      std::min(maxmemory / 10 * 9, tier_from_bytes_));
+}
+
+absl::Status StagedDataset::MakeRoom(uint64_t more_bytes) {
+  for (;;) {
+    const uint64_t used_bytes = UsedBytes();
+    tier_from_bytes_ = std::min(tier_from_bytes_, used_bytes / 8 * 7);
+    MoveToTier();
+    const bool has_moved = UsedBytes() < used_bytes;
+    Compact();
+    absl::Status fits = CheckMemory(more_bytes + kCompactedRoomBytesMin);
+    if (fits.ok() || !has_moved) return fits;
+  }
 }
 
 absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
@@ -267,7 +278,8 @@ absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
   }
   allocator->ReleaseFreedPages();
   if (fits()) return absl::OkStatus();
-  if (compresses()) {  // the executors that help have cached the blocks of plain values
+  // Other executors have cached the blocks of the values that they compressed or moved.
+  if (compresses() || states_[0]->tier != nullptr) {
     env::Executor& executor = state_->env.executor();
     OnEveryExecutor(executor, static_cast<uint32_t>(executor.Count()),
                     [allocator](uint32_t) { allocator->ReleaseFreedPages(); });
@@ -433,8 +445,7 @@ absl::Status StagedDataset::Run(std::span<const std::string_view> words) {
     MoveToTier();
     const uint64_t bytes = std::exchange(unchecked_bytes_, 0);
     if (!CheckMemory(bytes).ok()) {
-      Compact();
-      if (absl::Status fits = CheckMemory(bytes + kCompactedRoomBytesMin); !fits.ok()) return fits;
+      if (absl::Status fits = MakeRoom(bytes); !fits.ok()) return fits;
     }
   }
   CommandRef command{

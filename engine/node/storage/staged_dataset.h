@@ -82,13 +82,16 @@ class StagedDataset {
   absl::Status CheckMemory(uint64_t more_bytes);
   // Frees what the commands of a log have deleted, and closes the holes. Parks.
   void Compact();
-  // Moves values to tier-dir, if the node has one, while the dataset is close to maxmemory. Parks.
+  // Moves values to tier-dir, if the node has one, while the dataset is close to maxmemory, or above tier_from_bytes_. Parks.
   void MoveToTier();
+  // For when CheckMemory has failed: moves further values to tier-dir and compacts, until that passes or no value moves. Parks.
+  absl::Status MakeRoom(uint64_t more_bytes);
 
   ExecutorState* const* states_;
   std::vector<std::unique_ptr<Keyspace>> keyspaces_;
   std::vector<Keyspace*> pointers_;
   MoverPass tier_pass_;
+  uint64_t tier_from_bytes_ = UINT64_MAX;  // lowered where the memory limit comes before maxmemory
   // An executor's state of its own, so that commands run on these keyspaces and count nowhere.
   std::unique_ptr<ExecutorState> state_;
   std::optional<IndexService> indexes_;
