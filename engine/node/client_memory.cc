@@ -46,7 +46,7 @@ Found Look(ClientRegistry& clients, uint32_t executor) {
 uint64_t ClientMemoryBytes(ClientRegistry& clients, ReplicaBuffers replicas) {
   const ClientCounts& counts = clients.Count();
   const bool all = replicas == ReplicaBuffers::kCount;
-  return counts.memory_bytes - (all ? 0 : counts.replica_memory_bytes);
+  return all ? counts.memory_bytes : counts.memory_bytes_without_replicas();
 }
 
 uint64_t ClientMemoryLimit(const config::Options& options) {

@@ -285,7 +285,7 @@ void Cron::CountClientMemory() {
 // Growth is counted at the next sample. Freed buffers stop counting at once, because writes would
 // otherwise be refused, or evict keys, for memory that is free.
 void Cron::UncountReleasedBuffers(const ClientCounts& totals) {
-  const uint64_t held = totals.memory_bytes - totals.replica_memory_bytes;
+  const uint64_t held = totals.memory_bytes_without_replicas();
   if (held >= counted_buffer_bytes_) return;
   if (NORN_PLANTED("gone-clients")) return;
   const uint64_t released = std::exchange(counted_buffer_bytes_, held) - held;

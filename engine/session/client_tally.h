@@ -8,6 +8,8 @@
 namespace norn {
 
 struct ClientCounts {
+  uint64_t memory_bytes_without_replicas() const { return memory_bytes - replica_memory_bytes; }
+
   uint64_t memory_bytes = 0;
   uint64_t replica_memory_bytes = 0;  // the replicas' part of that
   uint32_t connected = 0;
