@@ -30,6 +30,9 @@ class Mixed(PeerCase):
                  expect="New node added correctly")
         servers.append(coming)
         wait_for(lambda: linked(coming), "the new node has a copy", 60)
+        self.await_membership(servers)
+
+    def await_membership(self, servers):
         # A vote is asked for once, of those who are known by then, and given to who is known, as a replica of that primary.
         wait_for(lambda: all(self.knows(server, len(servers)) for server in servers), "all know each other", 30)
         self.await_agreement(servers)
@@ -139,6 +142,7 @@ class Mixed(PeerCase):
         replicas = [self.kind_of_node(second) for _ in range(3)]
         servers = primaries + replicas
         self.create(servers, 1)
+        self.await_membership(servers)
         client = Client(servers)
         self.addCleanup(client.close)
         for i in range(60):
@@ -159,6 +163,7 @@ class Mixed(PeerCase):
         again = self.again(primaries[0], self.flags_of(first))
         wait_for(lambda: linked(again), "the killed one follows", 60)
         wait_for(lambda: again.ask("DBSIZE") == follower.ask("DBSIZE"), "and has everything")
+        self.await_membership([*living, again])
         follower.kill()
         wait_for(lambda: me(again).is_primary(), "promoted back", 60)
 
