@@ -48,7 +48,10 @@ ConnectionProfile::ConnectionProfile(const Scenario& scenario, ConnectionStates 
 void ConnectionProfile::DrawFlags() {
   if (prng_.OneIn(3))
     greeting_.push_back({"CLIENT", "SETNAME", std::string(1 + prng_.Below(80), 'n')});
-  if (prng_.OneIn(3)) greeting_.push_back({"CLIENT", "SETINFO", "LIB-NAME", "simulated"});
+  if (prng_.OneIn(3)) {
+    library_ = "simulated";
+    greeting_.push_back({"CLIENT", "SETINFO", "LIB-NAME", library_});
+  }
   if (prng_.OneIn(4)) greeting_.push_back({"CLIENT", "NO-EVICT", "ON"});
   if (prng_.OneIn(4)) greeting_.push_back({"CLIENT", "NO-TOUCH", "ON"});
 }

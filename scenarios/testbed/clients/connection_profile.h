@@ -51,6 +51,8 @@ class ConnectionProfile {
   // The commands that give a new connection the state. They follow the client's own login.
   const std::vector<Words>& greeting() const { return greeting_; }
   bool is_resp3() const { return is_resp3_; }
+  // What it gives to CLIENT SETINFO LIB-NAME, or "". The replies of JSON and filters depend on it.
+  std::string_view library() const { return library_; }
   // Pushes that the client has not asked for may come between its replies.
   bool has_pushes() const { return has_pushes_; }
 
@@ -72,6 +74,7 @@ class ConnectionProfile {
 
   Prng prng_{0};
   std::vector<Words> greeting_;
+  std::string library_;
   bool is_resp3_ = false;
   bool has_pushes_ = false;
   bool splits_requests_ = false;

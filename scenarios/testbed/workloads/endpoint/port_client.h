@@ -52,6 +52,7 @@ class PortClient {
   bool Subscribe(const Words& command);
   // Returns the RESP3 pushes of this connection that have come since the last call.
   std::vector<Reply> TakePushes();
+  const ConnectionProfile& profile() const { return profile_; }
   bool connected() const { return client_.connected(); }
   // The next call connects to any of the nodes.
   void Close() { client_.Close(); }

@@ -107,6 +107,7 @@ class ReplyGeneration {
         window_(stage) {
     reference_.Ask({{"FLUSHALL"}});
     reference_.Ask(greeting_);
+    reference_.SetLibrary(client_.profile().library());
   }
 
   // False: the generation has ended.

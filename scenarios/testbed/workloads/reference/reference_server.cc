@@ -39,6 +39,12 @@ std::string ReferenceServer::address() const {
   return fmt::format("{}:{}", host_.node()->ip(), kServerPort);
 }
 
+void ReferenceServer::SetLibrary(std::string_view name) {
+  if (name == library_) return;
+  library_ = name;
+  CHECK(!AskOne({"CLIENT", "SETINFO", "LIB-NAME", library_}).IsError());
+}
+
 std::vector<Reply> ReferenceServer::Ask(const Commands& commands) {
   const Instant deadline = site_.Now() + kReferenceRepliesWithin;
   std::string bytes;

@@ -2,6 +2,7 @@
 // A single server beside the cluster, on a machine that no fault strikes. It has those options of the scenario that decide replies.
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "scenarios/testbed/run/link.h"
@@ -17,12 +18,15 @@ class ReferenceServer {
   // Returns one reply for each command. A missing one ends the drill.
   std::vector<Reply> Ask(const Commands& commands);
   Reply AskOne(const Words& command) { return std::move(Ask({command})[0]); }
+  // Gives the connection that name of a client library; "": none.
+  void SetLibrary(std::string_view name);
   const ServerHost& host() const { return host_; }
 
  private:
   Site& site_;
   ServerHost& host_;
   net::RespClient client_;
+  std::string library_;
 };
 
 }  // namespace norn::scenarios::workloads
