@@ -207,7 +207,7 @@ void Observer::See(const Sighting& sighting) {
   if (sighting.promoted) SeePromotion(sighting);
   const SeenNode& node = seen_[sighting.node];
   if (node.primary_with_slots) {
-    reigns_.Rules(sighting.node, node.config_epoch, node.slots, seen_.now_ns());
+    reigns_.Rules(sighting.node, node.config_epoch, node.slots, seen_.now_ns(), sighting.promoted);
   } else {
     reigns_.Ends(sighting.node, seen_.now_ns());
   }

@@ -73,6 +73,9 @@ class KeyOrder {
       BuildList(line_.back());
       CheckTimes(line_.back());
     }
+    for (size_t i = 1; i < line_.size(); ++i) {
+      if (IsLateClaim(line_[i], line_[i - 1])) std::swap(line_[i], line_[i - 1]);
+    }
     for (size_t i = 1; i < line_.size(); ++i) Succeed(i);
     for (const ListRead* copy : copies_) CheckCopy(*copy);
     if (line_.empty()) return;
@@ -161,6 +164,17 @@ class KeyOrder {
                       sight.length, sight.write != 0 ? Show(sight.write) : std::string("read"),
                       Seconds(sight.invoke_ns), Show(at)));
     }
+  }
+
+  // The target of a move may be paused after its replica has the claim, and make the claim itself when that replica has replaced it.
+  // Its data is the earlier one, if it was not elected, has taken no write, and has ended outbid by the reign that surrounds its own.
+  bool IsLateClaim(const KeyReign& claim, const KeyReign& around) const {
+    const Reign& inner = reigns_.all()[claim.reign];
+    const Reign& outer = reigns_.all()[around.reign];
+    const auto is_read = [](const Sight& sight) { return sight.read != nullptr; };
+    return !inner.by_promotion && std::ranges::all_of(claim.sights, is_read) &&
+           outer.begin_ns < inner.begin_ns && inner.end_ns < outer.end_ns &&
+           reigns_.EpochOf(outer.node, inner.end_ns) > inner.epoch;
   }
 
   // From the reign before to this one.

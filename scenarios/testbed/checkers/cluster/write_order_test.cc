@@ -162,6 +162,25 @@ TEST_F(WriteOrder, AWriteBeforeAReelectionThatTheWinnerLackedMayNotComeBack) {
   EXPECT_EQ(Verdict(), "no_resurrection ");
 }
 
+TEST_F(WriteOrder, APrimaryThatClaimsLateLosesNothingUnlessItWasElected) {
+  constexpr NodeNumber kPaused = 2;
+  const WriteId first = Write(kOld, 1);
+  FailsOver();
+  const WriteId second = Write(kNew, 2);
+  const auto verdict = [&](bool is_promotion, uint64_t epoch) {
+    reigns_.Rules(kPaused, epoch, cluster::SlotSet::All(), Tick(), is_promotion);
+    Read(kPaused, {first});
+    Rules(kNew, epoch + 1);
+    Ends(kPaused);
+    Ends(kNew);
+    Rules(kNew, epoch + 2);
+    Read(kNew, {first, second});
+    return Verdict();
+  };
+  EXPECT_EQ(verdict(/*is_promotion=*/false, 3), "");
+  EXPECT_EQ(verdict(/*is_promotion=*/true, 6), "no_resurrection ");
+}
+
 TEST_F(WriteOrder, AWriteThatComesBackAfterTheCheckedTimeNeedsNoCause) {
   const WriteId first = Write(kOld, 1);
   const WriteId second = Write(kOld, 2);

@@ -12,7 +12,8 @@ constexpr int64_t kGraceNs = 10'000'000;
 
 }  // namespace
 
-void Reigns::Rules(NodeNumber node, uint64_t epoch, const cluster::SlotSet& slots, int64_t now_ns) {
+void Reigns::Rules(NodeNumber node, uint64_t epoch, const cluster::SlotSet& slots, int64_t now_ns,
+                   bool is_promotion) {
   if (EpochOf(node, now_ns) != epoch) epochs_[node][now_ns] = epoch;
   Ruling& ruling = ruling_.try_emplace(node, Ruling()).first->second;
   cluster::SlotSet had;
@@ -25,7 +26,7 @@ void Reigns::Rules(NodeNumber node, uint64_t epoch, const cluster::SlotSet& slot
   if (gained.empty()) return;
   ruling.reigns.push_back(reigns_.size());
   of_node_[node].push_back(reigns_.size());
-  reigns_.push_back({node, epoch, now_ns, kNeverNs, gained});
+  reigns_.push_back({node, epoch, now_ns, kNeverNs, gained, is_promotion});
 }
 
 // Their part of each reign becomes one of its own that is over.

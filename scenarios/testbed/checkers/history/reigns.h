@@ -21,12 +21,14 @@ struct Reign {
   int64_t begin_ns = 0;
   int64_t end_ns = kNeverNs;
   cluster::SlotSet slots;
+  bool by_promotion = true;  // false: a primary has started, or has got the slots by a move
 };
 
 class Reigns {
  public:
   // The node is a primary with these slots.
-  void Rules(NodeNumber node, uint64_t epoch, const cluster::SlotSet& slots, int64_t now_ns);
+  void Rules(NodeNumber node, uint64_t epoch, const cluster::SlotSet& slots, int64_t now_ns,
+             bool is_promotion = true);
   // It is none any more, or gone.
   void Ends(NodeNumber node, int64_t now_ns);
   // Somebody began to move the slot to another shard; `by_key`: key by key.
