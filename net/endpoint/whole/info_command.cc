@@ -112,7 +112,7 @@ absl::Status CountKeysOnce(Request& request, Instant deadline, InfoPage::Section
   return absl::OkStatus();
 }
 
-// The keys of a single shard are not counted again, and a primary that has restarted without its data answers INFO. It answers no read.
+// With cluster-single-shard the keys are not counted again, and a primary that has restarted without its data answers INFO. It answers no read.
 absl::Status AwaitServingPrimary(Request& request, const MapNode& shard, Instant deadline) {
   Call call{.to = Target::PrimaryOf(shard.slots[0].first), .args = {"DBSIZE"}, .as_node = true};
   request.Ask({&call, 1}, deadline);
@@ -124,7 +124,9 @@ absl::Status TakeTotals(Request& request, InfoPage* page) {
   Hub& hub = request.hub();
   const Instant deadline = hub.state().env.clock().Now() + kInfoPatience;
   const std::shared_ptr<const ClusterMap> map = hub.shared_map();
-  if (map->shards().size() == 1 && page->Find("Keyspace") != nullptr) {
+  // Any other cluster counts by slot, also with one shard: its primary may still hide the keys of its last import.
+  const bool counts_by_slot = !hub.state().options().cluster_single_shard;
+  if (!counts_by_slot && !map->shards().empty() && page->Find("Keyspace") != nullptr) {
     absl::Status serves = AwaitServingPrimary(request, *map->shards().front(), deadline);
     if (!serves.ok()) return serves;
   }
@@ -141,7 +143,7 @@ absl::Status TakeTotals(Request& request, InfoPage* page) {
     std::ranges::sort(keyspace->fields, {}, [](const InfoPage::Field& field) {
       return std::pair(field.name.size(), field.name);
     });
-    if (map->shards().size() > 1) return CountKeysOnce(request, deadline, keyspace);
+    if (counts_by_slot) return CountKeysOnce(request, deadline, keyspace);
   }
   return absl::OkStatus();
 }
