@@ -175,7 +175,7 @@ class PrimaryStream {
   bool diverged_ = false;
   uint64_t divergences_ = 0;
   std::optional<ResumePoint> restored_;  // by RestoreAsPrimary, while no replica knows the new id
-  std::optional<ResumePoint> last_cut_;  // while the data continues that snapshot's
+  std::optional<ResumePoint> last_cut_;  // of the last snapshot, until the data is replaced
   Backlog backlog_;
   Lineage lineage_;
   TermHistory terms_;

@@ -91,7 +91,7 @@ class StagedDataset {
   std::vector<std::unique_ptr<Keyspace>> keyspaces_;
   std::vector<Keyspace*> pointers_;
   MoverPass tier_pass_;
-  uint64_t tier_from_bytes_ = UINT64_MAX;  // lowered where the memory limit comes before maxmemory
+  uint64_t tier_from_bytes_ = UINT64_MAX;  // MoveToTier's threshold, which MakeRoom lowers
   // An executor's state of its own, so that commands run on these keyspaces and count nowhere.
   std::unique_ptr<ExecutorState> state_;
   std::optional<IndexService> indexes_;

@@ -124,7 +124,7 @@ absl::Status TakeTotals(Request& request, InfoPage* page) {
   Hub& hub = request.hub();
   const Instant deadline = hub.state().env.clock().Now() + kInfoPatience;
   const std::shared_ptr<const ClusterMap> map = hub.shared_map();
-  // Any other cluster counts by slot, also with one shard: its primary may still hide the keys of its last import.
+  // Keys are counted by slot even if one shard has all slots: its primary's INFO leaves out an import that is not committed yet.
   const bool counts_by_slot = !hub.state().options().cluster_single_shard;
   if (!counts_by_slot && !map->shards().empty() && page->Find("Keyspace") != nullptr) {
     absl::Status serves = AwaitServingPrimary(request, *map->shards().front(), deadline);

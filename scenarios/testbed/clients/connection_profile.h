@@ -51,7 +51,7 @@ class ConnectionProfile {
   // The commands that give a new connection the state. They follow the client's own login.
   const std::vector<Words>& greeting() const { return greeting_; }
   bool is_resp3() const { return is_resp3_; }
-  // What it gives to CLIENT SETINFO LIB-NAME, or "". The replies of JSON and filters depend on it.
+  // The name that the greeting gives to CLIENT SETINFO LIB-NAME, or "". The replies of JSON and filters depend on it.
   std::string_view library() const { return library_; }
   // Pushes that the client has not asked for may come between its replies.
   bool has_pushes() const { return has_pushes_; }
