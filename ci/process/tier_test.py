@@ -171,6 +171,28 @@ class OneNode(ReplicationCase):
         self.assertEqual(server.stop(), 0)
         self.assertTrue(holds(self.start({**flags, "maxmemory": str(MEMORY_LIMIT - MIB)}), 25_000))
 
+    def test_a_load_leaves_the_file_to_values_that_are_not_compressed(self) -> None:
+        primary = self.serve({})
+        noise = random.Random(2)
+        values = {f"noise{number}": noise.randbytes(4000) for number in range(5000)}
+        pages = {f"page{number}": noise.randbytes(1000) * 30 for number in range(4000)}  # 120 MB in the file, and under 5 MB in memory
+        run_all(primary, (["SET", *item] for item in (values | pages).items()))
+        replica = self.serve({**tier_flags(self, "40mb"), "value-compression": "yes"})
+        self.attach(replica, primary.port)
+        self.assertGreater(figure(replica, "compressed_values"), 3300)  # up to 400 may leave after the load, as unused values
+        self.assertTrue(run_all(replica, (["GET", key] for key in values)) == list(values.values()))
+        self.assertEqual(replica.ask("GET", "page7"), pages["page7"])
+
+    def test_a_replay_stops_moving_compressed_values_when_others_arrive(self) -> None:
+        flags = {"appendonly": "yes", "auto-aof-rewrite-percentage": "0", "value-compression": "yes"}
+        server, noise = self.start(flags), random.Random(3)
+        run_all(server, (["SET", f"page{number}", noise.randbytes(2000) * 8] for number in range(5500)))  # just above maxmemory
+        run_all(server, (["SET", f"noise{number}", noise.randbytes(4000)] for number in range(8000)))
+        self.assertEqual(server.stop(), 0)
+        server = self.start({**flags, **tier_flags(self)})
+        self.assertEqual(server.ask("DBSIZE"), 13_500)
+        self.assertGreater(figure(server, "compressed_values"), 3500)
+
     def test_a_replica_without_room_refuses_the_full_sync(self) -> None:
         replica = self.serve({"maxmemory": "12mb", "memory-limit": "60mb"})
         replica.ask("REPLICAOF", HOST, self.filled().port)

@@ -133,7 +133,8 @@ bool ColdMover::Copy(Keyspace& keyspace, const Entry& entry, MoverPass& pass, Bl
   const size_t movable_bytes = entry.MovableEmbeddedBytes() + store_.MovableOutsideBytes(entry);
   if (movable_bytes == 0 && (pass.takes != MoverPass::Takes::kAll || !store_.Takes(entry)))
     return false;
-  if (FieldExpiryOf(entry) != kNoDeadline) {
+  if (FieldExpiryOf(entry) != kNoDeadline ||
+      (pass.takes == MoverPass::Takes::kUncompressed && entry.IsCompressed())) {
     pass.pinned_bytes += movable_bytes;
     return false;
   }

@@ -47,9 +47,10 @@ class MoverDataset {
 // The position and the results of a pass over all keys of a dataset.
 struct MoverPass {
   enum class Takes : uint8_t {
-    kIdle,     // movable values that no command has used since the last pass
-    kMovable,  // also those that were used
-    kAll,      // also short values; for tests
+    kIdle,          // movable values that no command has used since the last pass
+    kMovable,       // also those that were used
+    kUncompressed,  // as kMovable, but compressed strings count as pinned
+    kAll,           // as kMovable, and short values; for tests
   };
 
   Takes takes = Takes::kIdle;

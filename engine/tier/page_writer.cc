@@ -116,10 +116,11 @@ void PageWriter::ForgetAttempts() {
 void PageWriter::ForEachRecord(size_t page,
                                absl::FunctionRef<void(ColdAddress, const Record&)> visit) {
   const uint64_t offset = uint64_t{page} * file_.page_bytes();
-  const SectorBuffer buffer(pages_[page].written_bytes);
-  if (!file_.ReadRaw(offset, buffer.bytes()).ok()) return file_.Add(Counter::kReadErrors, 1);
-  for (size_t at = 0; at < buffer.bytes().size();) {
-    const std::string_view rest = buffer.view().substr(at);
+  if (!page_buffer_) page_buffer_.emplace(file_.page_bytes());
+  const std::span<char> bytes = page_buffer_->bytes().first(pages_[page].written_bytes);
+  if (!file_.ReadRaw(offset, bytes).ok()) return file_.Add(Counter::kReadErrors, 1);
+  for (size_t at = 0; at < bytes.size();) {
+    const std::string_view rest(bytes.data() + at, bytes.size() - at);
     if (StartsWithPadding(rest)) {
       at = RoundUpToSector(at + 1);
       continue;

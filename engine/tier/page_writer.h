@@ -63,6 +63,8 @@ class PageWriter {
   std::optional<size_t> open_;
   std::optional<size_t> unfinished_;
   size_t survey_at_ = 0;
+  // ForEachRecord keeps its buffer: a new one for each page would often take new resident memory.
+  std::optional<SectorBuffer> page_buffer_;
 };
 
 }  // namespace norn::tier

@@ -245,8 +245,7 @@ void TierWorker::MoveStaged(std::span<Keyspace* const> keyspaces, MoverPass& pas
   OnExecutorFiber(executor, state_.index, [&] {
     LoadedDataset staged(keyspaces, executor);
     for (int failures = 0; failures < kLastingFailures && needs_moves();) {
-      if (pass.ended) pass = {};
-      pass.takes = MoverPass::Takes::kMovable;
+      if (pass.ended) pass = {.takes = pass.takes};
       const bool has_failed = !MoveSome(&staged, pass).ok();
       if (has_failed || (pass.ended && pass.moved_values == 0)) ++failures;
     }

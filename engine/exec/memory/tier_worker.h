@@ -28,7 +28,8 @@ class TierWorker {
   void MoveAll();
 
   // Moves values of a dataset that is being loaded, until its memory is below `bytes_max` or no
-  // value can leave. `pass` is the dataset's own. No other fiber may use the keyspaces meanwhile.
+  // value that the pass takes can leave. `pass` is the dataset's own, and begins again when it has
+  // ended. No other fiber may use the keyspaces meanwhile.
   // Does nothing before Open, as in a tool that only checks a file.
   void MoveStaged(std::span<Keyspace* const> keyspaces, MoverPass& pass, uint64_t bytes_max);
 

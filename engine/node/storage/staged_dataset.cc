@@ -234,8 +234,20 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
 void StagedDataset::MoveToTier() {
   const uint64_t maxmemory = states_[0]->options().maxmemory;
   if (states_[0]->tier == nullptr || maxmemory == 0) return;
-  states_[0]->tier_worker->MoveStaged(pointers_, tier_pass_,
-                                      std::min(maxmemory / 10 * 9, tier_from_bytes_));
+  const uint64_t bytes_max = std::min(maxmemory / 10 * 9, tier_from_bytes_);
+  TierWorker& worker = *states_[0]->tier_worker;
+  if (compresses()) {
+    uint64_t compressed_bytes = 0;
+    for (const Keyspace* const keyspace : pointers_)
+      compressed_bytes += keyspace->Compressed().stored_bytes;
+    // What an ended pass has found pinned changes as compressed strings arrive and leave.
+    const uint64_t before = std::exchange(compressed_bytes_, compressed_bytes);
+    uint64_t& pinned_bytes = uncompressed_pass_.pinned_bytes;
+    if (uncompressed_pass_.ended)
+      pinned_bytes = SaturatingSub(pinned_bytes + compressed_bytes, before);
+    worker.MoveStaged(pointers_, uncompressed_pass_, bytes_max);
+  }
+  worker.MoveStaged(pointers_, movable_pass_, bytes_max);
 }
 
 absl::Status StagedDataset::MakeRoom(uint64_t more_bytes) {
@@ -254,6 +266,8 @@ absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
   const config::Options& options = states_[0]->options();
   env::Allocator* const allocator = env::Allocator::Of(state_->env);
   const uint64_t resident = allocator == nullptr ? 0 : allocator->ResidentBytes();
+  // The moves that make room may first have to read a page of the file.
+  if (states_[0]->tier != nullptr) more_bytes += states_[0]->tier->store().file().page_bytes();
   uint64_t limit = config::MemoryLimit(options);
   uint64_t bytes_max = config::ThresholdsOf(options).load_bytes;
   // Without maxmemory nothing has kept the data below memory-limit, so only the kernel's limit stops a load.

@@ -90,7 +90,10 @@ class StagedDataset {
   ExecutorState* const* states_;
   std::vector<std::unique_ptr<Keyspace>> keyspaces_;
   std::vector<Keyspace*> pointers_;
-  MoverPass tier_pass_;
+  // A compressed string takes its whole length in the file, so it leaves only if the other values do not free enough.
+  MoverPass uncompressed_pass_{.takes = MoverPass::Takes::kUncompressed};
+  MoverPass movable_pass_{.takes = MoverPass::Takes::kMovable};
+  uint64_t compressed_bytes_ = 0;          // in memory, when MoveToTier last began
   uint64_t tier_from_bytes_ = UINT64_MAX;  // MoveToTier's threshold, which MakeRoom lowers
   // An executor's state of its own, so that commands run on these keyspaces and count nowhere.
   std::unique_ptr<ExecutorState> state_;
