@@ -56,6 +56,20 @@ std::string_view WhyPassedOver(const ClusterNode& member, bool answers) {
                                         : "is silent, and may have later writes";
 }
 
+// Up to 0.3.0, no asynchronous replica stands against a primary that is up, and no voter supports one that does. 0.4.0 shows the same
+// level. A node that has not reported may be of any release.
+bool CanReplaceLivePrimary(const Topology& view, const ClusterNode& replica) {
+  const auto is_able = [&](const ClusterNode& node) {
+    return &node == &view.self() || !HasReported(node) ||
+           node.told.norn_level > LevelOf(Feature::kSyncSets);
+  };
+  uint32_t unable_votes = 0;
+  for (const auto& [id, node] : view.nodes())
+    unable_votes += is_able(node) ? 0 : view.voters().VotesOf(node);
+  const Electorate& electorate = view.voters().electorate();
+  return is_able(replica) && unable_votes + electorate.quorum() <= electorate.size;
+}
+
 // Keeps in `since` from when the condition has held.
 void TrackSince(bool condition, std::optional<Instant>& since, Instant now) {
   since = condition ? std::optional(since.value_or(now)) : std::nullopt;
@@ -324,7 +338,10 @@ ShardRecovery::Wait ShardRecovery::WaitFor(const ClusterNode& member, Instant no
                          !member.is_primary() && !member.told.no_failover;
   if (!may_take_over || !(IsEligible(member) || is_in_set)) return Wait::kNone;
   TrackSince(true, yields_since_, now);
-  const Duration yield_max = IsEligible(member) ? patience : kElectionMax;
+  // Other voters elect it only if they had found this primary failed before its start.
+  const bool is_electable = IsEligible(member) && (!context_.self().is_primary() ||
+                                                   CanReplaceLivePrimary(*context_.view, member));
+  const Duration yield_max = is_electable ? patience : kElectionMax;
   return TimeSince(yields_since_, now) <= yield_max ? Wait::kMemberAhead : Wait::kNone;
 }
 
