@@ -94,7 +94,7 @@ std::set<cluster::NodeId> VerdictsTold::ListenersOf(NodeNumber by) const {
   // Its messages wait behind a save of nodes.conf (A1 of member.h), and its log line does not.
   const bool saves = seen_.view(by)->saved_version() < seen_.view(by)->file_version();
   const auto& disk = seen_.host(by).disk().counters();
-  if (saves && (disk.slowed > 0 || disk.failed_syncs > 0)) return listeners;
+  if (saves && disk.slowed + disk.failed_syncs + disk.full > 0) return listeners;
   for (const cluster::NodeId& id : seen_.view(by)->LinkedTo()) {
     const std::optional<NodeNumber> other = seen_.NumberOf(id);
     const bool is_lost = other && seen_.Runs(*other) && seen_.HasHalfOpen(by, *other);
