@@ -10,6 +10,7 @@
 #include "scenarios/testbed/run/site_faults.h"
 #include "scenarios/testbed/workloads/endpoint/port_client.h"
 #include "scenarios/testbed/workloads/models/moving_cluster.h"
+#include "sim/fabric.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -181,15 +182,18 @@ class MeteringDrill {
   }
 
   void RunAsQuick(Instant until) {
+    // With backoff, a new connection whose SYN a fault has dropped waits for the next one.
+    const Duration resend =
+        site_.scenario().network.backoff ? sim::FabricOptions().syn_retry : Duration();
+    const Duration reply_max = HasFaults(site_) ? kStalledReplyMax + resend : kUnslowedReplyMax;
     while (site_.Now() < until) {
       PortClient client = ClientOf("quick");
       const Instant began = site_.Now();
       Run(client, Fill("GET #a;GET %a"));
       const Duration took = site_.Now() - began;
-      site_.Judge(CheckId::kOptionsHold,
-                  took < (HasFaults(site_) ? kStalledReplyMax : kUnslowedReplyMax)
-                      ? ""
-                      : fmt::format("a user without a rate waits {} ms", took.millis()));
+      site_.Judge(
+          CheckId::kOptionsHold,
+          took < reply_max ? "" : fmt::format("a user without a rate waits {} ms", took.millis()));
       site_.Sleep(Duration::Millis(100));
     }
   }
