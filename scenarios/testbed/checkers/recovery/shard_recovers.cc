@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 #include "scenarios/testbed/checkers/checker.h"
 #include "scenarios/testbed/checkers/cluster/cache_shard.h"
 #include "scenarios/testbed/checkers/cluster/findable.h"
@@ -56,11 +57,22 @@ class ShardRecoversChecker final : public Checker {
   }
 
   void OnNodeEnd(size_t node) override {
-    if (!context_.has_log || context_.hosts[node]->machine_died())
+    const ServerHost& host = *context_.hosts[node];
+    if (!context_.has_log || host.machine_died() || LosesDataIdInLoadedEngine(host))
       current_.erase(static_cast<NodeNumber>(node));
   }
 
  private:
+  // The engine of another release gets no cache ids from the simulator (engine/env/page_cache.h), so only a synced log vouches for it.
+  static bool LosesDataIdInLoadedEngine(const ServerHost& host) {
+    const std::string next_release = host.Option(kReleaseOption);
+    const std::string sync_replicas = host.Option("target-sync-replicas");
+    const bool is_loaded =
+        host.release() != kThisRelease || (!next_release.empty() && next_release != kThisRelease);
+    return is_loaded && !host.is_told_to_end() && !sync_replicas.empty() && sync_replicas != "0" &&
+           host.Option("appendfsync") != "always";
+  }
+
   void NoteCurrent(NodeNumber node) {
     const RecoveryTracker::Win* const win = tracker_.LastWinOfShard(node);
     if (win == nullptr || !IsHealthy(win->node)) return;
