@@ -544,7 +544,14 @@ bool ScriptSteps::Send(size_t node, const Words& command) {
     if (listed.empty() || (listed[0].primary && !listed[0].slots.empty())) costs |= cost::kRuin;
   }
   const bool forgets = words.size() == 3 && WordIs(words[1], "forget");
-  if (forgets) NoteMovesClosedByForget(stage_, node, words[2]);
+  // Forgetting the target of a key-by-key move closes the slot without the keys that have moved, as SETSLOT STABLE does.
+  std::vector<Disruption*> closed_moves;
+  for (const SlotId slot :
+       forgets ? SlotsMovingTo(stage_, node, words[2]) : std::vector<SlotId>()) {
+    Disruption& closed = *closed_moves.emplace_back(&stage_.Begin(node, cost::kRuin));
+    closed.slots = {slot, slot};
+    closed.ended = site_.Now();
+  }
   // It may take effect before the reply is here.
   Disruption& disruption =
       stage_.Begin(node, costs | ((costs & cost::kOverrules) != 0 ? cost::kWarned : 0));
@@ -553,7 +560,10 @@ bool ScriptSteps::Send(size_t node, const Words& command) {
   stage_.Tell(StepOutcome(words, answer));
   const bool may_run =
       answer.sent && (answer.error().empty() || ErrorCode(answer.error()) == "UNCOMMITTED");
-  if (!may_run) disruption.costs = cost::kNothing;
+  if (!may_run) {
+    disruption.costs = cost::kNothing;
+    for (Disruption* const closed : closed_moves) closed->costs = cost::kNothing;
+  }
   if (answer.ok() && answer.text().find("may lack") == std::string::npos) {
     disruption.costs &= ~cost::kWarned;
   }

@@ -160,19 +160,18 @@ void ContinueMove(Stage& stage, size_t tag, Duration pause) {
   stage.open_moves.erase(tag);
 }
 
-void NoteMovesClosedByForget(Stage& stage, size_t node, std::string_view id) {
-  if (stage.open_moves.empty()) return;
+std::vector<SlotId> SlotsMovingTo(Stage& stage, size_t node, std::string_view id) {
+  if (stage.open_moves.empty()) return {};
   Caller caller(stage.site, kOrderTimeout);
   const std::vector<ListedNode> listed = ListNodes(caller, node);
-  if (listed.empty()) return;
+  if (listed.empty()) return {};
+  std::vector<SlotId> slots;
   for (const auto& [tag, target] : stage.open_moves) {
     const SlotId slot{stage.SlotOf(tag)};
-    if (std::ranges::count(listed[0].slots, fmt::format("[{}->-{}]", slot.value, id)) == 0)
-      continue;
-    Disruption& disruption = stage.Begin(node, cost::kRuin);
-    disruption.slots = {slot, slot};
-    disruption.ended = stage.site.Now();
+    if (std::ranges::count(listed[0].slots, fmt::format("[{}->-{}]", slot.value, id)) > 0)
+      slots.push_back(slot);
   }
+  return slots;
 }
 
 }  // namespace norn::scenarios::workloads

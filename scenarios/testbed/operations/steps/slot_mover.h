@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <string_view>
+#include <vector>
 
 #include "scenarios/testbed/operations/steps/stage.h"
 
@@ -13,8 +14,7 @@ namespace norn::scenarios::workloads {
 bool BeginMove(Stage& stage, size_t tag, size_t to, Duration pause);
 // One more attempt at a move that is open.
 void ContinueMove(Stage& stage, size_t tag, Duration pause = {});
-// Call it before `node` is sent CLUSTER FORGET `id`. If the node moves a slot key by key to that one, the command closes the slot
-// without the keys that have moved, as CLUSTER SETSLOT STABLE does, and at the same cost.
-void NoteMovesClosedByForget(Stage& stage, size_t node, std::string_view id);
+// Returns the slots that `node` moves key by key to the node with that id.
+std::vector<SlotId> SlotsMovingTo(Stage& stage, size_t node, std::string_view id);
 
 }  // namespace norn::scenarios::workloads
