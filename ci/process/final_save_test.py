@@ -23,7 +23,7 @@ def is_member(replica):
 
 class FinalSave(StopCase):
     @contextlib.contextmanager
-    def hanging_save(self, server, *args):
+    def hanging_save(self, server, *args, exits=True):
         """Shuts the server down. A lease on its temporary file blocks the final snapshot until the end of the `with`."""
         wait_for(lambda: server.info("persistence")["rdb_bgsave_in_progress"] == "0" and server.ask("SAVE") == "OK", "no save runs")
         lease = os.open(f"{server.folder}/temp-{server.pid}.rdb", os.O_RDONLY | os.O_CREAT, 0o600)
@@ -36,7 +36,8 @@ class FinalSave(StopCase):
                 yield
         finally:
             os.close(lease)
-        self.assertEqual(server.wait_exit(), 0)
+        if exits:
+            self.assertEqual(server.wait_exit(), 0)
 
     def test_a_primary_gives_way_to_its_replica(self):
         primary, replica, _ = self.shard(QUICK, witness=True)
@@ -56,6 +57,19 @@ class FinalSave(StopCase):
         wait_for(lambda: replica.info("cluster")["cluster_recovery_wait"] == "primary", "the replica waits")
         primary = self.again(primary, self.flags)
         wait_for(lambda: primary.ask("APPEND", "late", "") == 1, "the primary serves with all its writes")
+
+    def test_a_refused_replica_syncs_once_the_shutdown_is_aborted(self):
+        primary, replica, _ = self.shard({**QUICK, "appendonly": "yes"}, witness=True)
+        self.terminate(replica)
+        wait_for(lambda: primary.ask("SET", "late", "1") == "OK", "the primary writes alone")
+        with primary.wire() as wire:
+            with self.hanging_save(primary, exits=False):
+                replica = self.again(replica, self.flags)
+                wait_for(lambda: "Can't SYNC while shutting down" in replica.log(), "the replica is refused")
+                wire.send(encode(["SHUTDOWN", "ABORT"]))
+                wait_for(lambda: "Shutdown manually aborted" in primary.log(), "the abort is noted")
+            self.assertEqual(wire.read_raw(), b"+OK\r\n")
+        wait_for(lambda: linked(replica) and replica.ask("DBSIZE") == primary.ask("DBSIZE"), "the replica has synced")
 
     def test_a_replica_does_not_replace_a_killed_primary(self):
         primary, replica, _ = self.shard({**QUICK, "appendonly": "yes"}, witness=True)
