@@ -14,6 +14,7 @@
 #include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/exact_writer.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
+#include "sim/fabric.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -22,6 +23,7 @@ constexpr size_t kExactWriters = 12;
 // The writers connect and find their primaries in this time before a step.
 constexpr Duration kWritersLead = Duration::Millis(30);
 constexpr Duration kWriteRace = Duration::Micros(20);
+constexpr int kCrashMomentsMax = 10;
 // A start, repl-diskless-sync-delay, a full sync, and a change of the voters.
 constexpr Duration kInStepWithin = Duration::Seconds(30);
 
@@ -71,7 +73,7 @@ class ExactSteps {
     site_.Together(kExactWriters + 1, [&](size_t i) {
       if (i < kExactWriters) return WriteDuringStep(stage_, bounds, i);
       site_.Sleep(bounds.strikes_at - site_.Now());
-      if (IsCrash(step)) AwaitWriteAt(step.node);
+      if (IsCrash(step)) AwaitMomentToCrash(step.node);
       const std::vector<size_t> slots_before = SlotCounts();
       site_.Together(IsStuckPrimary(step) ? 2 : 1, [&](size_t part) {
         if (part == 1) return CheckIsReplaced(step, bounds.name);
@@ -96,6 +98,31 @@ class ExactSteps {
     if (stage_.drawn_keys == nullptr) return;
     site_.Together(kScriptTags,
                    [&](size_t tag) { stage_.drawn_keys->CheckAfterStep(tag, bounds.name); });
+  }
+
+  // Asynchronous replies do not wait for a replica whose socket a long value has filled (F2 of net/replication/feed_directory.h). No
+  // guarantee covers a crash at that moment, so this waits for a later write.
+  void AwaitMomentToCrash(size_t node) {
+    const auto window_bytes = static_cast<int64_t>(sim::FabricOptions().window_bytes_min);
+    for (int attempt = 0; attempt < kCrashMomentsMax; ++attempt) {
+      AwaitWriteAt(node);
+      const int64_t offset = site_.host(node).data().offset;
+      if (stage_.promised || offset - LeastOffsetBehind(node) < window_bytes) return;
+      site_.AwaitStep(site_.Now() + kWritersLead,
+                      [&] { return LeastOffsetBehind(node) >= offset; });
+    }
+  }
+
+  // Returns the least offset of that node and its replicas.
+  int64_t LeastOffsetBehind(size_t primary) const {
+    int64_t offset = site_.host(primary).data().offset;
+    for (size_t node = 0; node < site_.nodes(); ++node) {
+      const NodeView* const view =
+          IsDataHost(site_.host(node)) ? RunningView(site_, node) : nullptr;
+      if (view != nullptr && RunningNodeWithId(site_, view->self().primary) == primary)
+        offset = std::min(offset, site_.host(node).data().offset);
+    }
+    return offset;
   }
 
   // Returns a moment after the node has run a write, while the reply, the stream and the AOF race with each other.
