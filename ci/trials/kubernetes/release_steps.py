@@ -100,6 +100,7 @@ def lose_zone(release: Release, replaced: bool = False) -> Steps:
     """Where there are not several zones, a host."""
     kind = "zone" if len(set(HOSTS.values())) > 1 else "host"
     yield f"a primary's {kind} is lost" + (" until its pods are replaced" if replaced else "")
+    release.await_rest()  # after an upgrade, one zone may hold a majority of the votes until the controller has spread the primaries
     shards = release.shards()
     host = shards[0][0].host
     release.kubelet.lose_hosts([one for one, zone in HOSTS.items() if zone == HOSTS[host]] if kind == "zone" else [host])
