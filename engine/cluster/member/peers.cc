@@ -116,9 +116,9 @@ void Peers::OnLinkDown(LinkId link, Instant now) {
   const Link& down = *taken;
   if (down.peer != nullptr) down.peer->told_claim = 0;
   if (!down.outgoing) {
-    // A request to pause can arrive after its sender has restarted, and after the own link to it broke. Only this link tells then.
-    if (down.peer != nullptr && context_.election->paused())
-      context_.election->OnLinkDown(down.peer->node->id);
+    // A request to pause can arrive after its sender has restarted or given up, and after the own link to it broke. Only this link
+    // tells then, perhaps before the pause has begun.
+    if (down.peer != nullptr) context_.election->OnIncomingLinkDown(down.peer->node->id);
     return;
   }
   if (Handshake* handshake = handshakes_.Find(down.node)) {

@@ -85,6 +85,8 @@ class Election {
   // This node follows another primary: a candidacy against the former one is over.
   void OnFollow();
   void OnLinkDown(const NodeId& id);
+  // The link on which that node sends its requests has ended.
+  void OnIncomingLinkDown(const NodeId& id) { handover_.OnLinkDown(id); }
   // A node can be reached again, so a primary whose lease has lapsed asks for one.
   void OnPeerBack(Instant now);
   void OnNeverLed(const NodeId& id, Instant at) { voter_.OnNeverLed(id, at); }
