@@ -224,8 +224,10 @@ void Observer::See(const Sighting& sighting) {
 void Observer::SeePromotion(const Sighting& winner) {
   ++promotions_;
   if (!commands_.AllowsTakeover(winner.node)) {
-    copied_promotions_.Judge(winner.node);
-    if (!commands_.AllowsLessData(winner.node)) best_promotions_.Judge(winner.node);
+    if (!commands_.AllowsLessData(winner.node)) {
+      copied_promotions_.Judge(winner.node);
+      best_promotions_.Judge(winner.node);
+    }
     backed_promotions_.Judge(winner);
   }
   commands_.Promoted(winner.node);
