@@ -105,8 +105,8 @@ class BestRecoversChecker final : public Checker {
     const Instant now = context_.world.now();
     const Candidate& candidate = candidates_[winner];
     if (!Answers(member, winner)) return false;
-    if (candidate.is_restarted_primary &&
-        HasLeftoverSnapshot(seen, context_.observer.disruptions(), member))
+    // The member has restarted without persistence, whatever steps have set before.
+    if (candidate.is_restarted_primary && HasLeftoverSnapshot(seen, Disruptions(), member))
       return false;
     // What only an earlier term has was lost at the failover that ended it, which loss_model judges. position_true checks the terms.
     if (seen.view(member)->self().history.reign < candidate.term) return false;
