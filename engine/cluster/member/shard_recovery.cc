@@ -14,6 +14,7 @@
 #include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/member/member_context.h"
 #include "engine/cluster/names/features.h"
+#include "engine/cluster/vote/voter.h"
 
 namespace norn::cluster {
 namespace {
@@ -54,20 +55,6 @@ std::string_view WhyPassedOver(const ClusterNode& member, bool answers) {
   if (answers && !member.data.loading) return "has later writes, and does not take over";
   return member.starts.fails_to_start() ? "has died while it started, and may have later writes"
                                         : "is silent, and may have later writes";
-}
-
-// Up to 0.3.0, no asynchronous replica stands against a primary that is up, and no voter supports one that does. 0.4.0 shows the same
-// level. A node that has not reported may be of any release.
-bool CanReplaceLivePrimary(const Topology& view, const ClusterNode& replica) {
-  const auto is_able = [&](const ClusterNode& node) {
-    return &node == &view.self() || !HasReported(node) ||
-           node.told.norn_level > LevelOf(Feature::kSyncSets);
-  };
-  uint32_t unable_votes = 0;
-  for (const auto& [id, node] : view.nodes())
-    unable_votes += is_able(node) ? 0 : view.voters().VotesOf(node);
-  const Electorate& electorate = view.voters().electorate();
-  return is_able(replica) && unable_votes + electorate.quorum() <= electorate.size;
 }
 
 // Keeps in `since` from when the condition has held.

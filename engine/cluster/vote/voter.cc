@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
 #include "engine/base/plant.h"
+#include "engine/cluster/names/features.h"
 
 namespace norn::cluster {
 
@@ -102,6 +103,18 @@ bool IsTermLost(const Topology& view, const FailureDetector& detector, const Bal
 }
 
 }  // namespace
+
+bool CanReplaceLivePrimary(const Topology& view, const ClusterNode& replica) {
+  const auto is_able = [&](const ClusterNode& node) {
+    return &node == &view.self() || node.offset_at == Instant::Past() ||
+           node.told.norn_level > LevelOf(Feature::kSyncSets);
+  };
+  uint32_t unable_votes = 0;
+  for (const auto& [id, node] : view.nodes())
+    unable_votes += is_able(node) ? 0 : view.voters().VotesOf(node);
+  const Electorate& electorate = view.voters().electorate();
+  return is_able(replica) && unable_votes + electorate.quorum() <= electorate.size;
+}
 
 Voter::Voter(const Topology& view, const FailureDetector& detector, const ElectionOptions& options,
              ElectionRecord& record, Instant now)
