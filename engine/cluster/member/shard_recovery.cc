@@ -325,7 +325,7 @@ ShardRecovery::Wait ShardRecovery::WaitFor(const ClusterNode& member, Instant no
                          !member.is_primary() && !member.told.no_failover;
   if (!may_take_over || !(IsEligible(member) || is_in_set)) return Wait::kNone;
   TrackSince(true, yields_since_, now);
-  // Other voters elect it only if they had found this primary failed before its start.
+  // Voters of early releases elect the member only if they had declared this primary failed before its restart.
   const bool is_electable = IsEligible(member) && (!context_.self().is_primary() ||
                                                    CanReplaceLivePrimary(*context_.view, member));
   const Duration yield_max = is_electable ? patience : kElectionMax;

@@ -240,7 +240,7 @@ void StagedDataset::MoveToTier() {
     uint64_t compressed_bytes = 0;
     for (const Keyspace* const keyspace : pointers_)
       compressed_bytes += keyspace->Compressed().stored_bytes;
-    // What an ended pass has found pinned changes as compressed strings arrive and leave.
+    // The pass counts compressed strings as pinned, so its count must follow them once it has ended.
     const uint64_t before = std::exchange(compressed_bytes_, compressed_bytes);
     uint64_t& pinned_bytes = uncompressed_pass_.pinned_bytes;
     if (uncompressed_pass_.ended)

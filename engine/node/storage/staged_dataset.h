@@ -93,7 +93,7 @@ class StagedDataset {
   // A compressed string takes its whole length in the file, so it leaves only if the other values do not free enough.
   MoverPass uncompressed_pass_{.takes = MoverPass::Takes::kUncompressed};
   MoverPass movable_pass_{.takes = MoverPass::Takes::kMovable};
-  uint64_t compressed_bytes_ = 0;          // in memory, when MoveToTier last began
+  uint64_t compressed_bytes_ = 0;          // of strings, at the last MoveToTier
   uint64_t tier_from_bytes_ = UINT64_MAX;  // MoveToTier's threshold, which MakeRoom lowers
   // An executor's state of its own, so that commands run on these keyspaces and count nowhere.
   std::unique_ptr<ExecutorState> state_;

@@ -105,7 +105,7 @@ class BestRecoversChecker final : public Checker {
     const Instant now = context_.world.now();
     const Candidate& candidate = candidates_[winner];
     if (!Answers(member, winner)) return false;
-    // The member has restarted without persistence, whatever steps have set before.
+    // A restart undoes CONFIG SET, so earlier steps do not decide whether the member's snapshot is a leftover.
     if (candidate.is_restarted_primary && HasLeftoverSnapshot(seen, Disruptions(), member))
       return false;
     // What only an earlier term has was lost at the failover that ended it, which loss_model judges. position_true checks the terms.
