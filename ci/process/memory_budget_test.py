@@ -209,17 +209,27 @@ class Clients(ReplicationCase):
         self.assertEqual(server.ask("EVAL", script, 0, VALUE), b"done")
         wait_for(lambda: number(server, "memory", "used_memory") < 41 * MB, "the excess is evicted")
 
-    def test_concurrent_scripts_keep_the_limit(self):
-        server = self.serve({**LIMITED, "appendonly": "yes", "threads": "16", "io-threads-always-active": "yes"})
+    def run_scripts_at_once(self, clients, writes):
+        """Returns the scripts' replies, on a node with an AOF and a replica that must keep its limit."""
+        server, replica = self.serve({**LIMITED, "appendonly": "yes", "threads": "16", "io-threads-always-active": "yes"}), self.serve()
+        self.attach(replica, server.port)
         write(server, 4000)
-        script = "for i = 1, 30000 do redis.call('set', KEYS[1], ARGV[1]) end"
+        script = "for i = 1, ARGV[2] do redis.call('set', KEYS[1], ARGV[1]) end return 1"
         with contextlib.ExitStack() as stack:
-            wires = [stack.enter_context(server.wire()) for _ in range(16)]
+            wires = [stack.enter_context(server.wire()) for _ in range(clients)]
             for i, wire in enumerate(wires):
-                wire.send(encode(["EVAL", script, 1, i, VALUE]))
-            for wire in wires:
-                self.assertIn(b"OOM ", wire.read_raw())
+                wire.send(encode(["EVAL", script, 1, i, VALUE, writes]))
+            replies = [wire.read_raw() for wire in wires]
+        wait_for(lambda: replica.ask("DBSIZE") == server.ask("DBSIZE"), "the effects have been copied")
         self.assertLess(peak_bytes(server), 104 * MB)
+        return replies
+
+    def test_concurrent_scripts_keep_the_limit(self):
+        for reply in self.run_scripts_at_once(clients=16, writes=30000):
+            self.assertIn(b"OOM ", reply)
+
+    def test_many_small_scripts_keep_the_limit(self):
+        self.assertEqual(set(self.run_scripts_at_once(clients=100, writes=120)), {b":1\r\n"})
 
     def test_cached_scripts_count_and_are_bounded(self):
         server = self.serve(LIMITED)

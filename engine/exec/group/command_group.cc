@@ -155,6 +155,7 @@ void CommandGroup::End() {
   wrote_ |= !effects_.empty();
   if (!effects_.empty()) state_.effects.TakeFrom(effects_);
   runner_.EndGroup(partitions_, client_);
+  reservation_.ReleaseAfterJournal();
 }
 
 }  // namespace norn

@@ -11,6 +11,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "engine/exec/admit/command_ref.h"
+#include "engine/exec/memory/effect_reservation.h"
 #include "engine/exec/partition/executor_state.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/run/runner.h"
@@ -57,6 +58,8 @@ class CommandGroup {
   // Evicts for a large amount of memory, between two commands. Returns whether there is room now.
   // May yield.
   bool MakeRoomFor(const Growth& growth) { return spares_ && runner_.MakeRoomFor(growth); }
+  // The memory that the effects of the group's scripts will need. End releases it.
+  EffectReservation& reservation() { return reservation_; }
   // Propagates the deletions of keys that expired or were evicted before Begin, which may never be
   // called.
   void PassOnDeletions();
@@ -94,6 +97,7 @@ class CommandGroup {
   EffectLog aside_;    // the effects since SetPropagation has left out an audience
   const bool spares_;  // the node may evict while the group runs
   SparedKeys spared_;
+  EffectReservation reservation_{state_};
   std::optional<bool> has_room_;
   bool wrote_ = false;
   bool to_log_ = true;

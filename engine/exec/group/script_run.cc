@@ -337,6 +337,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   // throws NeedsScriptLock, or returns an error if the script has written. Parks.
   std::string RefusalByLocks(CommandRef& command);
   bool FitsBudget(const CommandRef& command);
+  bool AwaitRoom(uint64_t more_bytes);  // as EffectReservation::AwaitRoom
   void MakeRoomForHeap();
   std::string RefusalByMemory(const CommandSpec& spec);
   std::string RefusalByPausedSlot(const CommandRef& command) const;
@@ -450,6 +451,8 @@ std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp re
   if (command.spec->Has(kWrite)) {
     ++writes_;
     written_bytes_ += command.request_bytes;
+    // The interrupt that follows decides whether the script needs the turn.
+    if (group_.reservation().Add(command.request_bytes)) paused_at_ = runner_.instant() - kTurn;
   }
   if (wrote) memory_.Insist();
   group_.Spare(command);
@@ -493,17 +496,23 @@ bool ScriptRun::FitsBudget(const CommandRef& command) {
   constexpr uint64_t kSmallScriptWrites = 1000;
   constexpr uint64_t kSmallScriptBytes = uint64_t{1} << 20;
   if (wrote && writes_ <= kSmallScriptWrites && written_bytes_ <= kSmallScriptBytes) return true;
-  // The script's effects are kept until it ends, and then copied to the AOF and the backlog.
-  const uint64_t effect_bytes = state_.effect_sink == nullptr ? 0 : 3 * written_bytes_;
+  const uint64_t effect_bytes = wrote ? group_.reservation().NodeBytes() : 0;
   if (ScriptMayGrow(state_) && (effect_bytes == 0 || BudgetAllowsGrowth(state_, effect_bytes)))
     return true;
   if (!wrote) return false;
-  const uint64_t bytes = effect_bytes + command.request_bytes;
-  if (ProcessHasRoomFor(state_, bytes)) return true;
+  if (AwaitRoom(command.request_bytes)) return true;
+  const uint64_t bytes = group_.reservation().NodeBytes() + command.request_bytes;
   // The larger amount saves evictions and defragmentation passes for the next writes.
   group_.Spare(command);
   return group_.MakeRoomFor({.bytes = bytes + bytes / 4 + state_.budget.budget_bytes / 4}) ||
          group_.MakeRoomFor({.bytes = bytes});
+}
+
+bool ScriptRun::AwaitRoom(uint64_t more_bytes) {
+  return group_.reservation().AwaitRoom(more_bytes, session_, [this] {
+    runner_.ServeVisits(group_.partitions());
+    group_.AfterYield(/*advances_time=*/busy_);
+  });
 }
 
 // A cache evicts so that a large heap can double. Before its first write, a script gets no more than
@@ -638,6 +647,9 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
   state_.env.executor().Yield();
   if (state_.budget.tight) {
     AwaitMemoryTurn();
+    group_.reservation().SetSuspended(false);
+    // A small script is never refused, so only this wait bounds a series of them.
+    if (group_.reservation().shared_bytes() != 0 && !from_primary) AwaitRoom(0);
     MakeRoomForHeap();
   }
   state_.PassEventStop(session_);
@@ -662,19 +674,23 @@ void ScriptRun::AwaitLease() {
 // Unlike other waiters (A1 of admission.h), a script keeps its locks. So it stops waiting for good
 // once the other requests make no progress.
 void ScriptRun::AwaitMemoryTurn() {
-  constexpr uint64_t kLargeRunBytes = uint64_t{256} * 1024;
+  constexpr uint64_t kLargeRunBytes = EffectReservation::kStepBytes;
   constexpr Duration kStallMax = Duration::Seconds(5);
   constexpr Duration kWaitMax = Duration::Seconds(30);
-  if (call_.turn_ == nullptr || may_begin_again_ || memory_.used() < kLargeRunBytes) return;
+  const uint64_t own_bytes = memory_.used() + group_.reservation().shared_bytes();
+  if (call_.turn_ == nullptr || may_begin_again_ || own_bytes < kLargeRunBytes) return;
   env::Executor& executor = state_.env.executor();
   uint64_t others_before = 0;
   Instant progress_at;
   while (!killed && !busy_ && takes_turns_) {
-    const uint64_t others = SaturatingSub(state_.memory->requests().Load(executor), memory_.used());
-    if (others < state_.budget.budget_bytes / 8 || !RequestsTakeTurns(state_)) return;
+    const uint64_t effects = state_.memory->buffers().effects.Load(executor);
+    const uint64_t others =
+        SaturatingSub(state_.memory->requests().Load(executor) + effects, own_bytes);
+    if (others < state_.budget.budget_bytes / 8 || !RequestsTakeTurns(state_, effects)) return;
     if (call_.turn_->TryForReply(state_)) return;
     const Instant now = state_.env.clock().Now();
     if (std::exchange(others_before, others) != others) progress_at = now;
+    group_.reservation().SetSuspended(true);
     Wait("memory_turn", session_, [&] { executor.Park(now + kTurn); });
     runner_.ServeVisits(group_.partitions());
     waited_for_turn_ = waited_for_turn_ + (state_.env.clock().Now() - now);

@@ -96,8 +96,9 @@ bool HasRoomForCopies(ExecutorState& state, MemoryTurn::Input input) {
   return kCopies * bytes <= state.budget.free_bytes + state.budget.budget_bytes / 8;
 }
 
-bool RequestsHoldMuch(ExecutorState& state) {
-  return state.memory->requests().Load(state.env.executor()) > state.budget.allowance_bytes / 4;
+bool RequestsHoldMuch(ExecutorState& state, uint64_t effect_bytes = 0) {
+  return state.memory->requests().Load(state.env.executor()) + effect_bytes >
+         state.budget.allowance_bytes / 4;
 }
 
 // Delays a deletion briefly. During a snapshot even a deletion takes memory, so a series of
@@ -215,10 +216,10 @@ bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes) {
                         view.client_bytes + more_bytes <= view.allowance_bytes / 4);
 }
 
-bool RequestsTakeTurns(ExecutorState& state) {
-  if (!state.budget.tight || !RequestsHoldMuch(state)) return false;
+bool RequestsTakeTurns(ExecutorState& state, uint64_t effect_bytes) {
+  if (!state.budget.tight || !RequestsHoldMuch(state, effect_bytes)) return false;
   RefreshBudget(state);
-  return state.budget.free_bytes < state.budget.budget_bytes;
+  return SaturatingSub(state.budget.free_bytes, effect_bytes) < state.budget.budget_bytes;
 }
 
 bool MemoryTurn::TryTake(ExecutorState& state, Duration lease) {

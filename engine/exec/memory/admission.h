@@ -62,8 +62,10 @@ void PaceLongWork(ExecutorState& state);
 
 // Returns true if client buffers may grow by `more_bytes` without the turn.
 bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes);
-// Returns true if a script or a search must take the turn before it begins.
-bool RequestsTakeTurns(ExecutorState& state);
+// Returns true if a script or a search must take the turn before it begins, or a running script
+// before it goes on. Only the latter passes the `effect_bytes` that scripts have reserved: one that
+// took the turn before its locks could wait for a script that holds them and waits for the turn.
+bool RequestsTakeTurns(ExecutorState& state, uint64_t effect_bytes = 0);
 
 // A lease on the node-wide right to keep allocating while memory is short. The lease expires if its
 // holder neither renews nor releases it.

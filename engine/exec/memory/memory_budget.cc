@@ -327,11 +327,7 @@ uint64_t CopiedValueBytesMax(const ExecutorState& state) {
   return std::max(state.budget.budget_bytes, state.budget.allowance_bytes) / 16;
 }
 
-void PaceWrites(ExecutorState& state, Session& session) {
-  BudgetView& view = state.budget;
-  const uint64_t input_bytes = state.stats.net_input_bytes;
-  if (!view.on() || (input_bytes - view.journaled_at) / kStepsAheadOfJournal < view.step_bytes)
-    return;
+void AwaitJournal(ExecutorState& state, Session& session) {
   // This post queues behind the effects of the writes, so the recount includes them.
   Wait("journal", session, [&] {
     OnExecutor(state.env.executor(), 0, [&account = state.memory->buffers()] {
@@ -339,6 +335,14 @@ void PaceWrites(ExecutorState& state, Session& session) {
     });
   });
   RefreshBudget(state);
+}
+
+void PaceWrites(ExecutorState& state, Session& session) {
+  BudgetView& view = state.budget;
+  const uint64_t input_bytes = state.stats.net_input_bytes;
+  if (!view.on() || (input_bytes - view.journaled_at) / kStepsAheadOfJournal < view.step_bytes)
+    return;
+  AwaitJournal(state, session);
   view.journaled_at = input_bytes;
 }
 

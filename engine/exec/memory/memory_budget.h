@@ -109,8 +109,10 @@ bool ProcessHasRoomFor(ExecutorState& state, uint64_t bytes);
 // holds it.
 uint64_t CopiedValueBytesMax(const ExecutorState& state);
 
-// Parks until executor 0 has counted the effects of this executor's writes, if much input has been
-// read since the last such wait. Call this after a client's writes.
+// Parks until executor 0 has counted the effects that were sent to the journal.
+void AwaitJournal(ExecutorState& state, Session& session);
+// Calls AwaitJournal if much input has been read since the last such wait. Call this after a
+// client's writes.
 void PaceWrites(ExecutorState& state, Session& session);
 
 }  // namespace norn

@@ -7,6 +7,7 @@
 
 #include "engine/command/fake_node.h"
 #include "engine/command/one_executor_env.h"
+#include "engine/exec/memory/effect_reservation.h"
 
 namespace norn {
 namespace {
@@ -65,6 +66,40 @@ TEST_F(GrowthOfTwoExecutors, IsReleasedByARefusal) {
     EXPECT_TRUE(BudgetAllowsGrowth(second_, 10 * kMegabyte));
     env_.RunPosted();
   }
+}
+
+class EffectsOfTwoExecutors : public GrowthOfTwoExecutors, private EffectSink {
+ protected:
+  EffectsOfTwoExecutors() { first_.effect_sink = second_.effect_sink = this; }
+
+ private:
+  void Accept(EffectLog& effects) override { effects.Clear(); }
+};
+
+TEST_F(EffectsOfTwoExecutors, CountForBothUnlessSuspended) {
+  EffectReservation first(first_);
+  EffectReservation second(second_);
+  EXPECT_FALSE(first.Add(1000)) << "a small script accesses no shared word";
+  EXPECT_EQ(first.NodeBytes(), 3000U);
+  EXPECT_TRUE(second.Add(kMegabyte));
+  EXPECT_EQ(first.NodeBytes(), 3 * kMegabyte + 3000);
+  second.SetSuspended(true);
+  EXPECT_EQ(first.NodeBytes(), 3000U);
+  second.SetSuspended(false);
+  EXPECT_EQ(first.NodeBytes(), 3 * kMegabyte + 3000);
+  second.ReleaseAfterJournal();
+  env_.RunPosted();
+  EXPECT_EQ(first.NodeBytes(), 3000U);
+}
+
+TEST_F(EffectsOfTwoExecutors, EndWithTheirReservation) {
+  {
+    EffectReservation suspended(first_);
+    EXPECT_TRUE(suspended.Add(kMegabyte));
+    suspended.SetSuspended(true);
+  }
+  EXPECT_EQ(first_.memory->buffers().effects.AtRest(), 0U);
+  EXPECT_EQ(first_.memory->buffers().suspended_effects.AtRest(), 0U);
 }
 
 }  // namespace

@@ -75,6 +75,9 @@ struct BufferAccount {
 
   std::array<Sum, kBufferKinds> sums;
   Sum reserved;  // the sum of BudgetView::reserved_bytes over all executors
+  // The sum of all EffectReservations, and the part of it that is suspended.
+  Sum effects;
+  Sum suspended_effects;
   // The number of commands that have waited long for a reader of a large value.
   Sum blocked_writers;
   Sum running_input;  // the bytes of long requests that were admitted and have not ended
