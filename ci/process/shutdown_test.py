@@ -281,6 +281,15 @@ class Disk(FolderCase):
         server.stop()
         self.assertEqual(self.start().ask("GET", "a"), b"5")
 
+    def test_a_replica_may_sync_as_soon_as_the_shutdown_has_failed(self):
+        server = self.obstructed()
+        with server.wire() as replica:
+            self.assertEqual(server.ask("SHUTDOWN"), FAILED)
+            self.clear()
+            self.assertEqual(replica.run("REPLCONF", "capa", "eof"), "OK")
+            replica.send(encode(["PSYNC", "?", "-1"]))
+            self.assertNotIn(b"shutting down", replica.socket.recv(100))
+
     def test_commands_are_told(self):
         server = self.obstructed()
         for words in (["SHUTDOWN"], ["SHUTDOWN", "NOW"], ["SHUTDOWN", "SAVE"]):

@@ -30,6 +30,7 @@ class FakeReplication : public ReplicationControl {
     return counts;
   }
   void FinishFeeds() override {}
+  void ResumeFeeds() override {}
 
   ReplicationView view;
   AckCounts counts;

@@ -96,6 +96,8 @@ class ReplicationControl {
   // Before the node ends, while writes are held: gives replicas the rest of the stream, as far as they take it at once, and breaks
   // full copies off, which would delay the last snapshot. Executor 0. Parks.
   virtual void FinishFeeds() = 0;
+  // Undoes FinishFeeds, if that was called, because the shutdown has failed. Executor 0.
+  virtual void ResumeFeeds() = 0;
 };
 
 }  // namespace norn

@@ -147,6 +147,10 @@ void Node::MakeShutdown() {
               [this] {
                 if (replication_ != nullptr) replication_->FinishFeeds();
               },
+          .resume_feeds =
+              [this] {
+                if (replication_ != nullptr) replication_->ResumeFeeds();
+              },
           .exit =
               [this] {
                 if (hooks_.stop_listening) hooks_.stop_listening();

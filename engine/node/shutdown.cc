@@ -79,6 +79,7 @@ absl::Status ShutdownSequence::Run(const ShutdownRequest& request) {
   if (cluster_ != nullptr) cluster_->CallOff();
   hooks_.hold_writes(false);
   if (drain_ != nullptr) drain_->CallOff();
+  hooks_.resume_feeds();
   under_way_ = false;
   outcome_.WakeAll();
   return prepared;

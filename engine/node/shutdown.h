@@ -54,6 +54,8 @@ class ShutdownSequence {
     std::function<PrimaryStream*()> stream;
     // ReplicationControl::FinishFeeds. Parks.
     std::function<void()> finish_feeds;
+    // ReplicationControl::ResumeFeeds.
+    std::function<void()> resume_feeds;
     // Ends the process.
     std::function<void()> exit;
   };

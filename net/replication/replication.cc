@@ -391,12 +391,6 @@ void Replication::Tick(Instant now) {
   feeds_.Tick(now);
   sync_.Tick(now);
   UpdateThrottle(now);
-  if (finishing_since_ && !node_.IsShuttingDown()) {
-    finishing_since_.reset();
-    link_.SetPaused(false);
-    link_.SetLeaving(false);
-    role_.SetLeaving(false);
-  }
   sync_.SetLeaving(finishing_since_ && now - *finishing_since_ >= kLeavesSetAfter);
   node_.replication_host().RecordLogPosition();
   if (!state().options().appendonly) waits_.EndThoseForLog();
@@ -602,6 +596,13 @@ AckCounts Replication::AwaitAcks(Session& session, const AckWait& wait) {
   if (!suspends) return call->Finish();
   offer->accepted = std::move(call);
   return counts;
+}
+
+void Replication::ResumeFeeds() {
+  if (!std::exchange(finishing_since_, std::nullopt)) return;
+  link_.SetPaused(false);
+  link_.SetLeaving(false);
+  role_.SetLeaving(false);
 }
 
 void Replication::FinishFeeds() {

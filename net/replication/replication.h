@@ -126,6 +126,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   bool KnowsCopyClient(ClientId id) override;
   AckCounts AwaitAcks(Session& session, const AckWait& wait) override;
   void FinishFeeds() override;
+  void ResumeFeeds() override;
 
  private:
   static constexpr std::string_view kCluster = "the cluster";
