@@ -231,6 +231,24 @@ class Clients(ReplicationCase):
     def test_many_small_scripts_keep_the_limit(self):
         self.assertEqual(set(self.run_scripts_at_once(clients=100, writes=120)), {b":1\r\n"})
 
+    def test_a_transaction_of_small_scripts_keeps_the_limit_and_loads_again(self):
+        server = self.serve({**LIMITED, "appendonly": "yes", "auto-aof-rewrite-percentage": "0"})
+        write(server, 4000)
+        script = "for i = 1, 110 do redis.call('set', KEYS[1], ARGV[1]) end return 1"
+        with server.wire() as wire:
+            wire.run("MULTI")
+            for _ in range(100):
+                wire.run("EVAL", script, 1, "key", VALUE)
+            replies = wire.run("EXEC")
+        self.assertEqual(replies[0], 1)
+        self.assertIn("OOM ", str(replies[-1]))
+        self.assertLess(peak_bytes(server), 104 * MB)
+        folder = server.ask("CONFIG", "GET", "dir")[1].decode()
+        server.kill()
+        server = self.serve({**LIMITED, "appendonly": "yes", "dir": folder})
+        wait_for(lambda: server.ask("DBSIZE") == 4001, "the AOF is loaded")
+        self.assertLess(peak_bytes(server), 104 * MB)
+
     def test_cached_scripts_count_and_are_bounded(self):
         server = self.serve(LIMITED)
         empty = number(server, "memory", "used_memory")

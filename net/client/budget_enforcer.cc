@@ -115,6 +115,7 @@ std::vector<HeldBuffer> BudgetEnforcer::ListHeld() {
 
 void BudgetEnforcer::Recount() {
   uint64_t peer_bytes = 0;
+  uint64_t draining_bytes = 0;
   const Backlog& backlog = stream_.backlog();
   const PeerRoom room{.backlog_bytes = backlog.limit_bytes(),
                       .beyond_bytes = state().budget.allowance_bytes / 2};
@@ -124,8 +125,9 @@ void BudgetEnforcer::Recount() {
     if (held.kind == BufferKind::kPeers) peer_bytes += held.bytes;
     const bool is_stalled = progress_.IsStalled(held, Now());
     snapshot_is_stalled |= held.kind == BufferKind::kSentSnapshot && is_stalled;
-    peer_is_behind |= held.kind == BufferKind::kPeers && held.slows_writes && !is_stalled &&
-                      HasFilled(held, room);
+    if (held.kind != BufferKind::kPeers || !held.slows_writes || is_stalled) continue;
+    peer_is_behind |= HasFilled(held, room);
+    if (!held.full_sync) draining_bytes += held.bytes;
   }
   SetBudgetFlag(state(), BudgetFlag::kSnapshotStalled, snapshot_is_stalled);
   if (SetBudgetFlag(state(), BudgetFlag::kPeerIsBehind, peer_is_behind) && peer_is_behind) {
@@ -133,6 +135,7 @@ void BudgetEnforcer::Recount() {
     RefreshBudgetEverywhere(node_);
   }
   SetBuffer(state(), BufferKind::kPeers, peer_bytes);
+  account().draining_bytes.Store(state().env.executor(), draining_bytes);
   const size_t backlog_bytes_max = std::max(backlog.limit_bytes(), backlog.retained_bytes_max());
   SetBuffer(state(), BufferKind::kBacklog, std::min(backlog.size(), backlog_bytes_max));
   SetBuffer(state(), BufferKind::kLog, node_.replication_host().log().held_bytes());

@@ -60,6 +60,8 @@ class CommandGroup {
   bool MakeRoomFor(const Growth& growth) { return spares_ && runner_.MakeRoomFor(growth); }
   // The memory that the effects of the group's scripts will need. End releases it.
   EffectReservation& reservation() { return reservation_; }
+  // Raises the reservation to the effects so far. Returns as EffectReservation::GrowTo.
+  bool ReserveEffects() { return reservation_.GrowTo(effects_.bytes() + aside_.bytes()); }
   // Propagates the deletions of keys that expired or were evicted before Begin, which may never be
   // called.
   void PassOnDeletions();

@@ -451,12 +451,12 @@ std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp re
   if (command.spec->Has(kWrite)) {
     ++writes_;
     written_bytes_ += command.request_bytes;
-    // The interrupt that follows decides whether the script needs the turn.
-    if (group_.reservation().Add(command.request_bytes)) paused_at_ = runner_.instant() - kTurn;
   }
   if (wrote) memory_.Insist();
   group_.Spare(command);
   runner_.Run(command, session_, reply);
+  // The script is now overdue, so that Interrupt decides whether it must wait for memory.
+  if (group_.ReserveEffects() && state_.budget.tight) paused_at_ = runner_.instant() - kTurn;
   if (__builtin_expect(reply_limit_.exceeded || reply_limit_.bytes_max == 0, 0)) RefuseReply(resp);
   return Reply();
 }
@@ -490,18 +490,20 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
   return condition.usual() ? std::string() : ConditionText(spec, session_, condition);
 }
 
-// A script that has written is stopped half way only if it is itself large enough to endanger the
-// process, and eviction cannot make room.
+// A script that has written is stopped half way only if it is large, the process is in danger, and
+// neither waiting nor eviction makes room.
 bool ScriptRun::FitsBudget(const CommandRef& command) {
   constexpr uint64_t kSmallScriptWrites = 1000;
   constexpr uint64_t kSmallScriptBytes = uint64_t{1} << 20;
   if (wrote && writes_ <= kSmallScriptWrites && written_bytes_ <= kSmallScriptBytes) return true;
-  const uint64_t effect_bytes = wrote ? group_.reservation().NodeBytes() : 0;
+  // In a transaction, the effects of earlier commands count too.
+  const bool has_begun = wrote || group_.reservation().shared_bytes() != 0;
+  const uint64_t effect_bytes = has_begun ? group_.reservation().CopyBytes() : 0;
   if (ScriptMayGrow(state_) && (effect_bytes == 0 || BudgetAllowsGrowth(state_, effect_bytes)))
     return true;
-  if (!wrote) return false;
+  if (!has_begun) return false;
   if (AwaitRoom(command.request_bytes)) return true;
-  const uint64_t bytes = group_.reservation().NodeBytes() + command.request_bytes;
+  const uint64_t bytes = group_.reservation().CopyBytes() + command.request_bytes;
   // The larger amount saves evictions and defragmentation passes for the next writes.
   group_.Spare(command);
   return group_.MakeRoomFor({.bytes = bytes + bytes / 4 + state_.budget.budget_bytes / 4}) ||
@@ -674,11 +676,12 @@ void ScriptRun::AwaitLease() {
 // Unlike other waiters (A1 of admission.h), a script keeps its locks. So it stops waiting for good
 // once the other requests make no progress.
 void ScriptRun::AwaitMemoryTurn() {
-  constexpr uint64_t kLargeRunBytes = EffectReservation::kStepBytes;
+  constexpr uint64_t kLargeRunBytes = uint64_t{256} * 1024;
   constexpr Duration kStallMax = Duration::Seconds(5);
   constexpr Duration kWaitMax = Duration::Seconds(30);
   const uint64_t own_bytes = memory_.used() + group_.reservation().shared_bytes();
-  if (call_.turn_ == nullptr || may_begin_again_ || own_bytes < kLargeRunBytes) return;
+  const bool is_large = own_bytes >= kLargeRunBytes || group_.reservation().shared_bytes() != 0;
+  if (call_.turn_ == nullptr || may_begin_again_ || !is_large) return;
   env::Executor& executor = state_.env.executor();
   uint64_t others_before = 0;
   Instant progress_at;

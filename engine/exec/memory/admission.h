@@ -5,7 +5,8 @@
 // concurrently while together they hold little memory. Otherwise they run one at a time: each needs
 // the node's MemoryTurn ("the turn").
 //
-//   A1  A waiter holds no partition lock, so the work that frees memory can run.
+//   A1  A waiter holds no partition lock, so the work that frees memory can run. Only a running
+//       script waits with its locks, for a limited time (script_run.cc, effect_reservation.h).
 //   A2  Every wait ends: a write has a deadline, and the turn is a lease that expires unless its
 //       holder makes progress.
 //

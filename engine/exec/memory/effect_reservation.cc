@@ -1,6 +1,5 @@
 #include "engine/exec/memory/effect_reservation.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "engine/base/check.h"
@@ -16,27 +15,43 @@ void EffectReservation::SetSuspended(bool suspended) {
   state_.memory->buffers().suspended_effects.Add(state_.env.executor(), suspended ? bytes : -bytes);
 }
 
-uint64_t EffectReservation::NodeBytes() {
+uint64_t EffectReservation::OthersBytes() {
+  CHECK(!is_suspended_);
   env::Executor& executor = state_.env.executor();
   BufferAccount& account = state_.memory->buffers();
-  const uint64_t suspended = account.suspended_effects.Load(executor);
-  return std::max(SaturatingSub(account.effects.Load(executor), suspended), shared_bytes_) +
-         unshared_bytes_;
+  const uint64_t suspended_bytes = account.suspended_effects.Load(executor);
+  return SaturatingSub(account.effects.Load(executor), suspended_bytes + shared_bytes_);
+}
+
+uint64_t EffectReservation::CopyBytes() {
+  // Fewer copies may do for this node now, but a replica with the same limit, or a load of the AOF,
+  // needs as many for the transaction that holds the effects.
+  constexpr uint64_t kCopies = 3;
+  return kCopies * (bytes_ + (shared_bytes_ == 0 ? 0 : OthersBytes()));
+}
+
+// A smaller amount may stay in the AOF buffer until the next fsync, so no script waits for it.
+bool EffectReservation::OthersHoldMuch() {
+  const uint64_t peer_bytes = state_.memory->buffers().draining_bytes.Load(state_.env.executor());
+  return OthersBytes() + BufferBytes(state_, BufferKind::kLog) + peer_bytes >
+         state_.budget.budget_bytes / 8;
 }
 
 bool EffectReservation::AwaitRoom(uint64_t more_bytes, Session& session,
                                   absl::FunctionRef<void()> after_wait) {
   constexpr Duration kPoll = Duration::Millis(1);
   env::Clock& clock = state_.env.clock();
-  bool is_draining = state_.effect_sink != nullptr;
-  while (!ProcessHasRoomFor(state_, NodeBytes() + more_bytes)) {
-    if (!is_draining || waited_ >= kWaitMax) return false;
+  bool may_wait = state_.effect_sink != nullptr;
+  while (!ProcessHasRoomFor(state_, CopyBytes() + more_bytes)) {
+    if (!may_wait || waited_ >= kWaitMax) return false;
     const Instant began = clock.Now();
     AwaitJournal(state_, session);
-    // A smaller amount may stay in the AOF buffer until the next fsync.
-    is_draining = BufferBytes(state_, BufferKind::kLog) + BufferBytes(state_, BufferKind::kPeers) >
-                  state_.budget.budget_bytes / 8;
-    if (is_draining) Wait("memory", session, [&] { state_.env.executor().Park(began + kPoll); });
+    may_wait = OthersHoldMuch();
+    if (may_wait) {
+      SetSuspended(true);
+      Wait("memory", session, [&] { state_.env.executor().Park(clock.Now() + kPoll); });
+      SetSuspended(false);
+    }
     CountMemoryWait(state_, began);
     waited_ = waited_ + (clock.Now() - began);
     after_wait();
@@ -46,9 +61,8 @@ bool EffectReservation::AwaitRoom(uint64_t more_bytes, Session& session,
 
 void EffectReservation::Share() {
   CHECK(!is_suspended_);
-  const uint64_t bytes = std::exchange(unshared_bytes_, 0);
-  state_.memory->buffers().effects.Add(state_.env.executor(), static_cast<int64_t>(bytes));
-  shared_bytes_ += bytes;
+  const uint64_t more_bytes = bytes_ - std::exchange(shared_bytes_, bytes_);
+  state_.memory->buffers().effects.Add(state_.env.executor(), static_cast<int64_t>(more_bytes));
 }
 
 void EffectReservation::PostRelease() {

@@ -68,34 +68,29 @@ TEST_F(GrowthOfTwoExecutors, IsReleasedByARefusal) {
   }
 }
 
-class EffectsOfTwoExecutors : public GrowthOfTwoExecutors, private EffectSink {
- protected:
-  EffectsOfTwoExecutors() { first_.effect_sink = second_.effect_sink = this; }
+using EffectsOfTwoExecutors = GrowthOfTwoExecutors;
 
- private:
-  void Accept(EffectLog& effects) override { effects.Clear(); }
-};
-
-TEST_F(EffectsOfTwoExecutors, CountForBothUnlessSuspended) {
+TEST_F(EffectsOfTwoExecutors, CountForLargeScriptsUnlessSuspended) {
   EffectReservation first(first_);
   EffectReservation second(second_);
-  EXPECT_FALSE(first.Add(1000)) << "a small script accesses no shared word";
-  EXPECT_EQ(first.NodeBytes(), 3000U);
-  EXPECT_TRUE(second.Add(kMegabyte));
-  EXPECT_EQ(first.NodeBytes(), 3 * kMegabyte + 3000);
+  EXPECT_TRUE(second.GrowTo(4 * kMegabyte));
+  EXPECT_FALSE(first.GrowTo(1000));
+  EXPECT_EQ(first.CopyBytes(), 3000U) << "a small script is not charged for others";
+  EXPECT_TRUE(first.GrowTo(kMegabyte));
+  EXPECT_EQ(first.CopyBytes(), 15 * kMegabyte);
   second.SetSuspended(true);
-  EXPECT_EQ(first.NodeBytes(), 3000U);
+  EXPECT_EQ(first.CopyBytes(), 3 * kMegabyte);
   second.SetSuspended(false);
-  EXPECT_EQ(first.NodeBytes(), 3 * kMegabyte + 3000);
+  EXPECT_EQ(first.CopyBytes(), 15 * kMegabyte);
   second.ReleaseAfterJournal();
   env_.RunPosted();
-  EXPECT_EQ(first.NodeBytes(), 3000U);
+  EXPECT_EQ(first.CopyBytes(), 3 * kMegabyte);
 }
 
 TEST_F(EffectsOfTwoExecutors, EndWithTheirReservation) {
   {
     EffectReservation suspended(first_);
-    EXPECT_TRUE(suspended.Add(kMegabyte));
+    EXPECT_TRUE(suspended.GrowTo(kMegabyte));
     suspended.SetSuspended(true);
   }
   EXPECT_EQ(first_.memory->buffers().effects.AtRest(), 0U);

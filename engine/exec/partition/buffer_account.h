@@ -75,7 +75,7 @@ struct BufferAccount {
 
   std::array<Sum, kBufferKinds> sums;
   Sum reserved;  // the sum of BudgetView::reserved_bytes over all executors
-  // The sum of all EffectReservations, and the part of it that is suspended.
+  // The bytes of the effects of all EffectReservations, and the part of them that is suspended.
   Sum effects;
   Sum suspended_effects;
   // The number of commands that have waited long for a reader of a large value.
@@ -91,6 +91,7 @@ struct BufferAccount {
   Sum data_bytes_max;  // the eviction target if it is below maxmemory, or else 0
   Sum kernel_bytes;    // the total of env::Allocator::KernelMemory
   Sum spare_bytes;     // the part of the reserve (budget_plan.h) that overhead does not use
+  Sum draining_bytes;  // the part of BufferKind::kPeers whose readers make progress
 
   // ---- used only on executor 0; none of these callbacks parks ----
   // Each callback appends the buffers that its component holds. A HeldBuffer::release is valid
