@@ -66,12 +66,14 @@ class Growth(ReplicationCase):
             names = wire.run("SCAN", 0, "COUNT", 60)[1]
             present = [name for name in names if wire.run("EXISTS", name)]
             wire.run("WATCH", *present[:20])
-            for command in (["MULTI"], ["SETRANGE", "large", 30 * MB, "x"], ["EXISTS", *present[20:]], ["PUBLISH", "done", 1]):
+            for command in (["MULTI"], ["SETRANGE", "large", 30 * MB, "x"], ["EXISTS", *present[20:]], ["PUBLISH", "done", 1], ["KEYS", "*"]):
                 wire.run(*command)
-            self.assertEqual(wire.run("EXEC"), [30 * MB + 1, len(present) - 20, 0])
+            *replies, kept = wire.run("EXEC")
+            self.assertEqual(replies, [30 * MB + 1, len(present) - 20, 0])
             self.assertGreater(number(server, "evicted_keys"), 2000)
-            # About 7 of 20 other keys are left. A watched key may be evicted like any other once EXEC has ended.
-            self.assertGreaterEqual(wire.run("EXISTS", *present[:20]), 15)
+            # KEYS shows the watched keys without naming them, which would spare them too.
+            self.assertEqual(set(present[:20]) - set(kept), set())
+        server.ask("CONFIG", "SET", "maxmemory", "0")  # a reply with the large value may exceed the budget
         self.assert_same(server, replica)
 
     def test_a_result_of_unknown_size_is_stored(self) -> None:
@@ -112,7 +114,8 @@ class GrowthInAContainer(LimitedCase):
             refill()
             self.assertEqual(wire.run("SET", "large", NOISE * 3), "OK")
             refill()
-            wire.run("SETRANGE", "large", 20 * MB, "x")
+            # Once SETRANGE has ended, the random policy may evict its key like any other.
+            wait_for(lambda: wire.run("SETRANGE", "large", 20 * MB, "x") and wire.run("EXISTS", "large"), "the large value stays")
             self.assertEqual(wire.run("BITOP", "NOT", "copy", "large"), 20 * MB + 1)
             refill()
             self.assertEqual(wire.run("HSET", "doc:1", "body", distinct_numbers(200_000) + " needle"), 1)
