@@ -194,7 +194,8 @@ class ThreeShards(WholeCase):
         self.assert_error(near.run("CLIENT", "KILL", f"{HOST}:1"), "No such client")
         self.assert_error(near.run("CLIENT", "KILL", "TYPE", "none"), "^ERR Unknown client type 'none'$")
         with self.servers[1].wire() as direct:
-            wait_for(lambda: len(listed()) == len(ids) - 2, "two clients are gone")
+            wait_for(lambda: not set(ids[1:3]) & set(listed()), "two clients are gone")
+            wait_for(lambda: listed() == sorted(ids[:1] + ids[3:]), "exactly the other clients are left")
             self.assertEqual(far.run("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "no"), len(ids) - 2)
             self.assertEqual(direct.run("PING"), "PONG")
         for wire in self.wires:

@@ -83,6 +83,7 @@ class Clients(LimitedCase):
                 replica.close()
             pool.submit(read_slowly)
             try:
+                wait_for(lambda: "Starting a full synchronization" in server.log(), "the snapshot has begun")
                 waits = number(server, "memory_budget_waits")
                 writes = pool.submit(pipeline, server.port, values("string", 10_000, 40 * MB, "old"))
                 wait_for(lambda: number(server, "memory_budget_waits") > waits + 3, "writes wait")
