@@ -650,7 +650,7 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
   if (state_.budget.tight) {
     AwaitMemoryTurn();
     group_.reservation().SetSuspended(false);
-    // A small script is never refused, so only this wait bounds a series of them.
+    // FitsBudget lets a small script finish, so only this wait bounds the effects of many of them.
     if (group_.reservation().shared_bytes() != 0 && !from_primary) AwaitRoom(0);
     MakeRoomForHeap();
   }

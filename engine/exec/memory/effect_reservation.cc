@@ -24,13 +24,14 @@ uint64_t EffectReservation::OthersBytes() {
 }
 
 uint64_t EffectReservation::CopyBytes() {
-  // Fewer copies may do for this node now, but a replica with the same limit, or a load of the AOF,
-  // needs as many for the transaction that holds the effects.
+  // The effects reach replicas and the AOF as one transaction. A replica with the same limit, or a
+  // load of that AOF, needs about three copies of it, even if this node makes fewer.
   constexpr uint64_t kCopies = 3;
   return kCopies * (bytes_ + (shared_bytes_ == 0 ? 0 : OthersBytes()));
 }
 
-// A smaller amount may stay in the AOF buffer until the next fsync, so no script waits for it.
+// The threshold lies above what the AOF buffer may keep until the next periodic fsync, so that no
+// script waits for that fsync.
 bool EffectReservation::OthersHoldMuch() {
   const uint64_t peer_bytes = state_.memory->buffers().draining_bytes.Load(state_.env.executor());
   return OthersBytes() + BufferBytes(state_, BufferKind::kLog) + peer_bytes >
