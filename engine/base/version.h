@@ -5,7 +5,7 @@
 
 namespace norn {
 
-inline constexpr std::string_view kVersion = "0.7.0";
+inline constexpr std::string_view kVersion = "0.8.0";
 // As INFO and HELLO name the server: clients that know Valkey look for it. norn_version in INFO tells them apart.
 inline constexpr std::string_view kServerName = "valkey";
 // The level of the protocol and commands that clients probe for; the one that Valkey reports.

@@ -118,7 +118,7 @@ TEST_F(ConfigFile, ClusterHasOneDatabaseAndNoReplicaOf) {
             3);
   EXPECT_EQ(LoadText("cluster-databases 3\ndatabases 5")->options.databases, 5);
   EXPECT_EQ(ErrorOf("cluster-enabled yes\nreplicaof 127.0.0.1 7000\n"),
-            "\n*** FATAL CONFIG FILE ERROR (norn 0.7.0) ***\n"
+            "\n*** FATAL CONFIG FILE ERROR (norn 0.8.0) ***\n"
             "replicaof directive not allowed in cluster mode");
 }
 
@@ -131,7 +131,7 @@ TEST_F(ConfigFile, KeepsWhatOthersMustJudge) {
   EXPECT_THAT(config->users[0].words, ElementsAre("user", "bob", "off", ">pw", "~*"));
   EXPECT_THAT(config->modules[0].words, ElementsAre("loadmodule", "/x.so", "a", "b"));
   EXPECT_EQ(FatalFileError(config->renames[0], "No such command in rename-command"),
-            "\n*** FATAL CONFIG FILE ERROR (norn 0.7.0) ***\n"
+            "\n*** FATAL CONFIG FILE ERROR (norn 0.8.0) ***\n"
             "Reading the configuration file, at line 2 of /etc/norn.conf\n"
             ">>> 'rename-command (redacted)'\n"
             "No such command in rename-command");
@@ -235,7 +235,7 @@ TEST_F(ConfigFile, DatabasesSaysNothingInAClusterAndIsRemarked) {
 
 TEST_F(ConfigFile, ErrorsNameFileLineAndReason) {
   EXPECT_EQ(ErrorOf("port 1\n\n  port abc  \n"),
-            "\n*** FATAL CONFIG FILE ERROR (norn 0.7.0) ***\n"
+            "\n*** FATAL CONFIG FILE ERROR (norn 0.8.0) ***\n"
             "Reading the configuration file, at line 3 of /etc/norn.conf\n"
             ">>> 'port abc'\n"
             "argument couldn't be parsed into an integer");

@@ -88,7 +88,7 @@ TEST_F(InfoCommand, IdentityThatClientsProbe) {
   node().config_value.file = "/etc/norn.conf";
   const std::string text = Run("INFO server").text;
   EXPECT_THAT(text, StartsWith("# Server\r\nredis_version:7.2.4\r\nserver_name:valkey\r\n"
-                               "valkey_version:9.1.0\r\nnorn_version:0.7.0\r\n"));
+                               "valkey_version:9.1.0\r\nnorn_version:0.8.0\r\n"));
   EXPECT_EQ(Value(text, "server_mode"), "standalone");
   EXPECT_EQ(Value(text, "os"), "Linux 6.1.0 x86_64");
   EXPECT_EQ(Value(text, "executable"), "/usr/bin/norn-server");

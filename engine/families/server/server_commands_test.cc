@@ -35,7 +35,7 @@ TEST_F(ServerCommands, ShutdownAnswersOnlyErrors) {
 
 TEST_F(ServerCommands, LolwutDrawsTheSameForTheSameWords) {
   const std::string drawn = Run("LOLWUT").text;
-  EXPECT_THAT(drawn, EndsWith("norn ver. 0.7.0, as Valkey ver. 9.1.0\n"));
+  EXPECT_THAT(drawn, EndsWith("norn ver. 0.8.0, as Valkey ver. 9.1.0\n"));
   EXPECT_EQ(Run("LOLWUT").text, drawn);
   EXPECT_NE(Run("LOLWUT 20 1").text, Run("LOLWUT 20 2").text);
   EXPECT_THAT(Run("LOLWUT VERSION 5 1").text, EndsWith("ver. 9.1.0\n"));

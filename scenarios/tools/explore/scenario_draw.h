@@ -11,7 +11,7 @@
 namespace norn::scenarios {
 
 // The last row of ci/releases.txt.
-inline constexpr std::string_view kLastRelease = "0.6.0";
+inline constexpr std::string_view kLastRelease = "0.7.0";
 
 // The events that a drawn scenario or a run of the sweep may take. A usual one takes 100,000.
 inline constexpr int64_t kExploredEventsMax = 20'000'000;
