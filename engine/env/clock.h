@@ -9,8 +9,8 @@ class Clock {
  public:
   virtual ~Clock() = default;
 
-  // Never goes back. Costs a few nanoseconds; a command still reads it once and passes the value
-  // down.
+  // Never goes back, and goes on while the process is stopped or the machine is suspended. Costs
+  // some tens of nanoseconds, so a command reads it once and passes the value down.
   virtual Instant Now() = 0;
 
   // Unix time; may step either way.

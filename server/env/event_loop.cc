@@ -62,7 +62,7 @@ bool SendUnsent(FdWatch& watch) {
 
 }  // namespace
 
-EventLoop::EventLoop(size_t index, TscClock& clock, size_t stack_bytes, RingPolicy ring_policy)
+EventLoop::EventLoop(size_t index, RealClock& clock, size_t stack_bytes, RingPolicy ring_policy)
     : index_(index),
       clock_(clock),
       ring_policy_(ring_policy),
@@ -162,7 +162,6 @@ void EventLoop::Poll() {
     fibers_.FireDeadlines(now_);
     trace_.Add(now_.ns, LoopStep::kDeadlines, fibers_.ReadyCount() - ready_before);
   }
-  if (index_ == 0) clock_.Discipline(now_);
 }
 
 int EventLoop::WaitForEvents(Instant deadline, bool may_sleep) {

@@ -19,8 +19,8 @@
 #include "server/env/fd_watch.h"
 #include "server/env/loop_trace.h"
 #include "server/env/mailbox.h"
+#include "server/env/real_clock.h"
 #include "server/env/socket_ring.h"
-#include "server/env/tsc_clock.h"
 #include "server/env/turn_pace.h"
 
 #include <sys/epoll.h>
@@ -45,7 +45,7 @@ struct RingPolicy {
 
 class EventLoop final : private SocketRing::Owner {
  public:
-  EventLoop(size_t index, TscClock& clock, size_t stack_bytes, RingPolicy ring_policy);
+  EventLoop(size_t index, RealClock& clock, size_t stack_bytes, RingPolicy ring_policy);
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
   ~EventLoop();
@@ -64,7 +64,7 @@ class EventLoop final : private SocketRing::Owner {
   }
   // Connections that were accepted for this loop and live. Any thread.
   std::atomic<int64_t>& accepted() { return accepted_; }
-  TscClock& clock() { return clock_; }
+  RealClock& clock() { return clock_; }
 
   // Behind what others posted before (executor.h O1), read or not.
   void PostLocal(env::Task* task) {
@@ -153,7 +153,7 @@ class EventLoop final : private SocketRing::Owner {
   inline static constinit thread_local EventLoop* current_ = nullptr;
 
   const size_t index_;
-  TscClock& clock_;
+  RealClock& clock_;
   RingPolicy ring_policy_;
   std::unique_ptr<SocketRing> ring_;  // since a socket first went there
   int epoll_fd_ = -1;

@@ -61,7 +61,7 @@ class RealFile : public env::File {
     return OnPool(pool_, [&] { return ReadNow(offset, buf); });
   }
   absl::Status Write(uint64_t offset, std::span<const char> data) override {
-    TscClock& clock = EventLoop::Current()->clock();
+    RealClock& clock = EventLoop::Current()->clock();
     const Instant began = clock.Now();
     // A file's first write shows nothing yet about its file system, which may be a remote one that hangs.
     if (offset == 0 || !quick_writes_.Allows(data.size(), began)) {

@@ -13,10 +13,10 @@
 #include "server/env/io_pool.h"
 #include "server/env/log_file.h"
 #include "server/env/real_allocator.h"
+#include "server/env/real_clock.h"
 #include "server/env/real_disk.h"
 #include "server/env/real_entropy.h"
 #include "server/env/real_network.h"
-#include "server/env/tsc_clock.h"
 
 #include <atomic>
 #include <condition_variable>
@@ -93,7 +93,7 @@ class RealEnv : public env::Env, public RealAllocator, private env::MeteredExecu
 
   const RealEnvOptions options_;
   LogFile log_;
-  TscClock clock_;
+  RealClock clock_;
   RealEntropy entropy_;
   std::vector<std::unique_ptr<EventLoop>> loops_;
   IoPool io_pool_;
