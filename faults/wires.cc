@@ -14,7 +14,13 @@ uint64_t Tighter(uint64_t a, uint64_t b) {
 }
 
 void Worsen(const Ailment& ailment, sim::LinkOptions* options) {
-  options->blocked |= ailment.blocked;
+  if (ailment.blocked && ailment.port == 0) {
+    options->blocked = true;
+    options->verdict = ailment.verdict;
+  } else if (ailment.blocked) {
+    options->blocked_port = ailment.port;
+    options->port_verdict = ailment.verdict;
+  }
   options->latency = options->latency + ailment.latency;
   options->bytes_per_second = Tighter(options->bytes_per_second, ailment.bytes_per_second);
   if (ailment.late_one_in == 0) return;

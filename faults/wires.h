@@ -29,6 +29,8 @@ struct Ailment {
   uint64_t late_one_in = 0;
   Duration late{0};
   uint64_t bytes_per_second = 0;
+  sim::Verdict verdict = sim::Verdict::kDrop;  // with `blocked`; of several the last one counts
+  uint16_t port = 0;                           // not 0: only this listening port is blocked
 };
 
 class Wires {

@@ -278,9 +278,34 @@ void Connection::Fire(uint64_t arg) {
   Unref();
 }
 
+std::optional<Verdict> Connection::VerdictOn(End from) const {
+  const Link& link = fabric_.LinkFrom(at(from).party.host, at(Other(from)).party.host);
+  return link.VerdictOn(from == End::kClient ? at(End::kServer).party.address.port : 0);
+}
+
 bool Connection::Blocked(End from) const {
   const Link& link = fabric_.LinkFrom(at(from).party.host, at(Other(from)).party.host);
-  return link.Blocked(fabric_.scheduler().now());
+  return link.Blocked(fabric_.scheduler().now()) || VerdictOn(from).has_value();
+}
+
+bool Connection::Reject(End from) {
+  const Verdict verdict = VerdictOn(from).value_or(Verdict::kDrop);
+  const bool connects = from == End::kClient && connect_state_ == ConnectState::kConnecting;
+  const bool ends_stream = verdict == Verdict::kReset || verdict == Verdict::kClose;
+  if (verdict == Verdict::kDrop || !(connects || ends_stream)) return false;
+  EndState& self = at(from);
+  if (std::exchange(self.rejected, true)) return true;
+  ++fabric_.LinkFrom(self.party.host, at(Other(from)).party.host).counters.held;
+  if (connects) {
+    const bool is_refused = verdict != Verdict::kUnreachable;
+    connect_state_ = is_refused ? ConnectState::kRefused : ConnectState::kUnreachable;
+  } else {
+    for (Tap* const tap : fabric_.taps()) tap->Torn(*this, /*both_live=*/true);
+    if (verdict == Verdict::kReset) ResetEnd(from);
+    self.fin_arrived |= verdict == Verdict::kClose;
+  }
+  WakeReader(from);
+  return true;
 }
 
 void Connection::Send(End from, Segment segment, uint32_t value) {
@@ -297,6 +322,7 @@ void Connection::Send(End from, Segment segment, uint32_t value) {
 void Connection::Arrive(End from, Segment segment, uint32_t value) {
   EndState& self = at(from);
   if (self.held.empty() && !Blocked(from)) return Apply(from, segment, value);
+  if (segment != Segment::kReset && segment != Segment::kRefused && Reject(from)) return;
   if (self.held.empty()) self.held_since = fabric_.scheduler().now();
   self.held.push_back(Held{segment, value});  // N1
   ++fabric_.counters().segments_held;
@@ -311,7 +337,7 @@ void Connection::LinkChanged(End from) {
   EndState& self = at(from);
   if (self.held.empty() || self.release_pending) return;
   Link& link = fabric_.LinkFrom(self.party.host, at(Other(from)).party.host);
-  if (link.options.blocked) return;
+  if (VerdictOn(from)) return;
   self.release_pending = true;
   Instant sent_at = std::max(fabric_.scheduler().now(), link.clogged_until);
   if (fabric_.options().backoff) sent_at = ScheduleRetransmission(from, sent_at);
@@ -357,6 +383,7 @@ void Connection::Release(End from) {
 void Connection::Apply(End from, Segment segment, uint32_t value) {
   const End to = Other(from);
   EndState& self = at(to);
+  if (at(from).rejected && segment != Segment::kReset) return;
   if (segment == Segment::kData) return ApplyData(to, value);
   if (segment == Segment::kSyn) return fabric_.SynArrived(*this);
   if (self.vanished) return Stalled(from);
@@ -390,8 +417,8 @@ void Connection::ApplyData(End to, uint32_t bytes) {
     Note(TraceKind::kSwallow, to, TraceId(to), bytes);
     return Stalled(Other(to));
   }
-  if (self.closed || self.reset) {
-    peer.bytes.Drop(bytes);
+  if (self.closed || self.reset || self.rejected) {
+    if (self.visible_bytes == 0) peer.bytes.Drop(bytes);  // N2: unread bytes lie before these
     if (self.closed) Send(to, Segment::kReset, 0);
     return;
   }
@@ -399,6 +426,7 @@ void Connection::ApplyData(End to, uint32_t bytes) {
   self.visible_bytes += bytes;
   Note(TraceKind::kDeliver, to, TraceId(to), bytes);
   WakeReader(to);
+  Reject(to);  // the acknowledgement
 }
 
 void Connection::ApplySynAck(End to) {
@@ -519,6 +547,7 @@ void Connection::KeepAliveProbe(End end) {
   const EndState& peer = at(Other(end));
   self.keep_alive_pending = false;
   if (self.closed || self.reset || self.vanished || self.keep_alive_idle_s == 0) return;
+  if (Reject(end)) return;
   const bool answered = !peer.vanished && !Blocked(end) && !Blocked(Other(end));
   // A host that knows nothing of the connection answers with a reset.
   if (answered && peer.closed && !peer.fin_sent) return ResetEnd(end);

@@ -26,6 +26,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -44,7 +45,7 @@ class Connection final : private EventTarget {
     size_t executor = 0;
     Address address;
   };
-  enum class ConnectState : uint8_t { kConnecting, kOpen, kRefused };
+  enum class ConnectState : uint8_t { kConnecting, kOpen, kRefused, kUnreachable };
 
   // Begins with one reference, the caller's.
   Connection(Fabric& fabric, uint64_t id, size_t window_bytes, const Party& client,
@@ -128,6 +129,7 @@ class Connection final : private EventTarget {
     bool closed = false;
     bool reset = false;
     bool vanished = false;
+    bool rejected = false;  // a verdict has ended it, so nothing that it has sent is sent again
     bool keep_alive_pending = false;
     uint8_t keep_alive_failures = 0;
     int32_t keep_alive_idle_s = 0;
@@ -155,7 +157,10 @@ class Connection final : private EventTarget {
   void KeepAliveProbe(End end);
   void GiveCredit(End reader);
   void DropVisible(End end);
+  std::optional<Verdict> VerdictOn(End from) const;
   bool Blocked(End from) const;
+  // Tells `from` the verdict of its blocked link on a packet. Returns true if that has ended it.
+  bool Reject(End from);
   void MayCorrupt(End from, size_t written);
   bool Readable(End end) const;
   void WakeReader(End end);

@@ -79,8 +79,6 @@ void Fabric::HostDown(NodeIndex node, Down down) {
       if (down != Down::kExit && connection->Alive()) TellTorn(*connection, false);
       if (down == Down::kHostDead) {
         connection->Vanish(end);
-      } else if (down == Down::kCrash && (host.dice.reset.Next() & 1) != 0) {
-        connection->Abort(end);
       } else {
         connection->Close(end);
       }
@@ -124,7 +122,8 @@ void Fabric::SetLinks(std::span<const LinkSetting> settings) {
   bool any_opened = false;
   for (const LinkSetting& setting : settings) {
     Link& link = OwnLink(setting.from, setting.to);
-    link.opened |= link.options.blocked && !setting.options.blocked;
+    link.opened |= (link.options.blocked && !setting.options.blocked) ||
+                   link.options.blocked_port != setting.options.blocked_port;
     any_opened |= link.opened;
     link.options = setting.options;
     trace_.Add(

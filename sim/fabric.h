@@ -36,7 +36,7 @@ struct FabricOptions {
   Duration syn_retry = Duration::Seconds(1);
   // On: what a blocked link or a dead host has lost arrives at TCP's next retransmission. The timeout begins at rto_min, or at
   // syn_retry in a handshake, and doubles up to rto_max. Off: it arrives as soon as the link opens.
-  bool backoff = false;
+  bool backoff = true;
   Duration rto_min = Duration::Millis(200);
   Duration rto_max = Duration::Seconds(120);
   // A connection whose segments got nowhere for that long is given up by its sender.
@@ -101,8 +101,8 @@ class Fabric {
   void Readdress(NodeIndex node, uint32_t ip);
   void HostUp(NodeIndex node);
   enum class Down : uint8_t { kExit, kCrash, kHostDead };
-  // The node's listeners and connections go the way the kind says: orderly closes, resets or
-  // closes (the seed chooses), silence.
+  // The connections of a dead host fall silent. Those of a process that exits or crashes are
+  // closed, which resets the ones that have unread bytes.
   void HostDown(NodeIndex node, Down down);
   // Its process stands still; the host goes on to talk.
   void HostPaused(NodeIndex node) {

@@ -7,8 +7,19 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 namespace norn::sim {
+
+// What the sender of a blocked packet is told. The packet never arrives. Each verdict but kClose is
+// tested against Linux by engine/env/network_contract.h.
+enum class Verdict : uint8_t {
+  kDrop,         // nothing
+  kReset,        // a TCP reset, also for an acknowledgement: a connect is refused, a stream ends
+  kReject,       // ICMP port unreachable: a connect is refused, and a stream retransmits
+  kUnreachable,  // ICMP host unreachable, or no route: a connect fails, and a stream retransmits
+  kClose,        // as kReset, but a proxy in between turns the reset into an orderly end
+};
 
 struct LinkOptions {
   Duration latency = Duration::Micros(50);
@@ -19,12 +30,16 @@ struct LinkOptions {
   // What arrives while blocked waits, in order, and goes on after the link has healed
   // (FabricOptions::backoff says when).
   bool blocked = false;
+  Verdict verdict = Verdict::kDrop;
+  // Not 0: the packets to this listening port are blocked, even if the link is not.
+  uint16_t blocked_port = 0;
+  Verdict port_verdict = Verdict::kDrop;
 };
 
 // What happened to what passed, so that a fault of one link can tell whether anybody met it.
 struct LinkCounters {
   uint64_t sent = 0;         // segments
-  uint64_t held = 0;         // segments that waited because it was blocked
+  uint64_t held = 0;         // segments that waited, or were rejected, because it was blocked
   uint64_t late = 0;         // segments that took up to `tail` longer
   uint64_t transmit_ns = 0;  // that segments took because of bytes_per_second
   uint64_t corrupted = 0;    // writes of which a bit flipped
@@ -46,6 +61,13 @@ struct Link {
   bool opened = false;  // while Fabric::SetLinks works
 
   bool Blocked(Instant now) const { return options.blocked || now < clogged_until; }
+  // Returns the verdict on a packet to the listening port `port`, or nullopt if the packet passes.
+  // `port` is 0 for a packet to the end that has connected.
+  std::optional<Verdict> VerdictOn(uint16_t port) const {
+    if (options.blocked) return options.verdict;
+    if (port != 0 && port == options.blocked_port) return options.port_verdict;
+    return std::nullopt;
+  }
 
   Duration DrawLatency(Prng& prng) {
     Duration delay = Delay{options.latency, options.latency + options.jitter}.Draw(prng);

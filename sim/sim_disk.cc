@@ -474,6 +474,17 @@ void SimDisk::Swap(SimDisk& other) {
   trace_.Add(TraceKind::kDiskCrash, node_, other.node_.value, 0);
 }
 
+void SimDisk::CopyFrom(const SimDisk& other) {
+  CHECK(live_.files.empty());
+  live_.dirs = other.live_.dirs;
+  for (const auto& [path, original] : other.live_.files) {
+    const std::shared_ptr<DiskFile> file = live_.files[path] = NewFile();
+    file->Write(0, other.Contents(path));
+    file->Sync(file->Mark());
+  }
+  durable_ = live_;
+}
+
 bool SimDisk::RotRandomBit() { return RotTail(kUnlimited); }
 
 bool SimDisk::RotTail(uint64_t tail_bytes) {

@@ -82,6 +82,8 @@ class SimDisk final : public env::Disk, public env::PageCache, public env::Scrat
   void Wipe();
   // The two machines exchange their disks; what hooks did to one stays with its machine. Requires: both are down.
   void Swap(SimDisk& other);
+  // Gives this disk the files that a process reads on `other`, all durable. Requires: it is empty.
+  void CopyFrom(const SimDisk& other);
   // That many of the next calls fail with DataLoss; a failing Sync loses part of what it was to
   // write.
   void FailNext(uint64_t calls) { fail_next_ = calls; }

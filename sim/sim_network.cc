@@ -118,9 +118,10 @@ absl::StatusOr<std::unique_ptr<env::Stream>> SimNetwork::Connect(std::string_vie
     if (wrap_) return wrap_(std::move(stream));
     return stream;
   }
-  if (decided) return absl::UnavailableError(std::string(text) + ": Connection refused");
-  if (deadline < give_up) return absl::DeadlineExceededError(std::string(text) + ": timed out");
-  return absl::UnavailableError(std::string(text) + ": Connection timed out");
+  if (connection->connect_state() == Connection::ConnectState::kRefused)
+    return absl::UnavailableError(std::string(text) + ": Connection refused");
+  if (decided) return absl::NotFoundError(std::string(text) + ": No route to host");
+  return absl::DeadlineExceededError(std::string(text) + ": timed out");
 }
 
 }  // namespace norn::sim

@@ -106,7 +106,8 @@ class Network {
   virtual absl::StatusOr<std::unique_ptr<Listener>> Listen(std::string_view address,
                                                            const ListenOptions& options) = 0;
 
-  // Parks. Unavailable: refused, by a host that lives. NotFound: no way there. DeadlineExceeded.
+  // Parks. Unavailable: refused (ECONNREFUSED), by the host or by a firewall on the way; no other
+  // error has that code. NotFound: no way there, or no such name. DeadlineExceeded: no answer.
   virtual absl::StatusOr<std::unique_ptr<Stream>> Connect(std::string_view address,
                                                           Instant deadline) = 0;
 };

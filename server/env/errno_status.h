@@ -16,7 +16,7 @@ std::string ErrnoText(int error);
 //   PermissionDenied EACCES EPERM EROFS                  DataLoss EIO
 //   ResourceExhausted ENOSPC EDQUOT EFBIG EMFILE ENFILE ENOMEM ENOBUFS
 //   FailedPrecondition EISDIR                            InvalidArgument EINVAL ENAMETOOLONG ELOOP
-//   Unavailable everything else (connection refused)
+//   Unavailable everything else. Connect has codes of its own (socket_stream.cc).
 absl::Status ErrnoStatus(int error, std::string_view what);
 
 }  // namespace norn::server

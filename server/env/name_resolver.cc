@@ -30,7 +30,7 @@ ResolvedAddresses LookUpName(const std::string& address) {
   hints.ai_flags = AI_NUMERICSERV;
   addrinfo* found = nullptr;
   if (const int error = getaddrinfo(host.c_str(), address.c_str() + colon + 1, &hints, &found)) {
-    return absl::UnavailableError("cannot resolve '" + host + "': " + gai_strerror(error));
+    return absl::NotFoundError("cannot resolve '" + host + "': " + gai_strerror(error));
   }
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> list(found, freeaddrinfo);
   std::vector<SocketAddress> all;
@@ -42,7 +42,7 @@ ResolvedAddresses LookUpName(const std::string& address) {
 }
 
 struct NameResolver::Lookup {
-  ResolvedAddresses result = absl::UnavailableError("cannot resolve a name: out of memory");
+  ResolvedAddresses result = absl::NotFoundError("cannot resolve a name: out of memory");
   std::atomic<bool> done{false};  // publishes the result
 };
 

@@ -59,7 +59,7 @@ absl::StatusOr<std::unique_ptr<env::Stream>> RealNetwork::Connect(std::string_vi
   CHECK(EventLoop::Current() != nullptr);
   const ResolvedAddresses addresses = Resolve(address, deadline);
   if (!addresses.ok()) return addresses.status();
-  absl::StatusOr<std::unique_ptr<env::Stream>> stream = absl::UnavailableError("no address");
+  absl::StatusOr<std::unique_ptr<env::Stream>> stream = absl::NotFoundError("no address");
   for (const SocketAddress& at : *addresses) {
     stream = SocketStream::Connect(*EventLoop::Current(), at, source(), deadline);
     if (stream.ok()) break;

@@ -38,11 +38,14 @@ class FdGuard {
   int fd_;
 };
 
-// Whoever connects asks one thing: is anybody there?
-absl::Status ConnectError(int error, const SocketAddress& address) {
-  const std::string message = address.ToString() + ": connect: " + ErrnoText(error);
+// Returns the status that env::Network::Connect promises for the error of a system call.
+absl::Status ConnectError(int error, const SocketAddress& address,
+                          const std::string& call = "connect") {
+  const std::string message = address.ToString() + ": " + call + ": " + ErrnoText(error);
   if (error == EAGAIN || error == ETIMEDOUT) return absl::DeadlineExceededError(message);
-  return absl::UnavailableError(message);
+  // A Unix socket's listener removes its file.
+  const bool is_refused = error == ECONNREFUSED || (error == ENOENT && address.is_unix());
+  return is_refused ? absl::UnavailableError(message) : absl::NotFoundError(message);
 }
 
 }  // namespace
@@ -75,11 +78,11 @@ absl::StatusOr<std::unique_ptr<env::Stream>> SocketStream::Connect(EventLoop& lo
                                                                    const SocketAddress& source,
                                                                    Instant deadline) {
   const int fd = socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (fd < 0) return ErrnoStatus(errno, address.ToString() + ": socket");
+  if (fd < 0) return ConnectError(errno, address, "socket");
   if (source.length != 0 && !address.is_unix() && bind(fd, source.raw(), source.length) != 0) {
     const int bind_error = errno;
     close(fd);
-    return ErrnoStatus(bind_error, source.ToString() + ": bind-source-addr");
+    return ConnectError(bind_error, source, "bind-source-addr");
   }
   int error = connect(fd, address.raw(), address.length) == 0 ? 0 : errno;
   // A Unix listener whose queue is full says so and cannot be waited for.
