@@ -29,6 +29,8 @@ class ServerHost {
   Server* server() const { return server_.get(); }
   sim::SimDisk& disk() const { return node_->sim_disk(); }
   DataDelays& delays() const { return *delays_; }
+  const ServerFactory& factory() const { return factory_; }
+  const ServerOptions& options() const { return options_; }
 
   // An option of the next life; it replaces an earlier one of that name. Value "": no such option.
   void SetOption(const std::string& name, const std::string& value);

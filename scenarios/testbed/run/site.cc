@@ -227,6 +227,22 @@ ServerHost& Site::StartSpareServer(const ServerOptions& options) {
   return *spare;
 }
 
+ServerHost& Site::StartClone(size_t node) {
+  if (!clone_factory_) clone_factory_.emplace(host(node).factory()).onlooker = nullptr;
+  ServerHost* clone = nullptr;
+  Outside([&] {
+    sim::NodeOptions options{.name = fmt::format("clone{}", spare_hosts_.size())};
+    options.executors.executors = host(node).node()->executors().Count();
+    sim::Node* const machine = world_.AddNode(options);
+    machine->sim_disk().CopyFrom(host(node).disk());
+    spare_hosts_.push_back(
+        std::make_unique<ServerHost>(world_, machine, *clone_factory_, host(node).options()));
+    clone = spare_hosts_.back().get();
+    clone->Start();
+  });
+  return *clone;
+}
+
 void Site::WriteFile(size_t node, const std::string& path, const std::string& text) {
   const auto written = std::make_shared<bool>(false);
   env::Env& there = host(node).node()->env();

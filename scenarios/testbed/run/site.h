@@ -142,6 +142,8 @@ class Site {
   void Start(size_t node);
   // Starts a server of this release on a new machine, which is none of the nodes, and waits until it serves.
   ServerHost& StartSpareServer(const ServerOptions& options);
+  // Starts a server on a new machine, with the options of that node and a copy of its disk.
+  ServerHost& StartClone(size_t node);
   // Writes a file on a node that runs.
   void WriteFile(size_t node, const std::string& path, const std::string& text);
   struct ToolRun {
@@ -206,6 +208,7 @@ class Site {
 
   std::vector<StepWaiter*> step_waiters_;
   std::unique_ptr<MessageTap> messages_;
+  std::optional<ServerFactory> clone_factory_;  // that of the nodes, without its onlooker
   std::vector<std::unique_ptr<ServerHost>> spare_hosts_;
   bool stopped_ = false;
 };

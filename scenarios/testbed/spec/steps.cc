@@ -16,6 +16,9 @@ namespace {
 
 constexpr Duration kStepAtMax = Duration::Seconds(600);
 constexpr Duration kStepLastsMax = Duration::Seconds(60);
+// By sim::Verdict.
+constexpr auto kVerdictNames =
+    std::to_array<std::string_view>({"drop", "reset", "reject", "unreachable", "close"});
 
 bool ReadStepNumber(const std::string& word, size_t* number) {
   const std::optional<uint64_t> read = ParseUint64(word);
@@ -73,6 +76,11 @@ std::string_view ExpectedWord(Act act, size_t index, const std::string& word) {
                  ? ""
                  : "length from 10ms to 3s";
     }
+    case Act::kFirewall:
+      if (index == 2) return word == "bus" ? "" : "port that can be named: only `bus` is";
+      return word == "pass" || VerdictNamed(word)
+                 ? ""
+                 : "verdict: pass, drop, reset, reject, unreachable or close";
     case Act::kFill:
       return ParseMemory(word).value_or(UINT64_MAX) <= kFillBytesMax ? "" : "size of up to 4gb";
     case Act::kWork:
@@ -95,6 +103,12 @@ std::string_view ExpectedWord(Act act, size_t index, const std::string& word) {
 }
 
 }  // namespace
+
+std::optional<sim::Verdict> VerdictNamed(std::string_view word) {
+  const auto* const name = std::ranges::find(kVerdictNames, word);
+  if (name == kVerdictNames.end()) return std::nullopt;
+  return static_cast<sim::Verdict>(name - kVerdictNames.begin());
+}
 
 std::string StepForms() {
   std::string forms;

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 #include "engine/base/knob.h"
 #include "engine/base/time.h"
 #include "faults/rules.h"
+#include "sim/link.h"
 
 namespace norn::scenarios {
 
@@ -52,6 +54,9 @@ enum class Act : uint8_t {
   kCrashLoop,
   kForceRecovery,
   kBlip,
+  kFirewall,
+  kSuspend,
+  kClone,
   // The rest need a fleet.
   kFill,
   kWork,
@@ -118,6 +123,9 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"crash-loop", false, true, 2, 2, "crash-loop NODE LASTS|forever LOAD PAUSE"},
     {"force-recovery", false, true, 0, 0, "force-recovery PAUSE", false},
     {"blip", false, true, 0, 0, "blip LASTS", false},
+    {"firewall", true, true, 2, 3, "firewall FROM TO LASTS VERDICT VERDICT-BACK [bus]"},
+    {"suspend", false, true, 0, 0, "suspend NODE LASTS"},
+    {"clone", false, true, 0, 0, "clone NODE LASTS"},
     {"fill", false, true, 1, 1, "fill LASTS BYTES", false},
     {"work", false, true, 1, 1, "work LASTS PERCENT", false},
     {"heat", false, true, 1, 1, "heat TAG LASTS PERCENT"},
@@ -159,6 +167,9 @@ struct ScriptStep {
   bool live = false;
   bool operator==(const ScriptStep&) const = default;
 };
+
+// Returns the verdict that a word of the step `firewall` names; nullopt for `pass`.
+std::optional<sim::Verdict> VerdictNamed(std::string_view word);
 
 // InvalidArgument says what is expected.
 absl::StatusOr<ScriptStep> ParseStep(std::string_view line);

@@ -40,7 +40,19 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     {10, "NOW cut|block P R REPLACED, SOON|LATER send R CLUSTER FAILOVER |FORCE|FORCE|TAKEOVER"},
     {12, "NOW lag ALL P REPLACED, LATER block P ALL REPLACED, NOW cut P R REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
     {20, "NOW cut R OTHERS REPLACED, SOON send R CLUSTER FAILOVER, SOON cut P R REMOVED"},
-    // A primary without a quorum writes while its replicas are down.
+    {6, "NOW suspend P NOTICED|REPLACED"},
+    // A firewall refuses connections to a primary that lives: both ways, one way, and behind a proxy.
+    {15, "NOW firewall P ALL REPLACED reset reset"},
+    {15, "NOW firewall ALL P REPLACED reset drop"},
+    {6, "NOW firewall ALL P REPLACED reset|reject drop|reject|pass"},
+    {10, "NOW firewall ALL P REPLACED close drop|close"},
+    {6, "NOW firewall P ALL REPLACED unreachable|reset|reject|drop unreachable|reset|drop|pass"},
+    // Only one node of each pair can connect.
+    {3, "NOW firewall ALL P LONG drop|reject|reset pass bus"},
+    {3, "NOW firewall P ALL LONG drop|reject|unreachable pass bus"},
+    {3, "NOW firewall P|R ALL LONG drop|reject pass bus, AFTER kill|isolate P|V REPLACED"},
+    {12, "NOW clone P|P|R|V REMOVED, BACK kill|term P|R BRIEF|REPLACED"},
+    // A primary without a quorum, whose replicas are down.
     {6, "NOW kill R REPLACED, SOON cut P OTHERS REMOVED, END cut P R REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
     {8, "NOW cut P SHARD REPLACED, NOW cut P OTHERS REMOVED, AFTER kill R REMOVED"},
     {6, "NOW isolate P REPLACED, SOON|LATER kill P BRIEF"},

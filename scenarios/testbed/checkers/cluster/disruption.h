@@ -43,6 +43,7 @@ inline constexpr Costs kOldLife = 1U << 23;    // it gets back files from before
 inline constexpr Costs kLoadDeath = 1U << 24;  // it has died in a load, so no node need wait for it
 inline constexpr Costs kApart = 1U << 25;      // the writes of a forgotten node that is cut off
 inline constexpr Costs kRefuses = 1U << 26;    // its live host refuses connections for a second
+inline constexpr Costs kFalseClose = 1U << 27;  // a proxy shows others an orderly end of its links
 
 // The others can do without the node, and the true state shows that it is gone.
 inline constexpr Costs kAbsence = kOutage | kAway | kFault;

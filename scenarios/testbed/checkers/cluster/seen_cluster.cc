@@ -211,14 +211,16 @@ bool SeenCluster::Reaches(NodeNumber one, NodeNumber other, Duration latency_max
 }
 
 bool SeenCluster::Passes(NodeNumber one, NodeNumber other, Duration latency_max) const {
-  const auto passes = [&](NodeNumber from, NodeNumber to) {
-    const sim::LinkOptions& link =
-        world_.fabric().GetLink(hosts_[from]->node()->index(), hosts_[to]->node()->index());
-    return !link.blocked && link.latency <= latency_max;
-  };
-  return one == other || (passes(one, other) && passes(other, one) &&
-                          !world_.fabric().AwaitsRetransmission(hosts_[one]->node()->index(),
-                                                                hosts_[other]->node()->index()));
+  if (one == other) return true;
+  sim::Fabric& fabric = world_.fabric();
+  const sim::NodeIndex a = hosts_[one]->node()->index();
+  const sim::NodeIndex b = hosts_[other]->node()->index();
+  const sim::LinkOptions& forth = fabric.GetLink(a, b);
+  const sim::LinkOptions& back = fabric.GetLink(b, a);
+  // Two nodes need only one connection on the bus, whichever of them has made it.
+  const bool has_open_port = forth.blocked_port == 0 || back.blocked_port == 0;
+  return !forth.blocked && !back.blocked && has_open_port &&
+         std::max(forth.latency, back.latency) <= latency_max && !fabric.AwaitsRetransmission(a, b);
 }
 
 bool SeenCluster::LacksBandwidth(NodeNumber replica, NodeNumber primary, Duration within) const {

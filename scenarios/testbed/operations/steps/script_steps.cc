@@ -11,7 +11,9 @@
 #include "engine/base/words.h"
 #include "scenarios/testbed/checkers/error_judge.h"
 #include "scenarios/testbed/nodes/data_delays.h"
+#include "scenarios/testbed/operations/steps/cloned_node.h"
 #include "scenarios/testbed/operations/steps/crash_loop.h"
+#include "scenarios/testbed/operations/steps/firewall.h"
 #include "scenarios/testbed/operations/steps/fleet.h"
 #include "scenarios/testbed/operations/steps/forced_recovery.h"
 #include "scenarios/testbed/operations/steps/membership_steps.h"
@@ -20,7 +22,6 @@
 #include "scenarios/testbed/operations/steps/slot_mover.h"
 #include "scenarios/testbed/operations/steps/step_targets.h"
 #include "scenarios/testbed/operations/steps/true_state.h"
-#include "scenarios/testbed/spec/exact_run.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -132,6 +133,14 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
         Inject({.act = Act::kIsolate, .node = all[i], .lasts = step.lasts}, std::nullopt);
       });
       return true;
+    case Act::kFirewall:
+      return RaiseFirewall(stage_, wires_, step);
+    case Act::kSuspend:
+      return SuspendMachine(stage_, wires_, step.node, [&] {
+        return Inject({.act = Act::kPause, .node = step.node, .lasts = step.lasts}, std::nullopt);
+      });
+    case Act::kClone:
+      return CloneNode(stage_, step.node, step.lasts);
     case Act::kWipe:
       return Replace(step, {}, {});
     case Act::kHangDisk:
@@ -293,10 +302,7 @@ bool ScriptSteps::EndProcess(const ScriptStep& step) {
     });
     return ended->value_or(false);
   }
-  // A crash resets connections at random, which voids the guarantee for a killed process. Bury resets only those with unread input, as
-  // Linux does.
-  const bool closes = step.act == Act::kKill && IsExactRun(site_.scenario());
-  site_.Outside([&] { closes ? host.Bury() : host.Crash(CrashOfStep(step)); });
+  site_.Outside([&] { host.Crash(CrashOfStep(step)); });
   return true;
 }
 
