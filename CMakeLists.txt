@@ -198,7 +198,8 @@ endif()
 set(NORN_OPTIONS_scenarios ${NORN_LESS_OPTIMISED})
 # Likewise the parts of the server that no command on keys runs through.
 set(NORN_RARELY_RUN "/engine/(config|elastic|shared_config|cluster/(commands|file))/"
-    "/net/(archive|services/(archive|elastic|meter|sentinel|shared_config)|status|store|tools)/" "/server/local/")
+    "/net/(backup/(archive|archiver|store|tool)|compare|services/(elastic|meter|sentinel|shared_config)|status/(model|tool))/"
+    "/server/local/")
 list(JOIN NORN_RARELY_RUN "|" NORN_RARELY_RUN)
 set(NORN_GROUP_SOURCES_MAX 36)  # gcc needs about 1.5 GB for that many
 function(norn_rung FOLDER)

@@ -2,14 +2,14 @@
 
 #include "net/service_list.h"
 
-#include "net/services/archive/archiver.h"
-#include "net/services/backup/snapshot_offer.h"
+#include "net/backup/archiver/archiver.h"
+#include "net/backup/service/snapshot_offer.h"
 #include "net/services/elastic/elastic.h"
 #include "net/services/meter/usage_aggregator.h"
 #include "net/services/prometheus/metrics_server.h"
 #include "net/services/sentinel/sentinel_port.h"
 #include "net/services/shared_config/shared_config.h"
-#include "net/services/status/status_service.h"
+#include "net/status/service/status_service.h"
 
 namespace norn::net {
 namespace {

@@ -40,7 +40,7 @@ def varints(*numbers: int) -> bytes:
 
 
 def segment(name: str, start: int, start_ms: int, writes: int) -> bytes:
-    """In the formats of net/archive/records.cc and sealed_store.h, as one raw block of zstd."""
+    """In the formats of net/backup/archive/records.cc and sealed_store.h, as one raw block of zstd."""
     header = varints(start_ms, 12_000, 1, 1, 0, 16383, 0, 0, writes + 1, start, start_ms, 0) + varints(len(WRITE), 1000, 0) * writes + b"\0"
     body = WRITE * writes + header + len(header).to_bytes(8, "little")
     sealed = b"NORN\1\0\x28\xb5\x2f\xfd\xa0" + len(body).to_bytes(4, "little") + (len(body) << 3 | 1).to_bytes(3, "little") + body

@@ -44,10 +44,10 @@ ORDER = {
     "engine/persist": ["", "aof"],
     "engine/search": ["base", "vectors", "text", "dialect", "", "graphs", "hybrid", "spelling"],
     "engine/exec": ["wait", "partition/locks", "partition/copies", "partition", "memory", "summary", "indexes", "admit", "run", "group", ""],
-    "net": ["wire", "store", "archive", "peer", "status", "replication", "migration", "cluster", "client", "endpoint", "endpoint/whole", "endpoint/push", "services",
-            "services/*", "tools/*", "", "module"],
+    "net": ["wire", "peer", "replication", "migration", "cluster", "client", "endpoint", "endpoint/whole", "endpoint/push", "services",
+            "services/*", "backup/store", "backup/archive", "backup/archiver", "backup/service", "backup/tool", "backup/tool/stored",
+            "status/model", "status/service", "status/tool", "compare", "", "module"],
     "net/services/elastic": ["provider", "kubernetes", ""],
-    "net/tools/backup": ["", "stored"],
     "server": ["env", "process", "tools", "local", "main", "scaling"],
     "scenarios": ["testbed/" + folder for folder in _TESTBED]
                  + ["tools/processes", "tools/failover", "tools/exhaustive", "tools/minimise", "tools/campaign", "tools/explain/entry",
@@ -56,7 +56,9 @@ ORDER = {
 # Includes that the tables above allow, but which would undo a seam: pattern of the includer -> beginning of the header.
 NEVER = [
     (re.compile(r"^net/(wire|peer)/|^engine/families/timeseries/"), ("engine/search/", "engine/families/search_control.h")),
-    (re.compile(r"^net/(client|endpoint|services|tools)/|^(scenarios|server)/"), ("net/cluster/cluster.h",)),
+    (re.compile(r"^net/(client|endpoint|services|backup|status|compare)/|^(scenarios|server)/"), ("net/cluster/cluster.h",)),
+    (re.compile(r"^net/(status|compare)/"), ("net/backup/",)),
+    (re.compile(r"^net/(backup/tool|status/tool|compare)/"), ("net/backup/archiver/", "net/backup/service/", "net/status/service/")),
     (re.compile(r"^net/(wire/|client/connection(_requests|_waits|_lifecycle)?\.)"), ("engine/exec/dispatcher.h",)),
 ]
 

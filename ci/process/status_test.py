@@ -193,7 +193,7 @@ class Status(StatusCase):
         self.assertIn("NOPERM", done.stderr)
         self.assertEqual([path.name for path in pathlib.Path(self.path("bundle", "nodes")).glob("*/*")], ["info.txt"])
 
-    # reason: Chromium is an optional package. owner: net/tools/status
+    # reason: Chromium is an optional package. owner: net/status/tool
     @unittest.skipUnless(shutil.which("chromium"), "needs chromium")
     def test_the_page_follows_the_failover_of_the_node_that_it_was_given(self):
         servers = self.zoned(1, {"cluster-replica-no-failover": "yes"})

@@ -27,8 +27,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 # Beginnings of paths.
-PLACES = ("engine/cluster/vote/", "engine/replication/", "engine/elastic/", "net/endpoint/", "net/services/elastic/", "net/services/backup/",
-          "net/tools/backup/", "net/services/shared_config/", "net/migration/")
+PLACES = ("engine/cluster/vote/", "engine/replication/", "engine/elastic/", "net/endpoint/", "net/services/elastic/", "net/backup/service/",
+          "net/backup/tool/", "net/services/shared_config/", "net/migration/")
 NEVER_TRUE_MAX, KILLED_MIN = 0.25, 0.35
 CLEAN_RUN_CPU_S = 15  # a slower run is left out
 MUTANT_RUN_CPU_S = 60  # with a lower limit, mutants that are only slow count as killed

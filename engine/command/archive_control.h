@@ -1,5 +1,5 @@
 #pragma once
-// What commands ask of a node's archive. Implemented by net/services/archive. Calls come from a fiber of any executor, and park.
+// What commands ask of a node's archive. Implemented by net/backup/archiver. Calls come from a fiber of any executor, and park.
 
 #include <string>
 #include <string_view>

@@ -1,5 +1,5 @@
 #pragma once
-// What the command SNAPSHOT asks of a node (net/services/backup/snapshot_offer.h).
+// What the command SNAPSHOT asks of a node (net/backup/service/snapshot_offer.h).
 
 #include <string_view>
 

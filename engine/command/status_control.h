@@ -1,5 +1,5 @@
 #pragma once
-// What NODESTATUS and NODERECORDS ask of a node (net/services/status), and what that needs of the process.
+// What NODESTATUS and NODERECORDS ask of a node (net/status/service), and what that needs of the process.
 
 #include <span>
 #include <string>

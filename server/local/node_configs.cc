@@ -9,7 +9,7 @@
 #include "engine/base/check.h"
 #include "engine/config/path.h"
 #include "engine/config/rewrite.h"
-#include "net/store/location.h"
+#include "net/backup/store/location.h"
 
 namespace norn::server::local {
 namespace {

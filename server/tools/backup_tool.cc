@@ -11,10 +11,10 @@
 
 #include "engine/base/status.h"
 #include "engine/base/words.h"
-#include "net/store/utc_time.h"
-#include "net/tools/backup/stored/archive_list.h"
-#include "net/tools/backup/take.h"
-#include "net/tools/backup/typed_time.h"
+#include "net/backup/tool/stored/archive_list.h"
+#include "net/backup/tool/take.h"
+#include "net/backup/tool/typed_time.h"
+#include "net/wire/utc_time.h"
 #include "server/process/signals.h"
 #include "server/tools/stored_source.h"
 #include "server/tools/tool_dialer.h"
@@ -60,9 +60,9 @@ bool TakeFlagNumbers(std::vector<std::string>* args, std::string_view flag, int6
   for (const std::string& value : values) {
     for (const std::string& range : std::vector<std::string>(absl::StrSplit(value, ','))) {
       const size_t dash = range.find('-');
-      const std::optional<int64_t> first = net::store::ParseDigits(range.substr(0, dash));
+      const std::optional<int64_t> first = net::ParseDigits(range.substr(0, dash));
       const std::optional<int64_t> last =
-          dash == range.npos ? first : net::store::ParseDigits(range.substr(dash + 1));
+          dash == range.npos ? first : net::ParseDigits(range.substr(dash + 1));
       if (!first || !last || *first > *last || *last >= limit) return false;
       for (int64_t number = *first; number <= *last; ++number)
         numbers->insert(static_cast<uint32_t>(number));
@@ -223,7 +223,7 @@ class BackupTool {
 
   // Puts a typed time into ISO 8601.
   absl::Status NormalizeTime(std::string* at) const {
-    if (*at == "latest" || net::archive::IsMarkLabel(*at) || net::store::ParseIsoTime(*at))
+    if (*at == "latest" || net::archive::IsMarkLabel(*at) || net::ParseIsoTime(*at))
       return absl::OkStatus();
     const absl::StatusOr<int64_t> unix_ms =
         net::backup::ParseTypedTime(*at, {started_.unix_ms(), LocalUtcOffsetS});
@@ -231,9 +231,8 @@ class BackupTool {
       return absl::InvalidArgumentError(
           fmt::format("--at {} {}", QuoteWord(*at), MessageOf(unix_ms.status())));
     }
-    PrintLine(
-        fmt::format("On this machine, {} is {}", QuoteWord(*at), net::store::IsoTime(*unix_ms)));
-    *at = net::store::IsoTime(*unix_ms);
+    PrintLine(fmt::format("On this machine, {} is {}", QuoteWord(*at), net::IsoTime(*unix_ms)));
+    *at = net::IsoTime(*unix_ms);
     return absl::OkStatus();
   }
 

@@ -9,8 +9,8 @@
 
 #include "absl/status/statusor.h"
 #include "engine/config/config.h"
-#include "net/tools/backup/restore.h"
-#include "net/tools/backup/stored/archive_restore.h"
+#include "net/backup/tool/restore.h"
+#include "net/backup/tool/stored/archive_restore.h"
 #include "server/tools/tool_login.h"
 
 namespace norn::server {

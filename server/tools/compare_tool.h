@@ -1,5 +1,5 @@
 #pragma once
-// norn-server --compare OLD [NEW] [CONFIG] [options] (net/tools/compare).
+// norn-server --compare OLD [NEW] [CONFIG] [options] (net/compare).
 
 #include <fmt/format.h>
 
@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "engine/base/status.h"
-#include "net/tools/compare/compare.h"
+#include "net/compare/compare.h"
 #include "server/process/signals.h"
 #include "server/tools/tool_dialer.h"
 #include "server/tools/tool_node.h"

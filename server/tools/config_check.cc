@@ -31,7 +31,7 @@
 #include "engine/families/timeseries/series_defaults.h"
 #include "engine/node/storage/file_kind.h"
 #include "engine/tls/context.h"
-#include "net/archive/sealed_store.h"
+#include "net/backup/archive/sealed_store.h"
 #include "net/client/client_ports.h"
 #include "net/cluster/discovery.h"
 #include "net/replication/sync_replication.h"

@@ -1,5 +1,5 @@
 #pragma once
-// norn-server --status HOST:PORT [CONFIG] [options] (net/tools/status).
+// norn-server --status HOST:PORT [CONFIG] [options] (net/status/tool).
 
 #include <absl/status/statusor.h>
 #include <optional>

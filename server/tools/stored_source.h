@@ -13,10 +13,10 @@
 #include <utility>
 
 #include "engine/node/node.h"
-#include "net/archive/object_names.h"
-#include "net/archive/sealed_store.h"
-#include "net/store/location.h"
-#include "net/tools/backup/stored/bucket_backup.h"
+#include "net/backup/archive/object_names.h"
+#include "net/backup/archive/sealed_store.h"
+#include "net/backup/store/location.h"
+#include "net/backup/tool/stored/bucket_backup.h"
 
 namespace norn::server {
 

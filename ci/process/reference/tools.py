@@ -27,7 +27,7 @@ which give it passwords, certificates and the settings for S3. A file keeps a pa
 """
 
 # The file that writes each tool's JSON.
-JSON_SOURCES = {"norn-server --status": "net/tools/status/status_json.cc",
+JSON_SOURCES = {"norn-server --status": "net/status/tool/status_json.cc",
                 "norn-sim whatif": "scenarios/tools/whatif/study_report.cc",
                 "norn-sim run": "scenarios/tools/campaign/run_results.cc",
                 "norn-sim serve": "scenarios/tools/serve/serve_once_main.cc",

@@ -1,6 +1,6 @@
 // Requests of other nodes. NODESHARE piece [piece ...] is about shared users and settings (engine/shared_config/codec.h), and NODEUSAGE
 // request about what users have consumed (engine/meter/usage_table.h). NODEARCHIVE request is a step of a mark
-// (net/services/archive/mark_protocol.h).
+// (net/backup/archiver/mark_protocol.h).
 
 #include <string>
 

@@ -1,4 +1,4 @@
-// ARCHIVE: the commands of the continuous backup (net/services/archive).
+// ARCHIVE: the commands of the continuous backup (net/backup/archiver).
 
 #include <string>
 

@@ -1,4 +1,4 @@
-// The commands behind norn-server --status (net/services/status).
+// The commands behind norn-server --status (net/status/service).
 
 #include <string_view>
 #include "engine/base/words.h"

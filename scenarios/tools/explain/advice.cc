@@ -7,7 +7,7 @@
 #include <map>
 #include <utility>
 
-#include "net/tools/status/problems.h"
+#include "net/status/tool/problems.h"
 #include "scenarios/tools/explain/sentences.h"
 #include "scenarios/tools/processes/shell_word.h"
 

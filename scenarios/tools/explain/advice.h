@@ -1,13 +1,13 @@
 #pragma once
 // What helps. Why a shard does not serve, and what to do about it, is decided by the code of `norn-server --status`
-// (net/tools/status/problems.h), to which this file gives what the logs show.
+// (net/status/tool/problems.h), to which this file gives what the logs show.
 
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "net/tools/status/cluster_status.h"
+#include "net/status/tool/cluster_status.h"
 #include "scenarios/tools/explain/failovers.h"
 #include "scenarios/tools/explain/incident.h"
 

@@ -22,8 +22,8 @@
 #include <vector>
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
-#include "net/tools/status/bundle.h"
-#include "net/tools/status/problems.h"
+#include "net/status/tool/bundle.h"
+#include "net/status/tool/problems.h"
 #include "scenarios/testbed/trace/page/run_page.h"
 #include "scenarios/testbed/trace/recordings/recorded_files.h"
 #include "scenarios/tools/explain/advice.h"

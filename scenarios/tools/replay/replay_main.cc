@@ -15,7 +15,7 @@
 #include "engine/base/status.h"
 #include "engine/base/version.h"
 #include "engine/cluster/flight/sources.h"
-#include "net/tools/status/bundle.h"
+#include "net/status/tool/bundle.h"
 #include "scenarios/testbed/nodes/norn_server.h"
 #include "scenarios/testbed/run/report.h"
 #include "scenarios/testbed/run/runner.h"

@@ -14,7 +14,7 @@
 #include "engine/base/status.h"
 #include "engine/base/words.h"
 #include "engine/config/node_timeout.h"
-#include "net/tools/status/bundle.h"
+#include "net/status/tool/bundle.h"
 #include "scenarios/testbed/spec/story_options.h"
 #include "scenarios/tools/whatif/sentinel_file.h"
 #include "scenarios/tools/whatif/site_risks.h"

@@ -16,8 +16,8 @@
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 #include "engine/replication/handshake.h"
-#include "net/store/utc_time.h"
-#include "net/tools/backup/stored/archive_check.h"
+#include "net/backup/tool/stored/archive_check.h"
+#include "net/wire/utc_time.h"
 #include "scenarios/testbed/workloads/archive/archive_restorer.h"
 
 namespace norn::scenarios::workloads {
@@ -168,7 +168,7 @@ class ArchiveOwnersDrill {
     Ask(writer, {"APPEND", "log", piece});
     writer.value += piece;
     site_.Sleep(kOwnerSampledWithin);
-    Moment moment{net::store::IsoTime(writer.host->node()->clock().Wall().unix_ms()), writer.value};
+    Moment moment{net::IsoTime(writer.host->node()->clock().Wall().unix_ms()), writer.value};
     site_.Sleep(Duration::Millis(site_.prng().Between(2, 100)));
     return moment;
   }

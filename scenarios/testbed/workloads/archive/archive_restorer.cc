@@ -7,7 +7,7 @@
 #include "engine/base/check.h"
 #include "engine/base/status.h"
 #include "engine/config/table.h"
-#include "net/tools/backup/restore.h"
+#include "net/backup/tool/restore.h"
 
 namespace norn::scenarios::workloads {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "engine/node/node.h"
-#include "net/tools/backup/stored/archive_restore.h"
+#include "net/backup/tool/stored/archive_restore.h"
 #include "scenarios/testbed/workloads/archive/simulated_s3.h"
 #include "scenarios/testbed/workloads/reference/dataset.h"
 

@@ -10,8 +10,8 @@
 #include "engine/base/number.h"
 #include "engine/base/sha256.h"
 #include "engine/fiber/spawn.h"
-#include "net/store/sigv4.h"
-#include "net/store/utc_time.h"
+#include "net/backup/store/sigv4.h"
+#include "net/wire/utc_time.h"
 #include "net/wire/write_all.h"
 
 namespace norn::scenarios::workloads {
@@ -40,8 +40,8 @@ bool ReadMoreOfRequest(env::Stream& stream, std::string* input) {
 // Returns the Unix seconds of "20261229T140310Z".
 int64_t SecondsOfAmzDate(std::string_view t) {
   if (t.size() != 16) return 0;
-  return net::store::ParseIsoTime(fmt::format("{}-{}-{}:{}:{}", t.substr(0, 4), t.substr(4, 2),
-                                              t.substr(6, 5), t.substr(11, 2), t.substr(13)))
+  return net::ParseIsoTime(fmt::format("{}-{}-{}:{}:{}", t.substr(0, 4), t.substr(4, 2),
+                                       t.substr(6, 5), t.substr(11, 2), t.substr(13)))
              .value_or(0) /
          1000;
 }
@@ -126,12 +126,11 @@ SimulatedS3::Reply SimulatedS3::IssueKeys(env::Env& env, std::string_view form) 
   }
   const std::string key = fmt::format("key{}", key_expiries_.size());
   key_expiries_[key] = env.clock().Now() + (Happens(3) ? kS3KeysLife / 8 : kS3KeysLife);
-  return {200,
-          fmt::format("<Credentials><AccessKeyId>{0}</AccessKeyId><SecretAccessKey>{1}"
-                      "</SecretAccessKey><SessionToken>{0}</SessionToken><Expiration>{2}"
-                      "</Expiration></Credentials>",
-                      key, kS3Secret,
-                      net::store::IsoTime(env.clock().Wall().unix_ms() + kS3KeysLife.millis()))};
+  return {200, fmt::format("<Credentials><AccessKeyId>{0}</AccessKeyId><SecretAccessKey>{1}"
+                           "</SecretAccessKey><SessionToken>{0}</SessionToken><Expiration>{2}"
+                           "</Expiration></Credentials>",
+                           key, kS3Secret,
+                           net::IsoTime(env.clock().Wall().unix_ms() + kS3KeysLife.millis()))};
 }
 
 SimulatedS3::Reply SimulatedS3::Authenticate(env::Env& env, const net::HttpRequest& request,

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "engine/config/table.h"
-#include "net/archive/catalog.h"
-#include "net/archive/sealed_store.h"
-#include "net/store/utc_time.h"
+#include "net/backup/archive/catalog.h"
+#include "net/backup/archive/sealed_store.h"
+#include "net/wire/utc_time.h"
 #include "scenarios/testbed/spec/fault_set.h"
 #include "scenarios/testbed/workloads/archive/archive_restorer.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
@@ -213,14 +213,14 @@ class ArchiveWatcher {
       is_known &= !HasKind(kClockFaults, static_cast<faults::FaultKind>(kind)) ||
                   site_.fault_counts()[kind].fired == 0;
     }
-    if (is_known) Expect(store, net::store::IsoTime(unix_ms), *before);
+    if (is_known) Expect(store, net::IsoTime(unix_ms), *before);
   }
 
   void CheckOldest() {
     net::archive::SealedStore store = CopyOfStore();
     const std::vector<net::archive::MarkName> marks = net::archive::ListMarks(store).value();
     if (marks.empty()) return;
-    Restored(store, net::store::IsoTime(marks.front().unix_ms));
+    Restored(store, net::IsoTime(marks.front().unix_ms));
     const auto known = std::ranges::find_if(
         marks, [this](const auto& mark) { return shown_.contains(mark.label); });
     if (known != marks.end()) Expect(store, known->label, shown_[known->label]);

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include "net/tools/status/status_text.h"
+#include "net/status/tool/status_text.h"
 #include "scenarios/testbed/operations/steps/caller.h"
 #include "scenarios/testbed/run/link.h"
 #include "scenarios/testbed/run/run.h"

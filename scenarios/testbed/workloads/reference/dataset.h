@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "net/tools/backup/primaries.h"
+#include "net/backup/tool/primaries.h"
 #include "scenarios/testbed/workloads/reference/reference_server.h"
 
 namespace norn::scenarios::workloads {

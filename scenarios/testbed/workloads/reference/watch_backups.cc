@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "engine/base/status.h"
-#include "net/tools/backup/restore.h"
-#include "net/tools/backup/take.h"
+#include "net/backup/tool/restore.h"
+#include "net/backup/tool/take.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 #include "scenarios/testbed/workloads/reference/dataset.h"

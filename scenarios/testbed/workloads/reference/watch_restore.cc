@@ -10,8 +10,8 @@
 
 #include "engine/base/status.h"
 #include "engine/families/drawn/random_commands.h"
-#include "net/tools/backup/restore.h"
-#include "net/tools/backup/take.h"
+#include "net/backup/tool/restore.h"
+#include "net/backup/tool/take.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 #include "scenarios/testbed/workloads/reference/dataset.h"
 #include "scenarios/testbed/workloads/reference/loss_window.h"

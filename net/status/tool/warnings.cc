@@ -1,0 +1,215 @@
+// Faults that stop no shard, and work in progress. The nodes that have the same one share a line.
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <algorithm>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+#include "net/status/tool/problems.h"
+
+namespace norn::net::status {
+namespace {
+
+using Severity = Problem::Severity;
+
+struct Subject {
+  const LayoutNode& node;
+  NodeState state;
+  const NodeReport& report;
+  bool through_endpoint;
+  bool all_serve;
+  bool has_rivals;            // two primaries claim the same slots
+  const NodeReport* primary;  // of its shard; null: it is in none
+};
+
+struct Warning {
+  Severity severity;
+  std::string_view code;
+  std::string_view text;
+  std::string_view advice;
+  bool (*holds)(const Subject&);
+  std::string_view detail_field = {};  // of INFO, or kError; shown of the first node
+};
+
+// Stands for the error that the tool got from a node.
+constexpr std::string_view kError = "error";
+
+constexpr int64_t kArchiveLagMsMax = 60'000;
+
+bool IsDenied(const Subject& s) { return s.report.outcome == NodeReport::Outcome::kDenied; }
+bool IsOutOfReach(const Subject& s) { return s.state == NodeState::kUnasked && !IsDenied(s); }
+bool Syncs(const Subject& s) { return s.report.Number("master_sync_in_progress") == 1; }
+
+bool FailsToPersist(const Subject& s) {
+  return (s.node.up && s.node.disk_stalled) || s.report.Text("rdb_last_bgsave_status") == "err" ||
+         s.report.Text("aof_last_write_status") == "err" ||
+         s.report.Text("aof_last_bgrewrite_status") == "err";
+}
+
+bool IsFull(const Subject& s) {
+  const int64_t limit = s.report.Number("maxmemory");
+  return limit > 0 && s.report.Text("maxmemory_policy") == "noeviction" &&
+         s.report.Number("used_memory") - s.report.Number("mem_not_counted_for_evict") >=
+             limit - limit / 50;
+}
+
+// Tells whether both the node and its primary have reported their memory, so that a missing field means 0.
+bool IsComparable(const Subject& s) {
+  return s.primary != nullptr && !s.node.witness && s.primary->fields.contains("used_memory") &&
+         s.report.fields.contains("used_memory");
+}
+
+// Tells whether the primary's data and so many more bytes exceed the node's memory.
+bool Overflows(const Subject& s, int64_t more_bytes) {
+  for (const std::string_view field : {"maxmemory", "memory_limit", "total_system_memory"}) {
+    if (const int64_t limit = s.report.Number(field); limit > 0)
+      return s.primary->Number("used_memory_dataset") + more_bytes > limit;
+  }
+  return false;
+}
+
+bool DiffersInCompression(const Subject& s) {
+  return IsComparable(s) &&
+         s.primary->Number("value_compression") != s.report.Number("value_compression");
+}
+
+bool NeedsCompression(const Subject& s) {
+  return DiffersInCompression(s) && s.report.Number("value_compression") == 0 &&
+         Overflows(s, s.primary->Number("compression_saved_bytes"));
+}
+
+bool LacksTier(const Subject& s) {
+  return IsComparable(s) && s.primary->Number("tier_size") > 0 && s.report.Number("tier_size") == 0;
+}
+
+bool NeedsTier(const Subject& s) {
+  return LacksTier(s) && s.primary->Number("tier_cold_bytes") > 0 &&
+         Overflows(s, s.primary->Number("tier_cold_bytes"));
+}
+
+// Returns "" if the node has not reported the option, or if the option has no effect there.
+std::string EffectiveSetting(const NodeReport& report, std::string_view option) {
+  const auto found = report.settings.find(option);
+  if (found == report.settings.end() ||
+      (option.find("appendfsync") != std::string_view::npos && report.Number("aof_enabled") == 0) ||
+      (option == "maxmemory-policy" && report.Number("maxmemory") == 0) ||
+      (option == "cluster-node-timeout" && report.Number("cluster_enabled") == 0))
+    return "";
+  return '"' + found->second + '"';
+}
+
+// Returns the values of an option with their nodes; "" if the nodes agree.
+std::string Difference(const ClusterStatus& status, std::span<const size_t> nodes,
+                       std::string_view option) {
+  std::map<std::string, std::vector<size_t>> by_value;
+  for (const size_t node : nodes)
+    by_value[EffectiveSetting(status.nodes[node].report, option)].push_back(node);
+  by_value.erase("");
+  if (by_value.size() < 2) return "";
+  std::vector<std::string> parts;
+  parts.reserve(by_value.size());
+  for (const auto& [value, holders] : by_value)
+    parts.push_back(fmt::format("{} on {}", value, status.NamesOf(holders)));
+  return fmt::format(" {} is {}.", option, fmt::join(parts, ", and "));
+}
+
+// All nodes should have the same node timeout, and the members of a shard the same other options. Of each option, one example is shown.
+void CompareSettings(ClusterStatus& status) {
+  std::string text;
+  for (const std::string_view option : kComparedSettings) {
+    std::string found;
+    if (option == "cluster-node-timeout")
+      found = Difference(status, status.NodesWhere([](size_t) { return true; }), option);
+    for (size_t i = 0; i < status.shards.size() && found.empty(); ++i)
+      found = Difference(status, status.shards[i].members, option);
+    text += found;
+  }
+  if (text.empty()) return;
+  status.problems.push_back(
+      {.severity = Severity::kNote,
+       .code = "settings-differ",
+       .text = "Settings differ between members." + text,
+       .steps = {{"Give them the same values, or a failover changes how the shard behaves."}}});
+}
+
+// clang-format off
+constexpr Warning kWarnings[] = {
+    {Severity::kDegraded, "silent", "No answer from", "", [](const Subject& s) { return s.state == NodeState::kSilent; }, kError},
+    {Severity::kDegraded, "node-busy", "A slow command or a slow disk delays the answers and votes of", "SLOWLOG GET there shows a slow command afterwards.", [](const Subject& s) { return s.state == NodeState::kBusy && s.node.line.slots.empty(); }},
+    {Severity::kDegraded, "replaced", "A node with another id has taken the address of", "If the old node cannot return, let the new one join. Send CLUSTER FORGET of the old id only when it has no slots.", [](const Subject& s) { return s.state == NodeState::kReplaced; }},
+    {Severity::kDegraded, "cut-off", "The cluster does not hear", "Check the port of the cluster bus, and cluster-secret.", [](const Subject& s) { return s.state == NodeState::kCutOff; }},
+    {Severity::kDegraded, "disagrees", "Other owners of slots are seen by", "If that outlasts a failover or a slot move, check the links on the cluster bus.", [](const Subject& s) { return s.state == NodeState::kDisagrees && !s.has_rivals; }},
+    {Severity::kDegraded, "sees-down", "Clients still get CLUSTERDOWN from", "", [](const Subject& s) { return s.all_serve && s.node.up && s.report.Text("cluster_state") == "fail"; }},
+    {Severity::kDegraded, "denied", "The login, INFO or CLUSTER INFO is refused by", "", IsDenied, kError},
+    {Severity::kDegraded, "unasked", "Only the cluster reaches", "Run this command in the nodes' network.", [](const Subject& s) { return IsOutOfReach(s) && !s.through_endpoint; }, kError},
+    {Severity::kDegraded, "replica-busy", "INFO is not answered by", "", [](const Subject& s) { return s.state == NodeState::kUp && s.node.line.slots.empty() && !s.report.error.empty(); }, kError},
+    {Severity::kDegraded, "full-sync", "A full sync or a load runs on", "", [](const Subject& s) { return s.node.up && !s.node.is_primary() && (Syncs(s) || s.node.loading); }},
+    {Severity::kDegraded, "link-down", "Replication is interrupted on", "If its primary is up, the replica's log names the cause.", [](const Subject& s) { return s.node.up && s.node.link_broken && !Syncs(s) && !s.node.loading; }, "master_link_error"},
+    {Severity::kDegraded, "replica-lag", "Writes that are over a second old are not confirmed by", "Check the replica's network, disk and load. A failover can lose those writes.", [](const Subject& s) { return s.report.is_lagging; }},
+    {Severity::kDegraded, "single-copy", "No replica confirms the writes of", "Start or add a replica.", [](const Subject& s) { return s.report.Text("sync_state") == "ok" && s.report.Text("sync_replicas") == "0"; }},
+    {Severity::kDegraded, "persistence", "Snapshots or the log cannot be written on", "The node's log names the cause.", FailsToPersist},
+    {Severity::kDegraded, "memory-full", "Memory is full, and noeviction refuses new data, on", "Delete keys, or raise maxmemory.", IsFull},
+    {Severity::kDegraded, "compression-needed", "The primary's data does not fit without value-compression on", "Set value-compression yes there and restart it, or give it more memory.", NeedsCompression},
+    {Severity::kDegraded, "tier-needed", "The primary's data does not fit without tier-dir on", "Set tier-dir there and restart it, or give it more memory.", NeedsTier},
+    {Severity::kDegraded, "tier-failing", "Values cannot be written to the SSD on", "Free or repair the disk of tier-dir. The node's log names the cause.", [](const Subject& s) { return s.report.Number("tier_write_failing") == 1; }},
+    {Severity::kDegraded, "paused", "Clients are paused on", "CLIENT UNPAUSE ends that.", [](const Subject& s) { return s.report.Text("paused_reason") == "client_pause"; }},
+    {Severity::kDegraded, "archive", "The archive fails or is over a minute behind on", "", [](const Subject& s) { return s.report.Text("archive_state") == "failing" || s.report.Number("archive_lag_milliseconds") > kArchiveLagMsMax; }, "archive_last_error"},
+    {Severity::kDegraded, "aside-files", "Files with writes that their shard has lost were set aside on", "They are named *.aside-* in the data directory. Load one as dump.rdb into a server outside the cluster, or remove it.", [](const Subject& s) { return s.report.Number("cluster_aside_files") > 0; }},
+    {Severity::kNote, "unasked", "Only the endpoint's view is shown of", "Run this command in the nodes' network to see all problems.", [](const Subject& s) { return IsOutOfReach(s) && s.through_endpoint; }},
+    {Severity::kNote, "compression-differs", "value-compression differs from the primary's on", "A node that does not compress may not hold the data of one that does. Give them the same setting.", [](const Subject& s) { return DiffersInCompression(s) && !NeedsCompression(s); }},
+    {Severity::kNote, "tier-differs", "The primary keeps values on SSD, but there is no tier-dir on", "A node without it may not hold the primary's data. Give them the same setting.", [](const Subject& s) { return LacksTier(s) && !NeedsTier(s); }},
+    {Severity::kNote, "tier-full", "The room for values on SSD is used up, so maxmemory-policy applies, on", "", [](const Subject& s) { return s.report.Number("tier_full") == 1; }},
+    {Severity::kNote, "slots-out", "Slots are moving from", "", [](const Subject& s) { return s.report.Number("slot_migrations_out") > 0; }, "slot_migrations_out_slots"},
+    {Severity::kNote, "slots-in", "Slots are moving to", "", [](const Subject& s) { return s.node.is_primary() && s.report.Number("slot_migrations_in") > 0; }},
+    {Severity::kNote, "open-slots", "A key-by-key move is open on", "CLUSTER NODES there shows the slot in brackets, and cluster.md how to complete it.", [](const Subject& s) { return s.node.is_primary() && !s.node.line.open_slots.empty(); }},
+    {Severity::kNote, "follows-outside", "A server outside the cluster is replicated by", "", [](const Subject& s) { return !s.node.line.slots.empty() && s.report.Number("cluster_follows_outside") == 1; }},
+};
+// clang-format on
+
+// Returns " (ERROR)" if the nodes share it, else each node's own error, or "" if there is none.
+std::string ErrorsOf(const ClusterStatus& status, const std::vector<size_t>& nodes) {
+  const std::string first = status.nodes[nodes[0]].report.ShortError();
+  bool are_equal = true;
+  std::string each;
+  for (const size_t i : nodes) {
+    const NodeReport& report = status.nodes[i].report;
+    are_equal = are_equal && report.ShortError() == first;
+    if (!report.error.empty())
+      each +=
+          fmt::format("{}{}: {}", each.empty() ? "" : "; ", report.at.address, report.ShortError());
+  }
+  return each.empty() ? "" : " (" + (are_equal ? first : each) + ")";
+}
+
+}  // namespace
+
+void FindWarnings(ClusterStatus& status) {
+  const bool all_serve = status.unassigned.empty() && std::ranges::count(status.serves, false) == 0;
+  const bool has_rivals = std::ranges::any_of(status.nodes, &NodeStatus::is_rival);
+  std::vector<const NodeReport*> primaries(status.nodes.size());
+  for (const LayoutShard& shard : status.shards) {
+    for (const size_t member : shard.members)
+      primaries[member] = &status.nodes[shard.primary()].report;
+  }
+  for (const Warning& warning : kWarnings) {
+    const std::vector<size_t> nodes = status.NodesWhere([&](size_t i) {
+      return warning.holds({status.layout.nodes[i], status.nodes[i].state, status.nodes[i].report,
+                            status.through_endpoint, all_serve, has_rivals, primaries[i]});
+    });
+    if (nodes.empty()) continue;
+    const NodeReport& first = status.nodes[nodes[0]].report;
+    std::string detail = first.Text(warning.detail_field);
+    if (!detail.empty()) detail = fmt::format(" ({}: {})", warning.detail_field, detail);
+    if (warning.detail_field == kError) detail = ErrorsOf(status, nodes);
+    status.problems.push_back(
+        {warning.severity, warning.code,
+         fmt::format("{} {}{}.", warning.text, status.NamesOf(nodes), detail)});
+    if (!warning.advice.empty()) status.problems.back().steps = {{std::string(warning.advice)}};
+  }
+  CompareSettings(status);
+}
+
+}  // namespace norn::net::status
