@@ -101,8 +101,8 @@ env::IoResult Connection::Read(End end, std::span<char> buf, Instant deadline) {
   for (;;) {
     if (self.closed || self.vanished) return {env::IoCode::kReset, 0};
     if (self.visible_bytes > 0) break;
-    if (self.reset) return {env::IoCode::kReset, 0};
     if (self.fin_arrived) return {env::IoCode::kEof, 0};
+    if (self.reset) return {env::IoCode::kReset, 0};
     if (deadline == Instant::Past()) return {env::IoCode::kDeadline, 0};
     ExecutorSet& executors = fabric_.executors(self.party.host);
     Waiting waiting(*this, self.reader, executors.Self());
@@ -394,7 +394,7 @@ void Connection::Apply(End from, Segment segment, uint32_t value) {
       if (connect_state_ == ConnectState::kConnecting) connect_state_ = ConnectState::kRefused;
       return WakeReader(to);
     case Segment::kFin:
-      self.fin_arrived = true;
+      self.fin_arrived |= !self.reset;
       return WakeReader(to);
     case Segment::kReset:
       return ResetEnd(to);
@@ -446,7 +446,7 @@ void Connection::ResetEnd(End end) {
   ++fabric_.counters().resets_seen;
   // Whether the bytes before a reset can still be read is the kernel's mood.
   const bool discard = (fabric_.dice(self.party.host).reset.Next() & 1) != 0;
-  if (discard) DropVisible(end);
+  if (discard && !self.fin_arrived) DropVisible(end);
   Note(TraceKind::kReset, end, TraceId(end), discard ? 1 : 0);
   WakeReader(end);
   WakeWriter(end);

@@ -205,6 +205,15 @@ bool Fabric::HasHalfOpen(NodeIndex client, NodeIndex server) const {
   });
 }
 
+bool Fabric::HasUnreadBytes(NodeIndex client, uint16_t port) const {
+  return std::ranges::any_of(connections_, [&](const auto& entry) {
+    const Connection& connection = *entry.second;
+    return connection.party(End::kClient).host == client &&
+           connection.party(End::kServer).address.port == port &&
+           connection.at(End::kClient).visible_bytes > 0;
+  });
+}
+
 bool Fabric::AwaitsRetransmission(NodeIndex node, std::optional<NodeIndex> peer) const {
   for (const auto& [id, connection] : backing_off_) {
     const NodeIndex client = connection->party(End::kClient).host;

@@ -144,6 +144,8 @@ class Fabric {
   std::vector<uint64_t> ConnectionsBetween(NodeIndex a, NodeIndex b) const;
   // One that `client` opened has lost its end at `server`: what the client writes there is dropped.
   bool HasHalfOpen(NodeIndex client, NodeIndex server) const;
+  // Tells whether a connection that `client` has made to that port has bytes that it has not read.
+  bool HasUnreadBytes(NodeIndex client, uint16_t port) const;
   // Tells whether a connection of `node` could deliver again, but its sender waits for the next retransmission. `peer`: only a
   // connection with that host counts.
   bool AwaitsRetransmission(NodeIndex node, std::optional<NodeIndex> peer = std::nullopt) const;

@@ -12,7 +12,7 @@
 namespace norn::sim {
 
 // What the sender of a blocked packet is told. The packet never arrives. Each verdict but kClose is
-// tested against Linux by engine/env/network_contract.h.
+// tested against Linux by engine/env/env_contract_hosts.h.
 enum class Verdict : uint8_t {
   kDrop,         // nothing
   kReset,        // a TCP reset, also for an acknowledgement: a connect is refused, a stream ends
