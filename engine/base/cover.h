@@ -20,7 +20,7 @@ struct CoverRow {
 };
 
 // clang-format off
-inline constexpr std::array<CoverRow, 69> kCovers = {{
+inline constexpr std::array<CoverRow, 71> kCovers = {{
     {"vote_not_ready", "a voter denies because it started a moment ago"},
     {"vote_old_ballot", "a voter denies a ballot that it promised to somebody, or a smaller one"},
     {"vote_stale_config", "a voter denies and tells of the shard's later primary (B11)"},
@@ -32,6 +32,8 @@ inline constexpr std::array<CoverRow, 69> kCovers = {{
     {"lease_old_reign", "a primary is refused its lease: its shard was promised with a greater ballot"},
     {"lease_number_taken", "a primary is refused its lease: its own number was promised to another"},
     {"lease_bound", "a primary is refused its lease: another one may still be writing"},
+    {"clone_refused", "a second process with a member's id is told that it is a clone"},
+    {"newcomer_admitted", "a new process is taken for a member after the known one was asked in vain"},
     {"candidate_ranked", "a candidate gives a better replica a start"},
     {"candidate_offset", "a ballot is chosen apart from those of shards that failed together"},
     {"candidate_hopeless", "a candidate gives a ballot up: too many refused for good"},

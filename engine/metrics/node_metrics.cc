@@ -223,6 +223,7 @@ constexpr MetricRow kRows[] = {
     {"cluster_busy_nodes", "norn_cluster_busy_nodes", kGauge, "Other nodes that run, but are too busy to answer."},
     {"cluster_silent_nodes", "norn_cluster_silent_nodes", kGauge, "Other nodes that neither answer nor show that they are busy."},
     {"cluster_elections_won", "norn_cluster_elections_won", kCounter, "Elections that made this node the primary of its shard."},
+    {"cluster_clones_refused", "norn_cluster_clones_refused", kCounter, "Processes that were refused because another one runs with their node id."},
     {"cluster_votes", "norn_cluster_votes", kGauge, "Votes of all voters."},
     {"cluster_votes_needed", "norn_cluster_votes_needed", kGauge, "Votes that are a majority."},
     {"cluster_votes_reachable", "norn_cluster_votes_reachable", kGauge, "Votes of the nodes that this node takes to be up."},

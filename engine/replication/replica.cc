@@ -61,9 +61,9 @@ bool IsGetAck(std::span<const std::string_view> words) {
 
 std::string AckCommand(const Ack& ack) {
   const fmt::format_int applied(ack.applied), on_disk(ack.on_disk), data_id(ack.data_id),
-      safe(ack.safe);
+      safe(ack.safe), boot(ack.boot);
   const auto text = [](const fmt::format_int& n) { return std::string_view(n.data(), n.size()); };
-  absl::InlinedVector<std::string_view, 13> args;
+  absl::InlinedVector<std::string_view, 15> args;
   const auto add = [&args](std::initializer_list<std::string_view> more) {
     for (const std::string_view arg : more) args.push_back(arg);
   };
@@ -77,6 +77,7 @@ std::string AckCommand(const Ack& ack) {
   } else if (ack.report != ApplyReport::kNone) {
     add({"LIMITED", ack.report == ApplyReport::kLimited ? "1" : "0"});
   }
+  if (!ack.node.empty() && ack.boot != 0) add({"BOOT", text(boot)});
   if (!ack.node.empty()) add({"SYNC", ack.node, text(data_id), text(safe)});
   ByteBuffer command;
   AppendCommand(&command, args);
@@ -106,6 +107,8 @@ std::optional<Ack> ReadAck(std::span<const std::string_view> words) {
     ack.node = sync[0];
     ack.data_id = ParseUint64(sync[1]).value_or(0);
     ack.safe = ParseInt64(sync[2]).value_or(-1);
+    if (words.size() >= 9 && WordIs(words[words.size() - 6], "boot"))
+      ack.boot = ParseUint64(words[words.size() - 5]).value_or(0);
   }
   return ack;
 }

@@ -61,7 +61,8 @@ enum class ApplyReport : uint8_t {
   kLimited,  // by the speed at which it applies
 };
 
-// REPLCONF ACK <applied> [FACK <on disk>] [REBUILDING 1] [LIMITED 0|1 | PROMOTABLE 0 | LEAVING 1] [SYNC <node> <data id> <safe>]
+// REPLCONF ACK <applied> [FACK <on disk>] [REBUILDING 1] [LIMITED 0|1 | PROMOTABLE 0 | LEAVING 1]
+//              [BOOT <process> SYNC <node> <data id> <safe>]
 struct Ack {
   StreamOffset applied = 0;
   StreamOffset on_disk = -1;  // -1: no log to sync
@@ -71,6 +72,7 @@ struct Ack {
   StreamOffset safe = -1;
   bool rebuilding = false;  // its search indexes; Valkey and releases before 0.4.0 ignore that
   ApplyReport report = ApplyReport::kNone;
+  uint64_t boot = 0;  // identifies the process of `node`; 0.7.0 sends none
   bool operator==(const Ack&) const = default;
 };
 std::string AckCommand(const Ack& ack);

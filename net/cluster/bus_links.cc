@@ -11,6 +11,7 @@
 #include "engine/cluster/member/link.h"
 #include "engine/cluster/names/features.h"
 #include "engine/fiber/spawn.h"
+#include "engine/fiber/wait_queue.h"
 #include "net/wire/accept_loop.h"
 #include "net/wire/address_text.h"
 #include "net/wire/output.h"
@@ -50,7 +51,8 @@ struct BusLinks::Link {
         facts{HostOfAddress(stream->PeerAddress()), HostOfAddress(stream->LocalAddress())},
         proven(made.peer.id),
         secret(std::move(made.peer.secret)),
-        input(std::move(made.peer.unread)) {
+        input(std::move(made.peer.unread)),
+        closing(bus.env_.executor()) {
     bus.links_[id] = this;
   }
   ~Link() { bus.links_.erase(id); }
@@ -69,7 +71,9 @@ struct BusLinks::Link {
   std::string dialled;                 // the address of an outgoing link
   std::optional<uint16_t> norn_level;  // of the peer, once it has sent a full header
   bool fresh = true;                   // nothing has come yet
+  bool ended = false;                  // it passes no more messages
   bool closed = false;                 // by Close
+  WaitQueue closing;
 };
 
 BusLinks::BusLinks(env::Env& env, TlsEndpoint& tls, BusEvents& events)
@@ -102,7 +106,7 @@ void BusLinks::CloseAll() {
 
 void BusLinks::DropAll() {
   Flush();
-  for (const auto& [id, link] : links_) link->stream->Close();
+  for (const auto& [id, link] : links_) End(*link);
 }
 
 void BusLinks::AcceptLoop(env::Listener& listener) {
@@ -146,22 +150,26 @@ void BusLinks::Connect(Dial dial) {
 void BusLinks::Serve(Link& link, const NodeId& dialled, uint64_t attempt) {
   events_.OnOpened({link.id, link.facts, link.proven, link.secret, dialled, attempt});
   // The secrets may have changed during its login.
-  if (!settings_.Admits(link.secret)) link.stream->Close();
-  while (ReadSome(link)) {
+  if (!settings_.Admits(link.secret)) End(link);
+  while (!link.ended && ReadSome(link)) {
   }
-  const bool was_closed = std::exchange(link.closed, true);
-  link.stream->Close();
-  if (!was_closed) events_.OnClosed(link.id);
+  End(link);
+  while (!link.closed) link.closing.Wait(Instant::Never());
   link.output.AwaitEnd();
+}
+
+void BusLinks::End(Link& link, bool is_orderly) {
+  if (!std::exchange(link.ended, true)) events_.OnEnded(link.id, is_orderly);
 }
 
 bool BusLinks::ReadSome(Link& link) {
   // The scratch is shared: no buffer while this fiber is parked.
-  if (!link.stream->Read({}, Instant::Never()).ok()) return false;
-  events_.AwaitRoom();
-  if (link.closed) return false;
-  const env::IoResult read = link.stream->Read(scratch_, Instant::Past());
+  env::IoResult read = link.stream->Read({}, Instant::Never());
+  if (read.ok()) events_.AwaitRoom();
+  if (link.ended) return false;
+  if (read.ok()) read = link.stream->Read(scratch_, Instant::Past());
   if (read.code == env::IoCode::kDeadline) return true;
+  if (read.code == env::IoCode::kEof) End(link, /*is_orderly=*/true);
   if (!read.ok()) return false;
   link.input.append(scratch_.data(), read.bytes);
   if (link.fresh && link.proven.empty() && link.input.starts_with(cluster::kLoginSignature)) {
@@ -220,7 +228,7 @@ bool BusLinks::TakeLoginFrame(Link& link) {
 void BusLinks::SetSettings(BusSettings settings) {
   if (std::exchange(settings_, std::move(settings)).keys == settings_.keys) return;
   for (const auto& [id, link] : links_) {
-    if (!settings_.Admits(link->secret)) link->stream->Close();
+    if (!settings_.Admits(link->secret)) End(*link);
     if (!settings_.IsCurrent(link->secret)) RenewInTime();
   }
 }
@@ -258,14 +266,14 @@ void BusLinks::Renew(LinkId id) {
       door_.Connect(address, found->second->proven, env_.clock().Now() + settings_.node_timeout);
   found = links_.find(id);
   if (found == links_.end() || !trial.ok() || trial->peer.secret.empty()) return;
-  if (settings_.IsCurrent(trial->peer.secret)) found->second->stream->Close();
+  if (settings_.IsCurrent(trial->peer.secret)) End(*found->second);
 }
 
 // ---- sending ----
 
 void BusLinks::Send(LinkId id, std::string_view bytes, size_t pending_max) {
   const auto found = links_.find(id);
-  if (found == links_.end() || found->second->closed) return;
+  if (found == links_.end() || found->second->ended) return;
   pending_max_ = pending_max;
   if (unflushed_.empty()) PostCall(env_.executor(), env_.executor().Current(), [this] { Flush(); });
   if (found->second->queued.empty()) unflushed_.push_back(id);
@@ -279,7 +287,7 @@ void BusLinks::Flush() {
 }
 
 void BusLinks::Write(Link& link) {
-  if (link.closed || link.queued.empty()) return;
+  if (link.ended || link.queued.empty()) return;
   const bool sent = link.output.Send(link.queued);
   link.queued.Release(kQueuedBytesKept);
   if (sent && (pending_max_ == 0 || link.output.pending_bytes() <= pending_max_)) return;
@@ -291,7 +299,7 @@ void BusLinks::Write(Link& link) {
             "Cluster bus link to {} closed: {} bytes unsent exceed cluster-link-sendbuf-limit",
             link.facts.peer_ip, link.output.pending_bytes()));
   }
-  link.stream->Close();  // the reading fiber reports it
+  End(link);
 }
 
 void BusLinks::ShowLife(const cluster::SignOfLife& sign) {
@@ -303,7 +311,8 @@ void BusLinks::ShowLife(const cluster::SignOfLife& sign) {
   const std::string bytes = cluster::EncodeBusMessage(
       {.header = {}, .body = cluster::NornBody{cluster::EncodeNornNews(sign)}});
   for (const auto& [id, link] : links_) {
-    if (link->norn_level.value_or(0) < level_min || link->output.pending_bytes() > 0) continue;
+    if (link->ended || link->norn_level.value_or(0) < level_min || link->output.pending_bytes() > 0)
+      continue;
     link->queued.Append(bytes);
     Write(*link);
   }
@@ -313,8 +322,9 @@ void BusLinks::Close(LinkId id) {
   const auto found = links_.find(id);
   if (found == links_.end()) return;
   Write(*found->second);
-  found->second->closed = true;
+  found->second->ended = found->second->closed = true;
   found->second->stream->Close();
+  found->second->closing.WakeAll();
 }
 
 std::map<LinkId, BusLinks::SendBuffer> BusLinks::SendBuffers() const {

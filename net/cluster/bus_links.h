@@ -39,10 +39,12 @@ class BusEvents {
 
   virtual ~BusEvents() = default;
   virtual void OnOpened(Opened opened) = 0;
-  // `refused`: by a host that lives.
+  // `refused`: by the host, or by a firewall on the way.
   virtual void OnAttemptFailed(const cluster::NodeId& node, uint64_t attempt, bool refused) = 0;
+  // The link passes no more messages, and its socket stays open until Close: a voter that reads its
+  // end relies on the member knowing of it (L3 of lease.h). `is_orderly`: the peer has closed it.
   // Not called for a link that was closed by Close or CloseAll.
-  virtual void OnClosed(cluster::LinkId link) = 0;
+  virtual void OnEnded(cluster::LinkId link, bool is_orderly) = 0;
   // `messages`: any number of whole messages. `has_more`: a part of the next one has arrived too.
   virtual void OnRead(cluster::LinkId link, std::string messages, bool has_more) = 0;
   virtual void OnLoginRefused(std::string address, std::string why) = 0;
@@ -111,6 +113,7 @@ class BusLinks {
   bool TakeLoginFrame(Link& link);
   bool PassMessagesOn(Link& link);
   void Write(Link& link);
+  void End(Link& link, bool is_orderly = false);
   void RenewInTime();
   void Renew(cluster::LinkId id);
   cluster::LinkId NextId() { return {++last_id_}; }

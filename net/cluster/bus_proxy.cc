@@ -176,9 +176,11 @@ void BusProxy::OnAttemptFailed(const NodeId& node, uint64_t attempt, bool refuse
   });
 }
 
-void BusProxy::OnClosed(LinkId link) {
-  Deliver(0, [this, link] {
-    if (Forget(link)) owner_.OnLinkDown(link);
+void BusProxy::OnEnded(LinkId link, bool is_orderly) {
+  Deliver(0, [this, link, is_orderly] {
+    if (!Forget(link)) return;
+    owner_.OnLinkDown(link, is_orderly);
+    commands_.emplace_back(link);
   });
 }
 
@@ -209,7 +211,7 @@ void BusProxy::HandleMessages(LinkId link, std::string_view messages) {
       log_.Verbose("Cluster bus link to {} closed: its node has another id now",
                    opened.facts.peer_ip);
       Close(link);
-      return owner_.OnLinkDown(link);
+      return owner_.OnLinkDown(link, /*is_orderly=*/false);
     }
     traffic_.received.Add(whole);
     owner_.OnMessage(link, message_, whole);

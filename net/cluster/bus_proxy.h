@@ -39,9 +39,10 @@ class BusOwner {
   virtual void OnAccepted(cluster::LinkId link, const cluster::LinkFacts& facts) = 0;
   virtual void OnConnected(const cluster::NodeId& node, cluster::LinkId link,
                            const cluster::LinkFacts& facts) = 0;
-  // `refused`: by a host that lives.
+  // `refused`: by the host, or by a firewall on the way.
   virtual void OnConnectFailed(const cluster::NodeId& node, bool refused) = 0;
-  virtual void OnLinkDown(cluster::LinkId link) = 0;
+  // `is_orderly`: the peer has closed the link, and all that it sent has arrived.
+  virtual void OnLinkDown(cluster::LinkId link, bool is_orderly) = 0;
   // The number of links, which count against maxclients, has changed by `change`.
   virtual void OnLinkCount(int change) = 0;
   virtual void OnLoginRefused(std::string_view address, std::string_view why) = 0;
@@ -124,7 +125,7 @@ class BusProxy final : private BusEvents {
   // ---- on the bus's executor ----
   void OnOpened(Opened opened) override;
   void OnAttemptFailed(const cluster::NodeId& node, uint64_t attempt, bool refused) override;
-  void OnClosed(cluster::LinkId link) override;
+  void OnEnded(cluster::LinkId link, bool is_orderly) override;
   void OnRead(cluster::LinkId link, std::string messages, bool has_more) override;
   void OnLoginRefused(std::string address, std::string why) override;
   void OnOverLimit() override;

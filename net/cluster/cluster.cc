@@ -359,8 +359,8 @@ void Cluster::OnConnectFailed(const cluster::NodeId& node, bool refused) {
   Pump();
 }
 
-void Cluster::OnLinkDown(cluster::LinkId link) {
-  member_.Do(input::LinkDown{.link = link, .now = Now()});
+void Cluster::OnLinkDown(cluster::LinkId link, bool is_orderly) {
+  member_.Do(input::LinkDown{.link = link, .now = Now(), .is_orderly = is_orderly});
   Pump();
 }
 
@@ -372,7 +372,20 @@ void Cluster::OnMessage(cluster::LinkId link, const cluster::BusMessage& message
                         std::string_view bytes) {
   member_.Do(input::Message{
       .link = link, .bytes = bytes, .now = Now(), .wall = Wall(), .message = &message});
+  if (!member_->clones().told_by().empty()) return ExitAsClone();
   Pump();
+}
+
+// A clone neither hands over nor saves: its files are not the node's, and it has no role to give up.
+void Cluster::ExitAsClone() {
+  state().log.Warning(
+      "Another process runs as node {}, and still answers node {}. This process was started on a "
+      "copy of its files, and exits. To add a node, start it in an empty directory. To move a "
+      "node, "
+      "stop the old process first.",
+      member_->view().self().id.view(), member_->clones().told_by().view());
+  Stop();
+  node_.env().Exit(1);
 }
 
 // ---- what the member and replication ask ----
@@ -386,6 +399,10 @@ void Cluster::Pump() {
 
 void Cluster::JoinSync() {
   replication_.sync().Join(member_->view().self().id, [this] { StepSoon(); });
+  replication_.sync().TellProcessesApart(member_->boot(),
+                                         [this](const cluster::NodeId& id, uint64_t boot) {
+                                           return member_->KnowsOtherProcess(id, boot);
+                                         });
   replication_.sync().SetInfoSource([this] { return sync_.Info(fence()); });
 }
 
@@ -569,6 +586,7 @@ std::string Cluster::Info() {
                         member_->view().self().data.link_broken);
     info += cluster::LivenessInfo(*member_, Now());
     info += fmt::format("cluster_elections_won:{}\r\n", member_->election().won());
+    info += fmt::format("cluster_clones_refused:{}\r\n", member_->clones().refused());
     const cluster::ShardRecovery& recovery = member_->recovery();
     info += fmt::format(
         "cluster_data_term:{}\r\ncluster_data_offset:{}\r\ncluster_recovery_wait:{}\r\ncluster_"

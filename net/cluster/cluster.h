@@ -96,7 +96,7 @@ class Cluster : public ClusterView,
   void OnConnected(const cluster::NodeId& node, cluster::LinkId link,
                    const cluster::LinkFacts& facts) override;
   void OnConnectFailed(const cluster::NodeId& node, bool refused) override;
-  void OnLinkDown(cluster::LinkId link) override;
+  void OnLinkDown(cluster::LinkId link, bool is_orderly) override;
   void OnLinkCount(int change) override { node_.clients().CountLinks(change); }
   void OnLoginRefused(std::string_view address, std::string_view why) override {
     logins_.NoteRefused(address, why);
@@ -160,6 +160,7 @@ class Cluster : public ClusterView,
   void RunClock();
   void WatchBusyTimes(Instant now);
   void JoinSync();
+  void ExitAsClone();
   std::string EndpointOnlyInfo();
   // Before FORGET or RESET: parks for a moment while the voters agree to go on without that node.
   void TakeVoteFirst(ClusterOrder order, std::span<const std::string_view> words);

@@ -268,6 +268,9 @@ void SyncReplication::OnAck(ClientId id, const Ack& ack) {
   if (!node || ack.safe > stream_.offset()) return OnLeave(id);
   const auto of_node = [&](const cluster::SyncAck& known) { return known.member.node == *node; };
   const auto at = static_cast<size_t>(std::ranges::find_if(acks_, of_node) - acks_.begin());
+  // A clone has the member's data id, but what it holds does not survive in the member.
+  const bool is_new_feed = at == acks_.size() || feeds_[at].id != id;
+  if (is_new_feed && is_other_process_ && is_other_process_(*node, ack.boot)) return;
   if (at == acks_.size()) {
     feeds_.push_back({.id = id});
     acks_.emplace_back();
@@ -395,6 +398,7 @@ void SyncReplication::Release(cluster::NodeId node) {
 void SyncReplication::Sign(Ack& ack, StreamOffset safe_offset) const {
   if (!on() || sealed_ || self_.empty()) return;
   ack.node = self_.str();
+  ack.boot = boot_;
   const bool is_eligible = node_.state(0).options().sync_eligible && !diverged_ && !leaving_;
   ack.data_id = is_eligible ? data_id_.value() : 0;
   ack.safe = safe_offset;

@@ -54,6 +54,12 @@ class SyncReplication : private JournalListener {
 
   // `on_news`: Facts changed in a way that should not wait for the next tick.
   void Join(const cluster::NodeId& self, std::function<void()> on_news);
+  // `boot` identifies this process. `is_other` tells whether the cluster takes another process for that node.
+  using ProcessTest = std::function<bool(const cluster::NodeId& node, uint64_t boot)>;
+  void TellProcessesApart(uint64_t boot, ProcessTest is_other) {
+    boot_ = boot;
+    is_other_process_ = std::move(is_other);
+  }
   cluster::SyncFacts Facts() const;
   void SetRule(const cluster::CommitRule& rule, CommitGate::Mode mode);
   void SetInfoSource(std::function<std::string()> source) { info_source_ = std::move(source); }
@@ -137,6 +143,8 @@ class SyncReplication : private JournalListener {
   const std::function<void(StreamOffset)> ask_commit_;
   CommitGate gate_;
   DataId data_id_;
+  uint64_t boot_ = 0;
+  ProcessTest is_other_process_;
   HeldEvents events_;
   bool enabled_ = false;
   bool sealed_ = false;

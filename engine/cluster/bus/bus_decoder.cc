@@ -60,6 +60,7 @@ absl::Status LoadHeader(std::string_view bytes, BusHeader& header) {
   const bool is_norn =
       bytes.substr(wire::kNornMark, wire::kNornMarkBytes.size()) == wire::kNornMarkBytes;
   header.norn_level = is_norn ? wire::Load<uint16_t>(bytes, wire::kNornLevel) : uint16_t{0};
+  header.boot = is_norn ? wire::Load<uint64_t>(bytes, wire::kBoot) : 0;
   return absl::OkStatus();
 }
 

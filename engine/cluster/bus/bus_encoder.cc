@@ -22,6 +22,7 @@ void StoreHeader(const BusHeader& header, char* at) {
   if (header.norn_level != 0) {
     StoreText(wire::kNornMarkBytes, at + wire::kNornMark);
     wire::Store(header.norn_level, at + wire::kNornLevel);
+    wire::Store(header.boot, at + wire::kBoot);
   }
   wire::Store(header.address.secondary_port, at + wire::kSecondaryPort);
   wire::Store(header.address.bus_port, at + wire::kBusPort);

@@ -38,7 +38,8 @@ inline constexpr size_t kSlots = 80;
 inline constexpr size_t kReplicaOf = 2128;
 inline constexpr size_t kIp = 2168;
 inline constexpr size_t kExtensions = 2214;
-// The reserved bytes 2216 to 2245. Valkey sends zeros and looks at none of them; the last fourteen are ours (bus_message.h).
+// The reserved bytes 2216 to 2245. Valkey sends zeros and looks at none of them; the last 22 are ours (bus_message.h).
+inline constexpr size_t kBoot = 2224;
 inline constexpr size_t kChecksum = 2232;  // zeros: none was sent (Valkey, norn 0.1)
 inline constexpr size_t kNornMark = 2240;
 inline constexpr size_t kNornLevel = 2244;

@@ -29,6 +29,8 @@ enum class Kind : uint8_t {
   kLaterClaim = 14,
   kLastReport = 15,
   kSignOfLife = 16,
+  kProcessProbe = 17,
+  kCloneNotice = 18,
 };
 
 // Precedes the fields of synchronous replication, which a message has only where a shard uses it.
@@ -458,6 +460,8 @@ std::optional<ElectionMessage> ReadMessage(Kind kind, Reader& in) {
     case Kind::kLaterClaim:
     case Kind::kLastReport:
     case Kind::kSignOfLife:
+    case Kind::kProcessProbe:
+    case Kind::kCloneNotice:
       break;  // DecodeNornNews
   }
   return std::nullopt;
@@ -543,6 +547,12 @@ struct NewsWriter {
     out.Span(sign.busy_for);
     out.Span(sign.patience);
   }
+  void operator()(const ProcessProbe& probe) {
+    out.Byte(static_cast<uint8_t>(Kind::kProcessProbe));
+    out.Byte(probe.is_answer ? 1 : 0);
+    out.Number(probe.nonce);
+  }
+  void operator()(const CloneNotice&) { out.Byte(static_cast<uint8_t>(Kind::kCloneNotice)); }
   void operator()(const Suspicions& suspicions) {
     out.Byte(static_cast<uint8_t>(Kind::kSuspicions));
     Names(suspicions.failing);
@@ -661,6 +671,12 @@ std::optional<NornNews> DecodeNornNews(std::string_view payload) {
       break;
     case Kind::kSignOfLife:
       news = SignOfLife{.busy_for = in.Span(), .patience = in.Span()};
+      break;
+    case Kind::kProcessProbe:
+      news = ProcessProbe{.is_answer = in.Byte() != 0, .nonce = in.Number()};
+      break;
+    case Kind::kCloneNotice:
+      news = CloneNotice{};
       break;
     default:
       break;

@@ -78,9 +78,20 @@ struct SignOfLife {
 
   bool operator==(const SignOfLife&) const = default;
 };
+// Asks whether the process at the other end of the link still runs, or answers that (member/clone_guard.h).
+struct ProcessProbe {
+  bool is_answer = false;
+  uint64_t nonce = 0;
 
-using NornNews =
-    std::variant<LightBeat, Suspicions, Verdicts, GivenSlots, LaterClaim, LastReport, SignOfLife>;
+  bool operator==(const ProcessProbe&) const = default;
+};
+// The receiver is a clone: another process with its id has answered the sender since this one spoke.
+struct CloneNotice {
+  bool operator==(const CloneNotice&) const = default;
+};
+
+using NornNews = std::variant<LightBeat, Suspicions, Verdicts, GivenSlots, LaterClaim, LastReport,
+                              SignOfLife, ProcessProbe, CloneNotice>;
 std::string EncodeNornNews(const NornNews& news);
 // nullopt: malformed, or of another kind (an election message).
 std::optional<NornNews> DecodeNornNews(std::string_view payload);

@@ -49,7 +49,9 @@ void Give(Member& member, const input::LinkUp& in) {
 void Give(Member& member, const input::ConnectFailed& in) {
   member.OnConnectFailed(in.node, in.refused, in.now);
 }
-void Give(Member& member, const input::LinkDown& in) { member.OnLinkDown(in.link, in.now); }
+void Give(Member& member, const input::LinkDown& in) {
+  member.OnLinkDown(in.link, in.now, in.is_orderly);
+}
 void Give(Member& member, const input::Bytes& in) { member.OnBytes(in.link, in.now); }
 
 void Give(Member& member, const input::Message& in) {

@@ -82,6 +82,7 @@ struct ConnectFailed {
 struct LinkDown {
   LinkId link = {};
   Instant now = {};
+  bool is_orderly = false;
 };
 struct Bytes {
   LinkId link = {};

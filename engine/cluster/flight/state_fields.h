@@ -45,10 +45,11 @@ struct StateFields {
     auto& [view, detector, options, stamp, sent, granted, held_until, counts_from, kept_until,
            safe_until, newer, stale, voters_seen, awaited_until, last_asked, electorate_asked,
            released, reign, overtaken_by, member_forgotten_at, overruled, ask_at, length_changed_at,
-           length_before] = lease;
+           length_before, voided] = lease;
     codec(options, stamp, sent, granted, held_until, counts_from, kept_until, safe_until, newer,
           stale, voters_seen, awaited_until, last_asked, electorate_asked, released, reign,
-          overtaken_by, member_forgotten_at, overruled, ask_at, length_changed_at, length_before);
+          overtaken_by, member_forgotten_at, overruled, ask_at, length_changed_at, length_before,
+          voided);
   }
   template <typename Codec>
   static void Of(Codec& codec, ManualFailover& manual) {
@@ -84,12 +85,18 @@ struct StateFields {
     codec(term, at);
   }
   template <typename Codec>
+  static void Of(Codec& codec, Voter::Requests& requests) {
+    auto& [latest, closed] = requests;
+    codec(latest, closed);
+  }
+  template <typename Codec>
   static void Of(Codec& codec, Voter& voter) {
     auto& [view, detector, options, record, started, born, table_since, yielded_ballot, given,
            legacy_voted_at, voted_at, never_led_at, term_news, forgotten_until, table_until,
-           longest_until, shorter_lease] = voter;
+           longest_until, shorter_lease, requests] = voter;
     codec(options, started, born, table_since, yielded_ballot, given, legacy_voted_at, voted_at,
-          never_led_at, term_news, forgotten_until, table_until, longest_until, shorter_lease);
+          never_led_at, term_news, forgotten_until, table_until, longest_until, shorter_lease,
+          requests);
     if constexpr (Codec::kReads) {
       // States before 0.7.0 have promises of one length.
       if (record.longest_lease > Duration()) return;
@@ -219,15 +226,18 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, Peer& peer) {
     auto& [node, facts, own, told_claim, told_at, pong_wall_ms, shown_flags, introduced, connecting,
-           retry_at, tried_at, gossip_place, ping_sent_wall_ms] = peer;
+           retry_at, tried_at, gossip_place, ping_sent_wall_ms, incoming, fallback, unlinked_at,
+           lease_asked_at, boot] = peer;
     codec(own, told_claim, told_at, pong_wall_ms, shown_flags, introduced, connecting, retry_at,
-          tried_at, gossip_place, ping_sent_wall_ms);
+          tried_at, gossip_place, ping_sent_wall_ms, incoming, fallback, unlinked_at,
+          lease_asked_at, boot);
   }
   // `peer`: that of `node`, once it was looked up.
   template <typename Codec>
   static void Of(Codec& codec, Link& link) {
-    auto& [id, peer, outgoing, introduced, node, since, created_unix_ms, facts] = link;
-    codec(id, outgoing, introduced, node, since, created_unix_ms, facts);
+    auto& [id, peer, outgoing, introduced, node, since, created_unix_ms, facts, boot, is_held,
+           last_lease] = link;
+    codec(id, outgoing, introduced, node, since, created_unix_ms, facts, boot, is_held, last_lease);
   }
   template <typename Codec>
   static void Of(Codec& codec, LinkTable<Link>& links) {
@@ -318,8 +328,18 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, Hearing& hearing) {
     auto& [context, links, handshakes, peers, speaker, news, reactions, slots, log, stop,
-           heartbeats, received] = hearing;
+           heartbeats, received, clones] = hearing;
     codec(received);
+  }
+  template <typename Codec>
+  static void Of(Codec& codec, CloneGuard::Probe& probe) {
+    auto& [nonce, began, held] = probe;
+    codec(nonce, began, held);
+  }
+  template <typename Codec>
+  static void Of(Codec& codec, CloneGuard& guard) {
+    auto& [context, links, peers, speaker, probes, told_by, refused] = guard;
+    codec(probes, told_by, refused);
   }
   template <typename Codec>
   static void Of(Codec& codec, SpareReplicas& spare) {
@@ -340,7 +360,7 @@ struct StateFields {
   template <typename Codec>
   static void Of(Codec& codec, Member& member) {
     auto& [context, links, open_slots, handshakes, peers, forgetting, speaker, news, reactions,
-           slots, failover_log, stop, hearing, spare_replicas, began_as_primary] = member;
+           slots, failover_log, stop, clones, hearing, spare_replicas, began_as_primary] = member;
     OldStart empty_start;
     std::vector<LinkId> with_peer;
     for (const Link* link : links.All()) {
@@ -348,7 +368,7 @@ struct StateFields {
     }
     codec(context, links, open_slots, handshakes, peers, forgetting, speaker, news, reactions,
           slots, hearing, spare_replicas, began_as_primary, with_peer, failover_log, stop,
-          empty_start);
+          empty_start, clones);
     if constexpr (Codec::kReads) {
       if (!codec.ok()) return;
       const bool is_own_peer = peers.Find(context.view->self()) != nullptr;

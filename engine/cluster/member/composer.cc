@@ -45,7 +45,8 @@ BusHeader Composer::Header(const NodeId& to) const {
       .address = AddressOf(context_.options.announced),
       .health = context_.view->health().state().ok ? ClusterHealth::kOk : ClusterHealth::kFail,
       .message_flags = message_flag::kExtensions,
-      .norn_level = kNornLevel};
+      .norn_level = kNornLevel,
+      .boot = context_.boot};
   header.flags = FlagsOf(self) | node_flag::kMyself | kAbilities;
   // A replica that only awaits its primary would replace it if that gave way, and the primary decides by the first message.
   if (to == self.primary) header.flags &= static_cast<NodeFlags>(~node_flag::kNoFailover);
@@ -54,6 +55,7 @@ BusHeader Composer::Header(const NodeId& to) const {
     header.flags &= ~kAbilities;
     header.message_flags = 0;
     header.norn_level = 0;
+    header.boot = 0;
   }
   if (context_.options.single_shard) header.message_flags |= message_flag::kSingleShard;
   if (context_.election->paused() && context_.writes_held) {

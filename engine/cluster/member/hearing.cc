@@ -16,6 +16,7 @@ void Hearing::OnMessage(LinkId id, const BusMessage& message, Instant now) {
   if (found == nullptr) return;
   Link& link = *found;
   received_.Add(TypeOf(message.body));
+  if (link.is_held) return;
   if (context_.options.old_bus && TakenAsOldServer(id, message, now)) return;
   if (!message.header) return OnLight(link, message.body, now);
   const BusHeader& header = *message.header;
@@ -26,11 +27,14 @@ void Hearing::OnMessage(LinkId id, const BusMessage& message, Instant now) {
     return peers_.Drop(id, now);
   }
   if (arrival.sender != nullptr && arrival.sender != &context_.self()) {
+    Peer& peer = peers_.Of(*arrival.sender);
+    link.boot = context_.options.old_bus ? 0 : header.boot;
+    if (!clones_.Admits(link, peer, now)) return;
     if (link.node.empty()) {
       link.node = header.sender;           // M1 of member.h
-      context_.election->OnPeerBack(now);  // the sender's grants come on this link
+      context_.election->OnPeerBack(now);  // the grants of 0.7.0 come on this link
     }
-    Peer& peer = peers_.Of(*arrival.sender);
+    if (!link.outgoing && link.node == header.sender) peer.incoming = id;
     handshakes_.OnWord(link, message, now);
     context_.detector->OnData(*peer.facts, now);
     if (!peer.own) peers_.ConnectSoon(peer, now);
@@ -62,6 +66,8 @@ void Hearing::OnLight(Link& link, const BusBody& body, Instant now) {
     if (std::holds_alternative<NornBody>(body)) peers_.Drop(link.id, now);
     return;
   }
+  if (link.boot != 0 && !clones_.Admits(link, *peer, now)) return;
+  if (!link.outgoing) peer->incoming = link.id;
   const auto* norn = std::get_if<NornBody>(&body);
   const std::optional<NornNews> news =
       norn == nullptr ? std::nullopt : DecodeNornNews(norn->payload);
@@ -74,8 +80,8 @@ void Hearing::OnLight(Link& link, const BusBody& body, Instant now) {
   const auto* beat = news ? std::get_if<LightBeat>(&*news) : nullptr;
   const NodeId from =
       beat == nullptr ? link.node : NodeId();  // the link may be gone before its message
-  if (!news) return OnNorn(from, *norn, now);
-  if (beat == nullptr) return OnNews(from, *news, now);
+  if (!news) return OnNorn(link.id, from, *norn, now);
+  if (beat == nullptr) return OnNews(link.id, from, *news, now);
   OnLightBeat(link, *peer, *beat, now);
 }
 
@@ -89,19 +95,19 @@ void Hearing::OnSignOfLife(const Link& link, Peer& peer, const SignOfLife& sign,
                               "for another {} ms.",
                               link.node.view(), sign.busy_for.millis(), sign.patience.millis()));
   }
-  context_.detector->OnBusy(*peer.facts, sign.busy_for, sign.patience, link.outgoing, now);
+  context_.detector->OnBusy(*peer.facts, sign.busy_for, sign.patience, peer.link() == link.id, now);
 }
 
 void Hearing::OnLightBeat(Link& link, Peer& peer, const LightBeat& beat, Instant now) {
   context_.view->ObserveEpoch(beat.current_epoch);
   context_.view->claims().ApplyNews(*peer.node, beat.history, beat.data, beat.hears_quorum, now);
   if (!beat.is_pong) return speaker_.Answer(link, peer);
-  if (!link.outgoing) return;
+  if (peer.link() != link.id) return;
   peer.pong_wall_ms = context_.wall.unix_ms();
   reactions_.Apply(context_.detector->OnPong(*peer.facts, now), now);
 }
 
-void Hearing::OnNews(const NodeId& from, const NornNews& news, Instant now) {
+void Hearing::OnNews(LinkId link, const NodeId& from, const NornNews& news, Instant now) {
   if (const auto* suspicions = std::get_if<Suspicions>(&news)) {
     news_.TellWhatIsKnown(from, suspicions->failing, now);
     return reactions_.Apply(
@@ -115,6 +121,9 @@ void Hearing::OnNews(const NodeId& from, const NornNews& news, Instant now) {
     }
     reactions_.Apply(all, now);
   }
+  if (const auto* probe = std::get_if<ProcessProbe>(&news))
+    clones_.OnProbe(link, from, *probe, now);
+  if (std::holds_alternative<CloneNotice>(news)) clones_.OnNotice(from);
   if (const auto* given = std::get_if<GivenSlots>(&news)) slots_.OnGivenTo(from, *given, now);
   if (const auto* report = std::get_if<LastReport>(&news))
     context_.recovery.OnLastReport(from, *report, now);
@@ -156,9 +165,9 @@ void Hearing::OnMemberMessage(const Arrival& arrival, const BusBody& body) {
     reactions_.JudgeState(now);
   } else if (const auto* norn = std::get_if<NornBody>(&body)) {
     if (const std::optional<NornNews> news = DecodeNornNews(norn->payload)) {
-      OnNews(from, *news, now);
+      OnNews(arrival.link, from, *news, now);
     } else {
-      OnNorn(from, *norn, now);
+      OnNorn(arrival.link, from, *norn, now);
     }
   }
 }
@@ -169,7 +178,7 @@ void Hearing::Deliver(const norn::cluster::Publish& publish) {
 }
 
 // Election messages speak for their sender only.
-void Hearing::OnNorn(const NodeId& from, const NornBody& body, Instant now) {
+void Hearing::OnNorn(LinkId id, const NodeId& from, const NornBody& body, Instant now) {
   if (const std::optional<StopMessage> stop = DecodeStopMessage(body.payload)) {
     return stop_.OnMessage(from, *stop, now);
   }
@@ -189,12 +198,13 @@ void Hearing::OnNorn(const NodeId& from, const NornBody& body, Instant now) {
     }
   };
   if (std::visit(speaker, *message) != from) return;
-  // Without a link the grant could not be sent. It would only bind this voter to a node that may have died since it asked.
-  const Peer* const peer = peers_.Find(from);
-  const bool is_unreachable = peer != nullptr && !peer->own && peer->node->health != Health::kUp;
-  if (is_unreachable && std::holds_alternative<LeaseRequest>(*message)) return;
+  Link* const link = links_.Find(id);
+  const auto* const request = std::get_if<LeaseRequest>(&*message);
+  if (request != nullptr && link->node == from) link->last_lease = request->stamp;
+  Peer* const peer = peers_.Find(from);
+  if (peer != nullptr && std::holds_alternative<LeaseGrant>(*message)) peer->lease_asked_at.reset();
   if (const auto* denial = std::get_if<BallotDenial>(&*message)) log_.OnDenial(*denial, now);
-  reactions_.Apply(context_.election->OnMessage(*message, now), now);
+  reactions_.Apply(context_.election->OnMessage(*message, now), now, link);
   if (std::holds_alternative<LeaseGrant>(*message) && !context_.view->health().state().ok)
     reactions_.JudgeState(now);
 }

@@ -7,6 +7,7 @@
 #include "engine/cluster/bus/bus_message.h"
 #include "engine/cluster/bus/message_counts.h"
 #include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/member/clone_guard.h"
 #include "engine/cluster/member/failover_log.h"
 #include "engine/cluster/member/heartbeat_reader.h"
 #include "engine/cluster/member/own_slots.h"
@@ -18,7 +19,7 @@ class Hearing {
  public:
   Hearing(MemberContext& context, LinkTable<Link>& links, Handshakes& handshakes, Peers& peers,
           Forgetting& forgetting, Speaker& speaker, SuspicionNews& news, Reactions& reactions,
-          OwnSlots& slots, FailoverLog& log, PlannedStop& stop)
+          OwnSlots& slots, FailoverLog& log, PlannedStop& stop, CloneGuard& clones)
       : context_(context),
         links_(links),
         handshakes_(handshakes),
@@ -29,7 +30,8 @@ class Hearing {
         slots_(slots),
         log_(log),
         stop_(stop),
-        heartbeats_(context, links, handshakes, peers, forgetting, speaker, reactions) {}
+        heartbeats_(context, links, handshakes, peers, forgetting, speaker, reactions),
+        clones_(clones) {}
 
   // A whole message. The link may be closed by it.
   void OnMessage(LinkId link, const BusMessage& message, Instant now);
@@ -41,11 +43,11 @@ class Hearing {
   bool TakenAsOldServer(LinkId link, const BusMessage& message, Instant now);
   void OnMemberMessage(const Arrival& arrival, const BusBody& body);
   void Deliver(const norn::cluster::Publish& publish);
-  void OnNorn(const NodeId& from, const NornBody& body, Instant now);
+  void OnNorn(LinkId link, const NodeId& from, const NornBody& body, Instant now);
   void OnLight(Link& link, const BusBody& body, Instant now);
   void OnSignOfLife(const Link& link, Peer& peer, const SignOfLife& sign, Instant now);
   void OnLightBeat(Link& link, Peer& peer, const LightBeat& beat, Instant now);
-  void OnNews(const NodeId& from, const NornNews& news, Instant now);
+  void OnNews(LinkId link, const NodeId& from, const NornNews& news, Instant now);
 
   MemberContext& context_;
   LinkTable<Link>& links_;
@@ -59,6 +61,7 @@ class Hearing {
   PlannedStop& stop_;
   HeartbeatReader heartbeats_;
   MessageCounts received_;
+  CloneGuard& clones_;
 };
 
 }  // namespace norn::cluster

@@ -68,7 +68,9 @@ void HeartbeatReader::Read(const Arrival& arrival, const Heartbeat& beat) {
   if (beat.kind != Heartbeat::Kind::kPong) OnAsked(arrival, beat.kind == Heartbeat::Kind::kMeet);
   const Link* const link = links_.Find(arrival.link);
   if (link == nullptr) return;
-  if (link->outgoing && beat.kind != Heartbeat::Kind::kMeet) {
+  const Peer* const peer = peers_.Find(arrival.header.sender);
+  const bool is_fallback = peer != nullptr && peer->fallback == link->id;
+  if ((link->outgoing || is_fallback) && beat.kind != Heartbeat::Kind::kMeet) {
     if (!OnAnswerOnOwnLink(arrival, beat)) return;
   }
   if (context_.view->Find(arrival.header.sender) == nullptr) {
@@ -117,7 +119,7 @@ void HeartbeatReader::OnMeetOfStranger(const Arrival& arrival) {
   handshakes_.Begin(endpoint, false, arrival.now);
 }
 
-// On the link that this node made. False: the link is closed, or the sender is not believed.
+// On a link on which this node asks. False: the link is closed, or the sender is not believed.
 bool HeartbeatReader::OnAnswerOnOwnLink(const Arrival& arrival, const Heartbeat& beat) {
   const NodeId expected = links_.Find(arrival.link)->node;
   const NodeId& sender = arrival.header.sender;

@@ -12,6 +12,7 @@
 #include "engine/cluster/names/node_flags.h"
 #include "engine/cluster/view/failure_detector.h"
 #include "engine/cluster/view/topology.h"
+#include "engine/cluster/vote/election_types.h"
 
 namespace norn::cluster {
 
@@ -28,7 +29,7 @@ struct alignas(64) Peer {
   Instant told_at = {};
   int64_t pong_wall_ms = 0;
   NodeFlags shown_flags = 0;  // of its last header: what it understands
-  // Since the own link is up, a full beat went over it: the other end can know who speaks. None is light before: behind an
+  // Since link() is in use, a full beat went over it: the other end can know who speaks. None is light before: behind an
   // address that is known there may be another node now.
   bool introduced = false;
   bool connecting = false;
@@ -37,7 +38,14 @@ struct alignas(64) Peer {
   Instant tried_at = {};
   uint32_t gossip_place = 0;  // whom it is told about next
   int64_t ping_sent_wall_ms = 0;
+  std::optional<LinkId> incoming = {};  // the link of its own on which it spoke last
+  std::optional<LinkId> fallback = {};  // a link of its own, which stands in for a missing `own`
+  Instant unlinked_at = {};             // when `own` was lost
+  MaybeInstant lease_asked_at = {};     // of a request that it has not answered
+  uint64_t boot = 0;                    // of the process that is taken for it; 0: not known
 
+  // Returns the link on which this node asks it.
+  std::optional<LinkId> link() const { return own ? own : fallback; }
   void Show(const BusHeader& header) {
     shown_flags = header.flags;
     if ((header.message_flags & message_flag::kExtensions) != 0) {
@@ -50,13 +58,16 @@ struct alignas(64) Link {
   LinkId id;
   Peer* peer = nullptr;  // of `node`, once it was looked up
   bool outgoing = false;
-  bool introduced = false;  // incoming: likewise; of the own link to a member, Peer has it
+  bool introduced = false;  // incoming: likewise; of Peer::link(), Peer has it
   // Outgoing: whom it was made for (or a provisional name); incoming: who spoke, once known.
   NodeId node = {};
 
   Instant since = {};
   int64_t created_unix_ms = 0;
   LinkFacts facts = {};
+  uint64_t boot = 0;           // of the process at the other end, as its last header told
+  bool is_held = false;        // that process may be a clone, and is not listened to
+  LeaseStamp last_lease = {};  // the latest request for a lease that came on it
 };
 
 }  // namespace norn::cluster

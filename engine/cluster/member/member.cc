@@ -182,7 +182,8 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
   handshakes_.ForgetOldNewcomers(now);
 
   reactions_.Apply(context_.detector->Step(now), now);
-  peers_.Step(now);
+  clones_.Step(now);
+  for (const NodeId& node : peers_.Step(now)) OnNewLink(node, now);
   StepRecovery(now);
   SelfFacts facts{.history = context_.LeaderHistory(),
                   .obstacle = context_.recovery.obstacle(),
@@ -304,6 +305,10 @@ void Member::OnLinkUp(const NodeId& node, LinkId link, const LinkFacts& facts, I
   }
   if (context_.view->Find(node) == nullptr) return peers_.Drop(link, now);  // forgotten meanwhile
   peers_.OnLinkUp(peers_.Of(node), link, now);
+  OnNewLink(node, now);
+}
+
+void Member::OnNewLink(const NodeId& node, Instant now) {
   stop_.OnLinkUp(node);
   context_.election->OnPeerBack(now);
   speaker_.SendBeat(node, Heartbeat::Kind::kPing, now);
@@ -319,10 +324,20 @@ void Member::OnConnectFailed(const NodeId& node, bool refused, Instant now) {
   if (refused) reactions_.Apply(context_.detector->OnRefused(node, now, now - peer.tried_at), now);
 }
 
+void Member::OnLinkDown(LinkId link, Instant now, bool is_orderly) {
+  peers_.OnLinkDown(link, now, is_orderly);
+  clones_.Step(now);
+}
+
+bool Member::KnowsOtherProcess(const NodeId& id, uint64_t boot) const {
+  const Peer* const peer = peers_.Find(id);
+  return peer != nullptr && peer->boot != 0 && boot != 0 && peer->boot != boot;
+}
+
 void Member::OnBytes(LinkId link, Instant now) {
   Link* const found = links_.Find(link);
   // A part of a sign of life must not count for more than the whole.
-  if (found == nullptr || context_.detector->IsBusy(found->node, now)) return;
+  if (found == nullptr || found->is_held || context_.detector->IsBusy(found->node, now)) return;
   if (const Peer* peer = peers_.At(*found)) context_.detector->OnData(*peer->facts, now);
 }
 

@@ -10,13 +10,13 @@
 // The design. Everything is an event with a time; what must be done is appended to a list of actions, in order, that the
 // carrier takes and performs: a message behind a Save of some version leaves when that version is durable (A1). Each node keeps
 // one link of its own to every other (asks on it, reads answers there) and answers on whatever link was asked: so both
-// directions of the network prove themselves. A stranger is answered, but believed only after a handshake: a MEET from him, or
+// directions of the network prove themselves. One link is enough for two norn nodes (peers.h). A stranger is answered, but believed only after a handshake: a MEET from him, or
 // the word of a member about him.
 //
 //   A1  No action is carried out before all actions ahead of it; Save{durable} is done when the file is synced.
 //   A2  But a sign of life may leave ahead of a Save: where a disk is slow, its node is not dead. Not for long, or a disk that hangs
 //       for good would keep its shard from a failover. The carrier sends a SignOfLife for a node that computes, too.
-//   M1  Gossip, FAIL, PUBLISH, votes count only from members (by name, handshake over).
+//   M1  Gossip, FAIL, PUBLISH, votes count only from members (by name, handshake over), and from one process of each (clone_guard.h).
 //   M2  What only norn peers understand goes only to peers that showed a norn level (B68 likewise: extensions, light headers).
 //
 // Thousands of norn nodes: what does not change is said in full once in a while and at changes, and lightly in between
@@ -72,7 +72,8 @@ class Member {
   // Of a Connect.
   void OnLinkUp(const NodeId& node, LinkId link, const LinkFacts& facts, Instant now);
   void OnConnectFailed(const NodeId& node, bool refused, Instant now);
-  void OnLinkDown(LinkId link, Instant now) { peers_.OnLinkDown(link, now); }
+  // `is_orderly`: the other end has closed the link, and all that it sent has arrived.
+  void OnLinkDown(LinkId link, Instant now, bool is_orderly = false);
   // Some bytes of a message that is not complete yet: a sign of life.
   void OnBytes(LinkId link, Instant now);
   // For carriers of thousands of members, whose memory is in no cache: a message will come on that link. Each stage, 0 to
@@ -121,6 +122,10 @@ class Member {
   const ShardRecovery& recovery() const { return context_.recovery; }
   const ForgottenWatch& forgotten() const { return context_.forgotten; }
   const PlannedStop& stop() const { return stop_; }
+  const CloneGuard& clones() const { return clones_; }
+  // Tells whether another process than that of `boot` is taken for that member.
+  bool KnowsOtherProcess(const NodeId& id, uint64_t boot) const;
+  uint64_t boot() const { return context_.boot; }
   const DataFacts& data() const { return context_.data; }
   const MemberOptions& options() const { return context_.options; }
   const FileVersions& file_versions() const { return context_.file; }
@@ -145,6 +150,7 @@ class Member {
   void StepRecovery(Instant now);
   void DescribeSelf(Instant now);
   void MeetAgain(Instant now);
+  void OnNewLink(const NodeId& node, Instant now);
   void MigrateReplica(Instant now);
 
   // Each stands on those before it.
@@ -160,8 +166,9 @@ class Member {
   OwnSlots slots_{context_, peers_, speaker_, reactions_, open_slots_};
   FailoverLog failover_log_{context_};
   PlannedStop stop_{context_, peers_, speaker_, reactions_};
+  CloneGuard clones_{context_, links_, peers_, speaker_};
   Hearing hearing_{context_, links_,     handshakes_, peers_,        forgetting_, speaker_,
-                   news_,    reactions_, slots_,      failover_log_, stop_};
+                   news_,    reactions_, slots_,      failover_log_, stop_,       clones_};
   SpareReplicas spare_replicas_{context_};
   bool began_as_primary_ = false;  // by the file that it started from
 };

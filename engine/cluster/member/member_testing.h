@@ -41,6 +41,7 @@ class MemberRoom {
     std::string file;
     std::vector<MemberAction> done;  // all but messages and lines of the log
     std::vector<BusMessage> sent;
+    bool refuses = false;  // a firewall rejects connections to it
   };
 
   // Nodes 1 to `count`, strangers to each other.
@@ -80,7 +81,7 @@ class MemberRoom {
     Told(node, begin);
     Settle();
   }
-  // Killed: its links are reset.
+  // Killed: its links end in order.
   void Stop(int node) {
     places_.at(node).up = false;
     // Each break takes two ends away.
@@ -97,6 +98,26 @@ class MemberRoom {
     const absl::StatusOr<NodesFile> file = ParseNodesFile(places_.at(node).file, false);
     ASSERT_TRUE(file.ok()) << file.status();
     Start(node, *file);
+  }
+  // Starts a further node on a copy of that node's file, and returns its number.
+  int Clone(int node) {
+    const int clone = static_cast<int>(places_.size()) + 1;
+    Place& place = places_[clone];
+    place.ip = "10.0.0." + std::to_string(clone);
+    place.options = places_.at(node).options;
+    place.file = places_.at(node).file;
+    StartAgain(clone);
+    return clone;
+  }
+  // Resets the links that others have made to the node, and refuses new ones.
+  void ClosePort(int node) {
+    places_.at(node).refuses = true;
+    for (const auto& [link, end] : std::map(ends_)) {
+      if (end.owner != node || link.value < end.other.value) continue;
+      Break(link);
+      Tell(node, input::LinkDown{.link = link, .now = now_});
+    }
+    Settle();
   }
   // Comes back elsewhere.
   void Move(int node, const std::string& ip) {
@@ -263,6 +284,7 @@ class MemberRoom {
     ASSERT_EQ(connect.bus_port, 16379);
     for (auto& [other, place] : places_) {
       if (place.ip != connect.ip || !place.up || place.cut || places_.at(node).cut) continue;
+      if (place.refuses) break;
       const LinkId mine{next_link_++};
       const LinkId theirs{next_link_++};
       ends_[mine] = {node, theirs, other};
@@ -296,7 +318,8 @@ class MemberRoom {
     ends_.erase(end);
     if (broken.peer == 0 || ends_.erase(broken.other) == 0) return;
     Place& place = places_.at(broken.peer);
-    if (place.up) Tell(broken.peer, input::LinkDown{.link = broken.other, .now = now_});
+    if (place.up)
+      Tell(broken.peer, input::LinkDown{.link = broken.other, .now = now_, .is_orderly = true});
   }
 
   std::map<int, Place> places_;

@@ -60,7 +60,7 @@ void Peers::Expect(LinkId id, int stage) const {
   Prefetch(&peer->node->told);
 }
 
-void Peers::Step(Instant now) {
+std::vector<NodeId> Peers::Step(Instant now) {
   if (membership_seen_ != context_.view->membership_version()) {
     membership_seen_ = context_.view->membership_version();
     for (const auto& [id, node] : context_.view->nodes()) {
@@ -68,7 +68,33 @@ void Peers::Step(Instant now) {
     }
   }
   const std::vector<NodeId> unlinked(unlinked_.begin(), unlinked_.end());
-  for (const NodeId& id : unlinked) ConnectIfDue(id, now);
+  std::vector<NodeId> fallen_back;
+  for (const NodeId& id : unlinked) {
+    if (FallBackIfDue(id, now)) fallen_back.push_back(id);
+    ConnectIfDue(id, now);
+  }
+  return fallen_back;
+}
+
+// The links of a killed process end one after the other. Bytes that this node sent meanwhile would turn the orderly end, for which its
+// voter waits, into a reset. So the incoming link is used only from the second attempt to connect on, still before refusals count.
+bool Peers::FallBackIfDue(const NodeId& id, Instant now) {
+  Peer* const peer = Find(id);
+  if (peer == nullptr || peer->link() || !peer->incoming || !context_.IsNorn(*peer->node))
+    return false;
+  const Duration silence = context_.detector->SilenceOf(id, now);
+  if (now - peer->unlinked_at < kConnectRetry ||
+      silence > context_.options.topology.node_timeout / 2)
+    return false;
+  peer->fallback = peer->incoming;
+  OnNewLink(*peer, now);
+  return true;
+}
+
+void Peers::OnNewLink(Peer& peer, Instant now) {
+  peer.introduced = false;
+  peer.told_claim = 0;
+  context_.detector->OnLinkUp(peer.node->id, now);
 }
 
 void Peers::ConnectIfDue(const NodeId& id, Instant now) {
@@ -93,16 +119,15 @@ void Peers::ConnectSoon(Peer& peer, Instant now) {
 void Peers::OnLinkUp(Peer& peer, LinkId link, Instant now) {
   peer.connecting = false;
   peer.own = link;
-  peer.introduced = false;
-  peer.told_claim = 0;
+  peer.fallback.reset();
   unlinked_.erase(peer.node->id);
-  context_.detector->OnLinkUp(peer.node->id, now);
+  OnNewLink(peer, now);
 }
 
 void Peers::OnConnectFailed(Peer& peer, Instant now) {
   peer.connecting = false;
   peer.retry_at = now + kConnectRetry;
-  // Of the own shard each refusal counts (L4 of lease.h).
+  // The recovery of the own shard asks whether a member's address refuses (shard_recovery.h).
   const bool counts =
       context_.view->voters().electorate().norn_rules && peer.node->shard == context_.self().shard;
   if (peer.node->health != Health::kFailed || counts) return;
@@ -110,17 +135,12 @@ void Peers::OnConnectFailed(Peer& peer, Instant now) {
   peer.retry_at = now + std::max(kFailedRetry, kFailedRetryPerNode * nodes);
 }
 
-void Peers::OnLinkDown(LinkId link, Instant now) {
+void Peers::OnLinkDown(LinkId link, Instant now, bool is_orderly) {
   const std::unique_ptr<Link> taken = links_.Take(link);
   if (taken == nullptr) return;
   const Link& down = *taken;
   if (down.peer != nullptr) down.peer->told_claim = 0;
-  if (!down.outgoing) {
-    // A request to pause can arrive after its sender has restarted or given up, and after the own link to it broke. Only this link
-    // tells then, perhaps before the pause has begun.
-    if (down.peer != nullptr) context_.election->OnIncomingLinkDown(down.peer->node->id);
-    return;
-  }
+  if (!down.outgoing) return OnIncomingLinkDown(down, is_orderly, now);
   if (Handshake* handshake = handshakes_.Find(down.node)) {
     return handshakes_.RetryLater(*handshake, now);
   }
@@ -128,12 +148,30 @@ void Peers::OnLinkDown(LinkId link, Instant now) {
   Peer& peer = Of(down.node);
   if (peer.own != link) return;
   peer.own.reset();
-  peer.introduced = false;
-  peer.retry_at = now;  // at once: a refusal is evidence
+  peer.retry_at = peer.unlinked_at = now;  // at once: a refusal is evidence
   unlinked_.insert(down.node);
-  context_.detector->OnLinkDown(down.node, now);
-  context_.election->OnLinkDown(down.node);
+  OnLinkInUseDown(peer, now);
   ConnectIfDue(down.node, now);
+}
+
+void Peers::OnIncomingLinkDown(const Link& link, bool is_orderly, Instant now) {
+  if (is_orderly && link.last_lease != LeaseStamp())
+    context_.election->OnLinkClosed(link.node, link.last_lease);
+  // A request to pause can arrive after its sender has restarted or given up, and after the own link to it broke. Only this link
+  // tells then, perhaps before the pause has begun.
+  if (link.peer != nullptr) context_.election->OnIncomingLinkDown(link.peer->node->id);
+  Peer* const peer = Find(link.node);
+  if (peer == nullptr) return;
+  if (peer->incoming == link.id) peer->incoming.reset();
+  if (peer->fallback != link.id) return;
+  peer->fallback.reset();
+  OnLinkInUseDown(*peer, now);
+}
+
+void Peers::OnLinkInUseDown(Peer& peer, Instant now) {
+  peer.introduced = false;
+  context_.detector->OnLinkDown(peer.node->id, now);
+  context_.election->OnLinkDown(peer.node->id);
 }
 
 void Peers::Drop(LinkId link, Instant now) {
@@ -144,6 +182,10 @@ void Peers::Drop(LinkId link, Instant now) {
 void Peers::DropOwn(const NodeId& id, Instant now) {
   const std::optional<LinkId> own = Of(id).own;
   if (own) Drop(*own, now);
+}
+
+void Peers::DropSilent(const NodeId& id, Instant now) {
+  if (const std::optional<LinkId> link = Of(id).link()) Drop(*link, now);
 }
 
 Peer& Peers::Welcome(const NodeId& id, Link& link) {

@@ -1,5 +1,6 @@
 #pragma once
-// The other members as this node reaches them: one link of its own to each, made again when it breaks.
+// The other members as this node reaches them: one link of its own to each, made again when it breaks. While that link cannot
+// be made, as behind a firewall that lets connections through in one direction, this node uses the link that the other node has made.
 //
 // Pure; executor 0.
 
@@ -43,18 +44,21 @@ class Peers {
   void Expect(LinkId link, int stage) const;
 
   // ---- links ----
-  // Connects to whom it is time to.
-  void Step(Instant now);
+  // Connects to the members whose time has come. Returns those that are asked on their own links from now on.
+  std::vector<NodeId> Step(Instant now);
   // It speaks, so it runs: a node that is back is not to wait until it is tried again, for its votes and its leases go over that link.
   void ConnectSoon(Peer& peer, Instant now);
   // This node's own link to a member.
   void OnLinkUp(Peer& peer, LinkId link, Instant now);
   void OnConnectFailed(Peer& peer, Instant now);
-  void OnLinkDown(LinkId link, Instant now);
+  // `is_orderly`: the other end has closed it, and all that it sent has arrived.
+  void OnLinkDown(LinkId link, Instant now, bool is_orderly = false);
   // Closes it.
   void Drop(LinkId link, Instant now);
   // ... this node's own to that member, if there is one: its address is another now.
   void DropOwn(const NodeId& id, Instant now);
+  // Closes Peer::link() of that member, which is silent.
+  void DropSilent(const NodeId& id, Instant now);
   // It answered the handshake on that link, which is this node's own to it from now on.
   Peer& Welcome(const NodeId& id, Link& link);
 
@@ -71,6 +75,10 @@ class Peers {
  private:
   friend struct StateFields;
   void ConnectIfDue(const NodeId& id, Instant now);
+  bool FallBackIfDue(const NodeId& id, Instant now);
+  void OnNewLink(Peer& peer, Instant now);
+  void OnIncomingLinkDown(const Link& link, bool is_orderly, Instant now);
+  void OnLinkInUseDown(Peer& peer, Instant now);
 
   MemberContext& context_;
   LinkTable<Link>& links_;

@@ -28,6 +28,13 @@ bool HasUnfitOwner(const Topology& view) {
          });
 }
 
+bool IsAnswer(const ElectionMessage& message) {
+  return std::holds_alternative<LeaseGrant>(message) ||
+         std::holds_alternative<BallotVote>(message) ||
+         std::holds_alternative<BallotDenial>(message) ||
+         std::holds_alternative<TableAnswer>(message);
+}
+
 // Moves the last action, a log line, before the durable saves. It then tells the right time even if the disk hangs.
 void MoveLineBeforeSaves(std::vector<MemberAction>& actions) {
   const auto line = actions.end() - 1;
@@ -179,14 +186,14 @@ void Reactions::Apply(const DetectorActions& detected, Instant now) {
     context_.Note(Log::Level::kNotice,
                   fmt::format("Clear FAIL state for node {}: is reachable again.", id.view()));
   }
-  for (const NodeId& id : detected.reconnect) peers_.DropOwn(id, now);
+  for (const NodeId& id : detected.reconnect) peers_.DropSilent(id, now);
   PingAll(detected.ping, now);
   if (!detected.changed()) return;
   context_.Changed(false);
   JudgeState(now);
 }
 
-void Reactions::Apply(const ElectionActions& asked, Instant now) {
+void Reactions::Apply(const ElectionActions& asked, Instant now, const Link* asked_on) {
   bool persists = false;
   for (const ElectionAction& action : asked) {
     if (std::holds_alternative<election_action::Persist>(action)) {
@@ -194,11 +201,11 @@ void Reactions::Apply(const ElectionActions& asked, Instant now) {
       persists = true;
     } else if (const auto* send = std::get_if<election_action::Send>(&action)) {
       if (persists) NoteVote(*send);  // else it repeats one
-      SendElection(send->to, send->message);
+      SendElection(send->to, send->message, asked_on);
     } else if (const auto* all = std::get_if<election_action::SendAll>(&action)) {
-      SendElectionToAll(all->message);
+      SendElectionToAll(all->message, now);
     } else if (const auto* quorum = std::get_if<election_action::SendQuorum>(&action)) {
-      speaker_.SendNornToQuorum(EncodeElectionMessage(quorum->message));  // M2 of member.h
+      speaker_.AskForLease(std::get<LeaseRequest>(quorum->message), /*spares_voters=*/true, now);
     } else if (const auto* promoted = std::get_if<election_action::Promoted>(&action)) {
       OnPromoted(*promoted, now);
     } else if (const auto* pause = std::get_if<election_action::PauseWrites>(&action)) {
@@ -256,7 +263,8 @@ void Reactions::NoteVote(const election_action::Send& send) {
                 fmt::format("Failover auth granted to {} for epoch {}", send.to.view(), epoch));
 }
 
-void Reactions::SendElection(const NodeId& to, const ElectionMessage& message) {
+void Reactions::SendElection(const NodeId& to, const ElectionMessage& message,
+                             const Link* asked_on) {
   if (const auto* request = std::get_if<LegacyVoteRequest>(&message)) {
     return speaker_.SendTo(to, VoteRequest{}, request->force ? message_flag::kForceVote : 0);
   }
@@ -265,11 +273,15 @@ void Reactions::SendElection(const NodeId& to, const ElectionMessage& message) {
     return speaker_.SendTo(to, ManualFailoverStart{});
   }
   const Peer* peer = peers_.Find(to);
-  const bool norn = peer != nullptr && peer->node->told.norn_level > 0;
-  if (norn) speaker_.SendNorn(*peer, EncodeElectionMessage(message));  // M2 of member.h
+  if (peer == nullptr || peer->node->told.norn_level == 0) return;  // M2 of member.h
+  if (asked_on != nullptr && asked_on->node == to && IsAnswer(message))
+    return speaker_.AnswerNorn(*asked_on, *peer, EncodeElectionMessage(message));
+  speaker_.SendNorn(*peer, EncodeElectionMessage(message));
 }
 
-void Reactions::SendElectionToAll(const ElectionMessage& message) {
+void Reactions::SendElectionToAll(const ElectionMessage& message, Instant now) {
+  if (const auto* request = std::get_if<LeaseRequest>(&message))
+    return speaker_.AskForLease(*request, /*spares_voters=*/false, now);
   if (!std::holds_alternative<LegacyVoteRequest>(message)) {
     return speaker_.SendNornToAll(EncodeElectionMessage(message));  // M2 of member.h
   }

@@ -22,7 +22,8 @@ class Reactions {
 
   void Apply(const TopologyEffects& effects, Instant now);
   void Apply(const DetectorActions& detected, Instant now);
-  void Apply(const ElectionActions& asked, Instant now);
+  // `asked_on`: the link of the message that has caused the actions, on which its sender is answered.
+  void Apply(const ElectionActions& asked, Instant now, const Link* asked_on = nullptr);
   // Whether the cluster serves may have changed.
   void JudgeState(Instant now);
   // This node's primary is another, or elsewhere.
@@ -47,8 +48,9 @@ class Reactions {
   void OnPromoted(const election_action::Promoted& promoted, Instant now);
   void TellOffset(const NodeId& to, Instant now);
   void NoteVote(const election_action::Send& send);
-  void SendElection(const NodeId& to, const ElectionMessage& message);
-  void SendElectionToAll(const ElectionMessage& message);
+  void SendElection(const NodeId& to, const ElectionMessage& message,
+                    const Link* asked_on = nullptr);
+  void SendElectionToAll(const ElectionMessage& message, Instant now);
 
   MemberContext& context_;
   Peers& peers_;

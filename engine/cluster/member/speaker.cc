@@ -26,10 +26,10 @@ void Speaker::SendOn(LinkId link, const BusMessage& message, member_action::Send
 
 void Speaker::SendTo(const NodeId& node, BusBody body, uint8_t message_flags) {
   const Peer* peer = peers_.Find(node);
-  if (peer == nullptr || !peer->own) return;
+  if (peer == nullptr || !peer->link()) return;
   BusHeader header = composer_.Header(node);
   header.message_flags |= message_flags;
-  SendOn(*peer->own, {.header = header, .body = std::move(body)});
+  SendOn(*peer->link(), {.header = header, .body = std::move(body)});
 }
 
 void Speaker::SendBeat(const NodeId& to, Heartbeat::Kind kind, Instant now) {
@@ -39,12 +39,12 @@ void Speaker::SendBeat(const NodeId& to, Heartbeat::Kind kind, Instant now) {
 
 void Speaker::SendBeat(const ClusterNode& to, Heartbeat::Kind kind, Instant now) {
   Peer& peer = peers_.Of(to);
-  if (!peer.own) return;
+  if (!peer.link()) return;
   if (kind != Heartbeat::Kind::kPong) {
     if (!peer.facts->ping_sent) peer.ping_sent_wall_ms = context_.wall.unix_ms();
     context_.detector->OnPingSent(*peer.facts, now);
   }
-  SendBeatOn(*peer.own, peer.introduced, peer, kind);
+  SendBeatOn(*peer.link(), peer.introduced, peer, kind);
 }
 
 Duration Speaker::FullBeatEvery() const {
@@ -53,12 +53,18 @@ Duration Speaker::FullBeatEvery() const {
 }
 
 void Speaker::Answer(Link& link, Peer& peer) {
-  bool& introduced = peer.own == link.id ? peer.introduced : link.introduced;
+  bool& introduced = peer.link() == link.id ? peer.introduced : link.introduced;
   SendBeatOn(link.id, introduced, peer, Heartbeat::Kind::kPong);
 }
 
 void Speaker::AnswerNorn(LinkId link, const NodeId& to, std::string payload) {
   SendOn(link, {.header = composer_.Header(to), .body = NornBody{std::move(payload)}});
+}
+
+void Speaker::AnswerNorn(const Link& link, const Peer& to, std::string payload) {
+  const bool is_introduced = to.link() == link.id ? to.introduced : link.introduced;
+  if (!is_introduced) return AnswerNorn(link.id, to.node->id, std::move(payload));
+  SendOn(link.id, {.header = {}, .body = NornBody{std::move(payload)}});
 }
 
 void Speaker::SendToStranger(LinkId link, Heartbeat::Kind kind, const NodeId& to) {
@@ -140,22 +146,22 @@ void Speaker::NoteClaim() {
 }
 
 void Speaker::SendNorn(const Peer& to, std::string payload) {
-  if (!to.own) return;
+  if (!to.link()) return;
   BusMessage message{.header = {}, .body = NornBody{std::move(payload)}};
   if (!to.introduced) message.header = composer_.Header(to.node->id);
-  SendOn(*to.own, message);
+  SendOn(*to.link(), message);
 }
 
 bool Speaker::SendNornCopy(const ClusterNode& to, const std::string& payload, std::string& light) {
   const Peer* peer = to.told.norn_level > 0 ? peers_.Find(to) : nullptr;
-  if (peer == nullptr || !peer->own) return false;
+  if (peer == nullptr || !peer->link()) return false;
   if (!peer->introduced) {
     SendNorn(*peer, payload);
     return true;
   }
   if (light.empty()) light = EncodeBusMessage({.header = {}, .body = NornBody{payload}});
   sent_.Add(BusType::kNorn);
-  context_.Do(member_action::Send{*peer->own, light});
+  context_.Do(member_action::Send{*peer->link(), light});
   return true;
 }
 
@@ -164,17 +170,42 @@ void Speaker::SendNornToAll(const std::string& payload) {
   for (const auto& [id, node] : context_.view->nodes()) SendNornCopy(node, payload, light);
 }
 
-void Speaker::SendNornToQuorum(const std::string& payload) {
+void Speaker::AskForLease(const LeaseRequest& request, bool spares_voters, Instant now) {
+  const std::string payload = EncodeElectionMessage(request);
+  std::string light;
+  const auto ask = [&](const ClusterNode& node) {
+    if (!SendNornCopy(node, payload, light)) return false;
+    RepeatIfUnanswered(*peers_.Find(node), payload, now);
+    return true;
+  };
+  if (!spares_voters) {
+    for (const auto& [id, node] : context_.view->nodes()) ask(node);
+    return;
+  }
   const uint32_t quorum = context_.view->voters().electorate().quorum();
   uint32_t left = quorum + quorum / kSpareVoters;
-  std::string light;
   VisitFrom(context_.view->PlaceOf(context_.self()) + 1, *context_.view,
             [&](const ClusterNode& node) {
               const uint32_t votes =
                   node.health == Health::kUp ? context_.view->voters().VotesOf(node) : 0;
-              if (votes > 0 && SendNornCopy(node, payload, light)) left -= std::min(left, votes);
+              if (votes > 0 && ask(node)) left -= std::min(left, votes);
               return left > 0;
             });
+}
+
+// A link that has died is dropped only after a node timeout, which is longer than a lease. So a voter that speaks but has left an
+// earlier request unanswered is also asked on its own link. A full beat goes first, as on a new link (L4 of lease.h).
+void Speaker::RepeatIfUnanswered(Peer& voter, const std::string& request, Instant now) {
+  const Instant asked_at = voter.lease_asked_at.value_or(now);
+  voter.lease_asked_at = asked_at;
+  const bool is_overdue = now - asked_at > context_.options.topology.node_timeout / 8;
+  const bool speaks = voter.facts->heard_at && *voter.facts->heard_at > asked_at;
+  if (!is_overdue || !speaks || !voter.incoming || voter.incoming == voter.link()) return;
+  voter.lease_asked_at = now;
+  const NodeId& to = voter.node->id;
+  SendOn(*voter.incoming, {.header = composer_.Header(to),
+                           .body = composer_.Beat(Heartbeat::Kind::kPing, &voter, to)});
+  SendOn(*voter.incoming, {.header = {}, .body = NornBody{request}});
 }
 
 void Speaker::SendUpdate(const NodeId& to, const NodeId& about) {
@@ -196,11 +227,11 @@ void Speaker::NameSuccessor(const NodeId& successor) {
   for (const auto& [id, node] : context_.view->nodes()) {
     const Peer* peer =
         &node == &context_.self() || context_.IsNorn(node) ? nullptr : peers_.Find(node);
-    if (peer == nullptr || !peer->own || id == successor) continue;
-    SendOn(*peer->own, {.header = header,
-                        .body = Update{.config_epoch = owner->config_epoch,
-                                       .owner = successor,
-                                       .slots = context_.view->SlotsToTell(*owner)}});
+    if (peer == nullptr || !peer->link() || id == successor) continue;
+    SendOn(*peer->link(), {.header = header,
+                           .body = Update{.config_epoch = owner->config_epoch,
+                                          .owner = successor,
+                                          .slots = context_.view->SlotsToTell(*owner)}});
   }
 }
 
@@ -208,13 +239,13 @@ void Speaker::Publish(bool sharded, std::string_view channel, std::string_view m
   const NodeId& self = context_.self().id;
   for (const auto& [id, node] : context_.view->nodes()) {
     const Peer* peer = peers_.Find(node);
-    if (id == self || peer == nullptr || !peer->own) continue;
+    if (id == self || peer == nullptr || !peer->link()) continue;
     if (sharded && node.shard != context_.self().shard) continue;
     BusMessage out{.body = norn::cluster::Publish{.sharded = sharded,
                                                   .channel = std::string(channel),
                                                   .message = std::string(message)}};
     if ((peer->shown_flags & node_flag::kLightPublish) == 0) out.header = composer_.Header(id);
-    SendOn(*peer->own, out);
+    SendOn(*peer->link(), out);
   }
 }
 

@@ -42,6 +42,8 @@ class Speaker {
   void Answer(Link& link, Peer& peer);
   // Likewise: this node's own link to a node that has just come back may not be up yet.
   void AnswerNorn(LinkId link, const NodeId& to, std::string payload);
+  // The same to a member, with a light header if that has heard a full beat on the link.
+  void AnswerNorn(const Link& link, const Peer& to, std::string payload);
   // To somebody who is no member.
   void SendToStranger(LinkId link, Heartbeat::Kind kind, const NodeId& to);
   // The pong to a node that is no member, and the voter table if that was forced (W10 of voter_change.h).
@@ -60,7 +62,7 @@ class Speaker {
   void NoteClaim();
   const ToldClaim& told() const { return told_; }
 
-  // ---- other messages, on this node's own links; lost where there is none ----
+  // ---- other messages, on Peer::link(); lost where there is none ----
   void SendTo(const NodeId& node, BusBody body, uint8_t message_flags = 0);
   void SendUpdate(const NodeId& to, const NodeId& about);
   // Of this node, which was a primary until now. Call before anything says that it is a replica.
@@ -68,8 +70,8 @@ class Speaker {
   // Light if the peer heard a full beat on its link.
   void SendNorn(const Peer& to, std::string payload);
   void SendNornToAll(const std::string& payload);
-  // To the next voters behind this node in the order of names: each primary asks others.
-  void SendNornToQuorum(const std::string& payload);
+  // `spares_voters`: only the next voters behind this node in the order of names are asked, so each primary asks others.
+  void AskForLease(const LeaseRequest& request, bool spares_voters, Instant now);
   void Publish(bool sharded, std::string_view channel, std::string_view message);
 
   const MessageCounts& sent() const { return sent_; }
@@ -82,6 +84,7 @@ class Speaker {
   void SendBeatOn(LinkId link, bool& introduced, Peer& peer, Heartbeat::Kind kind);
   // One of many that are told the same: most hear the same bytes, so they are made once, in `light`. False: there is no link.
   bool SendNornCopy(const ClusterNode& to, const std::string& payload, std::string& light);
+  void RepeatIfUnanswered(Peer& voter, const std::string& request, Instant now);
   Duration FullBeatEvery() const;
 
   MemberContext& context_;

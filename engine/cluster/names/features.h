@@ -20,6 +20,7 @@ enum class Feature : uint8_t {
   kOrdersForSets,  // a replica takes one SETSLOT for a set of slots (net/migration/told_slots.h)
   kRecovery,  // heartbeats have a DataState, a node is on the bus while it loads, and voters send LastReport
   kShortTimeouts,  // a lease request tells its length, and a busy node sends SignOfLife
+  kProcessIds,     // a header names the sender's process, and no refusal extends its lease
 };
 
 struct FeatureRow {
@@ -37,6 +38,7 @@ inline constexpr std::array kFeatures = {
     FeatureRow{Feature::kOrdersForSets, 4, "0.5.0"},
     FeatureRow{Feature::kRecovery, 5, "0.6.0"},
     FeatureRow{Feature::kShortTimeouts, 6, "0.7.0"},
+    FeatureRow{Feature::kProcessIds, 7, "0.8.0"},
 };
 
 constexpr uint16_t LevelOf(Feature feature) {
@@ -48,6 +50,6 @@ inline constexpr uint16_t kNornLevel = kFeatures.back().level;
 
 // By Feature, and levels never fall.
 static_assert(std::ranges::is_sorted(kFeatures, {}, &FeatureRow::level));
-static_assert(kFeatures.back().feature == Feature::kShortTimeouts);
+static_assert(kFeatures.back().feature == Feature::kProcessIds);
 
 }  // namespace norn::cluster

@@ -238,10 +238,8 @@ bool FailureDetector::AnswersOnLink(const NodeId& id) const {
          *facts->heard_at >= facts->link_since;
 }
 
-FailureDetector::Absence FailureDetector::AbsenceOf(const NodeId& id) const {
-  const Facts* facts = Known(id);
-  if (facts == nullptr || !facts->gone) return {};
-  return {.since = *facts->refused_since, .seen_at = facts->refused_at};
+Instant FailureDetector::GoneSince(const NodeId& id) const {
+  return IsGone(id) ? *Known(id)->refused_since : Instant::Past();
 }
 
 bool FailureDetector::Hears(const NodeId& id, Instant now) const {

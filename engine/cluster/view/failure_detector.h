@@ -18,8 +18,8 @@
 //              suspects a node, and heard nothing of it for 7/8 of the timeout, suspects it too, at once: the quorum is there a
 //              round of messages after the first suspicion. One observer with a broken link convinces nobody.
 //   Refusal    A connection that was up, is closed, and whose reconnection is refused and refused again kRefusalConfirm later:
-//              the host lives and the process is gone. Norn peers only; the timeout plays no part. What is heard from the node
-//              in between takes the evidence back.
+//              the node is suspected, since its process is probably gone. Norn peers only; the timeout plays no part. What is
+//              heard from the node in between takes the evidence back.
 //   Pauses     If this node was not stepped for long, that time is nobody else's silence.
 //   Busy       A node that computes or saves cannot answer, but sends signs of life. It is suspected when the patience that they
 //              ask for has run out, and never earlier than if it were silent.
@@ -39,8 +39,8 @@
 //   F2  Reports are counted only from nodes that vote when the count is taken; this node's own counts if it votes.
 //   F3  A report lives more than one node timeout and at most two.
 //
-// What can fail: a firewall that answers with resets for a host that lives makes refusals lie; then a live primary is declared
-// dead by everybody that it also cannot reach.
+// A firewall can refuse connections to a node that lives, which is then declared failed by those that it cannot reach either. So
+// neither a refusal nor a verdict ends a lease (V2 of vote/voter.h).
 //
 // Reports are bits, two windows of them a node: 1000 suspects with 1000 reporters are 256 KiB. Nobody is looked at before
 // something can be due: a wheel of buckets holds who is to be visited when, so that a step costs what it does. Pure; executor 0.
@@ -112,6 +112,7 @@ class FailureDetector {
   Facts& Of(const ClusterNode& node, Instant now);
 
   // ---- what this node saw itself; unknown ids are ignored ----
+  // "The link" to a node is the one on which this node asks it (Peer::link).
   void OnLinkUp(const NodeId& id, Instant now);
   void OnLinkDown(const NodeId& id, Instant now);
   void OnPingSent(const NodeId& id, Instant now);
@@ -151,18 +152,14 @@ class FailureDetector {
   uint32_t ReportsAbout(const NodeId& id, Instant now);
   // Tells whether the node has sent a sign of life a moment ago.
   bool IsBusy(const NodeId& id, Instant now) const;
-  // The process is known to be gone, by this node's own attempts: its promises bind nobody any more.
+  // The node's address has refused this node's attempts for a while: its process is gone, or a firewall says so.
   bool IsGone(const NodeId& id) const;
   // The node's address has refused a connection since the node was last heard. That proves less than IsGone, as the node may have moved.
   bool Refuses(const NodeId& id) const;
   // This node's link to it is up, and it was heard since that link was made.
   bool AnswersOnLink(const NodeId& id) const;
-  // From when on attempts to reach its process were refused, and the last of them; Instant::Past(): it is not gone.
-  struct Absence {
-    Instant since = Instant::Past();
-    Instant seen_at = Instant::Past();
-  };
-  Absence AbsenceOf(const NodeId& id) const;
+  // Returns from when on the node's address has refused connections; Instant::Past() unless IsGone.
+  Instant GoneSince(const NodeId& id) const;
   // Whether this node hears a quorum of voters at `now`, itself counted: something within one node timeout. Such a node may stand.
   bool HearsQuorum(Instant now);
   // Something within one node timeout.

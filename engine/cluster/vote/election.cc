@@ -316,6 +316,7 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
     if (denial->reason == DenialReason::kNotInSync)
       sync_.OnOutsiderDenied(denial->voter, candidate_.asks(), actions);
   } else if (const auto* lease = std::get_if<LeaseRequest>(&message)) {
+    voter_.NoteRequest(*lease);
     sync_.OnSetShown(lease->set);
     if (!change_.AgreesBy(lease->table)) return change_.Compare(lease->primary, lease->table, now);
     actions = voter_.OnLeaseRequest(*lease, now);
@@ -345,7 +346,7 @@ void Election::OnLinkDown(const NodeId& id) {
 }
 
 void Election::OnPeerBack(Instant now) {
-  if (view_.self().is_primary() && !lease_.IsHeld(now)) lease_.AskSoon(now);
+  if (view_.self().is_primary() && (lease_.AsksAll() || !lease_.IsHeld(now))) lease_.AskSoon(now);
 }
 
 ElectionActions Election::DeliverOwn(ElectionActions actions, Instant now) {

@@ -87,7 +87,10 @@ class Election {
   void OnLinkDown(const NodeId& id);
   // The link on which that node sends its requests has ended.
   void OnIncomingLinkDown(const NodeId& id) { handover_.OnLinkDown(id); }
-  // A node can be reached again, so a primary whose lease has lapsed asks for one.
+  // A link that `id` had made has ended in order. `last` was its latest request for a lease on that link.
+  void OnLinkClosed(const NodeId& id, LeaseStamp last) { voter_.OnLinkClosed(id, last); }
+  // A node can be reached again, so a primary asks for its lease: the node's grant is void, and only a link with a request on it can
+  // free that voter when this process dies.
   void OnPeerBack(Instant now);
   void OnNeverLed(const NodeId& id, Instant at) { voter_.OnNeverLed(id, at); }
   // This node got slots by a command. With its first ones a primary needs a lease: it asks at once, and its clients' writes wait.

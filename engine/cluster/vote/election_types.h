@@ -27,6 +27,10 @@ struct LeaseStamp {
   // know the mark see a number above all that they granted, as with any release.
   static constexpr uint64_t kWasHeld = uint64_t{1} << 63;
   bool was_held() const { return (number & kWasHeld) != 0; }
+  // Tells whether `other` is this request, or an earlier one of the same process.
+  bool Covers(const LeaseStamp& other) const {
+    return boot == other.boot && number >= other.number;
+  }
 };
 
 // ---- between norn nodes; all are safe to lose, repeat and delay ----
@@ -227,7 +231,7 @@ struct Send {
 struct SendAll {
   ElectionMessage message;
 };
-// To enough voters for a quorum though a few do not answer.
+// A LeaseRequest, to enough voters for a quorum though a few do not answer.
 struct SendQuorum {
   ElectionMessage message;
 };
@@ -296,11 +300,8 @@ struct ElectionOptions {
   Duration LeaseOrDefault(Duration told) const {
     return told > Duration() ? told : LeaseFor(long_timeout());
   }
-  // How long a refused connection shows that nobody leads there (lease.h, L4), and for how long a node that just started therefore
-  // does not lead. The latter does not depend on the node timeout, as another node's may be longer.
-  static constexpr Duration kAbsenceMax = Duration::Seconds(1);
-  Duration absence() const { return std::min(kAbsenceMax, lease()); }
-  Duration youth() const { return AtLeast(kAbsenceMax); }
+  // A primary of 0.7.0 writes for a second after a member's address has refused it. So long that member does not lead after its start.
+  Duration youth() const { return AtLeast(Duration::Seconds(1)); }
   // How long a grant of such a lease binds the voter, from granting, on its own clock.
   Duration promise() const { return AtLeast(lease()); }
   // What is no shorter on the slowest clock than `span` on the fastest.

@@ -71,7 +71,6 @@ void ElectionWorld::Boot(int node, const ElectionRecord& record) {
   const Duration quiet = mistake_ == Mistake::kForgetsGrants ? options.promise() : Duration{};
   member.election = std::make_unique<Election>(view, *member.detector, options, record,
                                                random_.Next(), random_.Fork(), Local(node) - quiet);
-  if (mistake_ == Mistake::kLeadsAtOnce) member.election->SetBorn(Local(node) - options.youth());
   if (member.life > 1 && self.is_primary() && !self.slots.empty()) member.election->BeginNewTerm();
   At(now_ + Duration::Millis(random_.Between(0, 20)), node, [this, node] { StepNode(node); });
 }
@@ -321,6 +320,8 @@ void ElectionWorld::SendElection(int from, int to, ElectionMessage message) {
 }
 
 ElectionActions ElectionWorld::Receive(int node, const ElectionMessage& message) {
+  if (const auto* request = std::get_if<LeaseRequest>(&message))
+    last_request_[{NumberOf(request->primary), node}] = request->stamp;
   Election& election = *nodes_.at(node).election;
   if (mistake_ != Mistake::kGrantsAfterAccepting ||
       !std::holds_alternative<LeaseRequest>(message)) {
@@ -401,8 +402,10 @@ void ElectionWorld::CheckPatience(int winner, uint64_t reign) {
 void ElectionWorld::Crash(int node) {
   nodes_.at(node).up = false;
   for (auto& [other, member] : nodes_) {
-    const bool hears = member.up && !cut_.contains({node, other});  // of the reset
-    if (other != node && hears) member.election->OnLinkDown(Node(node));
+    const auto request = last_request_.extract({node, other});
+    if (other == node || !member.up || cut_.contains({node, other})) continue;
+    member.election->OnLinkDown(Node(node));
+    if (!request.empty()) member.election->OnLinkClosed(Node(node), request.mapped());
   }
 }
 

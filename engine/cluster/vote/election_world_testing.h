@@ -34,7 +34,6 @@ enum class Mistake {
   kIgnoresHistory,
   kIgnoresReigns,
   kForgetsGrants,
-  kLeadsAtOnce,  // after its start
   kVotesBeforeReady,
   kGrantsAfterAccepting,  // a successor of the voter table
   kForgetsSuccessor       // of the voter table, in a crash
@@ -136,8 +135,9 @@ class ElectionWorld {
   uint64_t next_event_ = 0;
   std::map<int, Member> nodes_;
   std::set<std::pair<int, int>> cut_;
-  std::map<std::pair<int, int>, Instant> streamed_;  // when the latest that arrived was sent
-  std::map<std::pair<int, int>, int> copied_life_;   // of the sender, by who sent to whom
+  std::map<std::pair<int, int>, Instant> streamed_;         // when the latest that arrived was sent
+  std::map<std::pair<int, int>, int> copied_life_;          // of the sender, by who sent to whom
+  std::map<std::pair<int, int>, LeaseStamp> last_request_;  // by who asked whom
   int loss_percent_ = 0;
   Duration sync_time_;
   std::map<std::pair<ClusterShardId, uint64_t>, int> winners_;

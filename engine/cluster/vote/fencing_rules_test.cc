@@ -83,21 +83,6 @@ Violation NewVotersPromisedNothing(uint64_t seed, Mistake mistake) {
   return FailOver(world, 5, ManualMode::kForce);
 }
 
-// L4. Primary 1 reaches no voter, and writes on because its replica's process is gone. The replica starts on the voters' side,
-// and takes over without an election, in which its own voter would have held it back.
-Violation ReplicaStartsOnTheOtherSide(uint64_t seed, Mistake mistake) {
-  ElectionWorld world(6, 3, seed, mistake);
-  world.Run(Duration::Seconds(3));
-  world.Crash(4);
-  world.Run(Duration::Millis(500));
-  Separate(world, {1}, {2, 3, 5, 6});
-  world.Run(Duration::Seconds(2));
-  if (!world.IsWriter(1)) return "the primary stopped";
-  Separate(world, {1}, {4});
-  world.Restart(4);
-  return FailOver(world, 4, ManualMode::kTakeover);
-}
-
 void ExpectNeeded(Story story, Mistake mistake) {
   int found = 0;
   for (uint64_t seed = 1; seed <= 3; ++seed) {
@@ -130,8 +115,15 @@ TEST(FencingRules, NewVotersWaitForLeasesOfTheOldTable) {
   ExpectNeeded(NewVotersPromisedNothing, Mistake::kVotesBeforeReady);
 }
 
-TEST(FencingRules, ANodeThatJustStartedDoesNotLead) {
-  ExpectNeeded(ReplicaStartsOnTheOtherSide, Mistake::kLeadsAtOnce);
+TEST(FencingRules, OnlyTheGrantOfAReplicaStandsInForAQuorum) {  // L4
+  ElectionWorld world(6, 3, 1, Mistake::kNone);
+  world.Run(Duration::Seconds(3));
+  Separate(world, {1, 4}, {2, 3, 5, 6});
+  world.Run(Duration::Seconds(2));
+  EXPECT_TRUE(world.IsWriter(1));
+  world.Crash(4);  // its address refuses connections from now on
+  world.Run(ElectionWorld::kTimeout);
+  EXPECT_FALSE(world.IsWriter(1));
 }
 
 }  // namespace

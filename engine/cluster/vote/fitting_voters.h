@@ -28,8 +28,7 @@ uint32_t VotesOfPrimary(uint32_t primaries, uint32_t replicas);
 // For how long a failed node keeps its votes.
 Duration GoneAfter(Duration node_timeout);
 
-// Members of shards that own slots, by node. While one of them is a norn node that does not know W7: those that did not fail.
-// `leaving` is about to be forgotten, and counts as if it were.
+// Members of shards that own slots, by node. `leaving` is about to be forgotten, and counts as if it were.
 std::vector<VoterTable::Entry> FittingVoters(const Topology& view, Instant now,
                                              const NodeId& leaving = {});
 

@@ -61,11 +61,13 @@ void Lease::EndStep(Instant now) {
   if (now >= ask_at_) ask_at_ = Instant::Never();
 }
 
+bool Lease::AsksAll() const { return view_.voters().electorate().size <= kAsksAll; }
+
 bool Lease::IsDue(Instant now) const {
   if (released_) return false;
   if (!last_asked_ || now >= ask_at_) return true;
   const Duration waited = now - *last_asked_;
-  const bool many = view_.voters().electorate().size > kAsksAll;
+  const bool many = !AsksAll();
   const int64_t asks = !many            ? kAsksPerLease
                        : SparesVoters() ? kAsksPerLeaseOfMany
                                         : kAsksPerLeaseAgain;
@@ -105,8 +107,7 @@ LeaseRequest Lease::Ask(uint64_t reign, Instant now) {
 }
 
 bool Lease::SparesVoters() const {
-  const Electorate& electorate = view_.voters().electorate();
-  return electorate.norn_rules && electorate.size > kAsksAll && last_asked_ &&
+  return view_.voters().electorate().norn_rules && !AsksAll() && last_asked_ &&
          HeldUntil() == EndOf(*last_asked_);
 }
 
@@ -118,12 +119,21 @@ bool Lease::OnGrant(const LeaseGrant& grant) {
     if (grant.seen > reign_) overtaken_by_ = std::max(overtaken_by_, grant.seen);
     return false;
   }
+  const auto voided = voided_.find(grant.voter);
+  if (voided != voided_.end() && grant.stamp.number <= voided->second) return true;  // L3
   Instant& latest = granted_.try_emplace(grant.voter, Instant::Past()).first->second;
   if (sent->second <= latest) return true;
   latest = sent->second;
   const ClusterNode* voter = view_.Find(grant.voter);
   if (latest > counts_from_ && voter != nullptr) newer_ += view_.voters().VotesOf(*voter);
   return true;
+}
+
+void Lease::OnLinkDown(const NodeId& voter) {
+  stale_ |= granted_.erase(voter) > 0;
+  if (!sent_.empty()) voided_[voter] = stamp_.number;
+  const ClusterNode* const node = view_.Find(voter);
+  if (node != nullptr && view_.voters().IsVoter(*node)) kept_until_ = Instant::Past();  // L5
 }
 
 Instant Lease::VotedUntil() const {
@@ -140,8 +150,7 @@ Instant Lease::VotedUntil() const {
 Instant Lease::HeldUntil() const {
   const Instant voted = VotedUntil();
   // Votes that come in as usual need no help of the shard.
-  const bool many = view_.voters().electorate().size > kAsksAll;
-  const Duration margin = options_.lease() / (many ? 4 : 2);
+  const Duration margin = options_.lease() / (AsksAll() ? 2 : 4);
   const bool suffices = last_asked_ && voted >= *last_asked_ + margin;
   return released_ || suffices ? voted : std::max(voted, HeldByShardUntil());
 }
@@ -158,7 +167,7 @@ Instant Lease::SentTo(const NodeId& voter) const {
   return granted == granted_.end() ? Instant::Past() : granted->second;
 }
 
-// L4. Without a gap: who granted it or was not there from before it ended until then cannot have led in between.
+// L4. Without a gap: a member that granted it before it ended cannot have led in between.
 Instant Lease::HeldByShardUntil() const {
   if (NORN_PLANTED("replicas-outvote")) return Instant::Past();
   if (member_forgotten_at_ != Instant::Past() && !overruled_) return Instant::Past();
@@ -176,11 +185,8 @@ Instant Lease::HeldByShardUntil(Instant safe_until) const {
   const ClusterNode& self = view_.self();
   const auto lent_by = [&](const ClusterNode& node) {
     if (node.told.norn_level < LevelOf(Feature::kVoterTables)) return Instant::Past();
-    const FailureDetector::Absence gone = detector_.AbsenceOf(node.id);
-    const bool absent = gone.seen_at != Instant::Past() && gone.since <= safe_until;
     const Instant sent = SentTo(node.id);
-    return std::max(absent ? gone.seen_at + options_.absence() : Instant::Past(),
-                    sent <= safe_until ? EndOf(sent) : Instant::Past());
+    return sent <= safe_until ? EndOf(sent) : Instant::Past();
   };
   Instant until = EndOf(SentTo(self.id));
   for (const ClusterNode* member : view_.MembersOf(self.shard)) {
@@ -266,6 +272,7 @@ void Lease::DropGrants() {
   kept_until_ = Instant::Past();
   sent_.clear();
   granted_.clear();
+  voided_.clear();
   last_asked_.reset();
   held_until_ = awaited_until_ = Instant::Past();
 }

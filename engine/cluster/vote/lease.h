@@ -21,22 +21,20 @@
 //
 //   L1  HeldUntil() <= the quorum-th latest sending time among granted requests, plus L.
 //   L2  After Release() no earlier grant counts, until requests sent after Resume() are granted.
-//   L3  A grant dies with the link that carried it: who is reset by everybody stops at once, not after L.
-//   L4  The other members of its shard can lend it too, all together: only they could take the shard over. Each of them has granted
-//       it, or its process was not there: a connection begun at t was refused, and whoever starts after t does not lead before
-//       t + absence() (IsYoung in voter.h). Nobody leads without a grant of its own voter, so none of those who granted does.
+//   L3  A grant dies with this node's link to the voter, also one that is still under way, and before this node closes that link.
+//   L4  The other members of its shard can lend it too, all together: only they could take the shard over, and no node leads
+//       without a grant of its own voter. Only a grant counts. A refused connection does not, since a firewall refuses too.
 //       A replica of another shard counts as a member until it has that shard's data.
 //       Only a lease that voters lent goes on like that, and without a gap: somebody else may have led in it.
-//       Without that wait, CLUSTER FAILOVER TAKEOVER on a node that just started makes two writers (fencing_rules_test.cc).
 //       Not after a member was forgotten, until a quorum has granted a later request: it has then heard of that, and no longer
 //       elects that member. After a TAKEOVER that no quorum has confirmed, a gap does not matter: the operator has accepted it.
-//   L5  A lease that was held when another voter table was taken over goes on to its end (W6 of voter_change.h).
+//   L5  A lease that was held when another voter table was taken over goes on to its end (W6 of voter_change.h), or until L3
+//       ends it: the link to any voter is lost.
 //   L6  A node without which the voter table has no majority needs no grant but its own: nobody is elected, and no other table agreed
 //       on, without its vote.
 //   L7  A grant never counts for longer than its request told, also when the node timeout grows.
 //
-// So a primary whose replicas died writes on, however few voters are left, down to the last one; and so does a whole shard that was
-// cut off from the rest.
+// So a whole shard that was cut off from the rest writes on. A primary that loses a replica and its quorum together stops.
 //
 // A lease that is not there yet. A node that just took a shard over has no grant, and one whose electorate grew may need more
 // than it has; each is a round of messages away. Nothing failed, so clients wait that long (AwaitedUntil) instead of being told
@@ -48,10 +46,9 @@
 // Who is asked. Everybody, in a small cluster; N primaries that ask N voters are N * N messages. So a holder whose last request
 // was granted by a quorum sends the next one to little more than a quorum, and later; and to all again, soon, should that not do.
 //
-// Exception: a voter that has evidence by refusal that the holder's process is gone (failure_detector.h), or the word of the next
-// process (Voter::OnNeverLed), is free at once. A dead
-// process does not write; after its restart it has no lease. Where refusals lie both ways (a firewall that resets connections
-// between hosts that live), L4 lets a primary write on that the other side replaces.
+// A killed primary. A voter is free before its promise ends if the link that carried the holder's latest request has ended in order
+// (V2 of voter.h). The holder has then died, or has closed the link and dropped the grant (L3). A firewall sends no such end. A TCP
+// proxy between the nodes can, and two nodes then hold leases until the old one has run out.
 //
 // Needs that all voters be norn nodes and all agree who votes (voter_change.h). While they do not, Election does not fence.
 
@@ -83,6 +80,8 @@ class Lease {
   bool SparesVoters() const;
   bool has_asked() const { return stamp_.number > 0; }
   bool IsDue(Instant now) const;
+  // Tells whether every request goes to all voters, since they are few.
+  bool AsksAll() const;
   // Makes a request due in a moment, at next_at().
   void AskSoon(Instant now);
   Instant next_at() const { return ask_at_; }
@@ -91,7 +90,8 @@ class Lease {
 
   // Returns true if it grants a request of this term and voter table.
   bool OnGrant(const LeaseGrant& grant);
-  void OnLinkDown(const NodeId& voter) { stale_ |= granted_.erase(voter) > 0; }
+  // L3: voids all that the voter has granted, or will grant, for the requests until now.
+  void OnLinkDown(const NodeId& voter);
 
   // Instant::Past(): not held. May be published to all executors, which compare it with their own clock reading.
   Instant HeldUntil() const;
@@ -164,6 +164,8 @@ class Lease {
   // L7: requests that were sent up to the last change of the length told at least `length_before_`.
   Instant length_changed_at_ = Instant::Past();
   Duration length_before_;
+  absl::flat_hash_map<NodeId, uint64_t>
+      voided_;  // L3: by voter, the number of the last such request
 };
 
 }  // namespace norn::cluster

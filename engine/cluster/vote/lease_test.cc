@@ -80,6 +80,28 @@ TEST_F(LeaseTest, OneThatEndsIsNot) {
   EXPECT_EQ(lease_.AwaitedUntil(), Instant::Past());
 }
 
+TEST_F(LeaseTest, AGrantThatIsUnderWayDiesWithTheLink) {  // L3
+  Ask(10);
+  Grant(1);
+  lease_.OnLinkDown(Node(2));
+  Grant(2);
+  EXPECT_FALSE(lease_.IsHeld(At(20)));
+  Ask(20);
+  Grant(1);
+  Grant(2);
+  EXPECT_TRUE(lease_.IsHeld(At(30)));
+}
+
+TEST_F(LeaseTest, ALeaseOfTheTableBeforeDiesWithALink) {  // L5
+  Ask(10);
+  Grant(1);
+  Grant(2);
+  lease_.OnNewTable(lease_.HeldUntil());
+  ASSERT_TRUE(lease_.IsHeld(At(20)));
+  lease_.OnLinkDown(Node(2));
+  EXPECT_FALSE(lease_.IsHeld(At(20)));
+}
+
 TEST_F(LeaseTest, WhereMoreVoteTheirGrantsAreAskedForAtOnceAndAwaited) {
   Ask(10);
   Grant(1);

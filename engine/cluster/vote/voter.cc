@@ -151,19 +151,53 @@ void Voter::OnNewTable(Instant now) {
 
 // ---- leases ----
 
-// V2: somebody other than `other` may be writing on this node's word.
+void Voter::NoteRequest(const LeaseRequest& request) {
+  LeaseStamp& latest = requests_[request.primary].latest;
+  if (!latest.Covers(request.stamp)) latest = request.stamp;
+}
+
+void Voter::OnLinkClosed(const NodeId& holder, LeaseStamp last) {
+  CHECK(last != LeaseStamp());
+  LeaseStamp& closed = requests_[holder].closed;
+  if (!closed.Covers(last)) closed = last;
+}
+
+// L3 of lease.h: tells whether the holder no longer counts on the grant of that request.
+bool Voter::HasClosed(const NodeId& holder, LeaseStamp stamp) const {
+  const auto requests = requests_.find(holder);
+  return requests != requests_.end() && requests->second.closed.Covers(stamp);
+}
+
+// A node that lives closes links too, and its threads learn a moment later that the grant is void. So the process must also be missed.
+bool Voter::HasExited(const NodeId& holder, LeaseStamp stamp) const {
+  const ClusterNode* const node = view_.Find(holder);
+  const bool is_replaced =
+      node != nullptr && node->starts.boot != 0 && node->starts.boot != stamp.boot;
+  return HasClosed(holder, stamp) && (is_replaced || detector_.IsGone(holder));
+}
+
+// V2: tells whether a node other than `other` may be writing by a grant of this node.
 bool Voter::IsBound(const ClusterShardId& shard, const NodeId& other, Instant now) const {
   const auto given = given_.find(shard);
   if (given == given_.end() || given->second.over || given->second.holder == other) return false;
-  if (now > given->second.until) return false;
-  return !HasEnded(given->second.holder, given->second.at);
+  return now <= given->second.until && !HasExited(given->second.holder, given->second.stamp);
 }
 
-// Tells whether the process that was granted a lease, at that time or earlier, is gone.
+// V2: tells whether another process with the requester's id may be. The requester may run on a copy of its files.
+bool Voter::IsBoundToOtherProcess(const LeaseRequest& request, Instant now) const {
+  const auto found = given_.find(request.shard);
+  if (found == given_.end()) return false;
+  const Given& given = found->second;
+  return given.holder == request.primary && given.stamp.boot != request.stamp.boot && !given.over &&
+         now <= given.until && !HasClosed(given.holder, given.stamp);
+}
+
+// For grants that this process did not give, at that time or earlier: tells whether their holder's process is gone.
 bool Voter::HasEnded(const NodeId& holder, Instant granted_at) const {
   const auto never_led = never_led_at_.find(holder);
-  return detector_.IsGone(holder) ||
-         (never_led != never_led_at_.end() && never_led->second > granted_at);
+  if (never_led != never_led_at_.end() && never_led->second > granted_at) return true;
+  const auto requests = requests_.find(holder);
+  return requests != requests_.end() && HasExited(holder, requests->second.latest);
 }
 
 LeaseGrant Voter::Grant(const LeaseRequest& request, Instant now) {
@@ -196,11 +230,12 @@ LeaseGrant Voter::Grant(const LeaseRequest& request, Instant now) {
     if (!is_new_term || now >= forgotten_until_ || given_.contains(request.shard)) return false;
     return std::ranges::any_of(view_.MembersOf(request.shard), [&](const ClusterNode* member) {
       return member->is_primary() && member->id != request.primary && member->told.norn_level > 0 &&
-             member != &view_.self() && member->health == Health::kUp &&
-             !detector_.AnswersOnLink(member->id) && !detector_.IsGone(member->id);
+             member != &view_.self() && !detector_.AnswersOnLink(member->id) &&
+             !HasEnded(member->id, started_);
     });
   };
-  if (IsBound(request.shard, request.primary, now) || may_have_forgotten()) {
+  if (IsBound(request.shard, request.primary, now) || IsBoundToOtherProcess(request, now) ||
+      may_have_forgotten()) {
     NORN_COVER("lease_bound");
     return answer;
   }
@@ -218,8 +253,10 @@ void Voter::Promise(const LeaseRequest& request, Instant now) {
   const bool renews = given.holder == request.primary && !given.over;
   const Instant earlier =
       std::max({renews ? given.until : Instant::Past(), forgotten_until_, table_until_});
+  // Requests on two links can overtake each other.
+  const bool is_late = renews && given.stamp.Covers(request.stamp);
   given = {.holder = request.primary,
-           .stamp = request.stamp,
+           .stamp = is_late ? given.stamp : request.stamp,
            .at = now,
            .until = std::max(earlier, now + options_.AtLeast(length))};
 }
@@ -349,10 +386,13 @@ bool Voter::Settle(Instant now) {
   return true;
 }
 
-// Others of its shard may write because they found no process here a moment ago (L4 of lease.h).
 bool Voter::IsYoung(const NodeId& leader, Instant now) const {
+  const auto counts_refusals = [](const ClusterNode* member) {
+    return member->told.norn_level < LevelOf(Feature::kProcessIds);
+  };
   return leader == view_.self().id && now < born_ + options_.youth() &&
-         view_.MembersOf(view_.self().shard).size() > 1;
+         view_.MembersOf(view_.self().shard).size() > 1 &&
+         std::ranges::any_of(view_.MembersOf(view_.self().shard), counts_refusals);
 }
 
 // A replica whose last word is older than the failure may have read more of the stream since. It speaks up when it learns of

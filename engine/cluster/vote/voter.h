@@ -4,7 +4,9 @@
 //
 //   V1  at most one candidate for a shard and ballot, at most one for a legacy epoch, across restarts: the record is durable
 //       before the answer leaves (vote_once, B41). Ballots that are promised only grow.
-//   V2  while a grant that it gave may still let somebody write, no vote and no grant for another in that shard (lease.h). A holder
+//   V2  while a grant that it gave may still let a process write, no vote for another node in that shard, and no grant for another
+//       process (lease.h). The promise ends early only if the holder's own link has ended in order after its latest request, and its
+//       address then refuses connections or another process has its id. A holder
 //       that has itself granted a later term writes no more: nobody leads without a grant of its own voter, and V3 denies it one.
 //   V3  no grant to a reign below the promised ballot: a primary that has stood must win.
 //   V4  a vote goes only to a history that no reachable, able replica of the shard is known to exceed. The shard's primary, if it is
@@ -71,10 +73,14 @@ class Voter {
   void SetBorn(Instant born) { born_ = born; }
   // That node has said, later than `at`, that its process has never requested a lease: no grant from before lets it write.
   void OnNeverLed(const NodeId& id, Instant at) { never_led_at_[id] = at; }
+  // Takes every request for a lease, also one that is not answered.
+  void NoteRequest(const LeaseRequest& request);
+  // V2: a link that `holder` had made has ended in order. `last` was the latest request on it.
+  void OnLinkClosed(const NodeId& holder, LeaseStamp last);
   // This node took a voter table over (W5 of voter_change.h).
   void OnNewTable(Instant now);
-  // It is this node, which started too short a while ago to lead: others may write because they found no process here (L4 of
-  // lease.h). Not where the primary itself gave up the lease that it held.
+  // Tells whether `leader` is this node, and must not lead yet beside a member of 0.7.0 (ElectionOptions::youth). That does not
+  // apply where the primary itself gave up the lease that it held.
   bool IsYoung(const NodeId& leader, Instant now) const;
   // V8: a lease of that length, as a message tells it, may begin now. Returns true if the record has changed.
   bool NoteLease(Duration told, Instant now);
@@ -99,8 +105,17 @@ class Voter {
     Instant at;
   };
 
+  // The requests of one node. Empty stamps: there was none.
+  struct Requests {
+    LeaseStamp latest;
+    LeaseStamp closed;  // the latest on a link that has ended in order
+  };
+
   std::optional<DenialReason> WhyNot(const BallotRequest& request, Instant now) const;
   bool IsBound(const ClusterShardId& shard, const NodeId& other, Instant now) const;
+  bool IsBoundToOtherProcess(const LeaseRequest& request, Instant now) const;
+  bool HasClosed(const NodeId& holder, LeaseStamp stamp) const;
+  bool HasExited(const NodeId& holder, LeaseStamp stamp) const;
   bool MayBeBoundByForgotten(const BallotRequest& request, Instant now) const;
   bool MayBeBoundByTableBefore(const BallotRequest& request, Instant now) const;
   bool MayHold(const NodeId& leader, const BallotRequest& request) const;
@@ -133,6 +148,7 @@ class Voter {
   Instant longest_until_;
   Duration
       shorter_lease_;  // the longest that was granted since the last one of the record's length
+  absl::flat_hash_map<NodeId, Requests> requests_;  // looked up only
 };
 
 }  // namespace norn::cluster

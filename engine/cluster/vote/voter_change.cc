@@ -40,6 +40,17 @@ constexpr Duration kPingIntervalMin = Duration::Millis(100);
 // A shard without a primary has an election under way, unless it takes longer than that.
 constexpr Duration kElectionPatience = Duration::Seconds(15);
 
+// W7. Empty: the table stays, since the nodes that are up could decide nothing by the one that fits.
+std::vector<VoterTable::Entry> TableToPropose(const Topology& view, Instant now,
+                                              const NodeId& leaving = {}) {
+  VoterTable table{.entries = FittingVoters(view, now, leaving)};
+  uint32_t votes_up = 0;
+  for (const VoterTable::Entry& entry : table.entries)
+    votes_up += view.Find(entry.node)->health == Health::kFailed ? 0 : entry.votes;
+  if (votes_up * 2 <= table.total()) return {};
+  return std::move(table.entries);
+}
+
 }  // namespace
 
 VoterChange::VoterChange(Topology& view, const FailureDetector& detector, ElectionRecord& record)
@@ -181,7 +192,7 @@ ElectionActions VoterChange::OnNews(const TableNews& news, Instant now) {
 ElectionActions VoterChange::Dismiss(const NodeId& id, Instant now) {
   if (view_.voters().electorate().table == 0 || record_.voters.table.VotesOf(id) == 0) return {};
   if (!IsQuiet(now)) return {};
-  std::vector<VoterTable::Entry> wanted = FittingVoters(view_, now, id);
+  std::vector<VoterTable::Entry> wanted = TableToPropose(view_, now, id);
   if (wanted.empty()) return {};
   wanted_ = std::move(wanted);
   return Begin(now);
@@ -190,7 +201,7 @@ ElectionActions VoterChange::Dismiss(const NodeId& id, Instant now) {
 ElectionActions VoterChange::ProposeNow(Instant now) {
   if (proposes() || failures_ > 0 || !view_.voters().IsVoter(view_.self())) return {};
   if (!IsQuiet(now) || LeavesItToOthers(now)) return {};
-  wanted_ = FittingVoters(view_, now);
+  wanted_ = TableToPropose(view_, now);
   return wanted_.empty() || wanted_ == record_.voters.table.entries ? ElectionActions{}
                                                                     : Begin(now);
 }
@@ -327,7 +338,7 @@ ElectionActions VoterChange::Step(bool able, Instant now) {
   const bool unfinished = voters.accepted.round != 0;
   if (!unfinished && ListensFirst(now)) return {};
   look_at_ = now + (view_.nodes().size() > kMany ? kLookOfMany : kLook);
-  std::vector<VoterTable::Entry> wanted = FittingVoters(view_, now);
+  std::vector<VoterTable::Entry> wanted = TableToPropose(view_, now);
   const bool alone = voters.table.version == 0 && view_.nodes().size() == 1;
   const bool fits = wanted == voters.table.entries;
   if (!unfinished && (alone || wanted.empty() || fits || LeavesItToOthers(now))) {

@@ -20,7 +20,7 @@
 //   W6  A leader keeps a lease that it holds by v until its end, whatever table it takes over meanwhile (lease.h).
 //   W7  Let `full` be the table of all members, as fixed majorities would have it. Of the nodes that were up within the last
 //       GoneAfter() (5 s, or two node timeouts), every set that is a majority of `full` is a majority of the table that is proposed
-//       (fitting_voters.h).
+//       (fitting_voters.h). So are the nodes that are up.
 //   W8  Who is back votes again as soon as the table can change, some tenths of a second later.
 //   W9  CLUSTER FORGET unlists a node at once, but its votes count until a table without it is agreed on. A voter without slots
 //       is asked to help with that first, as the others may be no majority without it.

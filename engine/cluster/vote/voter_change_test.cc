@@ -275,7 +275,7 @@ TEST_F(VoterChangeTest, ASinglePrimaryWritesOn) {
   world_.Run(Duration::Seconds(4));
   for (const int dead : {4, 5, 6, 1, 2}) {
     world_.Crash(dead);
-    for (int i = 0; i < 300; ++i) {
+    for (int i = 0; i < 500; ++i) {
       world_.Run(Duration::Millis(10));
       ASSERT_TRUE(world_.IsWriter(3)) << dead << " died, " << i * 10 << " ms";
     }
@@ -294,13 +294,25 @@ TEST_F(VoterChangeTest, ASinglePrimaryWritesOnWhereAllOthersFellSilent) {
   EXPECT_EQ(world_.violation(), std::nullopt);
 }
 
-TEST_F(VoterChangeTest, AllOthersMayDieAtOnce) {
+// Node 6 has failed only lately when node 1 dies. In a table that counts both, nodes 2 and 3 would be no majority.
+TEST_F(VoterChangeTest, TheNodesThatAreUpKeepTheirMajority) {  // W7
+  world_.Run(Duration::Seconds(4));
+  for (const int dead : {4, 5, 6, 1}) {
+    world_.Crash(dead);
+    world_.Run(Duration::Seconds(3));
+  }
+  world_.Run(Duration::Seconds(10));
+  EXPECT_TRUE(world_.IsWriter(2));
+  EXPECT_TRUE(world_.IsWriter(3));
+}
+
+// A firewall would refuse as the dead nodes do.
+TEST_F(VoterChangeTest, APrimaryStopsWhenAllOthersDieAtOnce) {  // L4
   world_.Run(Duration::Seconds(4));
   for (const int dead : {1, 2, 4, 5, 6}) world_.Crash(dead);
-  world_.Run(Duration::Millis(300));  // until two refusals showed it
   for (int i = 0; i < 500; ++i) {
     world_.Run(Duration::Millis(10));
-    ASSERT_TRUE(world_.IsWriter(3)) << i * 10 << " ms";
+    ASSERT_FALSE(world_.IsWriter(3)) << i * 10 << " ms";
   }
 }
 

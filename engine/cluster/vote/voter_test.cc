@@ -56,10 +56,19 @@ class VoterTest : public ::testing::Test {
     return Outcome(voter_.OnBallotRequest(request, At(ms)));
   }
   LeaseGrant Lease(const LeaseRequest& request, int64_t ms) {
+    voter_.NoteRequest(request);
     const ElectionActions actions = voter_.OnLeaseRequest(request, At(ms));
     return std::get<LeaseGrant>(std::get<election_action::Send>(actions.back()).message);
   }
   void FailPrimary(int64_t ms) { view_.SetHealth(Node(2), Health::kFailed, At(ms)); }
+  // The primary's address refuses connections from then on, and has done so 300 ms later.
+  void PrimaryRefuses(int64_t ms) {
+    detector_.OnData(Node(2), At(ms));
+    FailPrimary(ms);
+    detector_.OnLinkDown(Node(2), At(ms));
+    detector_.OnRefused(Node(2), At(ms));
+    detector_.OnRefused(Node(2), At(ms + 300));
+  }
 
   Topology view_{Node(1), Shard(1), TopologyOptions{.node_timeout = kTimeout}};
   FailureDetector detector_{view_};
@@ -87,8 +96,8 @@ TEST_F(VoterTest, IsQuietAfterAStart) {
   EXPECT_EQ(Request(Ask(3, 5), 750), DenialReason::kNotReady);
 }
 
-TEST_F(VoterTest, DoesNotLendToItselfWhileItIsYoung) {  // L4, in a shard's first reign too
-  view_.Add(MemberNode(5, 1, 1, 1), At(0));
+TEST_F(VoterTest, DoesNotLendToItselfWhileItIsYoungBesideTheLastRelease) {
+  view_.Add(MemberNode(5, 1, 1, kNornLevel - 1), At(0));
   const LeaseRequest own{.primary = Node(1), .shard = Shard(1), .reign = 0, .stamp = {7, 1}};
   EXPECT_FALSE(Lease(own, options_.youth().millis() - 1).granted);
   EXPECT_TRUE(Lease(own, options_.youth().millis() + 1).granted);
@@ -101,6 +110,9 @@ TEST_F(VoterTest, NeedNotBeQuietWhereTheOnlyHolderIsGone) {
   FailPrimary(20);
   EXPECT_EQ(Request(Ask(3, 5), 210), DenialReason::kNotReady);
   detector_.OnRefused(Node(2), At(220));
+  voter_.NoteRequest(AskLease(2, 2));
+  EXPECT_EQ(Request(Ask(3, 5), 300), DenialReason::kNotReady);  // a firewall refuses too
+  voter_.OnLinkClosed(Node(2), AskLease(2, 2).stamp);
   record_.reigns[Shard(2)] = 3;  // whose, nobody can say
   EXPECT_EQ(Request(Ask(3, 5), 300), DenialReason::kNotReady);
   record_.promises[Shard(2)] = {3, Node(4)};
@@ -166,14 +178,41 @@ TEST_F(VoterTest, ANumberThatWasPromisedToAnotherIsSettledByAGreaterOne) {
   EXPECT_EQ(grant.seen, 6u);
 }
 
-TEST_F(VoterTest, ADeadProcessBindsNobody) {
-  detector_.OnData(Node(2), At(kStart));
+TEST_F(VoterTest, RefusalsFreeItOnlyAfterTheHoldersLinkHasEndedInOrder) {  // V2
   Lease(AskLease(2, 2), kStart);
-  FailPrimary(kStart + 10);
-  detector_.OnLinkDown(Node(2), At(kStart + 10));
-  detector_.OnRefused(Node(2), At(kStart + 10));
-  detector_.OnRefused(Node(2), At(kStart + 300));
-  EXPECT_EQ(Request(Ask(3, 5), kStart + 301), std::nullopt);
+  PrimaryRefuses(kStart + 10);
+  EXPECT_EQ(Request(Ask(3, 5), kStart + 311), DenialReason::kLeaseHeld);
+  EXPECT_FALSE(Lease(AskLease(3, 5), kStart + 311).granted);  // after a TAKEOVER
+  voter_.OnLinkClosed(Node(2), AskLease(2, 2).stamp);
+  EXPECT_EQ(Request(Ask(3, 5), kStart + 312), std::nullopt);
+}
+
+TEST_F(VoterTest, AnOrderlyEndAloneDoesNotFreeIt) {
+  Lease(AskLease(2, 2), kStart);
+  FailPrimary(kStart);
+  voter_.OnLinkClosed(Node(2), AskLease(2, 2).stamp);
+  EXPECT_EQ(Request(Ask(3, 5), kStart + 311), DenialReason::kLeaseHeld);
+}
+
+TEST_F(VoterTest, TheEndOfAnEarlierLinkDoesNotVoidALaterGrant) {
+  Lease(AskLease(2, 2, 5), kStart);
+  Lease(AskLease(2, 2, 4), kStart + 1);  // late, on the link before
+  voter_.OnLinkClosed(Node(2), AskLease(2, 2, 4).stamp);
+  PrimaryRefuses(kStart + 10);
+  EXPECT_EQ(Request(Ask(3, 5), kStart + 311), DenialReason::kLeaseHeld);
+}
+
+TEST_F(VoterTest, AGrantBindsItAgainstAnotherProcessWithTheSameId) {
+  LeaseRequest of_clone = AskLease(2, 3);
+  of_clone.stamp.boot = 8;
+  Lease(AskLease(2, 2), kStart);
+  EXPECT_FALSE(Lease(of_clone, kStart + 750).granted);
+  EXPECT_TRUE(Lease(of_clone, kStart + 760).granted);
+  // The next process follows an orderly end, as after a kill.
+  LeaseRequest of_restart = AskLease(2, 4);
+  of_restart.stamp.boot = 9;
+  voter_.OnLinkClosed(Node(2), of_clone.stamp);
+  EXPECT_TRUE(Lease(of_restart, kStart + 770).granted);
 }
 
 TEST_F(VoterTest, PrefersTheBestItKnows) {

@@ -77,7 +77,7 @@ void FailoverHistory::NoteTrouble(const cluster::Member& member, Instant now,
   if (!leadership.was_heard) return;
   Instant since = now;
   if (cause == FailoverCause::kSilent) since = now - member.detector().SilenceOf(node->id, now);
-  if (cause == FailoverCause::kProcessEnded) since = member.detector().AbsenceOf(node->id).since;
+  if (cause == FailoverCause::kProcessEnded) since = member.detector().GoneSince(node->id);
   leadership.since = std::min(leadership.since, since);
 }
 

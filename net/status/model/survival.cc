@@ -58,7 +58,7 @@ class Remainder {
     bool set_shrinks = false;
     bool other_is_decisive = false;
     for (const size_t member : std::span(shard.members).subspan(1)) {
-      shard_grants &= IsLeft(member) || node(member).process_gone;
+      shard_grants &= IsLeft(member);
       set_shrinks |= node(member).in_sync_set && !IsLeft(member);
       other_is_decisive |= IsDecisive(member);
     }

@@ -90,7 +90,7 @@ struct ResumeSection {
 struct NetworkSection {
   Range latency_ns{20'000, 100'000};
   Range jitter_ns{0, 100'000};
-  bool backoff = false;  // sim::FabricOptions::backoff
+  bool backoff = true;  // sim::FabricOptions::backoff
 };
 
 // A cluster instead of one primary with replicas (scenarios/cluster); `shards` 0: none.

@@ -251,7 +251,7 @@ void MemberBus::HandleLink(const Event& event) {
     case Kind::kClosed:
       if (!connection.open[end]) return;
       connection.open[end] = false;
-      return member.OnLinkDown(LinkOf(event.what, end), now_);
+      return member.OnLinkDown(LinkOf(event.what, end), now_, /*is_orderly=*/true);
     default:
       CHECK(false);
   }

@@ -27,7 +27,7 @@ Observer::Observer(sim::World& world, std::vector<ServerHost*> hosts, std::vecto
       copied_promotions_(seen_, copies_, tallies),
       best_promotions_(seen_, data_, losses_, tallies),
       backed_promotions_(seen_, vote_once_, tallies),
-      one_writer_(seen_, tallies),
+      one_writer_(seen_, disruptions_, tallies),
       ties_go_to_data_(seen_, tallies),
       fail_by_quorum_(seen_, tallies),
       verdicts_told_(seen_, data_, tallies),

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "engine/cluster/vote/election_types.h"
+
 namespace norn::scenarios {
 
 Rivals FindRivals(const SeenCluster& seen, const cluster::SlotSet& assigned) {
@@ -27,11 +29,23 @@ void OneWriter::Judge(const Rivals& rivals) {
   for (const auto& [one, two] : rivals) {
     ++tally_.examined;
     if (!seen_.MayWrite(one) || !seen_.MayWrite(two)) continue;
+    const bool is_one_older = seen_[one].config_epoch < seen_[two].config_epoch;
+    if (MayOutlastClose(is_one_older ? one : two)) continue;
     seen_.Fail(
         tally_, one,
         fmt::format("may take writes (epoch {}), and so may node {} (epoch {}) for the same slot",
                     seen_[one].config_epoch, two, seen_[two].config_epoch));
   }
+}
+
+// A proxy has shown the voters an orderly end of links that the former primary has not closed. Its last lease may then overlap the
+// successor's. With synchronous replication it must commit nothing then, which write_order.h checks by the replies.
+bool OneWriter::MayOutlastClose(NodeNumber former) const {
+  const NodeView& view = *seen_.view(former);
+  const Duration lease = cluster::ElectionOptions::LeaseFor(view.node_timeout());
+  const Duration left = view.writable_until() - seen_.host(former).node()->sim_clock().Now();
+  const Instant now{seen_.now_ns()};
+  return left <= lease && HappenedAt(disruptions_, former, cost::kFalseClose, now - lease);
 }
 
 // A tie is decided when one of the two yields. That one of them shows a greater epoch tells nothing yet: claims cross, both may move

@@ -17,13 +17,16 @@ Rivals FindRivals(const SeenCluster& seen, const cluster::SlotSet& assigned);
 // one_writer, as far as an instant shows it; write_order.h checks the replies.
 class OneWriter {
  public:
-  OneWriter(const SeenCluster& seen, CheckTallies& tallies)
-      : seen_(seen), tally_(At(tallies, CheckId::kOneWriter)) {}
+  OneWriter(const SeenCluster& seen, const Disruptions& disruptions, CheckTallies& tallies)
+      : seen_(seen), disruptions_(disruptions), tally_(At(tallies, CheckId::kOneWriter)) {}
 
   void Judge(const Rivals& rivals);
 
  private:
+  bool MayOutlastClose(NodeNumber former) const;
+
   const SeenCluster& seen_;
+  const Disruptions& disruptions_;
   CheckTally& tally_;
 };
 

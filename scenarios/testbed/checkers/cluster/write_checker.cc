@@ -245,6 +245,9 @@ WriteFate WriteChecker::CheckTerms(const Reigns& terms, OrderRules::NodeTest may
     return HappenedAt(disruptions_, node, cost::kDeath | cost::kOlderCopy | cost::kCopy,
                       Instant{from_ns}, Instant{to_ns});
   };
+  const auto seemed_closed = [this](NodeNumber node, int64_t from_ns, int64_t to_ns) {
+    return HappenedAt(disruptions_, node, cost::kFalseClose, Instant{from_ns}, Instant{to_ns});
+  };
   const auto may_be_lost = [this](WriteId id) {
     return StateOf(id).lost_at != Instant::Never() || !WhyLost(id).empty();
   };
@@ -258,6 +261,7 @@ WriteFate WriteChecker::CheckTerms(const Reigns& terms, OrderRules::NodeTest may
       {.may_be_lost = may_be_lost,
        .forgot = forgot,
        .may_lead_old_data = std::move(may_lead_old_data),
+       .seemed_closed = seemed_closed,
        .restarts_lose = !settings_.restarts_keep,
        .synchronous = settings_.synchronous,
        .checked_until_ns = first_ns(exempting),

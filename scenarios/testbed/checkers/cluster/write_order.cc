@@ -443,6 +443,11 @@ void CheckTurns(const ClusterHistory& history, const Reigns& reigns, const Order
         const Reign& one = reigns.all()[a->first.first];
         const Reign& two = reigns.all()[b->first.first];
         if (from_ns >= to_ns || one.node == two.node) continue;
+        const bool is_synchronous =
+            rules.synchronous && from_ns < rules.synchronous_until_ns(SlotId{slot});
+        const NodeNumber former = a->first.second < b->first.second ? one.node : two.node;
+        if (!is_synchronous && rules.seemed_closed && rules.seemed_closed(former, from_ns, to_ns))
+          continue;
         tally.Fail(fmt::format(
             "slot {}: nodes {} (epoch {}) and {} (epoch {}) both took writes from {:.6f} to {:.6f} "
             "s",

@@ -28,6 +28,8 @@ struct OrderRules {
   NodeTest forgot = nullptr;
   // Whether the node was allowed in that time to lead with old data, by order or as the last one left.
   NodeTest may_lead_old_data = nullptr;
+  // Whether a proxy has shown the voters a false end of the node's links in that time. Its lease may then overlap the next one.
+  NodeTest seemed_closed = nullptr;
   bool restarts_lose = false;  // a primary may restart with less data and lead on
   bool synchronous = false;
   // By slot: later replies are left out; they are not held to the rule of synchronous replication.

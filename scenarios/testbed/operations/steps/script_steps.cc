@@ -22,6 +22,7 @@
 #include "scenarios/testbed/operations/steps/slot_mover.h"
 #include "scenarios/testbed/operations/steps/step_targets.h"
 #include "scenarios/testbed/operations/steps/true_state.h"
+#include "scenarios/testbed/spec/exact_run.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -291,7 +292,7 @@ bool ScriptSteps::Shutdown(const ScriptStep& step) {
 }
 
 // Returns whether the process has ended.
-bool ScriptSteps::EndProcess(const ScriptStep& step) {
+bool ScriptSteps::EndProcess(const ScriptStep& step, Disruption& disruption) {
   ServerHost& host = site_.host(step.node);
   if (step.act == Act::kShutdown) return Shutdown(step);
   if (step.act == Act::kTerm) {
@@ -302,7 +303,17 @@ bool ScriptSteps::EndProcess(const ScriptStep& step) {
     });
     return ended->value_or(false);
   }
-  site_.Outside([&] { host.Crash(CrashOfStep(step)); });
+  // Unread bytes turn the end of a bus link into a reset, and its voter then awaits the lease (V2 of voter.h). An exact run plays the
+  // usual case, so its kill comes when they have been read.
+  for (bool has_crashed = false; !has_crashed;) {
+    site_.Outside([&] {
+      const bool resets = site_.world().fabric().HasUnreadBytes(host.node()->index(), kBusPort);
+      if (resets && step.act == Act::kKill && IsExactRun(site_.scenario())) return;
+      if (resets) disruption.costs &= ~cost::kRefuses;
+      host.Crash(CrashOfStep(step));
+      has_crashed = true;
+    });
+  }
   return true;
 }
 
@@ -337,7 +348,7 @@ bool ScriptSteps::Stop(const ScriptStep& step, const std::function<void()>& whil
   Disruption& disruption =
       interruption != nullptr ? *interruption : stage_.Begin(step.node, CostOfStop(step) | more);
   if (step.act == Act::kTerm) terminating_[step.node] = &disruption;
-  const bool ended = interruption != nullptr || EndProcess(step);
+  const bool ended = interruption != nullptr || EndProcess(step, disruption);
   terminating_.erase(step.node);
   if (ended) {
     disruption.costs |= CostOfStop(step);

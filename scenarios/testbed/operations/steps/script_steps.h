@@ -63,7 +63,7 @@ class ScriptSteps {
   bool HangDisk(const ScriptStep& step);
   bool StartSlowly(const ScriptStep& step);
   bool Readdress(const ScriptStep& step);
-  bool EndProcess(const ScriptStep& step);
+  bool EndProcess(const ScriptStep& step, Disruption& disruption);
   bool Shutdown(const ScriptStep& step);
   bool Inject(const ScriptStep& step, const std::optional<faults::PlannedFault>& planned);
   bool Send(size_t node, const Words& command);
