@@ -33,6 +33,7 @@ def step(action: str, *nodes: str, wait_s: float = 0) -> Step:
 
 
 WRITE, SETTLE, RECONNECT = step("write"), step("settle"), step("reconnect")
+WATCH_OVERLAP = step("watch_overlap")
 
 
 class Draw(random.Random):
@@ -150,10 +151,37 @@ def cache_restart(draw: Draw) -> list[Step]:
     return [step("pause", *ALL), step("kill", *ALL), step("expect_empty"), step("start", *draw.shuffled(REPLICA, *OTHERS))]
 
 
+def interface_down(_draw: Draw) -> list[Step]:
+    """the primary's network interface goes down, while a client on its machine goes on"""
+    return [step("interface_down", PRIMARY), WATCH_OVERLAP, step("interface_up", PRIMARY)]
+
+
+def rejecting_firewall(_draw: Draw) -> list[Step]:
+    """a firewall answers all packets between the primary and the other nodes with TCP resets"""
+    return [step("reject_both_ways", PRIMARY), WATCH_OVERLAP, RECONNECT]
+
+
+def one_sided_firewall(_draw: Draw) -> list[Step]:
+    """a firewall answers the other nodes' packets to the primary with TCP resets, and drops the primary's own"""
+    return [step("reject_one_way", PRIMARY), WATCH_OVERLAP, RECONNECT]
+
+
+def suspend(draw: Draw) -> list[Step]:
+    """the primary's machine is suspended while its replica is down; it resumes, leads on, and is then cut off"""
+    return [step("kill", REPLICA), step("pause", PRIMARY, wait_s=draw.long_s()), step("resume", PRIMARY), step("start", REPLICA), SETTLE,
+            WRITE, step("isolate", PRIMARY), WATCH_OVERLAP, RECONNECT]
+
+
+def clone(_draw: Draw) -> list[Step]:
+    """a copy of the primary's directory is started at another address"""
+    return [step("clone", PRIMARY)]
+
+
 KINDS: dict[str, Callable[[Draw], list[Step]]] = {
     faults.__name__.replace("_", "-"): faults
     for faults in (kill, kill_busy, pause, partition, stale_replica, quick_restart, quorum_loss, planned_stop, double_failover,
-                   old_primary_first, kill_all, stop_all, dying_replica, dying_primary, forgotten_return, cache_restart)}
+                   old_primary_first, kill_all, stop_all, dying_replica, dying_primary, forgotten_return, cache_restart,
+                   interface_down, rejecting_firewall, one_sided_firewall, suspend, clone)}
 
 
 def fits(persistence: str, kind: str) -> bool:

@@ -3,7 +3,7 @@
 Each run has a new cluster of three shards in namespaces of its own. Both servers have the same configuration: asynchronous replication,
 with snapshots, the append-only log or no files. norn is worse in a run if it loses older writes than Valkey, loses writes where Valkey loses
 none, or stays down where Valkey recovers with its data. That trial is then repeated. Its kind of fault fails if at least {worse} of norn's
-{runs} runs are worse than all {runs} of Valkey, or if only norn ends a run with two primaries.
+{runs} runs are worse than all {runs} of Valkey, if only norn ends a run with two primaries, or if two of norn's nodes take writes at once.
 
 Exit 0: no kind fails. 1: a kind fails. 2: a run could not be completed, or an argument is wrong.
 """

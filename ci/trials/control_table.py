@@ -7,16 +7,18 @@ from control_verdict import Outcome, Pair, fails, is_worse
 
 Row = dict[Trial, list[Pair]]  # the runs of each seed
 
-HEADER = ["persistence", "fault", "runs", "norn: loss / old / down", "max lost", "Valkey: loss / old / down", "max lost", "verdict"]
+HEADER = ["persistence", "fault", "runs", "norn: loss / old / down / two", "max lost", "Valkey: loss / old / down / two", "max lost", "verdict"]
 LEGEND = ("loss: runs that lost acknowledged writes; old: those that lost writes from a second or more before a fault;\n"
-          "down: runs that did not end with one primary; max lost: writes in one run. Runs include the repeats of trials in which norn was worse.")
+          "down: runs that did not end with one primary; two: runs in which two nodes took writes at once; max lost: writes in one run.\n"
+          "Runs include the repeats of trials in which norn was worse.")
 
 
 def server_cells(outcomes: Sequence[Outcome]) -> list[str]:
     loss = sum(outcome.lost > 0 for outcome in outcomes)
     old = sum(outcome.oldest_lost_batch is not None for outcome in outcomes)
     down = sum(outcome.down or outcome.two_writers for outcome in outcomes)
-    return [f"{loss} / {old} / {down}", str(max((outcome.lost for outcome in outcomes), default=0))]
+    two = sum(outcome.late > 0 for outcome in outcomes)
+    return [f"{loss} / {old} / {down} / {two}", str(max((outcome.lost for outcome in outcomes), default=0))]
 
 
 def verdict(row: Row) -> str:

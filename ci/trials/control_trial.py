@@ -8,11 +8,12 @@ import datetime
 import json
 import os
 import signal
+import subprocess
 import sys
 import time
 from typing import Callable
 
-from control_plan import MEMBERS, NODE_TIMEOUT_S, OTHERS, REPLICA2, Step, Trial
+from control_plan import MEMBERS, NODE_TIMEOUT_S, OTHERS, PRIMARY, REPLICA, REPLICA2, Step, Trial
 from control_verdict import Outcome, count_losses
 from crash_loop import CrashLoop
 from durability_hosts import PORT, Host, make_bridge
@@ -25,6 +26,7 @@ BATCH_WRITES = 10
 AGING_WRITES = round(1.2 / WRITE_EVERY_S)  # these follow a batch, and take longer than the period of `appendfsync everysec`
 BUSY_WRITES = 200
 WATCH_S = 14  # longer than the longest bounded wait and an election
+OVERLAP_WATCH_S = 4 * NODE_TIMEOUT_S
 WARM_UP_S = 2  # lets a new cluster exchange heartbeats in its final roles
 
 
@@ -64,6 +66,7 @@ class Player:
         self._expected_lost: set[bytes] = set()
         self._ids = {node: node.ask("CLUSTER", "MYID").decode() for node in cluster.nodes}
         self._crash_loops: list[CrashLoop] = []
+        self._late_writes = 0
 
     def play(self, plan: list[Step]) -> Outcome:
         for writer in self._writers:
@@ -74,9 +77,9 @@ class Player:
                 log(str(step) + "".join(f" [{node.name}]" for node in nodes))
                 getattr(self, step.action)(*nodes)
                 time.sleep(step.wait_s)
-            return self._read_outcome()
+            return self._read_outcome()._replace(late=self._late_writes)
         except ShardDown:
-            return Outcome(down=True)
+            return Outcome(down=True, late=self._late_writes)
         except TwoWriters:
             return Outcome(two_writers=True)
         finally:
@@ -181,6 +184,15 @@ class Player:
         if sum(len(writer.acknowledged) > count for writer, count in zip(self._writers, before)) > 1:
             raise TwoWriters
 
+    def watch_overlap(self) -> None:
+        """Counts the writes that the primary takes after its replica has taken one."""
+        self._count_late_writes(self._nodes[PRIMARY], self._nodes[REPLICA])
+
+    def clone(self, node: Host) -> None:
+        clone = Host(len(self._cluster.nodes) + 1, os.path.dirname(node.disk), node.argv, files_of=node)
+        self._count_late_writes(node, clone)
+        clone.kill()
+
     def expect_empty(self) -> None:
         """No node has the writes so far, so they do not count as lost."""
         self._expected_lost = self._acknowledged()
@@ -195,7 +207,19 @@ class Player:
             node.set_paused(False)
 
     def isolate(self, node: Host) -> None:
-        node.cut_from([other for other in self._cluster.nodes if other is not node])
+        node.cut_from(self._others(node))
+
+    def reject_both_ways(self, node: Host) -> None:
+        node.cut_from(self._others(node), resets=("input", "output"))
+
+    def reject_one_way(self, node: Host) -> None:
+        node.cut_from(self._others(node), resets=("input",))
+
+    def interface_down(self, node: Host) -> None:
+        node.set_interface(up=False)
+
+    def interface_up(self, node: Host) -> None:
+        node.set_interface(up=True)
 
     def drop_link(self, node: Host) -> None:
         """Closes a replica's connection to its primary. Otherwise TCP may deliver the missed writes even after the primary was killed."""
@@ -205,6 +229,21 @@ class Player:
     def reconnect(self) -> None:
         for node in self._shard:
             node.cut_from([])
+
+    def _others(self, node: Host) -> list[Host]:
+        return [other for other in self._cluster.nodes if other is not node]
+
+    def _count_late_writes(self, first: Host, second: Host) -> None:
+        def takes_write(node: Host) -> bool:
+            with contextlib.suppress(OSError, WireError), Wire(node.local_socket, 10 * WRITE_EVERY_S) as wire:
+                return isinstance(wire.run("INCR", f"{{{self._key}}}:local"), int)
+            return False
+        has_rival, end = False, time.monotonic() + OVERLAP_WATCH_S
+        while time.monotonic() < end:
+            has_rival = has_rival or takes_write(second)
+            self._late_writes += has_rival and takes_write(first)
+            time.sleep(WRITE_EVERY_S)
+        log(f"  {second.name} has taken {'writes' if has_rival else 'no write'}; {first.name} has then taken {self._late_writes}")
 
     def _start_loop(self, loop: CrashLoop) -> None:
         self._crash_loops.append(loop)
@@ -228,12 +267,22 @@ class Player:
         return count_losses(acknowledged, self._batches, kept)
 
 
+def build_hidden_pause(directory: str) -> str:
+    """Returns the path of the library."""
+    library = os.path.join(directory, "hidden_pause.so")
+    source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "hidden_pause.c")
+    subprocess.run(["cc", "-shared", "-fPIC", "-O1", source, "-o", library], check=True)
+    return library
+
+
 def main() -> None:
     server, name, directory = sys.argv[1:]
     trial = Trial.parse(name)
     plan = trial.plan()
     shard = "adg" if any(REPLICA2 in step.nodes for step in plan) else "ad"
     make_bridge()
+    if trial.kind == "suspend":
+        os.environ["LD_PRELOAD"] = build_hidden_pause(directory)
     # The servers and mounts end with this process, which is the first of its namespace.
     cluster = Cluster(server, Layout(name, (shard, "be", "cf"), trial.options()), directory)
     cluster.form()

@@ -18,13 +18,15 @@ class Outcome(NamedTuple):
     oldest_lost_batch: Optional[int] = None  # from 1
     down: bool = False  # the shard did not recover, so its losses are unknown
     two_writers: bool = False  # the shard has ended with two primaries; likewise
+    late: int = 0  # writes that a primary acknowledged although they were sent after another node had acknowledged one
 
     def __str__(self) -> str:
         if self.two_writers:
             return "has two primaries"
         if self.down:
             return "stays down"
-        return f"lost {self.lost}" + (f" back to batch {self.oldest_lost_batch}" if self.oldest_lost_batch else "")
+        return f"lost {self.lost}" + (f" back to batch {self.oldest_lost_batch}" if self.oldest_lost_batch else "") + (
+            f", {self.late} beside another writer" if self.late else "")
 
 
 class Pair(NamedTuple):
@@ -37,6 +39,8 @@ def count_losses(acknowledged: set[bytes], batches: Sequence[set[bytes]], kept: 
 
 
 def is_worse(norn: Outcome, valkey: Outcome) -> bool:
+    if norn.late > 0:
+        return True
     if norn.two_writers or valkey.two_writers:
         return not valkey.two_writers
     if valkey.down:
@@ -54,8 +58,8 @@ def worse_runs(runs: Sequence[Pair]) -> int:
 
 
 def has_second_primary(runs: Sequence[Pair]) -> bool:
-    """Whether only norn has ended a run with two primaries. That is wrong however rarely it occurs."""
-    return any(run.norn.two_writers and not run.valkey.two_writers for run in runs)
+    """Whether only norn has ended a run with two primaries, or has had two writers at all. That is wrong however rarely it occurs."""
+    return any(run.norn.late > 0 or (run.norn.two_writers and not run.valkey.two_writers) for run in runs)
 
 
 def fails(runs: Sequence[Pair]) -> bool:

@@ -41,15 +41,22 @@ def make_bridge() -> None:
 
 
 class Host:
-    def __init__(self, number: int, folder: str, argv: Sequence[str]) -> None:
+    def __init__(self, number: int, folder: str, argv: Sequence[str], files_of: Optional["Host"] = None) -> None:
         self.name, self.ip = f"node{number}", f"{NETWORK}.{number}"
         self.disk, self.log = os.path.join(folder, self.name), os.path.join(folder, f"{self.name}.log")
-        self._argv = ["ip", "netns", "exec", self.name, *argv, "--bind", self.ip, "--port", str(PORT), "--dir", self.disk]
+        self.argv = argv
+        self.local_socket = f"/run/{self.name}.socket"  # for a client on its machine, which no fault of the network cuts off
+        self._argv = ["ip", "netns", "exec", self.name, *argv, "--bind", self.ip, "--port", str(PORT), "--dir", self.disk,
+                      "--unixsocket", self.local_socket]
         os.makedirs(self.disk, exist_ok=True)
         run(f"mount -t tmpfs -o size={DISK_BYTES} none {self.disk}")
         run("ip -batch -", f"netns add {self.name}\nlink add name {self.name} type veth peer name eth0 netns {self.name}\n"
                            f"link set {self.name} master br0 up\n")
         run(f"ip -netns {self.name} -batch -", f"addr add {self.ip}/24 dev eth0\nlink set eth0 up\nlink set lo up\n")
+        if files_of:
+            files_of.set_paused(True)
+            shutil.copytree(files_of.disk, self.disk, dirs_exist_ok=True)
+            files_of.set_paused(False)
         self.process = self._spawn()
         self.failed_starts = 0
 
@@ -93,11 +100,21 @@ class Host:
             if name.endswith(".rdb"):
                 os.remove(os.path.join(self.disk, name))
 
-    def cut_from(self, others: Sequence["Host"]) -> None:
-        """Drops all packets from and to `others`, and no longer those of any other host."""
+    def set_interface(self, up: bool) -> None:
+        run(f"ip -netns {self.name} link set eth0 {'up' if up else 'down'}")
+
+    def cut_from(self, others: Sequence["Host"], resets: Sequence[str] = ()) -> None:
+        """Drops all packets from and to `others`, and no longer those of any other host. Those of the hooks in `resets`, "input" or
+        "output", are answered with TCP resets."""
         ips = ", ".join(other.ip for other in others)
-        rules = (f"table ip cut {{\nchain in {{ type filter hook input priority 0; ip saddr {{ {ips} }} drop; }}\n"
-                 f"chain out {{ type filter hook output priority 0; ip daddr {{ {ips} }} drop; }}\n}}\n")
+
+        def chain(hook: str, peer: str) -> str:
+            match = f"ip {peer} {{ {ips} }}"
+            # A firewall's own reset passes the other hook.
+            passes = f"{match} tcp flags rst accept; " if set(resets) - {hook} else ""
+            rejects = f"{match} tcp flags & rst == 0 reject with tcp reset; " if hook in resets else ""
+            return f"chain {hook} {{ type filter hook {hook} priority 0; {passes}{rejects}{match} drop; }}\n"
+        rules = f"table ip cut {{\n{chain('input', 'saddr')}{chain('output', 'daddr')}}}\n"
         run(f"ip netns exec {self.name} nft -f -", "flush ruleset\n" + (rules if others else ""))
 
     def power_off(self) -> None:
