@@ -149,7 +149,6 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
      "what a connection writes to other executors' shards is handed over behind what came later"},
     {"last-slot", "a node whose last slot went to another shard keeps the name of its old shard"},
     {"lent-value", "a value of the same length is written over one that a reply still reads"},
-    {"early-tables", "votes are counted by a voter table while a node of 0.1.0 counts members"},
     {"early-field", "a message has a new field before those that 0.1.0 reads"},
     {"file-letter", "nodes.conf has something new under a letter that 0.1.0 reads as a promise"},
     {"old-default",

@@ -89,8 +89,7 @@ absl::StatusOr<BusStream> BusDoor::Connect(const std::string& address, cluster::
     ended_login_.insert(address);
     // A process that dies does so once, and the refusal of the next connection must not wait.
     if (!ended_before) return status;
-    status = absl::UnauthenticatedError(
-        "it ends the link at the login, as Valkey and norn 0.3.0 or older do");
+    status = absl::UnauthenticatedError("it ends the link at the login, as Valkey does");
   }
   if (absl::IsUnauthenticated(status)) {
     on_refused_(address, MessageOf(status));

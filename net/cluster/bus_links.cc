@@ -32,12 +32,8 @@ constexpr size_t kRenewedShare = 10;
 // A link keeps a buffer of up to this size for its next messages.
 constexpr size_t kQueuedBytesKept = 256;
 
-// Returns the sender's level, or nullopt if the message has no full header.
-std::optional<uint16_t> NornLevelIn(std::string_view bytes) {
-  cluster::BusMessage message;
-  if (!cluster::DecodeBusMessage(bytes, message).ok() || !message.header) return std::nullopt;
-  return message.header->norn_level;
-}
+// Refused nodes beyond this number are not logged.
+constexpr size_t kOldNodesLoggedMax = 1000;
 
 }  // namespace
 
@@ -182,6 +178,23 @@ bool BusLinks::ReadSome(Link& link) {
   return goes_on;
 }
 
+bool BusLinks::NoteLevel(Link& link, std::string_view bytes) {
+  cluster::BusMessage message;
+  if (!cluster::DecodeBusMessage(bytes, message).ok() || !message.header) return true;
+  const uint16_t level = message.header->norn_level;
+  link.norn_level = level;
+  // Such a node cannot be taken for Valkey: it would vote by norn's rules, and this one by Valkey's.
+  if (level == 0 || level >= cluster::kOldestNornLevel) return true;
+  const std::string node = fmt::format("{}:{}", link.facts.peer_ip, message.header->address.port);
+  if (old_nodes_logged_.size() < kOldNodesLoggedMax && old_nodes_logged_.insert(node).second) {
+    events_.OnLog(env::LogLevel::kWarning,
+                  fmt::format("Node {} runs norn 0.6.0 or earlier. Upgrade all nodes to 0.7.0 "
+                              "first, or stop all and start them with this release.",
+                              node));
+  }
+  return false;
+}
+
 // Leaves in the link's input what is not a whole message yet.
 bool BusLinks::PassMessagesOn(Link& link) {
   std::string_view rest = link.input;
@@ -189,7 +202,7 @@ bool BusLinks::PassMessagesOn(Link& link) {
   for (;;) {
     needed = cluster::NextBusMessageBytes(rest, kMessageBytesMax);
     if (!needed.ok() || rest.size() < *needed) break;
-    if (!link.norn_level) link.norn_level = NornLevelIn(rest.substr(0, *needed));
+    if (!link.norn_level && !NoteLevel(link, rest.substr(0, *needed))) return false;
     link.fresh = false;
     rest.remove_prefix(*needed);
   }
@@ -304,14 +317,10 @@ void BusLinks::Write(Link& link) {
 
 void BusLinks::ShowLife(const cluster::SignOfLife& sign) {
   if (!settings_.shows_life || sign.patience <= Duration()) return;
-  // An older node cannot read the patience, and waits a whole timeout after any message.
-  const uint16_t level_min = sign.patience >= settings_.node_timeout
-                                 ? cluster::LevelOf(cluster::Feature::kBallots)
-                                 : cluster::LevelOf(cluster::Feature::kShortTimeouts);
   const std::string bytes = cluster::EncodeBusMessage(
       {.header = {}, .body = cluster::NornBody{cluster::EncodeNornNews(sign)}});
   for (const auto& [id, link] : links_) {
-    if (link->ended || link->norn_level.value_or(0) < level_min || link->output.pending_bytes() > 0)
+    if (link->ended || link->norn_level.value_or(0) == 0 || link->output.pending_bytes() > 0)
       continue;
     link->queued.Append(bytes);
     Write(*link);

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -108,10 +109,11 @@ class BusLinks {
 
   void AcceptLoop(env::Listener& listener);
   void Serve(Link& link, const cluster::NodeId& dialled, uint64_t attempt);
-  // These three return false if the link is to end.
+  // These four return false if the link is to end.
   bool ReadSome(Link& link);
   bool TakeLoginFrame(Link& link);
   bool PassMessagesOn(Link& link);
+  bool NoteLevel(Link& link, std::string_view bytes);
   void Write(Link& link);
   void End(Link& link, bool is_orderly = false);
   void RenewInTime();
@@ -125,6 +127,7 @@ class BusLinks {
   uint64_t last_id_ = 0;
   std::map<cluster::LinkId, Link*> links_;
   std::vector<std::unique_ptr<env::Listener>> listeners_;
+  std::set<std::string> old_nodes_logged_;
   std::vector<char> scratch_;
   std::vector<cluster::LinkId> unflushed_;
   size_t pending_max_ = 0;  // of the last Send

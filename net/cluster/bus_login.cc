@@ -73,8 +73,7 @@ cluster::NodeId OwnLoginId(const BusLogin& login) {
 
 absl::StatusOr<BusPeer> AcceptWithoutLogin(const BusLogin& login, std::string first_bytes) {
   if (!login.keys.required) return BusPeer{.unread = std::move(first_bytes)};
-  return absl::UnauthenticatedError(
-      "it does not log in: it has no cluster-secret, or is Valkey or norn 0.3.0 or older");
+  return absl::UnauthenticatedError("it does not log in: it has no cluster-secret, or is Valkey");
 }
 
 }  // namespace

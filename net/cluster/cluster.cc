@@ -424,7 +424,7 @@ bool Cluster::MayDropData() {
   return !member_->election().manual_running();
 }
 
-bool Cluster::IsNorn(const ReplicaFacts& replica) { return NornLevelOf(member_, replica) > 0; }
+bool Cluster::IsNorn(const ReplicaFacts& replica) { return IsNornNode(member_, replica); }
 
 void Cluster::OnFullSync(const LoadedSnapshot& snapshot) {
   ShardWiring::OnFullSync(snapshot);

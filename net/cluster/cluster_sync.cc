@@ -39,7 +39,7 @@ absl::Status ClusterSync::Switch(const config::Options& after) {
   if (!context_.loaded) return absl::UnavailableError("the node is still starting");
   if (!context_.member->election().AllKnowSets()) {
     return absl::FailedPreconditionError(
-        "synchronous replication needs every node of the cluster to be norn 0.3.0 or later");
+        "synchronous replication needs every node of the cluster to be norn");
   }
   return context_.replication.sync().Enable(/*at_start=*/false);
 }

@@ -12,16 +12,16 @@
 
 namespace norn::net {
 
-uint16_t NornLevelOf(const cluster::RecordedMember& member, const ReplicaFacts& replica) {
-  if (member == nullptr) return 0;
+bool IsNornNode(const cluster::RecordedMember& member, const ReplicaFacts& replica) {
+  if (member == nullptr) return false;
   for (const auto& [id, node] : member->view().nodes()) {
     const cluster::NodeEndpoint& endpoint = node.endpoint;
     const bool same_port =
         endpoint.port == replica.listening_port || endpoint.tls_port == replica.listening_port;
     const bool found = endpoint.ip == replica.ip() && same_port;
-    if (found && node.told.norn_level > 0) return node.told.norn_level;
+    if (found && node.told.norn_level > 0) return true;
   }
-  return 0;
+  return false;
 }
 
 void SlotOrdersRelay::RunSetSlot(const cluster::ClusterCall& call) {
@@ -81,9 +81,8 @@ void SlotOrdersRelay::TellOpenSlots() {
   const bool linked = !std::ranges::includes(before, told_replicas_);
   if (closed.empty() && !linked) return;
   const bool as_sets = std::ranges::all_of(told_replicas_, [this](uint64_t id) {
-    return NornLevelOf(context_.member,
-                       context_.replication.stream().replicas().Find(ClientId{id})->facts) >=
-           cluster::LevelOf(cluster::Feature::kOrdersForSets);
+    return IsNornNode(context_.member,
+                      context_.replication.stream().replicas().Find(ClientId{id})->facts);
   });
   told_slots_.TellClosed(closed, as_sets);
   if (!linked) return;

@@ -13,8 +13,8 @@
 
 namespace norn::net {
 
-// Returns the level (features.h) of a replica that is a norn node of this cluster; otherwise 0.
-uint16_t NornLevelOf(const cluster::RecordedMember& member, const ReplicaFacts& replica);
+// Tells whether a replica is a norn node of this cluster.
+bool IsNornNode(const cluster::RecordedMember& member, const ReplicaFacts& replica);
 
 class SlotOrdersRelay {
  public:

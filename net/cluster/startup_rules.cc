@@ -5,7 +5,6 @@
 #include "engine/base/plant.h"
 #include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/member/shard_recovery.h"
-#include "engine/cluster/names/features.h"
 
 namespace norn::net {
 namespace {
@@ -31,8 +30,7 @@ bool PeersKnowLoading(const cluster::NodesFile& file) {
   const auto is_norn = [&](const cluster::NodeLine& line) {
     return memory.norn_nodes.contains(line.id);
   };
-  return memory.norn_level >= LevelOf(cluster::Feature::kRecovery) &&
-         std::ranges::all_of(file.nodes, is_norn);
+  return std::ranges::all_of(file.nodes, is_norn);
 }
 
 // B50: a primary that comes back before any node missed it, and without its data, would have its replicas copy that. Its process is

@@ -62,7 +62,7 @@ bool StopCarrier::Awaits(const ReplicaFacts& replica) {
   return replicas.empty() || !std::ranges::all_of(replicas, failed);
 }
 
-// All replicas get the order, and only Valkey 9 and norn 0.4.0 or later can read it.
+// All replicas get the order, and only Valkey 9 and norn can read it.
 void StopCarrier::OrderValkeyFailover() {
   if (!OwnsSlots()) return;
   const PrimaryStream& stream = replication_.stream();

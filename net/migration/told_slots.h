@@ -5,8 +5,7 @@
 // Valkey lists its open slots in a full sync. A norn primary repeats them in the stream to each replica that connects; until then the
 // replica keeps those that it has, since it may be elected at any moment, and afterwards it closes the others.
 //
-// Each SETSLOT makes a replica save nodes.conf. So if all connected replicas know the form (Feature::kOrdersForSets), one command names
-// a set:
+// Each SETSLOT makes a replica save nodes.conf. So if all connected replicas are norn nodes, one command names a set:
 //
 //     CLUSTER SETSLOT first MIGRATING|IMPORTING node SLOTS range ...
 //     CLUSTER SETSLOT first STABLE SLOTS range ...

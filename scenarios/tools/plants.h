@@ -139,7 +139,6 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"late-shard", "scenarios/production/parallel_apply.toml", "replies_true"},
     {"last-slot", "scenarios/cluster/drained_shards.toml", "views_converge"},
     {"lent-value", "scenarios/lent_values.toml", "linearizability"},
-    {"early-tables", "scenarios/upgrade/version_line.toml", "bounded_outage or backed_promotions", 4},
     {"early-field", "scenarios/upgrade/version_line.toml", "slots_served or bounded_outage"},
     {"file-letter", "scenarios/upgrade/restarts.toml", "exit or start"},
     {"old-default", "scenarios/upgrade/files.toml", "durable_prefix"},

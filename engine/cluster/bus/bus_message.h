@@ -72,7 +72,7 @@ struct BusHeader {
   uint8_t message_flags = 0;
   // 0: not a norn node.
   uint16_t norn_level = 0;
-  uint64_t boot = 0;  // identifies the sender's process; 0 before Feature::kProcessIds
+  uint64_t boot = 0;  // identifies the sender's process; 0 below kProcessIdsLevel
 
   bool operator==(const BusHeader&) const = default;
 };

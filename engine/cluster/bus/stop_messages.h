@@ -1,6 +1,6 @@
 #pragma once
 // What a node that is told to stop says to the other norn nodes, and their answers (member/planned_stop.h), as values and as bodies
-// of BusType::kNorn. Releases before 0.4.0 do not know these kinds, and ignore them.
+// of BusType::kNorn.
 //
 // Both are safe to lose and repeat. A later version may append fields.
 

@@ -84,7 +84,7 @@ PingExtensions Composer::ExtensionsFor(uint16_t norn_level) {
     DataState data = context_.recovery.State();
     data.link_broken = context_.self().data.link_broken;
     data.boot = context_.boot;
-    extensions.norn = EncodeHeartbeatFacts({.history = context_.HistoryFor(norn_level),
+    extensions.norn = EncodeHeartbeatFacts({.history = context_.OwnHistory(),
                                             .hears_quorum = context_.self().hears_quorum,
                                             .released = context_.election->released(),
                                             .witness = context_.options.witness,

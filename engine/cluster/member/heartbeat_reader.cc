@@ -10,7 +10,6 @@
 #include <optional>
 #include "engine/base/cover.h"
 #include "engine/cluster/bus/norn_words.h"
-#include "engine/cluster/names/features.h"
 
 namespace norn::cluster {
 
@@ -247,18 +246,11 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
     claim.description.sentinel = facts->sentinel;
   } else if (norn_level == 0) {
     claim.history = {.has_data = true, .reign = 0, .offset = header.replication_offset};
-  } else if (norn_level >= LevelOf(Feature::kRecovery) && beat.kind == Heartbeat::Kind::kPong &&
-             beat.extensions.shard_id.empty() && header.replica_of.empty() &&
-             !header.slots.empty()) {
-    // 0.6.0 tells a stranger no facts. Its claim of slots stands for a term with data, or this node would replace that primary.
-    claim.history = {
-        .has_data = true, .reign = header.config_epoch, .offset = header.replication_offset};
-    claim.data = {.has_data = true, .keeps_files = true};
   }
   if (LeadsLaterTerm(*context_.view, known, claim))
     reactions_.Apply(context_.detector->OnLaterTerm(known, arrival.now), arrival.now);
   reactions_.Apply(context_.view->claims().ApplyClaim(claim, arrival.now), arrival.now);
-  if (norn_level >= LevelOf(Feature::kLaterClaims)) {
+  if (norn_level > 0) {
     for (const LaterClaim& later : context_.view->claims().LaterClaims(claim)) {
       speaker_.AnswerNorn(arrival.link, header.sender, EncodeNornNews(later));
     }

@@ -138,7 +138,7 @@ bool Member::ChooseTimeout() {
   const auto allows_short = [&](const ClusterNode* node) {
     // A node that is known only by gossip changes nothing until it has told its level.
     const bool is_unknown = node->told.norn_level == 0 && node->offset_at == Instant::Past();
-    return node == &context_.self() || node->told.norn_level >= LevelOf(Feature::kShortTimeouts) ||
+    return node == &context_.self() || node->told.norn_level > 0 ||
            (is_unknown && before == options.short_default);
   };
   const bool is_short =

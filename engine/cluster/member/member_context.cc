@@ -33,10 +33,6 @@ History MemberContext::LeaderHistory() const {
       .has_data = !election->LacksData(), .reign = election->record().reign, .offset = data.offset};
 }
 
-History MemberContext::HistoryFor(uint16_t norn_level) const {
-  return norn_level >= LevelOf(Feature::kRecovery) ? OwnHistory() : LeaderHistory();
-}
-
 void MemberContext::DescribeSelf(Instant now) {
   recovery.NoteRole();
   DataState state = recovery.State();

@@ -72,9 +72,8 @@ struct MemberContext {
   }
   // How much this node's data is worth.
   History OwnHistory() const;
-  // The same for voters, and for nodes before Feature::kRecovery: these take a primary's history for the term that it has won.
+  // The same for voters, which take a primary's history for the term that it has won.
   History LeaderHistory() const;
-  History HistoryFor(uint16_t norn_level) const;
   // Tells the view what this node is now.
   void DescribeSelf(Instant now);
 };

@@ -44,7 +44,7 @@ struct MemberOptions {
   bool single_shard = false;
   SentinelFacts sentinel = {};
   std::string zone = {};  // plain text of at most PingExtensions::kTextCharsMax
-  // Not 0: the node timeout while all members have Feature::kShortTimeouts. Otherwise it is
+  // Not 0: the node timeout while all members are norn nodes. Otherwise it is
   // election.long_default. The member sets both fields `node_timeout` accordingly.
   Duration short_default = {};
 };

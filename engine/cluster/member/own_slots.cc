@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "engine/cluster/names/features.h"
-
 namespace norn::cluster {
 namespace {
 
@@ -89,11 +87,7 @@ void OwnSlots::OnSaved(uint64_t version) {
   if (orders_.OnSaved(version)) ++context_.routes_version;
 }
 
-bool OwnSlots::AwaitsClaims(const NodeId& source) const {
-  const ClusterNode* const node = context_.view->Find(source);
-  return node != nullptr && context_.IsNorn(*node) &&
-         node->told.norn_level >= LevelOf(Feature::kVoterTables);
-}
+bool OwnSlots::AwaitsClaims(const NodeId& source) const { return context_.IsNorn(source); }
 
 void OwnSlots::Step(Instant now) {
   for (const auto& [owner, slots] : orders_.Due(*context_.view, now)) {

@@ -13,7 +13,6 @@
 #include "engine/base/plant.h"
 #include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/member/member_context.h"
-#include "engine/cluster/names/features.h"
 #include "engine/cluster/vote/voter.h"
 
 namespace norn::cluster {
@@ -33,9 +32,8 @@ constexpr Duration kLinkCloseMax = Duration::Millis(500);
 constexpr Duration kWaitLoggedEvery = Duration::Seconds(30);
 
 bool HasReported(const ClusterNode& node) { return node.offset_at != Instant::Past(); }
-bool ReportsState(const ClusterNode& node) {
-  return node.told.norn_level >= LevelOf(Feature::kRecovery);
-}
+// Valkey's heartbeats have no DataState.
+bool ReportsState(const ClusterNode& node) { return node.told.norn_level > 0; }
 bool IsEligible(const ClusterNode& node) {
   return ReportsState(node) ? node.data.eligible : node.is_primary() || !node.told.no_failover;
 }
@@ -226,7 +224,7 @@ void ShardRecovery::NoteMemberFiles() {
   std::map<NodeId, KeptFiles> files;
   for (const ClusterNode* member : context_.view->MembersOf(self.shard)) {
     if (member == &self) continue;
-    // An empty DataState is that of a node that has not reported, or of a release before 0.6.0.
+    // An empty DataState is that of a node that has not reported, or of Valkey.
     const auto known = member_files_.find(member->id);
     if (member->data != DataState()) {
       files[member->id] = member->data.files();
@@ -325,10 +323,7 @@ ShardRecovery::Wait ShardRecovery::WaitFor(const ClusterNode& member, Instant no
                          !member.is_primary() && !member.told.no_failover;
   if (!may_take_over || !(IsEligible(member) || is_in_set)) return Wait::kNone;
   TrackSince(true, yields_since_, now);
-  // Voters of early releases elect the member only if they had declared this primary failed before its restart.
-  const bool is_electable = IsEligible(member) && (!context_.self().is_primary() ||
-                                                   CanReplaceLivePrimary(*context_.view, member));
-  const Duration yield_max = is_electable ? patience : kElectionMax;
+  const Duration yield_max = IsEligible(member) ? patience : kElectionMax;
   return TimeSince(yields_since_, now) <= yield_max ? Wait::kMemberAhead : Wait::kNone;
 }
 

@@ -8,7 +8,6 @@
 #include "engine/base/plant.h"
 #include "engine/cluster/bus/bus_codec.h"
 #include "engine/cluster/bus/norn_words.h"
-#include "engine/cluster/names/features.h"
 
 namespace norn::cluster {
 namespace {
@@ -78,7 +77,7 @@ void Speaker::AnswerStranger(LinkId link, const BusHeader& asker) {
   if (is_norn) beat.extensions.norn = composer_.ExtensionsFor(asker.norn_level).norn;
   CHECK(beat.extensions.shard_id.empty());  // ForgottenWatch recognises the answer by that
   SendOn(link, {.header = composer_.Header(asker.sender), .body = std::move(beat)});
-  if (!is_norn || asker.norn_level < LevelOf(Feature::kVoterTables)) return;
+  if (!is_norn) return;
   if (const std::optional<TableNews> news = context_.election->NewsForStranger())
     AnswerNorn(link, asker.sender, EncodeElectionMessage(*news));
 }
@@ -105,7 +104,7 @@ void Speaker::SendBeatOn(LinkId link, bool& introduced, Peer& peer, Heartbeat::K
     const LightBeat beat{.is_pong = kind == Heartbeat::Kind::kPong,
                          .hears_quorum = context_.self().hears_quorum,
                          .current_epoch = context_.view->current_epoch(),
-                         .history = context_.HistoryFor(peer.node->told.norn_level),
+                         .history = context_.OwnHistory(),
                          .data = context_.self().data};
     return SendOn(link, {.header = {}, .body = NornBody{EncodeNornNews(beat)}}, Turn::kSignOfLife);
   }

@@ -33,7 +33,7 @@ enum class KeptFiles : uint8_t {
   kCurrent = 2,
 };
 
-// What else a node reports about its data, from Feature::kRecovery on (member/shard_recovery.h).
+// What else a node reports about its data (member/shard_recovery.h).
 struct DataState {
   bool has_data = false;  // also while a primary gives way, and its History shows none
   bool loading = false;

@@ -108,7 +108,7 @@ TEST_F(NornDetectorTest, EachIsAskedLessOftenWhereManyAreAsked) {
   const auto interval_among = [&](int nodes) {
     while (view_.nodes().size() < static_cast<size_t>(nodes)) {
       const int id = static_cast<int>(view_.nodes().size()) + 1;
-      view_.Add(MemberNode(id, id, 0, 1), At(0));
+      view_.Add(MemberNode(id, id, 0, kNornLevel), At(0));
     }
     return detector_.PingInterval(*view_.Find(Node(2)));
   };

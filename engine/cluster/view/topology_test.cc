@@ -203,13 +203,13 @@ TEST_F(TopologyTest, WhatAnOwnerLastClaimedSlotsWithIsNotItsEpoch) {  // T4, T7
   for (const bool replica_first : {false, true}) {
     Topology view(Node(1), Shard(1), TopologyOptions{});
     Fill(view, 1, 1);
-    view.DescribeSelf({.norn_level = 1}, History{}, true, At(0));
+    view.DescribeSelf({.norn_level = kNornLevel}, History{}, true, At(0));
     const auto hear = [&](Claim told) {
-      told.description.norn_level = 1;
+      told.description.norn_level = kNornLevel;
       view.claims().ApplyClaim(told, At(1));
     };
     if (replica_first) {
-      view.Add(MemberNode(4, 2, 0, 1), At(0));  // told to follow node 2 since
+      view.Add(MemberNode(4, 2, 0, kNornLevel), At(0));  // told to follow node 2 since
       hear(ReplicaClaim(4, 2, 9, 2));
     }
     hear(ClaimOf(2, 9, Slots(5001, 9999), 2));
@@ -250,11 +250,12 @@ TEST_F(TopologyTest, OfTwoWithOneEpochTheSmallerIdMoves) {
 TEST_F(TopologyTest, TheWinnerDoesNotYieldToAnOlderReign) {  // T6
   Topology winner(Node(1), Shard(1), TopologyOptions{});
   Fill(winner, 1, 1);
-  winner.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8, .offset = 5}, true, At(0));
-  ClusterNode old = MemberNode(4, 1, 1, 1);
+  winner.DescribeSelf({.norn_level = kNornLevel}, {.has_data = true, .reign = 8, .offset = 5}, true,
+                      At(0));
+  ClusterNode old = MemberNode(4, 1, 1, kNornLevel);
   winner.Add(old, At(0));
   Claim claim = ClaimOf(4, 30, ThirdOf(1), 1);
-  claim.description.norn_level = 1;
+  claim.description.norn_level = kNornLevel;
   claim.history = {.has_data = true, .reign = 3, .offset = 900};
   const TopologyEffects effects = winner.claims().ApplyClaim(claim, At(1));
   EXPECT_FALSE(effects.follow.has_value());
@@ -275,10 +276,10 @@ TEST_F(TopologyTest, TheWinnerDoesNotYieldToAnOlderReign) {  // T6
 TEST_F(TopologyTest, AWinnerWithoutALeaseDoesNotOutbidOnHearsay) {  // T6
   Topology winner(Node(1), Shard(1), TopologyOptions{});
   Fill(winner, 1, 1);
-  winner.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8}, true, At(0));
-  winner.Add(MemberNode(4, 1, 1, 1), At(0));
+  winner.DescribeSelf({.norn_level = kNornLevel}, {.has_data = true, .reign = 8}, true, At(0));
+  winner.Add(MemberNode(4, 1, 1, kNornLevel), At(0));
   Claim claim = ClaimOf(4, 30, ThirdOf(1), 1);
-  claim.description.norn_level = 1;
+  claim.description.norn_level = kNornLevel;
   claim.history = {.has_data = true, .reign = 3};
   winner.claims().ApplyClaim(claim, At(1));
   const uint64_t epoch = winner.self().config_epoch;
@@ -294,9 +295,9 @@ TEST_F(TopologyTest, AWinnerWithoutALeaseDoesNotOutbidOnHearsay) {  // T6
 TEST_F(TopologyTest, APrimaryYieldsOnHearsayToOneWhoseReplicaHasLaterData) {  // T6
   Topology deposed(Node(1), Shard(1), TopologyOptions{});
   Fill(deposed, 1, 1);
-  deposed.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8}, true, At(0));
-  deposed.Add(MemberNode(4, 1, 0, 1), At(0));
-  deposed.Add(MemberNode(5, 1, 4, 1), At(0));
+  deposed.DescribeSelf({.norn_level = kNornLevel}, {.has_data = true, .reign = 8}, true, At(0));
+  deposed.Add(MemberNode(4, 1, 0, kNornLevel), At(0));
+  deposed.Add(MemberNode(5, 1, 4, kNornLevel), At(0));
   const auto yields = [&](uint64_t term_of_replica) {
     deposed.claims().ApplyNews(*deposed.Find(Node(5)), {.has_data = true, .reign = term_of_replica},
                                {}, true, At(1));
@@ -313,10 +314,10 @@ class DeposedPrimaryTest : public TopologyTest {
  protected:
   DeposedPrimaryTest() {
     Fill(deposed_, 1, 1);
-    deposed_.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8}, true, At(0));
-    deposed_.Add(MemberNode(4, 1, 1, 1), At(0));
-    deposed_.Add(MemberNode(5, 1, 0, 1), At(0));  // the primary before this one
-    claim_.description.norn_level = 1;
+    deposed_.DescribeSelf({.norn_level = kNornLevel}, {.has_data = true, .reign = 8}, true, At(0));
+    deposed_.Add(MemberNode(4, 1, 1, kNornLevel), At(0));
+    deposed_.Add(MemberNode(5, 1, 0, kNornLevel), At(0));  // the primary before this one
+    claim_.description.norn_level = kNornLevel;
   }
 
   Topology deposed_{Node(1), Shard(1), TopologyOptions{}};
@@ -345,11 +346,11 @@ TEST_F(DeposedPrimaryTest, AnUpdateBringsTheSlotsOfAFailedWinnerWhoseReplicaIsEm
 TEST_F(TopologyTest, OfTwoWinnersOfOneReignTheOneWithMoreDataDoesNotYield) {  // T6
   Topology winner(Node(1), Shard(1), TopologyOptions{});
   Fill(winner, 1, 1);
-  winner.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8, .offset = 500}, true,
-                      At(0));
-  winner.Add(MemberNode(4, 1, 1, 1), At(0));
+  winner.DescribeSelf({.norn_level = kNornLevel}, {.has_data = true, .reign = 8, .offset = 500},
+                      true, At(0));
+  winner.Add(MemberNode(4, 1, 1, kNornLevel), At(0));
   Claim claim = ClaimOf(4, 30, ThirdOf(1), 1);
-  claim.description.norn_level = 1;
+  claim.description.norn_level = kNornLevel;
   claim.history = {.has_data = true, .reign = 8, .offset = 499};
   EXPECT_FALSE(winner.claims().ApplyClaim(claim, At(1)).follow.has_value());
   EXPECT_GT(winner.self().config_epoch, 30u);
@@ -362,8 +363,8 @@ TEST_F(TopologyTest, OfTwoWinnersOfOneReignTheOneWithMoreDataDoesNotYield) {  //
 TEST_F(TopologyTest, AReplicaThatTookOverUnheardIsNotOfAnOlderReign) {
   Topology deposed(Node(1), Shard(1), TopologyOptions{});
   Fill(deposed, 1, 1);
-  deposed.DescribeSelf({.norn_level = 1}, {.has_data = true, .reign = 8}, true, At(0));
-  deposed.Add(MemberNode(4, 1, 1, 1), At(0));
+  deposed.DescribeSelf({.norn_level = kNornLevel}, {.has_data = true, .reign = 8}, true, At(0));
+  deposed.Add(MemberNode(4, 1, 1, kNornLevel), At(0));
   const TopologyEffects told =
       deposed.claims().ApplyUpdate(Node(4), 50, ThirdOf(1), /*has_lease=*/false);
   ASSERT_TRUE(told.follow.has_value());
@@ -384,15 +385,15 @@ TEST_F(TopologyTest, VotersArePrimariesUnlessAllMembersAreNorn) {
   EXPECT_FALSE(view_.voters().electorate().norn_rules);
   EXPECT_EQ(view_.voters().electorate().size, 3u);
   EXPECT_FALSE(view_.voters().IsVoter(*view_.Find(Node(4))));
-  view_.DescribeSelf({.norn_level = 1}, {}, true, At(0));
+  view_.DescribeSelf({.norn_level = kNornLevel}, {}, true, At(0));
   for (int i : {2, 3}) {
     Claim claim = ClaimOf(i, static_cast<uint64_t>(i), ThirdOf(i), i);
-    claim.description.norn_level = 1;
+    claim.description.norn_level = kNornLevel;
     view_.claims().ApplyClaim(claim, At(1));
   }
   EXPECT_FALSE(view_.voters().electorate().norn_rules);
   Claim replica = ReplicaClaim(4, 2, 2, 2);
-  replica.description.norn_level = 1;
+  replica.description.norn_level = kNornLevel;
   view_.claims().ApplyClaim(replica, At(1));
   EXPECT_TRUE(view_.voters().electorate().norn_rules);
   EXPECT_EQ(view_.voters().electorate().size, 4u);

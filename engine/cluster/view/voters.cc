@@ -10,7 +10,7 @@ namespace norn::cluster {
 void Voters::Recount() const {
   uint32_t members = 0;
   uint32_t primaries = 0;
-  uint16_t level = UINT16_MAX;
+  bool all_are_norn = true;
   for (const auto& [shard, nodes] : view_.shards_) {
     const bool counts = view_.HasSlots(shard);
     for (const ClusterNode* node : nodes) {
@@ -18,15 +18,13 @@ void Voters::Recount() const {
       if (!counts) continue;
       ++members;
       primaries += node->is_primary() && view_.HoldsSlots(*node) ? 1 : 0;
-      level = std::min(level, node->told.norn_level);
+      all_are_norn &= node->told.norn_level > 0;
     }
   }
-  electorate_ = {.norn_rules = level > 0 && members > 0};
+  electorate_ = {.norn_rules = all_are_norn && members > 0};
   const bool members_vote = electorate_.norn_rules && view_.options().members_vote;
   electorate_.size = members_vote ? members : primaries;
-  bool all_know_tables = level >= LevelOf(Feature::kVoterTables);
-  if (NORN_PLANTED("early-tables")) all_know_tables = true;
-  uses_tables_ = members_vote && all_know_tables;
+  uses_tables_ = members_vote;
   if (NORN_PLANTED("replicas-outvote")) uses_tables_ = false;
   const bool by_table = uses_tables_ && table_ != nullptr && table_->version > 0;
   if (by_table) electorate_ = {true, table_->total(), table_->version};

@@ -51,7 +51,7 @@ class Voters {
   bool AwaitsVote() const;
   // The nodes that are neither suspected nor failed are a quorum.
   bool HasQuorumUp() const;
-  // Tells whether every voter knows of voter tables, so that one may decide who votes.
+  // Tells whether a voter table may decide who votes.
   bool UsesTables() const {
     Refresh();
     return uses_tables_;

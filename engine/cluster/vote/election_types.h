@@ -89,7 +89,7 @@ struct LeaseRequest {
   LeaseStamp stamp;
   uint64_t table = 0;  // as in BallotRequest
   SyncSet set = {};    // the primary's latest
-  // How long the primary counts on a grant. 0 from a node before Feature::kShortTimeouts.
+  // How long the primary counts on a grant. 0 in recordings before 0.7.0.
   Duration length = {};
 };
 
@@ -112,7 +112,7 @@ struct TermFacts {
   std::map<ClusterShardId, NodeId> leaders;
   std::map<ClusterShardId, SyncSet> sets = {};  // the latest in-sync sets
   // No lease that this node has granted, or heard of with a table, and that may still run is longer
-  // (V8 of voter.h). 0 from a node before Feature::kShortTimeouts.
+  // (V8 of voter.h). 0 in recordings before 0.7.0.
   Duration longest_lease = {};
 
   // Returns a set of version 0 if none is stored.
@@ -289,7 +289,7 @@ struct ElectionOptions {
   // Valkey's default of the node timeout where a shorter default may apply (MemberOptions); else 0.
   Duration long_default = {};
 
-  // Returns the node timeout that a node before Feature::kShortTimeouts has with this configuration.
+  // Returns the node timeout that a node before 0.7.0 had with this configuration.
   Duration long_timeout() const { return std::max(node_timeout, long_default); }
   Duration old_data_wait() const { return std::max(old_data_patience, node_timeout * 2); }
   // How long a grant lets a primary write, from the sending of the request, on its clock. Shorter than the node timeout, so that

@@ -9,7 +9,6 @@
 #include "engine/base/cover.h"
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
-#include "engine/cluster/names/features.h"
 #include "engine/cluster/view/topology.h"
 
 namespace norn::cluster {
@@ -27,7 +26,6 @@ struct Member {
   NodeId id;
   bool leads = false;
   Presence presence = Presence::kUp;
-  uint16_t norn_level = 0;
 };
 
 uint32_t QuorumOf(uint32_t votes) { return votes / 2 + 1; }
@@ -42,17 +40,9 @@ std::vector<Member> MembersOf(const Topology& view, Instant now, const NodeId& l
     if (node.health == Health::kFailed) {
       presence = now - node.failed_at < gone_after ? Presence::kLately : Presence::kGone;
     }
-    members.push_back(
-        {id, node.is_primary() && view.HoldsSlots(node), presence, node.told.norn_level});
+    members.push_back({id, node.is_primary() && view.HoldsSlots(node), presence});
   }
   return members;
-}
-
-// Else the nodes of two releases would change the table to and fro.
-bool AllBePatient(const std::vector<Member>& members) {
-  return std::ranges::all_of(members, [](const Member& member) {
-    return member.norn_level >= LevelOf(Feature::kPatientTables);
-  });
 }
 
 // As voter_table.h has it, of those members that are at least so present.
@@ -140,7 +130,7 @@ bool IsAsGoodAs(uint32_t full_size, const std::vector<VotesOfTwo>& nodes) {
 Entries FittingVoters(const Topology& view, Instant now, const NodeId& leaving) {
   const std::vector<Member> members = MembersOf(view, now, leaving);
   Entries up = TableOf(members, Presence::kUp);
-  if (up.size() == members.size() || !AllBePatient(members)) return up;
+  if (up.size() == members.size()) return up;
   const Entries full = TableOf(members, Presence::kGone);
   if (NORN_PLANTED("hasty-tables")) return up;
   if (Fits(members, full, up)) return up;  // W7

@@ -22,16 +22,30 @@ constexpr int64_t kNowMs = 100000;
 // Primaries 1 to `shards`, the others replicas of them in turn; node 1 looks.
 class OneView {
  public:
-  OneView(int nodes, int shards, uint16_t level) : size_(nodes) {
-    view_.DescribeSelf({.norn_level = level}, {.has_data = true}, true, At(0));
+  OneView(int nodes, int shards) : size_(nodes) {
+    view_.DescribeSelf({.norn_level = kNornLevel}, {.has_data = true}, true, At(0));
     for (int id = 2; id <= nodes; ++id) {
       const int shard = (id - 1) % shards + 1;
-      view_.Add(MemberNode(id, shard, id > shards ? shard : 0, level), At(0));
+      view_.Add(MemberNode(id, shard, id > shards ? shard : 0, kNornLevel), At(0));
     }
     for (int id = 1; id <= shards; ++id) view_.SetOwner(Slots(id * 100, id * 100 + 99), Node(id));
   }
   void FailedSince(int node, int64_t ms) { view_.SetHealth(Node(node), Health::kFailed, At(ms)); }
   VoterTable Fitting() const { return {.version = 1, .entries = FittingVoters(view_, At(kNowMs))}; }
+  VoterTable TableOfNodesUp() const {
+    VoterTable table{.version = 1};
+    uint32_t primaries = 0;
+    for (const auto& [id, node] : view_.nodes()) {
+      if (node.health != Health::kUp) continue;
+      table.entries.push_back({id, 1});
+      primaries += node.is_primary() ? 1 : 0;
+    }
+    const uint32_t replicas = static_cast<uint32_t>(table.entries.size()) - primaries;
+    for (auto& entry : table.entries) {
+      if (view_.Find(entry.node)->is_primary()) entry.votes = VotesOfPrimary(primaries, replicas);
+    }
+    return table;
+  }
   int size() const { return size_; }
 
  private:
@@ -57,8 +71,7 @@ bool DecidesWherever(const VoterTable& full, const VoterTable& table, uint32_t p
 RC_GTEST_PROP(FittingVoters, DecideWhereverAllMembersWould, ()) {
   const int shards = *rc::gen::inRange(1, 4);
   const int nodes = shards * *rc::gen::inRange(1, 4);
-  OneView view(nodes, shards, kNornLevel);
-  OneView older(nodes, shards, LevelOf(Feature::kVoterTables));  // counts those that are up
+  OneView view(nodes, shards);
   const VoterTable full = view.Fitting();
   uint32_t present = 1;
   for (int node = 2; node <= nodes; ++node) {
@@ -68,16 +81,15 @@ RC_GTEST_PROP(FittingVoters, DecideWhereverAllMembersWould, ()) {
     if (fate < 2) continue;
     const int64_t since = kNowMs - GoneAfter(kTimeout).ns / 1000000 + (gone ? 0 : 1);
     view.FailedSince(node, since);
-    older.FailedSince(node, since);
   }
   const VoterTable table = view.Fitting();
-  const VoterTable up = older.Fitting();
+  const VoterTable up = view.TableOfNodesUp();
   RC_ASSERT(DecidesWherever(full, table, present));
   RC_ASSERT((table == up) == DecidesWherever(full, up, present));
 }
 
 TEST(FittingVoters, WhoFailedAMomentAgoKeepsItsVote) {
-  OneView view(6, 3, kNornLevel);
+  OneView view(6, 3);
   const VoterTable full = view.Fitting();
   view.FailedSince(4, kNowMs - 4000);
   EXPECT_EQ(view.Fitting(), full);
@@ -87,7 +99,7 @@ TEST(FittingVoters, WhoFailedAMomentAgoKeepsItsVote) {
 
 // Were the votes counted anew without node 5, the primaries that are left would outweigh too many of the others.
 TEST(FittingVoters, KeepTheirVotesOfTheFullTableWhereNewOnesWouldNotDo) {
-  OneView view(9, 5, kNornLevel);
+  OneView view(9, 5);
   view.FailedSince(5, kNowMs - 6000);
   for (const int replica : {6, 7, 9}) view.FailedSince(replica, kNowMs - 1000);
   const VoterTable table = view.Fitting();

@@ -184,7 +184,7 @@ Instant Lease::HeldByShardUntil() const {
 Instant Lease::HeldByShardUntil(Instant safe_until) const {
   const ClusterNode& self = view_.self();
   const auto lent_by = [&](const ClusterNode& node) {
-    if (node.told.norn_level < LevelOf(Feature::kVoterTables)) return Instant::Past();
+    if (node.told.norn_level == 0) return Instant::Past();
     const Instant sent = SentTo(node.id);
     return sent <= safe_until ? EndOf(sent) : Instant::Past();
   };

@@ -17,9 +17,9 @@ constexpr Duration kTimeout = Duration::Seconds(2);
 class LeaseTest : public ::testing::Test {
  protected:
   LeaseTest() {
-    view_.DescribeSelf({.norn_level = 1}, {.has_data = true}, true, At(0));
+    view_.DescribeSelf({.norn_level = kNornLevel}, {.has_data = true}, true, At(0));
     view_.RestoreEpochs(1, 1);
-    for (int i : {2, 3}) view_.Add(MemberNode(i, 1, 1, 1), At(0));
+    for (int i : {2, 3}) view_.Add(MemberNode(i, 1, 1, kNornLevel), At(0));
     view_.SetOwner(Slots(0, 99), Node(1));
   }
   void Grant(int voter) {
@@ -108,7 +108,7 @@ TEST_F(LeaseTest, WhereMoreVoteTheirGrantsAreAskedForAtOnceAndAwaited) {
   Grant(2);
   ASSERT_TRUE(lease_.IsHeld(At(20)));
   EXPECT_FALSE(lease_.IsDue(At(20)));
-  for (int i : {4, 5}) view_.Add(MemberNode(i, 1, 1, 1), At(20));
+  for (int i : {4, 5}) view_.Add(MemberNode(i, 1, 1, kNornLevel), At(20));
   EXPECT_FALSE(lease_.IsHeld(At(20)));
   EXPECT_EQ(lease_.AwaitedUntil(), At(10) + options_.lease());
   EXPECT_TRUE(lease_.IsDue(At(20)));
@@ -122,7 +122,7 @@ TEST_F(LeaseTest, WhereMoreVoteTheirGrantsAreAskedForAtOnceAndAwaited) {
 TEST_F(LeaseTest, WhoVotesOnlyNowMayHaveGrantedBefore) {
   Ask(10);
   for (int i = 1; i <= 5; ++i) Grant(i);
-  for (int i : {4, 5}) view_.Add(MemberNode(i, 1, 1, 1), At(20));
+  for (int i : {4, 5}) view_.Add(MemberNode(i, 1, 1, kNornLevel), At(20));
   EXPECT_TRUE(lease_.IsHeld(At(20)));
 }
 
@@ -153,7 +153,7 @@ TEST_F(LeaseTest, TheFirstGrantsOfANewTableAreAwaitedLonger) {
 }
 
 TEST_F(LeaseTest, AmongManyAQuorumIsAskedAsLongAsItAnswers) {
-  for (int i = 4; i <= 100; ++i) view_.Add(MemberNode(i, 1, 1, 1), At(0));
+  for (int i = 4; i <= 100; ++i) view_.Add(MemberNode(i, 1, 1, kNornLevel), At(0));
   EXPECT_FALSE(lease_.SparesVoters());
   Ask(10);
   for (int i = 1; i <= 50; ++i) Grant(i);
@@ -171,7 +171,7 @@ TEST_F(LeaseTest, AmongManyAQuorumIsAskedAsLongAsItAnswers) {
 
 TEST(LeaseOfShard, NeedsTheGrantOfAReplicaThatMayHaveMovedAway) {  // L4
   for (const History history : {History(), History{.reign = 1}, History{.has_data = true}}) {
-    const uint16_t level = LevelOf(Feature::kRecovery);
+    const uint16_t level = kNornLevel;
     Topology view(Node(1), Shard(1), TopologyOptions{.node_timeout = kTimeout});
     view.DescribeSelf({.norn_level = level}, {.has_data = true}, true, At(0));
     ClusterNode moved = MemberNode(4, 2, 2, level);

@@ -70,7 +70,7 @@ void SyncMembership::AcceptLoss() {
 bool SyncMembership::AllKnowSets() const {
   return std::ranges::all_of(view_.nodes(), [this](const auto& entry) {
     const ClusterNode& node = entry.second;
-    return node.told.norn_level >= LevelOf(Feature::kSyncSets) || !view_.HasSlots(node.shard);
+    return node.told.norn_level > 0 || !view_.HasSlots(node.shard);
   });
 }
 
@@ -127,8 +127,8 @@ SyncMembership::Needs SyncMembership::Step(const SyncFacts& facts, const NodeId&
   const bool had_old_nodes = std::exchange(old_nodes_, !AllKnowSets());
   if (old_nodes_ && !had_old_nodes) {
     actions.push_back(SyncWarning(
-        "Synchronous replication needs every node of the cluster to be norn 0.3.0 or later: this "
-        "shard serves nothing until the others are upgraded or removed, or target-sync-replicas is "
+        "Synchronous replication needs every node of the cluster to be norn: this "
+        "shard serves nothing until the others are replaced or removed, or target-sync-replicas is "
         "0."));
   }
   const SyncPhase before = keeper_.phase();

@@ -104,18 +104,6 @@ bool IsTermLost(const Topology& view, const FailureDetector& detector, const Bal
 
 }  // namespace
 
-bool CanReplaceLivePrimary(const Topology& view, const ClusterNode& replica) {
-  const auto is_able = [&](const ClusterNode& node) {
-    return &node == &view.self() || node.offset_at == Instant::Past() ||
-           node.told.norn_level > LevelOf(Feature::kSyncSets);
-  };
-  uint32_t unable_votes = 0;
-  for (const auto& [id, node] : view.nodes())
-    unable_votes += is_able(node) ? 0 : view.voters().VotesOf(node);
-  const Electorate& electorate = view.voters().electorate();
-  return is_able(replica) && unable_votes + electorate.quorum() <= electorate.size;
-}
-
 Voter::Voter(const Topology& view, const FailureDetector& detector, const ElectionOptions& options,
              ElectionRecord& record, Instant now)
     : view_(view),
@@ -388,7 +376,7 @@ bool Voter::Settle(Instant now) {
 
 bool Voter::IsYoung(const NodeId& leader, Instant now) const {
   const auto counts_refusals = [](const ClusterNode* member) {
-    return member->told.norn_level < LevelOf(Feature::kProcessIds);
+    return member->told.norn_level < kProcessIdsLevel;
   };
   return leader == view_.self().id && now < born_ + options_.youth() &&
          view_.MembersOf(view_.self().shard).size() > 1 &&

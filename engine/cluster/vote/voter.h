@@ -44,11 +44,6 @@ inline bool ShowsUnfit(const ClusterNode& primary) {
          primary.offset_at != Instant::Past();
 }
 
-// Tells whether the replica and a quorum act on ShowsUnfit.
-// Up to 0.3.0, no asynchronous replica stands against a primary that is up, and no voter supports one that does. 0.4.0 shows the same
-// level. A node that has not reported may be of any release.
-bool CanReplaceLivePrimary(const Topology& view, const ClusterNode& replica);
-
 class Voter {
  public:
   // How long after a failure votes wait for the news of the failed primary's other replicas.

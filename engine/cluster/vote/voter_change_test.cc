@@ -19,12 +19,11 @@ namespace {
 class TableRules : public ::testing::Test {
  protected:
   TableRules() {
-    view_.DescribeSelf({.norn_level = LevelOf(Feature::kVoterTables)}, {.has_data = true}, true,
-                       At(0));
+    view_.DescribeSelf({.norn_level = kNornLevel}, {.has_data = true}, true, At(0));
     view_.RestoreEpochs(3, 1);
     for (int id = 2; id <= 6; ++id) {
       const int shard = (id - 1) % 3 + 1;
-      ClusterNode node = MemberNode(id, shard, id > 3 ? shard : 0, LevelOf(Feature::kVoterTables));
+      ClusterNode node = MemberNode(id, shard, id > 3 ? shard : 0, kNornLevel);
       node.config_epoch = id > 3 ? 0 : static_cast<uint64_t>(id);
       view_.Add(node, At(0));
     }
@@ -183,16 +182,15 @@ RC_GTEST_PROP(VoterTableProperty, MajoritiesMeet, ()) {
 RC_GTEST_PROP(VoterTableProperty, PrimariesAreAMajorityAndNoneOfThemAlone, ()) {
   const int shards = *rc::gen::inRange(2, 8);
   Topology view(Node(1), Shard(1), TopologyOptions{});
-  view.DescribeSelf({.norn_level = LevelOf(Feature::kVoterTables)}, {.has_data = true}, true,
-                    At(0));
+  view.DescribeSelf({.norn_level = kNornLevel}, {.has_data = true}, true, At(0));
   std::set<NodeId> primaries{Node(1)};
   int id = shards;
   for (int shard = 1; shard <= shards; ++shard) {
-    if (shard > 1) view.Add(MemberNode(shard, shard, 0, LevelOf(Feature::kVoterTables)), At(0));
+    if (shard > 1) view.Add(MemberNode(shard, shard, 0, kNornLevel), At(0));
     primaries.insert(Node(shard));
     view.SetOwner(Slots(shard * 10, shard * 10 + 9), Node(shard));
     for (int replicas = *rc::gen::inRange(0, 4); replicas > 0; --replicas) {
-      view.Add(MemberNode(++id, shard, shard, LevelOf(Feature::kVoterTables)), At(0));
+      view.Add(MemberNode(++id, shard, shard, kNornLevel), At(0));
     }
   }
   const VoterTable table{.version = 1, .entries = FittingVoters(view, At(0))};

@@ -40,7 +40,7 @@ class VoterTest : public ::testing::Test {
   }
   void Tell(int id, StreamOffset offset, int64_t ms) {
     Claim claim{.sender = Node(id), .replica_of = Node(2), .config_epoch = 2, .shard = Shard(2)};
-    claim.description.norn_level = 1;
+    claim.description.norn_level = kNornLevel;
     claim.history = {.has_data = true, .reign = 2, .offset = offset};
     claim.hears_quorum = true;
     view_.claims().ApplyClaim(claim, At(ms));
@@ -97,7 +97,7 @@ TEST_F(VoterTest, IsQuietAfterAStart) {
 }
 
 TEST_F(VoterTest, DoesNotLendToItselfWhileItIsYoungBesideTheLastRelease) {
-  view_.Add(MemberNode(5, 1, 1, kNornLevel - 1), At(0));
+  view_.Add(MemberNode(5, 1, 1, kOldestNornLevel), At(0));
   const LeaseRequest own{.primary = Node(1), .shard = Shard(1), .reign = 0, .stamp = {7, 1}};
   EXPECT_FALSE(Lease(own, options_.youth().millis() - 1).granted);
   EXPECT_TRUE(Lease(own, options_.youth().millis() + 1).granted);
@@ -148,7 +148,7 @@ TEST_F(VoterTest, ElectsNobodyBesideAPrimaryThatIsUp) {
 
 TEST_F(VoterTest, APrimaryWithOlderDataThanTheCandidateNeedNotFail) {
   Claim back{.sender = Node(2), .config_epoch = 2, .slots = Slots(100, 199), .shard = Shard(2)};
-  back.description.norn_level = 1;
+  back.description.norn_level = kNornLevel;
   back.history = {.has_data = true, .reign = 1, .offset = 99};
   view_.claims().ApplyClaim(back, At(kStart));
   EXPECT_EQ(Request(Ask(3, 5), kStart), std::nullopt);
@@ -276,7 +276,7 @@ TEST_F(VoterTest, APromiseToAWinnerIsNoteEnoughOfItsReign) {  // V6
             2u);  // not heard of as a primary
   record_.reigns.clear();
   Claim won{.sender = Node(3), .config_epoch = 5, .slots = Slots(100, 199), .shard = Shard(2)};
-  won.description.norn_level = 1;
+  won.description.norn_level = kNornLevel;
   view_.claims().ApplyClaim(won, At(kStart + 302));
   EXPECT_EQ(voter_.OnLeaseRequest(AskLease(3, 5, 2), At(kStart + 303)).size(), 1u);
   record_.reigns.clear();
@@ -288,7 +288,7 @@ TEST_F(VoterTest, APromiseToALoserThatIsAPrimaryNowBeginsNoReign) {  // V6
   FailPrimary(kStart);
   EXPECT_EQ(Request(Ask(3, 5), kStart + 300), std::nullopt);
   Claim reset{.sender = Node(3), .config_epoch = 9, .shard = Shard(9)};
-  reset.description.norn_level = 1;
+  reset.description.norn_level = kNornLevel;
   view_.claims().ApplyClaim(reset, At(kStart + 302));
   const Voter restarted(view_, detector_, options_, record_, At(kStart + 400));
   EXPECT_EQ(record_.reigns[Shard(2)], 0u);

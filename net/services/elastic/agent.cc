@@ -356,9 +356,7 @@ std::string Agent::WhyNotSpared(const Step& step) const {
 std::string Agent::LeaveSyncSet(const std::string& primary) {
   const cluster::Topology& view = context_.view();
   const cluster::ClusterNode* const node = context_.Find(primary);
-  // A primary before Feature::kRecovery does not know kRelease.
   if (!context_.replication.sync().on() || node == nullptr || !node->owns_slots() ||
-      node->told.norn_level < cluster::LevelOf(cluster::Feature::kRecovery) ||
       view.ReplicasOf(node->id).size() < 2) {
     return {};
   }

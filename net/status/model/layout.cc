@@ -72,7 +72,7 @@ LayoutNode NodeOfView(const cluster::Member& member, const cluster::ClusterNode&
   node.link_broken = known.data.link_broken;
   const cluster::SyncSet& set = member.election().record().SetOf(known.shard);
   node.in_sync_set = set.HasNode(known.id);
-  const bool reports = known.told.norn_level >= cluster::LevelOf(cluster::Feature::kRecovery);
+  const bool reports = known.told.norn_level > 0;
   node.eligible &=
       reports ? known.data.eligible : node.has_data && (!set.live() || node.in_sync_set);
   node.votes = member.view().voters().VotesOf(known);
