@@ -19,7 +19,6 @@ import tree
 
 RELEASES = "ci/releases.txt"
 SEAM = ("engine/env/abi", "net/module")
-GROUPS = "ci/cmake/together.cmake"
 OUT = "build/releases"
 ENGINE = "norn-engine.so"
 SERVER = "norn-server"
@@ -81,7 +80,7 @@ def compile_target(to: str, target: str, jobs: int) -> None:
     seam = os.path.join(to, SEAM_COPY)
     configure = ["cmake", "-S", os.path.join(to, "source"), "-B", os.path.join(to, BUILD), "-G", "Ninja",
                  "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_CXX_FLAGS_RELEASE=-O1 -w", "-DNORN_TESTS=OFF",
-                 "-DCMAKE_POSITION_INDEPENDENT_CODE=ON", f"-DNORN_SEAM={seam}", f"-DNORN_GROUPS={os.path.join(tree.ROOT, GROUPS)}",
+                 "-DCMAKE_POSITION_INDEPENDENT_CODE=ON", f"-DNORN_SEAM={seam}",
                  f"-DCMAKE_PROJECT_norn_INCLUDE={seam}/net/module/old_release.cmake"]
     for command in (configure, ["ninja", "-C", os.path.join(to, BUILD), f"-j{jobs}", target]):
         done = subprocess.run(command, capture_output=True, text=True, check=False)

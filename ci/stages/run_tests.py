@@ -216,31 +216,13 @@ def played_stories(long: bool) -> list[str]:
     return [story for story in scenario_files() if long or story not in NIGHT_STORIES]
 
 
-def releases_command(run, every=False):
-    """Builds the engine of the last release; with `every` or --long those of all."""
-    versions = list(release_engines.releases(tree.ROOT))
-    return ["ci/releases", "--jobs", str(run.jobs), *(versions if every or run.long else versions[-1:])]
+def releases_command(run):
+    return ["ci/releases", "--jobs", str(run.jobs)]
 
 
-def build_releases(run, every=True):
+def build_releases(run):
     """The engines that the stories of scenarios/upgrade load."""
-    return run.step("ci/releases", releases_command(run, every), limit_s=1800)
-
-
-def with_last_release(scenario):
-    """The story; a copy that draws no release but the last, where it draws older ones; None where it begins with an older one."""
-    older = "|".join(map(re.escape, list(release_engines.releases(tree.ROOT))[:-1]))
-    text = tree.read(tree.ROOT, scenario)
-    newer = re.sub(rf'^release = "(({older}) )+', 'release = "', text, flags=re.M)
-    if re.search(rf'^(from|release) = "({older})"', newer, re.M):
-        return None
-    if newer == text:
-        return scenario
-    copy = os.path.join("build", "ci", "last-release", os.path.basename(scenario))
-    os.makedirs(os.path.dirname(copy), exist_ok=True)
-    with open(copy, "w", encoding="utf-8") as file:
-        file.write(newer)
-    return copy
+    return run.step("ci/releases", releases_command(run), limit_s=1800)
 
 
 def campaigns_work(run):
@@ -291,8 +273,8 @@ def fault_pairs(run: steps.Run, replication: str) -> None:
 
 
 def stage_simulate(run):
-    """one seed of most scenarios; --gate: more seeds, explore, a sample of the sweep, all pairs of faults, campaigns; --full: upgrades, pages; --long: all scenarios and releases"""
-    if not build(run, "release", "norn-sim") or (run.tier == Tier.FULL and not build_releases(run, every=False)):
+    """one seed of most scenarios; --gate: more seeds, explore, a sample of the sweep, all pairs of faults, campaigns; --full: upgrades, pages; --long: all scenarios"""
+    if not build(run, "release", "norn-sim") or (run.tier == Tier.FULL and not build_releases(run)):
         return
     upgrades = has_last_release(run.tier)
     if run.tier == Tier.GATE and not upgrades:
@@ -304,9 +286,8 @@ def stage_simulate(run):
              (Tier.GATE, lambda: fault_pairs(run, "async")), (Tier.GATE, lambda: fault_pairs(run, "sync"))]
     run.together([call for tier, call in tools if run.tier >= tier])
     began, before = time.monotonic(), run.passed + run.failed
-    played = {scenario if run.long else with_last_release(scenario): 1 if run.tier == Tier.QUICK else seeds_of(scenario, run.long)
+    played = {scenario: 1 if run.tier == Tier.QUICK else seeds_of(scenario, run.long)
               for scenario in played_stories(run.long) if upgrades or not loads_release(scenario)}
-    played.pop(None, None)
     run.together([functools.partial(simulate, run, "release", scenario, f"1..{seeds}", jobs=1) for scenario, seeds in played.items()])
     print(f"   {run.passed + run.failed - before} seeds of {len(played)} scenarios in {time.monotonic() - began:.0f} s", flush=True)
 

@@ -52,7 +52,7 @@ class Commands(unittest.TestCase):
                         step=lambda _title, argv, **_: record(argv), building_ahead=record, skip=lambda *why: record(["SKIPPED", *why]),
                         together=lambda calls: [call() for call in calls], programs=lambda _, packages: lines.extend(packages))
         with (contextlib.chdir(tree.ROOT), contextlib.redirect_stdout(io.StringIO()), mock.patch("fuzzing.by_time"),
-              mock.patch("run_tests.with_last_release", str), mock.patch("release_engines.is_built", return_value=engine_is_built)):
+              mock.patch("release_engines.is_built", return_value=engine_is_built)):
             for name in run.names:
                 run_tests.STAGES[name](run)
         return "\n".join(lines)

@@ -149,8 +149,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
      "what a connection writes to other executors' shards is handed over behind what came later"},
     {"last-slot", "a node whose last slot went to another shard keeps the name of its old shard"},
     {"lent-value", "a value of the same length is written over one that a reply still reads"},
-    {"early-field", "a message has a new field before those that 0.1.0 reads"},
-    {"file-letter", "nodes.conf has something new under a letter that 0.1.0 reads as a promise"},
+    {"early-field", "a message has a new field before those that 0.7.0 reads"},
+    {"file-letter", "nodes.conf has something new under a letter that 0.7.0 reads as a promise"},
     {"old-default",
      "a configuration that does not name appendfsync, as many do, stands for `no` from now on"},
     {"emptied-early", "a replica drops its data before a copy is verified"},
@@ -387,9 +387,9 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
      "an owner is not told that an endpoint's client has left while its command is blocked"},
     {"bound-to-former-process",
      "a voter stays bound to a killed primary that is back as a replica"},
-    {"position-order", "the bus has a position's offset before its term, unlike 0.6.0"},
-    {"ack-order", "REPLCONF ACK has the safe offset before the data id, unlike 0.6.0"},
-    {"manifest-word", "a log's manifest names the format of its base in a word that 0.6.0 refuses"},
+    {"position-order", "the bus has a position's offset before its term, unlike 0.7.0"},
+    {"ack-order", "REPLCONF ACK has the safe offset before the data id, unlike 0.7.0"},
+    {"manifest-word", "a log's manifest names the format of its base in a word that 0.7.0 refuses"},
     {"script-awaits-replicas", "an endpoint holds a new script until a loading replica has it"},
 });
 

@@ -1,52 +1,25 @@
 // A node as the functions of engine/env/abi/abi.h: all that a shared object with an engine shows. Compiled with the headers of the
-// release whose engine it is, back to 0.1.0; what differs between releases stands in `if constexpr (requires ...)`.
+// release whose engine it is (ci/releases.txt); what differs between releases stands in `if constexpr (requires ...)`.
 
 #include <deque>
 #include <functional>
 #include <memory>
 #include <string>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "engine/base/version.h"
+#include "engine/cluster/flight/recorded_member.h"
 #include "engine/env/abi/abi.h"
 #include "engine/env/abi/called_env.h"
+#include "engine/env/abi/inspection.h"
 #include "engine/fiber/spawn.h"
+#include "net/module/peek.h"
 #include "net/module/simulated_options.h"
 #include "net/node_host.h"
-// 0.1.0 has no such file.
-#if __has_include("engine/cluster/flight/recorded_member.h")
-#include "engine/cluster/flight/recorded_member.h"
-#endif
-// Releases from 0.6.0 on have this file, and can be inspected.
-#if __has_include("engine/cluster/member/shard_recovery.h")
-#define NORN_INSPECTION
-#include "engine/env/abi/inspection.h"
-#include "net/module/peek.h"
-#endif
 
 namespace norn::net {
 namespace {
-
-// Until 0.4.0 these two parts were the topology itself.
-template <typename Topology>
-const auto& VotersOf(const Topology& topology) {
-  if constexpr (requires { topology.voters(); }) {
-    return topology.voters();
-  } else {
-    return topology;
-  }
-}
-
-template <typename Topology>
-const auto& HealthOf(const Topology& topology) {
-  if constexpr (requires { topology.health(); }) {
-    return topology.health();
-  } else {
-    return topology;
-  }
-}
 
 using abi::TextOf;
 
@@ -58,32 +31,6 @@ int32_t CodeOf(const absl::Status& status, abi::TextSink why) {
 template <typename Id>
 abi::Text NameOf(const Id& id) {
   return id.empty() ? abi::Text{"", 0} : TextOf(id.view());
-}
-
-// A member of 0.1.0 has no parts, and answers everything itself.
-template <typename Member>
-decltype(auto) SlotsOf(const Member& member) {
-  if constexpr (requires { member.slots(); }) {
-    return member.slots();
-  } else {
-    return (member);
-  }
-}
-template <typename Member>
-decltype(auto) ReportOf(const Member& member) {
-  if constexpr (requires { member.report(); }) {
-    return member.report();
-  } else {
-    return (member);
-  }
-}
-template <typename Member>
-uint64_t FileVersionOf(const Member& member) {
-  if constexpr (requires { member.file_versions(); }) {
-    return member.file_versions().now;
-  } else {
-    return member.file_version();
-  }
 }
 
 // What abi::View points to. Text lies in the member itself.
@@ -99,7 +46,11 @@ class ViewStore {
     view_.current_epoch = topology.current_epoch();
     view_.node_timeout_ns = topology.options().node_timeout.ns;
     view_.forget_ttl_ns = topology.options().forget_ttl.ns;
-    SetElectorate(VotersOf(topology).electorate());
+    const cluster::Electorate& electorate = topology.voters().electorate();
+    view_.norn_rules = electorate.norn_rules;
+    view_.votes = electorate.size;
+    view_.votes_most = electorate.most;
+    view_.voter_table = electorate.table;
     nodes_.clear();
     for (const auto& [id, node] : topology.nodes()) nodes_.push_back(SeenOf(topology, node));
     promises_.clear();
@@ -108,15 +59,15 @@ class ViewStore {
     }
     reigns_.clear();
     for (const auto& [shard, reign] : record.reigns) reigns_.push_back({NameOf(shard), reign});
-    SetSlotNodes(SlotsOf(member).migrating(), migrating_);
-    SetSlotNodes(SlotsOf(member).importing(), importing_);
+    SetSlotNodes(member.slots().migrating(), migrating_);
+    SetSlotNodes(member.slots().importing(), importing_);
     links_.clear();
-    for (const cluster::LinkRow& link : ReportOf(member).Links()) {
+    for (const cluster::LinkRow& link : member.report().Links()) {
       if (link.outgoing) links_.push_back(link.node);
     }
     linked_to_.clear();
     for (const cluster::NodeId& id : links_) linked_to_.push_back(NameOf(id));
-    const std::vector<cluster::SlotRange> held = SlotsOf(member).held().Ranges();
+    const std::vector<cluster::SlotRange> held = member.slots().held().Ranges();
     view_.held = RangesOf(held);
     view_.held_ranges = held.size();
     Point(nodes_, view_.nodes, view_.node_count);
@@ -135,24 +86,6 @@ class ViewStore {
     count = from.size();
   }
 
-  template <typename Electorate>
-  void SetElectorate(const Electorate& electorate) {
-    view_.norn_rules = electorate.norn_rules;
-    view_.votes = electorate.size;
-    view_.votes_most = 1;
-    if constexpr (requires { electorate.most; }) view_.votes_most = electorate.most;
-    if constexpr (requires { electorate.table; }) view_.voter_table = electorate.table;
-  }
-
-  template <typename Topology>
-  static uint32_t VotesOf(const Topology& topology, const cluster::ClusterNode& node) {
-    if constexpr (requires { VotersOf(topology).VotesOf(node); }) {
-      return VotersOf(topology).VotesOf(node);
-    } else {
-      return VotersOf(topology).IsVoter(node) ? 1 : 0;
-    }
-  }
-
   const uint16_t* RangesOf(const std::vector<cluster::SlotRange>& ranges) {
     std::vector<uint16_t>& flat = slots_.emplace_back();
     for (const cluster::SlotRange& range : ranges)
@@ -168,7 +101,7 @@ class ViewStore {
     seen.config_epoch = node.config_epoch;
     seen.reign = node.history.reign;
     seen.offset = node.history.offset;
-    seen.votes = VotesOf(topology, node);
+    seen.votes = topology.voters().VotesOf(node);
     seen.norn_level = node.told.norn_level;
     seen.health = static_cast<uint8_t>(node.health);
     seen.hears_quorum = node.hears_quorum;
@@ -196,16 +129,6 @@ class ViewStore {
   std::deque<std::vector<uint16_t>> slots_;
 };
 
-// A cluster gives its member itself in old releases, and what records it since.
-template <typename Given>
-const cluster::Member* PointerTo(const Given& given) {
-  if constexpr (std::is_same_v<Given, cluster::Member>) {
-    return &given;
-  } else {
-    return &*given;
-  }
-}
-
 class LoadedNode {
  public:
   explicit LoadedNode(const abi::World& world) : env_(world) {}
@@ -229,7 +152,7 @@ class LoadedNode {
   void Stop(std::function<void()> refused) {
     PostCall(static_cast<env::Env&>(env_).executor(), 0, [this, refused = std::move(refused)] {
       SpawnFiber(static_cast<env::Env&>(env_).executor(), [this, refused] {
-        if (!Ended(*host_)) refused();
+        if (!host_->Stop(NodeHost::StopSignal::kTerminate)) refused();
       });
     });
   }
@@ -240,13 +163,13 @@ class LoadedNode {
     glance.offset = stream.offset();
     const cluster::Member* const member = MemberOf();
     if (member == nullptr) return;
-    glance.file_version = FileVersionOf(*member) + 1;
+    glance.file_version = member->file_versions().now + 1;
     glance.routes_version = member->routes_version() + 1;
     glance.writable_until_ns = member->Fence().until.ns;
-    glance.ok = HealthOf(member->view()).state().ok;
+    glance.ok = member->view().health().state().ok;
     glance.serves = member->serves();
     glance.paused = member->election().paused();
-    glance.needs_term = NeedsTerm(member->election());
+    glance.needs_term = member->election().needs_term();
   }
 
   const abi::View* View() { return view_.Fill(*MemberOf()); }
@@ -254,27 +177,10 @@ class LoadedNode {
   // These require that Start has been called.
   NodeHost& host() { return *host_; }
   const cluster::Member* MemberOf() {
-    return host_->cluster() == nullptr ? nullptr : PointerTo(host_->cluster()->member());
+    return host_->cluster() == nullptr ? nullptr : &*host_->cluster()->member();
   }
 
  private:
-  // 0.1.0 ends whatever comes.
-  template <typename Host>
-  static bool Ended(Host& host) {
-    if constexpr (requires { Host::StopSignal::kTerminate; }) {
-      return host.Stop(Host::StopSignal::kTerminate);
-    } else {
-      host.Stop();
-      return true;
-    }
-  }
-
-  template <typename Election>
-  static bool NeedsTerm(const Election& election) {
-    if constexpr (requires { election.needs_term(); }) return election.needs_term();
-    return false;
-  }
-
   abi::CalledEnv env_;
   config::Config config_;
   std::unique_ptr<NodeHost> host_;
@@ -304,7 +210,6 @@ abi::Engine MakeEngine() {
   return engine;
 }
 
-#ifdef NORN_INSPECTION
 abi::Inspection MakeInspection() {
   abi::Inspection inspection = {};
   inspection.has_key = [](void* node, int64_t db, abi::Text key) -> uint8_t {
@@ -329,7 +234,6 @@ abi::Inspection MakeInspection() {
   };
   return inspection;
 }
-#endif
 
 }  // namespace
 }  // namespace norn::net
@@ -340,10 +244,8 @@ extern "C" __attribute__((visibility("default"))) const norn::abi::Engine* norn_
   return abi_version == norn::abi::kAbiVersion ? &engine : nullptr;
 }
 
-#ifdef NORN_INSPECTION
 extern "C" __attribute__((visibility("default"))) const norn::abi::Inspection* norn_inspection(
     uint32_t version) {
   static const norn::abi::Inspection inspection = norn::net::MakeInspection();
   return version == norn::abi::kInspectionVersion ? &inspection : nullptr;
 }
-#endif

@@ -1,19 +1,16 @@
 #pragma once
-// Reads a simulated node's keys between two steps, without changing anything. Compiled with the headers of each release since 0.6.0.
+// Reads a simulated node's keys between two steps, without changing anything. Compiled with the headers of each release.
 
 #include <cstdint>
 #include <span>
 #include <string_view>
 #include <utility>
 
+#include "engine/keyspace/cold_values.h"
 #include "engine/types/value_types.h"
 #include "net/node_host.h"
 
 namespace norn::net {
-
-#if __has_include("engine/keyspace/cold_values.h")
-
-inline EntryRef PeekIn(const Db& db, const Key& key) { return db.Peek(key); }
 
 // Calls `visit` with the entry and its value, if there is an entry. A cold value stays cold.
 inline void PeekValue(NodeHost& host, const EntryRef& entry, ValueVisitor::Visit visit) {
@@ -23,24 +20,13 @@ inline void PeekValue(NodeHost& host, const EntryRef& entry, ValueVisitor::Visit
   values.Finish();
 }
 
-#else  // 0.6.0 has no cold values
-
-inline EntryRef PeekIn(const Db& db, const Key& key) { return db.FindAny(key); }
-
-template <typename Visit>
-void PeekValue(NodeHost& /*host*/, const EntryRef& entry, const Visit& visit) {
-  if (entry) visit(*entry);
-}
-
-#endif
-
 // Also returns a key that has expired. The entry may be cold.
 inline EntryRef PeekEntry(NodeHost& host, int64_t db, std::string_view name) {
   const KeyspaceView keys = host.node().state(0).view();
   const Key key = keys.MakeKey(name);
   const Db* const found =
       std::as_const(keys.ShardFor(key)).FindDb(DbIndex{static_cast<uint32_t>(db)});
-  return found == nullptr ? EntryRef() : PeekIn(*found, key);
+  return found == nullptr ? EntryRef() : found->Peek(key);
 }
 
 // Calls `visit` with each element of a list in database 0, or with a string as one element. Other types have none.

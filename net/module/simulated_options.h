@@ -1,5 +1,5 @@
 #pragma once
-// How a node is configured in a simulation. Compiled with the headers of each release (engine_module.cc), back to 0.1.0.
+// How a node is configured in a simulation. Compiled with the headers of each release (engine_module.cc).
 
 #include <fmt/format.h>
 
@@ -37,19 +37,15 @@ inline absl::Status SetSimulatedDefaults(config::Options& options) {
       {"bind", "*"},
       {"save", ""},
       {"enable-debug-command", "yes"},  // DEBUG DIGEST
+      // Connections on different threads meet more races. Stories that want them to move say so.
+      {"io-threads-always-active", "yes"},
+      // Threads meet at few shards more often than at many, and a seed spends less on visiting them.
+      {"shards-per-thread", "4"},
   };
   for (const auto& [name, value] : kAlways) {
     if (absl::Status s = SetOption(name, value, options); !s.ok()) return s;
   }
-  // Connections on different threads meet more races. Stories that want them to move say so.
-  constexpr const char* kSpread = "io-threads-always-active";
-  if (config::FindOption(kSpread) != nullptr) {
-    if (absl::Status s = SetOption(kSpread, "yes", options); !s.ok()) return s;
-  }
-  // Threads meet at few shards more often than at many, and a seed spends less on visiting them. Releases up to 0.2.0 lack the option.
-  constexpr const char* kShards = "shards-per-thread";
-  return config::FindOption(kShards) != nullptr ? SetOption(kShards, "4", options)
-                                                : absl::OkStatus();
+  return absl::OkStatus();
 }
 
 // After them.

@@ -195,7 +195,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"inherited-limit", "scenarios/production/connections.toml", "connection"},
     {"inherited-command", "scenarios/production/connections.toml", "replies_true or crash"},
     {"scan-displaced", "scenarios/production/scans.toml", "replies_true"},
-    {"search-unanswered", "scenarios/upgrade/search.toml", "replies_true"},
+    {"search-unanswered", "scenarios/search/definitions.toml", "replies_true"},
     {"series-rounded", "scenarios/production/series.toml", "replies_true"},
     {"series-late", "scenarios/production/series.toml", "replies_true"},
     {"series-uncaught", "scenarios/production/series.toml", "replies_true", 8},

@@ -1,6 +1,6 @@
 #pragma once
-// An Env made of the functions that a simulator gives (abi.h). It is compiled with the headers of the release that it serves, back
-// to 0.1.0: what an Env did not have yet is a function that nothing overrides and nobody calls, and so is no `override` here.
+// An Env made of the functions that a simulator gives (abi.h). It is compiled with the headers of the release that it serves:
+// what an Env did not have yet is a function that nothing overrides and nobody calls, and so is no `override` here.
 
 #include <memory>
 #include <span>
@@ -200,7 +200,6 @@ class CalledEnv final : public env::Env,
   }
   void Wake(env::FiberId fiber) { world_.wake(world_.self, fiber.fiber); }
   void Yield() { world_.yield(world_.self); }
-  // 0.1.0 has no such type.
   uint64_t CompareAndSwap(env::SharedWord* word, uint64_t expected, uint64_t desired) {
     return world_.compare_and_swap(world_.self, reinterpret_cast<uint64_t*>(word), expected,
                                    desired);
@@ -211,7 +210,8 @@ class CalledEnv final : public env::Env,
                                                         const env::ListenOptions& options) {
     Answer why;
     void* listener = nullptr;
-    const abi::ListenOptions wanted = WantedOf(options);
+    const abi::ListenOptions wanted = {options.backlog, options.unix_mode,
+                                       TextOf(options.unix_group), options.packet_mark};
     const int32_t code =
         world_.listen(world_.self, TextOf(address), &wanted, &listener, why.sink());
     if (code != 0) return why.StatusOf(code);
@@ -224,13 +224,6 @@ class CalledEnv final : public env::Env,
         world_.connect(world_.self, TextOf(address), deadline.ns, &stream, why.sink());
     if (code != 0) return why.StatusOf(code);
     return std::make_unique<CalledStream>(world_, stream);
-  }
-  template <typename Options>
-  static abi::ListenOptions WantedOf(const Options& options) {
-    abi::ListenOptions wanted = {options.backlog, options.unix_mode, {}, 0};
-    if constexpr (requires { options.unix_group; }) wanted.unix_group = TextOf(options.unix_group);
-    if constexpr (requires { options.packet_mark; }) wanted.packet_mark = options.packet_mark;
-    return wanted;
   }
 
   // ---- env::Disk ----

@@ -1,6 +1,6 @@
 #pragma once
 // What a loaded engine shows of its data and of synchronous replication, for the checks of recovery. It adds to abi.h, and has a version
-// of its own: a simulator also loads an engine without it, as all before 0.6.0 are.
+// of its own.
 
 #include <cstdint>
 

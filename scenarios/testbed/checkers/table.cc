@@ -141,16 +141,14 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      "a key that is overwritten and deleted has its last value; replicas and logs have what WAIT "
      "and WAITAOF confirm; a drawn key has its type, database, TTLs and whole value"},
     {CheckId::kPositionTrue, "position_true", scope::kClusterSteps,
-     "a node's term and offset describe its data", MakePositionChecker, kAllFaults, true},
+     "a node's term and offset describe its data", MakePositionChecker},
     {CheckId::kBestRecovers, "best_recovers", scope::kClusterSteps,
-     "no restarted node leads while a member that answers is ahead", MakeBestRecoversChecker,
-     kAllFaults, true},
+     "no restarted node leads while a member that answers is ahead", MakeBestRecoversChecker},
     {CheckId::kLastCopyKept, "last_copy_kept", scope::kClusterSteps,
-     "no unclean election erases the last durable copy of a write", MakeLastCopyChecker, kAllFaults,
-     true},
+     "no unclean election erases the last durable copy of a write", MakeLastCopyChecker},
     {CheckId::kShardRecovers, "shard_recovers", scope::kClusterSteps,
      "a shard with a quorum and an eligible member whose disk works serves",
-     MakeShardRecoversChecker, kAllFaults, true},
+     MakeShardRecoversChecker},
 }};
 
 }  // namespace norn::scenarios

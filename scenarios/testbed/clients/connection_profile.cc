@@ -6,7 +6,6 @@
 #include <string>
 
 #include "engine/replication/handshake.h"
-#include "scenarios/testbed/spec/release_names.h"
 
 namespace norn::scenarios {
 namespace {
@@ -22,16 +21,10 @@ bool ConfirmsSubscription(const net::Reply& push) {
 
 }  // namespace
 
-bool HasRecentCommands(const Scenario& scenario) {
-  return std::ranges::none_of(
-      ReleasesOf(scenario), [](const std::string& name) { return IsReleaseBefore(name, "0.6.0"); });
-}
-
 ConnectionProfile::ConnectionProfile(const Scenario& scenario, ConnectionStates fixed, Prng& prng) {
   using namespace connection;
   if (!scenario.clients.varied) return;
   prng_ = prng.Fork();
-  if (!HasRecentCommands(scenario)) fixed |= kAll & ~(kProtocol | kPackets);
   splits_requests_ = (fixed & kPackets) == 0 && prng_.OneIn(3);
   if (prng_.OneIn(kNoGreetingOneIn)) return;
   is_resp3_ = (fixed & kProtocol) == 0 && !prng_.OneIn(3);

@@ -38,9 +38,6 @@ inline constexpr std::string_view kWriterAclLine =
     "user writer on >writer-password ~{t* &* +select +asking +multi +exec +eval +rpush +lrange "
     "+append +sadd +hset +hsetex +zadd +xadd +json.merge +pexpireat\n";
 
-// Tells whether all nodes run 0.6.0 or later. Clients draw only the oldest commands beside other releases.
-bool HasRecentCommands(const Scenario& scenario);
-
 class ConnectionProfile {
  public:
   // A plain profile.

@@ -13,7 +13,6 @@
 #include "scenarios/testbed/nodes/norn_server.h"
 #include "scenarios/testbed/nodes/releases.h"
 #include "scenarios/testbed/nodes/server_model.h"
-#include "scenarios/testbed/spec/release_names.h"
 
 namespace norn::scenarios {
 namespace {
@@ -33,10 +32,9 @@ absl::StatusOr<LoadedEngine> Open(const std::string& path, const std::string& re
   const abi::Engine* const engine = engine_of == nullptr ? nullptr : engine_of(abi::kAbiVersion);
   const auto inspection_of =
       reinterpret_cast<abi::InspectionOf>(::dlsym(object, abi::kInspectionOf));
-  if (engine != nullptr) {
-    return LoadedEngine{
-        engine, inspection_of == nullptr ? nullptr : inspection_of(abi::kInspectionVersion)};
-  }
+  const abi::Inspection* const inspection =
+      inspection_of == nullptr ? nullptr : inspection_of(abi::kInspectionVersion);
+  if (engine != nullptr && inspection != nullptr) return LoadedEngine{engine, inspection};
   return absl::FailedPreconditionError(fmt::format(
       "release {}: {} does not speak version {} of the interface; `ci/releases` builds it anew",
       release, path, abi::kAbiVersion));
@@ -59,20 +57,11 @@ absl::StatusOr<LoadedEngine> Load(const std::string& release) {
   if (const auto known = engines.find(release); known != engines.end()) return known->second;
   if (release.find('/') != std::string::npos) {
     return absl::InvalidArgumentError(
-        fmt::format("{:?} is no release; 0.1.0 and \"{}\" are", release, kThisRelease));
+        fmt::format("{:?} is no release; 0.7.0 and \"{}\" are", release, kThisRelease));
   }
   const auto engine = Open(fmt::format("{}/{}/norn-engine.so", Folder(), release), release);
   if (!engine.ok()) return engine;
   engines.emplace(release, *engine);
-  // The invariants of recovery do not apply to releases before 0.6.0.
-  if (engine->inspection == nullptr && !IsReleaseBefore(release, "0.6.0")) {
-    fmt::print(
-        stderr,
-        "warning: the engine of release {} lacks the inspection interface, so best_recovers, "
-        "last_copy_kept and shard_recovers stop checking once a node runs it; `ci/releases` "
-        "builds it anew\n",
-        release);
-  }
   return engine;
 }
 

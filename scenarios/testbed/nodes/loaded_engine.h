@@ -8,7 +8,7 @@ namespace norn::scenarios {
 
 struct LoadedEngine {
   const abi::Engine* calls = nullptr;
-  const abi::Inspection* inspection = nullptr;  // null: the engine does not show its data
+  const abi::Inspection* inspection = nullptr;
 };
 
 }  // namespace norn::scenarios

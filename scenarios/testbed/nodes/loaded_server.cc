@@ -55,9 +55,6 @@ void LoadedServer::Stop(std::function<void()> refused) {
       node_, [](void* argument) { static_cast<LoadedServer*>(argument)->refused_(); }, this);
 }
 
-// 0.1.0 does not wait for its replicas.
-bool LoadedServer::keeps_all_at_end() const { return release() != "0.1.0"; }
-
 const NodeView* LoadedServer::view() {
   if (!view_) return nullptr;
   view_->Expire();
@@ -72,8 +69,7 @@ DataPlace LoadedServer::data() {
 }
 
 std::optional<KeyState> LoadedServer::Peek(int64_t db, std::string_view key) {
-  if (inspection_ == nullptr || inspection_->has_key(node_, db, TextOf(key)) != 0)
-    return std::nullopt;
+  if (inspection_->has_key(node_, db, TextOf(key)) != 0) return std::nullopt;
   return KeyState{};
 }
 
@@ -82,7 +78,7 @@ std::vector<std::string> LoadedServer::PeekList(std::string_view key) {
   const auto append = [](void* to, abi::Text element) {
     static_cast<std::vector<std::string>*>(to)->emplace_back(element.data, element.size);
   };
-  if (inspection_ != nullptr) inspection_->elements(node_, TextOf(key), {&elements, append});
+  inspection_->elements(node_, TextOf(key), {&elements, append});
   return elements;
 }
 

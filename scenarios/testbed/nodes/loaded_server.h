@@ -20,7 +20,6 @@ class LoadedServer final : public Server {
 
   absl::Status Start() override;
   void Stop(std::function<void()> refused) override;
-  bool keeps_all_at_end() const override;
   std::string_view release() const override { return {engine_.release.data, engine_.release.size}; }
   const NodeView* view() override;
   DataPlace data() override;

@@ -41,7 +41,7 @@ const abi::Glance& LoadedView::Glanced() const {
 
 abi::SyncFacts LoadedView::Synchronous() const {
   abi::SyncFacts facts = {};
-  if (inspection_ != nullptr) inspection_->sync_facts(node_, &facts);
+  inspection_->sync_facts(node_, &facts);
   return facts;
 }
 
@@ -99,7 +99,6 @@ const LoadedView::Copy& LoadedView::Read() const {
 
 // In place, so that a caller may keep one set while it asks for another.
 void LoadedView::ReadSyncSets() const {
-  if (inspection_ == nullptr) return;
   for (auto& [shard, set] : copy_.sets) set.members.clear();
   const auto add = [](void* to, abi::SyncMemberRow row) {
     cluster::SyncSet& set = static_cast<Copy*>(to)->sets[IdOf<cluster::ClusterShardId>(row.shard)];

@@ -83,8 +83,6 @@ class Server {
   // SIGTERM: begins an orderly end. `refused` is called within a step, when it serves on instead. Called from outside of all fibers.
   // Requires: Start returned Ok.
   virtual void Stop(std::function<void()> refused) { refused(); }
-  // What it acknowledged outlives such an end: its replicas have it, or its files.
-  virtual bool keeps_all_at_end() const { return true; }
   virtual std::string_view release() const { return kThisRelease; }
   // What this node is in its cluster, to be looked at between steps; null: in none, or not on the bus yet.
   virtual const NodeView* view() { return nullptr; }

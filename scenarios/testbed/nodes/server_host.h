@@ -51,8 +51,6 @@ class ServerHost {
   // A client is about to send SHUTDOWN, so an end with exit code 0 is no failure; or that was refused.
   void ExpectEnd(bool expected) { told_ = expected ? Told::kToEnd : Told::kNothing; }
   bool is_told_to_end() const { return told_ == Told::kToEnd; }
-  // Requires: serving().
-  bool keeps_all_at_end() const { return server_->keeps_all_at_end(); }
   // Removes what is left of a process that has ended or could not start.
   void Bury();
 

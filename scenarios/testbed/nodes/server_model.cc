@@ -207,7 +207,6 @@ class ModelServer final : public Server {
     });
   }
 
-  bool keeps_all_at_end() const override { return server_->keeps_all_at_end(); }
   std::string_view release() const override { return server_->release(); }
   const NodeView* view() override { return server_->view(); }
   DataPlace data() override { return server_->data(); }

@@ -96,7 +96,7 @@ ServerOptions NodeSet::OptionsOf(size_t node, const Scenario& scenario, const Dr
   if (cluster && node >= data_nodes &&
       node + static_cast<size_t>(scenario.fleet.neighbours) <= drawn.replicas) {
     options.emplace_back("endpoint-only", "yes");
-    // The release of the other nodes may then have no endpoints.
+    // Such a proxy is of this release, whatever the other nodes run.
     if (!has("endpoint-port")) {
       options.emplace_back(kReleaseOption, kThisRelease);
       options.emplace_back("endpoint-port", workloads::kProxyPort);
@@ -122,7 +122,8 @@ void NodeSet::PrepareFiles(const Scenario& scenario, const Drawn& drawn) {
                      (scenario.upgrade.enabled() || !drawn.Option(kReleaseOption).empty());
   const ClusterLayout layout = drawn.layout();
   const SeededConfig config(layout, ips, old_bus_nodes_, world_.PrngOf("cluster names"),
-                            drawn.SpeaksTls(), mixed ? uint16_t{1} : cluster::kNornLevel);
+                            drawn.SpeaksTls(),
+                            mixed ? cluster::kOldestNornLevel : cluster::kNornLevel);
   for (NodeNumber node = 0; node < hosts_.size(); ++node) {
     const bool is_new = node >= layout.nodes() || scenario.fleet.founds;
     const std::string nodes_conf = is_new ? "" : cluster::NodesFileText(config.FileOf(node));

@@ -151,7 +151,7 @@ void Run::AddCheckers() {
                                   .has_log = drawn_.Option("appendonly") == "yes",
                                   .search_steps_max = options_.search_steps_max});
   for (const CheckRow& row : kChecks) {
-    if (row.make != nullptr && Applies(row, scenario_) && IsEnforced(row.id, scenario_))
+    if (row.make != nullptr && row.AppliesTo(ScopeOf(scenario_)) && IsEnforced(row.id, scenario_))
       checkers_.push_back(row.make(*context_));
   }
   const auto accepts_writes = [this] {
@@ -363,12 +363,11 @@ void Run::Kill(size_t node, const sim::CrashOptions& how) {
 }
 
 void Run::Terminate(size_t node, std::function<void(bool ended)> done) {
-  const bool keeps_all = hosts()[node]->keeps_all_at_end();
-  hosts()[node]->Stop([this, node, keeps_all, done = std::move(done)](bool ended) {
+  hosts()[node]->Stop([this, node, done = std::move(done)](bool ended) {
     if (ended) {
       observer_->Died(static_cast<NodeNumber>(node),
                       SavesAtEnd(drawn_) ? FilesKeep::kAll : FilesKeep::kSome);
-      observer_->Begin(node, keeps_all ? cost::kOlderCopy : kCostOfDeath).ended = world_.now();
+      observer_->Begin(node, cost::kOlderCopy).ended = world_.now();
       for (const auto& workload : workloads_) workload->OnNodeStopped(node, true);
     }
     done(ended);

@@ -42,8 +42,7 @@ void EndFaults(Site& site) {
 }  // namespace
 
 std::string AclTextOf(const Scenario& scenario) {
-  const bool has_writer =
-      scenario.clients.varied && HasSteps(scenario) && HasRecentCommands(scenario);
+  const bool has_writer = scenario.clients.varied && HasSteps(scenario);
   return fmt::format("{}{}", kAclText, has_writer ? kWriterAclLine : "");
 }
 

@@ -17,7 +17,7 @@
 namespace norn::scenarios {
 namespace {
 
-// As `explore` of 0.5.0 wrote it, the list names no checker of a cluster.
+// The list names no checker of a cluster.
 Scenario ClusterWithSteps(const std::string& steps, const std::string& more = "") {
   return ParseScenario(R"(name = "x"
 duration = "1s"
@@ -45,12 +45,6 @@ TEST(Verdicts, AnExceptionCoversOnlyItsCheck) {
   const Scenario scenario = ClusterWithSteps("'0s send 0 PING'", "except.one_writer = 'a test'");
   EXPECT_EQ(RunWithFailure(scenario, CheckId::kOneWriter).failed_check, "");
   EXPECT_EQ(RunWithFailure(scenario, CheckId::kVoteOnce).failed_check, "vote_once");
-}
-
-TEST(Verdicts, AnExceptionOfRepliesTrueStillCoversTheChecksOfWrites) {
-  const Scenario scenario = ClusterWithSteps("'0s send 0 PING'", "except.replies_true = 'a test'");
-  EXPECT_EQ(RunWithFailure(scenario, CheckId::kLossModel).failed_check, "");
-  EXPECT_EQ(RunWithFailure(scenario, CheckId::kOneWriter).failed_check, "one_writer");
 }
 
 TEST(Verdicts, EachCheckFailsEachKindOfScenarioToWhichItApplies) {

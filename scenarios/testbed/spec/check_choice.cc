@@ -4,7 +4,6 @@
 #include <array>
 #include <string_view>
 #include <utility>
-#include "scenarios/testbed/spec/release_names.h"
 #include "scenarios/testbed/spec/workload_row.h"
 
 namespace norn::scenarios {
@@ -56,28 +55,12 @@ constexpr std::array kExaminedWithAnySteps = {
     CheckId::kOneOrder,      CheckId::kLossModel,   CheckId::kCopiesEqual,
     CheckId::kBoundedOutage, CheckId::kInnerRules,  CheckId::kShortTurns};
 
-// Files of 0.5.0 with steps know the first check by the second name.
-constexpr auto kFormerNames = std::to_array<std::pair<CheckId, std::string_view>>({
-    {CheckId::kOneOrder, "replies_true"},
-    {CheckId::kLossModel, "replies_true"},
-    {CheckId::kWaitedSurvives, "replies_true"},
-    {CheckId::kBoundedOutage, "options_hold"},
-    {CheckId::kSlotsServed, "options_hold"},
-});
-
 // A list of checks need not name these.
 bool IsImplied(CheckId check, const Scenario& scenario) {
   if (check == CheckId::kBoundedFullSyncs) return scenario.resume.forbids_full_syncs;
   return check == CheckId::kContinueAlongHistory &&
          (scenario.resume.samples || scenario.resume.forbids_full_syncs ||
           scenario.Checks("same_history_same_data"));
-}
-
-// The term history, and with it the invariants of recovery, came with 0.6.0.
-bool LacksTermHistory(const Scenario& scenario) {
-  return std::ranges::any_of(ReleasesOf(scenario), [](const std::string& release) {
-    return IsReleaseBefore(release, "0.6.0");
-  });
 }
 
 // A set comes before its parts.
@@ -115,11 +98,6 @@ std::string ScopeText(Scope kinds) {
   return text;
 }
 
-bool Applies(const CheckRow& row, const Scenario& scenario) {
-  return row.AppliesTo(ScopeOf(scenario)) &&
-         !(row.needs_this_release && LacksTermHistory(scenario));
-}
-
 const FaultRow* FirstFaultOutside(FaultSet set, const Scenario& scenario) {
   for (const FaultRow& row : kFaultRows) {
     if (!HasKind(set, row.kind) && scenario.HasFault(row.kind)) return &row;
@@ -129,14 +107,8 @@ const FaultRow* FirstFaultOutside(FaultSet set, const Scenario& scenario) {
 
 bool IsEnforced(CheckId check, const Scenario& scenario) {
   const std::string name(kChecks[static_cast<size_t>(check)].name);
-  const auto is_excepted = [&scenario](std::string_view id) {
-    return std::ranges::count(scenario.except, id, &CheckException::check) > 0;
-  };
-  if (is_excepted(name)) return false;
-  if (!HasSteps(scenario)) return scenario.Checks(name) || IsImplied(check, scenario);
-  return std::ranges::none_of(kFormerNames, [&](const auto& former) {
-    return former.first == check && is_excepted(former.second);
-  });
+  if (std::ranges::count(scenario.except, name, &CheckException::check) > 0) return false;
+  return HasSteps(scenario) || scenario.Checks(name) || IsImplied(check, scenario);
 }
 
 const CheckRow* FirstFailedCheck(const CheckTallies& tallies, const Scenario& scenario) {

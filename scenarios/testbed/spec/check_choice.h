@@ -14,8 +14,6 @@ inline bool HasSteps(const Scenario& scenario) { return (ScopeOf(scenario) & sco
 // For messages: "clusters without steps, fixed drills".
 std::string ScopeText(Scope kinds);
 
-// Tells whether the check is for that kind of scenario.
-bool Applies(const CheckRow& row, const Scenario& scenario);
 // Returns a kind of fault that the scenario has and the set has not, or null.
 const FaultRow* FirstFaultOutside(FaultSet set, const Scenario& scenario);
 

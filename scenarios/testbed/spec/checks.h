@@ -97,7 +97,6 @@ struct CheckRow {
   // Null: the observer or a workload counts in its tally.
   std::unique_ptr<Checker> (*make)(const CheckerContext&) = nullptr;
   FaultSet tolerates = kAllFaults;
-  bool needs_this_release = false;  // releases before 0.6.0 are known to fail it
 
   constexpr bool AppliesTo(Scope any) const { return (scope & any) != 0; }
 };

@@ -79,7 +79,7 @@ void CompleteScript(Scenario* scenario) {
   if (scenario->checks.empty() && !scenario->judges_all) return;
   std::vector<std::string> all;
   for (const CheckRow& row : kChecks) {
-    const bool applies = Applies(row, *scenario);
+    const bool applies = row.AppliesTo(ScopeOf(*scenario));
     if (!applies && scenario->Checks(std::string(row.name))) return;
     if (applies && IsEnforced(row.id, *scenario)) all.emplace_back(row.name);
   }
@@ -109,9 +109,7 @@ std::string DrillContradiction(const Scenario& scenario) {
   if (std::string exact = ExactRunContradiction(scenario); !exact.empty()) return exact;
   if (scenario.upgrade.enabled()) return "upgrade: is not for a drill";
   for (const CheckRow& check : kChecks) {
-    if (!scenario.Checks(std::string(check.name)) || Applies(check, scenario)) continue;
-    if (check.AppliesTo(ScopeOf(scenario)))
-      return fmt::format("checks: {} is not for releases before 0.6.0", check.name);
+    if (!scenario.Checks(std::string(check.name)) || check.AppliesTo(ScopeOf(scenario))) continue;
     return fmt::format("checks: {} does not judge the drill {}", check.name, row->name);
   }
   return "";

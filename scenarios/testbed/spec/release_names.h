@@ -9,7 +9,7 @@
 
 namespace norn::scenarios {
 
-// Returns the names in the option `release` and in `[upgrade]`, such as "0.6.0" and "this". Empty: all nodes run this release.
+// Returns the names in the option `release` and in `[upgrade]`, such as "0.7.0" and "this". Empty: all nodes run this release.
 std::set<std::string> ReleasesOf(const Scenario& scenario);
 
 // Compares two versions by their numbers. A name that is no version, such as "this", is before none.

@@ -30,11 +30,10 @@ inline constexpr Needs kEndpoints = 1U << 3;
 inline constexpr Needs kSentinel = 1U << 4;
 inline constexpr Needs kPlaintext = 1U << 5;   // it connects often, or to a server without TLS
 inline constexpr Needs kFixedNodes = 1U << 6;  // no controller adds or removes nodes
-inline constexpr Needs kServices = 1U << 7;    // release 0.4.0 or later
-inline constexpr Needs kOwnEngine = 1U << 8;
-inline constexpr Needs kKeyMove = 1U << 9;  // a step moves a slot key by key
+inline constexpr Needs kOwnEngine = 1U << 7;
+inline constexpr Needs kKeyMove = 1U << 8;  // a step moves a slot key by key
 inline constexpr Needs kRichRun =
-    1U << 10;  // it is expensive, or expects latencies below a millisecond
+    1U << 9;  // it is expensive, or expects latencies below a millisecond
 }  // namespace needs
 
 struct WorkloadRow {

@@ -21,9 +21,9 @@ ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Propagation
     Certificates, Refusals, ClusterOptions, SharedState, Metering, TypedSlots, Addresses, Seeds,
     Survival, WitnessVotes, EmptyPrimaries, LogSwitches, DataTranscripts, ServerSessions,
     ClusterSessions, SyncWindows, SyncChanges, SyncMassLoss, SyncMinimum, SyncOldNodes, SyncForced,
-    SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff, SearchUpgrade, SearchCluster,
-    SearchDefinitions, SearchFailover, SearchGraph, SearchQueries, SearchLongQueries, SeriesCluster,
-    SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script, Batches, MovingListeners;
+    SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff, SearchCluster, SearchDefinitions,
+    SearchFailover, SearchGraph, SearchQueries, SearchLongQueries, SeriesCluster, SeriesQueries,
+    ArchiveOwners, RequestSessions, LeaseSessions, Script, Batches, MovingListeners;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,
@@ -197,7 +197,6 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "drill.rounds=12 node.threads=2..4 target-sync-replicas=1 min-sync-replicas=1 cluster.node_timeout=1s..2s"},
     {.name = "sync_off", .exclusive = SyncOff, .needs = kCluster, .shards_min = 1, .replicas_min = 1, .tolerates = kNoFaults, .examines = "replies_true options_hold inner_rules", .varies_links = true, .weight = 1,
      .settings = "node.threads=1..3 enable-debug-command=yes repl-ping-replica-period=3600 cluster.node_timeout=1s..2s"},
-    {.name = "search_upgrade", .exclusive = SearchUpgrade, .needs = kCluster, .shards_min = 3, .replicas_min = 1, .tolerates = kNoFaults, .examines = "replies_true"},
     {.name = "search_cluster", .exclusive = SearchCluster, .needs = kCluster, .shards_min = 3, .replicas_min = 1, .tolerates = kNoFaults, .examines = "replies_true inner_rules", .weight = 1,
      .settings = "drill.rounds=4 drill.users_percent=50 node.threads=1..2 cluster-allow-replica-migration=no appendonly=yes|no network.latency=10us..30us network.jitter=0s..20us"},
     {.name = "search_definitions", .exclusive = SearchDefinitions, .needs = kCluster, .shards_min = 3, .tolerates = kNoFaults, .examines = "replies_true inner_rules", .weight = 1,
@@ -224,7 +223,7 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
     {.name = "documents", .concurrent = WatchDocuments, .needs = kRichRun, .weight = 2},
     {.name = "jobs", .concurrent = WatchJobs, .needs = kRichRun, .weight = 2},
     {.name = "status", .concurrent = WatchStatus, .needs = kCluster | kFixedNodes | kPlaintext, .weight = 3, .settings = "metrics-port=9121"},
-    {.name = "backups", .concurrent = WatchBackups, .final_check = CheckFinalBackup, .needs = kRichRun | kCluster | kServices | kPlaintext, .weight = 2},
+    {.name = "backups", .concurrent = WatchBackups, .final_check = CheckFinalBackup, .needs = kRichRun | kCluster | kPlaintext, .weight = 2},
     {.name = "prometheus", .concurrent = WatchPrometheus, .needs = kRichRun | kOwnEngine | kFixedNodes | kPlaintext, .weight = 2, .settings = "metrics-port=9121"},
     {.name = "endpoints", .concurrent = WatchEndpoints, .needs = kEndpoints | kPlaintext, .weight = 8},
     {.name = "pipelines", .concurrent = WatchPipelines, .needs = kEndpoints, .weight = 6},
@@ -233,7 +232,7 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
     {.name = "sentinels", .concurrent = WatchSentinels, .needs = kSentinel, .weight = 40},
     {.name = "replies", .concurrent = WatchReplies, .needs = kEndpoints | kPlaintext, .weight = 6, .settings = "cluster-databases=8"},
     {.name = "shared", .concurrent = WatchSharedConfig, .needs = kEndpoints | kPlaintext, .weight = 4},
-    {.name = "restore", .concurrent = WatchRestore, .needs = kRichRun | kCluster | kServices | kFixedNodes | kPlaintext, .weight = 1},
+    {.name = "restore", .concurrent = WatchRestore, .needs = kRichRun | kCluster | kFixedNodes | kPlaintext, .weight = 1},
     {.name = "initial", .concurrent = [](Stage&) {}, .final_check = CheckInitialData, .needs = kCluster | kPlaintext, .weight = 6},
     {.name = "guarantees", .concurrent = [](Stage&) {}, .needs = kCluster},  // spec/exact_run.h
     {.name = "moving", .concurrent = WatchMovingSlots, .needs = kEndpoints | kKeyMove, .weight = 40},

@@ -41,8 +41,7 @@ void VaryClients(Scenario* scenario) {
                (option.name == "cluster-single-shard" && option.values[0] == "yes");
       });
   Prng prng(static_cast<uint64_t>(scenario->seed) ^ 0x636c69656e7473ULL);
-  if (!has_databases && HasRecentCommands(*scenario) && prng.OneIn(2))
-    SetOption("cluster-databases", "8", &scenario->node.options);
+  if (!has_databases && prng.OneIn(2)) SetOption("cluster-databases", "8", &scenario->node.options);
 }
 
 }  // namespace norn::scenarios

@@ -28,7 +28,6 @@ struct FaultPattern {
   int weight;
   std::string_view steps;
   size_t replicas_min = 1;
-  bool needs_this_release = false;
   size_t shards = 0;  // 0: any number
 };
 
@@ -91,9 +90,9 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     {4, "NOW set P NOTICED appendonly no, SOON kill P BRIEF"},
     {6, "NOW slow-start P NOTICED|REPLACED, NOW|LATER kill|wipe R BRIEF"},
     {6, "NOW wipe|restore P BRIEF|NOTICED, NOW|SOON pause|isolate R|OTHERS NOTICED"},
-    {10, "NOW restore-volume P|R NOTICED", 1, true},
-    {4, "NOW hang-disk P LONG", 1, true},
-    {3, "NOW kill OTHERS LONG, NOW kill P LONGER", 1, true},
+    {10, "NOW restore-volume P|R NOTICED"},
+    {4, "NOW hang-disk P LONG"},
+    {3, "NOW kill OTHERS LONG, NOW kill P LONGER"},
 });
 
 constexpr auto kCrashLoopPatterns = std::to_array<FaultPattern>({
@@ -169,8 +168,7 @@ class PatternDrawer {
     int64_t total = 0;
     for (const FaultPattern& pattern : PatternsOf(context_.group)) {
       if (pattern.replicas_min >= shard_.size() ||
-          (pattern.shards != 0 && pattern.shards != context_.layout.shards) ||
-          (pattern.needs_this_release && !context_.is_this_release))
+          (pattern.shards != 0 && pattern.shards != context_.layout.shards))
         continue;
       total += pattern.weight;
       if (prng_.Between(1, total) <= pattern.weight) drawn = pattern.steps;

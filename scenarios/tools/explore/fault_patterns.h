@@ -25,7 +25,6 @@ struct PatternContext {
   ClusterLayout layout;  // with a replica in each shard, and three nodes at least
   bool has_witness = false;
   Duration node_timeout;
-  bool is_this_release = false;
 };
 
 // Returns the steps of one pattern, which begins at `start`.

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include <iterator>
-#include "absl/strings/str_split.h"
 #include "engine/base/number.h"
 #include "engine/config/table.h"
 #include "scenarios/testbed/nodes/layout.h"
@@ -19,7 +18,6 @@
 #include "scenarios/testbed/operations/steps/stage.h"
 #include "scenarios/testbed/run/fault_costs.h"
 #include "scenarios/testbed/spec/drill_rows.h"
-#include "scenarios/testbed/spec/release_names.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/tools/explore/blind_draw.h"
 #include "scenarios/tools/explore/client_draw.h"
@@ -35,19 +33,6 @@
 
 namespace norn::scenarios {
 namespace {
-
-// Tells whether `release` names one release that has endpoints, the controller and the cluster's secret.
-bool HasServices(std::string_view release) {
-  const bool is_one_version = release.find_first_not_of("0123456789.") == std::string_view::npos;
-  return is_one_version && release != "0.1.0" && release != "0.2.0" && release != "0.3.0";
-}
-
-// Tells whether one of the releases, which blanks separate, is older than the term history and the invariants of recovery.
-bool LacksTermHistory(const std::string& releases) {
-  const std::vector<std::string> names = absl::StrSplit(releases, ' ', absl::SkipEmpty());
-  return std::ranges::any_of(
-      names, [](const std::string& name) { return IsReleaseBefore(name, "0.6.0"); });
-}
 
 std::string MixedReleases() { return fmt::format("{} {}", kLastRelease, kThisRelease); }
 
@@ -144,7 +129,7 @@ class ScenarioDrawer {
   ScenarioDrawer(uint64_t seed, std::string_view release)
       : prng_(seed ^ 0x6578706c6f7265ULL),
         mixed_(MixesReleases(seed, release)),
-        fleet_((release.empty() || HasServices(release)) && seed % kFleetOneIn == kFleetRest),
+        fleet_(seed % kFleetOneIn == kFleetRest),
         release_(mixed_ ? MixedReleases() : std::string(release)) {
     scenario_.name = fmt::format("explored_{}", seed);
     scenario_.description = "drawn by norn-sim explore";
@@ -228,7 +213,7 @@ class ScenarioDrawer {
     scenario_.node.threads = {1, prng_.OneIn(20) ? 16 : prng_.Between(1, 3)};
     DrawKnobs();
     DrawAccess();
-    if (has_services_ && layout_.shards > 0) DrawService();
+    if (layout_.shards > 0) DrawService();
     // Every fourth client opens a connection for each command, and with TLS that takes minutes.
     scenario_.clients.count = One(tls_              ? 4
                                   : prng_.OneIn(10) ? prng_.Between(13, 60)
@@ -383,8 +368,8 @@ class ScenarioDrawer {
     return (layout_.shards > 0 ? needs::kCluster : needs::kStandalone) |
            given(promised_, needs::kSynchronous) | given(endpoints_, needs::kEndpoints) |
            given(sentinel_, needs::kSentinel) | given(!tls_, needs::kPlaintext) |
-           given(!fleet_, needs::kFixedNodes) | given(has_services_, needs::kServices) |
-           given(own_engine_, needs::kOwnEngine) | given(moves, needs::kKeyMove);
+           given(!fleet_, needs::kFixedNodes) | given(own_engine_, needs::kOwnEngine) |
+           given(moves, needs::kKeyMove);
   }
 
   // A lean scenario gets at most one, and only a cheap one.
@@ -403,7 +388,7 @@ class ScenarioDrawer {
     }
   }
 
-  // What releases before 0.4.0 lack: the secret, one shard as a single server, and endpoints.
+  // Draws the secret, one shard as a single server, and endpoints.
   void DrawService() {
     secret_ = prng_.OneIn(3) || fleet_;
     if (secret_) SetOption("cluster-secret", "the secret of this scenario");
@@ -606,7 +591,7 @@ class ScenarioDrawer {
         at = at + Span(Duration::Micros(5), Duration::Seconds(1));
       }
     }
-    if ((has_services_ || has_term_history_) && !planned_) {
+    if (!planned_) {
       if (prng_.OneIn(3)) DrawInjectedFaults(steps);
       const bool may_fail_over = layout_.replicas > 0 && layout_.nodes() >= 3;
       if (may_fail_over && prng_.OneIn(fleet_ ? 8 : 2)) DrawLongFault(steps);
@@ -619,8 +604,7 @@ class ScenarioDrawer {
     PatternContext context{.group = group_,
                            .layout = layout_,
                            .has_witness = scenario_.drill.witness,
-                           .node_timeout = Duration::Nanos(scenario_.cluster.node_timeout_ns.low),
-                           .is_this_release = has_term_history_};
+                           .node_timeout = Duration::Nanos(scenario_.cluster.node_timeout_ns.low)};
     std::vector<ScriptStep> steps =
         DrawFaultPattern(context, Span(Duration::Millis(200), Duration::Millis(1500)), prng_);
     // The survivors of a forced recovery have other roles than the patterns expect.
@@ -646,10 +630,6 @@ class ScenarioDrawer {
     std::vector<ScriptStep> steps = group_ == PatternGroup::kBlind   ? DrawBlindSteps()
                                     : profile_ == Profile::kPatterns ? DrawPatterns()
                                                                      : DrawBursts();
-    // Releases before 0.6.0 count a time without a quorum as the age of a replica's data.
-    const auto is_long = [](const ScriptStep& step) { return step.lasts > Duration::Seconds(10); };
-    if (!has_term_history_ && std::ranges::count_if(steps, is_long) > 1)
-      SetOption("cluster-replica-validity-factor", "0");
     std::ranges::stable_sort(steps, {}, &ScriptStep::at);
     for (const ScriptStep& step : steps) scenario_.drill.steps.push_back(StepText(step));
   }
@@ -660,8 +640,6 @@ class ScenarioDrawer {
   const std::string release_;
   const bool own_engine_ =
       release_.empty();  // a loaded one shows no marks, and gets no certificates
-  const bool has_services_ = own_engine_ || HasServices(release_);
-  const bool has_term_history_ = !LacksTermHistory(release_);
   Scenario scenario_;
   Profile profile_ = Profile::kRich;
   PatternGroup group_ = PatternGroup::kFailover;

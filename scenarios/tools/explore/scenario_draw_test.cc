@@ -115,23 +115,12 @@ TEST(DrawScenario, DrawsCompressionAtTheStartAndAtRunTime) {
   }
 }
 
-TEST(DrawScenario, DrawsNothingNewForEarlierReleases) {
-  for (uint64_t seed = 1; seed <= 200; ++seed) {
-    const std::string old = ScenarioText(DrawScenario(seed, "0.3.0"));
-    for (const char* word :
-         {"endpoint-port", "cluster-secret", "cluster-single-shard", "rekey", "value-compression",
-          "debug-compress-all", "crash-loop", "force-recovery"}) {
-      EXPECT_EQ(old.find(word), std::string::npos) << old;
-    }
-  }
-}
-
 TEST(DrawScenario, AThirdOfTheSeedsAreExactRunsWithTheDefaultNodeTimeout) {
   int exact = 0;
   std::set<Act> acts;
   for (uint64_t seed = 1; seed <= 600; ++seed) {
     const Scenario scenario = DrawScenario(seed);
-    EXPECT_FALSE(IsExactRun(DrawScenario(seed, "0.6.0")));
+    EXPECT_FALSE(IsExactRun(DrawScenario(seed, "0.7.0")));
     if (!IsExactRun(scenario)) continue;
     ++exact;
     EXPECT_NE(ScenarioText(scenario).find("cluster-node-timeout = \"default\""), std::string::npos);
@@ -143,7 +132,7 @@ TEST(DrawScenario, AThirdOfTheSeedsAreExactRunsWithTheDefaultNodeTimeout) {
                             Act::kSwitch, Act::kBlockExecutor, Act::kBlip}));
 }
 
-TEST(DrawScenario, MixedReleasesGetTheChecksOfRecoveryAndAllFaultsButTheKnownOnes) {
+TEST(DrawScenario, MixedReleasesGetTheChecksOfRecoveryAndAllFaults) {
   std::set<Act> acts;
   bool has_endless_fault = false;
   for (uint64_t seed = 8; seed <= 8000; seed += 8) {
@@ -154,15 +143,12 @@ TEST(DrawScenario, MixedReleasesGetTheChecksOfRecoveryAndAllFaultsButTheKnownOne
     for (const std::string& line : scenario.drill.steps) {
       acts.insert(ParseStep(line)->act);
       has_endless_fault |= ParseStep(line)->lasts == kForever;
-      EXPECT_EQ(line.find("FORGET"), std::string::npos) << seed;
     }
   }
   for (const Act act : {Act::kPower, Act::kWipe, Act::kRestore, Act::kMove, Act::kSlowStart,
                         Act::kRestoreVolume, Act::kHangDisk, Act::kFault})
     EXPECT_TRUE(acts.contains(act)) << kActRows[static_cast<size_t>(act)].name;
   EXPECT_TRUE(has_endless_fault);
-  EXPECT_FALSE(acts.contains(Act::kForget));
-  EXPECT_FALSE(DrawScenario(1, "0.5.0 this").Checks("position_true"));
 }
 
 TEST(DrawScenario, MixesReleasesInSomeClustersUnlessOneIsNamed) {
@@ -174,7 +160,7 @@ TEST(DrawScenario, MixesReleasesInSomeClustersUnlessOneIsNamed) {
   for (uint64_t seed = 1; seed <= 160; ++seed) {
     const Scenario scenario = DrawScenario(seed);
     EXPECT_EQ(release_of(scenario), MixesReleases(seed) ? std::string(kLastRelease) + " this" : "");
-    EXPECT_EQ(release_of(DrawScenario(seed, "0.2.0")), "0.2.0");
+    EXPECT_EQ(release_of(DrawScenario(seed, "0.7.0")), "0.7.0");
     mixed += MixesReleases(seed) && scenario.cluster.shards.low > 0 ? 1 : 0;
   }
   EXPECT_EQ(mixed, 10);

@@ -149,14 +149,10 @@ bool Availability::Reaches(NodeNumber one, NodeNumber other) const {
 bool Availability::ReachesQuorum(NodeNumber from, Voters voters) const {
   const NodeView& view = *seen_.view(from);
   const int64_t born_by_ns = seen_.now_ns() - view.node_timeout().ns;
-  // A replica of 0.1.0 or 0.2.0 does not ask a primary that is back but still marked failed.
-  const std::string& release = seen_.host(from).release();
-  const bool skips_failed = !view.self().is_primary() && (release == "0.1.0" || release == "0.2.0");
   uint32_t votes = 0;
   for (const auto& [id, node] : view.nodes()) {
     const std::optional<NodeNumber> number = seen_.NumberOf(id);
     if (!number || seen_[*number].born_ns > born_by_ns) continue;
-    if (skips_failed && node.health == cluster::Health::kFailed) continue;
     if (!Reaches(from, *number) || !CanFindEachOther(seen_, from, *number)) continue;
     if (voters == Voters::kAll || Admits(*number, from)) votes += view.VotesOf(node);
   }

@@ -46,7 +46,7 @@ TEST_F(EmptyReplica, NeedNotLeadWithSynchronousReplicationOrAnEarlierRelease) {
   EXPECT_FALSE(MustLead(kReplica));
   Host(kPrimary).SetOption("target-sync-replicas", "0");
   EXPECT_TRUE(MustLead(kReplica));
-  Host(4).SetOption(std::string(kReleaseOption), "0.6.0");
+  Host(4).SetOption(std::string(kReleaseOption), "0.7.0");
   EXPECT_FALSE(MustLead(kReplica));
 }
 

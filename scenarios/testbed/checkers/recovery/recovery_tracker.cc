@@ -8,18 +8,12 @@ namespace norn::scenarios {
 std::vector<RecoveryTracker::Win> RecoveryTracker::Look() {
   const SeenCluster& seen = observer_.seen();
   std::vector<Win> wins;
-  if (is_blind_) return wins;
   for (NodeNumber node = 0; node < nodes_.size(); ++node) {
     NodeState& state = nodes_[node];
     const ServerHost& host = seen.host(node);
     if (state.life != host.deaths())
       state = {.life = host.deaths(), .died_at = host.now(), .recovering = true, .followed = ""};
     if (!seen.Runs(node)) continue;
-    if (host.release() != kThisRelease && !host.Peek(0, "")) {
-      is_blind_ = true;
-      last_wins_.clear();
-      return {};
-    }
     const bool was_primary = std::exchange(state.is_primary, seen[node].primary_with_slots);
     if (!state.is_primary) {
       if (was_primary) state.demoted_at = host.now();

@@ -49,7 +49,6 @@ class RecoveryTracker {
   bool WasForced(NodeNumber node) const;
 
   Observer& observer_;
-  bool is_blind_ = false;
   std::vector<NodeState> nodes_;
   std::map<cluster::ClusterShardId, Win> last_wins_;
 };

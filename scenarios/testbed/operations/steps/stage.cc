@@ -155,11 +155,6 @@ Words Stage::NextChatter() {
   // On the normal port a flush overrides the shared libraries and scripts of one node.
   const bool flushes = words.size() > 1 && words[1] == "FLUSH";
   if (flushes && HasWatcher(site, "shared")) words[1] = "HELP";
-  // An earlier release would not start with such a user, or with a role, in its files.
-  if (!site.Option(kReleaseOption, "").empty()) {
-    if (words.back().starts_with("rate=")) words.pop_back();
-    if (words.size() > 1 && words[1] == "SETROLE") words[1] = "GETROLE";
-  }
   if (words.size() > 1 && words[1] == "UNBLOCK") unblocked_at = site.Now();
   return words;
 }

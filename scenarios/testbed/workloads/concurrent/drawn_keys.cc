@@ -48,7 +48,6 @@ DrawnKeys::DrawnKeys(Stage& stage) : stage_(stage), site_(stage.site) {
       scenario.drill.knobs.empty() && !scenario.fleet.enabled() && site_.prng().OneIn(4);
   // A limit on documents would refuse the writes to a JSON key.
   choices_.recent_types =
-      HasRecentCommands(scenario) &&
       ParseInt64(site_.Option("json.max-path-limit", "128")) >= kJsonDepthMin &&
       ScenarioText(scenario).find("json.max-document-size") == std::string::npos;
 }

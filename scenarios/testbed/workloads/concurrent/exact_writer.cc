@@ -8,7 +8,6 @@
 
 #include "scenarios/testbed/nodes/data_delays.h"
 #include "scenarios/testbed/operations/node_roles.h"
-#include "scenarios/testbed/spec/release_names.h"
 #include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 
@@ -107,7 +106,6 @@ class ExactWriter {
   }
 
   ListWrite DrawFirst() {
-    if (UsesEndpoint() && delays_scripts_) return PlainWrite();
     if (!drawn_key_) return DrawListWrite(stage_, tag_);
     return stage_.drawn_keys->BeginWrite(*drawn_key_, stage_.drawn_keys->DrawForm());
   }
@@ -157,11 +155,7 @@ class ExactWriter {
   const StepBounds& bounds_;
   const size_t tag_;
   const std::string endpoint_port_;  // "": the writer follows redirects
-  // Before 0.7.0 an endpoint holds the first EVAL of a script until a node that has ended is declared failed.
-  const bool delays_scripts_ =
-      std::ranges::any_of(ReleasesOf(site_.scenario()),
-                          [](const std::string& name) { return IsReleaseBefore(name, "0.7.0"); });
-  size_t node_;  // the last that NextAddress returned
+  size_t node_;                      // the last that NextAddress returned
   Router router_;
   std::optional<size_t> drawn_key_;  // of the present write; nullopt: it goes to the list
 };

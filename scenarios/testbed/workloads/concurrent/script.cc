@@ -45,9 +45,6 @@ bool ShowsAbility(const Site& site) {
   if (!site.is_cluster() || may_hide_sets) return false;
   return std::ranges::none_of(site.settings().options, [&site](const auto& option) {
     if (option.first == "maxmemory") return !site.scenario().fleet.enabled();
-    // With the factor 0 no replica is too old to be elected.
-    if (option.first == "cluster-replica-validity-factor" && option.second == "0")
-      return site.Option(kReleaseOption, kThisRelease) != kThisRelease;
     return (CostOfOption(option.first) & cost::kOutage) != 0 &&
            std::ranges::count(kVisibleOptions, option.first) == 0;
   });

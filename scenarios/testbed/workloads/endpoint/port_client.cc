@@ -155,9 +155,6 @@ std::vector<Reply> PortClient::TakePushes() { return std::exchange(pushes_, {});
 void JudgeUndisturbed(Stage& stage, const Commands& commands, const Answer& answer) {
   if (!stage.only_planned) return;
   const std::string_view got = answer.answered() ? answer.error() : "no reply";
-  // endpoint-commands.md: an older owner's redirect cannot be told from a script's own error.
-  const bool old_owners = stage.site.Option(kReleaseOption, kThisRelease) != kThisRelease;
-  if (old_owners && commands.back()[0] == "EVAL" && ErrorCode(got) == "UNCOMMITTED") return;
   stage.site.Judge(CheckId::kOptionsHold,
                    got.empty()
                        ? ""

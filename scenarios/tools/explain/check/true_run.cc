@@ -29,7 +29,6 @@ class CopiedServer final : public Server {
 
   absl::Status Start() override { return server_->Start(); }
   void Stop(std::function<void()> refused) override { server_->Stop(std::move(refused)); }
-  bool keeps_all_at_end() const override { return server_->keeps_all_at_end(); }
   std::string_view release() const override { return server_->release(); }
   const NodeView* view() override { return server_->view(); }
   DataPlace data() override { return server_->data(); }
