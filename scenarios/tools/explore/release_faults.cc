@@ -1,16 +1,41 @@
 #include "scenarios/tools/explore/release_faults.h"
 
+#include <algorithm>
+#include <array>
 #include <string>
 #include <vector>
 
 #include "scenarios/testbed/spec/release_names.h"
 
 namespace norn::scenarios {
+namespace {
 
-std::span<const KnownFault> KnownFaults() {
-  static const std::vector<KnownFault> kFaults = {};
-  return kFaults;
+// A refused connection counts as the death of the process, so two primaries write.
+bool RefusesConnections(const ScriptStep& step, const Scenario& /*scenario*/) {
+  return step.act == Act::kFirewall && std::ranges::any_of(step.words, [](const std::string& word) {
+           return word == "reset" || word == "reject" || word == "close";
+         });
 }
+
+// A primary asks for its lease only on links that it has made.
+bool ClosesBusPort(const ScriptStep& step, const Scenario& /*scenario*/) {
+  return step.act == Act::kFirewall && step.words.back() == "bus";
+}
+
+// A clone is taken for its original.
+bool StartsClone(const ScriptStep& step, const Scenario& /*scenario*/) {
+  return step.act == Act::kClone;
+}
+
+constexpr auto kKnownFaults = std::to_array<KnownFault>({
+    {"0.8.0", RefusesConnections},
+    {"0.8.0", ClosesBusPort},
+    {"0.8.0", StartsClone},
+});
+
+}  // namespace
+
+std::span<const KnownFault> KnownFaults() { return kKnownFaults; }
 
 Scenario WithoutKnownFaults(Scenario scenario, std::span<const KnownFault> faults) {
   for (const std::string& release : ReleasesOf(scenario)) {
