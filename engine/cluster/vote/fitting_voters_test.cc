@@ -33,7 +33,7 @@ class OneView {
   void FailedSince(int node, int64_t ms) { view_.SetHealth(Node(node), Health::kFailed, At(ms)); }
   VoterTable Fitting() const { return {.version = 1, .entries = FittingVoters(view_, At(kNowMs))}; }
   VoterTable TableOfNodesUp() const {
-    VoterTable table{.version = 1};
+    VoterTable table{.version = 1, .entries = {}};
     uint32_t primaries = 0;
     for (const auto& [id, node] : view_.nodes()) {
       if (node.health != Health::kUp) continue;
