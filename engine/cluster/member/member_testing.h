@@ -203,6 +203,11 @@ class MemberRoom {
       busy = false;
       for (auto& [node, place] : places_) {
         if (!place.up || !place.member) continue;
+        if (!place.member->clones().told_by().empty()) {  // the server exits then
+          Stop(node);
+          busy = true;
+          continue;
+        }
         for (MemberAction& action : place.member->TakeActions()) {
           place.todo.push_back(std::move(action));
         }
