@@ -170,6 +170,8 @@ TEST(Member, WhoMissedAVerdictIsToldWhenItSuspects) {
   ASSERT_EQ(room.Of(1).view().Find(Node(3))->health, Health::kFailed);
   const LinkId link = room.Visit(1, "10.0.0.2");
   BusMessage news = BeatFrom(2, Heartbeat::Kind::kPing);
+  news.header->norn_level = kNornLevel;
+  news.header->boot = room.Of(2).boot();
   news.body =
       NornBody{EncodeNornNews(Suspicions{.failing = {Node(1), Node(2), Node(3)}, .up = {}})};
   const size_t before = room.PlaceOf(1).sent.size();

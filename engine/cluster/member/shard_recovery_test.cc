@@ -182,10 +182,10 @@ TEST_F(RecoveryRules, AReplicaThatLacksWritesWaitsForAPrimaryThatLoads) {
 
 class NodeThatDiesInItsLoad : public RecoveryRules {
  protected:
-  // The node is started again at once, so that no connection to it is refused twice.
+  // The node is started again at once, so that no connection to it is refused twice. After a load it dies before it can lead.
   bool LeadsDuringRestarts(int leader, int dying, StreamOffset offset, bool loading = true) {
     for (int start = 0; start < 12; ++start) {
-      if (Leads(leader, 600)) return true;
+      if (Leads(leader, loading ? 600 : 300)) return true;
       room_.Stop(dying);
       StartAt(dying, offset, loading);
     }

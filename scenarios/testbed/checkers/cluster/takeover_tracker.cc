@@ -207,7 +207,8 @@ void TakeoverTracker::Continue(NodeNumber node) {
     if (!std::exchange(record.elected, true)) {
       takeover.counts = true;
       for (const NodeNumber member : takeover.members) {
-        if (!takeover.is_restart() || !HasLeftoverSnapshot(seen_, disruptions_, member)) continue;
+        // A restart undoes CONFIG SET, so earlier steps do not decide whether the member's snapshot is a leftover.
+        if (!takeover.is_restart() || !HasLeftoverSnapshot(seen_, Disruptions(), member)) continue;
         takeover.outranked.push_back(member);
         std::erase(takeover.candidates, member);
       }
