@@ -17,8 +17,8 @@
 namespace norn {
 namespace {
 
-// After a failed save, how long the save points wait before the next try.
-constexpr int64_t kRetryS = 5;
+// The time from the end of a failed save to the next try.
+constexpr Duration kRetryPause = Duration::Seconds(5);
 // After a requested save: this, or twice as long as the last save took.
 constexpr Duration kSoonSavePauseMin = Duration::Seconds(1);
 
@@ -127,7 +127,9 @@ void SnapshotSaver::NoteSaveEnded(const absl::Status& status, Instant began) {
   } else if (!absl::IsCancelled(status)) {
     failed_save_ = saves_;
     save_error_ = status;
-    next_save_retry_ = now + Duration::Seconds(kRetryS);
+    next_save_retry_ = now + kRetryPause;
+  } else if (broken()) {
+    next_save_retry_ = now + kRetryPause;  // or a cancelled retry would begin again at once
   }
 }
 
@@ -197,7 +199,7 @@ void SnapshotSaver::Begin() {
   CHECK(!saving_);
   saving_ = true;
   save_scheduled_ = cancel_save_ = false;
-  last_try_unix_s_ = save_began_unix_s_ = context_.UnixSeconds();
+  save_began_unix_s_ = context_.UnixSeconds();
   ++saves_;
   context_.logger().Notice("Background saving started");
   SpawnFiber(context_.env().executor(), [this] {
@@ -235,7 +237,6 @@ uint64_t SnapshotSaver::UnsavedChanges() const {
 bool SnapshotSaver::SavePointReached() const {
   const uint64_t changes = UnsavedChanges();
   const int64_t now_s = context_.UnixSeconds();
-  if (!last_bgsave_ok_ && now_s - last_try_unix_s_ <= kRetryS) return false;
   for (const config::SavePoint& point : options().save) {
     const bool old_enough = now_s - last_save_unix_s_ > point.seconds;
     if (changes >= static_cast<uint64_t>(point.changes) && changes > 0 && old_enough) {
@@ -246,8 +247,11 @@ bool SnapshotSaver::SavePointReached() const {
   return false;
 }
 
+// A failed save is repeated without waiting for a save point, because MISCONF refuses the writes that would reach one.
+// Valkey: it waits for a save point.
 void SnapshotSaver::BeginIfDue() {
-  if (save_scheduled_ || SavePointReached()) Begin();
+  const bool may_retry = !options().save.empty() && context_.Now() >= next_save_retry_;
+  if (save_scheduled_ || (broken() ? may_retry : SavePointReached())) Begin();
 }
 
 // ---- requests ----

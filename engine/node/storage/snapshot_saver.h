@@ -1,6 +1,7 @@
 #pragma once
 // Writes the node's snapshot file, one save at a time, and knows when the next is due: because it was scheduled, a save point is
-// reached, or it was requested for data that has no other durable copy. The caller decides whether other work must end first.
+// reached, the last one failed, or it was requested for data that has no other durable copy. The caller decides whether other work must
+// end first.
 //
 // Saves are numbered from 1, in the order in which they begin.
 //
@@ -54,7 +55,7 @@ class SnapshotSaver {
   // ---- in the background; each Begin requires !saving() ----
   void Begin();
   void Schedule() { save_scheduled_ = true; }
-  // If a save is scheduled, or a save point is reached.
+  // If a save is scheduled, a save point is reached, or a node with save points has paused long enough after a failed save.
   void BeginIfDue();
   // If a request is open, and the pause after the last requested or failed save is over.
   void BeginIfRequested();
@@ -125,7 +126,6 @@ class SnapshotSaver {
   bool file_has_replaced_data_ = false;
 
   int64_t last_save_unix_s_ = 0;
-  int64_t last_try_unix_s_ = 0;
   int64_t save_began_unix_s_ = 0;
   bool last_bgsave_ok_ = true;
   int64_t last_bgsave_s_ = -1;

@@ -366,7 +366,7 @@ void InjectedFault::Recover(size_t node) {
     });
   }
   if (row_.scope != FaultScope::kDisk) return;
-  // operations.md: after a failed snapshot a node refuses writes until one succeeds.
+  // A node refuses writes until a snapshot succeeds. This one spares it the pause before its own retry, which 0.7.0 lacks.
   Caller caller(site_, kOrderTimeout);
   if (caller.Info(node, "persistence", "rdb_last_bgsave_status") == "err") {
     caller.Ask(node, "BGSAVE SCHEDULE");

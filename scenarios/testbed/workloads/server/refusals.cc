@@ -10,6 +10,8 @@ namespace {
 
 // The log is tried again, and replicas are counted, once a second.
 constexpr Duration kNoticedWithin = Duration::Millis(2500);
+// A server with save points repeats a failed save after this pause.
+constexpr Duration kSaveRetryPause = Duration::Seconds(5);
 
 class RefusalsDrill {
  public:
@@ -65,22 +67,37 @@ class RefusalsDrill {
     site_.Sleep(Duration::Millis(10));
   }
 
+  // Sleeps, and checks whether node 0 begins a save meanwhile.
+  void ExpectSaveWithin(Duration time, bool expected) {
+    const std::string before = admin_.Info("persistence", "rdb_saves");
+    site_.Sleep(time);
+    const bool began = admin_.Info("persistence", "rdb_saves") != before;
+    const std::string_view complaint =
+        expected ? "node0 does not repeat a failed save" : "node0 begins a save that is not due";
+    site_.Judge(CheckId::kOptionsHold, std::string(began == expected ? "" : complaint));
+  }
+
   void FullDisk() {
     const bool saves = !logs_ || site_.prng().OneIn(2);
-    const bool stops = !site_.Option("save", "").empty() &&
-                       site_.Option("stop-writes-on-bgsave-error", "yes") == "yes";
+    const bool has_save_points = !site_.Option("save", "").empty();
+    const bool stops =
+        has_save_points && site_.Option("stop-writes-on-bgsave-error", "yes") == "yes";
     site_.SetDiskFull(0, true);
     site_.SetCause(0, "MISCONF", logs_ || stops);
     Link first(site_, 0);  // its reply may wait for the log
     first.Send({write_});
     if (saves) Save();
-    site_.Sleep(kNoticedWithin);
+    ExpectSaveWithin(kNoticedWithin, false);
     if (logs_ || stops) ExpectRefused(0, write_, "MISCONF");
     if (!logs_ && !stops) ExpectServed(0, write_);
     ExpectServed(0, {"GET", write_[1]});
     site_.SetDiskFull(0, false);
+    if (site_.is_cluster() && saves && stops) {
+      Save();  // before the retry, node 0 would have refused writes for a node timeout and given way
+    } else {
+      ExpectSaveWithin(kSaveRetryPause + kNoticedWithin, saves && has_save_points);
+    }
     first.Read(write_);
-    if (saves) Save();
     site_.Sleep(kNoticedWithin);
     site_.SetCause(0, "MISCONF", false);
   }
