@@ -476,8 +476,8 @@ class House(PlantedTree):
         self.plant("server/manual/README.md", "# The manual\n\nNew here?\n\n- [Install](install.md)\n")
         self.plant("server/manual/install.md", "# Install\n")
         self.assert_clean(check_house.check)
-        self.plant("server/manual/undo.md", "# Undo\n")
-        self.assert_found(check_house.check, "server/manual/README.md: does not list undo.md")
+        self.plant("server/manual/backup.md", "# Backup\n")
+        self.assert_found(check_house.check, "server/manual/README.md: does not list backup.md")
 
     def test_a_stranger_in_the_root_is_found(self):
         self.plant("notes.txt", "x\n")

@@ -40,11 +40,8 @@ class Guides(GuideCase):
     def test_backup(self):
         self.assertEqual(re.findall(r"Restored (\d+) keys", self.play("backup.md")), ["2", "1", "2"])
 
-    def test_archive(self):
-        self.assertIn("Restored 2 keys", self.play("archive.md"))
-
-    def test_undo(self):
-        self.assertEqual(re.findall(r"Restored (\d+) keys", self.play("undo.md")), ["2", "2", "3"])
+    def test_archive_and_undo(self):
+        self.assertEqual(re.findall(r"Restored (\d+) keys", self.play("archive.md")), ["2", "2", "3"])
 
     def test_upgrade(self):
         reader = self.guide("upgrade.md")
@@ -62,12 +59,10 @@ class Guides(GuideCase):
         self.assertAlmostEqual(number(r"(\d+) bytes for each key", output), 1070, delta=70)
         self.assertGreater(number(r"evicted_keys:(\d+)", output), 10000)
 
-    def test_compression(self):
-        output = self.play("compression.md")
+    def test_compression_and_values_on_ssd(self):
+        output = self.play("capacity.md")
         self.assertLess(number(r"compressed_stored_bytes:(\d+)", output), number(r"compressed_plain_bytes:(\d+)", output) / 2)
-
-    def test_tiering(self):
-        self.assertAlmostEqual(number(r"tier_cold_values:(\d+)", self.play("tiering.md")), 17000, delta=1000)
+        self.assertAlmostEqual(number(r"tier_cold_values:(\d+)", output), 17000, delta=1000)
 
     def test_metering(self):
         self.play("metering.md")

@@ -29,7 +29,7 @@ class Guides(GuideCase):
         self.assertIn('"paid"', self.play("shard.md", replace=directories))
 
     def test_synchronous_replication_goes_on_and_off(self):
-        reader = self.guide("durability.md")
+        reader = self.guide("guarantees.md")
         reader.run(until="Switch it off")
         self.assertEqual(ask(reader, 7001, "SET", "k", "v"), "OK")
         self.assertEqual(ask(reader, 7002, "DBSIZE"), 1)

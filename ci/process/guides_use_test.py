@@ -12,9 +12,6 @@ class Guides(GuideCase):
     def test_search(self):
         self.play("search.md")
 
-    def test_full_text_search(self):
-        self.play("full-text.md")
-
     def test_time_series(self):
         self.play("timeseries.md")
 

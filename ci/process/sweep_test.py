@@ -109,7 +109,7 @@ class UnchangedSuites(SweepCase):
     def test_node_with_the_command_of_the_manuals_ci_job(self) -> None:
         install_client()
         shutil.copy(os.path.join(EXAMPLES, "invoices.test.js"), self.folder)
-        page = pathlib.Path(ROOT, "server", "manual", "sweep.md").read_text(encoding="utf-8")
+        page = pathlib.Path(ROOT, "server", "manual", "testbed-reference.md").read_text(encoding="utf-8")
         steps = yaml.safe_load(re.findall(r"```yaml\n(.*?)```", page, re.S)[0])["jobs"]["sweep"]["steps"]
         line = next(step["run"] for step in steps if "--sweep" in step.get("run", "")).replace("npm test", "node invoices.test.js")
         (self.folder / "sweep-accepted.txt").write_text("lost reply | INCR invoices | AssertionError\n")
@@ -256,7 +256,7 @@ class Action(SweepCase):
     def setUp(self) -> None:
         super().setUp()
         self.action = yaml.safe_load(pathlib.Path(ACTION, "action.yml").read_text(encoding="utf-8"))
-        page = pathlib.Path(ROOT, "server", "manual", "sweep.md").read_text(encoding="utf-8")
+        page = pathlib.Path(ROOT, "server", "manual", "testbed-reference.md").read_text(encoding="utf-8")
         self.steps_of_manual = yaml.safe_load(re.findall(r"```yaml\n(.*?)```", page, re.S)[1])
 
     def step(self, inputs: dict[str, object], code: int) -> str:

@@ -1,4 +1,4 @@
-"""Synchronous replication with real processes, as server/manual/durability.md describes it."""
+"""Synchronous replication with real processes, as server/manual/guarantees.md describes it."""
 
 import glob
 import os

@@ -21,7 +21,7 @@ which give it passwords, certificates and the settings for S3. A file keeps a pa
 `norn-server --status --help` explains the flags of that tool, and the other tools have `--help` too.
 
 `--status`, `--backup`, `--restore` and `--compare` connect to servers. Their `ADDRESS` is `HOST:PORT`, `unix:///PATH`, or a URL such as
-`redis://USER:PASSWORD@HOST:PORT` with the scheme `redis`, `valkey`, `rediss` or `valkeys`. See [Passwords and TLS](backup.md#passwords-and-tls).
+`redis://USER:PASSWORD@HOST:PORT` with the scheme `redis`, `valkey`, `rediss` or `valkeys`. See [Logins of the tools](access.md#logins-of-the-tools).
 
 `norn-sim --version` prints the release. `norn-sim help VERB` prints the flags of one verb, and `norn-sim help keys` the keys of scenario files.
 """

@@ -21,7 +21,7 @@ constexpr std::array<std::string_view, 5> kOfService = {"CLUSTERDOWN", "READONLY
 
 double Seconds(int64_t ns) { return static_cast<double>(ns) / 1e9; }
 
-// durability.md: a silent member is removed from the in-sync set within this.
+// guarantees.md: a silent member is removed from the in-sync set within this.
 constexpr Duration kRemovalWithin = Duration::Seconds(1);
 // guarantees.md: a killed primary whose host is up is replaced within this, whatever the node timeout is.
 constexpr Duration kKillNoticedWithin = Duration::Seconds(1);

@@ -280,7 +280,7 @@ class ExactSteps {
     return caught_up ? "" : "lacks writes of its primary";
   }
 
-  // An operator asks the same (durability.md). A replica that has just loaded its files may have all writes, but no link yet.
+  // An operator asks the same (guarantees.md). A replica that has just loaded its files may have all writes, but no link yet.
   std::string_view ObstacleInSyncSet(size_t node) {
     if (!IsDataHost(site_.host(node))) return "";
     const std::string info = caller_.Ask(node, "INFO replication").text();
