@@ -2,10 +2,11 @@
 
 The ordinary case: 50 connections stay open and send no pipelines, and a row names the settings of norn. For CPU time the clients share a core
 with the server, 16 requests arrive for each wake-up, and the servers take 41 turns each. For latency the clients poll on a core of their own,
-in 9 turns. The limit is a server that only answers, on the same event loop. Snapshots are off. A full cache has 64 MB and allkeys-lru.
+in 9 turns. The limit is a server that only answers, on the same event loop; its column has the median of the ratios of neighbouring turns.
+Snapshots are off. A full cache has 64 MB and allkeys-lru.
 
 Other CPU times and resident memory: norn has 16 threads, as on a machine with 16 cores. The servers take 11 turns each. The table has the medians,
-and the median of the ratios of neighbouring turns. Small keys get 50 clients of redis-benchmark. No snapshot runs during a measurement.
+and their quotient. Small keys get 50 clients of redis-benchmark. No snapshot runs during a measurement.
 
 Faults: each run has a new cluster of three primaries with a replica each, in network namespaces, with default threads. Four clients send
 up to 100 writes a second in all to one primary, until it is killed or its host drops all packets. It does not return. Four more clients
@@ -99,7 +100,7 @@ def table_line(row: Row, other: str) -> str:
     ours, theirs = row.samples["norn"], row.samples[other]
     if row.is_cost and min(ours + theirs) <= 0:
         raise SystemExit(f"compare: {row.title}: a sample is not positive: {row.samples}")
-    ratio = f"{median_ratio(ours, theirs):.2f}" if row.is_cost else ""
+    ratio = f"{statistics.median(ours) / statistics.median(theirs):.2f}" if row.is_cost else ""
     return f"| {row.title} | {cell(ours)} | {cell(theirs)} | {ratio} |"
 
 

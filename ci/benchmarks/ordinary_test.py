@@ -34,6 +34,10 @@ class TurnsTest(unittest.TestCase):
         values = list(range(200, 0, -1))
         self.assertEqual([percentile(values, 50), percentile(values, 99), percentile([7], 99)], [100, 198, 7])
 
+    def test_the_tables_ratio_is_the_quotient_of_its_figures(self):
+        row = Row("a GET", "µs", {"norn": [1.0, 10.0, 90.0], "baseline": [2.0, 100.0, 40.0]})
+        self.assertEqual(compare_run.table_line(row, "baseline"), "| a GET | 10.0 µs | 40.0 µs | 0.25 |")
+
     def test_the_table_shows_the_limit_relative_to_the_other_server(self):
         row = Row("a GET", "µs", {"norn": [6.0], "baseline": [8.0], LIMIT: [4.0]})
         self.assertEqual(compare_run.ordinary_line(row, "baseline"), "| a GET | 6.00 µs | 8.00 µs | 0.75 | 0.50 |")
