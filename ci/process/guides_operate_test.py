@@ -31,14 +31,14 @@ class Guides(GuideCase):
     def test_monitoring(self):
         self.play("monitoring.md", ports=[9121])
 
-    def test_troubleshooting_has_every_alert(self):
+    def test_the_manual_has_every_alert(self):
         rules = Path(ROOT, "server/package/norn.alerts.yaml").read_text(encoding="utf-8")
-        page = Path(MANUAL, "troubleshooting.md").read_text(encoding="utf-8")
+        page = Path(MANUAL, "alerts.md").read_text(encoding="utf-8")
         self.assertEqual(set(re.findall(r"`(Norn\w+)`", page)), set(re.findall(r"- alert: (\w+)", rules)))
         self.assertIn("`NornDown`", page)
 
     def test_backup(self):
-        self.assertEqual(re.findall(r"Restored (\d+) keys", self.play("backup.md")), ["2", "1", "2"])
+        self.assertEqual(re.findall(r"Restored (\d+) keys", self.play("backup.md")), ["2", "2"])
 
     def test_archive_and_undo(self):
         self.assertEqual(re.findall(r"Restored (\d+) keys", self.play("archive.md")), ["2", "2", "3"])

@@ -1,5 +1,5 @@
 # Prometheus alert rules for norn. The names of jobs and the times are starting points.
-# troubleshooting.md in norn's manual says what to do about each alert.
+# alerts.md in norn's manual says what to do about each alert.
 # The parent of a local cluster exports the figures of its nodes with the label `node`.
 groups:
   - name: norn

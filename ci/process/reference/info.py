@@ -9,7 +9,7 @@ OPENING = f"""# INFO fields
 
 {GENERATED}
 
-Look up a field of `INFO`, `CLUSTER INFO` or `CLUSTER ELASTIC STATUS` here. [Monitoring](monitoring.md) says which fields to watch, and
+Look up a field of `INFO`, `CLUSTER INFO` or `CLUSTER ELASTIC STATUS` here. [Alerts](alerts.md#without-prometheus) says which fields to watch, and
 [Metrics](metrics.md) has their names in Prometheus.
 
 `INFO` without an argument returns the common sections. `INFO memory` returns one section, and `INFO everything` returns all of them.
