@@ -240,7 +240,7 @@ class SyncReplication(SyncCase):
         old.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
         norn.ask("CLUSTER", "MEET", HOST, str(old.port))
         wait_for(lambda: any(node.slots for node in nodes_of(norn)), "it knows the other node")
-        self.assertIn("0.3.0 or later", str(norn.ask("CONFIG", "SET", "target-sync-replicas", "1")))
+        self.assertIn("every node of the cluster to be norn", str(norn.ask("CONFIG", "SET", "target-sync-replicas", "1")))
 
 
 if __name__ == "__main__":

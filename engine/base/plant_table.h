@@ -13,6 +13,7 @@ struct PlantRow {
   std::string_view summary;
 };
 
+// clang-format off
 inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"B01", "a replica that follows another shard's primary goes on to count its old data"},
     {"B03", "two primaries of a shard with one epoch: the smaller id moves on, whatever its data"},
@@ -392,6 +393,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"manifest-word", "a log's manifest names the format of its base in a word that 0.7.0 refuses"},
     {"script-awaits-replicas", "an endpoint holds a new script until a loading replica has it"},
 });
+// clang-format on
 
 // Returns the row's index, or kPlants.size() if there is no such id.
 constexpr size_t FindPlant(std::string_view id) {

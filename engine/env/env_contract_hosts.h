@@ -59,6 +59,8 @@ class HostsContract : public ::testing::TestWithParam<std::unique_ptr<TwoHosts> 
                                                  Blockage::kHostUnreachable};
 
   void SetUp() override {
+    // reason: real hosts are network namespaces, which an unprivileged container may forbid.
+    // owner: engine/env
     if (const std::string lacks = hosts_->Lacks(); !lacks.empty()) GTEST_SKIP() << lacks;
   }
   void Run(const std::function<void()>& claim) {

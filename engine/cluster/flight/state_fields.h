@@ -13,31 +13,13 @@
 
 #include <optional>
 #include "engine/cluster/flight/fields.h"
+#include "engine/cluster/flight/old_state.h"
 #include "engine/cluster/member/member.h"
 
 namespace norn::cluster {
 
 // A friend of each.
 struct StateFields {
-  // What only states before 0.6.0 use. It keeps its place.
-  struct OldLineage {
-    struct Past {
-      uint64_t term = 0;
-      bool of_shard = true;
-    };
-    Past now;
-    Past kept;
-    bool shares = false;
-    bool began_uncopied = false;
-  };
-  struct OldStart {
-    std::optional<Instant> listens_since;
-    std::optional<Instant> told_at;
-    uint64_t passed_over = 0;
-    bool has_snapshot = false;
-    std::optional<History> files;
-  };
-
   // ---- vote/ ----
 
   template <typename Codec>

@@ -416,7 +416,7 @@ std::string FenceText(bool write, const Session& session, const ExecutorState& s
   const cluster::WriteFence& fence = state.fence;
   if (!fence.reads || !state.routes.is_primary) return {};
   if (fence.refusal == Why::kOldNodes) {
-    return "CLUSTERDOWN Synchronous replication needs every node to be norn 0.3.0 or later";
+    return "CLUSTERDOWN Synchronous replication needs every node to be norn";
   }
   if (fence.refusal == Why::kUnfit) {
     return "CLUSTERDOWN This primary may lack acknowledged writes: see its log";

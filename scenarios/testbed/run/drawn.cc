@@ -7,6 +7,7 @@
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/config/node_timeout.h"
+#include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/story_options.h"
 #include "sim/world.h"
@@ -171,7 +172,9 @@ sim::WorldOptions DrawWorld(const Scenario& scenario, uint64_t seed) {
   const int64_t jitter_ns = scenario.network.jitter_ns.Draw(prng);
   world.fabric.link.latency = Duration::Nanos(latency_ns);
   world.fabric.link.jitter = Duration::Nanos(jitter_ns);
-  world.fabric.backoff = scenario.network.backoff;
+  // A workload that tolerates no cut blocks a link to hold messages back, and expects them as soon as it opens the link.
+  world.fabric.backoff =
+      scenario.network.backoff && ToleratesFault(scenario, FaultKind::kPartition);
   return world;
 }
 

@@ -98,6 +98,11 @@ std::string ScopeText(Scope kinds) {
   return text;
 }
 
+bool ToleratesFault(const Scenario& scenario, FaultKind kind) {
+  return !scenario.drill.enabled() || HasSteps(scenario) ||
+         HasKind(FindExclusiveWorkload(scenario.drill.kind)->tolerates, kind);
+}
+
 const FaultRow* FirstFaultOutside(FaultSet set, const Scenario& scenario) {
   for (const FaultRow& row : kFaultRows) {
     if (!HasKind(set, row.kind) && scenario.HasFault(row.kind)) return &row;

@@ -30,12 +30,10 @@ bool IsGuaranteedStep(const ScriptStep& step, const Scenario& scenario) {
     case Act::kTerm:
     case Act::kMove:
     case Act::kSwitch:
+    case Act::kBlip:
       return true;
     case Act::kBlockExecutor:
-      return !scenario.HasReleases() &&
-             (step.lasts < kExactBusyMax || IsAlwaysSynchronous(scenario));
-    case Act::kBlip:
-      return !scenario.HasReleases();
+      return step.lasts < kExactBusyMax || IsAlwaysSynchronous(scenario);
     case Act::kPower:
       return IsAlwaysSynchronous(scenario);
     case Act::kSend:
@@ -76,7 +74,7 @@ std::string ExactRunContradiction(const Scenario& scenario) {
     return fmt::format(
         "drill.steps: no guarantee covers \"{}\". The watcher {} takes kill, term, move, switch, "
         "CLUSTER FAILOVER, CLUSTER MIGRATESLOTS, power with target-sync-replicas, and "
-        "blip and block-executor without earlier releases, the latter from 15s on with "
+        "blip and block-executor, the latter from 15s on with "
         "target-sync-replicas; each at a plain time, and not forever",
         line, kExactWatcher);
   }

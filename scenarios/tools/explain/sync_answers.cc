@@ -105,7 +105,7 @@ std::string SyncSentence(const Incident& incident, const Incident::Event& event,
     case SyncNews::kOutsider:
       return who + " was not elected, as it is outside the in-sync set";
     case SyncNews::kOldNodes:
-      return who + " refused to serve, as the cluster has a node that is not norn 0.3.0 or later";
+      return who + " refused to serve, as the cluster has a node that is not norn";
     case SyncNews::kForced:
       return who + " took over by an operator's order, from outside the in-sync set";
     case SyncNews::kSetAside:

@@ -30,12 +30,6 @@ Range DrawDuration(Duration timeout, Prng& prng) {
   }
 }
 
-// Only an exclusive workload can be intolerant.
-bool ToleratesFault(const Scenario& scenario, FaultKind kind) {
-  return !scenario.drill.enabled() || HasSteps(scenario) ||
-         HasKind(FindExclusiveWorkload(scenario.drill.kind)->tolerates, kind);
-}
-
 // Returns zero if the scenario's workload tolerates no slow disk.
 Duration TimeoutOf(const Scenario& scenario, Prng& prng) {
   if (!ToleratesFault(scenario, FaultKind::kSlowDisk)) return {};
@@ -48,8 +42,6 @@ Duration TimeoutOf(const Scenario& scenario, Prng& prng) {
 }  // namespace
 
 void DrawDurations(Prng prng, Scenario* scenario) {
-  // The other workloads block a link to hold messages back, and expect them as soon as they open it.
-  scenario->network.backoff = ToleratesFault(*scenario, FaultKind::kPartition);
   const Duration timeout = TimeoutOf(*scenario, prng);
   NodeSection& node = scenario->node;
   for (Range* const range : {&node.load_time_ns, &node.save_time_ns, &node.full_sync_time_ns})

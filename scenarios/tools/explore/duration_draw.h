@@ -6,7 +6,7 @@
 
 namespace norn::scenarios {
 
-// Sets network.backoff, and draws node.load_time, node.save_time and node.full_sync_time, each from instant to twice the node timeout.
+// Draws node.load_time, node.save_time and node.full_sync_time, each from instant to twice the node timeout.
 // Requires: the scenario is complete otherwise.
 void DrawDurations(Prng prng, Scenario* scenario);
 

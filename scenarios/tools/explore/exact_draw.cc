@@ -42,7 +42,6 @@ struct Guarantee {
   int64_t shards_min = 1;
   std::string_view needed_option = {};
   int64_t count_max = 3;
-  bool allows_releases = true;
 };
 
 constexpr Guarantee kRestartGuarantee = {5, "term P|N DOWN"};
@@ -58,13 +57,12 @@ constexpr auto kGuarantees = std::to_array<Guarantee>({
     {.weight = 2, .steps = "switch N", .needed_option = "sentinel-port"},
     {4, "send ?P CLUSTER MIGRATESLOTS SLOTSRANGE $slot $slot NODE $id", 2},
     {3, "move ?P T 1ms|20ms", 2},
-    {.weight = 3, .steps = "block-executor P|P|R 0|0|1 BUSY", .allows_releases = false},
+    {3, "block-executor P|P|R 0|0|1 BUSY"},
     {.weight = 2,
      .steps = "block-executor P 0|1 30s",
      .needed_option = "target-sync-replicas",
-     .count_max = 1,
-     .allows_releases = false},
-    {.weight = 2, .steps = "blip BUSY", .allows_releases = false},
+     .count_max = 1},
+    {2, "blip BUSY"},
 });
 
 class ExactDrawer {
@@ -105,7 +103,6 @@ class ExactDrawer {
                               std::ranges::count(scenario_.node.options, guarantee.needed_option,
                                                  &OptionChoice::name) > 0;
       if (!has_option || scenario_.cluster.shards.low < guarantee.shards_min) continue;
-      if (!guarantee.allows_releases && scenario_.HasReleases()) continue;
       total += guarantee.weight;
       if (prng_.Between(1, total) <= guarantee.weight) drawn = &guarantee;
     }

@@ -50,8 +50,6 @@ TEST(DrawScenario, DrawsBackoffAndDurationsFromInstantToBeyondTheNodeTimeout) {
     std::set<std::pair<bool, bool>> exact_and_long;
     for (uint64_t seed = 1; seed <= 1000; ++seed) {
       const Scenario scenario = DrawScenario(seed);
-      EXPECT_TRUE(scenario.network.backoff ||
-                  (scenario.drill.enabled() && scenario.drill.kind != "script"));
       const int64_t high_ns = (scenario.node.*time).high;
       if (high_ns == 0 || high_ns > scenario.cluster.node_timeout_ns.high)
         exact_and_long.emplace(IsExactRun(scenario), high_ns > 0);

@@ -316,8 +316,7 @@ bool Availability::MayLead(NodeNumber node) const {
 // Tells whether the node may have to wait 10 s for a member with later data (Y1 and Y2 of shard_recovery.h, E2 of election.h).
 bool Availability::MayAwaitMember(NodeNumber node) const {
   const NodeView& view = *seen_.view(node);
-  if (!view.self().history.has_data || HasOldData(node) || !view.electorate().norn_rules ||
-      !seen_.IsOfThisRelease())
+  if (!view.self().history.has_data || HasOldData(node) || !view.electorate().norn_rules)
     return true;
   const bool is_current =
       view.self().is_primary() ? !view.needs_term() : seen_[node].followed_at != Instant::Past();
@@ -353,8 +352,8 @@ bool Availability::IsEligible(NodeNumber node) const {
   // Outside an in-sync set, a replica whose data is too old is not elected (cluster-replica-validity-factor).
   const Instant left = seen_[*primary].id == self.primary ? records_[*primary].led_at
                                                           : Instant{seen_[*primary].died_ns};
-  // With this release's voters, data ages only while its primary could take writes (Y4 of shard_recovery.h).
-  const bool stops_aging = view.electorate().norn_rules && seen_.IsOfThisRelease();
+  // With norn's voters, data ages only while its primary could take writes (Y4 of shard_recovery.h).
+  const bool stops_aging = view.electorate().norn_rules;
   if (seen_.Declines(node, stops_aging ? left : Instant::Never())) return false;
   return view.SyncSetOf(self.shard) != nullptr ||
          records_[node].replicated_at >= left - view.node_timeout();

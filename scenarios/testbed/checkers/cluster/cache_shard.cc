@@ -8,7 +8,7 @@ namespace {
 
 bool HasSnapshotFile(const ServerHost& host) { return host.disk().Exists("dump.rdb"); }
 
-// Tells whether all nodes are of this release and replicate asynchronously, and no step has changed that or their persistence.
+// Tells whether all nodes replicate asynchronously, and no step has changed that or their persistence.
 // The fault of a disk counts only in the shard of `member`.
 bool CacheRulesApply(const SeenCluster& seen, const Disruptions& disruptions, NodeNumber member) {
   for (NodeNumber node = 0; node < seen.size(); ++node) {
@@ -21,7 +21,7 @@ bool CacheRulesApply(const SeenCluster& seen, const Disruptions& disruptions, No
         seen[static_cast<NodeNumber>(one.node)].shard != seen[member].shard;
     return one.Has(cost::kPromise) || (one.Has(cost::kFiles) && !is_foreign_disk);
   };
-  return seen.IsOfThisRelease() && std::ranges::none_of(disruptions, changes_rules);
+  return std::ranges::none_of(disruptions, changes_rules);
 }
 
 // The replica may follow a node that has since been demoted, or not have heard of a later primary.

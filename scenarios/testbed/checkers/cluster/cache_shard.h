@@ -1,6 +1,6 @@
 #pragma once
 // What the true state says about nodes without files: when an empty member has to lead, and which snapshots do not count.
-// The rules are those of "Which node leads after a restart" in server/manual/recovery.md, for asynchronous replication and this release.
+// The rules are those of "Which node leads after a restart" in server/manual/recovery.md, for asynchronous replication.
 
 #include "scenarios/testbed/checkers/cluster/disruption.h"
 #include "scenarios/testbed/checkers/cluster/seen_cluster.h"

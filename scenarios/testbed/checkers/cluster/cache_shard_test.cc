@@ -40,14 +40,12 @@ TEST_F(EmptyReplica, WaitsForAPrimaryThatKeepsFilesWithAnyValidityFactor) {
   EXPECT_FALSE(MustLead(kReplica));
 }
 
-TEST_F(EmptyReplica, NeedNotLeadWithSynchronousReplicationOrAnEarlierRelease) {
+TEST_F(EmptyReplica, NeedNotLeadWithSynchronousReplication) {
   Die(kPrimary);
   Host(kPrimary).SetOption("target-sync-replicas", "1");
   EXPECT_FALSE(MustLead(kReplica));
   Host(kPrimary).SetOption("target-sync-replicas", "0");
   EXPECT_TRUE(MustLead(kReplica));
-  Host(4).SetOption(std::string(kReleaseOption), "0.7.0");
-  EXPECT_FALSE(MustLead(kReplica));
 }
 
 TEST_F(EmptyReplica, AnEmptyPrimaryLeadsWhateverFilesItsSilentReplicaKeeps) {

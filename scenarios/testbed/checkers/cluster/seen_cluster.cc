@@ -178,13 +178,6 @@ bool SeenCluster::Declines(NodeNumber node, Instant ages_until) const {
   });
 }
 
-bool SeenCluster::IsOfThisRelease() const {
-  return std::ranges::all_of(hosts_, [](const ServerHost* host) {
-    const std::string release = host->Option(kReleaseOption);
-    return release.empty() || release == kThisRelease;
-  });
-}
-
 std::optional<NodeNumber> SeenCluster::ReplicatedPrimaryOf(NodeNumber node) const {
   if (!Runs(node)) return std::nullopt;
   const cluster::ClusterNode& self = view(node)->self();

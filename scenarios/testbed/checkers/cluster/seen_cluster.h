@@ -94,8 +94,6 @@ class SeenCluster {
   // Tells whether a replica announces `nofailover`, and the true state gives it a cause. `ages_until`: the time that the age of its
   // data is measured at; Never(): now.
   bool Declines(NodeNumber node, Instant ages_until = Instant::Never()) const;
-  // Tells whether no node may start with the engine of an earlier release.
-  bool IsOfThisRelease() const;
   // Returns the running primary of a running replica that has its copy and may be elected.
   std::optional<NodeNumber> ReplicatedPrimaryOf(NodeNumber node) const;
   // Tells whether messages pass between the two machines in both directions.

@@ -166,7 +166,7 @@ bool TakeoverTracker::MustAwait(NodeNumber member, const Takeover& takeover) con
          view.SyncSetOf(view.self().shard) == nullptr && !host.serving() && !record.died_in_load &&
          record.loads_since <= stood - kLoadKnownAfter &&
          record.loads_since >= stood - kLoadAwaitedMin && KeepsFiles(host) &&
-         host.Option("cluster-replica-no-failover") != "yes" && seen_.IsOfThisRelease() &&
+         host.Option("cluster-replica-no-failover") != "yes" &&
          std::ranges::none_of(disruptions_, is_slow);
 }
 

@@ -113,6 +113,13 @@ bool ScriptSteps::AimAndPerform(ScriptStep step,
   return FaultKindOf(step) ? Inject(step, planned) : Dispatch(step);
 }
 
+bool ScriptSteps::IsolateEach(const std::vector<size_t>& nodes, Duration lasts) {
+  site_.Together(nodes.size(), [&](size_t i) {
+    Inject({.act = Act::kIsolate, .node = nodes[i], .lasts = lasts}, std::nullopt);
+  });
+  return true;
+}
+
 bool ScriptSteps::Dispatch(const ScriptStep& step) {
   std::vector<size_t> all;
   for (size_t i = 0; i < site_.nodes(); ++i) all.push_back((step.node + i) % site_.nodes());
@@ -130,10 +137,7 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
       return check != nullptr;
     }
     case Act::kBlip:
-      site_.Together(all.size(), [&](size_t i) {
-        Inject({.act = Act::kIsolate, .node = all[i], .lasts = step.lasts}, std::nullopt);
-      });
-      return true;
+      return IsolateEach(all, step.lasts);
     case Act::kFirewall:
       return RaiseFirewall(stage_, wires_, step);
     case Act::kSuspend:
@@ -260,7 +264,7 @@ Costs ScriptSteps::CostOfStop(const ScriptStep& step) const {
   }
   const NodeView* const view = site_.host(step.node).view();
   if (step.act == Act::kKill && (step.lasts == kForever || step.lasts >= Duration::Seconds(1)) &&
-      view != nullptr && view->electorate().norn_rules && stage_.observer.seen().IsOfThisRelease())
+      view != nullptr && view->electorate().norn_rules)
     costs |= cost::kRefuses;
   // A shard whose members have all lost their data ids waits for an operator. A node stores its id only with target-sync-replicas,
   // which a restart ends if only a step has set it.

@@ -50,6 +50,7 @@ class ScriptSteps {
 
   bool AimAndPerform(ScriptStep step, const std::optional<faults::PlannedFault>& planned);
   std::optional<size_t> AwaitMoments(const ScriptStep& step);
+  bool IsolateEach(const std::vector<size_t>& nodes, Duration lasts);
   bool Dispatch(const ScriptStep& step);
   Disruption* InterruptStop(const ScriptStep& step);
   bool Stop(const ScriptStep& step, const std::function<void()>& while_down = nullptr,
