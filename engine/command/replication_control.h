@@ -26,7 +26,6 @@ struct ReplicationView {
   std::vector<ReplicaAddress> replicas;  // online
   std::string info;                      // INFO's lines, without the title
   std::string upstream = {};  // "host port" of the outside server that this node's shard copies
-  std::string origin = {};    // for replicas before 0.6.0: TermHistory::Origin and OriginStart
   std::string terms = {};     // "<replication id> <offset> <TermHistory::text>"
 };
 

@@ -211,15 +211,8 @@ SnapshotFields NodeReplication::HistoryFields() {
 
 void NodeReplication::AddTermFields(SnapshotFields& fields) const {
   if (!term_hooks_.of_files) return;
-  const TermHistory& terms = stream_->terms();
-  fields.emplace_back("norn-terms", terms.text());
+  fields.emplace_back("norn-terms", stream_->terms().text());
   fields.emplace_back("norn-offset", std::to_string(stream_->offset()));
-  // For releases before 0.6.0.
-  fields.emplace_back("norn-shard", std::string(terms.shard()));
-  fields.emplace_back("norn-reign", std::to_string(terms.TermAt(stream_->offset())));
-  if (terms.Origin() == 0) return;
-  fields.emplace_back("norn-origin", std::to_string(terms.Origin()));
-  fields.emplace_back("norn-origin-start", terms.OriginStart());
 }
 
 void NodeReplication::NoteUnreplicatedChange() {

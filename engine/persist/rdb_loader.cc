@@ -75,8 +75,6 @@ absl::Status RdbLoader::OnAux(std::string_view key, std::string_view value) {
     info_.cluster_shard = value;
   } else if (key == "norn-reign") {
     info_.cluster_reign = ParseUint64(value);
-  } else if (key == "norn-origin") {
-    info_.shard_origin = ParseUint64(value).value_or(0);
   } else if (key == "norn-terms") {
     info_.terms = value;
   } else if (key == "norn-offset") {

@@ -75,10 +75,9 @@ struct RdbInfo {
   std::optional<int64_t> replication_db;
   // Why the data is not that of the stream at that offset, as a value of kDivergedField; empty: it is.
   std::string diverged;
-  // Which shard's data it is ("": no shard's any more); Valkey and earlier versions do not say.
+  // Which shard's data it is ("": no shard's any more); only files without `terms` need these two.
   std::optional<std::string> cluster_shard;
   std::optional<uint64_t> cluster_reign;  // of the data (History::reign of engine/cluster)
-  uint64_t shard_origin = 0;              // TermHistory::Origin
   std::string terms;                      // TermHistory::text
   std::optional<int64_t> terms_offset;    // the stream's, also where no replica can resume
   bool aof_base = false;

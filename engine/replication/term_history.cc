@@ -141,14 +141,4 @@ uint64_t TermHistory::OriginBefore(size_t entry) const {
   return entry == 0 ? origin_ : entries_[entry - 1].id;
 }
 
-std::string TermHistory::OriginStart() const {
-  for (size_t count = entries_.size(); count > 1; --count) {
-    const TermEntry& entry = entries_[count - 1];
-    if (entry.unclean)
-      return fmt::format("{} {} {}", OriginBefore(count - 1), entries_[count - 2].term,
-                         entry.first_offset);
-  }
-  return "";
-}
-
 }  // namespace norn

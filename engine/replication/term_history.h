@@ -37,7 +37,7 @@ struct LoadedFiles {
   // nullopt: the files have none, or it cannot be trusted since they were repaired or left behind.
   std::optional<StreamOffset> offset = {};
   std::string history = {};  // TermHistory::text
-  // As releases before 0.6.0 tell them.
+  // As the files of releases before 0.6.0 tell them.
   std::optional<std::string> shard = {};
   std::optional<uint64_t> term = {};
 };
@@ -78,10 +78,8 @@ class TermHistory {
   bool WouldLoseWrites(StreamOffset offset, const TermHistory& other,
                        StreamOffset other_offset) const;
 
-  // What releases before 0.6.0 compare in place of the list: the id of the last unclean entry, and
-  // "<origin before> <term> <offset>" of the data that it began with, or "".
+  // Returns the id of the last unclean entry. It stands for the list where the position is unknown.
   uint64_t Origin() const { return OriginBefore(entries_.size()); }
-  std::string OriginStart() const;
 
   bool operator==(const TermHistory&) const = default;
 

@@ -424,8 +424,6 @@ bool Cluster::MayDropData() {
   return !member_->election().manual_running();
 }
 
-bool Cluster::IsNorn(const ReplicaFacts& replica) { return IsNornNode(member_, replica); }
-
 void Cluster::OnFullSync(const LoadedSnapshot& snapshot) {
   ShardWiring::OnFullSync(snapshot);
   told_slots_.OnCopy(snapshot.open_slots, Now());

@@ -141,7 +141,6 @@ class Cluster : public ClusterView,
   // ---- ClusterHooks, where ShardWiring does not decide ----
   // True once this node can no longer be elected with the data that it is about to drop.
   bool MayDropData() override;
-  bool IsNorn(const ReplicaFacts& replica) override;
   void OnFullSync(const LoadedSnapshot& snapshot) override;
   void OnResumed(bool new_id) override;
   void OnResetStats() override;

@@ -180,9 +180,8 @@ TermHistory ShardWiring::HistoryOfCopy(const persist::RdbInfo& copy) {
   }
   if (std::optional<TermHistory> told = TermHistory::Parse(copy.terms)) return *std::move(told);
   const cluster::ClusterNode* const source = Source();
-  return source == nullptr
-             ? TermHistory()
-             : cluster::ShardRecovery::HistoryOfHeartbeats(*source, copy.shard_origin);
+  return source == nullptr ? TermHistory()
+                           : cluster::ShardRecovery::HistoryOfHeartbeats(*source, /*origin=*/0);
 }
 
 bool ShardWiring::MustSetAside(const persist::RdbInfo& copy, const TermHistory& theirs) {

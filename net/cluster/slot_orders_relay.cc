@@ -11,9 +11,10 @@
 #include "engine/exec/partition/lock_set.h"
 
 namespace norn::net {
+namespace {
 
+// Tells whether the replica is a norn node of this cluster.
 bool IsNornNode(const cluster::RecordedMember& member, const ReplicaFacts& replica) {
-  if (member == nullptr) return false;
   for (const auto& [id, node] : member->view().nodes()) {
     const cluster::NodeEndpoint& endpoint = node.endpoint;
     const bool same_port =
@@ -23,6 +24,8 @@ bool IsNornNode(const cluster::RecordedMember& member, const ReplicaFacts& repli
   }
   return false;
 }
+
+}  // namespace
 
 void SlotOrdersRelay::RunSetSlot(const cluster::ClusterCall& call) {
   // The tokens are not held while it waits for replicas.

@@ -13,9 +13,6 @@
 
 namespace norn::net {
 
-// Tells whether a replica is a norn node of this cluster.
-bool IsNornNode(const cluster::RecordedMember& member, const ReplicaFacts& replica);
-
 class SlotOrdersRelay {
  public:
   SlotOrdersRelay(const ClusterContext& context, ToldSlots& told_slots)

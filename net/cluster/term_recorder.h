@@ -1,6 +1,6 @@
 #pragma once
 // TermRecorder: the files that go with the term history, which ShardWiring keeps. It gives loaded data its history, stores the origin
-// for earlier releases, and sets the data aside where a full sync or the loss of slots would erase the last copy of writes.
+// for files without one, and sets the data aside where a full sync or the loss of slots would erase the last copy of writes.
 //
 // Executor 0.
 
@@ -41,7 +41,7 @@ class TermRecorder {
   const ClusterContext& context_;
   AsideFiles aside_{context_.node};
   LossLog losses_{context_};
-  // TermHistory::Origin, for releases before 0.6.0 and the files that they wrote.
+  // TermHistory::Origin, for loaded files that have no history, as those of releases before 0.6.0.
   const persist::StateFile origin_file_{context_.node.env().disk(), context_.options(), ".origin"};
   uint64_t saved_origin_ = 0;
   bool saves_origin_ = false;

@@ -14,10 +14,9 @@
 namespace norn::net::endpoint {
 namespace {
 
-// Two-bit fields of Context::flags. 0.4.0 writes and reads both the library and the billing in the shared one, and ignores the others.
+// Two-bit fields of Context::flags.
 constexpr uint32_t kFieldMask = 3;
-constexpr int kSharedFieldShift = 8;
-constexpr uint32_t kSeparateFields = 1 << 10;
+constexpr uint32_t kSeparateFields = 1 << 10;  // always set, since 0.7.0 tests it
 constexpr int kLibraryShift = 11;
 constexpr int kBillingShift = 13;
 
@@ -80,20 +79,17 @@ std::optional<OwnerStatus> OwnerStatus::Decode(std::string_view payload) {
 }
 
 ClientLibrary Context::library() const {
-  const int shift = (flags & kSeparateFields) != 0 ? kLibraryShift : kSharedFieldShift;
-  return static_cast<ClientLibrary>(flags >> shift & kFieldMask);
+  return static_cast<ClientLibrary>(flags >> kLibraryShift & kFieldMask);
 }
 
 Billing Context::billing() const {
-  const int shift = (flags & kSeparateFields) != 0 ? kBillingShift : kSharedFieldShift;
-  return std::min(static_cast<Billing>(flags >> shift & kFieldMask), Billing::kNone);
+  return std::min(static_cast<Billing>(flags >> kBillingShift & kFieldMask), Billing::kNone);
 }
 
 uint32_t Context::FlagsOf(const Session& session, Billing billing) {
   const auto library = static_cast<uint32_t>(session.library);
   const auto billed = static_cast<uint32_t>(billing);
-  uint32_t flags = (library | billed) << kSharedFieldShift | kSeparateFields |
-                   library << kLibraryShift | billed << kBillingShift;
+  uint32_t flags = kSeparateFields | library << kLibraryShift | billed << kBillingShift;
   if (session.resp == Resp::k3) flags |= kResp3;
   if (session.no_touch) flags |= kNoTouch;
   if (session.no_evict) flags |= kNoEvict;

@@ -33,11 +33,11 @@ enum class FrameType : uint8_t {
   kStatus,   // to the endpoint, first of all and after each ping: an OwnerStatus
 };
 
-// Flags that kStatus has in place of a stream's number. 0.4.0 sets none, and ignores them.
-inline constexpr uint32_t kChecksRightsOfParts = 1 << 0;  // of SLOTS._READ and SLOTS._FLUSH
+// Flags that kStatus has in place of a stream's number.
+inline constexpr uint32_t kChecksRightsOfParts = 1 << 0;  // always set, since 0.7.0 tests it
 // The last frame of an owner that stops: no command without a reply has run, or will.
 inline constexpr uint32_t kHasStopped = 1 << 1;
-inline constexpr uint32_t kLacksLink = 1 << 2;  // OwnerStatus::lacks_link; since 0.6.0
+inline constexpr uint32_t kLacksLink = 1 << 2;  // OwnerStatus::lacks_link
 
 inline constexpr size_t kFrameHeaderBytes = 9;
 inline constexpr size_t kFramePayloadBytesMax = 64 * 1024;

@@ -34,11 +34,6 @@ Duration Hub::timeout() const {
   return config::LongNodeTimeout(options) * 2 + Duration::Seconds(5);
 }
 
-bool Hub::ChecksRightsOfParts(const NodeId& node) const {
-  const Link* const link = UpLink(node);
-  return node == map_->self() || (link != nullptr && link->checks_rights_of_parts());
-}
-
 bool Hub::IsOlder(const NodeId& node) const {
   const auto found = peers_.find(node);
   return found != peers_.end() && state_.env.clock().Now() < found->second.older_until;

@@ -61,8 +61,6 @@ class Hub {
   // How long a command waits for a node that serves it (endpoint-timeout).
   Duration timeout() const;
 
-  // Tells whether the node checks the user of SLOTS._READ. False if no link to it is up.
-  bool ChecksRightsOfParts(const NodeId& node) const;
   // Tells whether the node is known to need plain links.
   bool IsOlder(const NodeId& node) const;
 

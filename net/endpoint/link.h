@@ -52,7 +52,6 @@ class Link : public std::enable_shared_from_this<Link> {
   // It is up, and no answer to a ping is overdue.
   bool answers() const;
   bool ended() const { return ended_; }
-  bool checks_rights_of_parts() const { return (status_flags_ & kChecksRightsOfParts) != 0; }
   // Requires that it has been up.
   const OwnerStatus& status() const { return *status_; }
 

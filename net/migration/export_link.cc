@@ -66,18 +66,13 @@ bool ExportLink::SendInParts(ByteBuffer& message, std::string_view more) {
   const cluster::MigrationRow& row = machine_.row();
   const std::string total = fmt::format("{}", message.size() + more.size());
   size_t in_parts_bytes = 0;
-  while (takes_parts_ && more.size() > kPartBytes.value()) {
+  while (more.size() > kPartBytes.value()) {
     message.Append(more.substr(0, kPartBytes.value()));
     more.remove_prefix(kPartBytes.value());
     const std::string position = fmt::format("{}", in_parts_bytes);
     const std::string_view words[] = {"CLUSTER", "SYNCSLOTS", "PART",        row.name,
                                       position,  total,       message.view()};
-    const auto reply = RequestTarget(words, kDataReplyMax);
-    if (reply && reply->IsError() && in_parts_bytes == 0) {
-      takes_parts_ = false;
-      break;
-    }
-    if (AbortIfFailed(reply)) return false;
+    if (AbortIfFailed(RequestTarget(words, kDataReplyMax))) return false;
     in_parts_bytes += message.size();
     taken_bytes_ += message.size();
     message.Clear();

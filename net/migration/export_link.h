@@ -36,7 +36,7 @@ class ExportLink {
 
   // Sends whole commands, of which `in_parts_bytes` have been sent before.
   bool SendData(std::string_view message, size_t in_parts_bytes = 0);
-  // Sends `message` and `more` as one message, which neither side then copies at once. Targets before 0.4.0 take it whole only.
+  // Sends `message` and `more` as one message, which neither side then copies at once.
   bool SendInParts(ByteBuffer& message, std::string_view more);
   bool SendKeepAlive();
 
@@ -58,7 +58,6 @@ class ExportLink {
   std::string login_error_;
   uint64_t sent_bytes_ = 0;
   uint64_t taken_bytes_ = 0;
-  bool takes_parts_ = true;  // until the target refuses a PART
 };
 
 }  // namespace norn::net

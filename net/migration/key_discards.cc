@@ -39,8 +39,7 @@ absl::StatusOr<uint64_t> AskCount(RespClient& client, std::span<const std::strin
 
 bool KeyDiscards::Run(const cluster::ClusterCall& call) {
   const bool fences = WordIs(call.words[2], "fence") && call.words.size() == kFenceArgs;
-  const bool discards = (WordIs(call.words[2], "discard") || WordIs(call.words[2], "reconcile")) &&
-                        call.words.size() > kFenceArgs + 1;
+  const bool discards = WordIs(call.words[2], "reconcile") && call.words.size() > kFenceArgs + 1;
   if (!fences && !discards) return false;
   const std::optional<uint64_t> number = ParseUint64(call.words[4]);
   std::string_view error = "ERR Invalid or out of range slot";
@@ -163,10 +162,9 @@ std::string_view KeyDiscards::Discard(const cluster::ClusterCall& call, SlotId s
   if (!number || *number > UINT32_MAX || !std::ranges::all_of(names, is_of_slot))
     return kSyntaxError;
   const DbIndex db{static_cast<uint32_t>(*number)};
-  const bool reconciles = WordIs(call.words[2], "reconcile");
   std::vector<std::string_view> stale;
   for (const std::string_view name : names) {
-    (reconciles && HasNewerCopy(slot, db, name) ? *kept : stale).push_back(name);
+    (HasNewerCopy(slot, db, name) ? *kept : stale).push_back(name);
   }
   if (!stale.empty()) may_lack_keys_.insert(slot);
   if (const size_t dropped = context_.DropKeys(slot, db, stale); dropped > 0) {
@@ -236,19 +234,7 @@ absl::StatusOr<uint64_t> KeyDiscards::CountKeysAt(const PeerNode& owner, SlotId 
   const std::string self = context_.view().self().id.str();
   const std::string number = std::to_string(slot.value);
   const std::string_view remaining[] = {"CLUSTER", "SYNCSLOTS", "REMAINING", self, number};
-  absl::StatusOr<uint64_t> count = AskCount(*client, remaining, deadline);
-  if (!absl::IsUnimplemented(count.status())) return count;
-  // Up to norn 0.4.0: one database at a time, until one has keys.
-  const std::string_view count_keys[] = {"CLUSTER", "COUNTKEYSINSLOT", number};
-  for (uint32_t db = 1;; ++db) {
-    count = AskCount(*client, count_keys, deadline);
-    if (!count.ok() || *count > 0) return count;
-    const std::string index = std::to_string(db);
-    const std::string_view select[] = {"SELECT", index};
-    const std::optional<Reply> selected = AskPeer(*client, select, deadline);
-    if (!selected) return absl::UnavailableError("it does not answer");
-    if (selected->IsError()) return count;
-  }
+  return AskCount(*client, remaining, deadline);
 }
 
 }  // namespace norn::net

@@ -4,15 +4,15 @@
 // Data that the source sent over a connection that it has abandoned may arrive at any later time. Client ids tell which connection is older.
 //
 //   F1  After FENCE, no older connection brings a key of the slot, or fences it.
-//   F2  DISCARD runs only on the connection of the last FENCE, and only if no key of the slot has come since. The source lists its
+//   F2  RECONCILE runs only on the connection of the last FENCE, and only if no key of the slot has come since. The source lists its
 //       keys after FENCE, so none of them has moved here.
 //   F3  Both are accepted only from the node that owns the slot in this node's view.
-//   F4  A key that a client has written here is newer than the source's copy (M5). RECONCILE is DISCARD, but keeps such keys and
-//       answers with their names. They are known only in memory, and while the slot is open. Only 0.4.0 sends DISCARD.
+//   F4  A key that a client has written here is newer than the source's copy (M5). RECONCILE keeps such keys, and
+//       answers with their names. They are known only in memory, and while the slot is open.
 //       A replica notes the keys that its primary writes. After its promotion those count only if they exist: it cannot tell a client's
-//       deletion from a DISCARD, after which the source has the only copy.
+//       deletion from a RECONCILE, after which the source has the only copy.
 //   F5  A mover that talks to a replaced source may take the move for complete, though the successor has had keys dropped here. So after a
-//       DISCARD, and if the import began before this node was primary, SETSLOT NODE first asks the owner for the keys that it has left
+//       RECONCILE, and if the import began before this node was primary, SETSLOT NODE first asks the owner for the keys that it has left
 //       (SYNCSLOTS REMAINING), and is refused unless there are none. Nothing is dropped while that command runs.
 //
 // The slot's token protects its fence.
@@ -54,7 +54,7 @@ class KeyDiscards {
   KeyDiscards(MigrationContext& context, TlsEndpoint& tls)
       : context_(context), tls_(tls), fences_(context.node.state(0).shard_count) {}
 
-  // Runs SYNCSLOTS FENCE, DISCARD or RECONCILE, with exactly one reply. False: it is another verb. Requires: a fiber of executor 0 that holds no
+  // Runs SYNCSLOTS FENCE or RECONCILE, with exactly one reply. False: it is another verb. Requires: a fiber of executor 0 that holds no
   // token. Parks.
   bool Run(const cluster::ClusterCall& call);
   // MigrationControl::AdmitKey. Any executor.

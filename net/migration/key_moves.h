@@ -16,7 +16,7 @@
 //       Such a read can miss a write of M5, so synchronous replication refuses it.
 //   M2  Only a key that exists here is discarded there, and only by a primary that holds the lease and whose data is committed.
 //   M3  MIGRATE settles its slot before it sends a key.
-//   M4  A target that cannot take part (Valkey, an older norn, a user without permission) ends the doubt, with a warning.
+//   M4  A target that cannot take part (Valkey, a user without permission) ends the doubt, with a warning.
 //   M5  After a failover or restart this node may have keys again that had left, and a script may reach a key in doubt at the target
 //       without declaring it. So this node deletes its own copy of each key that clients have written at the target (F4).
 //   M6  A primary that may have been replaced confirms no step of a move, since its successor may have had the target drop keys. MIGRATE

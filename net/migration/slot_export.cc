@@ -335,14 +335,6 @@ bool SlotExports::SendWhileTargetSaves(Export& job) {
   PersistRequest request(context_, tls_, row.target, row.name);
   for (absl::StatusOr<bool> saved = false; !*saved || lags();) {
     if (!*saved) saved = request.Poll(kPollTimeout);
-    // An earlier release does not save.
-    if (absl::IsUnimplemented(saved.status())) {
-      if (context_.persistence().restarts_from_snapshot()) {
-        context_.log().Warning(
-            "Slot migration {}: the target cannot be asked to save: send it SAVE", row.name);
-      }
-      saved = true;
-    }
     if (!saved.ok()) {
       job.machine.Abort(fmt::format("the target has not saved: {}", MessageOf(saved.status())),
                         false);

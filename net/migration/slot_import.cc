@@ -48,7 +48,7 @@ std::optional<SlotSet> SlotsFrom(const ClusterCall& call, size_t at) {
   return slots.empty() ? std::nullopt : std::optional(slots);
 }
 
-// CLAIM tells the grant's epoch in the form of a node id, which is what 0.3.0 expects, and ignores, in that place.
+// CLAIM tells the grant's epoch in the form of a node id, as 0.7.0 does.
 std::string EpochAsId(uint64_t epoch) { return fmt::format("{:040}", epoch); }
 
 // 0: it is a real id.
@@ -417,32 +417,11 @@ void SlotImports::OnPersist(const ClusterCall& call) {
   durability_.OnPersist(call, !importing().empty());
 }
 
-// A source before 0.5.0 sends no PERSIST, and gives up on READY after 5 s. A longer save goes on beside the hand-over.
-absl::Status SlotImports::SaveForOlderSource(Import& job, ClientId client) {
-  constexpr Duration kSaveWaitMax = Duration::Seconds(2);
-  constexpr Duration kSavePoll = Duration::Millis(100);
-  job.saved_bytes = job.machine.applied();
-  for (const Instant until = context_.Now() + kSaveWaitMax; context_.Now() < until;) {
-    job.heard = context_.Now();
-    const absl::StatusOr<bool> durable = context_.persistence().PollDurable(
-        client, Persistence::DurableScope::kAll, context_.Now() + kSavePoll);
-    if (!durable.ok() || *durable) return durable.status();
-  }
-  context_.log().Warning("Slot migration {}: its source cannot wait until this node has saved",
-                         job.machine.row().name);
-  return absl::OkStatus();
-}
-
 // READY name: once replicas and disk have what came so far.
 void SlotImports::OnReady(const ClusterCall& call) {
   const std::shared_ptr<Import> job = FindImport(call.words[3]);
   if (job == nullptr || !job->machine.active())
     return call.reply.Error("ERR no such slot migration");
-  if (!job->saved_bytes) {
-    if (const absl::Status saved = SaveForOlderSource(*job, call.session.id); !saved.ok()) {
-      return call.reply.Error(fmt::format("ERR this node cannot save: {}", MessageOf(saved)));
-    }
-  }
   const std::string_view ping[] = {"PING"};
   const auto told = context_.replication.TellReplicas(ping, kTellMax);
   context_.node.AwaitAnswerable();

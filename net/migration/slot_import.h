@@ -58,7 +58,6 @@ class SlotImports : private ReplySink {
   void OnPart(const cluster::ClusterCall& call);
   void OnData(const cluster::ClusterCall& call);
   void OnPersist(const cluster::ClusterCall& call);
-  absl::Status SaveForOlderSource(Import& job, ClientId client);
   void OnReady(const cluster::ClusterCall& call);
   void OnTake(const cluster::ClusterCall& call);
   void OnDrop(const cluster::ClusterCall& call);

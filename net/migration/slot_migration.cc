@@ -193,7 +193,7 @@ void SlotMigrations::Migrate(const ClusterCall& call) {
 }
 
 void SlotMigrations::Cancel(const ClusterCall& call) {
-  // With ALL, as releases up to 0.2.0 required, it is no error that there are none.
+  // With ALL, it is no error that there are none.
   const bool all = call.words.size() == 3 && WordIs(call.words[2], "all");
   if (!all && call.words.size() != 2) return call.reply.Error("ERR syntax error");
   const auto ended = [](const auto& job) { return job->machine.row().ended(); };

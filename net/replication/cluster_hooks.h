@@ -21,8 +21,6 @@ class ClusterHooks {
   virtual bool MayGiveFullSync() { return true; }
   // Tells whether this replica may drop its data to make room for a full sync (NodeReplication::DropHooks::may_drop).
   virtual bool MayDropData() { return true; }
-  // Tells whether the replica is a norn node, whichever version it announces (FeedDirectory::SetKinship).
-  virtual bool IsNorn(const ReplicaFacts& /*replica*/) { return false; }
 
   // ---- events ----
 

@@ -601,8 +601,7 @@ std::string FeedDirectory::WhyUnreadable(std::string_view key) {
 }
 
 bool FeedDirectory::ReadsFieldDeadlines(const ReplicaFacts& facts) const {
-  return norn::ReadsFieldDeadlines(facts.version) || IsNewRedis(facts) ||
-         (is_norn_ && is_norn_(facts));
+  return norn::ReadsFieldDeadlines(facts.version) || IsNewRedis(facts);
 }
 
 bool FeedDirectory::IsNewRedis(const ReplicaFacts& facts) const {

@@ -82,12 +82,6 @@ class FeedDirectory {
     spools_.written_bytes = 0;
   }
 
-  // Asked about replicas whose version says that they cannot read fields with deadlines: whether they are norn nodes, which all
-  // can. 0.1.0 tells the version of a Valkey that cannot.
-  void SetKinship(std::function<bool(const ReplicaFacts&)> is_norn) {
-    is_norn_ = std::move(is_norn);
-  }
-
  private:
   enum class Phase : uint8_t { kWaitCopy, kCopy, kAwaitAck, kStream, kRefused };
   struct Entry {
@@ -167,7 +161,6 @@ class FeedDirectory {
   PrimaryStream& stream_;
   const PullTrailer pull_trailer_;
   std::map<uint64_t, Entry> entries_;
-  std::function<bool(const ReplicaFacts&)> is_norn_;  // null: not known
   bool copying_ = false;
   uint64_t copies_ = 0;
   // Of a copy through a file: the part that is sent, once it is written.

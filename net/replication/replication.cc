@@ -73,7 +73,6 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
           node, stream_, sync_, feeds_, [this] { return role_.is_primary(); },
           [this] { RequestAcks(); }) {
   stream_.SetWake([this] { WakeFeedsSoon(); });
-  feeds_.SetKinship([this](const ReplicaFacts& replica) { return role_.hooks().IsNorn(replica); });
   node.replication_host().SetDropHooks(
       {.may_drop = [this] { return !changing_role_ && role_.hooks().MayDropData(); },
        .on_drop =
@@ -512,7 +511,6 @@ ReplicationView Replication::ViewHere() {
   view.primary_host = role_.primary_host();
   view.primary_port = role_.primary_port();
   if (keeper_ != nullptr) view.upstream = keeper_->UpstreamText();
-  view.origin = fmt::format("{} {}", stream_.terms().Origin(), stream_.terms().OriginStart());
   view.terms =
       fmt::format("{} {} {}", stream_.lineage().id(), stream_.offset(), stream_.terms().text());
   view.link_state = link_.status().RoleName();

@@ -265,9 +265,6 @@ void ReplConf(CommandContext& c) {
     facts.asked_upstream = true;
     return c.reply.Simple(c.node.replication().View().upstream);
   }
-  if (c.count() == 3 && WordIs(c.word(1), "origin")) {
-    return c.reply.Simple(c.node.replication().View().origin);
-  }
   if (c.count() == 3 && WordIs(c.word(1), "terms")) {
     return c.reply.Simple(c.node.replication().View().terms);
   }

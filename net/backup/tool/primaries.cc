@@ -42,8 +42,7 @@ absl::Status ErrorOfReply(std::string_view address, std::string_view error) {
         text + " Set VALKEYCLI_AUTH or give -a, with --user for an ACL user.");
   }
   if (error.starts_with("ERR unknown command")) {
-    return absl::UnimplementedError(text +
-                                    ". It must be a data port or endpoint of norn 0.4.0 or later.");
+    return absl::UnimplementedError(text + ". It must be a data port or endpoint of norn.");
   }
   return absl::FailedPreconditionError(text);
 }

@@ -410,10 +410,6 @@ class BackupRestorer {
     const std::vector<std::string> all = primaries_.Addresses();
     for (std::vector<std::string> saving = all; !saving.empty();) {
       const auto replies = primaries_.AskEach(saving, {"SNAPSHOT", "PERSIST"});
-      if (MessageOf(replies.status()).ends_with("ERR syntax error")) {
-        tell_("A node before norn 0.5.0 cannot be asked to save: send SAVE to every primary.");
-        return absl::OkStatus();
-      }
       if (!replies.ok()) return replies.status();
       std::vector<std::string> left;
       for (size_t i = 0; i < saving.size(); ++i) {

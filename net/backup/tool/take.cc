@@ -93,7 +93,7 @@ class BackupTaker {
         primaries_.Ask(addresses_.front(), {"SNAPSHOT", "SETTINGS"});
     backup_.settings = reply.ok() ? reply->text : "";
     if (!absl::IsFailedPrecondition(reply.status())) return reply.status();
-    // The user may not see them, or the node is older than 0.5.0.
+    // The user may not see them.
     if (!primaries_.list().front().id.empty()) {
       tell_(fmt::format("Warning: shared users and options are left out: {}",
                         MessageOf(reply.status())));

@@ -42,15 +42,6 @@ absl::Status DenialOfDryRun(const Call& call) {
 
 }  // namespace
 
-absl::Status CheckRightsOfPart(Request& request, const NodeId& owner, Instant deadline) {
-  if (request.hub().ChecksRightsOfParts(owner)) return absl::OkStatus();
-  Call call = DryRunCall(request, owner);
-  request.Ask({&call, 1}, deadline);
-  if (call.outcome == Call::Outcome::kAnswered) return DenialOfDryRun(call);
-  return absl::AbortedError(
-      fmt::format("CLUSTERDOWN Node {} did not check the rights of the user", owner.short_name()));
-}
-
 absl::Status CheckRightsAtPrimaries(Request& request) {
   Hub& hub = request.hub();
   std::vector<Call> calls;

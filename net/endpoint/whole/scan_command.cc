@@ -13,7 +13,6 @@
 #include "engine/command/collection_scan.h"
 #include "engine/families/whole/slot_scan.h"
 #include "net/endpoint/hub.h"
-#include "net/endpoint/whole/owner_rights.h"
 #include "net/endpoint/whole/raw_replies.h"
 #include "net/endpoint/whole/slot_calls.h"
 #include "net/endpoint/whole/whole_commands.h"
@@ -79,7 +78,6 @@ class ClusterScan {
     if (!target.empty() && call.outcome != Call::Outcome::kAnswered) return absl::OkStatus();
     const auto answer = std::make_unique<PartAnswer>();
     absl::Status status = ReadPartAnswer(call, answer.get());
-    if (status.ok()) status = CheckRightsOfPart(request_, call.node, Instant::Never());
     if (!status.ok()) return status;
     if (!budget_->Take(call.reply.size())) return absl::AbortedError(budget_->error());
     Take(*answer);

@@ -8,7 +8,6 @@
 #include "engine/base/check.h"
 #include "engine/base/status.h"
 #include "net/endpoint/hub.h"
-#include "net/endpoint/whole/owner_rights.h"
 #include "net/endpoint/whole/raw_replies.h"
 
 namespace norn::net::endpoint {
@@ -72,8 +71,6 @@ class PartGather final : private OwnerLinks, private SlotQuestion {
       return SlotCoverage::Failed(std::string(MessageOf(status)));
     }
     answer->report.coverage.finished &= slots.slots;
-    if (status.ok() && !plan_.flushes)
-      status = CheckRightsOfPart(request_, call.node, plan_.deadline);
     if (status.ok()) status = take_(slots, *answer);
     if (!status.ok()) return status;
     return std::move(answer->report.coverage);

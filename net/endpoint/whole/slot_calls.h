@@ -1,7 +1,7 @@
 #pragma once
 // SlotCalls: sends a client's command to primaries as SLOTS._READ or SLOTS._FLUSH (engine/families/whole), and reads their answers.
 //
-// The calls run with a node's rights, and the primary checks the client's right to the inner command (owner_rights.h). They keep the client's database and durability, and
+// The calls run with a node's rights, and the primary checks the client's right to the inner command. They keep the client's database and durability, and
 // WAIT covers a flush. The message of an error is the client's reply.
 
 #include <map>

@@ -25,7 +25,6 @@ constexpr size_t kComparisonsAtOnce = 8192;
 constexpr size_t kJudgedAtOnce = 1024;
 
 constexpr std::string_view kTooManyFetched = "ERR TSDB: more than ";
-constexpr std::string_view kUnknownToOlderNode = "ERR TSDB: unknown argument";
 
 class SeriesReader {
  public:
@@ -44,10 +43,7 @@ class SeriesReader {
         list_share_(call) {}
 
   void Run() {
-    Reply list = FetchGrowing([&](uint64_t bytes) {
-      return Filtered({"LIST", std::to_string(bytes)});
-    });
-    if (list.IsError() && list.text.starts_with(kUnknownToOlderNode)) return RunWhole();
+    const Reply list = FetchList();
     NeedSuccess(list);
     list_share_.Resize(list.text.size());
     const std::vector<ListedSeries> all = Sorted(list.text);
@@ -64,14 +60,6 @@ class SeriesReader {
   PeerCommand FetchFrom(int64_t from_ms) const {
     return {"TS._FETCH", std::to_string(std::max<int64_t>(from_ms, 0)),
             std::to_string(std::max<int64_t>(query_.to_ms, 0)), "PREFIX", prefix_};
-  }
-
-  PeerCommand Filtered(const PeerCommand& options) const {
-    PeerCommand command = FetchFrom(query_.from_ms);
-    command.insert(command.end(), options.begin(), options.end());
-    command.emplace_back("FILTER");
-    command.insert(command.end(), query_.matchers.begin(), query_.matchers.end());
-    return command;
   }
 
   // Returns false for what the filter matches, but the client did not ask for.
@@ -96,10 +84,13 @@ class SeriesReader {
   }
 
   // The size of a reply is not known before it is made. So this takes memory for a limit, and raises the limit until the reply fits.
-  Reply FetchGrowing(absl::FunctionRef<PeerCommand(uint64_t bytes_max)> command) {
+  Reply FetchList() {
     for (uint64_t bytes = kFirstFetchBytes;;) {
       list_share_.Resize(bytes);
-      Reply reply = client_.Ask(command(bytes));
+      PeerCommand command = FetchFrom(query_.from_ms);
+      command.insert(command.end(), {"LIST", std::to_string(bytes), "FILTER"});
+      command.insert(command.end(), query_.matchers.begin(), query_.matchers.end());
+      Reply reply = client_.Ask(command);
       const bool too_long =
           reply.text.ends_with(timeseries::kListTooLong) || reply.text.starts_with(kTooManyFetched);
       if (!reply.IsError() || !too_long) return reply;
@@ -156,7 +147,7 @@ class SeriesReader {
       fetched = FetchKeys(rest.first(count), query_.from_ms);
     }
     NeedSuccess(fetched);
-    for (const ListedSeries& series : rest.first(count)) Deliver(series, fetched, /*paged=*/true);
+    for (const ListedSeries& series : rest.first(count)) Deliver(series, fetched);
     return count;
   }
 
@@ -171,7 +162,7 @@ class SeriesReader {
     return *std::move(samples);
   }
 
-  void Deliver(const ListedSeries& series, const Reply& fetched, bool paged) {
+  void Deliver(const ListedSeries& series, const Reply& fetched) {
     std::vector<timeseries::Sample> samples = SamplesIn(fetched, series.key);
     if (samples.empty()) return;
     sink_.BeginSeries(timeseries::LabelsOfListed(series));
@@ -179,35 +170,12 @@ class SeriesReader {
       sink_.AddSamples(samples);
       call_.state().stats.http.read_samples += samples.size();
       const int64_t last_ms = samples.back().time_ms;
-      if (!paged || samples.size() < page_samples_ || last_ms >= query_.to_ms) break;
+      if (samples.size() < page_samples_ || last_ms >= query_.to_ms) break;
       const Reply next = FetchKeys({&series, 1}, last_ms + 1);
       NeedSuccess(next);
       samples = SamplesIn(next, series.key);
     }
     sink_.EndSeries();
-  }
-
-  // A primary of 0.3.0 knows neither LIST nor KEYS, so all samples come in one reply.
-  void RunWhole() {
-    const Reply fetched = FetchGrowing([&](uint64_t bytes) {
-      return Filtered({"LIMIT", std::to_string(bytes / (kReplyCopies * sizeof(timeseries::Sample))),
-                       "WITHLABELS", "EXCLUDEEMPTY"});
-    });
-    NeedSuccess(fetched);
-    VarintEncoder encoder;
-    for (const Reply& series : fetched.elements) {
-      LabelSet labels;
-      for (const Reply& label : series.elements[1].elements) {
-        labels.Add({label.elements[0].text, label.elements[1].text});
-      }
-      list_share_.Grow(timeseries::ListedBytes(series.elements[0].text, labels));
-      timeseries::AppendListed(series.elements[0].text, 0, labels, encoder);
-    }
-    const std::string list = encoder.Take();
-    for (const ListedSeries& series : Sorted(list)) {
-      Deliver(series, fetched, /*paged=*/false);
-      call_.MaybeYield();
-    }
   }
 
   const PrometheusQuery& query_;

@@ -215,7 +215,7 @@ std::string WhyNoNodes(const std::deque<NodeReport>& reports) {
   if (first->fields.contains("sentinel_masters"))
     return "this is the port of a Sentinel. Give the port of a data node";
   if (first->is_endpoint)
-    return "this endpoint names no node that answers, or is older than 0.6.0 and needs +snapshot. "
+    return "this endpoint names no node that answers, or the user may not run NODESTATUS. "
            "Give a node's own port";
   if (first->Text("cluster_enabled") == "1")
     return "it lists no nodes: it is starting, or the user may not run NODESTATUS or CLUSTER NODES";

@@ -165,8 +165,6 @@ class Survey {
       report.is_endpoint = report.Number("status_endpoint") == 1;
       report.failovers = ParseFailovers(parts[2].text);
       nodes = parts[1].text;
-    } else if (&report == &reports_.front()) {
-      FollowOlderEndpoint(link, report);
     }
     report.has_votes = !nodes.empty();
     if (nodes.empty() && !report.is_endpoint && report.lists_all &&
@@ -176,7 +174,7 @@ class Survey {
     }
     if (auto parsed = ParseLayoutNodes(nodes, target_.tls); parsed.ok())
       report.view.nodes = *std::move(parsed);
-    // An older endpoint shows one virtual node, which is always well.
+    // To a user without NODESTATUS, an endpoint shows one virtual node, which is always well.
     if (report.view.nodes.size() == 1 &&
         report.view.nodes[0].line.id.view() == endpoint::kVirtualNodeId) {
       report.is_endpoint = true;
@@ -186,20 +184,6 @@ class Survey {
                               .size = static_cast<uint32_t>(report.Number("cluster_votes")),
                               .table = static_cast<uint64_t>(report.Number("status_voter_table"))};
     report.lists_all &= report.view.Self() != nullptr;
-  }
-
-  // An endpoint before 0.6.0 names its primaries only to the backup tool.
-  void FollowOlderEndpoint(ServerLink& link, NodeReport& report) {
-    const std::vector<Reply> sources = link.Ask({"SNAPSHOT", "SOURCES"}).elements;
-    report.is_endpoint = !sources.empty() && sources[0].text == "endpoint";
-    for (const Reply& source : sources) {
-      const std::vector<Reply>& words = source.elements;
-      if (!report.is_endpoint || words.size() < 4) continue;
-      const std::string host =
-          words[1].text.empty() ? HostOfAddress(report.at.address) : words[1].text;
-      Add({AddressText(host, ParseInt64(words[target_.tls ? 3 : 2].text).value_or(0)),
-           cluster::NodeId::Parse(words[0].text).value_or(cluster::NodeId())});
-    }
   }
 
   void FollowView(NodeReport& report) {

@@ -136,7 +136,7 @@ bool ServerHost::EndedUntold() const {
 
 bool ServerHost::VouchesForWritten() {
   constexpr std::string_view kPath = "nodes.conf.data-id";
-  // An earlier release takes a new id when it finds this line (formats.md).
+  // A loaded engine gets no cache ids, so it takes a new id when it finds this line.
   const std::string next_release = Option(kReleaseOption);
   if (!next_release.empty() && next_release != kThisRelease) return false;
   return !MayRefuse() && disk().Exists(kPath) && disk().Contents(kPath).starts_with("written");

@@ -42,7 +42,8 @@ class OldNodesDrill {
     site_.Sleep(Duration::Seconds(1));
     SetOld(true);
     AwaitHeard(/*old=*/true);
-    ExpectReplyWith(site_, shard_.Call(0, "CONFIG SET target-sync-replicas 1"), "to be norn");
+    ExpectReplyWith(site_, shard_.Call(0, "CONFIG SET target-sync-replicas 1"),
+                    "every node of the cluster to be norn");
     shard_.Append(0);
     SetOld(false);
     AwaitHeard(/*old=*/false);
