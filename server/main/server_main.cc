@@ -44,7 +44,6 @@
 #include "server/process/system_check.h"
 #include "server/process/watchdog.h"
 #include "server/tools/backup_tool.h"
-#include "server/tools/claim_tool.h"
 #include "server/tools/compare_tool.h"
 #include "server/tools/config_check.h"
 #include "server/tools/file_check.h"
@@ -511,14 +510,13 @@ int RunTool(const ToolCommand& command, std::vector<std::string> args,
   const auto backup = TakeBackupRequest(&args);
   const auto comparison = TakeCompareRequest(&args);
   const auto status_request = TakeStatusRequest(&args);
-  const bool claims = TakeClaimRequest(&args);
   for (const absl::Status& usage :
        {backup.status(), comparison.status(), status_request.status()}) {
     if (!usage.ok()) return FailCommand(&tool, MessageOf(usage));
   }
   const config::CommandLine command_line = config::ParseCommandLine(args);
   if (const std::optional<int> code = PrintOnly(command_line.action)) return *code;
-  if (!file_check && !*backup && !*comparison && !*status_request && !claims) {
+  if (!file_check && !*backup && !*comparison && !*status_request) {
     return FailCommand(&tool, fmt::format("usage: norn-server {} {}", tool.name, tool.arguments));
   }
   const config::LoadReport loaded =
@@ -532,8 +530,7 @@ int RunTool(const ToolCommand& command, std::vector<std::string> args,
   if (absl::Status s = CheckRenamesAndUsers(config); !s.ok()) return Fail(std::string(s.message()));
   if (file_check) return RunFileCheck(*file_check, config);
   if (*backup) return RunBackupTool(**backup, config, command.login);
-  if (*comparison) return RunCompareTool(**comparison, config, command.login);
-  return RunClaimTool(config);
+  return RunCompareTool(**comparison, config, command.login);
 }
 
 int Main(int argc, char** argv) {

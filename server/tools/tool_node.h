@@ -1,5 +1,5 @@
 #pragma once
-// What the tools of norn-server (--check, --repair, --backup, --restore, --compare, --status, --claim-pod-count) run in.
+// What the tools of norn-server (--check, --repair, --backup, --restore, --compare, --status) run in.
 
 #include <algorithm>
 #include <cstdio>

@@ -66,7 +66,6 @@ constexpr Tool kTools[] = {
     {"--list", "DIR|URL [FLAGS] [CONFIG] [options]", "Shows an archive's owners, the times that it can restore, and its marks.\nExit code: 0 done, 1 failed.", kListFlags},
     {"--forget", "DIR|URL OWNER|HISTORY [FLAGS] [CONFIG] [options]", "Deletes from an archive the data of a server or cluster that has stopped.\nExit code: 0 done, 1 failed.", kForgetFlags},
     {"--check-system", "", "Reports the settings of this machine that would limit or slow a server.\nExit code: 0 none, 1 at least one."},
-    {"--claim-pod-count", "[options]", "Takes over the number of pods of an elastic cluster's StatefulSet. The Helm\nchart runs this before an upgrade. Exit code: 0 done, 1 failed."},
 };
 // clang-format on
 

@@ -180,7 +180,7 @@ def _stateful_set_keeps_its_size(release: Release, verb: str, *arguments: str) -
 
 
 def failed_first_upgrades(site: Site, install: Install) -> Steps:
-    """an elastic cluster of the last release, whose pods do not claim their number: a rollback before any new pod has started"""
+    """an elastic cluster of the last release: a rollback before any new pod has started"""
     yield "helm install of the last release"
     release = install("shop", ELASTIC, chart=site.old_chart)
     yield "an upgrade whose pods fit no host is rolled back"

@@ -2,7 +2,7 @@
 What the release has in the cluster already, and what follows from that, as .Values.state. Under `helm template` nothing is found.
 It is made once, so that all templates see the same generated secrets.
 
-`helm upgrade --reuse-values` does not add the defaults of a newer chart. So all templates read values that 0.4.0 lacks as optional.
+`helm upgrade --reuse-values` does not add the defaults of a newer chart. So all templates read values that an earlier chart lacks as optional.
 */}}
 {{- define "norn.loadState" -}}
 {{- if not (hasKey .Values "state") }}
@@ -75,9 +75,7 @@ With one replica, the third pod is a witness.
 {{/*
 norn sets the number of pods. A StatefulSet that is replaced or made again has one pod, unless its manifest names the present number.
 But a rollback brings an old manifest back, with another number, or with none, which means one pod. Helm's server-side apply does neither
-while norn owns the field too, which each pod sees to at its start. Elsewhere the user must choose. The pods of 0.4.0 do not claim the
-field, so a hook does that before the upgrade from there (claim.yaml). An upgrade that keeps their image can run no such hook: it names no
-number, so that it can be rolled back.
+while norn owns the field too, which each pod sees to at its start. Elsewhere the user must choose.
 */}}
 {{- define "norn.countClusterPods" -}}
 {{- $s := .Values.state }}
@@ -92,20 +90,13 @@ number, so that it can be rolled back.
 {{- end }}
 {{- end }}
 {{- $serverSide := and $helm.Apply (not $helm.Update) }}
-{{- $oldChart := dig "metadata" "labels" "helm.sh/chart" "" $s.set | hasSuffix "-0.4.0" }}
-{{- $images := list }}
-{{- range dig "spec" "template" "spec" "containers" list $s.set }}
-{{- $images = append $images .image }}
-{{- end }}
-{{- $hasNewImage := not (has (include "norn.image" .) $images) }}
-{{- $_ := set $s "claimsFirst" (and $serverSide (not $claimed) (eq $choice "auto") $hasNewImage) }}
-{{- $guarded := and $serverSide (or $claimed $s.claimsFirst) }}
+{{- $guarded := and $serverSide $claimed }}
 {{- $named := dig "metadata" "annotations" "norn/names-pod-count" "" $s.set }}
 {{- if or (not $s.set) (and $named (not $guarded)) (eq $choice "true") (and $guarded (eq $choice "auto")) }}
 {{- if or $s.set $s.serverCount }}
 {{- $_ := set $s "replicas" $s.serverCount }}
 {{- end }}
-{{- else if and (eq $choice "auto") (not (and $serverSide $oldChart)) }}
+{{- else if eq $choice "auto" }}
 {{- $_ := set $s "needsCountChoice" ($serverSide | empty | ternary "This release does not use the server-side apply of Helm 4" "No pod has claimed the StatefulSet's number of pods yet") }}
 {{- end }}
 {{- end }}
