@@ -193,13 +193,13 @@ class Reports(SweepCase):
         self.assertIn("lost reply | GET a | connection error", findings(details))
         self.assertIn("Is a directory", self.sweep(". ./suite.sh", "--details", ".", code=2))
 
-    def test_surfaced_errors_fail_the_sweep_and_older_lines_accept_them(self) -> None:
+    def test_surfaced_errors_fail_the_sweep_and_a_line_for_them_accepts_no_wrong_result(self) -> None:
         (self.folder / "suite.sh").write_text(LIKE_MOCHA)
         words = (". ./suite.sh", "--faults", "drop-reply,lose-write", "--accept", "accepted.txt")
-        (self.folder / "accepted.txt").write_text("lost write | SET lock | exit code 1\n")
+        (self.folder / "accepted.txt").write_text("lost write | SET lock | AssertionError\n")
         self.assertIn("3 failed, 1 cause, 1 accepted", self.sweep(*words, code=1))
-        (self.folder / "accepted.txt").write_text("any | any | exit code 1\n")
-        self.assertIn("also accepts a wrong result: lost write | SET lock | AssertionError (1 such run", self.sweep(*words, code=0))
+        (self.folder / "accepted.txt").write_text("any | any | connection error\nany | any | exit code 1\n")
+        self.assertIn("1 failed, 1 cause, 3 accepted", self.sweep(*words, code=1))
 
     def test_the_word_surfaced_leaves_the_wrong_result_and_unused_lines_are_counted(self) -> None:
         (self.folder / "suite.sh").write_text(LIKE_MOCHA)

@@ -15,7 +15,7 @@
 
 namespace norn::scenarios::suite {
 
-// The word for all errors that only surfaced. Release 0.6.0 never wrote it, so its lines do not get a wider meaning.
+// The word for all errors that only surfaced.
 inline constexpr std::string_view kSurfacedWord = "surfaced";
 
 struct FindingKey {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <set>
 #include <span>
@@ -11,7 +12,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "engine/base/plain_text.h"
-#include "scenarios/tools/serve/basic_error.h"
 
 namespace norn::scenarios::suite {
 namespace {
@@ -63,22 +63,40 @@ std::string WithoutDigits(std::string line) {
   return line;
 }
 
+// Tells whether a line of output also appears when the program passes.
+using IsHarmless = std::function<bool(const std::string& line)>;
+
+struct LocatedError {
+  std::string_view name;  // "": the output names no error
+  size_t line = 0;
+};
+
 // Returns the first failed assertion, or else the last error: programs also log errors from which they recover.
-std::optional<BasicError> DecisiveError(std::span<const std::string> lines,
-                                        const IsHarmless& is_harmless) {
-  std::optional<BasicError> found;
+std::optional<LocatedError> DecisiveError(std::span<const std::string> lines,
+                                          const IsHarmless& is_harmless,
+                                          decltype(ErrorReportedAt) error_at) {
+  std::optional<LocatedError> found;
   bool test_failed = false;
   for (size_t i = 0; i < lines.size(); ++i) {
     if (is_harmless(lines[i])) continue;
-    const std::optional<ReportedError> error = ErrorReportedAt(lines, i);
+    const std::optional<ReportedError> error = error_at(lines, i);
     if (!error) continue;
     // A failed test can leave its client unusable, so that later tests time out. An error without a type explains no more than that.
     if (test_failed && (error->name == kTimeoutError || error->name == "Error")) continue;
-    found = {std::string(error->name), i};
+    found = {error->name, i};
     if (IsAssertionName(error->name)) break;
     test_failed |= error->fails_test;
   }
   return found;
+}
+
+// Tries the forms from the most detailed to the shortest, and then takes the last line.
+LocatedError LocateError(std::span<const std::string> lines, const IsHarmless& is_harmless) {
+  for (const auto error_at : {ErrorReportedAt, PytestLineErrorAt, PytestSummaryErrorAt}) {
+    if (const std::optional<LocatedError> found = DecisiveError(lines, is_harmless, error_at))
+      return *found;
+  }
+  return {is_harmless(lines.back()) ? "" : ClientErrorIn(lines.back()), lines.size() - 1};
 }
 
 bool ReportsFailedAssertion(std::span<const std::string> lines, const IsHarmless& is_harmless) {
@@ -115,15 +133,10 @@ ProgramError ReadProgramError(std::string_view output, int exit_code,
   };
   const std::vector<std::string> lines = PrintableLines(output);
   const std::string unnamed = fmt::format("exit code {}", exit_code);
-  if (lines.empty()) return {unnamed, "", unnamed};
-  const BasicError basic = ReadBasicError(lines, is_harmless);
-  // An assertion in a form that only the basic reader knows outranks the other errors.
-  const bool only_basic = IsAssertionName(basic.name) && !ErrorReportedAt(lines, basic.line);
-  const BasicError decisive =
-      only_basic ? basic : DecisiveError(lines, is_harmless).value_or(basic);
-  ProgramError error{decisive.name.empty() ? unnamed : decisive.name, "",
-                     basic.name.empty() ? unnamed : basic.name};
-  error.has_assertion = IsAssertionName(basic.name) || ReportsFailedAssertion(lines, is_harmless);
+  if (lines.empty()) return {unnamed, ""};
+  const LocatedError decisive = LocateError(lines, is_harmless);
+  ProgramError error{decisive.name.empty() ? unnamed : std::string(decisive.name), ""};
+  error.has_assertion = IsAssertionName(error.name) || ReportsFailedAssertion(lines, is_harmless);
   SetExcerpt(lines, decisive.line, error);
   return error;
 }

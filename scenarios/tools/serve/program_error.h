@@ -19,8 +19,6 @@ struct ProgramError {
   std::string name;
   // The lines around the error, or the last ones: UTF-8 without control characters, each line ended.
   std::string excerpt;
-  // The name that release 0.6.0 gives the error, by which a file of accepted findings may know it.
-  std::string basic_name = {};
   // The number of lines of the excerpt that follow the error's line.
   size_t lines_after = 0;
   // Whether any assertion failed, including one that quotes a client's error.

@@ -185,6 +185,17 @@ std::string_view FreeTextName(std::span<const std::string> lines, size_t at) {
   return message.find("unwrap()") == message.npos ? kAssertionError : kRustPanic;
 }
 
+std::optional<ReportedError> PytestErrorAfter(std::string_view line, std::string_view separator) {
+  const size_t at = line.find(separator, line.find(".py:"));
+  if (at == line.npos) return std::nullopt;
+  line.remove_prefix(at + separator.size());
+  const bool is_plain = line.starts_with("assert ") || line.starts_with("Failed: ");
+  const std::string_view type = is_plain ? kAssertionError : ThrownType(line);
+  if (type.empty()) return std::nullopt;
+  const std::string_view error = IsAssertionName(type) ? "" : ClientErrorIn(line);
+  return ReportedError{error.empty() ? type : error, true, IsAssertionName(type)};
+}
+
 }  // namespace
 
 std::optional<ReportedError> ErrorReportedAt(std::span<const std::string> lines, size_t at) {
@@ -216,6 +227,14 @@ std::optional<ReportedError> ErrorReportedAt(std::span<const std::string> lines,
       has_own_type ? ClientErrorIn(message) : ClientErrorOrTimeoutIn(message);
   if (error.empty() && type.empty()) return std::nullopt;
   return ReportedError{error.empty() ? type : error, fails_test};
+}
+
+std::optional<ReportedError> PytestLineErrorAt(std::span<const std::string> lines, size_t at) {
+  return PytestErrorAfter(lines[at], ": ");
+}
+
+std::optional<ReportedError> PytestSummaryErrorAt(std::span<const std::string> lines, size_t at) {
+  return PytestErrorAfter(lines[at], " - ");
 }
 
 std::string_view ClientErrorIn(std::string_view text) {

@@ -28,6 +28,11 @@ struct ReportedError {
 // Returns the error that `lines[at]` reports, if any. The name may point into `lines`, which has no blank lines.
 std::optional<ReportedError> ErrorReportedAt(std::span<const std::string> lines, size_t at);
 
+// The same for pytest's reports of one line: "test_x.py:12: ERROR" of --tb=line, and the summary "FAILED test_x.py::test_y - ERROR",
+// which is cut to the terminal's width.
+std::optional<ReportedError> PytestLineErrorAt(std::span<const std::string> lines, size_t at);
+std::optional<ReportedError> PytestSummaryErrorAt(std::span<const std::string> lines, size_t at);
+
 // Returns kConnectionError or kUncommittedError if the text has a client's message for such an error, and otherwise "".
 std::string_view ClientErrorIn(std::string_view text);
 

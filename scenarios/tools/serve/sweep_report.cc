@@ -99,29 +99,20 @@ std::string JunitFailure(std::string_view text) {
                      XmlText(text.substr(0, text.find('\n'))), XmlText(text));
 }
 
-bool AcceptsRunAs(const FindingKey& line, const FaultRun& run, std::string_view error) {
-  return line.Accepts({std::string(run.point.fault->outcome), run.pattern, std::string(error)});
-}
-
-// Whether the line accepts the run by other means than the error's name in release 0.6.0.
-bool LineDescribesRun(const FindingKey& line, const FaultRun& run) {
-  return line.Accepts(run.key()) || (run.ErrorSurfaced() && AcceptsRunAs(line, run, kSurfacedWord));
-}
-
 }  // namespace
 
 FindingKey FaultRun::key() const {
   FindingKey key{std::string(point.fault->outcome), pattern, error.name};
-  if (IsAssertionName(error.basic_name)) {
-    key.error = error.basic_name;
-  } else if (error.has_assertion) {
+  if (error.has_assertion && !IsAssertionName(error.name)) {
     key.error = ErrorSurfaced() ? kSurfacedWord : kAssertionError;
   }
   return key;
 }
 
 bool FaultRun::IsAcceptedBy(const FindingKey& line) const {
-  return LineDescribesRun(line, *this) || AcceptsRunAs(line, *this, error.basic_name);
+  return line.Accepts(key()) ||
+         (ErrorSurfaced() &&
+          line.Accepts({std::string(point.fault->outcome), pattern, std::string(kSurfacedWord)}));
 }
 
 bool FaultRun::ErrorSurfaced() const {
@@ -264,22 +255,8 @@ std::string SweepReport::UnusedLines(size_t lines_max) const {
   return text;
 }
 
-std::string SweepReport::HiddenWrongResultsLine() const {
-  Runs hidden;
-  for (const FaultRun& run : runs_) {
-    const auto describes = [&run](const FindingKey& line) { return LineDescribesRun(line, run); };
-    if (run.result == FaultRun::Result::kFailed && IsAssertionName(run.error.name) && !IsNew(run) &&
-        std::ranges::none_of(accepted_, describes))
-      hidden.push_back(&run);
-  }
-  if (hidden.empty()) return "";
-  return fmt::format("A line for \"{}\" also accepts a wrong result: {} ({} such run{} in all)\n",
-                     hidden.front()->error.basic_name, hidden.front()->key().Text(), hidden.size(),
-                     hidden.size() == 1 ? "" : "s");
-}
-
 std::string SweepReport::Remarks() const {
-  std::string text = HiddenWrongResultsLine();
+  std::string text;
   for (const std::string& problem : problems_)
     text += "ERROR: " + problem + (problem.ends_with('\n') ? "" : "\n");
   return text;

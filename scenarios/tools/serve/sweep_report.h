@@ -94,7 +94,6 @@ class SweepReport {
   std::vector<std::string> FitCauses(const std::vector<Runs>& causes, size_t lines_max) const;
   // A line for each unused accepted finding, or one line with their number if there are more than `lines_max`.
   std::string UnusedLines(size_t lines_max) const;
-  std::string HiddenWrongResultsLine() const;
   // The notes and problems that follow the causes.
   std::string Remarks() const;
   std::string Counts() const;

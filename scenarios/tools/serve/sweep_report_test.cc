@@ -79,6 +79,10 @@ TEST(ProgramError, IsNamedByItsException) {
       {"/src/test_a.py:12: assert 2 == 1\n1 failed\n", "AssertionError"},
       {"/lib/io.py:9: redis.ConnectionError: closed\n1 failed\n", "connection error"},
       {"FAILED test_a.py::test_b - KeyError: 'a'\n1 failed\n", "KeyError"},
+      {"FAILED test_a.py::test_b - assert 2 == 1\n1 failed\n", "AssertionError"},
+      {"a.py:9: ResponseError: UNCOMMITTED\nFAILED a.py::b - ResponseError: UN...\n",
+       "UNCOMMITTED"},
+      {"redis-cli: Connection refused\n", "connection error"},
       {"ValueError: expected 22\n", "exit code 7"},
   };
   for (const auto& [output, name] : cases)
@@ -259,26 +263,13 @@ TEST(SweepReport, ACompleteSummaryNeedsNoDetails) {
   EXPECT_EQ(SummaryOf(report), report.Text());
 }
 
-TEST(SweepReport, ALineWithTheFormerNameOfAnErrorStillAcceptsIt) {
-  FaultRun run = FailedAt("1:lose-write", "SET lock", "");
-  run.error = ReadProgramError("Uncaught AssertionError: two holders\n", 1, "");
-  for (const std::string name : {"exit code 1", "AssertionError", "exit code 2"}) {
-    SweepReport report({{"lost write", "SET lock", name}}, &FaultPoint::Text);
-    report.Add(run);
-    EXPECT_EQ(report.NewFindings().empty(), name != "exit code 2") << name;
-    EXPECT_EQ(report.UnusedAccepted().empty(), name != "exit code 2") << name;
-    EXPECT_EQ(report.Text().find("also accepts a wrong result") != std::string::npos,
-              name == "exit code 1");
-  }
-}
-
 FaultRun FailedWithOutput(const char* output) {
   FaultRun run = FailedAt("1:drop-reply", "SET lock", "");
   run.error = ReadProgramError(output, 1, "");
   return run;
 }
 
-TEST(FaultRun, AnOlderLineForAnotherErrorAcceptsNoFurtherAssertion) {
+TEST(FaultRun, ALineForAnotherErrorAcceptsNoAssertion) {
   const char* const outputs[] = {
       "AssertionError: ifError got unwanted exception: read ECONNRESET\n",
       "Uncaught AssertionError: ifError got unwanted exception: read ECONNRESET\n",
@@ -290,9 +281,9 @@ TEST(FaultRun, AnOlderLineForAnotherErrorAcceptsNoFurtherAssertion) {
     const FaultRun run = FailedWithOutput((std::string(output) + "1 failing\n").c_str());
     EXPECT_TRUE(run.IsAcceptedBy(run.key())) << output;
     for (const char* const name : {"connection error", "TypeError", "exit code 1"})
-      EXPECT_EQ(run.IsAcceptedBy({"any", "any", name}), name == run.error.basic_name) << output;
+      EXPECT_FALSE(run.IsAcceptedBy({"any", "any", name})) << output;
   }
-  EXPECT_EQ(FailedWithOutput(outputs[0]).key().error, "AssertionError");
+  EXPECT_EQ(FailedWithOutput(outputs[0]).key().error, "surfaced");
   EXPECT_TRUE(FailedWithOutput(outputs[0]).ErrorSurfaced());
 }
 
@@ -308,7 +299,8 @@ TEST(SweepReport, TheWordSurfacedAcceptsNoWrongResult) {
   };
   EXPECT_THAT(report_for("surfaced").NewFindings(),
               ElementsAre("lost reply | SET lock | AssertionError"));
-  EXPECT_THAT(report_for("connection error").Text(), HasSubstr("(2 such runs in all)\n"));
+  EXPECT_THAT(report_for("connection error").NewFindings(),
+              ElementsAre("lost reply | SET lock | AssertionError"));
 }
 
 TEST(SweepReport, ManyUnusedLinesAreCountedInTheSummary) {

@@ -52,7 +52,7 @@ struct FixedText {
 struct PackedRun {
   FaultRun::Result result;
   FixedText<600> command, pattern, end;
-  FixedText<ProgramError::kNameBytesMax> error, basic_error;
+  FixedText<ProgramError::kNameBytesMax> error;
   FixedText<ProgramError::kExcerptBytesMax> excerpt;
   size_t lines_after_error;
   bool has_assertion;
@@ -300,7 +300,6 @@ class SuiteSweeper {
                       : ReadProgramError(end.output, end.code, baseline_.end.output);
     packed.end.Set(EndText(end));
     packed.error.Set(error.name);
-    packed.basic_error.Set(error.basic_name);
     packed.excerpt.Set(error.excerpt);
     packed.lines_after_error = error.lines_after;
     packed.has_assertion = error.has_assertion;
@@ -319,8 +318,8 @@ class SuiteSweeper {
       return true;
     }
     if (run.error.Get() == kNoEnd) hung_.insert(HangGroup(point));
-    const ProgramError error{run.error.Get(), run.excerpt.Get(), run.basic_error.Get(),
-                             run.lines_after_error, run.has_assertion};
+    const ProgramError error{run.error.Get(), run.excerpt.Get(), run.lines_after_error,
+                             run.has_assertion};
     const FaultRun unpacked{point, run.result,   run.command.Get(), run.pattern.Get(),
                             error, run.end.Get()};
     // A sweep that is interrupted prints no report.
