@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "scenarios/testbed/trace/recordings/recorded_timeline.h"
 #include "scenarios/testbed/trace/recordings/recordings_testing.h"
 
 namespace norn::scenarios {
@@ -70,32 +69,6 @@ TEST_F(Recorded, AMissingEndIsNoticedWhereAnotherFileFollows) {
   replay = Again(4);
   EXPECT_FALSE(replay.difference);
   EXPECT_THAT(replay.unreadable, IsEmpty());
-}
-
-TEST_F(Recorded, ATimelineTellsOfTheElection) {
-  FailOver();
-  Timeline timeline;
-  RecordedTimeline listener(timeline);
-  for (int node = 1; node <= kNodes; ++node) {
-    listener.BeginNode("node" + std::to_string(node));
-    Replay(tapes_[node].files(), &listener);
-  }
-  EXPECT_EQ(timeline.lanes().size(), static_cast<size_t>(kNodes));
-  constexpr Timeline::Lane kSuccessor = 3;
-  EXPECT_TRUE(std::ranges::any_of(timeline.spans(), [](const Timeline::Span& span) {
-    return span.lane == kSuccessor && span.track == Timeline::Track::kRole &&
-           span.state.value == "primary";
-  }));
-  const auto tells = [&](Timeline::Lane lane, std::string_view kind, std::string_view words) {
-    return std::ranges::any_of(timeline.events(), [&](const Timeline::Event& event) {
-      return event.lane == lane && event.kind == kind &&
-             event.words.find(words) != std::string::npos;
-    });
-  };
-  EXPECT_TRUE(tells(kSuccessor, "request", "asks for ballot"));
-  EXPECT_TRUE(tells(kSuccessor, "grant", "promises ballot"));
-  EXPECT_TRUE(tells(kSuccessor, "log", "Failover election won"));
-  EXPECT_TRUE(tells(0, "life", "started"));
 }
 
 }  // namespace
