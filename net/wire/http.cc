@@ -21,19 +21,6 @@ std::string_view CutHttpPart(std::string_view& rest, std::string_view end) {
   return part;
 }
 
-std::string PercentDecoded(std::string_view text) {
-  std::string decoded;
-  for (size_t at = 0; at < text.size(); ++at) {
-    const char* const digits = text.data() + at + 1;
-    uint8_t byte = 0;
-    const bool escaped = text[at] == '%' && at + 2 < text.size() &&
-                         std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
-    decoded += escaped ? static_cast<char>(byte) : text[at] == '+' ? ' ' : text[at];
-    at += escaped ? 2 : 0;
-  }
-  return decoded;
-}
-
 std::string_view HttpPhrase(int status) {
   switch (status) {
     case 200:
@@ -95,10 +82,31 @@ std::string_view HttpHeader(std::string_view lines, std::string_view name) {
   return {};
 }
 
+std::optional<std::string> PercentDecoded(std::string_view text) {
+  std::string decoded;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] != '%') {
+      decoded += text[i];
+      continue;
+    }
+    const std::string_view digits = text.substr(i + 1, 2);
+    uint8_t byte = 0;
+    const char* const end =
+        std::from_chars(digits.data(), digits.data() + digits.size(), byte, 16).ptr;
+    if (end - digits.data() != 2) return std::nullopt;
+    decoded += static_cast<char>(byte);
+    i += 2;
+  }
+  return decoded;
+}
+
 std::string HttpRequest::Parameter(std::string_view name) const {
   for (std::string_view rest = query; !rest.empty();) {
     std::string_view value = CutHttpPart(rest, "&");
-    if (CutHttpPart(value, "=") == name) return PercentDecoded(value);
+    if (CutHttpPart(value, "=") != name) continue;
+    std::string text(value);
+    std::ranges::replace(text, '+', ' ');
+    return PercentDecoded(text).value_or(text);
   }
   return {};
 }

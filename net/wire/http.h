@@ -12,12 +12,15 @@ namespace norn::net {
 // Returns the value of a header among the lines of a head, or "". `name` is in lower case.
 std::string_view HttpHeader(std::string_view lines, std::string_view name);
 
+// Returns nullopt if a '%' is not followed by two hexadecimal digits.
+std::optional<std::string> PercentDecoded(std::string_view text);
+
 // Views of the bytes before the empty line.
 struct HttpRequest {
   static std::optional<HttpRequest> Parse(std::string_view head);
 
   std::string_view Header(std::string_view name) const { return HttpHeader(headers, name); }
-  // Returns the decoded value of a parameter of the query, or "".
+  // Returns the decoded value of a parameter of the query, or "". One with a stray '%' keeps its escapes.
   std::string Parameter(std::string_view name) const;
   // Returns the name of the first parameter that is none of these.
   std::optional<std::string_view> OtherParameter(

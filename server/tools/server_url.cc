@@ -4,11 +4,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 
 #include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "net/wire/http.h"
 
 namespace norn::server {
 namespace {
@@ -21,30 +21,11 @@ absl::Status BadUrl(std::string_view reason) {
       fmt::format("{}. Write HOST:PORT or redis://[[USER]:PASSWORD@]HOST[:PORT]", reason));
 }
 
-// Returns nullopt if a '%' is not followed by two hexadecimal digits.
-std::optional<std::string> PercentDecoded(std::string_view text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      decoded += text[i];
-      continue;
-    }
-    const std::string_view digits = text.substr(i + 1, 2);
-    uint8_t byte = 0;
-    const char* const end =
-        std::from_chars(digits.data(), digits.data() + digits.size(), byte, 16).ptr;
-    if (end - digits.data() != 2) return std::nullopt;
-    decoded += static_cast<char>(byte);
-    i += 2;
-  }
-  return decoded;
-}
-
 // As in valkey-cli, a login without a colon is a password.
 absl::Status ParseLogin(std::string_view login, ServerUrl* url) {
   const size_t colon = login.find(':');
-  const auto user = PercentDecoded(colon == kNone ? "" : login.substr(0, colon));
-  const auto password = PercentDecoded(colon == kNone ? login : login.substr(colon + 1));
+  const auto user = net::PercentDecoded(colon == kNone ? "" : login.substr(0, colon));
+  const auto password = net::PercentDecoded(colon == kNone ? login : login.substr(colon + 1));
   if (!user || !password) return BadUrl("a '%' in the URL's login must be written as %25");
   url->user = *user;
   if (!password->empty()) url->password = password;
