@@ -78,7 +78,7 @@ class Status(StatusCase):
         self.assertEqual(self.status(f"{HOST}:{flags['tls-port']}", *words, "--tls-cluster", "yes")["verdict"], "healthy")
         server.stop()
         self.assertEqual(self.status(address(server))["verdict"], "unreachable")
-        self.assertIn("usage:", run_status(f"{HOST}:{server.port + 65536}").stderr)
+        self.assertIn("no valid port", run_status(f"{HOST}:{server.port + 65536}").stderr)
         for wrong in (["--web"], ["--web", "70000"], ["--no-such-option", "1"]):
             self.assertEqual(run_status(address(server), *wrong).returncode, 2)
 

@@ -218,6 +218,19 @@ class Help(ToolCase):
             self.assertEqual([line for line in text.splitlines()[1:] if len(line) > 80], [])
         self.assertRegex(self.tool("--restore", "x:1", "-h"), r"--dry-run +print what")
 
+    def test_every_flag_takes_its_value_after_an_equals_sign_too(self):
+        at, page, bundle = f"{HOST}:{self.start().port}", self.path("status.html"), self.new_directory()
+        self.tool("--status", f"--html={page}", at, f"--bundle={bundle}")
+        self.assertIn("HEALTHY", Path(page).read_text(encoding="utf-8"))
+        self.assertTrue(list(Path(bundle).iterdir()))
+        self.assertIn("--json takes no value", self.tool("--status", at, "--json=yes", code=2))
+        self.assertIn("--owner needs a value", self.tool("--check", self.folder, "--owner", code=1))
+
+    def test_a_missing_argument_gets_the_usage_of_the_help(self):
+        for tool, code in (("--status", 2), ("--backup", 1), ("--restore", 1), ("--compare", 1), ("--check", 1), ("--list", 1), ("--forget", 1)):
+            usage = self.tool(tool, "--help").splitlines()[0]
+            self.assertEqual(self.tool(tool, code=code).splitlines()[0], usage.replace("Usage", "usage"))
+
     def test_a_mistyped_flag_gets_the_nearest_one(self):
         for words, meant, code in ((["--stauts", "x:1"], "--status", 1), (["--status", "x:1", "--jsno"], "--json", 2),
                                    (["--status", "x:1", "-json"], "--json", 2), (["--restore", "x:1", "d", "--dryrun"], "--dry-run", 1),

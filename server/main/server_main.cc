@@ -43,12 +43,9 @@
 #include "server/process/signals.h"
 #include "server/process/system_check.h"
 #include "server/process/watchdog.h"
-#include "server/tools/backup_tool.h"
-#include "server/tools/compare_tool.h"
 #include "server/tools/config_check.h"
-#include "server/tools/file_check.h"
-#include "server/tools/status_tool.h"
 #include "server/tools/tool_command.h"
+#include "server/tools/tool_node.h"
 
 // jemalloc reads it before main: freed pages go back after a second, from a thread of its own. With the default ten
 // seconds a node that has just loaded its data holds a tenth more than it uses.
@@ -464,19 +461,17 @@ int FailCommand(const Tool* tool, std::string_view message) {
   return tool != nullptr && tool->name == "--status" ? 2 : 1;
 }
 
-// `args` are the arguments after the path.
-int CheckConfigFile(const Tool& tool, const FileCheckRequest& request,
-                    const std::vector<std::string>& args, const config::Variables& variables) {
-  if (request.repair) {
-    PrintLine(request.path +
+int CheckConfigFile(const Tool& tool, const std::string& path, config::CommandLine command_line,
+                    const config::Variables& variables) {
+  if (tool.name == "--repair") {
+    PrintLine(path +
               ": a configuration file is not repaired, and is left unchanged. "
               "norn-server --check lists its errors.");
     return 2;
   }
-  config::CommandLine command_line = config::ParseCommandLine(args);
   if (command_line.file) return FailCommand(&tool, "--check takes one configuration file");
-  command_line.from_stdin |= request.path == "-";
-  if (request.path != "-") command_line.file = request.path;
+  command_line.from_stdin |= path == "-";
+  if (path != "-") command_line.file = path;
   return RunConfigCheck(command_line, command_line.from_stdin ? ReadStandardInput() : "",
                         {ReadFile, Glob, WorkingDirectory()}, variables,
                         {local::IsParent, local::CheckParentOptions});
@@ -499,38 +494,27 @@ std::string ToolConfigError(const config::CommandLine& command_line, const ToolL
          "password: give a password with -a or VALKEYCLI_AUTH";
 }
 
-// Runs a tool in place of the server, and returns its exit code.
-int RunTool(const ToolCommand& command, std::vector<std::string> args,
+// Runs a tool in place of the server, and returns its exit code. `command_line` has the arguments that are not the tool's own.
+int RunTool(const Tool& tool, const ToolCall& call, const config::CommandLine& command_line,
             const config::Variables& variables) {
-  const Tool& tool = *command.tool;
-  const std::optional<FileCheckRequest> file_check = TakeFileCheck(&args);
-  if (file_check && IsConfigFile(file_check->path)) {
-    return CheckConfigFile(tool, *file_check, args, variables);
+  if ((tool.name == "--check" || tool.name == "--repair") && IsConfigFile(call.places.front())) {
+    return CheckConfigFile(tool, call.places.front(), command_line, variables);
   }
-  const auto backup = TakeBackupRequest(&args);
-  const auto comparison = TakeCompareRequest(&args);
-  const auto status_request = TakeStatusRequest(&args);
-  for (const absl::Status& usage :
-       {backup.status(), comparison.status(), status_request.status()}) {
-    if (!usage.ok()) return FailCommand(&tool, MessageOf(usage));
-  }
-  const config::CommandLine command_line = config::ParseCommandLine(args);
-  if (const std::optional<int> code = PrintOnly(command_line.action)) return *code;
-  if (!file_check && !*backup && !*comparison && !*status_request) {
-    return FailCommand(&tool, fmt::format("usage: norn-server {} {}", tool.name, tool.arguments));
-  }
+  if (tool.run == nullptr)
+    return FailCommand(&tool, fmt::format("usage: norn-server {}", tool.name));
   const config::LoadReport loaded =
       config::LoadWithReport(command_line, command_line.from_stdin ? ReadStandardInput() : "",
                              {ReadFile, Glob, WorkingDirectory()}, variables);
   if (!loaded.errors.empty()) {
-    return FailCommand(&tool, ToolConfigError(command_line, command.login, loaded.errors.front()));
+    return FailCommand(&tool, ToolConfigError(command_line, call.login, loaded.errors.front()));
   }
-  const config::Config& config = loaded.config;
-  if (*status_request) return RunStatusTool(**status_request, config, command.login);
-  if (absl::Status s = CheckRenamesAndUsers(config); !s.ok()) return Fail(std::string(s.message()));
-  if (file_check) return RunFileCheck(*file_check, config);
-  if (*backup) return RunBackupTool(**backup, config, command.login);
-  return RunCompareTool(**comparison, config, command.login);
+  // The status needs no users, and its exit code 1 has another meaning.
+  if (tool.name != "--status") {
+    if (absl::Status s = CheckRenamesAndUsers(loaded.config); !s.ok())
+      return Fail(std::string(s.message()));
+  }
+  const absl::StatusOr<int> code = tool.run(call, loaded.config);
+  return code.ok() ? *code : FailCommand(&tool, MessageOf(code.status()));
 }
 
 int Main(int argc, char** argv) {
@@ -544,9 +528,9 @@ int Main(int argc, char** argv) {
     std::fputs(HelpOf(*command.tool).c_str(), stdout);
     return 0;
   }
-  if (command.tool != nullptr) return RunTool(command, std::move(args), variables);
   const config::CommandLine command_line = config::ParseCommandLine(args);
   if (const std::optional<int> code = PrintOnly(command_line.action)) return *code;
+  if (command.tool != nullptr) return RunTool(*command.tool, command.call, command_line, variables);
   const config::FileAccess files{ReadFile, Glob, WorkingDirectory()};
   auto config = config::Load(command_line, command_line.from_stdin ? ReadStandardInput() : "",
                              files, variables);

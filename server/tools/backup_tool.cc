@@ -11,7 +11,9 @@
 
 #include "engine/base/status.h"
 #include "engine/base/words.h"
+#include "net/backup/tool/restore.h"
 #include "net/backup/tool/stored/archive_list.h"
+#include "net/backup/tool/stored/archive_restore.h"
 #include "net/backup/tool/take.h"
 #include "net/backup/tool/typed_time.h"
 #include "net/wire/utc_time.h"
@@ -23,40 +25,21 @@
 namespace norn::server {
 namespace {
 
-using BackupMode = BackupRequest::Mode;
 using net::backup::ArchiveMoment;
 using net::backup::RestoreOptions;
 
-constexpr std::string_view kRestoreUsage =
-    "usage: norn-server --restore HOST:PORT FOLDER|URL|FILE.rdb... [CONFIG] [options] [--partial]\n"
-    "         [--at TIME|MARK] [--before-flush] [--before-restart|--after-restart]\n"
-    "         [--owner NAME] [--until HISTORY] [--match PATTERN]... [--db N,...] [--slots "
-    "A-B,...]\n"
-    "         [--keep-existing|--replace] [--shift-deadlines] [--with-settings] [--dry-run]";
+enum class BackupMode : uint8_t { kBackup, kRestore, kList, kForget };
 
-bool TakeFlagValues(std::vector<std::string>* args, std::string_view flag,
-                    std::vector<std::string>* values) {
-  for (auto at = args->begin(); at != args->end();) {
-    if (at->starts_with(std::string(flag) + "=")) {
-      values->push_back(at->substr(flag.size() + 1));
-      at = args->erase(at);
-    } else if (*at != flag) {
-      ++at;
-    } else if (at + 1 == args->end()) {
-      return false;
-    } else {
-      values->push_back(*(at + 1));
-      at = args->erase(at, at + 2);
-    }
-  }
-  return true;
-}
+struct BackupRequest {
+  BackupMode mode = BackupMode::kBackup;
+  std::vector<std::string> places = {};  // a directory or a URL; or snapshots to restore
+  ArchiveMoment moment = {};
+  RestoreOptions restore = {};
+};
 
-// Takes values such as "0-99,200". Returns false if one is malformed, or not below `limit`.
-bool TakeFlagNumbers(std::vector<std::string>* args, std::string_view flag, int64_t limit,
-                     std::set<uint32_t>* numbers) {
-  std::vector<std::string> values;
-  if (!TakeFlagValues(args, flag, &values)) return false;
+// Parses values such as "0-99,200". Returns false if one is malformed, or not below `limit`.
+bool ParseNumberRanges(const std::vector<std::string>& values, int64_t limit,
+                       std::set<uint32_t>* numbers) {
   for (const std::string& value : values) {
     for (const std::string& range : std::vector<std::string>(absl::StrSplit(value, ','))) {
       const size_t dash = range.find('-');
@@ -71,18 +54,18 @@ bool TakeFlagNumbers(std::vector<std::string>* args, std::string_view flag, int6
   return true;
 }
 
-bool TakeKeySelection(std::vector<std::string>* args, net::backup::KeySelection* keys) {
+absl::Status ReadKeySelection(const ToolCall& call, net::backup::KeySelection* keys) {
   constexpr int64_t kDatabasesMax = 1 << 20;
   std::set<uint32_t> slots;
-  if (!TakeFlagValues(args, "--match", &keys->patterns) ||
-      !TakeFlagNumbers(args, "--db", kDatabasesMax, &keys->dbs) ||
-      !TakeFlagNumbers(args, "--slots", kSlotCount, &slots)) {
-    return false;
-  }
+  if (!ParseNumberRanges(call.Values("--db"), kDatabasesMax, &keys->dbs))
+    return absl::InvalidArgumentError("--db needs numbers of databases, as in 0,2-5");
+  if (!ParseNumberRanges(call.Values("--slots"), kSlotCount, &slots))
+    return absl::InvalidArgumentError("--slots needs slots up to 16383, as in 0-99,200");
+  keys->patterns = call.Values("--match");
   if (std::ranges::count(keys->patterns, "*") > 0) keys->patterns.clear();
   if (!slots.empty()) keys->slots.ClearAll();
   for (const uint32_t slot : slots) keys->slots.Set(SlotId{static_cast<uint16_t>(slot)});
-  return true;
+  return absl::OkStatus();
 }
 
 int64_t LocalUtcOffsetS(int64_t unix_s) {
@@ -92,26 +75,26 @@ int64_t LocalUtcOffsetS(int64_t unix_s) {
   return local.tm_gmtoff;
 }
 
-bool TakeRestoreFlags(std::vector<std::string>* args, BackupRequest* request) {
+absl::Status ReadRestoreFlags(const ToolCall& call, BackupRequest* request) {
   ArchiveMoment& moment = request->moment;
-  if (!TakeKeySelection(args, &request->restore.keys) || !TakeFlagValue(args, "--at", &moment.at) ||
-      !TakeFlagValue(args, "--owner", &moment.owner) ||
-      !TakeFlagValue(args, "--until", &moment.until)) {
-    return false;
-  }
-  const bool before = std::erase(*args, "--before-restart") > 0;
-  const bool after = std::erase(*args, "--after-restart") > 0;
+  moment.at = call.Value("--at", moment.at);
+  moment.until = call.Value("--until");
+  moment.before_flush = call.Has("--before-flush");
+  const bool before = call.Has("--before-restart"), after = call.Has("--after-restart");
   if (before) moment.restart = ArchiveMoment::Restart::kBefore;
   if (after) moment.restart = ArchiveMoment::Restart::kAfter;
-  request->restore.dry_run = std::erase(*args, "--dry-run") > 0;
-  request->moment.before_flush = std::erase(*args, "--before-flush") > 0;
-  request->restore.shifts_expiry = std::erase(*args, "--shift-deadlines") > 0;
-  request->restore.with_settings = std::erase(*args, "--with-settings") > 0;
-  const bool keeps = std::erase(*args, "--keep-existing") > 0;
-  const bool replaces = std::erase(*args, "--replace") > 0;
-  if (keeps) request->restore.existing = RestoreOptions::Existing::kKeep;
-  if (replaces) request->restore.existing = RestoreOptions::Existing::kReplace;
-  return !(keeps && replaces) && (!before || (!after && moment.is_latest()));
+  if (before && (after || !moment.is_latest()))
+    return absl::InvalidArgumentError(
+        "--before-restart does not go with --after-restart, --at or --before-flush");
+  RestoreOptions& restore = request->restore;
+  restore.shifts_expiry = call.Has("--shift-deadlines");
+  restore.with_settings = call.Has("--with-settings");
+  const bool keeps = call.Has("--keep-existing"), replaces = call.Has("--replace");
+  if (keeps && replaces)
+    return absl::InvalidArgumentError("--keep-existing does not go with --replace");
+  if (keeps) restore.existing = RestoreOptions::Existing::kKeep;
+  if (replaces) restore.existing = RestoreOptions::Existing::kReplace;
+  return ReadKeySelection(call, &restore.keys);
 }
 
 class BackupTool {
@@ -121,6 +104,7 @@ class BackupTool {
         place_(request.places.front()),
         node_(node),
         env_(node.env()),
+        login_(login),
         dialer_(env_, node.config(), login) {}
 
   absl::Status Run() {
@@ -133,7 +117,7 @@ class BackupTool {
  private:
   absl::Status MakeAccess() {
     if (absl::Status status = dialer_.Prepare(); !status.ok()) return status;
-    access_ = {.address = request_.address,
+    access_ = {.address = login_.servers.front().address,
                .credentials = dialer_.SingleLogin(),
                .tls = dialer_.nodes_use_tls(),
                .partial = request_.moment.partial,
@@ -261,73 +245,48 @@ class BackupTool {
   const std::string& place_;
   Node& node_;
   env::Env& env_;
+  const ToolLogin& login_;
   ToolDialer dialer_;
   net::backup::Access access_;
   const WallTime started_ = env_.clock().Wall();
 };
 
-}  // namespace
-
-bool TakeFlagValue(std::vector<std::string>* args, std::string_view flag, std::string* value) {
-  std::vector<std::string> values;
-  const bool has_values = TakeFlagValues(args, flag, &values);
-  if (!values.empty()) *value = values.back();
-  return has_values;
-}
-
-absl::StatusOr<std::optional<BackupRequest>> TakeBackupRequest(std::vector<std::string>* args) {
-  const std::string mode = args->empty() ? "" : args->front();
-  if (mode == "--list" || mode == "--forget") {
-    const bool lists = mode == "--list";
-    BackupRequest request{.mode = lists ? BackupMode::kList : BackupMode::kForget};
-    const bool has_flags = !lists || TakeFlagValue(args, "--owner", &request.moment.owner);
-    request.restore.dry_run = !lists && std::erase(*args, "--dry-run") > 0;
-    const ptrdiff_t count = lists ? 2 : 3;
-    const auto is_flag = [](const std::string& arg) { return arg.starts_with("--"); };
-    if (!has_flags || std::ssize(*args) < count ||
-        std::any_of(args->begin() + 1, args->begin() + count, is_flag)) {
-      return absl::InvalidArgumentError(
-          lists ? "usage: norn-server --list FOLDER|URL [CONFIG] [options] [--owner NAME]"
-                : "usage: norn-server --forget FOLDER|URL OWNER|HISTORY [CONFIG] [options] "
-                  "[--dry-run]");
-    }
-    request.places = {(*args)[1]};
-    if (!lists) request.moment.owner = (*args)[2];
-    args->erase(args->begin(), args->begin() + count);
-    return std::optional(std::move(request));
-  }
-  if (mode != "--backup" && mode != "--restore") return std::optional<BackupRequest>();
-  const bool restores = mode == "--restore";
-  BackupRequest request{.mode = restores ? BackupMode::kRestore : BackupMode::kBackup};
-  const bool has_flags = !restores || TakeRestoreFlags(args, &request);
-  request.moment.partial = std::erase(*args, "--partial") > 0;
-  if (!has_flags || args->size() < 3 || (*args)[1].find(':') == std::string::npos ||
-      (*args)[2].empty() || (*args)[2].starts_with("--")) {
-    return absl::InvalidArgumentError(std::string(
-        restores
-            ? kRestoreUsage
-            : "usage: norn-server --backup HOST:PORT FOLDER|URL [CONFIG] [options] [--partial]"));
-  }
-  request.address = (*args)[1];
-  auto end = args->begin() + 3;
-  while (restores && end != args->end() && end->ends_with(".rdb")) ++end;
-  request.places.assign(args->begin() + 2, end);
-  args->erase(args->begin(), end);
-  return std::optional(std::move(request));
-}
-
-int RunBackupTool(const BackupRequest& request, const config::Config& config,
-                  const ToolLogin& login) {
+// A mode has none of the flags that its row lacks, so all can read the same ones.
+absl::StatusOr<int> RunBackupMode(BackupMode mode, const ToolCall& call,
+                                  const config::Config& config) {
+  BackupRequest request{.mode = mode, .places = call.places};
+  request.moment.owner = mode == BackupMode::kForget ? call.places.back() : call.Value("--owner");
+  request.moment.partial = call.Has("--partial");
+  request.restore.dry_run = call.Has("--dry-run");
+  if (absl::Status status = ReadRestoreFlags(call, &request); !status.ok()) return status;
   IgnoreNuisanceSignals();
   ::umask(S_IRWXG | S_IRWXO);  // the files have all data
   return RunWithIdleNode(config, [&](Node& node) {
-    const absl::Status status = BackupTool(request, node, login).Run();
+    const absl::Status status = BackupTool(request, node, call.login).Run();
     if (status.ok()) return 0;
     constexpr std::string_view kNouns[] = {"backup", "restore", "listing", "removal"};
     fmt::print(stderr, "norn-server: the {} failed: {}\n",
                kNouns[static_cast<size_t>(request.mode)], MessageOf(status));
     return 1;
   });
+}
+
+}  // namespace
+
+absl::StatusOr<int> RunBackup(const ToolCall& call, const config::Config& config) {
+  return RunBackupMode(BackupMode::kBackup, call, config);
+}
+
+absl::StatusOr<int> RunRestore(const ToolCall& call, const config::Config& config) {
+  return RunBackupMode(BackupMode::kRestore, call, config);
+}
+
+absl::StatusOr<int> RunList(const ToolCall& call, const config::Config& config) {
+  return RunBackupMode(BackupMode::kList, call, config);
+}
+
+absl::StatusOr<int> RunForget(const ToolCall& call, const config::Config& config) {
+  return RunBackupMode(BackupMode::kForget, call, config);
 }
 
 }  // namespace norn::server

@@ -381,7 +381,7 @@ bool IsConfigFile(const std::string& path) {
   if (HasDataFormat(name.string(), head) || !CompressorOf(head).empty()) return false;
   if (name.extension() == ".conf") return true;
   // The values in a damaged data file may look like directives.
-  for (const std::string_view part : {".aof.", ".rdb."}) {
+  for (const std::string_view part : {".aof.", ".rdb.", ".manifest."}) {
     if ((name.string() + ".").find(part) != std::string::npos) return false;
   }
   const absl::StatusOr<std::string> text = PlainText(head);

@@ -14,12 +14,18 @@
 #include "net/backup/tool/stored/archive_check.h"
 #include "net/backup/tool/stored/bucket_backup.h"
 #include "server/process/signals.h"
-#include "server/tools/backup_tool.h"
 #include "server/tools/stored_source.h"
 #include "server/tools/tool_node.h"
 
 namespace norn::server {
 namespace {
+
+struct FileCheckRequest {
+  std::string path;
+  bool repair = false;
+  bool partial = false;    // a backup may lack slots
+  std::string owner = {};  // only that one of an archive
+};
 
 FileCheck::Result CheckBackup(env::Disk& disk, const std::string& folder,
                               const FileCheckRequest& request) {
@@ -100,26 +106,14 @@ bool MayBeRepaired(std::filesystem::path path, const config::Options& options) {
          (!manifest.empty() && std::filesystem::exists(path.parent_path() / manifest, unknown));
 }
 
-}  // namespace
-
-std::optional<FileCheckRequest> TakeFileCheck(std::vector<std::string>* args) {
-  if (args->size() < 2) return std::nullopt;
-  const bool repair = args->front() == "--repair";
-  if (!repair && args->front() != "--check") return std::nullopt;
-  const bool partial = args->size() > 2 && std::erase(*args, "--partial") > 0;
-  if (args->size() < 2) return std::nullopt;
-  FileCheckRequest request{.path = (*args)[1], .repair = repair, .partial = partial};
+int RunFileCheck(const ToolCall& call, const config::Config& config, bool repair) {
+  FileCheckRequest request{call.places.front(), repair, call.Has("--partial"),
+                           call.Value("--owner")};
   // A manifest stands for its backup.
   if (const std::filesystem::path path = request.path;
       path.filename() == net::backup::kManifestName) {
     request.path = path.has_parent_path() ? path.parent_path().string() : ".";
   }
-  args->erase(args->begin(), args->begin() + 2);
-  TakeFlagValue(args, "--owner", &request.owner);
-  return request;
-}
-
-int RunFileCheck(const FileCheckRequest& request, const config::Config& config) {
   IgnoreNuisanceSignals();
   return RunWithIdleNode(config, [&](Node& node) {
     if (net::backup::LooksLikeBackup(node.env().disk(), request.path)) {
@@ -135,6 +129,16 @@ int RunFileCheck(const FileCheckRequest& request, const config::Config& config) 
     }
     return static_cast<int>(result);
   });
+}
+
+}  // namespace
+
+absl::StatusOr<int> RunCheck(const ToolCall& call, const config::Config& config) {
+  return RunFileCheck(call, config, /*repair=*/false);
+}
+
+absl::StatusOr<int> RunRepair(const ToolCall& call, const config::Config& config) {
+  return RunFileCheck(call, config, /*repair=*/true);
 }
 
 }  // namespace norn::server

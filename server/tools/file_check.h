@@ -1,25 +1,11 @@
 #pragma once
-// norn-server --check PATH and --repair PATH, in place of serving.
+// norn-server --check and --repair of data.
 
-#include <optional>
-#include <string>
-#include <vector>
-
-#include "engine/config/config.h"
+#include "server/tools/tool_call.h"
 
 namespace norn::server {
 
-struct FileCheckRequest {
-  std::string path;
-  bool repair = false;
-  bool partial = false;    // --partial: a backup may lack slots
-  std::string owner = {};  // --owner: only that one of an archive
-};
-
-// Takes the first two of `args` where they are --check or --repair and a path; the others say how a server would be started there.
-std::optional<FileCheckRequest> TakeFileCheck(std::vector<std::string>* args);
-
-// Prints what it finds; the exit code: 0 whole or repaired, 1 damaged, 2 unable to say.
-int RunFileCheck(const FileCheckRequest& request, const config::Config& config);
+// Both print what they find. The exit code is 0 for whole or repaired, 1 for damaged, and 2 if they are unable to say.
+ToolFunction RunCheck, RunRepair;
 
 }  // namespace norn::server

@@ -6,7 +6,6 @@
 #include <cerrno>
 #include <fstream>
 #include <string_view>
-#include <utility>
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "net/status/tool/bundle.h"
@@ -22,13 +21,6 @@ namespace norn::server {
 namespace {
 
 using net::status::Verdict;
-
-absl::Status StatusUsage() {
-  return absl::InvalidArgumentError(
-      "usage: norn-server --status HOST:PORT [--json] [--html FILE] [--bundle DIR] [CONFIG] "
-      "[options]\n"
-      "   or: norn-server --status HOST:PORT --web PORT [CONFIG] [options]");
-}
 
 bool IsPortNumber(std::string_view text) {
   return ParseUint64(text).value_or(UINT64_MAX) <= UINT16_MAX;
@@ -48,9 +40,9 @@ int FailStatusTool(const absl::Status& error) {
   return static_cast<int>(Verdict::kDown);
 }
 
-int ReportStatus(env::Env& env, const StatusRequest& request, const net::status::Target& target) {
-  if (request.web_port) {
-    const auto listener = env.network().Listen("127.0.0.1:" + *request.web_port, {});
+int ReportStatus(env::Env& env, const ToolCall& call, const net::status::Target& target) {
+  if (call.Has("--web")) {
+    const auto listener = env.network().Listen("127.0.0.1:" + call.Value("--web"), {});
     if (!listener.ok()) return FailStatusTool(listener.status());
     PrintLine(fmt::format("The status of {} is at http://{}/ until you press ctrl-C.",
                           target.address, (*listener)->LocalAddress()));
@@ -59,58 +51,51 @@ int ReportStatus(env::Env& env, const StatusRequest& request, const net::status:
   const auto reports = net::status::SurveyNodes(env, target);
   const net::status::ClusterStatus status =
       net::status::StatusOf(target, reports, env.clock().Wall());
-  std::fputs((request.json ? StatusJson(status) : StatusText(status)).c_str(), stdout);
+  std::fputs((call.Has("--json") ? StatusJson(status) : StatusText(status)).c_str(), stdout);
   std::fflush(stdout);
-  if (request.html_file) {
-    std::ofstream file(*request.html_file, std::ios::binary);
+  if (const std::string path = call.Value("--html"); !path.empty()) {
+    std::ofstream file(path, std::ios::binary);
     if (!(file << StatusPage(status) << std::flush))
-      return FailStatusTool(ErrnoStatus(errno, *request.html_file));
+      return FailStatusTool(ErrnoStatus(errno, path));
   }
-  if (request.bundle_directory && status.verdict != Verdict::kUnreachable) {
+  const std::string bundle = call.Value("--bundle");
+  if (!bundle.empty() && status.verdict != Verdict::kUnreachable) {
     const auto tell = [](const std::string& line) { fmt::print(stderr, "{}\n", line); };
-    const absl::Status written = WriteBundle(env, target, status, *request.bundle_directory, tell);
+    const absl::Status written = WriteBundle(env, target, status, bundle, tell);
     if (!written.ok())
       return FailStatusTool({written.code(), fmt::format("--bundle: {}", MessageOf(written))});
-    tell("The bundle is written. Next: norn-sim explain " + *request.bundle_directory);
+    tell("The bundle is written. Next: norn-sim explain " + bundle);
   }
   return static_cast<int>(std::min(status.verdict, Verdict::kDown));
 }
 
-}  // namespace
-
-absl::StatusOr<std::optional<StatusRequest>> TakeStatusRequest(std::vector<std::string>* args) {
-  const auto flag = std::ranges::find(*args, "--status");
-  if (flag == args->end()) return std::optional<StatusRequest>();
-  if (flag + 1 == args->end() || flag[1].find(':') == std::string::npos) return StatusUsage();
-  StatusRequest request{.address = flag[1]};
-  if (!request.address.starts_with("unix:") &&
-      !IsPortNumber(request.address.substr(request.address.rfind(':') + 1)))
-    return StatusUsage();
-  args->erase(flag, flag + 2);
-  request.json = std::erase(*args, "--json") > 0;
-  for (const auto& [name, value] :
-       {std::pair("--web", &request.web_port), std::pair("--html", &request.html_file),
-        std::pair("--bundle", &request.bundle_directory)}) {
-    const auto at = std::ranges::find(*args, name);
-    if (at == args->end()) continue;
-    if (at + 1 == args->end() || at[1].empty() || at[1].starts_with("--")) return StatusUsage();
-    *value = at[1];
-    args->erase(at, at + 2);
+absl::Status CheckStatusCall(const ToolCall& call) {
+  const std::string& address = call.login.servers.front().address;
+  if (!address.starts_with("unix:") && !IsPortNumber(address.substr(address.rfind(':') + 1)))
+    return absl::InvalidArgumentError("the address has no valid port");
+  for (const std::string_view flag : {"--html", "--bundle"}) {
+    if (call.Has(flag) && (call.Value(flag).empty() || call.Value(flag).starts_with("--")))
+      return absl::InvalidArgumentError(fmt::format("{} needs a value", flag));
   }
-  const bool has_output = request.json || request.html_file || request.bundle_directory;
-  if (request.web_port && (has_output || !IsPortNumber(*request.web_port))) return StatusUsage();
-  return std::optional(std::move(request));
+  if (!call.Has("--web")) return absl::OkStatus();
+  if (call.Has("--json") || call.Has("--html") || call.Has("--bundle"))
+    return absl::InvalidArgumentError("--web does not go with --json, --html or --bundle");
+  return IsPortNumber(call.Value("--web")) ? absl::OkStatus()
+                                           : absl::InvalidArgumentError("--web needs a port");
 }
 
-int RunStatusTool(const StatusRequest& request, const config::Config& config,
-                  const ToolLogin& login) {
+}  // namespace
+
+absl::StatusOr<int> RunStatus(const ToolCall& call, const config::Config& config) {
+  if (absl::Status status = CheckStatusCall(call); !status.ok()) return status;
   IgnoreNuisanceSignals();
   RaiseOpenFilesLimit();
   return RunWithIdleNode(config, [&](Node& node) {
-    ToolDialer dialer(node.env(), config, login);
+    ToolDialer dialer(node.env(), config, call.login);
     if (absl::Status status = dialer.Prepare(); !status.ok()) return FailStatusTool(status);
-    const net::status::Target target{request.address, dialer.ForLinks(), dialer.nodes_use_tls()};
-    return ReportStatus(node.env(), request, target);
+    const net::status::Target target{call.login.servers.front().address, dialer.ForLinks(),
+                                     dialer.nodes_use_tls()};
+    return ReportStatus(node.env(), call, target);
   });
 }
 

@@ -102,7 +102,7 @@ absl::Status CheckServerArgs(const Args& args) {
 absl::Status CheckToolArg(const Tool& tool, std::string_view arg) {
   if (absl::Status status = RefuseUrlWithLogin(arg); !status.ok()) return status;
   const std::string_view flag = FlagName(arg);
-  if (!flag.starts_with('-') || flag == tool.name || FindFlag(tool, flag) || IsServerOption(flag)) {
+  if (!flag.starts_with('-') || flag == tool.name || IsServerOption(flag)) {
     return absl::OkStatus();
   }
   if (flag == "-a") return MisplacedPasswordFlag();
@@ -120,24 +120,15 @@ absl::Status CheckToolArg(const Tool& tool, std::string_view arg) {
   return absl::OkStatus();
 }
 
-// Returns false if `name` is no flag for logins or TLS.
-bool SetLoginFlag(std::string_view name, const std::string& value, ToolLogin* login) {
-  if (name == "-a" || name == "--pass") {
-    login->password = value;
-  } else if (name == "--user") {
-    login->user = value;
-  } else if (name == "--cacert") {
-    login->ca_file = value;
-  } else if (name == "--cert") {
-    login->cert_file = value;
-  } else if (name == "--key") {
-    login->key_file = value;
-  } else if (name == "--tls") {
-    login->tls = true;
-  } else {
-    return name == "-u" || name == "--no-auth-warning";
+void SetLoginFlags(ToolCall* call) {
+  for (const auto& [name, value] : call->flags) {
+    if (name == "-a" || name == "--pass") call->login.password = value;
   }
-  return true;
+  call->login.user = call->Value("--user");
+  call->login.tls = call->Has("--tls");
+  call->login.ca_file = call->Value("--cacert");
+  call->login.cert_file = call->Value("--cert");
+  call->login.key_file = call->Value("--key");
 }
 
 // Returns true for `--tls yes`, which is written like the server's TLS options.
@@ -147,7 +138,8 @@ bool IsTlsWithValue(const Args& args, size_t i) {
   return next == "yes" || next == "no" || next == "true" || next == "false";
 }
 
-absl::Status TakeLoginFlags(const Tool& tool, Args* args, ToolLogin* login) {
+// Takes each "FLAG", "FLAG VALUE" and "FLAG=VALUE" of the tool, wherever it stands.
+absl::Status TakeFlags(const Tool& tool, Args* args, ToolCall* call) {
   Args rest;
   for (const size_t i : NonValues(*args)) {
     const std::string& arg = (*args)[i];
@@ -155,40 +147,50 @@ absl::Status TakeLoginFlags(const Tool& tool, Args* args, ToolLogin* login) {
     const bool has_next = TakesValue(arg) && i + 1 < args->size();
     const std::string value =
         has_next ? (*args)[i + 1] : arg.substr(std::min(name.size() + 1, arg.size()));
-    if (!SetLoginFlag(name, value, login)) {
+    const std::optional<ToolFlag> flag = FindFlag(tool, name);
+    if (!flag) {
       rest.push_back(arg);
       if (has_next) rest.push_back(value);
       continue;
     }
-    const bool needs_value = !FindFlag(tool, name).value_or(ToolFlag{}).value.empty();
+    const bool needs_value = !flag->value.empty();
     if (needs_value != (has_next || name != arg || IsTlsWithValue(*args, i))) {
       return absl::InvalidArgumentError(
           fmt::format("{} {}", name, needs_value ? "needs a value" : "takes no value"));
     }
+    call->flags.emplace_back(flag->name, value);
   }
   *args = std::move(rest);
+  SetLoginFlags(call);
   return absl::OkStatus();
 }
 
-// Moves the addresses directly after the tool's name, before any of the tool's own flags. Requires: the name is the first argument.
+bool BeginsWithArgument(const Args& args) {
+  return !args.empty() && !args.front().empty() && !args.front().starts_with("--");
+}
+
 absl::Status TakeAddresses(const Tool& tool, Args* args, ToolLogin* login) {
-  for (const size_t i : NonValues(*args)) {
-    if (std::ssize(login->servers) == tool.addresses_max) break;
-    std::string& arg = (*args)[i];
-    if (i == 0 || FindFlag(tool, arg)) continue;
-    if (arg.starts_with("--") || arg.find(':') == std::string::npos) break;
-    absl::StatusOr<ServerUrl> url = ParseServerUrl(arg);
+  while (std::ssize(login->servers) < tool.addresses_max && BeginsWithArgument(*args) &&
+         args->front().find(':') != std::string::npos) {
+    absl::StatusOr<ServerUrl> url = ParseServerUrl(args->front());
     if (!url.ok()) return url.status();
     if (url->names_database && (tool.name == "--backup" || tool.name == "--restore")) {
       return absl::InvalidArgumentError(fmt::format(
           "{} works on all databases: remove the database number from the URL", tool.name));
     }
-    arg = url->address;
     login->servers.push_back(*std::move(url));
-    const auto address = args->begin() + static_cast<ptrdiff_t>(i);
-    std::rotate(args->begin() + std::ssize(login->servers), address, address + 1);
+    args->erase(args->begin());
   }
   return absl::OkStatus();
+}
+
+void TakePlaces(const Tool& tool, Args* args, Args* places) {
+  while (BeginsWithArgument(*args) &&
+         (std::ssize(*places) < tool.places ||
+          (!tool.more_places.empty() && args->front().ends_with(tool.more_places)))) {
+    places->push_back(std::move(args->front()));
+    args->erase(args->begin());
+  }
 }
 
 // Moves the tool's name and the arguments after it before the others, so that `norn.conf --check` is `--check norn.conf`.
@@ -206,13 +208,18 @@ void MoveToolToFront(const Tool& tool, Args* args) {
   }
 }
 
-absl::Status TakeToolArgs(const Tool& tool, Args* args, ToolLogin* login) {
-  if (tool.addresses_max > 0) {
-    if (absl::Status status = TakeLoginFlags(tool, args, login); !status.ok()) return status;
-  }
+absl::Status TakeToolArgs(const Tool& tool, Args* args, ToolCall* call) {
+  if (absl::Status status = TakeFlags(tool, args, call); !status.ok()) return status;
   MoveToolToFront(tool, args);
-  absl::Status status = TakeAddresses(tool, args, login);
+  if (tool.run != nullptr) args->erase(args->begin());
+  absl::Status status = TakeAddresses(tool, args, &call->login);
   for (const size_t i : NonValues(*args)) status.Update(CheckToolArg(tool, (*args)[i]));
+  TakePlaces(tool, args, &call->places);
+  const bool lacks_address = tool.addresses_max > 0 && call->login.servers.empty();
+  if (status.ok() && (lacks_address || std::ssize(call->places) < tool.places)) {
+    return absl::InvalidArgumentError(
+        fmt::format("usage: norn-server {} {}", tool.name, tool.arguments));
+  }
   return status;
 }
 
@@ -227,7 +234,7 @@ ToolCommand TakeToolCommand(Args* args) {
     command.wants_help |= arg == "--help" || (arg == "-h" && i + 1 == args->size());
   }
   if (command.tool == nullptr) return {.error = CheckServerArgs(*args)};
-  if (!command.wants_help) command.error = TakeToolArgs(*command.tool, args, &command.login);
+  if (!command.wants_help) command.error = TakeToolArgs(*command.tool, args, &command.call);
   return command;
 }
 

@@ -1,10 +1,12 @@
 #pragma once
-// Lists the tools of norn-server and their flags, for --help and for the check of a command line.
+// Lists the tools of norn-server with their arguments, flags and functions, for --help and for the parser of a command line.
 
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "server/tools/tool_call.h"
 
 namespace norn::server {
 
@@ -18,8 +20,12 @@ struct Tool {
   std::string_view name;
   std::string_view arguments;
   std::string_view summary;
+  ToolFunction* run = nullptr;  // null: the tool is a config::Action
   std::span<const ToolFlag> own_flags = {};
   int addresses_max = 0;  // how many of its first arguments may be addresses of servers
+  int places = 0;         // how many paths or names follow those
+  std::string_view more_places =
+      {};  // if not empty, further arguments with this suffix are places too
 };
 
 std::span<const Tool> Tools();
