@@ -339,7 +339,7 @@ target_sources(engine_cluster PRIVATE ${PROJECT_BINARY_DIR}/decision_sources.cc)
 norn_rung(engine/exec engine_cluster)
 norn_rung(engine/node engine_exec)
 
-norn_rung(net engine_node engine_elastic engine_shared_config engine_tls norn::snappy norn::zstd)
+norn_rung(net engine_node engine_elastic engine_shared_config engine_tls absl::time norn::snappy norn::zstd)
 if(NOT NORN_SANITIZE)
   include(net/module/engine_module.cmake)
   norn_engine_module(${PROJECT_SOURCE_DIR})

@@ -84,6 +84,8 @@ OUTSIDE_WORLD = re.compile(
     r"^(thread|mutex|shared_mutex|atomic|chrono|random|future|condition_variable|semaphore|latch|barrier|stop_token"
     r"|fstream|filesystem|ctime|time\.h|csignal|signal\.h|unistd\.h|fcntl\.h|poll\.h|pthread\.h|netdb\.h|dirent\.h"
     r"|sys/(?!mman\.h).*|arpa/.*|netinet/.*|linux/.*|absl/synchronization/.*|absl/time/clock\.h|absl/random/.*)$")
+# Headers of the outside world of which a file uses only pure functions. check_symbols.py still forbids the others.
+PURE_USES = {("engine/config/subnets.cc", "arpa/inet.h")}
 CLOCKS = re.compile(r"^(chrono)$")
 
 # Libraries that one part of the house wraps for the others: header pattern -> folders that may see it.
@@ -173,7 +175,7 @@ def _check_own(root, path, header):
 def _check_foreign(path, header):
     mine = folder_of(path)
     pure = path.startswith(PURE) and not path.endswith("_main.cc")
-    if pure and OUTSIDE_WORLD.match(header):
+    if pure and OUTSIDE_WORLD.match(header) and (path, header) not in PURE_USES:
         if not (CLOCKS.match(header) and _CLOCK_FILE.search(path)):
             return f"<{header}> reaches the outside world; it comes through engine/env"
     for pattern, owners in WRAPPED:

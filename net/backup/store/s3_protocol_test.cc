@@ -36,7 +36,8 @@ TEST(UtcTime, ReadsZonesAndFractionsAndRefusesDatesThatDoNotExist) {
   EXPECT_EQ(ParseIsoTime("2013-05-23T22:00:00-02"), 1369353600000);
   EXPECT_EQ(ParseHttpDate("Fri, 24 May 2013 00:00:00 GMT"), 1369353600);
   for (const char* bad : {"", "2013-05-24T00:00:00", "2013-02-30T00:00:00Z", "2013-05-24",
-                          "2013-05-24T00:00:00.Z", "1969-01-01T00:00:00Z"}) {
+                          "2013-05-24T00:00:00.Z", "1969-01-01T00:00:00Z",
+                          "2013-05-24T14:3:00+00:00", "2013-05-24T14:03:0.5Z", "infinite-future"}) {
     EXPECT_EQ(ParseIsoTime(bad), std::nullopt) << bad;
   }
 }
