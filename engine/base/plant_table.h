@@ -392,6 +392,9 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"ack-order", "REPLCONF ACK has the safe offset before the data id, unlike 0.7.0"},
     {"manifest-word", "a log's manifest names the format of its base in a word that 0.7.0 refuses"},
     {"script-awaits-replicas", "an endpoint holds a new script until a loading replica has it"},
+    {"links-ignore-bus", "a link stays silent after the bus has reached its node again"},
+    {"busy-loses-link", "a silent link is closed although its node only runs a long command"},
+    {"dead-link-pops", "a blocked pop takes an element while its endpoint is silent"},
 });
 // clang-format on
 

@@ -64,8 +64,8 @@ Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
                  [this](std::string_view address, std::string_view why) {
                    logins_.NoteRefused(address, why);
                  }),
+      peers_(node, tls, member_, logins_),
       flight_(node),
-
       migrations_(node, replication, tls, peers_, *this),
       saver_(node.state(0), member_, [this] { routes_.PublishRoutes(); }),
       clock_(node.env().executor()) {}
@@ -300,6 +300,7 @@ void Cluster::RunClock() {
       if (loaded_) told_slots_.Tick(now);
       WatchBusyTimes(now);
       bus_.GiveUpOldAddresses(member_->view());
+      peers_.links().Tick(now);
       StepMember();
       Pump();
       if (loaded_) {
@@ -351,6 +352,7 @@ void Cluster::OnConnected(const cluster::NodeId& node, cluster::LinkId link,
                           const cluster::LinkFacts& facts) {
   StepBeforeNewLink();
   member_.Do(input::LinkUp{.node = node, .link = link, .facts = facts, .now = Now()});
+  peers_.links().OnBusConnected(node.str());
   Pump();
 }
 

@@ -54,7 +54,8 @@ class Cluster : public ClusterView,
   absl::Status PrepareSync() { return sync_.Prepare(startup_.file()); }
   // The same for CONFIG SET; the error says why it cannot be switched on. Parks.
   absl::Status SwitchSync(const config::Options& after) { return sync_.Switch(after); }
-  // Joins the bus, unless a long load has done so, and lets the member act on the data. Errors: the port is taken. Requires: a fiber;
+  // Joins the bus, unless a long load has done so, and lets the member act on the data. Errors: the port is taken, or nodes.conf
+  // cannot be saved. Requires: a fiber;
   // LoadFiles returned Ok; the data is loaded. Parks.
   absl::Status Start();
   // Saves the latest state to nodes.conf, unless the disk hangs. Call it before a planned stop. Parks.
@@ -141,6 +142,7 @@ class Cluster : public ClusterView,
   // ---- ClusterHooks, where ShardWiring does not decide ----
   // True once this node can no longer be elected with the data that it is about to drop.
   bool MayDropData() override;
+  PeerDirectory* Peers() override { return &peers_; }
   void OnFullSync(const LoadedSnapshot& snapshot) override;
   void OnResumed(bool new_id) override;
   void OnResetStats() override;
@@ -176,7 +178,7 @@ class Cluster : public ClusterView,
   BusProxy bus_;
   BusDoor seed_door_;  // for discovery
   NodeSlotKeys keys_{node_};
-  ClusterPeers peers_{node_, member_, logins_};
+  ClusterPeers peers_;
   Discovery discovery_{node_,
                        *this,
                        member_,

@@ -102,12 +102,16 @@ const cluster::ClusterNode* ClusterPeers::NodeOf(std::string_view id) {
 PeerNode ClusterPeers::Describe(const cluster::ClusterNode& node) {
   const bool self = &node == &member_->view().self();
   const cluster::NodeEndpoint& endpoint = self ? member_->options().announced : node.endpoint;
+  const cluster::FailureDetector& detector = member_->detector();
   return {.id = node.id.str(),
           .ip = self ? member_->report().OwnIp() : endpoint.ip,
           .port = endpoint.port,
           .tls_port = endpoint.tls_port,
           .up = node.health == cluster::Health::kUp,
-          .norn = node.told.norn_level > 0};
+          .norn = node.told.norn_level > 0,
+          .busy = detector.IsBusy(node.id, node_.env().clock().Now()),
+          .asked_at = detector.PingSentAt(node.id).value_or(Instant::Never()),
+          .offset = node.offset};
 }
 
 bool ClusterPeers::IsKnownAs(const cluster::ClusterNode& node, std::string_view host,

@@ -8,14 +8,15 @@
 #include "engine/node/node.h"
 #include "net/cluster/cluster_logins.h"
 #include "net/peer/directory.h"
+#include "net/peer/link_monitor.h"
 
 namespace norn::net {
 
 class ClusterPeers final : public PeerDirectory {
  public:
   // All outlive it. Until the member has begun, no node is known.
-  ClusterPeers(Node& node, cluster::RecordedMember& member, ClusterLogins& logins)
-      : node_(node), member_(member), logins_(logins) {}
+  ClusterPeers(Node& node, TlsEndpoint& tls, cluster::RecordedMember& member, ClusterLogins& logins)
+      : node_(node), member_(member), logins_(logins), links_(node, tls, *this) {}
 
   std::optional<PeerNode> Find(std::string_view id) override;
   std::optional<PeerNode> FindAt(std::string_view host, int64_t port) override;
@@ -24,6 +25,7 @@ class ClusterPeers final : public PeerDirectory {
   NodeKeys Keys() override;
   std::string NewNonce() override { return NewLoginNonce(node_.env().entropy()); }
   void Warn(std::string text) override;
+  LinkMonitor& links() override { return links_; }
 
  private:
   // ---- executor 0 ----
@@ -37,6 +39,7 @@ class ClusterPeers final : public PeerDirectory {
   Node& node_;
   cluster::RecordedMember& member_;
   ClusterLogins& logins_;
+  LinkMonitor links_;
   std::map<std::string, Instant> warned_at_;
 };
 

@@ -132,12 +132,20 @@ void Migrator::Carry(Transfer& transfer) {
   }
 }
 
+absl::StatusOr<std::unique_ptr<env::Stream>> Migrator::Connect(const Transfer& transfer) {
+  // Valkey: MIGRATE speaks what the cluster speaks.
+  constexpr TlsEndpoint::Purpose kPurpose = TlsEndpoint::Purpose::kCluster;
+  const std::string address = AddressText(transfer.request.host, transfer.request.port);
+  const Instant deadline = Now() + transfer.request.timeout;
+  const std::optional<ExpectedNode>& node = transfer.login.node;
+  if (!node) return tls_.Connect(address, kPurpose, deadline);
+  const PeerRoute route{.node = node->id, .ip = node->ip, .address = address, .purpose = kPurpose};
+  return ConnectToPeer(tls_, *node->directory, route, SilenceHooks(), deadline);
+}
+
 Migrator::Outcome Migrator::Attempt(Transfer& transfer, Connection& connection) {
-  const MigrationRequest& request = transfer.request;
   if (!connection.client.connected()) {
-    // Valkey: MIGRATE speaks what the cluster speaks.
-    auto stream = tls_.Connect(AddressText(request.host, request.port),
-                               TlsEndpoint::Purpose::kCluster, Now() + request.timeout);
+    auto stream = Connect(transfer);
     if (!stream.ok()) return Outcome::kCannotConnect;
     connection = {.client = RespClient(*std::move(stream)), .busy = true};
   }

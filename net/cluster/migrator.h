@@ -58,6 +58,7 @@ class Migrator : public MigrationControl {
   void Carry(Transfer& transfer);
   // Runs in a fiber of its own for as long as there are connections.
   void CloseIdleConnections();
+  absl::StatusOr<std::unique_ptr<env::Stream>> Connect(const Transfer& transfer);
   Outcome Attempt(Transfer& transfer, Connection& connection);
   absl::Status Introduce(const Transfer& transfer, Connection& connection);
   Outcome SendKeys(Transfer& transfer, RespClient& client);

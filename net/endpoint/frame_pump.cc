@@ -18,8 +18,10 @@ void ReadLink(env::Executor& executor, env::Stream& connection, const PumpInput&
     if (!input.take(&rest)) return;
     bytes.Consume(bytes.size() - rest.size());
     if (was_full) executor.Yield();
-    const env::IoResult read =
-        connection.Read({bytes.Reserve(kPumpReadBytes), kPumpReadBytes}, input.deadline());
+    const std::span<char> room(bytes.Reserve(kPumpReadBytes), kPumpReadBytes);
+    env::IoResult read = connection.Read(room, input.deadline());
+    while (read.code == env::IoCode::kDeadline && input.is_patient())
+      read = connection.Read(room, input.deadline());
     if (!read.ok()) return;
     bytes.Commit(read.bytes);
     was_full = read.bytes == kPumpReadBytes;

@@ -14,6 +14,8 @@ struct PumpInput {
   std::string_view first = {};  // bytes that were read before
   // Returns until when the next read may wait.
   absl::FunctionRef<Instant()> deadline;
+  // Called when that deadline has passed. Returns false to end the link. Must not park.
+  absl::FunctionRef<bool()> is_patient;
   // Takes from the front of the input. Returns false to end the link. Must not park.
   absl::FunctionRef<bool(std::string_view* input)> take;
 };

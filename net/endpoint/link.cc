@@ -123,12 +123,17 @@ void Link::Run(Instant not_before) {
   connection_ = connection.get();
   const absl::Cleanup forget = [this] { connection_ = nullptr; };
   if (plain_) {
+    // A blocked command sends nothing, so it would never learn that the node's host has restarted.
+    connection->SetKeepAlive(
+        {.idle_s = std::max(static_cast<int>(hub_.timeout().seconds() / 2), 1)});
     status_ = OwnerStatus{.life = env.entropy().Next()};
     hub_.outages().OnReached(node_);
   }
   const auto never = [] { return Instant::Never(); };
+  const auto is_patient = [] { return true; };
   const auto take = [this](std::string_view* input) { return Take(input); };
-  Pump(env.executor(), *connection, outbox_, {.deadline = never, .take = take});
+  Pump(env.executor(), *connection, outbox_,
+       {.deadline = never, .is_patient = is_patient, .take = take});
   if (!plain_ || !streams_.empty()) {
     ++hub_.state().stats.endpoint.lost_links;
     hub_.state().log.Verbose("The endpoint has lost its link to node {}", node_.view());
@@ -144,7 +149,10 @@ absl::StatusOr<RespClient> Link::LogIn(Instant deadline) {
   Login login{.credentials = NodeCredentials(hub_.state().options())};
   if (!plain_) login.kind = LinkKind::kForward;
   if (plain_ && plain_->db != 0) login.db = plain_->db;
-  return DialPeer(around.tls, around.directory, *peer, std::move(login), deadline);
+  // The node answers a ping each second, except on a plain link.
+  const auto is_pinged = [plain = plain()](const BusNews&) { return !plain; };
+  return DialPeer(around.tls, around.directory, *peer, std::move(login), deadline,
+                  {.expects_input = is_pinged});
 }
 
 absl::StatusOr<std::unique_ptr<env::Stream>> Link::Dial() {

@@ -5,17 +5,22 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "engine/base/plant.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/session/peer_link.h"
+#include "net/endpoint/client.h"
 #include "net/endpoint/frame_pump.h"
 #include "net/endpoint/likely_keys.h"
 #include "net/endpoint/outbox.h"
+#include "net/peer/link_monitor.h"
 #include "net/wire/buffered_stream.h"
 
 namespace norn::net::endpoint {
 namespace {
 
-// An endpoint pings each second. Its blocked commands must not take elements long after it is gone.
+// An endpoint pings each second. After this silence its link may be dead, and its blocked commands must take no more elements.
+constexpr Duration kEndpointSilence = Duration::Seconds(2);
+// The owner gives a silent link up this much later than the endpoint does.
 constexpr Duration kEndpointSilenceExtra = Duration::Seconds(5);
 // A stream keeps so much memory between requests.
 constexpr size_t kInboxKeptBytes = 4096;
@@ -171,13 +176,28 @@ class OwnerLink {
   }
 
   void EndStreams() {
-    std::vector<std::pair<uint32_t, LinkedStream*>> streams(end_->streams.begin(),
-                                                            end_->streams.end());
-    std::ranges::sort(streams, {}, &std::pair<uint32_t, LinkedStream*>::first);
-    for (const auto& [number, stream] : streams) stream->End();
+    for (const auto& [number, stream] : StreamsInOrder()) stream->End();
+  }
+
+  // If the link recovers, the endpoint sends these commands again.
+  void ReturnBlockedWrites() {
+    if (NORN_PLANTED("dead-link-pops")) return;
+    for (const auto& [number, stream] : StreamsInOrder()) {
+      ClientHandle* const client =
+          hub_.node().clients().registry(hub_.state().index).Find(stream->client());
+      if (client == nullptr || client->session().blocked_call == nullptr) continue;
+      if (client->session().last_command->Has(kWrite)) ReturnBlockedCommand(client->session());
+    }
   }
 
  private:
+  std::vector<std::pair<uint32_t, LinkedStream*>> StreamsInOrder() const {
+    std::vector<std::pair<uint32_t, LinkedStream*>> streams(end_->streams.begin(),
+                                                            end_->streams.end());
+    std::ranges::sort(streams, {}, &std::pair<uint32_t, LinkedStream*>::first);
+    return streams;
+  }
+
   bool Open(const Frame& frame) {
     if (frame.payload.size() > kTextBytesMax) return false;
     const ClientId id = hub_.node().clients().NewId();
@@ -230,8 +250,19 @@ void ServeOwnerLink(Hub& hub, env::Stream& connection, const Session& link, std:
   env::Env& env = hub.state().env;
   OwnerLink owner(hub, admit);
   LikelyKeys keys(hub.state());
-  const auto deadline = [&] { return env.clock().Now() + hub.timeout() + kEndpointSilenceExtra; };
+  LinkWatch watch(hub.around().directory.links(), link.peer_link->node(),
+                  {.expects_input = [](const BusNews&) { return true; },
+                   .close = [&connection] { connection.Close(); }});
+  Duration silence;
+  const auto deadline = [&] { return env.clock().Now() + kEndpointSilence; };
+  const auto is_patient = [&] {
+    owner.ReturnBlockedWrites();
+    silence = silence + kEndpointSilence;
+    return silence < hub.timeout() + kEndpointSilenceExtra;
+  };
   const auto take = [&](std::string_view* input) {
+    watch.NoteInput();
+    silence = {};
     const bool goes_on = PeerOf(link) != nullptr && TakeFrames(input, [&](const Frame& frame) {
                            if (frame.type == FrameType::kData) keys.Note(frame.payload);
                            return owner.OnFrame(frame);
@@ -240,7 +271,7 @@ void ServeOwnerLink(Hub& hub, env::Stream& connection, const Session& link, std:
     return goes_on;
   };
   hub.incoming_links().push_back(&owner.outbox());
-  Pump(env.executor(), connection, owner.outbox(), {first, deadline, take});
+  Pump(env.executor(), connection, owner.outbox(), {first, deadline, is_patient, take});
   std::erase(hub.incoming_links(), &owner.outbox());
   owner.EndStreams();
 }

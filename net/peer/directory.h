@@ -8,10 +8,14 @@
 #include <string>
 #include <string_view>
 
+#include "engine/base/time.h"
 #include "engine/cluster/names/redirect.h"
+#include "engine/replication/offset.h"
 #include "engine/session/peer_proof.h"
 
 namespace norn::net {
+
+class LinkMonitor;
 
 struct PeerNode {
   std::string id = {};
@@ -20,6 +24,9 @@ struct PeerNode {
   uint16_t tls_port = 0;
   bool up = false;  // not suspected to have failed
   bool norn = false;
+  bool busy = false;                    // it answers no ping, but sends signs of life
+  Instant asked_at = Instant::Never();  // when the bus sent the ping that is still unanswered
+  StreamOffset offset = 0;              // of its replication stream, as it last told the bus
 };
 
 class PeerDirectory {
@@ -39,6 +46,8 @@ class PeerDirectory {
   virtual std::string NewNonce() = 0;
   // Logs a warning, but the same one at most once a minute.
   virtual void Warn(std::string text) = 0;
+  // Never parks.
+  virtual LinkMonitor& links() = 0;
 
  protected:
   ~PeerDirectory() = default;

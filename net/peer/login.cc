@@ -173,12 +173,14 @@ TlsEndpoint::Purpose PeerLinkPurpose(const TlsEndpoint& tls) {
 }
 
 absl::StatusOr<RespClient> DialPeer(TlsEndpoint& tls, PeerDirectory& directory,
-                                    const PeerNode& node, Login login, Instant deadline) {
+                                    const PeerNode& node, Login login, Instant deadline,
+                                    SilenceHooks hooks) {
   if (node.ip.empty()) return absl::UnavailableError("its address is not known");
   const TlsEndpoint::Purpose purpose = PeerLinkPurpose(tls);
   const std::string address =
       AddressText(node.ip, tls.Secures(purpose) ? node.tls_port : node.port);
-  auto stream = tls.Connect(address, purpose, deadline);
+  const PeerRoute route{.node = node.id, .ip = node.ip, .address = address, .purpose = purpose};
+  auto stream = ConnectToPeer(tls, directory, route, std::move(hooks), deadline);
   if (!stream.ok()) {
     return absl::UnavailableError(fmt::format("{}: {}", address, MessageOf(stream.status())));
   }

@@ -25,6 +25,7 @@
 #include "engine/base/time.h"
 #include "engine/config/options.h"
 #include "net/peer/directory.h"
+#include "net/peer/peer_stream.h"
 #include "net/wire/resp_client.h"
 #include "net/wire/tls_endpoint.h"
 
@@ -77,8 +78,9 @@ std::optional<Reply> AskPeer(RespClient& client, std::span<const std::string_vie
 TlsEndpoint::Purpose PeerLinkPurpose(const TlsEndpoint& tls);
 
 // Connects to the node by that rule, and logs in. `login.node` is set here. Errors are those of LogIn; Unavailable also says why there
-// is no connection.
+// is no connection. The link follows the bus, as ConnectToPeer says.
 absl::StatusOr<RespClient> DialPeer(TlsEndpoint& tls, PeerDirectory& directory,
-                                    const PeerNode& node, Login login, Instant deadline);
+                                    const PeerNode& node, Login login, Instant deadline,
+                                    SilenceHooks hooks = {});
 
 }  // namespace norn::net

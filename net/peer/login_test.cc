@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <map>
 #include <string>
 #include <vector>
@@ -47,6 +48,7 @@ class PeerLogin : public ::testing::Test, private PeerDirectory {
   NodeKeys Keys() override { return keys_; }
   std::string NewNonce() override { return std::string(kLoginNonceBytes, '1'); }
   void Warn(std::string text) override { warnings_.push_back(std::move(text)); }
+  LinkMonitor& links() override { std::abort(); }  // a login makes no connection
 };
 
 TEST_F(PeerLogin, SendsOnlyTheStepsThatAreAskedFor) {

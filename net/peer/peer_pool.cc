@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/effect_log.h"
+#include "net/peer/link_monitor.h"
 #include "net/peer/login.h"
 #include "net/wire/resp_client.h"
 
@@ -46,12 +47,15 @@ class PeerPool::Links {
       // The other side may have closed an idle link.
       if (!absl::IsAborted(replies.status())) return replies;
     }
-    auto link = std::make_unique<Link>(Link{terms});
-    if (absl::Status status = Connect(*link, deadline); !status.ok()) return status;
-    absl::StatusOr<std::vector<Reply>> replies =
-        Exchange(*link, commands, deadline, target.abandoned);
-    Keep(std::move(link));
-    return replies;
+    for (bool repeated = false;; repeated = true) {
+      auto link = std::make_unique<Link>(Link{terms});
+      if (absl::Status status = Connect(*link, deadline); !status.ok()) return status;
+      absl::StatusOr<std::vector<Reply>> replies =
+          Exchange(*link, commands, deadline, target.abandoned);
+      const bool repeats = absl::IsAborted(replies.status()) && link->was_dead && !repeated;
+      Keep(std::move(link));
+      if (!repeats) return replies;
+    }
   }
 
  private:
@@ -70,6 +74,8 @@ class PeerPool::Links {
     Terms terms;
     RespClient client = {};  // closed after a failure
     Instant used_at = {};
+    Instant asked_at = Instant::Never();  // of the last request
+    bool was_dead = false;                // the monitor has closed it
   };
 
   Instant Now() { return state_.env.clock().Now(); }
@@ -96,8 +102,13 @@ class PeerPool::Links {
     if (!peer) return absl::UnavailableError("is not reachable");
     Login login{.credentials = terms.credentials, .kind = terms.kind, .durable = terms.durable};
     if (terms.db != 0) login.db = terms.db;
+    // A request may be slow, so only one that has waited through an outage is given up.
+    SilenceHooks hooks{
+        .expects_input =
+            [&link](const BusNews& news) { return link.asked_at < news.silence_ended; },
+        .on_closed = [&link] { link.was_dead = true; }};
     auto client = DialPeer(tls_, directory_, *peer, std::move(login),
-                           std::min(deadline, Now() + kPeerConnectMax));
+                           std::min(deadline, Now() + kPeerConnectMax), std::move(hooks));
     if (client.ok()) {
       link.client = *std::move(client);
       return absl::OkStatus();
@@ -129,11 +140,12 @@ class PeerPool::Links {
   }
 
   bool Send(Link& link, std::span<const PeerCommand> commands, Instant deadline) {
+    link.asked_at = Now();
     ByteBuffer out;
     for (const PeerCommand& command : commands) {
       AppendCommand(&out, std::vector<std::string_view>(command.begin(), command.end()));
     }
-    return link.client.Send(out.view(), std::min(deadline, Now() + kPeerIdleMax));
+    return link.client.Send(out.view(), std::min(deadline, link.asked_at + kPeerIdleMax));
   }
 
   absl::StatusOr<Reply> Read(Link& link, Instant deadline, const bool* abandoned) {

@@ -45,7 +45,8 @@ class PeerPool {
   PeerDirectory& directory() const { return directory_; }
 
   // Sends the commands as a pipeline, and returns one reply for each. Requires at least one. If a kept link turns out to be closed,
-  // all are sent again, so they may run twice. Gives up when the cluster suspects the node.
+  // or a link stays silent after an outage, all are sent again, so they may run twice.
+  // Gives up when the cluster suspects the node.
   // The message of an error continues a sentence that begins with the node: "did not answer in time". PeerErrorOf has its cause.
   // Runs on a fiber of any executor; parks.
   absl::StatusOr<std::vector<Reply>> Ask(const PeerTarget& target,

@@ -8,6 +8,8 @@
 
 namespace norn::net {
 
+class PeerDirectory;
+
 class ClusterHooks {
  public:
   virtual ~ClusterHooks() = default;
@@ -21,6 +23,8 @@ class ClusterHooks {
   virtual bool MayGiveFullSync() { return true; }
   // Tells whether this replica may drop its data to make room for a full sync (NodeReplication::DropHooks::may_drop).
   virtual bool MayDropData() { return true; }
+  // Returns the other nodes of the cluster.
+  virtual PeerDirectory* Peers() { return nullptr; }
 
   // ---- events ----
 

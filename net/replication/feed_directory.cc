@@ -109,6 +109,35 @@ Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const Syn
   return {true, answer.line};
 }
 
+void FeedDirectory::WatchLink(ClientId id, const ReplicaFacts& facts, PeerDirectory& peers) {
+  std::optional<PeerNode> node = peers.FindAt(facts.ip(), facts.listening_port);
+  if (!node) node = peers.FindAt(facts.peer_ip, facts.listening_port);
+  if (!node) return;
+  Entry& entry = entries_.at(id.value);
+  entry.node = node->id;
+  entry.link_watch = std::make_unique<LinkWatch>(
+      peers.links(), node->id,
+      LinkWatch::Hooks{
+          .expects_input = [this, &entry](const BusNews&) { return ExpectsInput(entry); },
+          .close = [this, &entry] { Drop(entry.id, entry); }});
+}
+
+bool FeedDirectory::ExpectsInput(const Entry& entry) {
+  const Replica* const replica = stream_.replicas().Find(entry.id);
+  if (replica == nullptr) return false;
+  const auto is_successor = [&](const auto& other) {
+    const Replica* const later = stream_.replicas().Find(other.second.id);
+    return later != nullptr && other.second.node == entry.node &&
+           other.second.since > entry.since &&
+           later->facts.rdb_channel == replica->facts.rdb_channel;
+  };
+  if (std::ranges::any_of(entries_, is_successor)) return true;
+  // An online replica acknowledges each second. Beyond the backlog, only the present link avoids a full sync.
+  return replica->state == ReplicaState::kOnline && replica->acked >= 0 &&
+         stream_.offset() - replica->acked <=
+             static_cast<StreamOffset>(stream_.backlog().limit_bytes());
+}
+
 bool FeedDirectory::SetPort(ClientId id, FeedPort* port) {
   Entry& entry = entries_.at(id.value);
   CHECK(!entry.idle);
@@ -335,7 +364,9 @@ void FeedDirectory::BeginStream(ClientId id, Entry& entry) {
 
 void FeedDirectory::OnAlive(ClientId id) {
   Replica* replica = stream_.replicas().Find(id);
-  if (replica != nullptr) replica->last_ack = Now();
+  if (replica == nullptr) return;
+  replica->last_ack = Now();
+  if (const auto& watch = entries_.at(id.value).link_watch) watch->NoteInput();
 }
 
 void FeedDirectory::OnAck(ClientId id, StreamOffset acked, StreamOffset on_disk) {

@@ -23,6 +23,7 @@
 #include "engine/replication/field_deadline_watch.h"
 #include "engine/replication/host.h"
 #include "engine/replication/primary.h"
+#include "net/peer/link_monitor.h"
 #include "net/replication/replica_feed.h"
 #include "net/replication/snapshot_payload.h"
 #include "net/replication/stream_spool.h"
@@ -51,6 +52,8 @@ class FeedDirectory {
   FeedDirectory(Node& node, ReplicationHost& host, PrimaryStream& stream, PullTrailer pull_trailer);
 
   Admission Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request);
+  // Lets the monitor close an admitted feed, if its replica is a node of that cluster.
+  void WatchLink(ClientId id, const ReplicaFacts& facts, PeerDirectory& peers);
   // Says where an admitted feed is; null: it is moving. Returns false if it was dropped. Requires: it waits for no piece.
   bool SetPort(ClientId id, FeedPort* port);
   // As log lines name it.
@@ -106,6 +109,8 @@ class FeedDirectory {
     uint64_t taken_bytes = 0;
     OutputLimiter limiter;
     FieldDeadlineWatch watch;  // of the stream of a replica that cannot read them
+    std::string node;  // the replica's id in the cluster; empty, and the next null: it is not known
+    std::unique_ptr<LinkWatch> link_watch;
   };
 
   size_t PullPiece(ClientId id, Entry& entry, std::span<char> out);
@@ -140,6 +145,8 @@ class FeedDirectory {
   absl::Status CopyThroughDisk(std::vector<ClientId> ids, int rdb_version, CopyContent content);
   absl::Status SendFile(const std::vector<ClientId>& ids, const std::string& path);
   bool IsSilent(ClientId id, const Entry& entry, Instant now) const;
+  // Tells whether a feed that has been silent since the bus reached its replica again should end.
+  bool ExpectsInput(const Entry& entry);
   // Tells whether writes wait for the replica when its stream no longer fits the memory budget. If not, it is disconnected then.
   bool SlowsWrites(ClientId id);
   // For the memory budget: of the replicas that slow writes, and of the others, the one that is furthest behind. The rest hold nothing

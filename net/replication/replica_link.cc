@@ -21,6 +21,7 @@
 #include "engine/exec/run/runner.h"
 #include "engine/fiber/spawn.h"
 #include "engine/persist/rdb_loader.h"
+#include "net/peer/link_monitor.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net {
@@ -88,7 +89,7 @@ void ReplicaLink::Run(uint64_t generation) {
 void ReplicaLink::RunOnce(uint64_t generation, Course* course) {
   status_.state = LinkState::kConnecting;
   log().Notice("Connecting to PRIMARY {}:{}", status_.host, status_.port);
-  std::unique_ptr<env::Stream> stream = Connect();
+  std::unique_ptr<env::Stream> stream = Connect(Channel::kMain);
   if (stream == nullptr || Stopped(generation)) return;
   // Registered until it is closed and silent: Stop waits for that.
   PrimaryConnection link(node_.env(), std::move(stream), received_bytes_);
@@ -106,16 +107,34 @@ void ReplicaLink::RunOnce(uint64_t generation, Course* course) {
   ended_.WakeAll();
 }
 
-std::unique_ptr<env::Stream> ReplicaLink::Connect() {
+std::unique_ptr<env::Stream> ReplicaLink::Connect(Channel channel) {
   const Instant deadline = Now() + Duration::Seconds(options().repl_timeout);
   const uint64_t generation = generation_;
-  auto stream = tls_.Connect(AddressText(status_.host, status_.port),
-                             TlsEndpoint::Purpose::kReplication, deadline);
+  const PeerRoute route{.node = std::string(expected_id()),
+                        .ip = status_.host,
+                        .address = AddressText(status_.host, status_.port),
+                        .purpose = TlsEndpoint::Purpose::kReplication};
+  const SilenceHooks hooks{
+      .expects_input = std::bind_front(&ReplicaLink::ExpectsInput, this, channel),
+      .on_closed = [this] { retries_soon_ = true; }};
+  auto stream = expected_ ? ConnectToPeer(tls_, *expected_->directory, route, hooks, deadline)
+                          : tls_.Connect(route.address, route.purpose, deadline);
   if (Stopped(generation)) return nullptr;
   if (stream.ok()) return *std::move(stream);
   log().Warning("Error condition on connection to PRIMARY {}:{}: {}", status_.host, status_.port,
                 MessageOf(stream.status()));
   return nullptr;
+}
+
+// TCP retransmits at the latest after as long again as the silence has lasted. A new link must cost less than that wait.
+bool ReplicaLink::ExpectsInput(Channel channel, const BusNews& news) {
+  if (channel == Channel::kMain && copy_link_ != nullptr) return false;
+  if (status_.state == LinkState::kTransfer)
+    return Now() - status_.last_io >= status_.last_io - transfer_began_;
+  if (status_.state != LinkState::kConnected) return true;
+  // Beyond the backlog, whose size is assumed to be this node's, only the present link avoids a full sync.
+  const StreamOffset missing = news.node.offset - status_.read_offset;
+  return missing != 0 && missing <= static_cast<StreamOffset>(stream_.backlog().limit_bytes());
 }
 
 // Stop waits for the fiber of the main link and cannot end an attempt to connect, so another fiber makes it.
@@ -124,7 +143,7 @@ std::unique_ptr<env::Stream> ReplicaLink::ConnectBesideLink() {
   const auto made = std::make_shared<std::optional<std::unique_ptr<env::Stream>>>();
   SpawnFiber(node_.env().executor(), [this, generation, made] {
     if (Stopped(generation)) return;
-    *made = Connect();
+    *made = Connect(Channel::kSnapshot);
     pause_.WakeAll();
   });
   while (!made->has_value() && !Stopped(generation)) pause_.Wait(Instant::Never());
@@ -363,6 +382,7 @@ bool ReplicaLink::LoadCopy(PrimaryConnection& link, std::string primary_id, Stre
 bool ReplicaLink::LoadFrom(PrimaryConnection& link, const std::string& primary_id,
                            StreamOffset offset, int64_t stream_db) {
   status_.state = LinkState::kTransfer;
+  transfer_began_ = Now();
   std::optional<std::string> header;
   do {
     header = link.reader().ReadLine();
@@ -514,6 +534,7 @@ bool ReplicaLink::OpenCopyChannel(PrimaryConnection& copy, std::string* end_offs
   }
   if (!copy.Send(RespCommand({"SYNC"}))) return false;
   status_.state = LinkState::kTransfer;
+  transfer_began_ = Now();
   for (;;) {
     const auto line = copy.reader().ReadLine();
     if (!line) return false;

@@ -108,13 +108,17 @@ class ReplicaLink {
     // The target of FAILOVER is a primary already, and was only asked in the wrong way.
     bool had_taken_over = false;
   };
+  // The snapshot has a connection of its own in a dual channel sync.
+  enum class Channel : uint8_t { kMain, kSnapshot };
   class WatchedSource;
 
   void Run(uint64_t generation);
   void RunOnce(uint64_t generation, Course* course);
   // Both return null if that failed, or Stop was called meanwhile.
-  std::unique_ptr<env::Stream> Connect();
+  std::unique_ptr<env::Stream> Connect(Channel channel);
   std::unique_ptr<env::Stream> ConnectBesideLink();
+  // Tells whether a connection that has been silent since the bus reached the primary again should be made anew.
+  bool ExpectsInput(Channel channel, const BusNews& news);
   void Serve(PrimaryConnection& link, Course* course);
   // What the target of FAILOVER said. False: the link has to begin anew.
   bool JudgeFailover(const Handshake::Action& action, Course* course);
@@ -179,6 +183,7 @@ class ReplicaLink {
   ReconnectPolicy policy_;
   MissedWritePolicy missed_policy_;
   bool waits_for_order_ = false;
+  Instant transfer_began_;                         // of the present full sync
   Instant awaits_reply_since_ = Instant::Never();  // in the handshake
   AckSender acks_{node_, host_, stream_, sync_, expected_};
   BatchApplier applier_{node_, host_, stream_, sync_, acks_, status_};

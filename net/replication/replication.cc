@@ -119,7 +119,10 @@ Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncR
   }
   const std::string_view refusal = role_.SyncRefusal(request, facts);
   if (!refusal.empty()) return {false, std::string(refusal)};
-  return feeds_.Admit(id, facts, request);
+  Admission admission = feeds_.Admit(id, facts, request);
+  PeerDirectory* const peers = role_.hooks().Peers();
+  if (admission.admitted && peers != nullptr) feeds_.WatchLink(id, facts, *peers);
+  return admission;
 }
 
 void Replication::Leave(ClientId id) {

@@ -2,13 +2,16 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/config/subnets.h"
 #include "engine/env/metered_executor.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
+#include "net/wire/address_text.h"
 
 namespace norn::net {
 namespace {
@@ -21,6 +24,26 @@ constexpr Duration kWatchTurn = Duration::Seconds(1);
 
 CertificateFacts FactsOf(const tls::Certificate& certificate) {
   return {.serial = certificate.serial, .expires_unix_s = certificate.expires_unix_s};
+}
+
+// Linux sends a SYN at once and after a second, so with this a host is asked each second.
+constexpr Duration kConnectAttemptMax = Duration::Seconds(2);
+
+absl::StatusOr<std::unique_ptr<env::Stream>> ConnectWithoutBackoff(
+    env::Env& env, std::string_view address, Instant deadline,
+    const std::function<bool()>& is_wanted) {
+  const std::string host = HostOfAddress(address);
+  // Resolving a name may take longer than one attempt.
+  if (!config::ParseIpv4(host) && !config::ParseIpv6(host))
+    return env.network().Connect(address, deadline);
+  for (;;) {
+    const Instant until = std::min(deadline, env.clock().Now() + kConnectAttemptMax);
+    auto stream = env.network().Connect(address, until);
+    const bool is_unanswered =
+        absl::IsDeadlineExceeded(stream.status()) && env.clock().Now() >= until;
+    if (!is_unanswered || (is_wanted && !is_wanted()) || env.clock().Now() >= deadline)
+      return stream;
+  }
 }
 
 }  // namespace
@@ -135,10 +158,10 @@ bool TlsEndpoint::Secures(Purpose purpose) const {
   return purpose == Purpose::kCluster ? here.cluster : here.replication;
 }
 
-absl::StatusOr<std::unique_ptr<env::Stream>> TlsEndpoint::Connect(std::string_view address,
-                                                                  Purpose purpose,
-                                                                  Instant deadline) {
-  auto transport = node_.env().network().Connect(address, deadline);
+absl::StatusOr<std::unique_ptr<env::Stream>> TlsEndpoint::Connect(
+    std::string_view address, Purpose purpose, Instant deadline,
+    const std::function<bool()>& is_wanted) {
+  auto transport = ConnectWithoutBackoff(node_.env(), address, deadline, is_wanted);
   if (!transport.ok() || !Secures(purpose)) return transport;
   PerExecutor& here = Here();
   auto stream =

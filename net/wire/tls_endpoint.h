@@ -4,6 +4,7 @@
 //
 // Accept and Connect run on any executor, each with its own copy of what is in force; the rest on executor 0.
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -31,8 +32,11 @@ class TlsEndpoint {
   bool Secures(Purpose purpose) const;
 
   // As env::Network::Connect, with the handshake. FailedPrecondition: why there is no TLS with that host. Parks.
-  absl::StatusOr<std::unique_ptr<env::Stream>> Connect(std::string_view address, Purpose purpose,
-                                                       Instant deadline);
+  // TCP doubles the pause between its SYNs, so an attempt that a host has not answered begins anew every few seconds. `is_wanted` is
+  // asked before that, unless it is null, and may park. If it returns false, the result is DeadlineExceeded.
+  absl::StatusOr<std::unique_ptr<env::Stream>> Connect(
+      std::string_view address, Purpose purpose, Instant deadline,
+      const std::function<bool()>& is_wanted = nullptr);
   // The handshake as the host; `purpose` kCluster asks for a certificate in any case, clients are asked by tls-auth-clients.
   // Null: there is none, and the log says why. Parks.
   std::unique_ptr<tls::Stream> Accept(std::unique_ptr<env::Stream> transport,

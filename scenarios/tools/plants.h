@@ -334,6 +334,9 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"ack-order", "scenarios/upgrade/acknowledgements.toml", "copies_equal"},
     {"manifest-word", "scenarios/upgrade/manifests.toml", "start"},
     {"script-awaits-replicas", "scenarios/regress/script_beside_a_loading_node.script.toml", "bounded_outage", 15},
+    {"links-ignore-bus", "scenarios/production/dead_links.toml", "options_hold"},
+    {"busy-loses-link", "scenarios/production/dead_links.toml", "replies_true"},
+    {"dead-link-pops", "scenarios/production/dead_links.toml", "replies_true"},
 }};
 // clang-format on
 

@@ -130,6 +130,10 @@ absl::Status FeedLink::Connect() {
   if (!client.ok()) return client.status();
   stream_ = client->TakeStream();
   if (closed()) return why_closed_;
+  // The hub pings each second. Only a reply shows that both directions work.
+  watch_.emplace(around_.directory.links(), peer->id,
+                 LinkWatch::Hooks{.expects_input = [this](const BusNews&) { return !closed(); },
+                                  .close = [this] { stream_->Close(); }});
   SpawnFiber(around_.node.env().executor(), [self = shared_from_this()] { self->Write(); });
   return absl::OkStatus();
 }
@@ -158,6 +162,7 @@ absl::Status FeedLink::Take(std::string_view bytes) {
   if (!reply) return absl::DataLossError("it speaks no RESP");
   if (reply->type != ReplyType::kPush) {
     if (awaited_.empty()) return absl::DataLossError("it replies to no command");
+    watch_->NoteInput();
     const OnReply on_reply = std::move(awaited_.front().on_reply);
     awaited_.pop_front();
     on_reply(&*reply);

@@ -11,6 +11,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string_view>
@@ -19,6 +20,7 @@
 #include "engine/fiber/wait_queue.h"
 #include "engine/pubsub/wants.h"
 #include "net/endpoint/hub.h"
+#include "net/peer/link_monitor.h"
 #include "net/wire/reply_parser.h"
 
 namespace norn::net::endpoint {
@@ -76,6 +78,7 @@ class FeedLink : public std::enable_shared_from_this<FeedLink> {
   const bool uses_tls_;
   std::function<void()> on_change_;
   std::unique_ptr<env::Stream> stream_;
+  std::optional<LinkWatch> watch_;  // once it is connected
   std::set<Want> marked_;
   ByteBuffer unsent_;
   std::deque<Awaited> awaited_;

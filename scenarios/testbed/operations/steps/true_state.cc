@@ -46,9 +46,21 @@ bool AwaitsSlowSync(const Site& site) {
   });
 }
 
+Duration DeadLinksEndWithin(const Site& site, Duration cut) {
+  // The bus connects within a second, a heartbeat brings the primary's offset, and the probes of net/peer/link_monitor.h follow.
+  constexpr Duration kReplacesLinks = Duration::Seconds(3);
+  // The bus gives up a silent link of its own within one node timeout.
+  const Duration timeout = site.settings().node_timeout;
+  return timeout - std::min(cut, timeout) + kReplacesLinks;
+}
+
 void AwaitRetransmissions(Site& site, size_t node) {
   const sim::NodeIndex machine = site.host(node).node()->index();
-  while (site.world().fabric().AwaitsRetransmission(machine)) site.Sleep(kReturnLook);
+  const bool replaces_links = site.is_cluster() && !site.scenario().HasReleases();
+  const Instant until =
+      replaces_links ? site.Now() + DeadLinksEndWithin(site, {}) : Instant::Never();
+  while (site.Now() < until && site.world().fabric().AwaitsRetransmission(machine))
+    site.Sleep(kReturnLook);
 }
 
 void AwaitSlowStart(Site& site, size_t node) {

@@ -31,7 +31,10 @@ bool ServesSlot(const Site& site, size_t primary, SlotId slot);
 
 // Tells whether a primary lacks min-sync-replicas replicas that are ready, while one's full sync is slowed (node.full_sync_time).
 bool AwaitsSlowSync(const Site& site);
-// Waits while a connection of the node could deliver again, but its sender has not retransmitted yet (network.backoff).
+// Returns how long after a cut of that length the nodes of a cluster have replaced the links that TCP keeps silent.
+Duration DeadLinksEndWithin(const Site& site, Duration cut);
+// Waits while a connection of the node could deliver again, but its sender has not retransmitted yet (network.backoff). In a cluster
+// of this release it waits for DeadLinksEndWithin at most.
 void AwaitRetransmissions(Site& site, size_t node);
 // Waits until a node that has just been started serves or has died, if the scenario makes loads slow (node.load_time).
 void AwaitSlowStart(Site& site, size_t node);

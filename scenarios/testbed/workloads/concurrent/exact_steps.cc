@@ -183,9 +183,11 @@ class ExactSteps {
         step.lasts + (IsStuck(step) ? BusyMax() + kFailoverDelayMax : kPlannedDelayMax);
     if (step.act != Act::kBlip) return;
     bounds.delay_max = step.lasts + kReconnectsWithin;
-    // TCP doubles its pauses, so it may send again only as long after the end.
-    if (site_.scenario().network.backoff)
-      bounds.delay_max = bounds.delay_max + step.lasts + kFailoverDelayMax;
+    // TCP doubles its pauses, so it may send again only as long after the end. Before that, the nodes may replace their links.
+    if (site_.scenario().network.backoff) {
+      bounds.delay_max = bounds.delay_max + std::min(step.lasts + kFailoverDelayMax,
+                                                     DeadLinksEndWithin(site_, step.lasts));
+    }
   }
 
   // Waits for as long as a stuck primary may keep its slots.
