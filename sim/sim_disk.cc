@@ -139,12 +139,13 @@ absl::StatusOr<std::unique_ptr<env::File>> SimDisk::Open(std::string_view text,
                                                          env::OpenMode mode) {
   absl::Status status = Begin(Op::kOpen, text, static_cast<uint64_t>(mode), HashBytes(text, 0));
   if (!status.ok()) return status;
+  if (!Resolves(text)) return NoSuchFile(text);
   const std::string path = Normal(text);
   if (live_.dirs.contains(path)) return IsDirectory(text);
   std::shared_ptr<DiskFile> file = FindFile(path);
   const bool must_exist = mode == env::OpenMode::kRead || mode == env::OpenMode::kReadWrite;
   if (file == nullptr) {
-    if (must_exist || !live_.dirs.contains(Parent(path))) return NoSuchFile(text);
+    if (must_exist) return NoSuchFile(text);
     file = NewFile();
     Change(NameChange{NameOp::kLink, path, {}, file});
   } else if (mode == env::OpenMode::kCreateNew) {
@@ -163,11 +164,11 @@ absl::Status SimDisk::Rename(std::string_view from_text, std::string_view to_tex
   const std::string from = Normal(from_text);
   const std::string to = Normal(to_text);
   for (const auto& [path, text] : {std::pair(from, from_text), std::pair(to, to_text)}) {
+    if (!Resolves(text)) return NoSuchFile(text);
     if (live_.dirs.contains(path)) return IsDirectory(text);
   }
   std::shared_ptr<DiskFile> file = FindFile(from);
   if (file == nullptr) return NoSuchFile(from_text);
-  if (!live_.dirs.contains(Parent(to))) return NoSuchFile(to_text);
   if (from != to) Change(NameChange{NameOp::kRename, from, to, std::move(file)});
   Done();
   return absl::OkStatus();
@@ -192,6 +193,7 @@ absl::Status SimDisk::Replace(std::string_view path, std::span<const char> data)
 absl::Status SimDisk::Remove(std::string_view text) {
   absl::Status status = Begin(Op::kRemove, text, 0, HashBytes(text, 0));
   if (!status.ok()) return status;
+  if (!Resolves(text)) return NoSuchFile(text);
   const std::string path = Normal(text);
   if (live_.dirs.contains(path)) return IsDirectory(text);
   if (FindFile(path) == nullptr) return NoSuchFile(text);
@@ -203,12 +205,14 @@ absl::Status SimDisk::Remove(std::string_view text) {
 absl::Status SimDisk::MakeDir(std::string_view text) {
   absl::Status status = Begin(Op::kMakeDir, text, 0, HashBytes(text, 0));
   if (!status.ok()) return status;
+  // The new directory may be named with a slash at its end.
+  if (!Resolves(text.substr(0, std::max<size_t>(text.find_last_not_of('/') + 1, 1))))
+    return NoSuchFile(text);
   const std::string path = Normal(text);
   if (live_.dirs.contains(path)) return absl::OkStatus();
   if (FindFile(path) != nullptr) {
     return absl::AlreadyExistsError(std::string(text) + ": File exists");
   }
-  if (!live_.dirs.contains(Parent(path))) return NoSuchFile(text);
   Change(NameChange{NameOp::kMakeDir, path, {}, nullptr});
   Done();
   return absl::OkStatus();
@@ -218,7 +222,7 @@ absl::Status SimDisk::SyncDir(std::string_view text) {
   absl::Status status = Begin(Op::kSyncDir, text, 0, HashBytes(text, 0));
   if (!status.ok()) return status;
   const std::string dir = Normal(text);
-  if (!live_.dirs.contains(dir)) return NoSuchFile(text);
+  if (!Resolves(text) || !live_.dirs.contains(dir)) return NoSuchFile(text);
   if (lie_on_sync_) {
     ++counters_.lies;
     return absl::OkStatus();
@@ -242,7 +246,7 @@ absl::StatusOr<std::vector<std::string>> SimDisk::List(std::string_view text) {
   absl::Status status = Begin(Op::kList, text, 0, HashBytes(text, 0));
   if (!status.ok()) return status;
   const std::string dir = Normal(text);
-  if (!live_.dirs.contains(dir)) return NoSuchFile(text);
+  if (!Resolves(text) || !live_.dirs.contains(dir)) return NoSuchFile(text);
   std::vector<std::string> names;
   auto add = [&](const std::string& path) {
     if (path != "/" && Parent(path) == dir) names.push_back(path.substr(path.rfind('/') + 1));
@@ -253,24 +257,29 @@ absl::StatusOr<std::vector<std::string>> SimDisk::List(std::string_view text) {
   return names;
 }
 
+absl::Status SimDisk::Lock(std::string_view path) {
+  if (!Resolves(path)) return NoSuchFile(path);
+  return live_.dirs.contains(Normal(path)) ? IsDirectory(path) : absl::OkStatus();
+}
+
 absl::StatusOr<uint64_t> SimDisk::CacheId(std::string_view text) {
   if (absl::Status status = Begin(Op::kSize, text, 0, 0); !status.ok()) return status;
   const std::string path = Normal(text);
   const std::shared_ptr<DiskFile> file = FindFile(path);
-  if (file == nullptr && !live_.dirs.contains(path)) return NoSuchFile(text);
+  if (!Resolves(text) || (file == nullptr && !live_.dirs.contains(path))) return NoSuchFile(text);
   const std::string name = file == nullptr ? path : std::to_string(file->id());
   return HashBytes(name + " " + std::to_string(mounts_), node_.value);
 }
 
 absl::StatusOr<env::ScratchDisk::Space> SimDisk::SpaceOf(std::string_view directory) {
   if (absl::Status status = Begin(Op::kSize, directory, 0, 0); !status.ok()) return status;
-  if (!live_.dirs.contains(Normal(directory))) return NoSuchFile(directory);
+  if (!Resolves(directory) || !live_.dirs.contains(Normal(directory))) return NoSuchFile(directory);
   return Space{.free_bytes = capacity_bytes_ - std::min(UsedBytes(), capacity_bytes_)};
 }
 
 absl::StatusOr<std::unique_ptr<env::File>> SimDisk::OpenScratch(std::string_view directory) {
   if (absl::Status status = Begin(Op::kOpen, directory, 0, 0); !status.ok()) return status;
-  if (!live_.dirs.contains(Normal(directory))) return NoSuchFile(directory);
+  if (!Resolves(directory) || !live_.dirs.contains(Normal(directory))) return NoSuchFile(directory);
   std::shared_ptr<DiskFile> file = NewFile();
   Done();
   return std::make_unique<SimFile>(*this, std::string(directory) + "/(scratch)", std::move(file),
@@ -305,6 +314,14 @@ std::string SimDisk::Normal(std::string_view path) {
   std::string normal;
   for (const std::string_view part : parts) normal.append("/").append(part);
   return normal.empty() ? "/" : normal;
+}
+
+bool SimDisk::Resolves(std::string_view path) const {
+  for (size_t slash = path.find('/'); slash != std::string_view::npos;
+       slash = path.find('/', slash + 1)) {
+    if (!live_.dirs.contains(Normal(path.substr(0, slash)))) return false;
+  }
+  return !path.empty();
 }
 
 std::string SimDisk::Parent(const std::string& path) {
@@ -461,6 +478,13 @@ void SimDisk::Wipe() {
   live_ = Names{{}, {"/"}};
   durable_ = live_;
   trace_.Add(TraceKind::kDiskCrash, node_, 0, 0);
+}
+
+void SimDisk::MakeDirsAbove(std::string_view path) {
+  for (std::string dir = Parent(Normal(path)); dir != "/"; dir = Parent(dir)) {
+    live_.dirs.insert(dir);
+    durable_.dirs.insert(dir);
+  }
 }
 
 void SimDisk::Swap(SimDisk& other) {

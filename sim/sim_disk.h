@@ -67,8 +67,8 @@ class SimDisk final : public env::Disk, public env::PageCache, public env::Scrat
   absl::Status MakeDir(std::string_view path) override;
   absl::Status SyncDir(std::string_view path) override;
   absl::StatusOr<std::vector<std::string>> List(std::string_view path) override;
-  // A simulated disk has one process at a time.
-  absl::Status Lock(std::string_view) override { return absl::OkStatus(); }
+  // A simulated disk has one process at a time, so this only checks the path.
+  absl::Status Lock(std::string_view path) override;
   absl::Status Replace(std::string_view path, std::span<const char> data) override;
   absl::StatusOr<uint64_t> CacheId(std::string_view path) override;
   absl::StatusOr<Space> SpaceOf(std::string_view directory) override;
@@ -80,6 +80,8 @@ class SimDisk final : public env::Disk, public env::PageCache, public env::Scrat
   // The node ended; see UnsyncedFate. Names share the fate of bytes.
   void Crash(UnsyncedFate fate);
   void Wipe();
+  // Makes the directories on the way to a file, durably and at once, as an operator does before a start.
+  void MakeDirsAbove(std::string_view path);
   // The two machines exchange their disks; what hooks did to one stays with its machine. Requires: both are down.
   void Swap(SimDisk& other);
   // Gives this disk the files that a process reads on `other`, all durable. Requires: it is empty.
@@ -159,6 +161,8 @@ class SimDisk final : public env::Disk, public env::PageCache, public env::Scrat
   };
 
   static std::string Normal(std::string_view path);
+  // As the kernel, follows the path name by name: each name before a slash must be a directory, also before "..".
+  bool Resolves(std::string_view path) const;
   static std::string Parent(const std::string& path);
   static void Apply(const NameChange& change, Names& names);
 

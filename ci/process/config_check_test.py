@@ -91,6 +91,11 @@ class Configurations(CheckCase):
         self.write("norn.conf", "cluster-enabled yes\ncluster-founders 3\ncluster-secret-file missing\nreplicaof 127.0.0.1 1\n")
         self.assertEqual(self.places("norn.conf"), ["norn.conf:2", "norn.conf:3", "norn.conf:4"])
 
+    def test_the_directory_of_the_cluster_config_file(self):
+        self.write("norn.conf", "cluster-enabled yes\ncluster-config-file missing/nodes.conf\n")
+        self.assertEqual(self.places("norn.conf"), ["norn.conf:2"])
+        self.tool("--check", "norn.conf", "--cluster-config-file", "./nodes.conf", code=0)
+
     def test_errors_in_the_options_of_the_tier(self):
         self.write("norn.conf", "tier-size 1gb\n")
         self.assertEqual(self.places("norn.conf"), ["norn.conf:1"])

@@ -395,6 +395,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"links-ignore-bus", "a link stays silent after the bus has reached its node again"},
     {"busy-loses-link", "a silent link is closed although its node only runs a long command"},
     {"dead-link-pops", "a blocked pop takes an element while its endpoint is silent"},
+    {"disk-unprobed", "a voter learns only in an election that its disk is full"},
 });
 // clang-format on
 

@@ -161,6 +161,30 @@ TEST_P(EnvContract, ListingsAreSortedNames) {
   });
 }
 
+TEST_P(EnvContract, APathLeadsOnlyThroughDirectories) {
+  Run(1, [&](Env& env) {
+    Disk& disk = env.disk();
+    PutFile(disk, Path("file"), "bytes");
+    ASSERT_TRUE(disk.MakeDir(Path("dir/")).ok());
+    EXPECT_EQ(Contents(disk, Path("dir/..//./file")), "bytes");
+    for (const char* way : {"nodir/", "nodir/../", "file/", "file/../"}) {
+      const std::string file = Path(way + std::string("file"));
+      const std::string dir = Path(way + std::string("dir"));
+      EXPECT_TRUE(absl::IsNotFound(disk.Open(file, OpenMode::kCreate).status())) << way;
+      EXPECT_TRUE(absl::IsNotFound(disk.Rename(Path("file"), file))) << way;
+      EXPECT_TRUE(absl::IsNotFound(disk.Rename(file, Path("other")))) << way;
+      EXPECT_TRUE(absl::IsNotFound(disk.Replace(file, std::string("x")))) << way;
+      EXPECT_TRUE(absl::IsNotFound(disk.Remove(file))) << way;
+      EXPECT_TRUE(absl::IsNotFound(disk.Lock(file))) << way;
+      EXPECT_TRUE(absl::IsNotFound(disk.MakeDir(dir))) << way;
+      EXPECT_TRUE(absl::IsNotFound(disk.SyncDir(dir))) << way;
+      EXPECT_TRUE(absl::IsNotFound(disk.List(dir).status())) << way;
+    }
+    EXPECT_TRUE(absl::IsNotFound(disk.Open(Path("file/"), OpenMode::kRead).status()));
+    EXPECT_TRUE(absl::IsNotFound(disk.List("").status()));
+  });
+}
+
 // That others are refused takes a second process.
 TEST_P(EnvContract, ALockIsHadAsOftenAsItIsAskedFor) {
   Run(1, [&](Env& env) {

@@ -25,6 +25,8 @@ std::string TemporaryPathOf(const AtomicFileOptions& options) {
 
 absl::StatusOr<std::unique_ptr<AtomicFile>> AtomicFile::Create(env::Disk& disk,
                                                                AtomicFileOptions options) {
+  CHECK(!options.temporary_name.empty());
+  CHECK(options.temporary_name.find('/') == std::string::npos);
   absl::StatusOr<std::unique_ptr<env::File>> file =
       disk.Open(TemporaryPathOf(options), env::OpenMode::kCreateOrTrim);
   if (!file.ok()) return file.status();

@@ -29,7 +29,7 @@ struct AtomicFileOptions {
 // later success would prove nothing. End with Commit or Abandon; merely destroyed, the temporary file stays.
 class AtomicFile : public ByteSink {
  public:
-  // An older temporary file of that name is overwritten.
+  // An older temporary file of that name is overwritten. Requires a temporary name without a directory.
   static absl::StatusOr<std::unique_ptr<AtomicFile>> Create(env::Disk& disk,
                                                             AtomicFileOptions options);
 

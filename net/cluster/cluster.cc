@@ -200,7 +200,10 @@ absl::Status Cluster::Start() {
   JoinSync();
   Pump();
   // A client that comes before the first view would be told nonsense.
-  while (!routes_.has_routes() || saver_.saved_version() == 0) saver_.AwaitProgress(Now() + kTick);
+  while (!routes_.has_routes() || saver_.saved_version() == 0) {
+    if (absl::Status failed = saver_.FirstSaveError(); !failed.ok()) return failed;
+    saver_.AwaitProgress(Now() + kTick);
+  }
   migrations_.imports().HideKeys();
   discovery_.Start(BusPort());
   return absl::OkStatus();
@@ -262,7 +265,8 @@ cluster::DataFacts Cluster::StorageFacts() {
     return {.loading = true,
             .keeps_files = true,
             .disk_stalled_for = disk_watch_.StallOfLoad(persistence, Now()),
-            .files_are_leftover = !persistence.keeps_files()};
+            .files_are_leftover = !persistence.keeps_files(),
+            .cannot_save = saver_.CannotSave()};
   bool rebuilds = node_.state(0).indexes->Rebuilding();
   if (NORN_PLANTED("search-early-failover")) rebuilds = false;
   const bool exit_waits = member_ != nullptr && member_->view().self().is_primary() &&
@@ -284,7 +288,8 @@ cluster::DataFacts Cluster::StorageFacts() {
                        StallOfTier(context_.node.state(0))),
           .replica_gaps = terms_.replica_lags() + persistence.saves_cut(),
           .files_are_leftover = !persistence.keeps_files(),
-          .thread_is_stuck = is_stuck};
+          .thread_is_stuck = is_stuck,
+          .cannot_save = saver_.CannotSave()};
 }
 
 void Cluster::StepSoon() {
@@ -592,7 +597,7 @@ std::string Cluster::Info() {
         "cluster_data_term:{}\r\ncluster_data_offset:{}\r\ncluster_recovery_wait:{}\r\ncluster_"
         "disk_stalled:{:d}\r\ncluster_aside_files:{}\r\n",
         recovery.Position().reign, recovery.Position().offset, recovery.WaitName(),
-        recovery.State().disk_stalled, terms_.aside_files());
+        recovery.State().disk_stalled || recovery.State().cannot_save, terms_.aside_files());
     info += node_.shared_config()->Info();
     if (options().cluster_single_shard) {
       info += fmt::format("cluster_single_shard:1\r\ncluster_follows_outside:{:d}\r\n",

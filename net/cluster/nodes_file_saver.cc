@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 
 #include "engine/base/line_pace.h"
+#include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
 
@@ -22,6 +24,22 @@ constexpr Duration kNotesKept = Duration::Seconds(1);
 constexpr uint64_t kNotesBytesMax = 4 * 1024 * 1024;
 constexpr Duration kSaveRetry = Duration::Millis(100);
 constexpr Duration kSettleMax = Duration::Seconds(2);
+constexpr Duration kDiskProbePeriod = Duration::Seconds(5);
+constexpr Duration kDiskProbeRetry = Duration::Millis(500);
+// A shorter run of errors costs an election no more than a slow sync does.
+constexpr Duration kSaveFailsAfter = Duration::Seconds(1);
+// A sync may take seconds beside a snapshot.
+constexpr Duration kSaveHangsAfter = Duration::Seconds(5);
+
+absl::Status WriteProbe(env::Disk& disk, const std::string& path, size_t bytes) {
+  absl::StatusOr<std::unique_ptr<env::File>> file = disk.Open(path, env::OpenMode::kCreateOrTrim);
+  if (!file.ok()) return file.status();
+  absl::Status status = (*file)->Write(0, std::string(bytes, '\n'));
+  if (status.ok()) status = (*file)->Sync();
+  file->reset();
+  status.Update(disk.Remove(path));
+  return status;
+}
 
 }  // namespace
 
@@ -38,6 +56,8 @@ NodesFileSaver::NodesFileSaver(ExecutorState& state, cluster::RecordedMember& me
 void NodesFileSaver::Start() {
   SpawnFiber(state_.env.executor(), [this] { RunSaver(); });
   SpawnFiber(state_.env.executor(), [this] { RunNotes(); });
+  if (NORN_PLANTED("disk-unprobed")) return;
+  SpawnFiber(state_.env.executor(), [this] { RunProbes(); });
 }
 
 void NodesFileSaver::Stop() {
@@ -108,14 +128,54 @@ void NodesFileSaver::RunNotes() {
   }
 }
 
-cluster::NodesFileName NodesFileSaver::FileName() {
-  const std::string& path = state_.options().cluster_config_file;
-  return {.path = path, .temporary_name = fmt::format("{}.tmp-{}", path, state_.env.Stats().pid)};
+void NodesFileSaver::Attempts::End(absl::Status result, Instant now) {
+  running_since = Instant::Never();
+  error = std::move(result);
+  failing_since = error.ok() ? Instant::Never() : std::min(failing_since, now);
+  keeps_failing = failing_since <= now - kSaveFailsAfter;
+}
+
+bool NodesFileSaver::CannotSave() {
+  return saves_.keeps_failing || probes_.keeps_failing ||
+         std::min(saves_.running_since, probes_.running_since) <= Now() - kSaveHangsAfter;
+}
+
+absl::Status NodesFileSaver::FirstSaveError() {
+  if (saved_version_ != 0 || !saves_.keeps_failing) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("Can't save the cluster config file \"{}\", without which this node could not "
+                  "keep its id or its votes: {}",
+                  state_.options().cluster_config_file, MessageOf(saves_.error)));
+}
+
+void NodesFileSaver::RunProbes() {
+  const std::string path = state_.options().cluster_config_file + ".probe";
+  for (;;) {
+    const Instant until = Now() + (probes_.error.ok() ? kDiskProbePeriod : kDiskProbeRetry);
+    while (Now() < until) state_.env.executor().Park(until);
+    if (ended_) return;
+    const bool failed_before = probes_.keeps_failing;
+    probes_.running_since = Now();
+    absl::Status written = WriteProbe(state_.env.disk(), path, std::max<size_t>(saved_bytes_, 1));
+    probes_.End(std::move(written), Now());
+    if (probes_.keeps_failing == failed_before) continue;
+    if (failed_before) {
+      state_.log.Notice("The disk of the cluster config file takes writes again");
+    } else {
+      state_.log.Warning(
+          "The disk of the cluster config file takes no writes, so this node cannot vote: {}",
+          MessageOf(probes_.error));
+    }
+  }
 }
 
 void NodesFileSaver::RunSaver() {
   LinePace pace;
-  const cluster::NodesFileName name = FileName();
+  const std::string& path = state_.options().cluster_config_file;
+  const cluster::NodesFileName name{
+      .path = path,
+      .temporary_name =
+          fmt::format("{}.tmp-{}", path.substr(path.rfind('/') + 1), state_.env.Stats().pid)};
   while (!ended_) {
     if (saved_version_ >= wanted_version_) {
       saver_.Wait(Instant::Never());
@@ -127,8 +187,9 @@ void NodesFileSaver::RunSaver() {
     const uint64_t version = member_->file_versions().now;
     const std::string text = cluster::NodesFileText(member_->report().File());
     notes_.OnSaving(text);
-    const Instant began = Now();
+    const Instant began = saves_.running_since = Now();
     const absl::Status saved = cluster::SaveNodesFile(state_.env.disk(), name, text);
+    saves_.End(saved, Now());
     if (!saved.ok()) {
       // What waits for it stays unsaid. A node that cannot keep its promises makes none.
       if (pace.Due(MessageOf(saved), Now())) {
@@ -139,6 +200,7 @@ void NodesFileSaver::RunSaver() {
     }
     if (pace.Over()) state_.log.Notice("The cluster config file is saved again");
     saved_version_ = version;
+    saved_bytes_ = text.size();
     notes_.OnSaved();
     noter_.WakeAll();
     member_.Do(cluster::input::Saved{.version = version, .took = Now() - began});

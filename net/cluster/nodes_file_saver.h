@@ -4,11 +4,14 @@
 // A version is one of Member::file_versions(). It is saved once it would outlive the machine, and noted once it would outlive this
 // process. Each write takes the member's latest state, so it covers all earlier versions.
 //
+// A node saves seldom, so a probe finds a disk that could not store a vote before an election does.
+//
 // Runs on: executor 0.
 
 #include <cstdint>
 #include <functional>
 
+#include "absl/status/status.h"
 #include "engine/cluster/file/nodes_file.h"
 #include "engine/cluster/flight/recorded_member.h"
 #include "engine/cluster/view/slot_orders.h"
@@ -43,10 +46,24 @@ class NodesFileSaver {
 
   // 0 until the first save of this process.
   uint64_t saved_version() const { return saved_version_; }
-  cluster::NodesFileName FileName();
+  // Tells whether saves or probes have kept failing, or one of them hangs.
+  bool CannotSave();
+  // Returns why the first save of this process keeps failing; Ok if it does not.
+  absl::Status FirstSaveError();
 
  private:
+  // The saves, or the probes.
+  struct Attempts {
+    Instant running_since = Instant::Never();
+    Instant failing_since = Instant::Never();
+    absl::Status error = {};
+    bool keeps_failing = false;
+
+    void End(absl::Status result, Instant now);
+  };
+
   void RunSaver();
+  void RunProbes();
   void RunNotes();
   Instant Now() { return state_.env.clock().Now(); }
 
@@ -60,6 +77,9 @@ class NodesFileSaver {
   uint64_t answered_version_ = 0;  // orders wait until it is noted
   uint64_t noted_version_ = 0;
   Instant noted_at_ = Instant::Past();
+  size_t saved_bytes_ = 0;
+  Attempts saves_;
+  Attempts probes_;
   cluster::OrderNotes notes_;
   WaitQueue saver_;
   WaitQueue noter_;

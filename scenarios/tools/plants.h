@@ -337,6 +337,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"links-ignore-bus", "scenarios/production/dead_links.toml", "options_hold"},
     {"busy-loses-link", "scenarios/production/dead_links.toml", "replies_true"},
     {"dead-link-pops", "scenarios/production/dead_links.toml", "replies_true"},
+    {"disk-unprobed", "scenarios/production/full_voter.toml", "options_hold"},
 }};
 // clang-format on
 

@@ -249,6 +249,13 @@ class ConfigChecker {
       Add(by_tls ? "tls-port" : "port",
           "Cluster bus port number is too high: set port to at most 55535 or cluster-port.");
     }
+    if (options_.cluster_config_file.find('/') != std::string::npos) {
+      const std::string directory = config::PathFrom(PathOf(options_.cluster_config_file), "..");
+      if (::access((directory + "/.").c_str(), W_OK) != 0) {
+        Add("cluster-config-file",
+            fmt::format("cannot write to '{}': {}", directory, std::strerror(errno)));
+      }
+    }
     Add(net::CheckSeeds(options_));
     absl::StatusOr<std::string> secrets = std::string();
     if (!options_.cluster_secret_file.empty()) {

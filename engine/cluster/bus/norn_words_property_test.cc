@@ -206,7 +206,8 @@ RC_GTEST_PROP(NornWordsProperty, DataStatesReadBack, ()) {
                        .link_broken = Any<bool>(),
                        .keeps_log = Any<bool>(),
                        .files_are_leftover = Any<bool>(),
-                       .boot = Any<uint64_t>()};
+                       .boot = Any<uint64_t>(),
+                       .cannot_save = Any<bool>()};
   const NornNews beat = LightBeat{.history = {}, .data = data};
   RC_ASSERT(DecodeNornNews(EncodeNornNews(beat)) == beat);
   const HeartbeatFacts facts{.history = {}, .released = {}, .data = data};

@@ -373,7 +373,7 @@ ShardRecovery::Verdict ShardRecovery::JudgeStall(Instant now) {
   // This node could not store a vote.
   uint32_t votes = 0;
   for (const auto& [id, node] : view.nodes())
-    votes += Answers(node, now) ? view.voters().VotesOf(node) : 0;
+    votes += Answers(node, now) && !node.data.cannot_save ? view.voters().VotesOf(node) : 0;
   if (!view.voters().electorate().norn_rules || votes < view.voters().electorate().quorum())
     return {};
   const SyncSet& set = context_.election->known_set();
@@ -382,7 +382,7 @@ ShardRecovery::Verdict ShardRecovery::JudgeStall(Instant now) {
     const bool has_writes =
         set.live() ? set.HasNode(replica->id) : is_stuck || replica->history >= *stalled_at_;
     if (has_writes && Answers(*replica, now) && IsEligible(*replica) && replica->hears_quorum &&
-        !replica->data.disk_stalled) {
+        !replica->data.disk_stalled && !replica->data.cannot_save) {
       return {is_stuck ? Wait::kThread : Wait::kDisk, replica->id};
     }
   }
@@ -777,7 +777,8 @@ DataState ShardRecovery::State() const {
                       (data.loading ? context_.options.election.old_data_wait() : kStallReported),
       .won_term = is_primary && won > position.reign ? won : 0,
       .keeps_log = data.keeps_log,
-      .files_are_leftover = data.keeps_files && data.files_are_leftover};
+      .files_are_leftover = data.keeps_files && data.files_are_leftover,
+      .cannot_save = data.cannot_save};
 }
 
 void ShardRecovery::NoteStored() {

@@ -426,6 +426,17 @@ TEST_F(RecoveryRules, APrimaryWithAStalledDiskGivesWayOnlyToAHealthyMember) {
   EXPECT_TRUE(Leads(4, 3000));
 }
 
+TEST_F(RecoveryRules, APrimaryWithAStalledDiskCountsOnNoNodeThatCannotSave) {
+  for (const std::vector<int>& unsaved : {std::vector{4}, std::vector{2, 3}}) {
+    for (const int node : {2, 3, 4}) Data(node).cannot_save = std::ranges::count(unsaved, node) > 0;
+    room_.Run(500);
+    Data(1).disk_stalled_for = Duration::Seconds(5);
+    EXPECT_FALSE(Leads(4, 10'000));
+    EXPECT_TRUE(room_.CanWrite(1));
+    Data(1).disk_stalled_for = {};
+  }
+}
+
 TEST_F(RecoveryRules, AStalledDiskIsGivenOneNodeTimeout) {
   SetNodeTimeout(Duration::Seconds(5));
   Data(1).disk_stalled_for = Duration::Millis(4900);

@@ -36,6 +36,11 @@ constexpr std::string_view kPrometheusType = "text/plain; version=0.0.4; charset
 constexpr std::string_view kOpenMetricsType =
     "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
+// A primary that only cannot vote still serves, and must stay in the Service.
+bool HasUnfitDisk(const cluster::ClusterNode& self) {
+  return self.data.disk_stalled || (self.data.cannot_save && !self.owns_slots());
+}
+
 }  // namespace
 
 // While this object exists, the connection may be closed to make room.
@@ -223,7 +228,7 @@ HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
       .loading = !started_ || node_.IsLoading(),
       .rebuilding = node_.state(0).indexes->Rebuilding(),
       .behind = spread != nullptr && spread->IsBehind() && !unjoined,
-      .disk_stalled = cluster_ != nullptr && cluster_->view().self().data.disk_stalled,
+      .disk_stalled = cluster_ != nullptr && HasUnfitDisk(cluster_->view().self()),
       .shutting_down = node_.IsShuttingDown(),
       .replication = node_.replication().View().info,
       .cluster = ClusterInfo(),

@@ -22,6 +22,7 @@ constexpr std::pair<std::string_view, bool LayoutNode::*> kFlagFacts[] = {
     {"eligible", &LayoutNode::eligible},
     {"loading", &LayoutNode::loading},
     {"disk-stalled", &LayoutNode::disk_stalled},
+    {"cannot-save", &LayoutNode::cannot_save},
     {"busy", &LayoutNode::busy},
     {"link-broken", &LayoutNode::link_broken},
     {"in-sync", &LayoutNode::in_sync_set},
@@ -67,6 +68,7 @@ LayoutNode NodeOfView(const cluster::Member& member, const cluster::ClusterNode&
                   (known.data.files() == cluster::KeptFiles::kLeftover && known.history.offset > 0);
   node.loading = known.data.loading;
   node.disk_stalled = known.data.disk_stalled;
+  node.cannot_save = known.data.cannot_save;
   // A member describes itself at each step, so offset_at is the time of its view.
   node.busy = member.detector().IsBusy(known.id, member.view().self().offset_at);
   node.link_broken = known.data.link_broken;
@@ -114,7 +116,7 @@ std::vector<LayoutShard> Layout::Shards() const {
 
 int64_t Layout::ReachableVotes() const {
   int64_t votes = 0;
-  for (const LayoutNode& node : nodes) votes += node.up ? node.votes : 0;
+  for (const LayoutNode& node : nodes) votes += node.usable_votes();
   return votes;
 }
 

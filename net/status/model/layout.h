@@ -15,6 +15,8 @@ namespace norn::net::status {
 
 struct LayoutNode {
   bool is_primary() const { return line.replica_of.empty(); }
+  // Returns the votes that it could cast now.
+  int64_t usable_votes() const { return up && !cannot_save ? votes : 0; }
 
   cluster::NodeLine line = {};
   std::string host = {};      // not part of the text: the IP address of the line
@@ -26,7 +28,8 @@ struct LayoutNode {
   bool eligible = true;  // voters would elect it
   bool loading = false;
   bool disk_stalled = false;
-  bool busy = false;  // it sends signs of life in place of answers
+  bool cannot_save = false;  // nodes.conf, so it casts no vote and wins no election
+  bool busy = false;         // it sends signs of life in place of answers
   bool link_broken = false;
   bool in_sync_set = false;
   int64_t votes = 0;

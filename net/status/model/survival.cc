@@ -29,7 +29,8 @@ class Remainder {
       // The data of a replica that does not replicate becomes too old, unless writes wait for it.
       const bool is_current =
           !node(member).link_broken || node(member).in_sync_set || !node(shard.primary()).up;
-      return IsLeft(member) && node(member).eligible && !node(member).loading && is_current;
+      return IsLeft(member) && node(member).eligible && !node(member).loading &&
+             !node(member).cannot_save && is_current;
     });
     return successor == shard.members.end() ? StopCause::kNoSuccessor
                                             : CauseUnder(*successor, shard);
@@ -137,7 +138,7 @@ std::vector<Loss> SingleLosses(const Layout& layout) {
     std::set<size_t> hit;
     loss.votes_left = votes;
     for (const size_t node : loss.nodes) {
-      loss.votes_left -= layout.nodes[node].votes;
+      loss.votes_left -= layout.nodes[node].usable_votes();
       if (shard_of.contains(node)) hit.insert(shard_of[node]);
     }
     const Remainder after(layout, loss.nodes, loss.votes_left);

@@ -131,6 +131,17 @@ class OutageFinder {
   const NodeReport& report(size_t i) const { return status_.nodes[i].report; }
   const std::string& name(size_t i) const { return status_.nodes[i].name; }
 
+  // What a silent node said last may no longer hold.
+  bool CannotSave(size_t i) const {
+    return node(i).cannot_save && status_.nodes[i].state <= NodeState::kCutOff;
+  }
+
+  Step RepairDisks(std::span<const size_t> nodes) const {
+    return {fmt::format(
+        "Free or repair the disk of {}: a node that cannot save nodes.conf does not vote.",
+        status_.NamesOf(nodes))};
+  }
+
   bool LacksMajority() const {
     return layout_.is_cluster && !status_.shards.empty() && !layout_.HasMajority() &&
            (inference_ == nullptr || inference_->has_all_nodes);
@@ -439,6 +450,8 @@ class OutageFinder {
     const auto all_are = [&](NodeState state) {
       return std::ranges::all_of(away, [&](size_t i) { return status_.nodes[i].state == state; });
     };
+    if (std::ranges::all_of(away, [this](size_t i) { return CannotSave(i); }))
+      return {RepairDisks(away)};
     if (all_are(NodeState::kCutOff))
       return {{fmt::format("Repair the network to {}, or wait after a start.", names)}};
     const std::string how = all_are(NodeState::kReplaced)
@@ -500,6 +513,7 @@ class OutageFinder {
   // Returns what the tool and the cluster have seen of a primary that is away.
   std::string AbsenceOf(size_t primary) const {
     const NodeState state = status_.nodes[primary].state;
+    if (CannotSave(primary)) return "cannot save nodes.conf";
     if (state == NodeState::kCutOff) return "is cut off from the other nodes";
     if (state == NodeState::kReplaced) return "has lost its address to a node with another id";
     return "does not answer" + InBrackets(report(primary).ShortError());
@@ -510,6 +524,7 @@ class OutageFinder {
     const std::string wait = report(best).Text("cluster_recovery_wait");
     if (!node(best).has_data)
       return {"no-copy", inference_ == nullptr ? "has no copy of its data" : "may have no copy"};
+    if (CannotSave(best)) return {"cannot-save", "cannot save nodes.conf"};
     if (wait == "primary")
       return {"awaits-primary", "has restarted since, so that its files may be older"};
     if (wait == "data-too-old")
@@ -564,6 +579,7 @@ class OutageFinder {
     }
     if (wait.ends_with("-member"))
       steps.insert(steps.begin(), {wait == "silent-member" ? kStartSilentMember : kEndsByItself});
+    if (code == "cannot-save") steps.insert(steps.begin(), RepairDisks({&*best, 1}));
     if (code == "failover" && inference_ == nullptr) steps.insert(steps.begin(), {kAwaitElection});
     return {.code = code,
             .text = fmt::format("{}, and {} {}.", away, name(*best), reason),
@@ -595,22 +611,28 @@ class OutageFinder {
   }
 
   Problem NoMajority() const {
-    const std::vector<size_t> lost =
-        status_.NodesWhere([this](size_t i) { return !node(i).up && node(i).votes > 0; });
+    const std::vector<size_t> lost = status_.NodesWhere(
+        [this](size_t i) { return !node(i).up && node(i).votes > 0 && !CannotSave(i); });
+    const std::vector<size_t> unsaved =
+        status_.NodesWhere([this](size_t i) { return node(i).votes > 0 && CannotSave(i); });
+    std::vector<size_t> missing = lost;
+    missing.insert(missing.end(), unsaved.begin(), unsaved.end());
     const cluster::Electorate& electorate = layout_.electorate;
     const bool all_serve = inference_ == nullptr && std::ranges::count(status_.serves, false) == 0;
     Problem problem{
         .severity = all_serve ? Problem::Severity::kDegraded : Problem::Severity::kDown,
         .code = "no-majority",
         .text = fmt::format(
-            "No majority: the nodes that are up have {}{} of {} votes, and an election needs {}. "
+            "No majority: the nodes that {} have {}{} of {} votes, and an election needs {}. "
             "The other {} are with {}.{}",
+            unsaved.empty() ? "are up" : "are up and can save",
             status_.votes_estimated ? "an estimated " : "", layout_.ReachableVotes(),
             electorate.size, electorate.quorum(), electorate.size - layout_.ReachableVotes(),
-            lost.empty() ? "forgotten nodes" : status_.NamesOf(lost),
+            missing.empty() ? "forgotten nodes" : status_.NamesOf(missing),
             electorate.norn_rules ? "" : " In Valkey and Redis, only primaries vote.")};
     if (!lost.empty()) problem.steps = RestartSteps(lost);
-    if (!AreGone(lost)) return problem;
+    if (!unsaved.empty()) problem.steps.insert(problem.steps.begin(), RepairDisks(unsaved));
+    if (!unsaved.empty() || !AreGone(lost)) return problem;
     if (!all_serve) {
       problem.steps.push_back(Takeover(lost));
     } else if (!lost.empty()) {

@@ -35,7 +35,13 @@ std::string ServerHost::Option(std::string_view name) const {
   return option == options_.end() ? "" : option->second;
 }
 
+std::string ServerHost::NodesFilePath() const {
+  const std::string path = Option("cluster-config-file");
+  return path.empty() ? "nodes.conf" : path;
+}
+
 void ServerHost::Start() {
+  disk().MakeDirsAbove(NodesFilePath());
   started_ = false;
   start_error_.clear();
   log_.clear();
@@ -135,11 +141,11 @@ bool ServerHost::EndedUntold() const {
 }
 
 bool ServerHost::VouchesForWritten() {
-  constexpr std::string_view kPath = "nodes.conf.data-id";
+  const std::string path = NodesFilePath() + ".data-id";
   // A loaded engine gets no cache ids, so it takes a new id when it finds this line.
   const std::string next_release = Option(kReleaseOption);
   if (!next_release.empty() && next_release != kThisRelease) return false;
-  return !MayRefuse() && disk().Exists(kPath) && disk().Contents(kPath).starts_with("written");
+  return !MayRefuse() && disk().Exists(path) && disk().Contents(path).starts_with("written");
 }
 
 bool ServerHost::Unreliable() const {

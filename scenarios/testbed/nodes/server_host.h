@@ -36,6 +36,8 @@ class ServerHost {
   void SetOption(const std::string& name, const std::string& value);
   // "": it is not set.
   std::string Option(std::string_view name) const;
+  // Returns cluster-config-file. Start makes its directory.
+  std::string NodesFilePath() const;
 
   // Done once, by the next life before anything else.
   void PrepareWith(std::function<void(env::Env&)> prepare) { prepare_ = std::move(prepare); }

@@ -127,11 +127,11 @@ void NodeSet::PrepareFiles(const Scenario& scenario, const Drawn& drawn) {
   for (NodeNumber node = 0; node < hosts_.size(); ++node) {
     const bool is_new = node >= layout.nodes() || scenario.fleet.founds;
     const std::string nodes_conf = is_new ? "" : cluster::NodesFileText(config.FileOf(node));
-    hosts_[node]->PrepareWith([this, nodes_conf,
+    hosts_[node]->PrepareWith([this, nodes_conf, path = hosts_[node]->NodesFilePath(),
                                users = workloads::AclTextOf(scenario)](env::Env& env) {
       if (has_users_) CHECK(env.disk().Replace(workloads::kAclFile, users).ok());
       if (nodes_conf.empty()) return;
-      CHECK(cluster::SaveNodesFile(env.disk(), {"nodes.conf", "nodes.conf.tmp"}, nodes_conf).ok());
+      CHECK(cluster::SaveNodesFile(env.disk(), {path, "nodes.conf.tmp"}, nodes_conf).ok());
     });
   }
 }

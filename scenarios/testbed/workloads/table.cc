@@ -169,6 +169,8 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "drill.rounds=2 node.threads=1 appendonly=yes appendfsync=always target-sync-replicas=0|0|1|-1 cluster-require-full-coverage=yes|no cluster.shards=1..4 cluster.replicas=0|1|1|2|2 cluster.node_timeout=1s..2s"},
     {.name = "dead_links", .exclusive = DeadLinks, .needs = kCluster | kOwnEngine | kPlaintext, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "replies_true options_hold", .weight = 3,
      .settings = "node.threads=1..3 appendonly=yes endpoint-port=6380 endpoint-timeout=35000 target-sync-replicas=0|1 cluster-secret=|a-secret-of-the-scenario cluster.shards=1 cluster.replicas=2 cluster.node_timeout=2s"},
+    {.name = "full_voter", .exclusive = FullVoter, .needs = kCluster | kOwnEngine | kPlaintext, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "replies_true options_hold", .weight = 3,
+     .settings = "node.threads=1..2 appendonly=no cluster.shards=1 cluster.replicas=2 cluster.node_timeout=1s..2s"},
     {.name = "empty_primaries", .exclusive = EmptyPrimaries, .needs = kCluster, .shards_min = 3, .replicas_min = 1, .tolerates = kStalls, .examines = "replies_true options_hold copies_equal", .varies_links = true, .weight = 14,
      .settings = "node.threads=1 appendonly=no cluster.node_timeout=500ms..2s duration=6s"},
     {.name = "log_switches", .exclusive = LogSwitches, .needs = kStandalone, .replicas_min = 1, .tolerates = kReplicationFaults, .examines = "options_hold copies_equal", .varies_links = true, .weight = 3,

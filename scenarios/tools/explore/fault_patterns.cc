@@ -19,6 +19,7 @@ namespace {
 //   NOW; SOON, within 0.1 s; LATER, during a failover or after it; AFTER a failover; STEP, at a protocol step, whose node is 0;
 //   MARK, at the first rare branch after a failover; END, just before the pattern's first step ends; BACK, when nodes
 //   that were REMOVED before the last step have returned.
+// The verb is that of a step, or a kind of the step `fault`.
 // Nodes: P, the primary; R and Q, its replicas; V, another voter; each of SHARD, OTHERS (outside it) or ALL, with lengths of their own.
 //   EACH repeats a command with the id of each other node. KEPT is one or two nodes of each shard, of which K is in the first, and
 //   LOST is all others.
@@ -86,6 +87,7 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     // Disks and files.
     {6, "NOW hang-disk P|R|V NOTICED|REPLACED, LATER kill|isolate P|R BRIEF|REPLACED"},
     {1, "NOW hang-disk P LONG"},
+    {6, "NOW disk_full V|V|R REPLACED|REMOVED, LATER|AFTER kill P REPLACED"},
     {6, "NOW send P|R SAVE, LATER shutdown SHARD BRIEF NOSAVE|SAVE |NOW"},
     {4, "NOW set P NOTICED appendonly no, SOON kill P BRIEF"},
     {6, "NOW slow-start P NOTICED|REPLACED, NOW|LATER kill|wipe R BRIEF"},
@@ -179,7 +181,9 @@ class PatternDrawer {
       const Words head = workloads::DrawForm(form, prng_, 1);
       if (head[0] == "END") at_ = steps.front().at + steps.front().lasts - Duration::Millis(1);
       const std::string time = DrawTime(head[0]);
-      const ActRow& row = *std::ranges::find(kActRows, head[1], &ActRow::name);
+      const bool is_fault = std::ranges::count(kActRows, head[1], &ActRow::name) == 0;
+      const ActRow& row = *std::ranges::find(kActRows, is_fault ? "fault" : head[1], &ActRow::name);
+      const std::string verb = is_fault ? "fault " + head[1] : head[1];
       if (!row.numbered) {
         Add(ParseStep(fmt::format("{} {} {}", time, head[1], DrawArgument(head[2]))).value(),
             &steps);
@@ -189,7 +193,7 @@ class PatternDrawer {
       for (const size_t node : NodesOf(head[2])) {
         for (const size_t other : of_link ? NodesOf(head[3]) : std::vector{SIZE_MAX}) {
           std::string line =
-              fmt::format("{} {} {} {}", time, head[1], node, of_link ? std::to_string(other) : "");
+              fmt::format("{} {} {} {}", time, verb, node, of_link ? std::to_string(other) : "");
           const Words words = workloads::DrawForm(form, prng_, 1);
           for (size_t i = of_link ? 4 : 3; i < words.size(); ++i)
             line += " " + DrawArgument(words[i]);

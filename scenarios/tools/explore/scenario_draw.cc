@@ -25,6 +25,7 @@
 #include "scenarios/tools/explore/duration_draw.h"
 #include "scenarios/tools/explore/exact_draw.h"
 #include "scenarios/tools/explore/fault_patterns.h"
+#include "scenarios/tools/explore/path_draw.h"
 #include "scenarios/tools/explore/plan_draw.h"
 #include "scenarios/tools/explore/release_faults.h"
 #include "scenarios/tools/explore/settings.h"
@@ -660,6 +661,7 @@ Scenario DrawWithoutDurations(uint64_t seed, std::string_view release) {
       WithoutKnownFaults(is_exact ? DrawExactRun(seed, MixesReleases(seed) ? MixedReleases() : "")
                                   : ScenarioDrawer(seed, release).Draw());
   VaryClients(&scenario);
+  DrawPaths(&scenario);
   if (is_exact) return scenario;
   // Fault patterns are about elections, and their clients write lists.
   if (ProfileOf(seed) != Profile::kPatterns) DrawCompression(&scenario);

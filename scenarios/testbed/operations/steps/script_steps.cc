@@ -457,9 +457,9 @@ bool ScriptSteps::Restore(ScriptStep step) {
   if (!site_.host(step.node).serving()) return stage_.Idle("there are no files to copy");
   const sim::SimDisk& disk = site_.host(step.node).disk();
   DataFiles files = CopyDataFiles(disk);
-  constexpr std::string_view kDataIdPath = "nodes.conf.data-id";
-  if (step.act == Act::kRestoreVolume && disk.Exists(kDataIdPath))
-    files.emplace_back(kDataIdPath, disk.Contents(kDataIdPath));
+  const std::string id_path = site_.host(step.node).NodesFilePath() + ".data-id";
+  if (step.act == Act::kRestoreVolume && disk.Exists(id_path))
+    files.emplace_back(id_path, disk.Contents(id_path));
   const StoredWrites::Files stored = stage_.writes.stored().Backup(
       static_cast<NodeNumber>(step.node), AofPromiseOf(site_.host(step.node)));
   const uint32_t life = site_.host(step.node).deaths();

@@ -79,8 +79,9 @@ class AddressesDrill {
     const std::string id = Link(site_, node).Call("CLUSTER MYID").text;
     if (!bus_ports_.contains(node) && site_.prng().OneIn(2)) {
       site_.Sleep(site_.settings().node_timeout);  // the file no longer changes
-      host.PrepareWith(
-          [](env::Env& env) { CHECK(env.disk().Rename("nodes.conf", "other.conf").ok()); });
+      host.PrepareWith([path = host.NodesFilePath()](env::Env& env) {
+        CHECK(env.disk().Rename(path, "other.conf").ok());
+      });
       host.SetOption("cluster-config-file", "other.conf");
     }
     bus_ports_[node] = 17000 + round_;
