@@ -94,7 +94,9 @@ class Elastic(ClusterCase):
 
     def test_a_member_of_the_in_sync_set_waits_for_an_eligible_successor(self):
         sync = {"target-sync-replicas": "1", "min-sync-replicas": "1"}
-        first, leaver, witness = (self.node(flags={**flags_of(number), **sync}) for number in range(3))
+        first, leaver = (self.node(flags={**flags_of(number), **sync}) for number in range(2))
+        # The controller would make a witness of its own choice the successor.
+        witness = self.node(flags={**flags_of(2), **sync, "cluster-witness": "yes"})
         barred = self.node(flags={**flags_of(3), **sync, "sync-eligible": "no"})
         self.assertEqual(first.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383), "OK")
         for count, node in enumerate((leaver, witness, barred), 2):

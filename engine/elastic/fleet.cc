@@ -104,7 +104,7 @@ class Prospects {
 uint32_t SizeOfData(const Round& round) {
   uint32_t size = 0;
   for (const Shard& shard : round.shards) {
-    for (const NodeFacts* node : shard.members()) {
+    for (const NodeFacts* node : shard.nodes()) {
       const bool needed = node == shard.primary || !node->away;
       if (needed && node->number) size = std::max(size, *node->number + 1);
     }
@@ -261,7 +261,7 @@ void ForgetNodes(Round& round) {
   }
   for (const std::vector<Shard>* shards : {&round.shards, &round.empty}) {
     for (const Shard& shard : *shards) {
-      for (const NodeFacts* node : shard.replicas) consider(*node);
+      for (const NodeFacts* node : shard.followers()) consider(*node);
     }
   }
 }

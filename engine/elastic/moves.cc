@@ -206,7 +206,7 @@ bool EmptyShard(Round& round, const Shard& victim, std::vector<Receiver>& receiv
 
 int64_t HighestRankOf(const Shard* shard) {
   int64_t highest = -1;
-  for (const NodeFacts* node : shard->members()) highest = std::max(highest, RankOf(*node));
+  for (const NodeFacts* node : shard->nodes()) highest = std::max(highest, RankOf(*node));
   return highest;
 }
 

@@ -43,7 +43,7 @@ void DescribeNodes(Round& round) {
 void DescribeVoters(Round& round) {
   for (const Shard& shard : round.shards) {
     if (shard.slot_count == 0) continue;
-    for (const NodeFacts* node : shard.members()) {
+    for (const NodeFacts* node : shard.nodes()) {
       if (!node->report || node->votes) continue;
       round.Say(shard.primary->votes ? State::kHealing : State::kGrowing,
                 fmt::format("{} has yet to get its vote", node->name));
@@ -55,7 +55,7 @@ void DescribeVoters(Round& round) {
 void DescribeRefusals(Round& round) {
   for (const bool primaries : {true, false}) {
     for (const Shard& shard : round.shards) {
-      for (const NodeFacts* node : primaries ? Nodes{shard.primary} : shard.replicas) {
+      for (const NodeFacts* node : primaries ? Nodes{shard.primary} : shard.followers()) {
         if (!node->report || node->report->write_refusal.empty()) continue;
         round.Say(State::kWaiting, fmt::format("{} {}", node->name, node->report->write_refusal));
       }

@@ -367,17 +367,101 @@ TEST_F(Planner, PrefersReplicasThatMayLead) {
   EXPECT_TRUE(ReplicasOf(Numbered(0)).at(0)->may_lead);
 }
 
-TEST_F(Planner, RemovesTheSurplusReplicaThatMayNotLead) {
-  has_provider = false;
-  zones = 0;
-  goals.replicas = 2;
-  Join(1).may_lead = false;
-  Join(2);
-  RestWith(1, 1);
-  ASSERT_EQ(ReplicasOf(Numbered(0)).size(), 2u);
-  goals.replicas = 1;
+// One shard with its replica and witness, and a copy that an operator has added for readers.
+class PlannerWithReader : public Planner {
+ protected:
+  void SetUp() override {
+    has_provider = false;
+    for (uint32_t number = 1; number < 3; ++number) Join(number);
+    RestWith(1, 1);
+    replica_ = ReplicasOf(Numbered(0)).at(0);
+    reader_ = &Join(3);
+    reader_->may_lead = false;
+    reader_->primary = Numbered(0).id;
+  }
+  size_t CountSuccessors() {
+    return static_cast<size_t>(std::ranges::count_if(ReplicasOf(*Primaries()[0]), &Node::may_lead));
+  }
+
+  Node* replica_ = nullptr;
+  Node* reader_ = nullptr;
+};
+
+TEST_F(PlannerWithReader, KeepsTheReaderAndTheReplica) {
   ASSERT_TRUE(Rest());
-  EXPECT_THAT(ReplicasOf(Numbered(0)), ElementsAre(&Numbered(2)));
+  EXPECT_EQ(CountSuccessors(), 1u);
+  EXPECT_EQ(reader_->primary, Primaries()[0]->id);
+  EXPECT_EQ(plan.state, State::kSteady);
+}
+
+TEST_F(PlannerWithReader, RemovesASurplusReplicaAndNotTheReader) {
+  Join(4).primary = Numbered(0).id;
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(CountSuccessors(), 1u);
+  EXPECT_EQ(reader_->primary, Primaries()[0]->id);
+}
+
+TEST_F(PlannerWithReader, ReplacesALostReplica) {
+  Join(4);
+  ASSERT_TRUE(Fail(*replica_));
+  Round();
+  EXPECT_EQ(plan.figures.replicas_missing, 1u);
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(CountSuccessors(), 1u);
+  EXPECT_EQ(plan.state, State::kSteady);
+}
+
+TEST_F(PlannerWithReader, AsksTheProviderForTheReplacement) {
+  has_provider = true;
+  size = 4;
+  ASSERT_TRUE(Fail(*replica_));
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(CountSuccessors(), 1u);
+  EXPECT_EQ(Count(Duty::kWitness), 1u);
+  EXPECT_EQ(reader_->primary, Primaries()[0]->id);
+}
+
+TEST_F(PlannerWithReader, LetsADrainedReaderGoAndForgetsALostOne) {
+  goals.drain = {reader_->id};
+  ASSERT_TRUE(Rest());
+  EXPECT_THAT(ReplicasOf(Numbered(0)), ElementsAre(replica_));
+  goals.drain.clear();
+  reader_->primary = Numbered(0).id;
+  ASSERT_TRUE(Fail(*reader_));
+  ASSERT_TRUE(Rest());
+  EXPECT_EQ(nodes.size(), 3u);
+}
+
+TEST_F(Planner, TakesAReadOnlySpareOnlyForWantOfACopy) {
+  has_provider = false;
+  for (uint32_t number = 1; number < 5; ++number) Join(number).may_lead = false;
+  RestWith(1, 1);
+  EXPECT_EQ(ReplicasOf(Numbered(0)).size(), 1u);
+  EXPECT_EQ(plan.figures.replicas_missing, 1u);
+}
+
+TEST_F(Planner, CountsEveryReplicaWhereNoNodeMayLead) {
+  has_provider = false;
+  Numbered(0).may_lead = false;
+  for (uint32_t number = 1; number < 5; ++number) Join(number).may_lead = false;
+  RestWith(1, 1);
+  EXPECT_EQ(ReplicasOf(Numbered(0)).size(), 1u);
+  EXPECT_EQ(plan.state, State::kSteady);
+}
+
+TEST_F(Planner, HandsADrainedPrimarysShardToTheZoneWithFewerVotes) {
+  has_provider = false;
+  goals.replicas = 2;
+  goals.least = goals.most = 2;
+  // The zones are a, b and c in turn. The second shard's primary is in b, the zone of the first replica.
+  for (uint32_t number = 1; number < 6; ++number) Join(number);
+  Numbered(4).slots.SetRange({SlotId{0}, SlotId{8191}});
+  Numbered(0).slots -= Numbered(4).slots;
+  for (const uint32_t number : {1u, 2u}) Numbered(number).primary = Numbered(0).id;
+  for (const uint32_t number : {3u, 5u}) Numbered(number).primary = Numbered(4).id;
+  goals.drain = {Numbered(0).id};
+  Round();
+  EXPECT_EQ(Numbered(0).primary, Numbered(2).id);
 }
 
 TEST_F(Planner, AsksForAnotherNodeWhileADrainedOneHasTheThirdVote) {

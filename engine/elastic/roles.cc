@@ -15,6 +15,8 @@ constexpr Duration kZonePatience = Duration::Seconds(5);
 constexpr Duration kIdlePatience = Duration::Seconds(10);
 // A node that has just returned should prove itself before it leads.
 constexpr Duration kSpreadPatience = Duration::Seconds(5);
+// An operator changes an option on one node after another, so a replica may be unable to take over only for a moment.
+constexpr Duration kReaderPatience = Duration::Seconds(3);
 
 // Tells whether these members and the spare nodes can make a whole shard with that SpreadOf.
 bool CanReach(const Round& round, Nodes members, const Nodes& spare, uint32_t spread) {
@@ -51,8 +53,8 @@ const NodeFacts* WitnessOnOtherHost(const Round& round, const Shard& shard) {
   if (shard.slot_count == 0 || !LackHost(round, shard.members())) return nullptr;
   const Domains taken(round, shard.members());
   const auto found = std::ranges::find_if(round.idle, [&](const NodeFacts* node) {
-    return IsAppointed(node) && node->votes && !round.IsLeaving(*node) && !node->host.empty() &&
-           !taken.HasHostOf(*node);
+    return IsAppointed(node) && node->votes && !round.IsLeaving(*node) &&
+           !round.IsReadOnly(*node) && !node->host.empty() && !taken.HasHostOf(*node);
   });
   return found == round.idle.end() ? nullptr : *found;
 }
@@ -71,12 +73,31 @@ uint32_t CountPermanentVoters(const Round& round) {
   uint32_t voters = 0;
   for (const Shard& shard : round.shards) {
     if (shard.slot_count == 0) continue;
-    voters += static_cast<uint32_t>(std::ranges::count_if(shard.members(), votes));
+    voters += static_cast<uint32_t>(std::ranges::count_if(shard.nodes(), votes));
   }
   for (const NodeFacts* node : round.idle) {
     voters += votes(node) && node->witness && node->report->duty == Duty::kFixed;
   }
   return voters;
+}
+
+struct VotesByDomain {
+  std::map<std::string, int64_t> zones;
+  std::map<std::string, int64_t> hosts;
+};
+
+// A primary has one more vote for each of its replicas (cluster/view/voter_table.h). The primary of `leaving` counts as a replica.
+VotesByDomain CountVotes(const Round& round, const Shard* leaving = nullptr) {
+  VotesByDomain sums;
+  for (const Shard& shard : round.shards) {
+    for (const NodeFacts* node : shard.nodes()) {
+      const int64_t votes =
+          node == shard.primary && &shard != leaving ? 1 + round.goals().replicas : 1;
+      sums.zones[node->zone] += votes;
+      sums.hosts[node->host] += votes;
+    }
+  }
+  return sums;
 }
 
 // Returns a positive number if moving `moved` votes from one zone or host to another makes them more even, and 0 if it changes nothing.
@@ -99,6 +120,7 @@ ExtraNodes CountExtraNodes(const Round& round, const Demand& demand) {
   for (const Shard& shard : round.shards) {
     const auto count = static_cast<uint32_t>(shard.replicas.size());
     if (!round.may_tidy) others += count - std::min(count, round.goals().replicas);
+    for (const NodeFacts* node : shard.readers) others += !round.IsDrained(*node);
   }
   return {.now = others + (keeps_witness || NeedsWitness(round, wanted)),
           .shrunk = others + NeedsWitness(round, demand.enough)};
@@ -109,9 +131,10 @@ Roles::Roles(Round& round, const Demand& demand) : round_(round), demand_(demand
     if (!node->report || round.IsLeaving(*node)) continue;
     const Report& report = *node->report;
     const bool free = report.duty == Duty::kNone && !report.has_keys && !report.manual;
-    if (free && report.enabled && node->primary.empty()) pool_.push_back(node);
+    if (!free || !report.enabled || !node->primary.empty()) continue;
+    (round.IsReadOnly(*node) ? read_only_pool_ : pool_).push_back(node);
   }
-  round.plan.figures.nodes_spare = static_cast<uint32_t>(pool_.size());
+  round.plan.figures.nodes_spare = static_cast<uint32_t>(pool_.size() + read_only_pool_.size());
   for (const std::vector<Shard>* shards : {&round.shards, &round.empty}) {
     for (const Shard& shard : *shards) ++primaries_[shard.primary->zone];
   }
@@ -134,8 +157,8 @@ const NodeFacts* Roles::TakeSpare(const Domains& taken) {
     ++on_host[pool_[i]->host];
   }
   const auto best = std::ranges::min_element(pool_, {}, [&](const NodeFacts* node) {
-    return std::tuple(taken.HasHostOf(*node), taken.HasZoneOf(*node), !node->report->may_lead,
-                      -in_zone[node->zone], -on_host[node->host]);
+    return std::tuple(taken.HasHostOf(*node), taken.HasZoneOf(*node), -in_zone[node->zone],
+                      -on_host[node->host]);
   });
   const NodeFacts* const node = *best;
   pool_.erase(best);
@@ -151,7 +174,8 @@ bool Roles::AwaitsOtherDomain(const Domains& taken, const std::string& purpose) 
 const NodeFacts* Roles::TakeWitness() {
   if (round_.expects_nodes) return nullptr;
   const auto found = std::ranges::find_if(round_.idle, [&](const NodeFacts* node) {
-    return IsAppointed(node) && !round_.IsLeaving(*node) && !round_.HasStep(*node);
+    return IsAppointed(node) && !round_.IsLeaving(*node) && !round_.HasStep(*node) &&
+           !round_.IsReadOnly(*node);
   });
   return found == round_.idle.end() ? nullptr : *found;
 }
@@ -187,21 +211,37 @@ void Roles::HealShard(const Shard& shard) {
   const bool drains =
       std::erase_if(members, [&](const NodeFacts* one) { return round_.IsDrained(*one); }) > 0;
   std::erase_if(members, [&](const NodeFacts* one) { return round_.IsLost(*one); });
-  for (const NodeFacts* node : shard.replicas) {
+  for (const NodeFacts* node : shard.followers()) {
     if (!node->report || IsInStep(node)) continue;
     round_.Say(State::kHealing, fmt::format("{} is copying {}", node->name, shard.name()));
   }
   // A replica that is not linked yet would make the move fail.
   if (shard.moving) return;
   const std::string why = drains ? "a node of the shard is drained" : "the shard lacks a replica";
+  const bool has_copies = members.size() + shard.readers.size() >= round_.shard_size();
+  if (members.size() < round_.shard_size() && has_copies && !drains &&
+      round_.timers.Held("only readers of " + shard.primary->id) < kReaderPatience) {
+    return round_.Say(State::kHealing, fmt::format("{} may not take over from {}",
+                                                   shard.readers.front()->name, shard.name()));
+  }
   while (members.size() < round_.shard_size()) {
     const Domains taken(round_, members);
     const NodeFacts* node =
         AwaitsOtherDomain(taken, shard.primary->id) ? nullptr : TakeSpare(taken);
     if (node == nullptr && shard.slot_count > 0) node = TakeWitness();
     if (node == nullptr) {
+      // A copy that cannot take over is better than none.
+      if (members.size() + shard.readers.size() < round_.shard_size() && !round_.expects_nodes &&
+          !read_only_pool_.empty()) {
+        Follow(*read_only_pool_.front(), *shard.primary, State::kHealing, why);
+        read_only_pool_.erase(read_only_pool_.begin());
+      }
+      const std::string_view which =
+          shard.readers.empty() && read_only_pool_.empty()
+              ? ""
+              : " that may take over (cluster-replica-no-failover no, sync-eligible yes)";
       return SayShortage(State::kHealing,
-                         fmt::format("the shard of {} needs another node", shard.name()));
+                         fmt::format("the shard of {} needs another node{}", shard.name(), which));
     }
     Follow(*node, *shard.primary, State::kHealing, why);
     members.push_back(node);
@@ -221,7 +261,10 @@ void Roles::AppointWitness() {
     // A node that waits for the others of a new shard is not spare.
     const bool reserved = short_of_nodes_ && round_.expects_nodes;
     if (!reserved) candidates.insert(candidates.end(), pool_.begin(), pool_.end());
+    candidates.insert(candidates.end(), read_only_pool_.begin(), read_only_pool_.end());
     if (candidates.empty()) {
+      if (!round_.shards.front().readers.empty() && CountPermanentVoters(round_) >= kVotersMin)
+        return;
       const bool kept_vote = std::ranges::any_of(round_.empty, IsAppointed, &Shard::primary);
       if (demand_.new_shards > 0 || round_.shards.size() > 1 || kept_vote) return;
       return SayShortage(State::kHealing, "the shard needs a witness to fail over");
@@ -265,7 +308,7 @@ void Roles::FreeWitnesses(const Nodes& witnesses, bool keeps_another) {
 // ---- new shards ----
 
 bool Roles::IsSound(const Shard& empty) const {
-  return std::ranges::none_of(empty.members(), [&](const NodeFacts* node) {
+  return std::ranges::none_of(empty.nodes(), [&](const NodeFacts* node) {
     return node->away || round_.IsLeaving(*node) || IsAppointed(node) ||
            (node->report && !node->report->enabled);
   });
@@ -335,7 +378,7 @@ void Roles::TopUp(const Shard& empty) {
 }
 
 void Roles::Dissolve(const Shard& empty, bool at_once) {
-  const Nodes members = empty.members();
+  const Nodes members = empty.nodes();
   const auto drained = [&](const NodeFacts* node) { return round_.IsDrained(*node); };
   if (!round_.whole ||
       (!round_.may_tidy && std::ranges::none_of(members, drained) && !empty.primary->away))
@@ -344,7 +387,7 @@ void Roles::Dissolve(const Shard& empty, bool at_once) {
   if (round_.timers.Held("empty " + empty.primary->id) < patience && !at_once) {
     return round_.Say(State::kWaiting, fmt::format("the shard of {} is empty", empty.name()));
   }
-  for (const NodeFacts* node : empty.replicas) {
+  for (const NodeFacts* node : empty.followers()) {
     if (!node->report) continue;
     round_.Order(*node, {.kind = Step::Kind::kLeave, .primary = empty.primary->id},
                  State::kShrinking, fmt::format("leaves {}: the shard is empty", empty.name()));
@@ -407,9 +450,14 @@ bool Roles::HandOver(const Shard& shard) {
   const bool replaced = staying.size() >= round_.shard_size() &&
                         SpreadOf(round_, staying) >= SpreadOf(round_, shard.members());  // R2
   if (!drained && !replaced) return false;
-  const auto fit = [](const NodeFacts* node) { return IsInStep(node) && node->report->may_lead; };
-  const auto heir = std::ranges::find_if(staying, fit);
-  if (heir == staying.end()) {
+  Nodes fit = staying;
+  std::erase_if(fit,
+                [](const NodeFacts* node) { return !IsInStep(node) || !node->report->may_lead; });
+  const VotesByDomain votes = CountVotes(round_, &shard);
+  const auto heir = std::ranges::min_element(fit, {}, [&](const NodeFacts* node) {
+    return std::pair(votes.zones.at(node->zone), votes.hosts.at(node->host));
+  });
+  if (heir == fit.end()) {
     round_.Say(State::kWaiting, fmt::format("no replica can take over from {}", shard.name()));
   } else if (drained || shard.IsCalm()) {
     Promote(**heir, shard, drained ? State::kHealing : State::kShrinking,
@@ -428,7 +476,7 @@ void Roles::RemoveSurplus(const Shard& shard) {
                  fmt::format("leaves {}: {}", shard.name(), why));
   };
   if (copies.size() < round_.goals().replicas) return;  // R1
-  for (const NodeFacts* node : shard.replicas) {
+  for (const NodeFacts* node : shard.followers()) {
     if (node->report && round_.IsDrained(*node))
       return leave(*node, State::kHealing, "it is drained");
   }
@@ -453,7 +501,7 @@ void Roles::RemoveSurplus(const Shard& shard) {
   }
   const NodeFacts* const worst = *std::ranges::max_element(copies, {}, [&](const NodeFacts* node) {
     return std::tuple(SpreadOf(round_, Without(members, node)), round_.IsExcess(*node),
-                      !node->report->may_lead, is_sought(node), RankOf(*node));
+                      is_sought(node), RankOf(*node));
   });
   if (round_.IsExcess(*worst)) return leave(*worst, State::kShrinking, "it is to be released");
   leave(*worst, State::kBalancing, "the shard has enough replicas");
@@ -503,28 +551,22 @@ void Roles::TradeDomains(const Domains& unwanted) {
   }
 }
 
-// A primary has one more vote for each of its replicas (cluster/view/voter_table.h), so even zones and hosts also outlive the loss of one.
+// Zones and hosts with even votes also outlive the loss of one.
 void Roles::SpreadPrimaries() {
   if (!round_.may_tidy || !round_.whole || round_.plan.state > State::kWaiting) return;
   const int64_t bonus = round_.goals().replicas;
-  std::map<std::string, int64_t> zone_votes;
-  std::map<std::string, int64_t> host_votes;
   for (const Shard& shard : round_.shards) {
     if (!IsComplete(round_, shard)) return;
-    for (const NodeFacts* node : shard.members()) {
-      const int64_t votes = node == shard.primary ? 1 + bonus : 1;
-      zone_votes[node->zone] += votes;
-      host_votes[node->host] += votes;
-    }
   }
+  const VotesByDomain votes = CountVotes(round_);
   const Shard* from = nullptr;
   const NodeFacts* to = nullptr;
   std::pair<int64_t, int64_t> best_gain;  // R4: for the zones, and then for the hosts
   for (const Shard& shard : round_.shards) {
     for (const NodeFacts* node : shard.replicas) {
       if (!node->report->may_lead || round_.IsDrained(*node)) continue;
-      const std::pair gain(GainOfMove(zone_votes, shard.primary->zone, node->zone, bonus),
-                           GainOfMove(host_votes, shard.primary->host, node->host, bonus));
+      const std::pair gain(GainOfMove(votes.zones, shard.primary->zone, node->zone, bonus),
+                           GainOfMove(votes.hosts, shard.primary->host, node->host, bonus));
       if (gain > best_gain) std::tie(from, to, best_gain) = std::tuple(&shard, node, gain);
     }
   }

@@ -20,7 +20,7 @@
 
 namespace norn::elastic {
 
-// Counts witnesses, replicas that an operator has added, and a node with which zones and hosts can be put right.
+// Counts witnesses, readers, replicas that an operator has added, and a node with which zones and hosts can be put right.
 ExtraNodes CountExtraNodes(const Round& round, const Demand& demand);
 
 // Its methods hand out the spare nodes, so the order of the calls is their priority.
@@ -66,7 +66,8 @@ class Roles {
 
   Round& round_;
   const Demand& demand_;
-  Nodes pool_;  // spare nodes, by number
+  Nodes pool_;            // spare nodes, by number
+  Nodes read_only_pool_;  // spare nodes that may not take over
   bool short_of_nodes_ = false;
   std::map<std::string, uint32_t> primaries_;  // by zone
 };

@@ -33,10 +33,22 @@ Nodes Shard::members() const {
   return all;
 }
 
+Nodes Shard::followers() const {
+  Nodes all = replicas;
+  all.insert(all.end(), readers.begin(), readers.end());
+  return all;
+}
+
+Nodes Shard::nodes() const {
+  Nodes all = members();
+  all.insert(all.end(), readers.begin(), readers.end());
+  return all;
+}
+
 bool Shard::IsCalm() const {
   const auto keeps_up = [](const NodeFacts* node) { return node->away || node->report->in_step; };
   return sure && !moving && !report().open_slot && report().setback.empty() &&
-         std::ranges::all_of(replicas, keeps_up);
+         std::ranges::all_of(followers(), keeps_up);
 }
 
 Round::Round(const Survey& survey, Timers& timers) : survey(survey), timers(timers) {
@@ -47,8 +59,13 @@ Round::Round(const Survey& survey, Timers& timers) : survey(survey), timers(time
     if (!node.report) continue;
     may_tidy &= !node.report->manual;
     const bool holds_data = node.report->duty != Duty::kFixed && !IsDrained(node);
-    if (holds_data && !node.zone.empty()) zones.insert(node.zone);
-    if (holds_data && !node.host.empty()) hosts.insert(node.host);
+    any_may_lead_ |= holds_data && node.report->may_lead;
+  }
+  for (const NodeFacts& node : survey.nodes) {
+    if (!node.report || node.report->duty == Duty::kFixed || IsDrained(node) || IsReadOnly(node))
+      continue;
+    if (!node.zone.empty()) zones.insert(node.zone);
+    if (!node.host.empty()) hosts.insert(node.host);
   }
   zone_count = static_cast<uint32_t>(zones.size());
   host_count = static_cast<uint32_t>(hosts.size());
@@ -72,7 +89,10 @@ void Round::Arrange() {
   for (const NodeFacts* node : by_rank) {
     if (!PrimaryOf(*node).empty()) continue;
     Shard shard{.primary = node, .slot_count = SlotCountOf(*node)};
-    if (auto entry = replicas.extract(node->id)) shard.replicas = std::move(entry.mapped());
+    if (const auto entry = replicas.extract(node->id)) {
+      for (const NodeFacts* one : entry.mapped())
+        (IsReadOnly(*one) ? shard.readers : shard.replicas).push_back(one);
+    }
     shard.moving = targets.contains(node->id) || (node->report && node->report->moving);
     const bool open = node->report && node->report->open_slot;
     if (open) {
@@ -80,7 +100,7 @@ void Round::Arrange() {
                                        node->report->open_slot->value, node->name));
     }
     const bool serves = shard.slot_count > 0 || node->slot_count > 0 || shard.moving || open;
-    if (!serves && shard.replicas.empty()) {
+    if (!serves && shard.followers().empty()) {
       idle.push_back(node);
       continue;
     }
@@ -97,7 +117,7 @@ void Round::Arrange() {
 }
 
 void Round::Judge(Shard& shard, bool serves) {
-  for (const NodeFacts* node : shard.members()) {
+  for (const NodeFacts* node : shard.nodes()) {
     in_shards_.insert(node);
     const std::optional<Report>& report = node->report;
     if (node->away && node != shard.primary) continue;

@@ -19,12 +19,19 @@ using Nodes = std::vector<const NodeFacts*>;
 struct Shard {
   const NodeFacts* primary = nullptr;
   Nodes replicas = {};
+  // Replicas that may not take over. They vote, but fill no place, and leave only if they are drained or lost, or the shard is empty.
+  Nodes readers = {};
   uint32_t slot_count = 0;
   bool moving = false;  // slots are on their way from or to it
   // The primary and every replica that has not failed have reported, they agree with the view, and no failover is under way.
   bool sure = true;
 
+  // The primary and `replicas`.
   Nodes members() const;
+  // `replicas` and `readers`.
+  Nodes followers() const;
+  // The primary and its followers.
+  Nodes nodes() const;
   // Requires: the primary has reported.
   const Report& report() const { return *primary->report; }
   const std::string& name() const { return primary->name; }
@@ -40,6 +47,10 @@ class Round {
   const Goals& goals() const { return survey.goals; }
   uint32_t shard_size() const { return 1 + goals().replicas; }
 
+  // Tells whether the node's options keep it from taking over. False where that holds for all: the operator then promotes replicas.
+  bool IsReadOnly(const NodeFacts& node) const {
+    return any_may_lead_ && node.report && !node.report->may_lead;
+  }
   bool IsLost(const NodeFacts& node) const;
   bool IsDrained(const NodeFacts& node) const;
   // Tells whether the provider is to end the node, once its roles are handed on.
@@ -49,7 +60,7 @@ class Round {
   bool IsInShard(const NodeFacts& node) const { return in_shards_.contains(&node); }
   bool HasStep(const NodeFacts& node) const { return stepped_.contains(&node); }
 
-  // Counts the replicas that have their copies, up to the number that a shard is to have.
+  // Counts the replicas that have their copies and may take over, up to the number that a shard is to have.
   uint32_t CopiesOf(const Shard& shard) const;
 
   // Returns the use above which a primary is to give slots away, and the most that it may be given. Requires: it has reported.
@@ -91,6 +102,7 @@ class Round {
   void Arrange();
   void Judge(Shard& shard, bool serves);
 
+  bool any_may_lead_ = false;
   std::set<const NodeFacts*> in_shards_;
   std::set<const NodeFacts*> stepped_;
 };

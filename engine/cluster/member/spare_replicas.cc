@@ -9,6 +9,13 @@ namespace {
 constexpr Duration kLookEvery = Duration::Seconds(1);
 constexpr Duration kPatience = Duration::Seconds(5);
 
+// Where no primary may fail over either, the operator promotes replicas by hand, and each of them counts.
+bool HasAutomaticFailover(const Topology& view) {
+  return std::ranges::any_of(view.in_order(), [](const ClusterNode* node) {
+    return node->owns_slots() && !node->told.no_failover;
+  });
+}
+
 }  // namespace
 
 NodeId SpareReplicas::Step(Instant now) {
@@ -38,10 +45,11 @@ NodeId SpareReplicas::OrphanToAdopt() const {
     NodeId first;  // the working replica with the smallest id
   };
   std::map<NodeId, Shard> shards;
+  const bool skips_copies = HasAutomaticFailover(*context_.view);
   for (const auto& [id, node] : context_.view->nodes()) {
     if (node.is_primary()) {
       shards.try_emplace(id);
-    } else if (node.health == Health::kUp) {
+    } else if (node.health == Health::kUp && !(skips_copies && node.is_read_only_copy())) {
       Shard& shard = shards[node.primary];
       if (shard.working++ == 0) shard.first = id;
     }

@@ -1,6 +1,7 @@
 #pragma once
 // Replicas that go to another shard: a primary without a working one gets a spare one, from the primary that has most, and of its
-// replicas the one with the smallest id, so that all come to the same choice.
+// replicas the one with the smallest id, so that all come to the same choice. A replica that may not take over neither counts nor
+// moves. Valkey: it does both.
 //
 // Pure; executor 0.
 

@@ -31,6 +31,30 @@ TEST(SpareReplicas, AnOrphanGetsASpareReplicaAfterAllRestarted) {
   EXPECT_TRUE(room.RunUntil(20000, [&] { return room.Of(4).view().self().primary == Node(3); }));
 }
 
+void MakeReadOnly(MemberRoom& room, int node) {
+  MemberOptions& options = room.PlaceOf(node).options;
+  options.no_failover = true;
+  room.Tell(node, input::Options{.options = options, .now = room.now()});
+  room.Run(2000);
+}
+
+TEST(SpareReplicas, AShardKeepsItsLastReplicaThatMayTakeOver) {
+  MemberRoom room(7);
+  room.Form(3);  // 4 and 7 follow 1, 5 follows 2, 6 follows 3
+  MakeReadOnly(room, 7);
+  room.Stop(6);
+  room.Run(15000);
+  EXPECT_EQ(room.Of(4).view().self().primary, Node(1));
+  EXPECT_EQ(room.Of(7).view().self().primary, Node(1));
+}
+
+TEST(SpareReplicas, APrimaryWithOnlyAReadOnlyCopyGetsASpareReplica) {
+  MemberRoom room(7);
+  room.Form(3);  // 4 and 7 follow 1, 5 follows 2, 6 follows 3
+  MakeReadOnly(room, 6);
+  EXPECT_TRUE(room.RunUntil(15000, [&] { return room.Of(4).view().self().primary == Node(3); }));
+}
+
 TEST(SpareReplicas, APrimaryThatIsMetAfterItsReplicaMayGetSpareReplicas) {
   Topology view(Node(1), Shard(1), {});
   ASSERT_TRUE(view.Add({.id = Node(3)}, Instant()));

@@ -78,6 +78,8 @@ struct ClusterNode {
 
   bool is_primary() const { return primary.empty(); }
   bool owns_slots() const { return slot_count > 0; }
+  // A replica that does not stand for election. One that loads says the same of itself, but only for that time.
+  bool is_read_only_copy() const { return !is_primary() && told.no_failover && !data.loading; }
   // By which two primaries of a shard are ordered (T6 of topology.h).
   uint64_t term() const { return std::max(history.reign, data.won_term); }
   // When the node last reported `history`.

@@ -118,7 +118,8 @@ bool AwaitsRole(const Topology& view, size_t replicas) {
     served_slots += owner->slot_count;
     size_t up = 0;
     for (const ClusterNode* const member : view.MembersOf(owner->shard)) {
-      if (!member->is_primary() && member->health == Health::kUp) ++up;
+      const bool fills = !member->is_read_only_copy() || self.told.no_failover;
+      if (!member->is_primary() && member->health == Health::kUp && fills) ++up;
     }
     if (up < replicas) return true;
   }

@@ -344,7 +344,10 @@ std::string Agent::WhyNotSpared(const Step& step) const {
     const auto stays = [&](const cluster::ClusterNode* node) {
       return node != &self && node->health == cluster::Health::kUp && !node->data.link_broken;
     };
-    const auto others = std::ranges::count_if(view.ReplicasOf(self.primary), stays);
+    const auto replaces = [&](const cluster::ClusterNode* node) {
+      return stays(node) && (!node->is_read_only_copy() || self.is_read_only_copy());
+    };
+    const auto others = std::ranges::count_if(view.ReplicasOf(self.primary), replaces);
     const bool led = primary != nullptr && primary->owns_slots() && stays(primary) &&
                      context_.cluster.started_member()->data().link_up;
     if (!led || others < context_.ReplicasWanted()) return "its shard cannot spare it";
