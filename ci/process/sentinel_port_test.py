@@ -6,6 +6,7 @@ import unittest
 
 from applications_test import HERE, PYTHON
 from certificates import Certificates
+from cluster import me
 from harness import HOST, free_port, wait_for
 from node_client_test import NODE, install_client
 from single_shard import NAME, Counter, SingleShardCase
@@ -58,6 +59,23 @@ class SentinelPort(SingleShardCase):
         (replica,) = self.ask_sentinel(witness, "REPLICAS", NAME)
         self.assertRegex(replica[replica.index(b"flags") + 1], b"s_down,slave")
         self.assertEqual(witness.info("cluster")["sentinel_failovers"], "1")
+
+    def test_a_failover_goes_to_the_zone_with_the_fewest_votes_and_to_no_read_only_copy(self):
+        asynchronous = {"target-sync-replicas": "0"}
+        primary, first, witness = self.shard(asynchronous)
+        second, reader = self.member(asynchronous), self.member({**asynchronous, "cluster-replica-no-failover": "yes"})
+        for copy in (second, reader):
+            primary.ask("CLUSTER", "MEET", HOST, str(copy.port))
+            wait_for(lambda copy=copy: copy.ask("CLUSTER", "REPLICATE", me(primary).id) == "OK", "the copy knows its primary")
+            self.await_in_step(copy)
+        # Among equal replicas the lowest id is first.
+        near, far = sorted((first, second), key=lambda server: me(server).id)
+        for server, zone in ((primary, "zone-a"), (near, "zone-a"), (witness, "zone-a"), (far, "zone-b"), (reader, "zone-c")):
+            self.assertEqual(server.ask("CONFIG", "SET", "availability-zone", zone), "OK")
+        wait_for(lambda: str(witness.ask("CLUSTER", "SHARDS")).count("zone-") == 5, "the witness knows all zones")
+        wait_for(lambda: all(b"ok" in replica for replica in self.ask_sentinel(witness, "REPLICAS", NAME)), "the witness knows the copies")
+        self.fail_over(witness)
+        self.await_named(far, witness)
 
     def test_tls_a_password_and_a_host_name(self):
         certificates = Certificates(self.path("certificates"))

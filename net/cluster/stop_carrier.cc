@@ -3,6 +3,9 @@
 #include "net/cluster/stop_carrier.h"
 
 #include <algorithm>
+#include <vector>
+
+#include "engine/cluster/member/successors.h"
 
 namespace norn::net {
 namespace {
@@ -66,14 +69,22 @@ bool StopCarrier::Awaits(const ReplicaFacts& replica) {
 void StopCarrier::OrderValkeyFailover() {
   if (!OwnsSlots()) return;
   const PrimaryStream& stream = replication_.stream();
-  const cluster::ClusterNode* successor = nullptr;
+  std::vector<const cluster::ClusterNode*> ready;
   bool all_read_it = true;
   for (const auto& [id, replica] : stream.replicas().all()) {
     const cluster::ClusterNode* const node = NodeOf(replica.facts);
     const bool valkey = node != nullptr && node->told.norn_level == 0;
     all_read_it &= valkey && replica.facts.version >= kValkey9;
-    if (valkey && replica.acked == stream.offset() && !node->told.no_failover) successor = node;
+    if (valkey && replica.acked == stream.offset() && !node->told.no_failover)
+      ready.push_back(node);
   }
+  const auto zone_of = [this](const cluster::ClusterNode& node) {
+    return cluster_.member()->report().ZoneOf(node);
+  };
+  const std::vector<const cluster::ClusterNode*> ranked =
+      cluster::RankSuccessors(view(), view().self(), {}, zone_of, Now());
+  const auto best = std::ranges::find_first_of(ranked, ready);
+  const cluster::ClusterNode* const successor = best == ranked.end() ? nullptr : *best;
   env::Logger& log = node_.state(0).log;
   if (successor == nullptr || !all_read_it) {
     return log.Warning("No replica takes over before the shutdown.");

@@ -67,9 +67,14 @@ const Replica* CoordinatedFailover::FindSyncedTarget(StreamOffset end) const {
     const Replica* const named = replicas_.FindByAddress(request_.host, request_.port);
     return named != nullptr && named->acked == end ? named : nullptr;
   }
+  // Valkey: it also chooses a replica with replica-priority 0 while there are others.
+  const bool has_promotable = std::ranges::any_of(replicas_.all(), [](const auto& entry) {
+    return entry.second.promotable && entry.second.state == ReplicaState::kOnline &&
+           entry.second.acked >= 0;
+  });
   for (const ClientId id : replicas_.CaughtUp(end)) {
     const Replica* const replica = replicas_.Find(id);
-    if (!replica->rebuilding) return replica;
+    if (!replica->rebuilding && (replica->promotable || !has_promotable)) return replica;
   }
   return nullptr;
 }

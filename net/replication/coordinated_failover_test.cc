@@ -36,6 +36,16 @@ TEST_F(CoordinatedFailoverTest, WaitsForAReplicaThatIsSyncedAndNotRebuilding) {
   EXPECT_TRUE(failover_.in_progress());
 }
 
+TEST_F(CoordinatedFailoverTest, ChoosesAReadOnlyCopyOnlyIfThereIsNoOtherReplica) {
+  AddReplica(7001, kEnd).promotable = false;
+  AddReplica(7002, kEnd - 1);
+  ASSERT_EQ(failover_.Begin({}, start_), "");
+  EXPECT_EQ(failover_.Step(kEnd, late_).kind, Kind::kWait);
+  replicas_.Remove(ClientId{7002}, late_);
+  EXPECT_EQ(failover_.Step(kEnd, late_).kind, Kind::kFollow);
+  EXPECT_EQ(failover_.request().port, 7001);
+}
+
 TEST_F(CoordinatedFailoverTest, AbortsWhenItsTargetLeaves) {
   AddReplica(7001, kEnd);
   AddReplica(7002, 0);

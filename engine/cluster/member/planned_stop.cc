@@ -2,12 +2,12 @@
 
 #include "engine/cluster/member/planned_stop.h"
 
+#include "engine/cluster/member/successors.h"
 #include "engine/cluster/vote/fitting_voters.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 namespace norn::cluster {
@@ -61,18 +61,19 @@ void PlannedStop::Tell(Instant now) {
                                    .successor = successor_}));
 }
 
-// P1. A member of the in-sync set comes first, then the replica with the most data.
+// P1. A successor that has been named stays, while it is ready.
 bool PlannedStop::ChooseSuccessor(Instant now) {
   if (!MayHandOver(now)) return !std::exchange(successor_, NodeId()).empty();
   const Election& election = *context_.election;
-  const auto rank = [&](const ClusterNode& node) {
-    return std::tuple(node.id == successor_, election.known_set().HasNode(node.id), node.history);
+  const auto zone_of = [this](const ClusterNode& node) {
+    return &node == &context_.self() ? context_.options.zone : peers_.AnnouncedBy(node.id).zone;
   };
   const ClusterNode* best = nullptr;
-  for (const ClusterNode* replica : context_.view->ReplicasOf(context_.self().id)) {
+  for (const ClusterNode* replica :
+       RankSuccessors(*context_.view, context_.self(), election.known_set(), zone_of, now)) {
     if (AwaitsAnswerOf(*replica, now)) return false;
     if (ReadinessOf(*replica, now) != Readiness::kReady) continue;
-    if (best == nullptr || rank(*replica) > rank(*best)) best = replica;
+    if (best == nullptr || replica->id == successor_) best = replica;
   }
   // A primary without a lease has none to give up, and voters would wait for it to end.
   const bool leads = election.paused() || now < election.WritableUntil();

@@ -43,6 +43,16 @@ class PlannedStops : public ::testing::Test {
     return free;
   }
 
+  // One letter for each node. Of nine, 4 and 7 follow 1.
+  void SetZones(std::string_view zones) {
+    for (int node = 1; node <= std::ssize(zones); ++node) {
+      MemberOptions& options = room_->PlaceOf(node).options;
+      options.zone = zones.substr(static_cast<size_t>(node - 1), 1);
+      room_->Tell(node, input::Options{.options = options, .now = room_->now()});
+    }
+    room_->Run(3000);
+  }
+
   static constexpr Duration kPatience = Duration::Seconds(10);
   std::unique_ptr<MemberRoom> room_;
 };
@@ -52,6 +62,33 @@ TEST_F(PlannedStops, APrimaryEndsAfterItsReplicaHasTakenOver) {
   Enter(1);
   ASSERT_TRUE(Ends(1, 1000));
   EXPECT_TRUE(room_->CanWrite(4));
+}
+
+TEST_F(PlannedStops, TheSuccessorIsInTheZoneWithTheFewestVotes) {
+  for (const auto& [zones, successor] : {std::pair("baaabbccc", 7), std::pair("baacbbacc", 4)}) {
+    Form(9, 3);
+    SetZones(zones);
+    Enter(1);
+    ASSERT_TRUE(Ends(1, 1000));
+    EXPECT_TRUE(room_->CanWrite(successor)) << zones;
+  }
+}
+
+TEST_F(PlannedStops, ABetterZoneMakesNoUnfitReplicaTheSuccessor) {
+  using Place = MemberRoom::Place;
+  const std::function<void(Place&, Place&)> flaws[] = {
+      [](Place& unfit, Place&) { unfit.options.no_failover = true; },
+      [](Place& unfit, Place&) { unfit.data.cannot_save = true; },
+      [](Place&, Place& other) { other.data.offset = 100'000'000; }};
+  for (const auto& flaw : flaws) {
+    Form(9, 3);
+    flaw(room_->PlaceOf(7), room_->PlaceOf(4));
+    room_->PlaceOf(1).data.offset = room_->PlaceOf(4).data.offset;
+    SetZones("baaabbccc");
+    Enter(1);
+    ASSERT_TRUE(Ends(1, 1000));
+    EXPECT_TRUE(room_->CanWrite(4)) << "flaw " << &flaw - flaws;
+  }
 }
 
 TEST_F(PlannedStops, OfTwoNodesTheOneThatStaysIsAMajority) {

@@ -34,6 +34,8 @@ class MemberReport {
   uint16_t ClientPort(const ClusterNode& node, bool tls) const;
   // Empty: no peer has reached this node yet, and it announces none.
   const std::string& OwnIp() const;
+  // Empty: the node has no availability-zone.
+  std::string ZoneOf(const ClusterNode& node) const { return AnnouncedBy(node).zone; }
 
  private:
   // With what only this node knows of itself.

@@ -324,21 +324,24 @@ std::string SentinelPort::Failover() {
   if (member.election().paused() || member.election().manual_running()) {
     return "INPROG Failover already in progress";
   }
-  const std::vector<std::string> successors = Successors(member);
-  const auto successor =
-      std::ranges::find_if(successors, [this](const std::string& id) { return !LacksLink(id); });
-  if (successor == successors.end()) return "NOGOODSLAVE No suitable replica to promote";
-  const std::string& id = *successor;
-  node_.state(0).log.Notice("SENTINEL FAILOVER: asking replica {} to take over.", id);
-  const PeerCommand command = {"CLUSTER", "FAILOVER"};
-  const auto replies = peers_.Ask({.node = id}, {&command, 1}, Now() + kSuccessorAnswerTime);
-  absl::Status status = replies.status();
-  if (status.ok() && replies->front().type == ReplyType::kError) {
-    status = RefusalOfPeer(replies->front().text);
+  std::string error = "NOGOODSLAVE No suitable replica to promote";
+  for (const std::string& id : Successors(member, Now())) {
+    if (LacksLink(id)) continue;
+    node_.state(0).log.Notice("SENTINEL FAILOVER: asking replica {} to take over.", id);
+    const PeerCommand command = {"CLUSTER", "FAILOVER"};
+    const auto replies = peers_.Ask({.node = id}, {&command, 1}, Now() + kSuccessorAnswerTime);
+    // A replica that has not answered may be taking over.
+    if (!replies.ok())
+      return fmt::format("NOGOODSLAVE Replica {} {}", id, MessageOf(replies.status()));
+    if (!replies->front().IsError()) {
+      ++failovers_;
+      return {};
+    }
+    // Only the replica knows whether it may join the in-sync set.
+    error = fmt::format("NOGOODSLAVE Replica {} {}", id,
+                        MessageOf(RefusalOfPeer(replies->front().text)));
   }
-  if (!status.ok()) return fmt::format("NOGOODSLAVE Replica {} {}", id, MessageOf(status));
-  ++failovers_;
-  return {};
+  return error;
 }
 
 std::string SentinelPort::InfoLines() {

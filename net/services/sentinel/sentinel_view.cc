@@ -1,6 +1,7 @@
 #include "net/services/sentinel/sentinel_view.h"
 
 #include "engine/base/check.h"
+#include "engine/cluster/member/successors.h"
 #include "net/wire/address_text.h"
 
 #include <fmt/format.h>
@@ -100,20 +101,15 @@ SentinelView SentinelViewOf(const cluster::Member& member, std::string_view name
   return view;
 }
 
-// A member of the in-sync set comes first, then the replica with the most data.
-std::vector<std::string> Successors(const cluster::Member& member) {
+std::vector<std::string> Successors(const cluster::Member& member, Instant now) {
   const ClusterNode* const owner = member.view().OwnerOf(SlotId{0});
   if (owner == nullptr) return {};
   // A witness knows the set only as a voter.
   const cluster::SyncSet& set = member.election().record().SetOf(owner->shard);
-  const auto rank = [&](const ClusterNode& node) {
-    return std::pair(set.HasNode(node.id), node.history);
-  };
-  std::vector<const ClusterNode*> replicas = member.view().ReplicasOf(owner->id);
-  std::ranges::stable_sort(
-      replicas, [&](const ClusterNode* a, const ClusterNode* b) { return rank(*a) > rank(*b); });
+  const auto zone_of = [&](const ClusterNode& node) { return member.report().ZoneOf(node); };
   std::vector<std::string> ids;
-  for (const ClusterNode* replica : replicas) {
+  for (const ClusterNode* replica :
+       cluster::RankSuccessors(member.view(), *owner, set, zone_of, now)) {
     const bool fit =
         replica->history.has_data && !replica->told.no_failover && !replica->data.link_broken;
     if (fit && IsReachable(member, *replica)) ids.push_back(replica->id.str());

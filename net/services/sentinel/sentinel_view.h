@@ -64,7 +64,7 @@ SentinelView SentinelViewOf(const cluster::Member& member, std::string_view name
                             const SentinelAudience& audience, Instant now);
 
 // Returns the ids of the replicas that a planned failover can go to, the best one first.
-std::vector<std::string> Successors(const cluster::Member& member);
+std::vector<std::string> Successors(const cluster::Member& member, Instant now);
 
 struct SentinelMessage {
   std::string channel;
