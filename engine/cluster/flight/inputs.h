@@ -82,7 +82,7 @@ struct ConnectFailed {
 struct LinkDown {
   LinkId link = {};
   Instant now = {};
-  bool is_orderly = false;
+  bool is_orderly = true;  // earlier recordings lack it, and their voters took any end for that
 };
 struct Bytes {
   LinkId link = {};

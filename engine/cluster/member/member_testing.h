@@ -115,7 +115,7 @@ class MemberRoom {
     for (const auto& [link, end] : std::map(ends_)) {
       if (end.owner != node || link.value < end.other.value) continue;
       Break(link);
-      Tell(node, input::LinkDown{.link = link, .now = now_});
+      Tell(node, input::LinkDown{.link = link, .now = now_, .is_orderly = false});
     }
     Settle();
   }
