@@ -15,7 +15,6 @@ using cluster::node_flag::kFailed;
 using cluster::node_flag::kPossiblyFailed;
 
 constexpr std::pair<std::string_view, bool LayoutNode::*> kFlagFacts[] = {
-    {"gone", &LayoutNode::process_gone},
     {"witness", &LayoutNode::witness},
     {"endpoint-only", &LayoutNode::endpoint_only},
     {"data", &LayoutNode::has_data},
@@ -60,7 +59,6 @@ void ReadLayoutFact(std::string_view fact, LayoutNode& node) {
 
 LayoutNode NodeOfView(const cluster::Member& member, const cluster::ClusterNode& known) {
   LayoutNode node = NodeOfLine(member.report().LineOf(known));
-  node.process_gone = member.detector().IsGone(known.id);
   node.witness = known.told.witness;
   node.endpoint_only = known.told.endpoint_only;
   // Valkey's heartbeats do not tell.

@@ -19,9 +19,8 @@ struct LayoutNode {
   int64_t usable_votes() const { return up && !cannot_save ? votes : 0; }
 
   cluster::NodeLine line = {};
-  std::string host = {};      // not part of the text: the IP address of the line
-  bool up = true;             // not part of the text: the line has no flag of a failure
-  bool process_gone = false;  // its host refuses connections
+  std::string host = {};  // not part of the text: the IP address of the line
+  bool up = true;         // not part of the text: the line has no flag of a failure
   bool witness = false;
   bool endpoint_only = false;
   bool has_data = true;
