@@ -19,11 +19,12 @@ ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Propagation
     HotStrings, ParallelApply, UndeclaredKeys, Memory, MemoryBudget, Housekeeping, Caches,
     Subscribers, Functions, Scans, Edits, DamagedFiles, Connections, MovingClients, Users,
     Certificates, Refusals, ClusterOptions, SharedState, Metering, TypedSlots, Addresses, Seeds,
-    Survival, DeadLinks, FullVoter, WitnessVotes, EmptyPrimaries, LogSwitches, DataTranscripts,
-    ServerSessions, ClusterSessions, SyncWindows, SyncChanges, SyncMassLoss, SyncMinimum,
-    SyncOldNodes, SyncForced, SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff, SearchCluster,
-    SearchDefinitions, SearchFailover, SearchGraph, SearchQueries, SearchLongQueries, SeriesCluster,
-    SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script, Batches, MovingListeners;
+    Survival, DeadLinks, FullVoter, OrderWaits, WitnessVotes, EmptyPrimaries, LogSwitches,
+    DataTranscripts, ServerSessions, ClusterSessions, SyncWindows, SyncChanges, SyncMassLoss,
+    SyncMinimum, SyncOldNodes, SyncForced, SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff,
+    SearchCluster, SearchDefinitions, SearchFailover, SearchGraph, SearchQueries, SearchLongQueries,
+    SeriesCluster, SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script, Batches,
+    MovingListeners;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,
@@ -171,6 +172,8 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "node.threads=1..3 appendonly=yes endpoint-port=6380 endpoint-timeout=35000 target-sync-replicas=0|1 cluster-secret=|a-secret-of-the-scenario cluster.shards=1 cluster.replicas=2 cluster.node_timeout=2s"},
     {.name = "full_voter", .exclusive = FullVoter, .needs = kCluster | kOwnEngine | kPlaintext, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "replies_true options_hold", .weight = 3,
      .settings = "node.threads=1..2 appendonly=no cluster.shards=1 cluster.replicas=2 cluster.node_timeout=1s..2s"},
+    {.name = "order_waits", .exclusive = OrderWaits, .needs = kCluster | kOwnEngine, .shards_min = 3, .replicas_min = 1, .tolerates = kNoFaults, .examines = "replies_true options_hold", .weight = 1,
+     .settings = "node.threads=1..3 appendonly=yes|no cluster.shards=3 cluster.replicas=1 cluster.node_timeout=2s..15s"},
     {.name = "empty_primaries", .exclusive = EmptyPrimaries, .needs = kCluster, .shards_min = 3, .replicas_min = 1, .tolerates = kStalls, .examines = "replies_true options_hold copies_equal", .varies_links = true, .weight = 14,
      .settings = "node.threads=1 appendonly=no cluster.node_timeout=500ms..2s duration=6s"},
     {.name = "log_switches", .exclusive = LogSwitches, .needs = kStandalone, .replicas_min = 1, .tolerates = kReplicationFaults, .examines = "options_hold copies_equal", .varies_links = true, .weight = 3,

@@ -124,7 +124,8 @@ TEST_F(Serve, ClientsOfASilentMachineAreResetOnceItIsBack) {
   cluster_.AdvanceTo(cluster_.now() + Duration::Seconds(10));
   EXPECT_EQ(waiting->far(), Tunnel::Far::kOpen);
   EXPECT_EQ(Say("restart 7000\r\n"), "+OK\r\n");
-  cluster_.AdvanceTo(cluster_.now() + Duration::Seconds(2));
+  // TCP's next retransmission comes at most as long after as the silence has lasted.
+  cluster_.AdvanceTo(cluster_.now() + Duration::Seconds(10));
   EXPECT_EQ(waiting->far(), Tunnel::Far::kReset);
 }
 

@@ -35,7 +35,7 @@ class ConnectionsDrill {
          &ConnectionsDrill::Flood, &ConnectionsDrill::Flood, &ConnectionsDrill::Babble,
          &ConnectionsDrill::Notify, &ConnectionsDrill::Overfeed, &ConnectionsDrill::Idle,
          &ConnectionsDrill::Crowd, &ConnectionsDrill::Revoke, &ConnectionsDrill::RequirePassword,
-         &ConnectionsDrill::SwapIn, &ConnectionsDrill::Spin});
+         &ConnectionsDrill::SwapIn, &ConnectionsDrill::Spin, &ConnectionsDrill::Leave});
     (this->*act)(client);
     for (size_t i = 0; i < bystanders_.size(); ++i) ServeBystander(i);
   }
@@ -98,6 +98,19 @@ class ConnectionsDrill {
     AwaitClosed("CLIENT KILL");
     operator_.Call("RPUSH queue element");
     Expect("what a killed client waited for", operator_.Call("LPOP queue"), "element");
+  }
+
+  // The server must notice sooner than at its look at all clients, which comes once a second.
+  void Leave(Link& client) {
+    constexpr Duration kNoticedWithin = Duration::Millis(300);
+    client.Send({SplitArgs("BLPOP queue 0")});
+    AwaitBlocked();
+    client.Close();
+    site_.Await(CheckId::kOptionsHold, kNoticedWithin, [&] {
+      return Listed("name").empty() ? "" : "a blocked client that has left stays";
+    });
+    operator_.Call("RPUSH queue element");
+    Expect("what a client that has left waited for", operator_.Call("LPOP queue"), "element");
   }
 
   void Unblock(Link& client) {
