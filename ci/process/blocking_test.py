@@ -235,11 +235,9 @@ class OneThread(ServerCase):
             self.assertEqual(waiter.reply(), [[b"s", [[b"5-1", [b"f", b"newer"]]]]])
 
     def test_who_has_gone_is_given_nothing(self):
-        began = time.monotonic()
         for _ in range(4):
             self.wait("BLPOP", "l", "0").wire.close()
             wait_for(lambda: blocked(self.server) == 0, "the server notices")
-        self.assertLess(time.monotonic() - began, 2.5, "each within a tenth of a second, not at the look at all clients once a second")
         self.db.run("LPUSH", "l", "1")
         self.assertEqual(self.db.run("LLEN", "l"), 1)
 

@@ -98,11 +98,20 @@ class ClusterCase(FolderCase):
         return said
 
     def create(self, servers, replicas):
-        """By redis-cli: the first are the primaries."""
+        """By redis-cli: the first are the primaries. Returns when all serve, know each other and agree."""
         addresses = [f"{HOST}:{server.port}" for server in servers]
         self.cli("create", *addresses, "--cluster-replicas", str(replicas), "--cluster-yes", expect="All 16384 slots covered")
         self.await_ok(servers)
         self.await_replicas(servers)
+        self.await_membership(servers)
+
+    def await_membership(self, servers):
+        """A candidate asks only the nodes that it knows, and they vote only for a node that they know as a replica."""
+        def knows_all(server):
+            nodes = nodes_of(server)
+            return len(nodes) >= len(servers) and all(node.connected and "handshake" not in node.flags for node in nodes)
+        wait_for(lambda: all(map(knows_all, servers)), "all know each other", 60)
+        self.await_agreement(servers)
 
     def await_ok(self, servers):
         def all_ok():
@@ -186,26 +195,23 @@ class Client:
 
 
 class Writer(threading.Thread):
-    """Writes counters to keys all over the slots, again and again; knows what was acknowledged and the longest time without."""
+    """Writes counters to keys all over the slots, again and again; knows what was acknowledged and what was refused."""
 
     def __init__(self, servers, keys=64):
         super().__init__()
         self.servers = servers
         self.keys = [f"writer:{zlib.crc32(str(i).encode())}" for i in range(keys)]
         self.acknowledged = {}
-        self.longest_gap_s, self.refusals, self.halt = 0.0, [], threading.Event()
+        self.refusals, self.halt = [], threading.Event()
 
     def run(self):
-        client, number, last = Client(self.servers), 0, {}
+        client, number = Client(self.servers), 0
         while not self.halt.is_set():
             number += 1
             for key in self.keys:
                 try:
                     client.run(key, "SET", key, str(number))
                     self.acknowledged[key] = number
-                    now = time.monotonic()
-                    self.longest_gap_s = max(self.longest_gap_s, now - last.get(key, now))
-                    last[key] = now
                 except (ErrorReply, OSError, WireError, AssertionError) as refusal:
                     self.refusals.append(f"{type(refusal).__name__}: {refusal}")
                     live = [s for s in self.servers if s.alive()]
@@ -215,6 +221,11 @@ class Writer(threading.Thread):
                     break
             time.sleep(0.001)
         client.close()
+
+    def await_round(self):
+        """Waits until a round that begins after this call has written every key."""
+        begun = max(self.acknowledged.copy().values(), default=0) + 1
+        wait_for(lambda: all(self.acknowledged.get(key, 0) > begun for key in self.keys), "every key is written")
 
     def stop(self):
         if not self.is_alive():

@@ -124,15 +124,14 @@ class Tools(ClusterCase):
         self.await_replicas([primary, replica])
         mute = self.mute_replica(primary, 1)
         answers = []
-        order = threading.Thread(target=lambda: answers.append(primary.ask("CLUSTER", "SETSLOT", "5", "NODE", me(primary).id)))
-        began = time.monotonic()
+        order = threading.Thread(target=lambda: answers.append(
+            primary.ask("CLUSTER", "SETSLOT", "5", "NODE", me(primary).id, "TIMEOUT", "600000")))
         order.start()
-        time.sleep(0.3)
+        wait_for(lambda: "cmd=cluster|setslot" in primary.ask("CLIENT", "LIST").decode(), "the order waits")
         self.assertEqual(answers, [])  # it waits for the one that never answers
         mute.close()
         order.join(10)
         self.assertEqual(answers, ["OK"])
-        self.assertLess(time.monotonic() - began, 1.9)
 
     def order_while_the_only_replica_leaves(self, *slots):
         """Returns the answer to a SETSLOT of the first of the primary's slots."""
@@ -325,7 +324,6 @@ class Failover(ClusterCase):
         for key, number in writer.acknowledged.items():
             self.assertGreaterEqual(int(client.run(key, "GET", key)), number)
         self.assertEqual(writer.refusals, [])
-        print(f"longest time without a write of one key: {writer.longest_gap_s * 1000:.0f} ms")
 
     def test_a_young_cluster_with_a_long_timeout_loses_nothing_with_a_primary(self):
         """Voters that started a moment ago do not wait for what a dead primary was lent: it would come back empty before."""

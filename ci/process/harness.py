@@ -13,7 +13,7 @@ import tempfile
 import time
 import unittest
 
-from wire import Wire
+from wire import ClosedError, Wire
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 NORN = os.environ.get("NORN_SERVER", os.path.join(ROOT, "build", "release", "norn-server"))
@@ -60,14 +60,20 @@ def free_port():
 
 
 def wait_for(condition, what, limit_s=30):
-    """Polls until condition() is true; a condition that never comes is an assertion failure that says what it was."""
-    deadline = time.monotonic() + limit_s
+    """Polls until condition() is true; a condition that never comes is an assertion failure that says what it was.
+
+    A closed or refused connection means "not yet": a node closes its clients when it changes its role.
+    """
+    deadline, closed = time.monotonic() + limit_s, None
     while time.monotonic() < deadline:
-        value = condition()
-        if value:
-            return value
+        try:
+            if value := condition():
+                return value
+            closed = None
+        except (ClosedError, ConnectionError) as error:
+            closed = error
         time.sleep(0.02)
-    raise AssertionError(f"not within {limit_s} s: {what}")
+    raise AssertionError(f"not within {limit_s} s: {what}") from closed
 
 
 def info_fields(reply):

@@ -5,7 +5,7 @@ import signal
 import time
 import unittest
 
-from cluster import ClusterCase, me, nodes_of
+from cluster import ClusterCase, me
 from harness import wait_for
 
 NODE_TIMEOUT_MS = 1000
@@ -44,14 +44,18 @@ class Losses(ClusterCase):
             replica.kill()
         self.writes_for(6, list(zip(primaries, keys)))
 
-    def test_a_primary_writes_on_when_all_others_die_at_once(self):
+    def test_a_primary_stops_when_all_others_die_at_once_until_they_are_forgotten(self):
         primaries, replicas, keys = self.six()
-        for server in [*replicas, *primaries[1:]]:
+        survivor, lost = primaries[0], [*replicas, *primaries[1:]]
+        ids = [me(server).id for server in lost]
+        for server in lost:
             server.kill()
-        # Its lease ends with its links, and goes on once the replica's port refuses. Until it has noticed, a write proves nothing.
-        wait_for(lambda: sum(node.connected for node in nodes_of(primaries[0])) == 1, "it has lost all links")
-        wait_for(lambda: primaries[0].ask("SET", keys[0], "1") == "OK", "it is sure that nobody replaces it", 3)
-        self.writes_for(5, [(primaries[0], keys[0])])
+        # Behind a rejecting firewall it would see the same refusals.
+        wait_for(lambda: str(survivor.ask("SET", keys[0], "1")).startswith("CLUSTERDOWN"), "it refuses writes")
+        wait_for(lambda: str(survivor.ask("CLUSTER", "FAILOVER", "TAKEOVER")).startswith("OK"), "it takes the order")
+        for gone in ids:
+            self.assertEqual(survivor.ask("CLUSTER", "FORGET", gone), "OK")
+        wait_for(lambda: survivor.ask("SET", keys[0], "2") == "OK", "it takes writes")
 
     def test_one_after_another_may_fall_silent_down_to_the_last_primary(self):
         primaries, replicas, keys = self.six()

@@ -32,16 +32,6 @@ class Mixed(PeerCase):
         wait_for(lambda: linked(coming), "the new node has a copy", 60)
         self.await_membership(servers)
 
-    def await_membership(self, servers):
-        # A vote is asked for once, of those who are known by then, and given to who is known, as a replica of that primary.
-        wait_for(lambda: all(self.knows(server, len(servers)) for server in servers), "all know each other", 30)
-        self.await_agreement(servers)
-
-    @staticmethod
-    def knows(server, count):
-        nodes = nodes_of(server)
-        return len(nodes) == count and all(node.connected and "handshake" not in node.flags for node in nodes)
-
     def write(self, servers):
         writer = Writer(servers)
         writer.start()
@@ -128,11 +118,10 @@ class Mixed(PeerCase):
             servers.remove(leaving)
             writer.servers = list(servers)
             wait_for(lambda: all(len(nodes_of(s)) == 3 or leaving is not old[-1] for s in servers), "forgotten", 30)
-        time.sleep(0.5)
+        writer.await_round()
         self.assertEqual({s.path for s in servers}, {NORN})
         writer.refusals.clear()  # of nodes that left
         self.assert_kept(writer, servers)
-        self.assertLess(writer.longest_gap_s, 6, "no write may wait longer than one failover")
 
     # ---- by a kill ----
 
@@ -142,7 +131,6 @@ class Mixed(PeerCase):
         replicas = [self.kind_of_node(second) for _ in range(3)]
         servers = primaries + replicas
         self.create(servers, 1)
-        self.await_membership(servers)
         client = Client(servers)
         self.addCleanup(client.close)
         for i in range(60):

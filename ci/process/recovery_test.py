@@ -11,7 +11,7 @@ import tempfile
 import time
 import unittest
 
-from cluster import ClusterCase, me, nodes_of
+from cluster import ClusterCase, cluster_info, me, nodes_of
 from explain_test import NORN_SIM
 from guide_page import blocks
 from harness import HOST, ROOT, wait_for
@@ -103,9 +103,9 @@ class Recovery(ClusterCase):
         primary = self.restart(primary)
         wait_for(lambda: replica.info("replication")["sync_replicas"] == "1", "the old primary is in the set")
         wait_for(lambda: not re.search(b"fail|disconnected", replica.ask("CLUSTER", "NODES")), "and answers on the bus")
-        time.sleep(1)  # it grants the lease only at the next request
         witness.kill()
-        self.assertEqual(replica.ask("SET", "k", "later"), "OK")
+        wait_for(lambda: re.search(b"fail", replica.ask("CLUSTER", "NODES")), "the witness is missed")
+        wait_for(lambda: replica.ask("SET", "k", "later") == "OK", "the old primary grants the lease")
 
     def test_the_last_node_goes_on_only_after_a_takeover(self):
         primary, replica, witness = self.with_witness()
@@ -124,9 +124,9 @@ class Recovery(ClusterCase):
         replica.kill()
         wait_for(lambda: primary.info("replication")["sync_state"] != "ok", "it misses them")
         self.assertEqual(primary.ask("CONFIG", "SET", "target-sync-replicas", "0"), "OK")
-        time.sleep(2.5)
+        wait_for(lambda: cluster_info(primary)["cluster_state"] == "fail", "its lease ends")
         self.assertRegex(str(primary.ask("SET", "other", "1")), "^(CLUSTERDOWN|UNCOMMITTED)", primary.log())
-        self.assertTrue(primary.ask("CLUSTER", "FAILOVER", "TAKEOVER").startswith("OK"))
+        self.follow_lines(recipe("1. Make a survivor the primary", "2. Forget the lost nodes"), {7002: primary.port})
         wait_for(lambda: primary.ask("APPEND", "k", "!") == 5, "it takes writes")
         self.assertIn("Synchronous replication of this shard has ended", primary.log())
 

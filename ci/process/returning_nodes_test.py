@@ -19,11 +19,7 @@ SYNC = {"target-sync-replicas": "1", "appendonly": "yes", "appendfsync": "always
 
 
 def wait_of(server):
-    """Returns None if the node closes the connection, as a single shard's primary does when it steps down."""
-    try:
-        return server.info("cluster")["cluster_recovery_wait"]
-    except (WireError, ConnectionError):
-        return None
+    return server.info("cluster")["cluster_recovery_wait"]
 
 
 def takes_writes(server, key="k"):

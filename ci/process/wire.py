@@ -9,6 +9,10 @@ class WireError(Exception):
     """The bytes are no RESP, or the peer closed in the middle of a reply."""
 
 
+class ClosedError(WireError):
+    """The peer closed before the reply was whole."""
+
+
 def encode(args):
     parts = [b"*%d\r\n" % len(args)]
     for arg in args:
@@ -89,7 +93,7 @@ class Wire:
     def _fill(self):
         more = self.socket.recv(65536)
         if not more:
-            raise WireError(f"closed by the peer after {self._buffer[:200]!r}")
+            raise ClosedError(f"closed by the peer after {self._buffer[:200]!r}")
         self._buffer += more
 
     def _line(self):

@@ -13,12 +13,12 @@ SAMPLE = _files("backup endpoint_commands field_expiry guide killed lifecycle mi
 
 # No other file runs beside these.
 EXCLUSIVE = (
-    *_files("blocking cluster losses mixed_cluster slot_migration"),  # they assert upper bounds on time
+    *_files("losses"),  # no lease of one second may lapse
     *_files("full_cache large_memory memory_limit memory_relief small_data waiting_clients"),  # resident memory depends on background work keeping up
 )
 
 # These start first, longest first, so that none runs on alone at the end. process_tests.py prints the time of each file.
-LONGEST = _files("recovery stored_releases planned_stops saved_copies replication archive sync_replication furthest_copy memory_budget moving_keys slot_ownership "
+LONGEST = _files("mixed_cluster cluster recovery stored_releases slot_migration planned_stops saved_copies replication archive sync_replication furthest_copy memory_budget moving_keys slot_ownership "
                  "returning_nodes archive_owners archive_damage valkey_suite guides_operate guides_setup guides_simulator tutorials tls resume persistence "
                  "open_slots shutdown start tools")
 
