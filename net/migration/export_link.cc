@@ -14,6 +14,8 @@ namespace {
 
 constexpr Knob kPartBytes("move-part-bytes", 256 * 1024);
 constexpr Duration kLoginMax = Duration::Seconds(2);
+// A move ends if its first connection fails, and TCP sends a lost SYN again only after a second. No client waits for it yet.
+constexpr Duration kFirstLoginMax = Duration::Seconds(5);
 constexpr Duration kDataReplyMax = Duration::Seconds(5);
 
 }  // namespace
@@ -28,7 +30,8 @@ bool ExportLink::Connect(const cluster::ClusterNode& node) {
               .kind = LinkKind::kSlots,
               .durable = context_.options().target_sync_replicas != 0};
   if (NORN_PLANTED("migration-user")) login.credentials.user.clear();
-  auto client = DialPeer(tls_, context_.peers, *peer, std::move(login), context_.Now() + kLoginMax);
+  const Instant deadline = context_.Now() + (connected_to_.empty() ? kFirstLoginMax : kLoginMax);
+  auto client = DialPeer(tls_, context_.peers, *peer, std::move(login), deadline);
   if (client.ok()) {
     client_ = *std::move(client);
     connected_to_ = id;
