@@ -41,6 +41,12 @@ class NodesFileInADirectory(StatusCase):
             self.assertEqual(server.wait_exit(), 1)
             self.assertIn("state/nodes.conf", server.log())
 
+    def test_a_directory_is_not_called_a_corrupted_file(self):
+        os.makedirs(self.path("nodes.conf"))
+        with Server({"cluster-enabled": "yes"}, folder=self.path(), port=free_node_port(), wait=False) as server:
+            self.assertEqual(server.wait_exit(), 1)
+            self.assertRegex(server.log(), "Can't read the cluster config file: .*Is a directory")
+
 
 class FailingDisk(StatusCase):
     def shard_with(self, witness):
@@ -77,7 +83,9 @@ class FailingDisk(StatusCase):
         self.assertEqual(primary.ask("SET", "k", "v"), "OK")
         primary.kill()
         self.await_status(replica, lambda status: status["verdict"] == "down" and "no-majority" in codes(status))
-        self.assertIn(f"Free or repair the disk of {address(witness)}", " ".join(run_status(address(replica)).stdout.split()))
+        text = " ".join(run_status(address(replica)).stdout.split())
+        self.assertIn(f"Free or repair the disk of {address(witness)}", text)
+        self.assertIn("2 of 3 nodes are up", text)
         repair_disk()
         wait_for(lambda: replica.ask("SET", "new", "v") == "OK", "the replica takes over")
         wait_for(lambda: not is_stalled(witness), "the witness can save")

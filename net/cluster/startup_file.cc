@@ -39,6 +39,10 @@ absl::Status StartupFile::Load() {
     return absl::OkStatus();
   }
   if (absl::IsNotFound(file.status())) return absl::OkStatus();
+  if (!absl::IsInvalidArgument(file.status())) {
+    return absl::FailedPreconditionError(
+        fmt::format("Can't read the cluster config file: {}", MessageOf(file.status())));
+  }
   return absl::InvalidArgumentError(
       fmt::format("Unrecoverable error: corrupted cluster config file \"{}\": {}",
                   context_.options().cluster_config_file, MessageOf(file.status())));

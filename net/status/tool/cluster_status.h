@@ -66,6 +66,10 @@ struct ClusterStatus {
   static std::string ShardNames(std::span<const size_t> some);
   std::string NameOfId(const cluster::NodeId& id) const;
   std::vector<size_t> NodesWhere(absl::FunctionRef<bool(size_t)> holds) const;
+  // Tells whether the node cannot save nodes.conf. What a silent node said last may no longer hold.
+  bool CannotSave(size_t i) const {
+    return layout.nodes[i].cannot_save && nodes[i].state <= NodeState::kCutOff;
+  }
 
   Verdict verdict = Verdict::kUnreachable;
   int64_t unix_ms = 0;

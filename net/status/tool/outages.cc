@@ -131,11 +131,6 @@ class OutageFinder {
   const NodeReport& report(size_t i) const { return status_.nodes[i].report; }
   const std::string& name(size_t i) const { return status_.nodes[i].name; }
 
-  // What a silent node said last may no longer hold.
-  bool CannotSave(size_t i) const {
-    return node(i).cannot_save && status_.nodes[i].state <= NodeState::kCutOff;
-  }
-
   Step RepairDisks(std::span<const size_t> nodes) const {
     return {fmt::format(
         "Free or repair the disk of {}: a node that cannot save nodes.conf does not vote.",
@@ -450,7 +445,7 @@ class OutageFinder {
     const auto all_are = [&](NodeState state) {
       return std::ranges::all_of(away, [&](size_t i) { return status_.nodes[i].state == state; });
     };
-    if (std::ranges::all_of(away, [this](size_t i) { return CannotSave(i); }))
+    if (std::ranges::all_of(away, [this](size_t i) { return status_.CannotSave(i); }))
       return {RepairDisks(away)};
     if (all_are(NodeState::kCutOff))
       return {{fmt::format("Repair the network to {}, or wait after a start.", names)}};
@@ -513,7 +508,7 @@ class OutageFinder {
   // Returns what the tool and the cluster have seen of a primary that is away.
   std::string AbsenceOf(size_t primary) const {
     const NodeState state = status_.nodes[primary].state;
-    if (CannotSave(primary)) return "cannot save nodes.conf";
+    if (status_.CannotSave(primary)) return "cannot save nodes.conf";
     if (state == NodeState::kCutOff) return "is cut off from the other nodes";
     if (state == NodeState::kReplaced) return "has lost its address to a node with another id";
     return "does not answer" + InBrackets(report(primary).ShortError());
@@ -524,7 +519,7 @@ class OutageFinder {
     const std::string wait = report(best).Text("cluster_recovery_wait");
     if (!node(best).has_data)
       return {"no-copy", inference_ == nullptr ? "has no copy of its data" : "may have no copy"};
-    if (CannotSave(best)) return {"cannot-save", "cannot save nodes.conf"};
+    if (status_.CannotSave(best)) return {"cannot-save", "cannot save nodes.conf"};
     if (wait == "primary")
       return {"awaits-primary", "has restarted since, so that its files may be older"};
     if (wait == "data-too-old")
@@ -614,7 +609,7 @@ class OutageFinder {
     const std::vector<size_t> lost = status_.NodesWhere(
         [this](size_t i) { return !node(i).up && node(i).votes > 0 && !CannotSave(i); });
     const std::vector<size_t> unsaved =
-        status_.NodesWhere([this](size_t i) { return node(i).votes > 0 && CannotSave(i); });
+        status_.NodesWhere([this](size_t i) { return node(i).votes > 0 && status_.CannotSave(i); });
     std::vector<size_t> missing = lost;
     missing.insert(missing.end(), unsaved.begin(), unsaved.end());
     const cluster::Electorate& electorate = layout_.electorate;

@@ -305,10 +305,11 @@ std::string Summary(const ClusterStatus& status) {
                        serving == 1 ? "serves" : "does not serve");
   if (!status.unassigned.empty())
     text += fmt::format(", {} slots have no owner", status.unassigned.count());
+  // The cluster does not hear a node whose messages wait for its disk.
+  const std::vector<size_t> up = status.NodesWhere(
+      [&](size_t i) { return status.layout.nodes[i].up || status.CannotSave(i); });
   if (status.nodes.size() > 1)
-    text += fmt::format(", {} of {} nodes are up",
-                        std::ranges::count(status.layout.nodes, true, &LayoutNode::up),
-                        status.nodes.size());
+    text += fmt::format(", {} of {} nodes are up", up.size(), status.nodes.size());
   const auto fatal = std::ranges::find_if(
       status.losses, [](const Loss& loss) { return loss.is_fatal() && !loss.is_everything; });
   if (status.verdict == Verdict::kDown || !status.layout.is_cluster || fatal == status.losses.end())
