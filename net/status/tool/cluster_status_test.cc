@@ -101,6 +101,19 @@ class StatusOfReports : public ::testing::Test {
   Layout layout_;
 };
 
+TEST_F(StatusOfReports, AReleaseThatTheBusRefusesIsNamed) {
+  Create(3);
+  std::deque<NodeReport> reports = Reports();
+  for (NodeReport& report : reports) Say(report, "norn_version:0.6.0\r\n");
+  Say(reports[1], "norn_version:0.7.0\r\n");
+  EXPECT_THAT(Codes(reports), ElementsAre());
+  for (const std::string version : {"0.8.0", "0.10.1", "1.0.0"}) {
+    reports[3].fields["norn_version"] = version;
+    EXPECT_THAT(Codes(reports), ElementsAre("old-release")) << version;
+    EXPECT_THAT(StatusText(Of(reports)), Not(HasSubstr("It survives")));
+  }
+}
+
 TEST_F(StatusOfReports, AHostWithAWholeShardHasItsOnlyCopy) {
   Create(3);
   EXPECT_THAT(StatusText(Of(Reports())), HasSubstr("any one zone, or of any one node"));

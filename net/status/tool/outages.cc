@@ -607,7 +607,7 @@ class OutageFinder {
 
   Problem NoMajority() const {
     const std::vector<size_t> lost = status_.NodesWhere(
-        [this](size_t i) { return !node(i).up && node(i).votes > 0 && !CannotSave(i); });
+        [this](size_t i) { return !node(i).up && node(i).votes > 0 && !status_.CannotSave(i); });
     const std::vector<size_t> unsaved =
         status_.NodesWhere([this](size_t i) { return node(i).votes > 0 && status_.CannotSave(i); });
     std::vector<size_t> missing = lost;

@@ -185,6 +185,30 @@ std::string ErrorsOf(const ClusterStatus& status, const std::vector<size_t>& nod
   return each.empty() ? "" : " (" + (are_equal ? first : each) + ")";
 }
 
+// The bus refuses releases before 0.7.0. No node's view then holds for all, so the status promises no survival.
+void FindRefusedReleases(ClusterStatus& status) {
+  const auto version_of = [&](size_t i) { return status.nodes[i].report.Text("norn_version"); };
+  const auto is_refused = [&](size_t i) {
+    const std::string version = version_of(i);
+    return version.size() > 3 && version.starts_with("0.") && version[2] < '7' && version[3] == '.';
+  };
+  const auto refuses = [&](size_t i) {
+    return !version_of(i).empty() && !is_refused(i) && !version_of(i).starts_with("0.7.");
+  };
+  const std::vector<size_t> refused = status.NodesWhere(is_refused);
+  const std::vector<size_t> refusing = status.NodesWhere(refuses);
+  if (!status.layout.is_cluster || refused.empty() || refusing.empty()) return;
+  status.losses.clear();
+  const bool is_down = std::ranges::count(status.problems, Severity::kDown, &Problem::severity) > 0;
+  status.problems.insert(
+      status.problems.begin(),
+      {is_down ? Severity::kDown : Severity::kDegraded,
+       "old-release",
+       fmt::format("norn 0.6.0 or earlier runs on {}, and is refused by {}.",
+                   status.NamesOf(refused), status.NamesOf(refusing)),
+       {{"Upgrade all nodes to 0.7.0 first, or stop all and start them with this release."}}});
+}
+
 }  // namespace
 
 void FindWarnings(ClusterStatus& status) {
@@ -211,6 +235,7 @@ void FindWarnings(ClusterStatus& status) {
     if (!warning.advice.empty()) status.problems.back().steps = {{std::string(warning.advice)}};
   }
   CompareSettings(status);
+  FindRefusedReleases(status);
 }
 
 }  // namespace norn::net::status
