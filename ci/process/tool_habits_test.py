@@ -224,7 +224,13 @@ class Help(ToolCase):
         self.assertIn("HEALTHY", Path(page).read_text(encoding="utf-8"))
         self.assertTrue(list(Path(bundle).iterdir()))
         self.assertIn("--json takes no value", self.tool("--status", at, "--json=yes", code=2))
+        self.assertIn("--dry-run is no flag of --repair", self.tool("--repair", "dump.rdb", "--dry-run", code=1))
         self.assertIn("--owner needs a value", self.tool("--check", self.folder, "--owner", code=1))
+
+    def test_list_knows_a_backup_in_a_directory(self):
+        backup = self.new_directory()
+        self.tool("--backup", f"{HOST}:{self.start().port}", backup)
+        self.assertIn("is a backup, and no archive", self.tool("--list", backup, code=1))
 
     def test_a_missing_argument_gets_the_usage_of_the_help(self):
         for tool, code in (("--status", 2), ("--backup", 1), ("--restore", 1), ("--compare", 1), ("--check", 1), ("--list", 1), ("--forget", 1)):

@@ -11,6 +11,7 @@
 
 #include "engine/base/status.h"
 #include "engine/base/words.h"
+#include "net/backup/tool/manifest.h"
 #include "net/backup/tool/restore.h"
 #include "net/backup/tool/stored/archive_list.h"
 #include "net/backup/tool/stored/archive_restore.h"
@@ -126,6 +127,11 @@ class BackupTool {
   }
 
   absl::Status ListOrForget() {
+    const absl::Status is_backup =
+        absl::FailedPreconditionError(place_ + " is a backup, and no archive: use --check");
+    const std::string manifest = fmt::format("{}/{}", place_, net::backup::kManifestName);
+    if (!IsStoredSource(env_, place_) && env_.disk().Open(manifest, env::OpenMode::kRead).ok())
+      return is_backup;
     const absl::StatusOr<StoredSource> source = OpenStoredSource(node_, place_);
     if (!source.ok()) return source.status();
     if (source->kind == StoredSource::Kind::kArchive) {
@@ -136,7 +142,7 @@ class BackupTool {
                  : net::backup::ForgetInArchive(view, request_.moment.owner,
                                                 request_.restore.dry_run);
     }
-    return absl::FailedPreconditionError(place_ + " is a backup, and no archive: use --check");
+    return is_backup;
   }
 
   absl::Status BackUp() {

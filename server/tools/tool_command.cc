@@ -117,6 +117,9 @@ absl::Status CheckToolArg(const Tool& tool, std::string_view arg) {
   if (flag.starts_with("-a") && tool.addresses_max > 0) {
     return absl::InvalidArgumentError("-a needs a space before the password");
   }
+  const auto has_flag = [flag](const Tool& other) { return FindFlag(other, flag).has_value(); };
+  if (std::ranges::any_of(Tools(), has_flag))
+    return absl::InvalidArgumentError(fmt::format("{} is no flag of {}", flag, tool.name));
   return absl::OkStatus();
 }
 
