@@ -18,7 +18,7 @@ repeats. In a JSON table, `nodes[].role` is the member `role` of each element of
 The tools of `norn-server` do one job and exit. After its own arguments, a tool takes a configuration file (`CONFIG`) and [options](options.md),
 which give it passwords, certificates and the settings for S3. A file keeps a password out of the process list.
 
-`norn-server --status --help` explains the flags of that tool, and the other tools have `--help` too.
+`norn-server --status --help` explains the flags of that tool, and the other tools have `--help` too. A flag's value is the next word, or follows `=`.
 
 `--status`, `--backup`, `--restore` and `--compare` connect to servers. Their `ADDRESS` is `HOST:PORT`, `unix:///PATH`, or a URL such as
 `redis://USER:PASSWORD@HOST:PORT` with the scheme `redis`, `valkey`, `rediss` or `valkeys`. See [Logins of the tools](access.md#logins-of-the-tools).
