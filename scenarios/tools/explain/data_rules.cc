@@ -160,7 +160,15 @@ Found InSyncSet(const Scene& s) {
 
 // The old primary kept its writes, in memory or in a log that it synced before each reply, and had no more than the winner.
 Found NothingDiscarded(const Scene& s) {
-  const Event* const next = OfOldPrimary(s, {Kind::kEndsWrites, Kind::kResumes, Kind::kCopiesAll});
+  const Event* next = OfOldPrimary(s, {Kind::kEndsWrites, Kind::kResumes, Kind::kCopiesAll});
+  // A full sync can begin before the node has logged where its writes end.
+  if (next != nullptr && next->kind == Kind::kCopiesAll) {
+    const Event* const after = s.First(next->at_ns, kNever, [next](const Event& event) {
+      return event.node == next->node &&
+             event.Is({Kind::kEndsWrites, Kind::kBeginsTerm, Kind::kStarted});
+    });
+    if (after != nullptr && after->kind == Kind::kEndsWrites) next = after;
+  }
   const Event* const before = TermBefore(s);
   if (next == nullptr || next->kind == Kind::kCopiesAll ||
       (before != nullptr ? before->amount > TermOf(s)->amount : s.one.guessed) ||
