@@ -124,8 +124,7 @@ TEST_F(Serve, ClientsOfASilentMachineAreResetOnceItIsBack) {
   cluster_.AdvanceTo(cluster_.now() + Duration::Seconds(10));
   EXPECT_EQ(waiting->far(), Tunnel::Far::kOpen);
   EXPECT_EQ(Say("restart 7000\r\n"), "+OK\r\n");
-  // TCP's next retransmission comes at most as long after as the silence has lasted.
-  cluster_.AdvanceTo(cluster_.now() + Duration::Seconds(10));
+  cluster_.AdvanceTo(cluster_.now() + Duration::Seconds(2));
   EXPECT_EQ(waiting->far(), Tunnel::Far::kReset);
 }
 

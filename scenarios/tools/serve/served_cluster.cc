@@ -45,6 +45,8 @@ Scenario ServedByDefault() {
   scenario.cluster.node_timeout_ns = {500'000'000, 500'000'000};
   scenario.network.latency_ns = {5'000, 5'000};
   scenario.network.jitter_ns = {5'000, 5'000};
+  // The faults of a user's test last exactly as long as the test asks.
+  scenario.network.backoff = false;
   // A node that comes back with its data need not wait for a replica to lead in its place.
   scenario.node.options = {{"repl-diskless-sync-delay", {"0"}},
                            {"repl-ping-replica-period", {"1"}},
