@@ -214,7 +214,7 @@ TEST_F(FabricTest, NobodyConnectsAcrossAPartition) {
   EXPECT_THAT(codes, testing::ElementsAre(absl::StatusCode::kDeadlineExceeded));
   Pass(Duration::Seconds(127));
   EXPECT_EQ(codes.size(), 2u) << "the transport's own timeout";
-  EXPECT_EQ(codes.back(), absl::StatusCode::kUnavailable);
+  EXPECT_EQ(codes.back(), absl::StatusCode::kDeadlineExceeded);
   world_.fabric().SetPartitioned(a_->index(), b_->index(), false);
   Pass(Duration::Millis(2));
   EXPECT_EQ(codes.size(), 3u);

@@ -18,6 +18,7 @@ namespace norn::sim {
 // Fabric options without moods, for tests that name exact sizes and times.
 inline FabricOptions PlainFabric() {
   FabricOptions options;
+  options.backoff = false;
   options.partial_read_one_in = 0;
   options.partial_write_one_in = 0;
   options.link = LinkOptions{.latency = Duration::Micros(100), .jitter = Duration{0}};

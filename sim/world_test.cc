@@ -168,8 +168,8 @@ TEST(Determinism, WatchingChangesNothing) {
 
 TEST(Determinism, TheHashIsTheSameInEveryBuild) {
   // Recorded once; a change of the simulator's draws or records changes it, a compiler must not.
-  EXPECT_EQ(Play(1).hash, 11498067594013295405ULL);
-  EXPECT_EQ(Play(1, SchedulePolicy::kPct).hash, 13096262195035752605ULL);
+  EXPECT_EQ(Play(1).hash, 16439327459607426498ULL);
+  EXPECT_EQ(Play(1, SchedulePolicy::kPct).hash, 4361184620999734306ULL);
 }
 
 // ---- the world's own calls ----

@@ -99,7 +99,7 @@ class Elastic(ClusterCase):
         witness = self.node(flags={**flags_of(2), **sync, "cluster-witness": "yes"})
         barred = self.node(flags={**flags_of(3), **sync, "sync-eligible": "no"})
         self.assertEqual(first.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383), "OK")
-        for count, node in enumerate((leaver, witness, barred), 2):
+        for count, node in ((2, leaver), (2, witness), (3, barred)):  # `nodes` leaves out such a witness
             self.assertEqual(node.ask("CLUSTER", "MEET", HOST, first.port), "OK")
             await_status(first, nodes=str(count), replicas_missing="0", state="waiting" if node is leaver else "steady")
         wait_for(lambda: first.ask("CLUSTER", "ELASTIC", "DRAIN", "shop-1") == "OK", "all nodes take the order")

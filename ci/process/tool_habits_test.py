@@ -221,7 +221,7 @@ class Help(ToolCase):
     def test_every_flag_takes_its_value_after_an_equals_sign_too(self):
         at, page, bundle = f"{HOST}:{self.start().port}", self.path("status.html"), self.new_directory()
         self.tool("--status", f"--html={page}", at, f"--bundle={bundle}")
-        self.assertIn("HEALTHY", Path(page).read_text(encoding="utf-8"))
+        self.assertIn(f"<title>healthy: {at}", Path(page).read_text(encoding="utf-8"))
         self.assertTrue(list(Path(bundle).iterdir()))
         self.assertIn("--json takes no value", self.tool("--status", at, "--json=yes", code=2))
         self.assertIn("--dry-run is no flag of --repair", self.tool("--repair", "dump.rdb", "--dry-run", code=1))

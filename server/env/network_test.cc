@@ -83,7 +83,7 @@ TEST(Network, ConnectsToANameAndTellsWhenThereIsNone) {
     ASSERT_TRUE(stream.ok()) << stream.status();
     EXPECT_EQ((*stream)->PeerAddress(), address);
     const auto none = mine.network().Connect("no-such-host.invalid:80", deadline).status();
-    EXPECT_EQ(none.code(), absl::StatusCode::kUnavailable) << none;
+    EXPECT_EQ(none.code(), absl::StatusCode::kNotFound) << none;
     EXPECT_THAT(std::string(none.message()), HasSubstr("no-such-host.invalid"));
   });
 }

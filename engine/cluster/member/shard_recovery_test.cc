@@ -182,12 +182,12 @@ TEST_F(RecoveryRules, AReplicaThatLacksWritesWaitsForAPrimaryThatLoads) {
 
 class NodeThatDiesInItsLoad : public RecoveryRules {
  protected:
-  // The node is started again at once, so that no connection to it is refused twice. After a load it dies before it can lead.
-  bool LeadsDuringRestarts(int leader, int dying, StreamOffset offset, bool loading = true) {
+  // The node is started again at once, so that no connection to it is refused twice.
+  bool LeadsDuringRestarts(int leader, int dying, StreamOffset offset) {
     for (int start = 0; start < 12; ++start) {
-      if (Leads(leader, loading ? 600 : 300)) return true;
+      if (Leads(leader, 600)) return true;
       room_.Stop(dying);
-      StartAt(dying, offset, loading);
+      StartAt(dying, offset, /*loading=*/true);
     }
     return false;
   }
@@ -247,10 +247,13 @@ TEST_F(NodeThatDiesInItsLoad, IsAlsoOneThatDiesRightAfterEachLoad) {
   StopShard();
   StartAt(4, 100);
   StartAt(1, 50);
-  bool leads = false;
-  for (int round = 0; round < 4 && !leads; ++round)
-    leads = LeadsDuringRestarts(1, 4, 100, /*loading=*/false);
-  EXPECT_TRUE(leads);
+  // Each process dies when it has reported its data, and before it can win an election.
+  for (int start = 0; start < 300 && !Leads(1, 100); ++start) {
+    ASSERT_FALSE(room_.Of(4).view().self().is_primary()) << start;
+    room_.Stop(4);
+    StartAt(4, 100);
+  }
+  EXPECT_TRUE(room_.CanWrite(1));
 }
 
 // Neither 1 nor 4 has save points or an AOF. The long wait is 10 s.

@@ -133,7 +133,7 @@ TEST(DrawScenario, AThirdOfTheSeedsAreExactRunsWithTheDefaultNodeTimeout) {
 TEST(DrawScenario, MixedReleasesGetTheChecksOfRecoveryAndAllFaults) {
   std::set<Act> acts;
   bool has_endless_fault = false;
-  for (uint64_t seed = 8; seed <= 8000; seed += 8) {
+  for (uint64_t seed = 8; seed <= 32000; seed += 8) {
     if (!MixesReleases(seed)) continue;
     const Scenario scenario = DrawScenario(seed);
     for (const char* check : {"position_true", "best_recovers", "last_copy_kept", "shard_recovers"})
