@@ -17,6 +17,8 @@ bool CloneGuard::Admits(Link& link, Peer& peer, Instant now) {
   const Instant asked_at = peer.facts->ping_sent.value_or(now);
   if (link.boot == 0 || !MayStillRun(peer, asked_at, now)) {
     ForgetProcess(peer, now);
+    // A probe asks one process. Its successor would answer it, and be refused on its own held links.
+    if (auto probe = probes_.extract(peer.node->id)) DropHeldLinks(probe.mapped(), now);
     peer.boot = link.boot;
     return true;
   }
@@ -40,9 +42,13 @@ void CloneGuard::Step(Instant now) {
     }
     NORN_COVER("newcomer_admitted");
     if (peer != nullptr) ForgetProcess(*peer, now);
-    // The newcomer connects again, and repeats what was not read.
-    for (const LinkId link : probe.held) peers_.Drop(link, now);
+    DropHeldLinks(probe, now);
   }
+}
+
+// The newcomer connects again, and repeats what was not read.
+void CloneGuard::DropHeldLinks(const Probe& probe, Instant now) {
+  for (const LinkId link : probe.held) peers_.Drop(link, now);
 }
 
 void CloneGuard::OnProbe(LinkId link, const NodeId& from, const ProcessProbe& probe, Instant now) {

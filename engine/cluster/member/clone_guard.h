@@ -56,6 +56,7 @@ class CloneGuard {
   bool MayStillRun(const Peer& peer, Instant asked_at, Instant now) const;
   void Ask(const Peer& peer, const Probe& probe);
   void ForgetProcess(Peer& peer, Instant now);
+  void DropHeldLinks(const Probe& probe, Instant now);
   void Refuse(const NodeId& id, const Probe& probe, Instant now);
 
   MemberContext& context_;
