@@ -103,7 +103,9 @@ def wrong_definitions(ask: Ask, release: str, tags: Iterable[str]) -> list[str]:
         wrong.append(f"FCALL: {reply!r}")
     if is_since(release, "0.3.0"):
         keys = sorted(f"doc:{tag}7".encode() for tag in tags)
-        for query in (["word7"], ["@n:[7 7]"], [f"*=>[KNN {len(keys)} @v $q EF_RUNTIME 200]", "PARAMS", 2, "q", _vector(7)]):
+        nearest = [f"*=>[KNN {len(keys)} @v $q EF_RUNTIME 200]", "PARAMS", 2, "q", _vector(7)]
+        queries: list[list[object]] = [["word7"], ["@n:[7 7]"], nearest]
+        for query in queries:
             reply = ask("FT.SEARCH", "idx", *query, "NOCONTENT", "DIALECT", 2)
             if not isinstance(reply, list) or sorted(reply[1:]) != keys:
                 wrong.append(f"FT.SEARCH {query[0]}: {reply!r}")
