@@ -228,7 +228,7 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
     {.name = "keyspace", .concurrent = RunKeyspaceClient, .final_check = CheckKeyspace, .weight = 16, .settings = "cluster-databases=8"},
     {.name = "commits", .concurrent = WatchCommits, .needs = kSynchronous, .weight = 8, .settings = "cluster-databases=|8"},
     {.name = "documents", .concurrent = WatchDocuments, .needs = kRichRun, .weight = 2},
-    {.name = "jobs", .concurrent = WatchJobs, .needs = kRichRun, .weight = 2},
+    {.name = "jobs", .concurrent = WatchJobs, .needs = kRichRun | kOwnEngine, .weight = 2},
     {.name = "status", .concurrent = WatchStatus, .needs = kCluster | kFixedNodes | kPlaintext, .weight = 3, .settings = "metrics-port=9121"},
     {.name = "backups", .concurrent = WatchBackups, .final_check = CheckFinalBackup, .needs = kRichRun | kCluster | kPlaintext, .weight = 2},
     {.name = "prometheus", .concurrent = WatchPrometheus, .needs = kRichRun | kOwnEngine | kFixedNodes | kPlaintext, .weight = 2, .settings = "metrics-port=9121"},

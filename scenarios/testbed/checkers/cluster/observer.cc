@@ -259,6 +259,7 @@ void Observer::SeeSuspicions(NodeNumber by) {
   const ServerHost& host = seen_.host(by);
   const bool is_up = host.server() != nullptr && host.node()->state() != sim::NodeState::kDown;
   const NodeView* const view = is_up ? host.server()->view() : nullptr;
+  if (is_up && view == nullptr && host.release() != kThisRelease) fail_by_quorum_.SeeHidden(by);
   if (view == nullptr) return;
   fail_by_quorum_.See(by, *view);
   verdicts_told_.See(*view);

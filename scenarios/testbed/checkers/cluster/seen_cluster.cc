@@ -24,7 +24,8 @@ std::optional<Sighting> SeenCluster::Refresh(NodeNumber node) {
   if (view == nullptr) return std::nullopt;
   SeenNode& seen = nodes_[node];
   Life& life = lives_[node];
-  while (!life.unsaved.empty() && life.unsaved.front().first <= view->saved_version()) {
+  const uint64_t saved = SavedVersion(node, *view);
+  while (!life.unsaved.empty() && life.unsaved.front().first <= saved) {
     life.unsaved.erase(life.unsaved.begin());
   }
   const bool same = seen.view == view && life.file_version == view->file_version() &&
@@ -36,7 +37,7 @@ std::optional<Sighting> SeenCluster::Refresh(NodeNumber node) {
     seen.born_offset = hosts_[node]->data().offset;
     seen.cluster_name = hosts_[node]->Option("cluster-name");
   }
-  if (life.file_version != view->file_version() && view->file_version() > view->saved_version()) {
+  if (life.file_version != view->file_version() && view->file_version() > saved) {
     life.unsaved.emplace_back(view->file_version(), now_ns());
   }
   seen.view = view;
@@ -232,6 +233,11 @@ bool SeenCluster::WasCorrupted(NodeNumber from, NodeNumber to) const {
   const sim::LinkCounters& counters =
       world_.fabric().CountersOf(hosts_[from]->node()->index(), hosts_[to]->node()->index());
   return counters.corrupted > 0;
+}
+
+uint64_t SeenCluster::SavedVersion(NodeNumber node, const NodeView& view) const {
+  const bool is_hidden = hosts_[node]->release() != kThisRelease;
+  return is_hidden && hosts_[node]->disk().counters().slowed > 0 ? 0 : view.saved_version();
 }
 
 bool SeenCluster::MayForget(const Sighting& sighting, int64_t since_ns) const {

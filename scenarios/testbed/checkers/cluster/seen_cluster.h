@@ -107,6 +107,8 @@ class SeenCluster {
   bool WasCorrupted(NodeNumber from, NodeNumber to) const;
   // Tells whether the node has just started, and may have died before it saved or told what it came to at `since_ns`.
   bool MayForget(const Sighting& sighting, int64_t since_ns) const;
+  // Returns the latest file version that is known to be on disk. Another release's engine does not tell, so on a slowed disk none is.
+  uint64_t SavedVersion(NodeNumber node, const NodeView& view) const;
 
   // Counts a failure, with the node's name and the time.
   void Fail(CheckTally& tally, NodeNumber node, std::string_view what) const;

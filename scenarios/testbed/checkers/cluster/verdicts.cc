@@ -28,6 +28,12 @@ void FailByQuorum::See(NodeNumber by, const NodeView& view) {
   if (!book_.HasTable(by, view.electorate().table)) NoteVoters(by, view);
 }
 
+void FailByQuorum::SeeHidden(NodeNumber by) {
+  for (NodeNumber other = 0; other < seen_.size(); ++other) {
+    if (!seen_.Runs(other)) book_.Suspects(by, seen_[other].id, seen_.now_ns());
+  }
+}
+
 void FailByQuorum::NoteVoters(NodeNumber by, const NodeView& view) {
   SuspicionBook::Voters voters{.electorate = view.electorate(), .votes = {}};
   for (const auto& [id, node] : view.nodes()) {
@@ -92,7 +98,7 @@ std::set<cluster::NodeId> VerdictsTold::ListenersOf(NodeNumber by) const {
   std::set<cluster::NodeId> listeners;
   if (seen_.view(by) == nullptr) return listeners;
   // Its messages wait behind a save of nodes.conf (A1 of member.h), and its log line does not.
-  const bool saves = seen_.view(by)->saved_version() < seen_.view(by)->file_version();
+  const bool saves = seen_.SavedVersion(by, *seen_.view(by)) < seen_.view(by)->file_version();
   const auto& disk = seen_.host(by).disk().counters();
   if (saves && disk.slowed + disk.failed_syncs + disk.full > 0) return listeners;
   for (const cluster::NodeId& id : seen_.view(by)->LinkedTo()) {

@@ -100,10 +100,14 @@ Answer TagClient::Try(size_t tag, Commands commands, int64_t database) {
   // Several timeouts in a row at a host that is down would look like an outage of the shard.
   const bool is_silent = !answer.answered() && site_.Now() - began > kTagClientPause &&
                          !site_.host(answer.node).serving();
-  if (is_silent && router_.map().Find(route)->primary == attempt.node)
-    router_.Prefer(route, site_.AddressOf(PresentNodeAfter(site_, answer.node)));
+  if (is_silent) silent_ = answer.node;
+  if (silent_ && site_.host(*silent_).serving()) silent_.reset();
   const std::string_view code = ErrorCode(answer.error());
-  if (code == "MOVED" || code == "REDIRECT") {
+  const bool is_redirected = code == "MOVED" || code == "REDIRECT";
+  if (silent_ && !is_redirected &&
+      NodeAtAddress(site_, router_.map().Find(route)->primary) == silent_)
+    router_.Prefer(route, site_.AddressOf(PresentNodeAfter(site_, *silent_)));
+  if (is_redirected) {
     site_.Sleep(kTagClientPause / 5);
   } else if (!answer.answered() || (code != "ASK" && IsRefusalCode(code))) {
     site_.Sleep(kTagClientPause);

@@ -55,6 +55,7 @@ class TagClient {
   Site& site_;
   Router router_;
   std::map<size_t, uint64_t> moves_seen_;  // by tag: Site::moves_of at the last attempt
+  std::optional<size_t> silent_;           // a node that is down, and has let an attempt time out
 };
 
 // Takes "ip" or "ip:port".
