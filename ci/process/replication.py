@@ -1,6 +1,7 @@
 """Servers that follow each other, for tests: pairs of them, links between them that can be cut, and whether they hold the same."""
 
 import os
+import re
 import random
 import threading
 
@@ -30,7 +31,7 @@ def linked(replica):
 class ReplicationCase(FolderCase):
     def setUp(self):
         super().setUp()
-        self.count = 0
+        self.count, self.served = 0, {}
 
     def serve(self, flags=None, path=NORN, name=None, **how):
         """A server with a folder of its own; `name`: that of an earlier one."""
@@ -38,7 +39,9 @@ class ReplicationCase(FolderCase):
         folder = self.path(name or f"server-{self.count}")
         os.makedirs(folder, exist_ok=True)
         flags = {"repl-diskless-sync-delay": "0", "save": "", **(flags or {})}
-        return self.start(flags, folder=folder, path=path, **how)
+        server = self.start(flags, folder=folder, path=path, **how)
+        self.served[server.port] = server
+        return server
 
     def link(self, server):
         link = Link(server.port)
@@ -48,6 +51,9 @@ class ReplicationCase(FolderCase):
     def attach(self, replica, port):
         self.assertEqual(replica.ask("REPLICAOF", HOST, port), "OK")
         wait_for(lambda: linked(replica), "the replica's link is up")
+        # The primary sends its stream only after the first acknowledgement.
+        if primary := self.served.get(port):
+            wait_for(lambda: re.search("state=online|NOAUTH", str(primary.ask("INFO", "replication"))), "the primary sends its stream")
 
     def pair(self, flags=None, primary=NORN, replica=NORN, through=False):
         """A primary and its replica, linked; with `through`, also the link between them."""
