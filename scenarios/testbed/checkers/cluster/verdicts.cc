@@ -30,7 +30,8 @@ void FailByQuorum::See(NodeNumber by, const NodeView& view) {
 
 void FailByQuorum::SeeHidden(NodeNumber by) {
   for (NodeNumber other = 0; other < seen_.size(); ++other) {
-    if (!seen_.Runs(other)) book_.Suspects(by, seen_[other].id, seen_.now_ns());
+    if (!seen_.Runs(other) || !seen_.Reaches(by, other, Duration::Nanos(kLateNs)))
+      book_.Suspects(by, seen_[other].id, seen_.now_ns());
   }
 }
 

@@ -24,7 +24,7 @@ class FailByQuorum {
   // Notes which nodes reach each other now.
   void SeeLinks();
   // The verdict is judged later, when the suspicions of all nodes are noted.
-  // Another release's engine shows no view while it loads, so it may suspect any node that does not run.
+  // Another release's engine shows no view while it loads, so it may suspect any node that it does not reach.
   void SeeHidden(NodeNumber by);
   void Declared(NodeNumber by, const cluster::NodeId& of) { pending_.emplace_back(by, of); }
   // When a partition heals, a suspicion may begin, be told and end between two looks.
