@@ -172,9 +172,7 @@ sim::WorldOptions DrawWorld(const Scenario& scenario, uint64_t seed) {
   const int64_t jitter_ns = scenario.network.jitter_ns.Draw(prng);
   world.fabric.link.latency = Duration::Nanos(latency_ns);
   world.fabric.link.jitter = Duration::Nanos(jitter_ns);
-  // A workload that tolerates no cut blocks a link to hold messages back, and expects them as soon as it opens the link.
-  world.fabric.backoff =
-      scenario.network.backoff && ToleratesFault(scenario, FaultKind::kPartition);
+  world.fabric.backoff = HasBackoff(scenario);
   return world;
 }
 

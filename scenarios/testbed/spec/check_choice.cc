@@ -98,6 +98,11 @@ std::string ScopeText(Scope kinds) {
   return text;
 }
 
+bool HasBackoff(const Scenario& scenario) {
+  return scenario.network.backoff && (ToleratesFault(scenario, FaultKind::kPartition) ||
+                                      FindExclusiveWorkload(scenario.drill.kind)->needs_backoff);
+}
+
 bool ToleratesFault(const Scenario& scenario, FaultKind kind) {
   return !scenario.drill.enabled() || HasSteps(scenario) ||
          HasKind(FindExclusiveWorkload(scenario.drill.kind)->tolerates, kind);

@@ -14,6 +14,8 @@ inline bool HasSteps(const Scenario& scenario) { return (ScopeOf(scenario) & sco
 // For messages: "clusters without steps, fixed drills".
 std::string ScopeText(Scope kinds);
 
+// A workload that tolerates no cut blocks a link to hold messages back, and expects them as soon as it opens the link.
+bool HasBackoff(const Scenario& scenario);
 // Only an exclusive workload can be intolerant.
 bool ToleratesFault(const Scenario& scenario, FaultKind kind);
 // Returns a kind of fault that the scenario has and the set has not, or null.

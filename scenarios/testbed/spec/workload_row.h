@@ -57,6 +57,8 @@ struct WorkloadRow {
   std::string_view examines = {};
   // With `clients.varied` the links of this exclusive workload draw their state too, since it checks nothing that depends on that.
   bool varies_links = false;
+  // It tolerates no drawn cut, but its own cuts are about TCP's backoff.
+  bool needs_backoff = false;
 
   // How often `explore` draws it among the rows of its form; 0: never.
   int weight = 0;

@@ -168,7 +168,7 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "node.threads=1 appendonly=yes target-sync-replicas=0|1 cluster.node_timeout=500ms..2s"},
     {.name = "survival", .exclusive = Survival, .needs = kCluster, .shards_min = 1, .tolerates = kNoFaults, .examines = "replies_true", .varies_links = true, .weight = 4,
      .settings = "drill.rounds=2 node.threads=1 appendonly=yes appendfsync=always target-sync-replicas=0|0|1|-1 cluster-require-full-coverage=yes|no cluster.shards=1..4 cluster.replicas=0|1|1|2|2 cluster.node_timeout=1s..2s"},
-    {.name = "dead_links", .exclusive = DeadLinks, .needs = kCluster | kOwnEngine | kPlaintext, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "replies_true options_hold", .weight = 3,
+    {.name = "dead_links", .exclusive = DeadLinks, .needs = kCluster | kOwnEngine | kPlaintext, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "replies_true options_hold", .needs_backoff = true, .weight = 3,
      .settings = "node.threads=1..3 appendonly=yes endpoint-port=6380 endpoint-timeout=35000 target-sync-replicas=0|1 cluster-secret=|a-secret-of-the-scenario cluster.shards=1 cluster.replicas=2 cluster.node_timeout=2s"},
     {.name = "full_voter", .exclusive = FullVoter, .needs = kCluster | kOwnEngine | kPlaintext, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "replies_true options_hold", .weight = 3,
      .settings = "node.threads=1..2 appendonly=no cluster.shards=1 cluster.replicas=2 cluster.node_timeout=1s..2s"},
