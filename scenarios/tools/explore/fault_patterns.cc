@@ -41,12 +41,9 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     {12, "NOW lag ALL P REPLACED, LATER block P ALL REPLACED, NOW cut P R REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
     {20, "NOW cut R OTHERS REPLACED, SOON send R CLUSTER FAILOVER, SOON cut P R REMOVED"},
     {6, "NOW suspend P NOTICED|REPLACED"},
-    // A firewall refuses connections to a primary that lives: both ways, one way, and behind a proxy.
-    {15, "NOW firewall P ALL REPLACED reset reset"},
-    {15, "NOW firewall ALL P REPLACED reset drop"},
-    {6, "NOW firewall ALL P REPLACED reset|reject drop|reject|pass"},
-    {10, "NOW firewall ALL P REPLACED close drop|close"},
-    {6, "NOW firewall P ALL REPLACED unreachable|reset|reject|drop unreachable|reset|drop|pass"},
+    // A firewall stands before a primary that lives.
+    {6, "NOW firewall ALL P REPLACED reset|reject|close drop|reject|pass"},
+    {12, "NOW firewall P ALL REPLACED unreachable|reset|reject|drop unreachable|reset|drop|pass"},
     // Only one node of each pair can connect.
     {3, "NOW firewall ALL P LONG drop|reject|reset pass bus"},
     {3, "NOW firewall P ALL LONG drop|reject|unreachable pass bus"},
@@ -123,6 +120,13 @@ constexpr auto kForcedRecoveryPatterns = std::to_array<FaultPattern>({
     {2, "NOW kill|power LOST REMOVED, AFTER force-recovery BRIEF, BACK kill|power|term LOST BRIEF|NOTICED"},
 });
 
+// A firewall refuses connections to a primary that lives: both ways, one way, and behind a proxy.
+constexpr auto kFirewallPatterns = std::to_array<FaultPattern>({
+    {3, "NOW firewall P ALL REPLACED reset reset"},
+    {3, "NOW firewall ALL P REPLACED reset drop"},
+    {2, "NOW firewall ALL P REPLACED close drop|close"},
+});
+
 constexpr auto kCachePatterns = std::to_array<FaultPattern>({
     {4, "NOW kill|power P forever, NOW kill|power|wipe SHARD BRIEF"},
     {3, "NOW kill|power P LONGER, NOW kill|power ALL BRIEF|NOTICED"},
@@ -144,6 +148,8 @@ std::span<const FaultPattern> PatternsOf(PatternGroup group) {
       return kForcedRecoveryPatterns;
     case PatternGroup::kCache:
       return kCachePatterns;
+    case PatternGroup::kFirewall:
+      return kFirewallPatterns;
     case PatternGroup::kFailover:
     case PatternGroup::kBlind:
       break;
@@ -291,6 +297,8 @@ class PatternDrawer {
 PatternGroup PatternGroupOf(uint64_t seed) {
   if (seed % 16 == 4 || seed % 16 == 13) return PatternGroup::kBlind;
   switch (seed % 32) {
+    case 6:
+      return PatternGroup::kFirewall;
     case 14:
       return PatternGroup::kCrashLoop;
     case 22:

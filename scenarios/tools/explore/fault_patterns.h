@@ -14,6 +14,7 @@ enum class PatternGroup : uint8_t {
   kCrashLoop,       // a node dies in every load. Needs files
   kForcedRecovery,  // the lost nodes return after TAKEOVER and FORGET
   kCache,           // only empty members answer. Needs asynchronous replication
+  kFirewall,        // a primary that lives seems dead. Needs a lease that outlasts an election
   kBlind,           // no pattern, but a sequence of blind_draw.h. Needs one shard of three nodes
 };
 

@@ -244,8 +244,9 @@ class ScenarioDrawer {
     if (blind) replicas = 2;
     scenario_.cluster.shards = One(shards);
     scenario_.cluster.replicas = One(replicas);
-    scenario_.cluster.node_timeout_ns =
-        One(Duration::Millis(Pick(std::array{500, 500, 700, 1500})).ns);
+    const int timeout_ms =
+        group_ == PatternGroup::kFirewall ? 2000 : Pick(std::array{500, 500, 700, 1500});
+    scenario_.cluster.node_timeout_ns = One(Duration::Millis(timeout_ms).ns);
     layout_ = {static_cast<size_t>(shards), static_cast<size_t>(replicas)};
     nodes_ = layout_.nodes();
   }
