@@ -259,12 +259,14 @@ void MemoryWatcher::SetDataLimit(uint64_t bytes) {
 void MemoryWatcher::JudgeRelief(uint64_t process_bytes) {
   const Instant now = Now();
   const MemoryPressure before = std::exchange(pressure_, state_.budget.pressure);
-  if (pressure_ > before || pressure_ == MemoryPressure::kNone ||
+  if (pressure_ > peak_ || pressure_ == MemoryPressure::kNone ||
       process_bytes + kReliefBytesMin <= lowest_bytes_) {
     lowest_bytes_ = process_bytes;
     progress_at_ = now;
   }
   const bool gives_up = now - progress_at_ >= kReliefPatience;
+  // W4: a process that hovers around max_bytes frees nothing, so only its first rise starts a new wait.
+  peak_ = gives_up || pressure_ == MemoryPressure::kNone ? pressure_ : std::max(peak_, pressure_);
   const bool refuses = gives_up && pressure_ == MemoryPressure::kMax;
   const bool high_changed = SetBudgetFlag(state_, BudgetFlag::kNoReliefAtHigh, gives_up);
   const bool max_changed = SetBudgetFlag(state_, BudgetFlag::kNoReliefAtMax, refuses);

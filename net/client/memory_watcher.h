@@ -69,6 +69,7 @@ class MemoryWatcher {
 
   // ---- state for W4 ----
   MemoryPressure pressure_ = MemoryPressure::kNone;
+  MemoryPressure peak_ = MemoryPressure::kNone;  // since producers last went on
   uint64_t lowest_bytes_ = 0;
   Instant progress_at_ = Instant::Past();
 };
