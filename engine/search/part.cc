@@ -259,7 +259,6 @@ bool MergeAggregated(const AggregateRequest& request, const std::vector<std::str
     pace.Give(BytesOf(next_row));
     if (!pipeline.PushFrom(next, std::move(next_row.row))) break;
   }
-  // A node of 0.3.0 sends no total.
   if (next < done.size() && done[next].counts && found->total > found->rows.size()) {
     pipeline.CountLeftOut(next, found->total - found->rows.size());
   }

@@ -200,9 +200,6 @@ bool Pipeline::MergeGroups(size_t at, std::string_view bytes) {
   while (!in.done() && Fits(groups.size()) && pace_.Step(kStepsPerStage + stage.reducers.size())) {
     Value key = in.TakeValue();
     if (key.list.size() != stage.keys.size()) return false;
-    // A node of 0.3.0 does not fold.
-    for (size_t i = 0; i < key.list.size(); ++i)
-      key.list[i] = GroupKeyOf(stage.keys[i], key.list[i]);
     ChangeGroup(at, std::move(key), [&](Reduction& reduction, const Reducer& reducer) {
       reduction.Merge(reducer, in);
     });
