@@ -121,12 +121,13 @@ class Handover(StopCase):
         self.assertEqual(primary.info("replication")["sync_set"], members)
 
     def test_a_replica_outside_the_set_joins_it_and_takes_over(self):
-        primary, replica, _ = self.shard({**SYNC, "appendonly": "yes", "appendfsync": "always"}, witness=True)
+        primary, replica, witness = self.shard({**SYNC, "appendonly": "yes", "appendfsync": "always"}, witness=True)
         primary.ask("MSET", *[word for n in range(1000) for word in (f"{{a}}{n}", "v")])
         self.terminate(replica)
         wait_for(lambda: primary.info("replication")["sync_set"] == me(primary).id, "the replica has left the set")
         replica = self.again(replica, {**self.flags, "rdb-key-save-delay": "2000"})
         wait_for(lambda: linked(replica), "the replica is back")
+        self.await_membership([primary, replica, witness])
         self.terminate(primary)
         self.assert_serves(replica)
 
