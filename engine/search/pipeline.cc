@@ -44,7 +44,7 @@ size_t BytesOf(const NamedValues& values) {
 }
 
 size_t BytesOf(const Row& row) {
-  size_t bytes = sizeof(row.values) + BytesOf(row.others);
+  size_t bytes = sizeof(decltype(row.values)) + BytesOf(row.others);
   for (const Value& value : row.values) bytes += value.UsedBytes();
   return bytes;
 }
