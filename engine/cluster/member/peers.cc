@@ -119,9 +119,11 @@ void Peers::ConnectSoon(Peer& peer, Instant now) {
 void Peers::OnLinkUp(Peer& peer, LinkId link, Instant now) {
   peer.connecting = false;
   peer.own = link;
-  peer.fallback.reset();
   unlinked_.erase(peer.node->id);
-  OnNewLink(peer, now);
+  if (!std::exchange(peer.fallback, std::nullopt)) return OnNewLink(peer, now);
+  // The node has been reachable all along, so it must not count as silent until it answers on this link.
+  peer.introduced = false;
+  peer.told_claim = 0;
 }
 
 void Peers::OnConnectFailed(Peer& peer, Instant now) {
