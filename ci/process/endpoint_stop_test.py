@@ -123,9 +123,11 @@ class OwnerStops(StopCase):
         self.form([owner], others=[proxy])
         popper, waiter = self.forward(proxy, ("BRPOP", "jobs", 0)), self.forward(proxy, ("BRPOP", "later", 0))
         await_blocked(owner, 2)
-        self.freeze(proxy)
         job = b"x" * 30_000_000  # more than the link's buffers hold
-        owner.ask("RPUSH", "jobs", job)
+        # The upload comes first, because an owner returns the blocked pops of an endpoint that has been silent for 2 s.
+        owner.ask("RPUSH", "{jobs}staged", job)
+        self.freeze(proxy)
+        self.assertEqual(owner.ask("RENAME", "{jobs}staged", "jobs"), "OK")
         owner.process.terminate()
         self.await_drain(owner)
         proxy.process.send_signal(signal.SIGCONT)
