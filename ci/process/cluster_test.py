@@ -259,7 +259,8 @@ class Failover(ClusterCase):
                 try:
                     db.set(f"k{i}", i + 1000)
                     done.add(i)
-                except (redis.exceptions.RedisError, redis.exceptions.RedisClusterException):
+                # redis-py 4.3 raises TypeError when it asks a node for the slots to which it has no connection yet.
+                except (redis.exceptions.RedisError, redis.exceptions.RedisClusterException, TypeError):
                     time.sleep(0.01)
                     db = connect(servers[1])  # this version cannot learn the slots anew
         for i in range(100):
