@@ -3,6 +3,7 @@
 import os
 import shutil
 import signal
+import time
 import unittest
 from pathlib import Path
 
@@ -78,8 +79,14 @@ class MovingKeys(ClusterCase):
         return replies[0]
 
     def fail_over(self, replica, *how):
+        ordered_at = [0.0]
+
         def leads():
-            return me(replica).is_primary() or replica.ask("CLUSTER", "FAILOVER", *how) is None
+            # Each order begins the failover anew, so one that is under way must get its time.
+            if time.monotonic() - ordered_at[0] > 2:
+                ordered_at[0] = time.monotonic()
+                replica.ask("CLUSTER", "FAILOVER", *how)
+            return me(replica).is_primary()
         wait_for(leads, "the replica leads")
         wait_for(lambda: all(n.slots for s in self.living() for n in nodes_of(s) if n.id == me(replica).id), "all know that")
 
