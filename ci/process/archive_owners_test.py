@@ -33,7 +33,6 @@ class OneServer(OwnersCase):
         short = self.archiving({**SAVES, "archive-keep": "1"})
         clone = self.server(short, name="clone")
         self.write(clone, "who", "clone")
-        shared = now()
         self.write(first, "n", "1")
         self.await_info(clone, "archive_newcomer", "1")
         self.await_info(first, "archive_other_owners", "1")
@@ -41,8 +40,11 @@ class OneServer(OwnersCase):
         names = [self.owner(first), self.owner(clone)]
         self.assertEqual([first.stop(), clone.stop()], [0, 0])
         clone, first = self.server(short, name="clone"), self.server(self.archiving(SAVES), name="first")
-        for server in (clone, first, clone):
-            self.write(server, "n", "2")
+        self.write(clone, "n", "2")
+        self.write(first, "n", "2")
+        shared = now()  # the clone's history from before its restart expires after a second
+        self.write(first, "n", "2")
+        self.write(clone, "n", "2")
         self.assertEqual([self.owner(first), self.owner(clone)], names)
         for flags in ([], ["--at", shared]):
             self.assertIn(f"--owner {names[1]}", self.refused(*flags))
